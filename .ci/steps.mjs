@@ -17,17 +17,19 @@ import { lint } from './lint.mjs';
  * @property {(run: Run, seed: number) => Promise<void>} run
  */
 
-const sources = (...folders) => folders.map(folder => `src/${folder}/`);
+const common = (...folders) => folders.map(folder => `src/common/${folder}/`);
+const broker = (...folders) => folders.map(folder => `src/broker/${folder}/`);
+const programs = (...folders) => folders.map(folder => `src/programs/${folder}/`);
 const tests = (...folders) => folders.map(folder => `test/${folder}/`);
 
 /** The code that every request passes, and that stores and replicates records. */
-const CORE = sources(
-  ...['base', 'runtime', 'config', 'compression', 'protocol', 'record', 'log', 'raft', 'metadata', 'client'],
-  ...['controller', 'replication', 'coordinator', 'server'],
-);
-const BROKER = [...CORE, ...sources('security', 'share-delivery', 'tiered', 'backup')];
+const CORE = [
+  ...common('base', 'runtime', 'config', 'compression', 'protocol', 'record', 'client'),
+  ...broker('log', 'raft', 'metadata', 'controller', 'replication', 'coordinator', 'server'),
+];
+const BROKER = [...CORE, ...common('security'), ...broker('share-delivery', 'tiered', 'backup')];
 /** The programs around the broker. */
-const PROGRAMS = sources('nodes', 'findings', 'decoding', 'search', 'console', 'tools', 'cluster');
+const PROGRAMS = [...programs('nodes', 'findings', 'decoding', 'search', 'console', 'tools'), 'src/cluster/'];
 const PRODUCT = [...BROKER, ...PROGRAMS, 'bin/', 'config/'];
 /** Checks with real programs share the helpers of these folders. */
 const DRIVERS = tests('clients', 'oracle', 'failover');
@@ -143,7 +145,7 @@ const FULL = [
     limitMinutes: 25,
     concerns: [
       ...CORE,
-      ...sources('nodes', 'tools'),
+      ...programs('nodes', 'tools'),
       ...DRIVERS,
       ...tests('reliability'),
       'docs/operators/OPERATIONS.md',
@@ -183,7 +185,7 @@ const FULL = [
     limitMinutes: 25,
     concerns: [
       ...BROKER,
-      ...sources('nodes'),
+      ...programs('nodes'),
       'config/prometheus-rules.yml',
       ...tests('tiered', 'simulation', 'released'),
     ],
@@ -196,7 +198,7 @@ const FULL = [
     name: 'console',
     summary: 'the console in a browser and over HTTP, and the decoders with the serializers of real clients',
     limitMinutes: 15,
-    concerns: [...PROGRAMS, ...sources('client', 'runtime'), ...tests('console'), 'bin/'],
+    concerns: [...PROGRAMS, ...common('client', 'runtime'), ...tests('console'), 'bin/'],
     ...checks({ paths: ['test/console/'] }, run =>
       run('npm', ['run', 'check', '--', 'test/console/browser'], { env: { TARGET: 'apache-kafka-4.4.0' } }),
     ),
@@ -212,14 +214,15 @@ const FULL = [
     name: 'every-byte',
     summary: 'a log cut at every byte of its last 64 KiB',
     limitMinutes: 10,
-    concerns: [...sources('log', 'record'), 'test/unit/log/'],
-    run: run => run('npx', [...VITEST, 'test/unit/log/log-recovery.'], { env: { ODRADEK_EVERY_BYTE: '1' } }),
+    concerns: [...broker('log'), ...common('record'), 'test/unit/broker/log/'],
+    run: run =>
+      run('npx', [...VITEST, 'test/unit/broker/log/log-recovery.'], { env: { ODRADEK_EVERY_BYTE: '1' } }),
   },
   {
     name: 'no-compiler',
     summary: 'npm ci and the codecs on a machine without a compiler',
     limitMinutes: 10,
-    concerns: [...sources('compression'), 'bin/'],
+    concerns: [...common('compression'), 'bin/'],
     run: installWithoutCompiler,
   },
   {
@@ -227,8 +230,9 @@ const FULL = [
     summary: 'the quick and the slow tests on the newest Node',
     limitMinutes: 25,
     concerns: [
-      ...sources('base', 'runtime', 'compression', 'security', 'cluster'),
-      'src/server/network/',
+      ...common('base', 'runtime', 'compression', 'security'),
+      'src/cluster/',
+      'src/broker/server/network/',
       'bin/',
     ],
     run: testOnCurrentNode,
@@ -237,7 +241,7 @@ const FULL = [
     name: 'bench',
     summary: 'each case of the bench once, small: that it runs, not how fast',
     limitMinutes: 15,
-    concerns: [...sources('client'), ...tests('bench', 'clients')],
+    concerns: [...common('client'), ...tests('bench', 'clients')],
     run: run => run('npm', ['run', 'bench', '--', '--quick', '--broker', 'odradek']),
   },
 ];
@@ -298,7 +302,7 @@ async function installWithoutCompiler(run) {
     }
     const options = { cwd: folder, env: { PATH: bin, npm_config_build_from_source: 'zstd-napi' } };
     await run('npm', ['ci', '--no-audit', '--no-fund'], options);
-    await run('npx', [...VITEST, 'test/unit/compression/'], options);
+    await run('npx', [...VITEST, 'test/unit/common/compression/'], options);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

@@ -1,10 +1,10 @@
 /*
- * Joins the modules of the `odradek` command in dist/ into a few files, dist/program/, for load-program.mjs to run. Node
+ * Joins the modules of the `odradek` command in dist/ into a few files, dist/bundle/, for load-program.mjs to run. Node
  * resolves, reads and compiles each module by itself: a node that starts from 600 modules needs twice the CPU time. If
  * there is no bundler for this machine, the command runs from its modules. Worker threads and programs that import the
  * package always do.
  *
- * Also builds the console's page from its sources: dist/console/page/app.js and the files beside it.
+ * Also builds the console's page from its sources: dist/programs/console/page/app.js and the files beside it.
  */
 import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
@@ -12,8 +12,8 @@ import { fileURLToPath } from 'node:url';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const dist = join(root, 'dist');
-const entry = join(dist, 'tools', 'odradek.js');
-const program = join(dist, 'program');
+const entry = join(dist, 'programs', 'tools', 'odradek.js');
+const program = join(dist, 'bundle');
 
 /** Keeps the URL of each module, by which it finds workers and packages, although its code is in another file. */
 const originalUrls = {
@@ -62,16 +62,16 @@ async function bundleProgram(bundler) {
   writeFileSync(
     entry,
     `import { fileURLToPath } from 'node:url';
-import { loadProgram } from '../../bin/load-program.mjs';
+import { loadProgram } from '../../../bin/load-program.mjs';
 
-loadProgram(fileURLToPath(new URL('../program', import.meta.url)), 'odradek.cjs', process.argv[2]);
+loadProgram(fileURLToPath(new URL('../../bundle', import.meta.url)), 'odradek.cjs', process.argv[2]);
 `,
   );
 }
 
 async function bundlePage(bundler) {
-  const source = join(root, 'src', 'console', 'page');
-  const page = join(dist, 'console', 'page');
+  const source = join(root, 'src', 'programs', 'console', 'page');
+  const page = join(dist, 'programs', 'console', 'page');
   rmSync(page, { recursive: true, force: true });
   const bundle = await bundler.rolldown({ input: join(source, 'app.ts'), platform: 'browser' });
   const { output } = await bundle.write({

@@ -1,5 +1,5 @@
 /*
- * Runs a program of dist/program/ with V8's code cache: functions that V8 compiled in an earlier run are read from a file
+ * Runs a program of dist/bundle/ with V8's code cache: functions that V8 compiled in an earlier run are read from a file
  * instead of being compiled again. (`module.enableCompileCache()` of newer versions of Node keeps only the functions that
  * run while a module loads.)
  *

@@ -2,4 +2,4 @@
 import { ensureBuilt } from './ensure-built.mjs';
 
 ensureBuilt();
-await import('../dist/tools/odradek.js');
+await import('../dist/programs/tools/odradek.js');

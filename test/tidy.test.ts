@@ -9,17 +9,24 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
 /** The layers: a folder imports only from folders of lower rank. */
 const RANKS: readonly (readonly string[])[] = [
-  ['base', 'runtime'],
-  ['config', 'compression', 'protocol'],
-  ['record', 'security'],
-  ['log', 'raft'],
-  ['metadata', 'client'],
-  ['controller', 'replication', 'coordinator', 'findings', 'tiered', 'decoding'],
-  ['share-delivery', 'backup', 'search'],
-  ['server'],
-  ['nodes'],
-  ['console'],
-  ['tools', 'cluster'],
+  ['common/base', 'common/runtime'],
+  ['common/config', 'common/compression', 'common/protocol'],
+  ['common/record', 'common/security'],
+  ['broker/log', 'broker/raft'],
+  ['broker/metadata', 'common/client'],
+  [
+    'broker/controller',
+    'broker/replication',
+    'broker/coordinator',
+    'programs/findings',
+    'broker/tiered',
+    'programs/decoding',
+  ],
+  ['broker/share-delivery', 'broker/backup', 'programs/search'],
+  ['broker/server'],
+  ['programs/nodes'],
+  ['programs/console'],
+  ['programs/tools', 'cluster'],
 ];
 
 /** Stands for the files that lie directly in a folder. */
@@ -30,11 +37,18 @@ const OWN_FILES = '.';
  * may import each other in any direction that forms no cycle.
  */
 const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
-  'src/client': [['connection'], ['cluster'], ['admin', 'producer', 'consumer'], ['reassignment', 'perf']],
-  'src/findings': [[OWN_FILES], ['doctor', 'migration', 'why']],
-  'src/nodes': [[OWN_FILES], ['host'], ['format'], ['security', 'recovery'], ['restore']],
-  'src/tools': [['frame'], ['odradek', 'kafka', 'docs'], [OWN_FILES]],
-  'src/tools/kafka': [['common'], ['dump'], ['metadata-shell'], [OWN_FILES]],
+  src: [['common'], ['broker'], ['programs'], ['cluster']],
+  'src/broker/raft': [[OWN_FILES], ['core'], ['storage'], ['driver']],
+  'src/common/client': [
+    ['connection'],
+    ['cluster'],
+    ['admin', 'producer', 'consumer'],
+    ['reassignment', 'perf'],
+  ],
+  'src/programs/findings': [[OWN_FILES], ['doctor', 'migration', 'why']],
+  'src/programs/nodes': [[OWN_FILES], ['host'], ['format'], ['security', 'recovery'], ['restore']],
+  'src/programs/tools': [['frame'], ['odradek', 'kafka', 'docs'], [OWN_FILES]],
+  'src/programs/tools/kafka': [['common'], ['dump'], ['metadata-shell'], [OWN_FILES]],
 };
 
 /** What may stand at the top, besides names that begin with a dot. Git ignores the last four. */
@@ -47,9 +61,9 @@ const LINE_MAX = 120;
 const FILE_LINES_MAX = 900;
 
 /** The console's page is a program of its own, which runs in a browser. */
-const PAGE = 'src/console/page/';
+const PAGE = 'src/programs/console/page/';
 
-/** Effects that only src/runtime/node/ may have. */
+/** Effects that only src/common/runtime/node/ may have. */
 const EFFECTS: readonly RegExp[] = [
   /\bDate\b(?!')/,
   /(?<!\.)\bperformance\./,
@@ -130,9 +144,14 @@ function importsOf(file: SourceFile): string[] {
   });
 }
 
+/** The layer that holds a file, as {@link RANKS} names it. */
+function layerOf(path: string): string | undefined {
+  return RANKS.flat().find(layer => path.startsWith(`src/${layer}/`));
+}
+
 function rankOf(path: string): number {
-  const folder = path.split('/')[1]!;
-  return RANKS.findIndex(folders => folders.includes(folder));
+  const layer = layerOf(path);
+  return RANKS.findIndex(layers => layers.some(each => each === layer));
 }
 
 /** The subfolder of `folder` that holds a file, or {@link OWN_FILES}; `undefined` for a file outside of `folder`. */
@@ -173,14 +192,14 @@ function cyclesIn(nodes: Iterable<string>, successorsOf: (node: string) => Itera
 
 describe('the layers', () => {
   test('hold all sources', () => {
-    const strays = sources.filter(file => rankOf(file.path) < 0 || file.path.split('/').length < 3);
+    const strays = sources.filter(file => layerOf(file.path) === undefined);
     expect(strays.map(file => file.path)).toEqual([]);
   });
 
   test('import only from lower ones', () => {
     const wrong = sources.flatMap(file =>
       importsOf(file)
-        .filter(path => path.split('/')[1] !== file.path.split('/')[1] && rankOf(path) >= rankOf(file.path))
+        .filter(path => layerOf(path) !== layerOf(file.path) && rankOf(path) >= rankOf(file.path))
         .map(path => `${file.path} imports ${path}`),
     );
     expect(wrong).toEqual([]);
@@ -236,14 +255,16 @@ describe('imports', () => {
 });
 
 describe('sources', () => {
-  const pure = sources.filter(({ path }) => !path.startsWith('src/runtime/node/') && !path.startsWith(PAGE));
+  const pure = sources.filter(
+    ({ path }) => !path.startsWith('src/common/runtime/node/') && !path.startsWith(PAGE),
+  );
 
   test('have effects through the runtime only', () => {
     for (const effect of EFFECTS) expect(found(pure, effect), String(effect)).toEqual([]);
   });
 
   test('leave the process to the commands', () => {
-    const others = pure.filter(file => !file.path.startsWith('src/tools/'));
+    const others = pure.filter(file => !file.path.startsWith('src/programs/tools/'));
     expect(found(others, PROCESS)).toEqual([]);
   });
 

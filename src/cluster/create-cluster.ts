@@ -1,19 +1,19 @@
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { type Logger, silentLogger } from '../base/logger.ts';
-import { randomUuid } from '../base/uuid.ts';
-import { loadKafkaConfig } from '../config/config-loader.ts';
-import type { KafkaConfig } from '../config/kafka-config.ts';
-import type { ConsoleServer } from '../console/console-server.ts';
-import { readMetaProperties } from '../log/directories/meta-properties.ts';
-import type { MetadataImage } from '../metadata/metadata-image.ts';
-import { Errors, KafkaError } from '../protocol/errors.ts';
-import { NodeRuntime } from '../runtime/node/node-runtime.ts';
-import type { Runtime } from '../runtime/runtime.ts';
-import { sleep } from '../runtime/waits.ts';
-import { WORKER_TASKS } from '../server/worker-tasks.ts';
-import { loadPolicies } from '../nodes/policy-loader.ts';
-import { formatStorage } from '../nodes/format/storage-formatter.ts';
+import { type Logger, silentLogger } from '../common/base/logger.ts';
+import { randomUuid } from '../common/base/uuid.ts';
+import { loadKafkaConfig } from '../common/config/loader/config-loader.ts';
+import type { KafkaConfig } from '../common/config/kafka-config.ts';
+import type { ConsoleServer } from '../programs/console/console-server.ts';
+import { readMetaProperties } from '../broker/log/directories/meta-properties.ts';
+import type { MetadataImage } from '../broker/metadata/image/metadata-image.ts';
+import { Errors, KafkaError } from '../common/protocol/errors.ts';
+import { NodeRuntime } from '../common/runtime/node/node-runtime.ts';
+import type { Runtime } from '../common/runtime/runtime.ts';
+import { sleep } from '../common/runtime/waits.ts';
+import { WORKER_TASKS } from '../broker/server/worker-tasks.ts';
+import { loadPolicies } from '../programs/nodes/policy-loader.ts';
+import { formatStorage } from '../programs/nodes/format/storage-formatter.ts';
 import type { ClientSettings, Cluster, ClusterOptions, ErrorName, FailNextOptions, Node } from './cluster.ts';
 import { ClusterNode } from './cluster-node.ts';
 import { type ClusterSecurity, securityOf } from './cluster-security.ts';
@@ -32,15 +32,15 @@ import {
 
 /* The exports of the package. */
 
-export type { LogFields, Logger } from '../base/logger.ts';
+export type { LogFields, Logger } from '../common/base/logger.ts';
 export type {
   AlterConfigPolicy,
   AlterConfigRequestMetadata,
   CreateTopicPolicy,
   CreateTopicRequestMetadata,
-} from '../controller/policies.ts';
-export type { AclOperation } from '../server/access.ts';
-export type { LoginMechanism } from '../nodes/security/secured-configuration.ts';
+} from '../broker/controller/policies.ts';
+export type { AclOperation } from '../broker/server/access.ts';
+export type { LoginMechanism } from '../programs/nodes/security/secured-configuration.ts';
 export type {
   ClientSettings,
   Cluster,

@@ -1,15 +1,15 @@
-import { silentLogger } from '../../src/base/logger.ts';
-import type { MetadataDelta } from '../../src/metadata/metadata-delta.ts';
+import { silentLogger } from '../../src/common/base/logger.ts';
+import type { MetadataDelta } from '../../src/broker/metadata/image/metadata-delta.ts';
 import {
   type Acl,
   AclOperationCode,
   AclPermission,
   AclResourceType,
   PatternType,
-} from '../../src/security/acl/acl.ts';
-import { Authorizer } from '../../src/server/authorizer.ts';
-import type { RequestContext } from '../../src/server/network/request-context.ts';
-import { MINIMAL_LINES, readConfig } from '../unit/config/config-of-text.ts';
+} from '../../src/common/security/acl/acl.ts';
+import { Authorizer } from '../../src/broker/server/authorizer.ts';
+import type { RequestContext } from '../../src/broker/server/network/request-context.ts';
+import { MINIMAL_LINES, readConfig } from '../unit/common/config/config-of-text.ts';
 import type { PartCase } from './bench-case.ts';
 
 const ACLS = 100_000;

@@ -1,14 +1,20 @@
-import { silentLogger } from '../../src/base/logger.ts';
-import { type HostAndPort, NetworkClient } from '../../src/client/connection/network-client.ts';
-import { Errors } from '../../src/protocol/errors.ts';
+import { silentLogger } from '../../src/common/base/logger.ts';
+import { type HostAndPort, NetworkClient } from '../../src/common/client/connection/network-client.ts';
+import { Errors } from '../../src/common/protocol/errors.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../src/protocol/messages/10-find-coordinator.ts';
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/09-offset-fetch.ts';
-import { ApiVersionsRequest, ApiVersionsResponse } from '../../src/protocol/messages/18-api-versions.ts';
-import type { Infer, Input, Message } from '../../src/protocol/schema.ts';
-import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
+} from '../../src/common/protocol/messages/10-find-coordinator.ts';
+import {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../src/common/protocol/messages/09-offset-fetch.ts';
+import {
+  ApiVersionsRequest,
+  ApiVersionsResponse,
+} from '../../src/common/protocol/messages/18-api-versions.ts';
+import type { Infer, Input, Message } from '../../src/common/protocol/schema.ts';
+import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
 
 const FIND_COORDINATOR_VERSION = 4;
 const PATIENCE_MS = 120_000;

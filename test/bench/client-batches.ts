@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { crc32c } from '../../src/base/crc32c.ts';
+import { crc32c } from '../../src/common/base/bytes/crc32c.ts';
 import { batch } from '../oracle/raw-batch.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../src/protocol/messages/44-incremental-alter-configs.ts';
+} from '../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { activeSegmentStart, cleanedUpTo, segmentFiles } from '../support/log-directory-files.ts';
 import { runCommand } from '../support/run-command.ts';
 import type { BenchCase } from './bench-case.ts';

@@ -1,7 +1,10 @@
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { OffsetCommitRequest, OffsetCommitResponse } from '../../src/protocol/messages/08-offset-commit.ts';
+import {
+  OffsetCommitRequest,
+  OffsetCommitResponse,
+} from '../../src/common/protocol/messages/08-offset-commit.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { ConsoleClient } from '../support/console-client.ts';

@@ -1,4 +1,4 @@
-import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
+import { ProduceRequest, ProduceResponse } from '../../src/common/protocol/messages/00-produce.ts';
 import { askMetadata, type ClusterProcess } from '../support/cluster-process.ts';
 import { BenchConnection } from './bench-connection.ts';
 import { plainBatch } from './prebuilt-requests.ts';

@@ -1,7 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { OffsetCommitRequest, OffsetCommitResponse } from '../../src/protocol/messages/08-offset-commit.ts';
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/09-offset-fetch.ts';
-import { HeartbeatRequest, HeartbeatResponse } from '../../src/protocol/messages/12-heartbeat.ts';
+import {
+  OffsetCommitRequest,
+  OffsetCommitResponse,
+} from '../../src/common/protocol/messages/08-offset-commit.ts';
+import {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../src/common/protocol/messages/09-offset-fetch.ts';
+import { HeartbeatRequest, HeartbeatResponse } from '../../src/common/protocol/messages/12-heartbeat.ts';
 import { percentiles, type WarmCase } from './bench-case.ts';
 import { BenchConnection, check, waitForCoordinators } from './bench-connection.ts';
 import {

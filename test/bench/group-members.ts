@@ -1,15 +1,18 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { decodeAssignment, encodeAssignment } from '../../src/coordinator/group/classic/consumer-protocol.ts';
-import { Errors } from '../../src/protocol/errors.ts';
-import { JoinGroupRequest, JoinGroupResponse } from '../../src/protocol/messages/11-join-group.ts';
-import { HeartbeatRequest, HeartbeatResponse } from '../../src/protocol/messages/12-heartbeat.ts';
-import { LeaveGroupRequest, LeaveGroupResponse } from '../../src/protocol/messages/13-leave-group.ts';
-import { SyncGroupRequest, SyncGroupResponse } from '../../src/protocol/messages/14-sync-group.ts';
+import {
+  decodeAssignment,
+  encodeAssignment,
+} from '../../src/broker/coordinator/group/classic/consumer-protocol.ts';
+import { Errors } from '../../src/common/protocol/errors.ts';
+import { JoinGroupRequest, JoinGroupResponse } from '../../src/common/protocol/messages/11-join-group.ts';
+import { HeartbeatRequest, HeartbeatResponse } from '../../src/common/protocol/messages/12-heartbeat.ts';
+import { LeaveGroupRequest, LeaveGroupResponse } from '../../src/common/protocol/messages/13-leave-group.ts';
+import { SyncGroupRequest, SyncGroupResponse } from '../../src/common/protocol/messages/14-sync-group.ts';
 import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
-} from '../../src/protocol/messages/68-consumer-group-heartbeat.ts';
+} from '../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import { subscriptionTo } from '../support/consumer-subscription.ts';
 import { type BenchConnection, check } from './bench-connection.ts';
 

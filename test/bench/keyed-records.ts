@@ -1,5 +1,5 @@
-import { crc32c } from '../../src/base/crc32c.ts';
-import { ATTRIBUTES_POSITION, CRC_POSITION } from '../../src/record/record-batch.ts';
+import { crc32c } from '../../src/common/base/bytes/crc32c.ts';
+import { ATTRIBUTES_POSITION, CRC_POSITION } from '../../src/common/record/record-batch.ts';
 import { batch } from '../oracle/raw-batch.ts';
 import { produceEach } from './load.ts';
 import { produceFrame } from './prebuilt-requests.ts';

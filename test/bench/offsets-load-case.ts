@@ -1,7 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { coordinatorPartitionOf } from '../../src/coordinator/runtime/coordinator-partition.ts';
-import { OffsetCommitRequest, OffsetCommitResponse } from '../../src/protocol/messages/08-offset-commit.ts';
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/09-offset-fetch.ts';
+import { coordinatorPartitionOf } from '../../src/broker/coordinator/runtime/coordinator-partition.ts';
+import {
+  OffsetCommitRequest,
+  OffsetCommitResponse,
+} from '../../src/common/protocol/messages/08-offset-commit.ts';
+import {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../src/common/protocol/messages/09-offset-fetch.ts';
 import type { BenchCase } from './bench-case.ts';
 import { createServingTopics } from './bench-client.ts';
 import { BenchConnection, check, isComing, waitForCoordinators } from './bench-connection.ts';

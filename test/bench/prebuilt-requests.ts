@@ -1,8 +1,8 @@
-import { ByteWriter } from '../../src/base/byte-writer.ts';
-import { codecOf } from '../../src/protocol/codec.ts';
-import { ProduceRequest } from '../../src/protocol/messages/00-produce.ts';
-import { FetchRequest } from '../../src/protocol/messages/01-fetch.ts';
-import type { Input, Message } from '../../src/protocol/schema.ts';
+import { ByteWriter } from '../../src/common/base/bytes/byte-writer.ts';
+import { codecOf } from '../../src/common/protocol/codec.ts';
+import { ProduceRequest } from '../../src/common/protocol/messages/00-produce.ts';
+import { FetchRequest } from '../../src/common/protocol/messages/01-fetch.ts';
+import type { Input, Message } from '../../src/common/protocol/schema.ts';
 import { batch } from '../oracle/raw-batch.ts';
 
 /** Produce and Fetch requests for one topic as bytes, and the least reading of their answers. */

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { awaitPropagation } from '../../src/client/admin/metadata-propagation.ts';
-import { createTopics } from '../../src/client/admin/topics.ts';
-import type { ClusterClient } from '../../src/client/cluster/cluster-client.ts';
-import { RecordProducer } from '../../src/client/producer/record-producer.ts';
+import { awaitPropagation } from '../../src/common/client/admin/metadata-propagation.ts';
+import { createTopics } from '../../src/common/client/admin/topics.ts';
+import type { ClusterClient } from '../../src/common/client/cluster/cluster-client.ts';
+import { RecordProducer } from '../../src/common/client/producer/record-producer.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { ClusterProcess, combinedNodes } from '../support/cluster-process.ts';

@@ -1,16 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MetadataRequest, MetadataResponse } from '../../src/protocol/messages/03-metadata.ts';
+import { MetadataRequest, MetadataResponse } from '../../src/common/protocol/messages/03-metadata.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../src/protocol/messages/44-incremental-alter-configs.ts';
+} from '../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import {
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
-} from '../../src/protocol/messages/76-share-group-heartbeat.ts';
-import { ShareFetchRequest, ShareFetchResponse } from '../../src/protocol/messages/78-share-fetch.ts';
-import type { Input } from '../../src/protocol/schema.ts';
+} from '../../src/common/protocol/messages/76-share-group-heartbeat.ts';
+import { ShareFetchRequest, ShareFetchResponse } from '../../src/common/protocol/messages/78-share-fetch.ts';
+import type { Input } from '../../src/common/protocol/schema.ts';
 import type { WarmCase } from './bench-case.ts';
 import { BenchConnection, check, waitForCoordinators } from './bench-connection.ts';
 import { filledTopic } from './fetch-cases.ts';

@@ -1,11 +1,14 @@
 import { mkdirSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/messages/02-list-offsets.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../src/common/protocol/messages/02-list-offsets.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../src/protocol/messages/44-incremental-alter-configs.ts';
+} from '../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { localTieredProperties } from '../support/local-tiered-storage.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { projectRoot } from '../support/project.ts';

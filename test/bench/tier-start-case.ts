@@ -2,15 +2,15 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { randomUuid } from '../../src/base/uuid.ts';
-import { InternalTopic } from '../../src/metadata/topic-name.ts';
-import { MetadataRequest, MetadataResponse } from '../../src/protocol/messages/03-metadata.ts';
+import { randomUuid } from '../../src/common/base/uuid.ts';
+import { InternalTopic } from '../../src/broker/metadata/topic-name.ts';
+import { MetadataRequest, MetadataResponse } from '../../src/common/protocol/messages/03-metadata.ts';
 import {
   catalogBatches,
   catalogPartitionOf,
   finishedSegmentRecords,
-} from '../../src/tiered/catalog/catalog-records.ts';
-import { SegmentState, type TopicIdPartition } from '../../src/tiered/remote-segment.ts';
+} from '../../src/broker/tiered/catalog/catalog-records.ts';
+import { SegmentState, type TopicIdPartition } from '../../src/broker/tiered/remote-segment.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { type PartCase, timed } from './bench-case.ts';
 import { waitForLeaders } from './bench-client.ts';

@@ -2,11 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../src/protocol/messages/10-find-coordinator.ts';
+} from '../../src/common/protocol/messages/10-find-coordinator.ts';
 import {
   InitProducerIdRequest,
   InitProducerIdResponse,
-} from '../../src/protocol/messages/22-init-producer-id.ts';
+} from '../../src/common/protocol/messages/22-init-producer-id.ts';
 import { compileJava } from '../support/client-tools.ts';
 import { runCommand } from '../support/run-command.ts';
 import type { BenchCase, WarmCase } from './bench-case.ts';

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Errors } from '../../src/protocol/errors.ts';
+import { Errors } from '../../src/common/protocol/errors.ts';
 import {
   produceBatches,
   SPARE_CONTROLLER,

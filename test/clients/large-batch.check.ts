@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { prepareCodecs } from '../../src/compression/codecs.ts';
-import { CompressionType } from '../../src/compression/compression-type.ts';
-import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
-import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
+import { prepareCodecs } from '../../src/common/compression/codecs.ts';
+import { CompressionType } from '../../src/common/compression/compression-type.ts';
+import { ProduceRequest, ProduceResponse } from '../../src/common/protocol/messages/00-produce.ts';
+import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
 import { Session } from '../oracle/session.ts';
 import { startTarget } from '../support/broker-target.ts';
 

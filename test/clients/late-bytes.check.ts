@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, type ExpectStatic, expect, test } from 'vitest';
-import { ApiKeys } from '../../src/protocol/api-keys.ts';
-import { errorName } from '../../src/protocol/errors.ts';
-import { ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
-import { AddPartitionsToTxnResponse } from '../../src/protocol/messages/24-add-partitions-to-txn.ts';
-import { AddOffsetsToTxnResponse } from '../../src/protocol/messages/25-add-offsets-to-txn.ts';
-import { EndTxnResponse } from '../../src/protocol/messages/26-end-txn.ts';
-import { TxnOffsetCommitResponse } from '../../src/protocol/messages/28-txn-offset-commit.ts';
+import { ApiKeys } from '../../src/common/protocol/api-keys.ts';
+import { errorName } from '../../src/common/protocol/errors.ts';
+import { ProduceResponse } from '../../src/common/protocol/messages/00-produce.ts';
+import { AddPartitionsToTxnResponse } from '../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
+import { AddOffsetsToTxnResponse } from '../../src/common/protocol/messages/25-add-offsets-to-txn.ts';
+import { EndTxnResponse } from '../../src/common/protocol/messages/26-end-txn.ts';
+import { TxnOffsetCommitResponse } from '../../src/common/protocol/messages/28-txn-offset-commit.ts';
 import { launchOf, targetName, temporaryFolder } from '../support/broker-target.ts';
 import { ClusterProcess, combinedNodes } from '../support/cluster-process.ts';
 import {

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { scrape } from '../unit/server/metrics/scrape.ts';
+import { scrape } from '../unit/broker/server/metrics/scrape.ts';
 import { fetchApacheKafka, quietLogging, runKafkaTool } from '../support/apache-kafka.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';

@@ -6,7 +6,7 @@ import { KafkaToolDriver } from './kafka-tool-driver.ts';
 
 /* What somebody with the tools of Apache Kafka 4.4 reads when a policy of ours refuses. */
 
-const POLICIES = join(projectRoot, 'test/unit/nodes/policies');
+const POLICIES = join(projectRoot, 'test/unit/programs/nodes/policies');
 
 let target: StartedTarget;
 let tools: KafkaToolDriver;

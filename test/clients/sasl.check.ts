@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { decodeBootstrapRecords } from '../../src/metadata/bootstrap-metadata.ts';
+import { decodeBootstrapRecords } from '../../src/broker/metadata/records/bootstrap-metadata.ts';
 import { apacheKafka } from '../support/apache-kafka.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { type StartedTarget, startTarget, temporaryFolder } from '../support/broker-target.ts';

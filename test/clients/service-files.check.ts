@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { inspectKafkaConfig } from '../../src/config/config-loader.ts';
-import { parsePropertiesFile } from '../../src/config/properties-file.ts';
+import { inspectKafkaConfig } from '../../src/common/config/loader/config-loader.ts';
+import { parsePropertiesFile } from '../../src/common/config/properties/properties-file.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { fetchPrometheus } from '../support/client-tools.ts';
 import { preparedFolder } from '../support/prepared-folder.ts';

@@ -1,10 +1,10 @@
 import { type Admin, Kafka, logLevel, type Producer } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ConfigResourceType } from '../../src/metadata/config-resource.ts';
+import { ConfigResourceType } from '../../src/broker/metadata/config-resource.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../src/protocol/messages/44-incremental-alter-configs.ts';
+} from '../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { ShareGroup } from '../oracle/share-group-requests.ts';
 import { WireClient } from '../oracle/wire-client.ts';
 import { type StartedTarget, startTarget } from '../support/broker-target.ts';

@@ -2,17 +2,23 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/messages/02-list-offsets.ts';
-import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
-import { CreateAclsRequest, CreateAclsResponse } from '../../src/protocol/messages/30-create-acls.ts';
-import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
-import { PatternType } from '../../src/security/acl/acl.ts';
-import type { Access } from '../../src/server/access.ts';
+import { ProduceRequest, ProduceResponse } from '../../src/common/protocol/messages/00-produce.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../src/common/protocol/messages/02-list-offsets.ts';
+import {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from '../../src/common/protocol/messages/19-create-topics.ts';
+import { CreateAclsRequest, CreateAclsResponse } from '../../src/common/protocol/messages/30-create-acls.ts';
+import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
+import { PatternType } from '../../src/common/security/acl/acl.ts';
+import type { Access } from '../../src/broker/server/access.ts';
 import { createBroker, type SecuredBroker } from '../oracle/authorization-brokers.ts';
 import { aclFor, connectAs, SUPER_USER } from '../oracle/authorization-matrix.ts';
 import type { WireClient } from '../oracle/wire-client.ts';
-import { errorCodes } from '../unit/server/sample-request.ts';
+import { errorCodes } from '../unit/broker/server/sample-request.ts';
 import { targetName, temporaryFolder } from '../support/broker-target.ts';
 import { compileConformanceProgram, fetchKafkaStreams, JAVA_FLAGS } from '../support/client-tools.ts';
 import { type RunningCommand, startCommand } from '../support/run-command.ts';

@@ -2,7 +2,7 @@ import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import {
   StreamsGroupDescribeRequest,
   StreamsGroupDescribeResponse,
-} from '../../src/protocol/messages/89-streams-group-describe.ts';
+} from '../../src/common/protocol/messages/89-streams-group-describe.ts';
 import { WireClient } from '../oracle/wire-client.ts';
 import type { ClusterProcess } from '../support/cluster-process.ts';
 import { targetName, temporaryFolder } from '../support/broker-target.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { ApiKeys } from '../../src/protocol/api-keys.ts';
+import { ApiKeys } from '../../src/common/protocol/api-keys.ts';
 import { Bank, bankTimeoutMs } from '../clients/bank.ts';
 import { KafkaToolDriver } from '../clients/kafka-tool-driver.ts';
 import { targetName } from '../support/broker-target.ts';

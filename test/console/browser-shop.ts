@@ -1,21 +1,21 @@
 import { type Admin, Kafka, logLevel, type Message, Partitioners, type Producer } from 'kafkajs';
 import { expect } from 'vitest';
-import { silentLogger } from '../../src/base/logger.ts';
-import { ClusterClient, topLevel } from '../../src/client/cluster/cluster-client.ts';
-import { askCoordinator } from '../../src/client/cluster/coordinator.ts';
-import { GroupMember } from '../../src/client/consumer/group-member.ts';
-import { AcknowledgeType, ShareConsumer } from '../../src/client/consumer/share-consumer.ts';
+import { silentLogger } from '../../src/common/base/logger.ts';
+import { ClusterClient, topLevel } from '../../src/common/client/cluster/cluster-client.ts';
+import { askCoordinator } from '../../src/common/client/cluster/coordinator.ts';
+import { GroupMember } from '../../src/common/client/consumer/group-member.ts';
+import { AcknowledgeType, ShareConsumer } from '../../src/common/client/consumer/share-consumer.ts';
 import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
-} from '../../src/protocol/messages/68-consumer-group-heartbeat.ts';
+} from '../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import {
   StreamsGroupHeartbeatRequest,
   StreamsGroupHeartbeatResponse,
-} from '../../src/protocol/messages/88-streams-group-heartbeat.ts';
-import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
+} from '../../src/common/protocol/messages/88-streams-group-heartbeat.ts';
+import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
 import { runTool } from '../support/tool-runner.ts';
-import { subtopology } from '../unit/coordinator/group/streams/streams-members.ts';
+import { subtopology } from '../unit/broker/coordinator/group/streams/streams-members.ts';
 
 /** Markup that would add an element and run a script if a page took it for HTML. */
 export const MARKUP = '<img src=x onerror="window.injected=1"><b id="injected">bold</b>';

@@ -114,7 +114,8 @@ describe('the pages', () => {
   });
 
   test('the first page is at most 150 KB even without compression, and comes with its licenses', () => {
-    const file = (name: string): Buffer => readFileSync(join(projectRoot, 'dist/console/page', name));
+    const file = (name: string): Buffer =>
+      readFileSync(join(projectRoot, 'dist/programs/console/page', name));
     const sizes = ['index.html', 'app.js', 'app.css', 'icon.svg'].map(name => file(name).length);
     expect(sizes.reduce((sum, size) => sum + size)).toBeLessThanOrEqual(150_000);
     expect(`${file('licenses.txt')}`).toMatch(/^htm .*Apache License.*^preact .*MIT License/ms);

@@ -1,16 +1,16 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { alterConfigs, ConfigType } from '../../src/client/admin/configs.ts';
-import { awaitPropagation } from '../../src/client/admin/metadata-propagation.ts';
-import { shareOffsets } from '../../src/client/admin/share-groups.ts';
-import { commitOffsets, committedOffsets } from '../../src/client/cluster/group-offsets.ts';
-import { ShareConsumer } from '../../src/client/consumer/share-consumer.ts';
+import { alterConfigs, ConfigType } from '../../src/common/client/admin/configs.ts';
+import { awaitPropagation } from '../../src/common/client/admin/metadata-propagation.ts';
+import { shareOffsets } from '../../src/common/client/admin/share-groups.ts';
+import { commitOffsets, committedOffsets } from '../../src/common/client/cluster/group-offsets.ts';
+import { ShareConsumer } from '../../src/common/client/consumer/share-consumer.ts';
 import { createCluster } from '../../src/cluster/create-cluster.ts';
-import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
-import type { Network, Runtime } from '../../src/runtime/runtime.ts';
+import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
+import type { Network, Runtime } from '../../src/common/runtime/runtime.ts';
 import { ConsoleClient } from '../support/console-client.ts';
 import { clientAt } from '../support/searching.ts';
 import { startTestConsole } from '../support/test-console.ts';
-import { searched } from '../unit/console/console-fixture.ts';
+import { searched } from '../unit/programs/console/console-fixture.ts';
 
 /* A dead broker must delay only the answers that need it. The tests wait for the console's real timers. */
 

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { batchesOf } from '../../src/record/record-batch.ts';
+import { batchesOf } from '../../src/common/record/record-batch.ts';
 import type { ClusterNode } from '../support/cluster-process.ts';
 
 /** All bytes of a replica's log, from the start of its first segment. */

@@ -1,13 +1,16 @@
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CompressionType } from '../../src/compression/compression-type.ts';
-import { Errors } from '../../src/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/messages/02-list-offsets.ts';
-import { RecordBatch } from '../../src/record/record-batch.ts';
-import { RecordBatchBuilder, type RecordBatchOptions } from '../../src/record/record-batch-builder.ts';
-import { crc32c } from '../../src/base/crc32c.ts';
-import type { RawClient } from '../unit/server/raw-client.ts';
+import { CompressionType } from '../../src/common/compression/compression-type.ts';
+import { Errors } from '../../src/common/protocol/errors.ts';
+import { ProduceRequest, ProduceResponse } from '../../src/common/protocol/messages/00-produce.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../src/common/protocol/messages/02-list-offsets.ts';
+import { RecordBatch } from '../../src/common/record/record-batch.ts';
+import { RecordBatchBuilder, type RecordBatchOptions } from '../../src/common/record/record-batch-builder.ts';
+import { crc32c } from '../../src/common/base/bytes/crc32c.ts';
+import type { RawClient } from '../unit/broker/server/raw-client.ts';
 import { HostileHarness } from './hostile-harness.ts';
 
 /** Record batches that lie, and those that blow up. */

@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { FetchRequest, FetchResponse } from '../../src/protocol/messages/01-fetch.ts';
-import { MetadataRequest } from '../../src/protocol/messages/03-metadata.ts';
-import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
-import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
-import { requestFrame } from '../unit/server/fake-network.ts';
+import { FetchRequest, FetchResponse } from '../../src/common/protocol/messages/01-fetch.ts';
+import { MetadataRequest } from '../../src/common/protocol/messages/03-metadata.ts';
+import { ProduceRequest, ProduceResponse } from '../../src/common/protocol/messages/00-produce.ts';
+import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
+import { requestFrame } from '../unit/broker/server/fake-network.ts';
 import { HostileHarness, securedListeners } from './hostile-harness.ts';
 
 /** Connections that are many, slow, half open, or do not read. */

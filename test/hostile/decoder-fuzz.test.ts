@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { ByteReader, MalformedError } from '../../src/base/byte-reader.ts';
-import { codecOf } from '../../src/protocol/codec.ts';
-import type { Message } from '../../src/protocol/schema.ts';
+import { ByteReader, MalformedError } from '../../src/common/base/bytes/byte-reader.ts';
+import { codecOf } from '../../src/common/protocol/codec.ts';
+import type { Message } from '../../src/common/protocol/schema.ts';
 import { ownTimeMs, TURN_MAX_MS } from '../support/turn-bound.ts';
-import { ALL_MESSAGES } from '../unit/protocol/all-messages.ts';
-import { interpretEncode, randomValue } from '../unit/protocol/interpreter.ts';
+import { ALL_MESSAGES } from '../unit/common/protocol/all-messages.ts';
+import { interpretEncode, randomValue } from '../unit/common/protocol/interpreter.ts';
 
 /** No bytes make a decoder do anything but give an object or refuse them. */
 

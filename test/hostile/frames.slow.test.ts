@@ -1,9 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { MetadataRequest } from '../../src/protocol/messages/03-metadata.ts';
-import { ApiVersionsRequest, ApiVersionsResponse } from '../../src/protocol/messages/18-api-versions.ts';
-import { brokerHandlers } from '../../src/server/handlers/index.ts';
-import { framed, requestFrame } from '../unit/server/fake-network.ts';
-import type { RawClient } from '../unit/server/raw-client.ts';
+import { MetadataRequest } from '../../src/common/protocol/messages/03-metadata.ts';
+import {
+  ApiVersionsRequest,
+  ApiVersionsResponse,
+} from '../../src/common/protocol/messages/18-api-versions.ts';
+import { brokerHandlers } from '../../src/broker/server/handlers/index.ts';
+import { framed, requestFrame } from '../unit/broker/server/fake-network.ts';
+import type { RawClient } from '../unit/broker/server/raw-client.ts';
 import { HostileHarness, securedListeners, type Way, WAYS } from './hostile-harness.ts';
 
 /** Frames, headers and bodies that are not what they say, on each kind of listener. */

@@ -1,18 +1,24 @@
 import { once } from 'node:events';
 import * as tls from 'node:tls';
 import { expect } from 'vitest';
-import { MemoryLogger } from '../../src/base/logger.ts';
-import { ApiVersionsRequest, ApiVersionsResponse } from '../../src/protocol/messages/18-api-versions.ts';
+import { MemoryLogger } from '../../src/common/base/logger.ts';
+import {
+  ApiVersionsRequest,
+  ApiVersionsResponse,
+} from '../../src/common/protocol/messages/18-api-versions.ts';
 import {
   SaslHandshakeRequest,
   SaslHandshakeResponse,
-} from '../../src/protocol/messages/17-sasl-handshake.ts';
-import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
+} from '../../src/common/protocol/messages/17-sasl-handshake.ts';
+import {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from '../../src/common/protocol/messages/19-create-topics.ts';
 import {
   SaslAuthenticateRequest,
   SaslAuthenticateResponse,
-} from '../../src/protocol/messages/36-sasl-authenticate.ts';
-import { RawClient } from '../unit/server/raw-client.ts';
+} from '../../src/common/protocol/messages/36-sasl-authenticate.ts';
+import { RawClient } from '../unit/broker/server/raw-client.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
 import { TestBroker } from '../support/test-broker.ts';
 import { ownTimeMs, TURN_MAX_MS } from '../support/turn-bound.ts';

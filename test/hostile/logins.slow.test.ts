@@ -3,18 +3,21 @@ import { connect, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import * as tls from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Errors } from '../../src/protocol/errors.ts';
+import { Errors } from '../../src/common/protocol/errors.ts';
 import {
   SaslHandshakeRequest,
   SaslHandshakeResponse,
-} from '../../src/protocol/messages/17-sasl-handshake.ts';
-import { ApiVersionsRequest, ApiVersionsResponse } from '../../src/protocol/messages/18-api-versions.ts';
+} from '../../src/common/protocol/messages/17-sasl-handshake.ts';
+import {
+  ApiVersionsRequest,
+  ApiVersionsResponse,
+} from '../../src/common/protocol/messages/18-api-versions.ts';
 import {
   SaslAuthenticateRequest,
   SaslAuthenticateResponse,
-} from '../../src/protocol/messages/36-sasl-authenticate.ts';
-import { framed, requestFrame } from '../unit/server/fake-network.ts';
-import { RawClient } from '../unit/server/raw-client.ts';
+} from '../../src/common/protocol/messages/36-sasl-authenticate.ts';
+import { framed, requestFrame } from '../unit/broker/server/fake-network.ts';
+import { RawClient } from '../unit/broker/server/raw-client.ts';
 import { connectTls, HostileHarness, logIn, securedListeners } from './hostile-harness.ts';
 
 /** Handshakes of TLS and logins by SASL that are not what they should be. */

@@ -1,26 +1,38 @@
 import { readdirSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Errors } from '../../src/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
-import { MetadataRequest, MetadataResponse } from '../../src/protocol/messages/03-metadata.ts';
-import { OffsetCommitRequest, OffsetCommitResponse } from '../../src/protocol/messages/08-offset-commit.ts';
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/09-offset-fetch.ts';
+import { Errors } from '../../src/common/protocol/errors.ts';
+import { ProduceRequest, ProduceResponse } from '../../src/common/protocol/messages/00-produce.ts';
+import { MetadataRequest, MetadataResponse } from '../../src/common/protocol/messages/03-metadata.ts';
+import {
+  OffsetCommitRequest,
+  OffsetCommitResponse,
+} from '../../src/common/protocol/messages/08-offset-commit.ts';
+import {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../src/common/protocol/messages/09-offset-fetch.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../src/protocol/messages/10-find-coordinator.ts';
+} from '../../src/common/protocol/messages/10-find-coordinator.ts';
 import {
   DescribeGroupsRequest,
   DescribeGroupsResponse,
-} from '../../src/protocol/messages/15-describe-groups.ts';
-import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
-import { DeleteTopicsRequest, DeleteTopicsResponse } from '../../src/protocol/messages/20-delete-topics.ts';
+} from '../../src/common/protocol/messages/15-describe-groups.ts';
+import {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from '../../src/common/protocol/messages/19-create-topics.ts';
+import {
+  DeleteTopicsRequest,
+  DeleteTopicsResponse,
+} from '../../src/common/protocol/messages/20-delete-topics.ts';
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
-} from '../../src/protocol/messages/32-describe-configs.ts';
-import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
-import type { RawClient } from '../unit/server/raw-client.ts';
+} from '../../src/common/protocol/messages/32-describe-configs.ts';
+import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
+import type { RawClient } from '../unit/broker/server/raw-client.ts';
 import { HostileHarness } from './hostile-harness.ts';
 
 /** Names that want to be a path, a pattern or the key of an object. */

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Input, Message } from '../../src/protocol/schema.ts';
-import { brokerHandlers } from '../../src/server/handlers/index.ts';
-import { requestFrame } from '../unit/server/fake-network.ts';
-import { sampleRequest } from '../unit/server/sample-request.ts';
+import type { Input, Message } from '../../src/common/protocol/schema.ts';
+import { brokerHandlers } from '../../src/broker/server/handlers/index.ts';
+import { requestFrame } from '../unit/broker/server/fake-network.ts';
+import { sampleRequest } from '../unit/broker/server/sample-request.ts';
 import { HostileHarness } from './hostile-harness.ts';
 
 /** Memory that was not cleared reaches no answer. */

@@ -1,13 +1,13 @@
-import { listAcls } from '../../src/client/admin/acls.ts';
-import { ConfigType, describeConfigs, isOwn } from '../../src/client/admin/configs.ts';
-import { askApiVersions } from '../../src/client/admin/features.ts';
-import { describeQuorum } from '../../src/client/admin/quorum.ts';
-import { describeQuotas } from '../../src/client/admin/quotas.ts';
-import { describeScramUsers } from '../../src/client/admin/scram-users.ts';
-import { listTopics } from '../../src/client/admin/topics.ts';
-import type { ClusterClient } from '../../src/client/cluster/cluster-client.ts';
-import { committedOffsets } from '../../src/client/cluster/group-offsets.ts';
-import { withClient } from '../../src/tools/frame/with-cluster.ts';
+import { listAcls } from '../../src/common/client/admin/acls.ts';
+import { ConfigType, describeConfigs, isOwn } from '../../src/common/client/admin/configs.ts';
+import { askApiVersions } from '../../src/common/client/admin/features.ts';
+import { describeQuorum } from '../../src/common/client/admin/quorum.ts';
+import { describeQuotas } from '../../src/common/client/admin/quotas.ts';
+import { describeScramUsers } from '../../src/common/client/admin/scram-users.ts';
+import { listTopics } from '../../src/common/client/admin/topics.ts';
+import type { ClusterClient } from '../../src/common/client/cluster/cluster-client.ts';
+import { committedOffsets } from '../../src/common/client/cluster/group-offsets.ts';
+import { withClient } from '../../src/programs/tools/frame/with-cluster.ts';
 import { toolContext } from '../support/tool-runner.ts';
 import type { Site } from './site.ts';
 

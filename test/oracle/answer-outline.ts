@@ -1,4 +1,4 @@
-import { errorName } from '../../src/protocol/errors.ts';
+import { errorName } from '../../src/common/protocol/errors.ts';
 
 /** Fields that name an item of a list; the first one that is not empty does. */
 const IDENTITIES = [

@@ -1,35 +1,44 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { OffsetCommitRequest, OffsetCommitResponse } from '../../src/protocol/messages/08-offset-commit.ts';
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/09-offset-fetch.ts';
+import {
+  OffsetCommitRequest,
+  OffsetCommitResponse,
+} from '../../src/common/protocol/messages/08-offset-commit.ts';
+import {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../src/common/protocol/messages/09-offset-fetch.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../src/protocol/messages/10-find-coordinator.ts';
-import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
+} from '../../src/common/protocol/messages/10-find-coordinator.ts';
+import {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from '../../src/common/protocol/messages/19-create-topics.ts';
 import {
   InitProducerIdRequest,
   InitProducerIdResponse,
-} from '../../src/protocol/messages/22-init-producer-id.ts';
+} from '../../src/common/protocol/messages/22-init-producer-id.ts';
 import {
   AddPartitionsToTxnRequest,
   AddPartitionsToTxnResponse,
-} from '../../src/protocol/messages/24-add-partitions-to-txn.ts';
-import { CreateAclsRequest, CreateAclsResponse } from '../../src/protocol/messages/30-create-acls.ts';
+} from '../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
+import { CreateAclsRequest, CreateAclsResponse } from '../../src/common/protocol/messages/30-create-acls.ts';
 import {
   DescribeTransactionsRequest,
   DescribeTransactionsResponse,
-} from '../../src/protocol/messages/65-describe-transactions.ts';
+} from '../../src/common/protocol/messages/65-describe-transactions.ts';
 import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
-} from '../../src/protocol/messages/38-create-delegation-token.ts';
+} from '../../src/common/protocol/messages/38-create-delegation-token.ts';
 import {
   ReadShareGroupStateSummaryRequest,
   ReadShareGroupStateSummaryResponse,
-} from '../../src/protocol/messages/87-read-share-group-state-summary.ts';
-import type { Infer, Input, Message } from '../../src/protocol/schema.ts';
-import { errorCodes } from '../unit/server/sample-request.ts';
+} from '../../src/common/protocol/messages/87-read-share-group-state-summary.ts';
+import type { Infer, Input, Message } from '../../src/common/protocol/schema.ts';
+import { errorCodes } from '../unit/broker/server/sample-request.ts';
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../support/broker-target.ts';
 import { freePort } from '../support/free-ports.ts';

@@ -1,9 +1,9 @@
 import {
   InitializeShareGroupStateRequest,
   InitializeShareGroupStateResponse,
-} from '../../src/protocol/messages/83-initialize-share-group-state.ts';
-import { subtopology } from '../unit/coordinator/group/streams/streams-members.ts';
-import { errorCodes } from '../unit/server/sample-request.ts';
+} from '../../src/common/protocol/messages/83-initialize-share-group-state.ts';
+import { subtopology } from '../unit/broker/coordinator/group/streams/streams-members.ts';
+import { errorCodes } from '../unit/broker/server/sample-request.ts';
 import { ShareGroup } from './share-group-requests.ts';
 import { StreamsBeats } from './streams-beats.ts';
 import type { WireClient } from './wire-client.ts';

@@ -1,9 +1,14 @@
-import type { Input, Message } from '../../src/protocol/schema.ts';
-import { AclPermission, AclResourceType, CLUSTER_NAME, PatternType } from '../../src/security/acl/acl.ts';
-import type { Access, AclOperation, ResourceType } from '../../src/server/access.ts';
-import { OPERATION_CODES } from '../../src/server/handlers/authorized-operations.ts';
-import type { CreateAclsRequest } from '../../src/protocol/messages/30-create-acls.ts';
-import { sampleRequest } from '../unit/server/sample-request.ts';
+import type { Input, Message } from '../../src/common/protocol/schema.ts';
+import {
+  AclPermission,
+  AclResourceType,
+  CLUSTER_NAME,
+  PatternType,
+} from '../../src/common/security/acl/acl.ts';
+import type { Access, AclOperation, ResourceType } from '../../src/broker/server/access.ts';
+import { OPERATION_CODES } from '../../src/broker/server/handlers/authorized-operations.ts';
+import type { CreateAclsRequest } from '../../src/common/protocol/messages/30-create-acls.ts';
+import { sampleRequest } from '../unit/broker/server/sample-request.ts';
 import { outlineOf } from './answer-outline.ts';
 import { type OwnNames, type RequestKind, requestKinds } from './authorization-requests.ts';
 import { NoAnswer, WireClient } from './wire-client.ts';

@@ -1,8 +1,8 @@
-import { ZERO_UUID } from '../../src/base/uuid.ts';
-import { ShareFetchRequest, ShareFetchResponse } from '../../src/protocol/messages/78-share-fetch.ts';
-import type { Message } from '../../src/protocol/schema.ts';
-import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
-import { subtopology } from '../unit/coordinator/group/streams/streams-members.ts';
+import { ZERO_UUID } from '../../src/common/base/uuid.ts';
+import { ShareFetchRequest, ShareFetchResponse } from '../../src/common/protocol/messages/78-share-fetch.ts';
+import type { Message } from '../../src/common/protocol/schema.ts';
+import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
+import { subtopology } from '../unit/broker/coordinator/group/streams/streams-members.ts';
 import {
   SHARE_GROUP,
   SHARE_GROUP_WITHOUT_MEMBERS,

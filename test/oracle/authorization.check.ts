@@ -1,15 +1,18 @@
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { errorName } from '../../src/protocol/errors.ts';
-import { DescribeAclsRequest, DescribeAclsResponse } from '../../src/protocol/messages/29-describe-acls.ts';
-import { CreateAclsRequest, CreateAclsResponse } from '../../src/protocol/messages/30-create-acls.ts';
-import { DeleteAclsRequest, DeleteAclsResponse } from '../../src/protocol/messages/31-delete-acls.ts';
-import type { Input, Message } from '../../src/protocol/schema.ts';
-import { AclResourceType, PatternType } from '../../src/security/acl/acl.ts';
-import { deleteGroups } from '../../src/server/handlers/42-delete-groups.ts';
-import { brokerHandlers, controllerHandlers } from '../../src/server/handlers/index.ts';
-import type { ServedApi } from '../../src/server/network/served-api.ts';
-import { errorCodes } from '../unit/server/sample-request.ts';
+import { errorName } from '../../src/common/protocol/errors.ts';
+import {
+  DescribeAclsRequest,
+  DescribeAclsResponse,
+} from '../../src/common/protocol/messages/29-describe-acls.ts';
+import { CreateAclsRequest, CreateAclsResponse } from '../../src/common/protocol/messages/30-create-acls.ts';
+import { DeleteAclsRequest, DeleteAclsResponse } from '../../src/common/protocol/messages/31-delete-acls.ts';
+import type { Input, Message } from '../../src/common/protocol/schema.ts';
+import { AclResourceType, PatternType } from '../../src/common/security/acl/acl.ts';
+import { deleteGroups } from '../../src/broker/server/handlers/42-delete-groups.ts';
+import { brokerHandlers, controllerHandlers } from '../../src/broker/server/handlers/index.ts';
+import type { ServedApi } from '../../src/broker/server/network/served-api.ts';
+import { errorCodes } from '../unit/broker/server/sample-request.ts';
 import { type BrokerPair, type SecuredBroker, startPair } from './authorization-brokers.ts';
 import { AUTHORIZATION_DIFFERENCES } from './authorization-differences.ts';
 import {

@@ -1,27 +1,33 @@
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/messages/02-list-offsets.ts';
-import { MetadataRequest, MetadataResponse } from '../../src/protocol/messages/03-metadata.ts';
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/09-offset-fetch.ts';
-import { ListGroupsRequest, ListGroupsResponse } from '../../src/protocol/messages/16-list-groups.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../src/common/protocol/messages/02-list-offsets.ts';
+import { MetadataRequest, MetadataResponse } from '../../src/common/protocol/messages/03-metadata.ts';
+import {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../src/common/protocol/messages/09-offset-fetch.ts';
+import { ListGroupsRequest, ListGroupsResponse } from '../../src/common/protocol/messages/16-list-groups.ts';
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
-} from '../../src/protocol/messages/32-describe-configs.ts';
+} from '../../src/common/protocol/messages/32-describe-configs.ts';
 import {
   DescribeClientQuotasRequest,
   DescribeClientQuotasResponse,
-} from '../../src/protocol/messages/48-describe-client-quotas.ts';
+} from '../../src/common/protocol/messages/48-describe-client-quotas.ts';
 import {
   DescribeProducersRequest,
   DescribeProducersResponse,
-} from '../../src/protocol/messages/61-describe-producers.ts';
+} from '../../src/common/protocol/messages/61-describe-producers.ts';
 import {
   DescribeTransactionsRequest,
   DescribeTransactionsResponse,
-} from '../../src/protocol/messages/65-describe-transactions.ts';
+} from '../../src/common/protocol/messages/65-describe-transactions.ts';
 import {
   ListTransactionsRequest,
   ListTransactionsResponse,
-} from '../../src/protocol/messages/66-list-transactions.ts';
+} from '../../src/common/protocol/messages/66-list-transactions.ts';
 import type { BrokerProcess } from '../support/broker-process.ts';
 import { readTopic } from '../support/kcat-records.ts';
 import { WireClient } from './wire-client.ts';

@@ -1,20 +1,20 @@
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ZERO_UUID } from '../../src/base/uuid.ts';
-import { ConfigResourceType } from '../../src/metadata/config-resource.ts';
-import { Errors, errorName } from '../../src/protocol/errors.ts';
+import { ZERO_UUID } from '../../src/common/base/uuid.ts';
+import { ConfigResourceType } from '../../src/broker/metadata/config-resource.ts';
+import { Errors, errorName } from '../../src/common/protocol/errors.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../src/protocol/messages/44-incremental-alter-configs.ts';
+} from '../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import {
   GetTelemetrySubscriptionsRequest,
   GetTelemetrySubscriptionsResponse,
-} from '../../src/protocol/messages/71-get-telemetry-subscriptions.ts';
+} from '../../src/common/protocol/messages/71-get-telemetry-subscriptions.ts';
 import {
   PushTelemetryRequest,
   PushTelemetryResponse,
-} from '../../src/protocol/messages/72-push-telemetry.ts';
+} from '../../src/common/protocol/messages/72-push-telemetry.ts';
 import { apacheKafka } from '../support/apache-kafka.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';

@@ -1,17 +1,17 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { JoinGroupRequest, JoinGroupResponse } from '../../src/protocol/messages/11-join-group.ts';
+import { JoinGroupRequest, JoinGroupResponse } from '../../src/common/protocol/messages/11-join-group.ts';
 import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
-} from '../../src/protocol/messages/68-consumer-group-heartbeat.ts';
+} from '../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import { KafkaToolDriver } from '../clients/kafka-tool-driver.ts';
 import { type StartedTarget, startTarget, temporaryFolder } from '../support/broker-target.ts';
 import { subscriptionTo } from '../support/consumer-subscription.ts';
 import type { CommandResult } from '../support/run-command.ts';
 import { runTool } from '../support/tool-runner.ts';
-import { subtopology } from '../unit/coordinator/group/streams/streams-members.ts';
+import { subtopology } from '../unit/broker/coordinator/group/streams/streams-members.ts';
 import { StreamsBeats } from './streams-beats.ts';
 import { MAIN_CLASSES } from './tool-classes.ts';
 import { WireClient } from './wire-client.ts';

@@ -1,15 +1,15 @@
 import { copyFileSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
+import { ProduceRequest, ProduceResponse } from '../../src/common/protocol/messages/00-produce.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../src/protocol/messages/44-incremental-alter-configs.ts';
+} from '../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import {
   DescribeProducersRequest,
   DescribeProducersResponse,
-} from '../../src/protocol/messages/61-describe-producers.ts';
+} from '../../src/common/protocol/messages/61-describe-producers.ts';
 import { createTopic } from '../clients/records.ts';
 import type { BrokerProcess } from '../support/broker-process.ts';
 import { type ReadRecord, readTopic } from '../support/kcat-records.ts';

@@ -2,16 +2,16 @@ import { expect, test } from 'vitest';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../src/protocol/messages/10-find-coordinator.ts';
+} from '../../src/common/protocol/messages/10-find-coordinator.ts';
 import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
-} from '../../src/protocol/messages/68-consumer-group-heartbeat.ts';
+} from '../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import {
   ConsumerGroupDescribeRequest,
   ConsumerGroupDescribeResponse,
-} from '../../src/protocol/messages/69-consumer-group-describe.ts';
-import type { Input } from '../../src/protocol/schema.ts';
+} from '../../src/common/protocol/messages/69-consumer-group-describe.ts';
+import type { Input } from '../../src/common/protocol/schema.ts';
 import { createTopic } from '../clients/records.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../support/broker-target.ts';

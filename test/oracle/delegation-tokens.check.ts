@@ -1,25 +1,25 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Errors } from '../../src/protocol/errors.ts';
-import type { Infer, Input, Message } from '../../src/protocol/schema.ts';
+import { Errors } from '../../src/common/protocol/errors.ts';
+import type { Infer, Input, Message } from '../../src/common/protocol/schema.ts';
 import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
-} from '../../src/protocol/messages/38-create-delegation-token.ts';
+} from '../../src/common/protocol/messages/38-create-delegation-token.ts';
 import {
   RenewDelegationTokenRequest,
   RenewDelegationTokenResponse,
-} from '../../src/protocol/messages/39-renew-delegation-token.ts';
+} from '../../src/common/protocol/messages/39-renew-delegation-token.ts';
 import {
   ExpireDelegationTokenRequest,
   ExpireDelegationTokenResponse,
-} from '../../src/protocol/messages/40-expire-delegation-token.ts';
+} from '../../src/common/protocol/messages/40-expire-delegation-token.ts';
 import {
   DescribeDelegationTokenRequest,
   DescribeDelegationTokenResponse,
-} from '../../src/protocol/messages/41-describe-delegation-token.ts';
-import { tokenHmac } from '../../src/security/delegation-token.ts';
-import type { RawClient } from '../unit/server/raw-client.ts';
-import { logInByPlain, logInByScram } from '../unit/server/sasl-login.ts';
+} from '../../src/common/protocol/messages/41-describe-delegation-token.ts';
+import { tokenHmac } from '../../src/common/security/delegation-token.ts';
+import type { RawClient } from '../unit/broker/server/raw-client.ts';
+import { logInByPlain, logInByScram } from '../unit/broker/server/sasl-login.ts';
 import { type StartedTarget, startTarget } from '../support/broker-target.ts';
 import { freePort } from '../support/free-ports.ts';
 

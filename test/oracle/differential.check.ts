@@ -3,11 +3,11 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../src/protocol/messages/10-find-coordinator.ts';
+} from '../../src/common/protocol/messages/10-find-coordinator.ts';
 import {
   InitProducerIdRequest,
   InitProducerIdResponse,
-} from '../../src/protocol/messages/22-init-producer-id.ts';
+} from '../../src/common/protocol/messages/22-init-producer-id.ts';
 import { type StartedTarget, startTarget, targetName } from '../support/broker-target.ts';
 import { ALLOWED_DIFFERENCES } from './allowed-differences.ts';
 import { configCases } from './cases/config-cases.ts';

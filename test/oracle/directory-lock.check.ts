@@ -60,7 +60,7 @@ test('Apache Kafka and Odradek refuse the directory of each other, until the oth
 });
 
 describe('a lock in another container', () => {
-  const moduleOf = (name: string): string => join(projectRoot, `dist/runtime/node/${name}.js`);
+  const moduleOf = (name: string): string => join(projectRoot, `dist/common/runtime/node/disk/${name}.js`);
   const started = new Set<ChildProcessWithoutNullStreams>();
 
   /** Starts a process that tries to take the lock with `lockers`, and keeps it. Resolves to `taken` or the error. */

@@ -1,21 +1,21 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { errorName, isRetriable } from '../../src/protocol/errors.ts';
+import { errorName, isRetriable } from '../../src/common/protocol/errors.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../src/protocol/messages/10-find-coordinator.ts';
+} from '../../src/common/protocol/messages/10-find-coordinator.ts';
 import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
-} from '../../src/protocol/messages/68-consumer-group-heartbeat.ts';
+} from '../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import {
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
-} from '../../src/protocol/messages/76-share-group-heartbeat.ts';
+} from '../../src/common/protocol/messages/76-share-group-heartbeat.ts';
 import {
   StreamsGroupHeartbeatRequest,
   StreamsGroupHeartbeatResponse,
-} from '../../src/protocol/messages/88-streams-group-heartbeat.ts';
+} from '../../src/common/protocol/messages/88-streams-group-heartbeat.ts';
 import type { WireClient } from './wire-client.ts';
 
 /** Heartbeats that a coordinator refuses, and the keys of the broker that they need. */

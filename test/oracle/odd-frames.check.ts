@@ -1,11 +1,11 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { MalformedError } from '../../src/base/byte-reader.ts';
-import { crc32 } from '../../src/base/crc32c.ts';
-import type { CheckingCodec } from '../../src/compression/codec.ts';
-import { type CompressionType, compressionNameOf } from '../../src/compression/compression-type.ts';
-import { RecordCursor } from '../../src/record/record-cursor.ts';
+import { MalformedError } from '../../src/common/base/bytes/byte-reader.ts';
+import { crc32 } from '../../src/common/base/bytes/crc32c.ts';
+import type { CheckingCodec } from '../../src/common/compression/codec.ts';
+import { type CompressionType, compressionNameOf } from '../../src/common/compression/compression-type.ts';
+import { RecordCursor } from '../../src/common/record/record-cursor.ts';
 import { fetchApacheKafka } from '../support/apache-kafka.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';

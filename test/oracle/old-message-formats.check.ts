@@ -1,11 +1,14 @@
 import { readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { prepareCodecs } from '../../src/compression/codecs.ts';
-import { parsePropertiesFile } from '../../src/config/properties-file.ts';
-import { FetchRequest, FetchResponse } from '../../src/protocol/messages/01-fetch.ts';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/messages/02-list-offsets.ts';
-import { storedBatchAt } from '../../src/record/stored-batch.ts';
+import { prepareCodecs } from '../../src/common/compression/codecs.ts';
+import { parsePropertiesFile } from '../../src/common/config/properties/properties-file.ts';
+import { FetchRequest, FetchResponse } from '../../src/common/protocol/messages/01-fetch.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../src/common/protocol/messages/02-list-offsets.ts';
+import { storedBatchAt } from '../../src/common/record/stored-batch.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { launchOf, targetName, temporaryFolder } from '../support/broker-target.ts';
 import { ClusterProcess } from '../support/cluster-process.ts';

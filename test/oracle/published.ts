@@ -1,11 +1,11 @@
 import {
   DescribeClientQuotasRequest,
   DescribeClientQuotasResponse,
-} from '../../src/protocol/messages/48-describe-client-quotas.ts';
+} from '../../src/common/protocol/messages/48-describe-client-quotas.ts';
 import {
   AlterClientQuotasRequest,
   AlterClientQuotasResponse,
-} from '../../src/protocol/messages/49-alter-client-quotas.ts';
+} from '../../src/common/protocol/messages/49-alter-client-quotas.ts';
 import type { Session } from './session.ts';
 import { WireClient } from './wire-client.ts';
 

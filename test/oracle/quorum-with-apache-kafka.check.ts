@@ -3,30 +3,36 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { MemoryLogger, silentLogger } from '../../src/base/logger.ts';
-import { randomUuid } from '../../src/base/uuid.ts';
-import { type Api, NetworkClient } from '../../src/client/connection/network-client.ts';
-import { loadKafkaConfig } from '../../src/config/config-loader.ts';
-import { SUPPORTED_FEATURES } from '../../src/metadata/features.ts';
-import { Errors } from '../../src/protocol/errors.ts';
-import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
+import { MemoryLogger, silentLogger } from '../../src/common/base/logger.ts';
+import { randomUuid } from '../../src/common/base/uuid.ts';
+import { type Api, NetworkClient } from '../../src/common/client/connection/network-client.ts';
+import { loadKafkaConfig } from '../../src/common/config/loader/config-loader.ts';
+import { SUPPORTED_FEATURES } from '../../src/broker/metadata/features.ts';
+import { Errors } from '../../src/common/protocol/errors.ts';
+import {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from '../../src/common/protocol/messages/19-create-topics.ts';
 import {
   DescribeQuorumRequest,
   DescribeQuorumResponse,
-} from '../../src/protocol/messages/55-describe-quorum.ts';
+} from '../../src/common/protocol/messages/55-describe-quorum.ts';
 import {
   BrokerRegistrationRequest,
   BrokerRegistrationResponse,
-} from '../../src/protocol/messages/62-broker-registration.ts';
-import { AddRaftVoterRequest, AddRaftVoterResponse } from '../../src/protocol/messages/80-add-raft-voter.ts';
+} from '../../src/common/protocol/messages/62-broker-registration.ts';
+import {
+  AddRaftVoterRequest,
+  AddRaftVoterResponse,
+} from '../../src/common/protocol/messages/80-add-raft-voter.ts';
 import {
   RemoveRaftVoterRequest,
   RemoveRaftVoterResponse,
-} from '../../src/protocol/messages/81-remove-raft-voter.ts';
-import type { Infer, Input, Message } from '../../src/protocol/schema.ts';
-import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
-import { KafkaRaftServer } from '../../src/server/kafka-raft-server.ts';
-import { formatStorage, type InitialVoters } from '../../src/nodes/format/storage-formatter.ts';
+} from '../../src/common/protocol/messages/81-remove-raft-voter.ts';
+import type { Infer, Input, Message } from '../../src/common/protocol/schema.ts';
+import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
+import { KafkaRaftServer } from '../../src/broker/server/kafka-raft-server.ts';
+import { formatStorage, type InitialVoters } from '../../src/programs/nodes/format/storage-formatter.ts';
 import { apacheKafka, runKafkaTool } from '../support/apache-kafka.ts';
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { freePort } from '../support/free-ports.ts';

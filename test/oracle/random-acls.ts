@@ -1,13 +1,18 @@
 import {
   DescribeGroupsRequest,
   DescribeGroupsResponse,
-} from '../../src/protocol/messages/15-describe-groups.ts';
+} from '../../src/common/protocol/messages/15-describe-groups.ts';
 import {
   InitProducerIdRequest,
   InitProducerIdResponse,
-} from '../../src/protocol/messages/22-init-producer-id.ts';
-import { MetadataRequest, MetadataResponse } from '../../src/protocol/messages/03-metadata.ts';
-import { AclOperationCode, AclPermission, AclResourceType, PatternType } from '../../src/security/acl/acl.ts';
+} from '../../src/common/protocol/messages/22-init-producer-id.ts';
+import { MetadataRequest, MetadataResponse } from '../../src/common/protocol/messages/03-metadata.ts';
+import {
+  AclOperationCode,
+  AclPermission,
+  AclResourceType,
+  PatternType,
+} from '../../src/common/security/acl/acl.ts';
 import { SimRandom } from '../simulation/sim-random.ts';
 import { outlineOf } from './answer-outline.ts';
 import { type Acl, connectAs, type Ports } from './authorization-matrix.ts';

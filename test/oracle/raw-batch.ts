@@ -2,7 +2,7 @@ import { gzipSync } from 'node:zlib';
 
 /**
  * Record batches (v2) and message sets (v0, v1) built byte by byte, good ones and bad ones. Written apart from
- * `src/record/`, so that a mistake there is not repeated here.
+ * `src/common/record/`, so that a mistake there is not repeated here.
  */
 export interface BatchOptions {
   readonly records?: readonly RawRecord[];

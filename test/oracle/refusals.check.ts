@@ -1,26 +1,35 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Errors } from '../../src/protocol/errors.ts';
+import { Errors } from '../../src/common/protocol/errors.ts';
 import {
   SaslHandshakeRequest,
   SaslHandshakeResponse,
-} from '../../src/protocol/messages/17-sasl-handshake.ts';
-import { ApiVersionsRequest, ApiVersionsResponse } from '../../src/protocol/messages/18-api-versions.ts';
+} from '../../src/common/protocol/messages/17-sasl-handshake.ts';
+import {
+  ApiVersionsRequest,
+  ApiVersionsResponse,
+} from '../../src/common/protocol/messages/18-api-versions.ts';
 import {
   AlterReplicaLogDirsRequest,
   AlterReplicaLogDirsResponse,
-} from '../../src/protocol/messages/34-alter-replica-log-dirs.ts';
+} from '../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
 import {
   SaslAuthenticateRequest,
   SaslAuthenticateResponse,
-} from '../../src/protocol/messages/36-sasl-authenticate.ts';
-import { FetchRequest, FetchResponse } from '../../src/protocol/messages/01-fetch.ts';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/messages/02-list-offsets.ts';
-import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
+} from '../../src/common/protocol/messages/36-sasl-authenticate.ts';
+import { FetchRequest, FetchResponse } from '../../src/common/protocol/messages/01-fetch.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../src/common/protocol/messages/02-list-offsets.ts';
+import {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from '../../src/common/protocol/messages/19-create-topics.ts';
 import {
   OffsetForLeaderEpochRequest,
   OffsetForLeaderEpochResponse,
-} from '../../src/protocol/messages/23-offset-for-leader-epoch.ts';
+} from '../../src/common/protocol/messages/23-offset-for-leader-epoch.ts';
 import { apacheKafka, runKafkaTool } from '../support/apache-kafka.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { launchOf, startTarget, targetName, temporaryFolder } from '../support/broker-target.ts';

@@ -2,13 +2,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Errors } from '../../src/protocol/errors.ts';
+import { Errors } from '../../src/common/protocol/errors.ts';
 import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
-} from '../../src/protocol/messages/38-create-delegation-token.ts';
-import type { RawClient } from '../unit/server/raw-client.ts';
-import { logInByScram } from '../unit/server/sasl-login.ts';
+} from '../../src/common/protocol/messages/38-create-delegation-token.ts';
+import type { RawClient } from '../unit/broker/server/raw-client.ts';
+import { logInByScram } from '../unit/broker/server/sasl-login.ts';
 import { apacheKafka } from '../support/apache-kafka.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';

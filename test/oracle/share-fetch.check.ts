@@ -1,14 +1,17 @@
 import { expect, test } from 'vitest';
-import { errorName } from '../../src/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
+import { errorName } from '../../src/common/protocol/errors.ts';
+import { ProduceRequest, ProduceResponse } from '../../src/common/protocol/messages/00-produce.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../src/protocol/messages/10-find-coordinator.ts';
-import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
-import { ShareFetchRequest, ShareFetchResponse } from '../../src/protocol/messages/78-share-fetch.ts';
-import type { Input } from '../../src/protocol/schema.ts';
-import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
+} from '../../src/common/protocol/messages/10-find-coordinator.ts';
+import {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from '../../src/common/protocol/messages/19-create-topics.ts';
+import { ShareFetchRequest, ShareFetchResponse } from '../../src/common/protocol/messages/78-share-fetch.ts';
+import type { Input } from '../../src/common/protocol/schema.ts';
+import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../support/broker-target.ts';
 import { freePort } from '../support/free-ports.ts';

@@ -1,33 +1,42 @@
-import { errorName } from '../../src/protocol/errors.ts';
-import { OffsetCommitRequest, OffsetCommitResponse } from '../../src/protocol/messages/08-offset-commit.ts';
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/09-offset-fetch.ts';
+import { errorName } from '../../src/common/protocol/errors.ts';
+import {
+  OffsetCommitRequest,
+  OffsetCommitResponse,
+} from '../../src/common/protocol/messages/08-offset-commit.ts';
+import {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../src/common/protocol/messages/09-offset-fetch.ts';
 import {
   DescribeGroupsRequest,
   DescribeGroupsResponse,
-} from '../../src/protocol/messages/15-describe-groups.ts';
-import { ListGroupsRequest, ListGroupsResponse } from '../../src/protocol/messages/16-list-groups.ts';
-import { DeleteGroupsRequest, DeleteGroupsResponse } from '../../src/protocol/messages/42-delete-groups.ts';
+} from '../../src/common/protocol/messages/15-describe-groups.ts';
+import { ListGroupsRequest, ListGroupsResponse } from '../../src/common/protocol/messages/16-list-groups.ts';
+import {
+  DeleteGroupsRequest,
+  DeleteGroupsResponse,
+} from '../../src/common/protocol/messages/42-delete-groups.ts';
 import {
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
-} from '../../src/protocol/messages/76-share-group-heartbeat.ts';
+} from '../../src/common/protocol/messages/76-share-group-heartbeat.ts';
 import {
   ShareGroupDescribeRequest,
   ShareGroupDescribeResponse,
-} from '../../src/protocol/messages/77-share-group-describe.ts';
+} from '../../src/common/protocol/messages/77-share-group-describe.ts';
 import {
   DescribeShareGroupOffsetsRequest,
   DescribeShareGroupOffsetsResponse,
-} from '../../src/protocol/messages/90-describe-share-group-offsets.ts';
+} from '../../src/common/protocol/messages/90-describe-share-group-offsets.ts';
 import {
   AlterShareGroupOffsetsRequest,
   AlterShareGroupOffsetsResponse,
-} from '../../src/protocol/messages/91-alter-share-group-offsets.ts';
+} from '../../src/common/protocol/messages/91-alter-share-group-offsets.ts';
 import {
   DeleteShareGroupOffsetsRequest,
   DeleteShareGroupOffsetsResponse,
-} from '../../src/protocol/messages/92-delete-share-group-offsets.ts';
-import type { Input } from '../../src/protocol/schema.ts';
+} from '../../src/common/protocol/messages/92-delete-share-group-offsets.ts';
+import type { Input } from '../../src/common/protocol/schema.ts';
 import type { WireClient } from './wire-client.ts';
 
 /** The partitions of the topics; `t` has fewer than the group has members. */

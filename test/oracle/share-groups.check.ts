@@ -1,10 +1,13 @@
 import { expect, test } from 'vitest';
-import { Errors } from '../../src/protocol/errors.ts';
+import { Errors } from '../../src/common/protocol/errors.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../src/protocol/messages/10-find-coordinator.ts';
-import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
+} from '../../src/common/protocol/messages/10-find-coordinator.ts';
+import {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from '../../src/common/protocol/messages/19-create-topics.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../support/broker-target.ts';
 import { freePort } from '../support/free-ports.ts';

@@ -1,14 +1,17 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { shareRecordSerde } from '../../src/coordinator/share-state/share-records.ts';
-import { SHARE_STATE_APIS, type ShareStateApi } from '../../src/coordinator/share-state/share-state-apis.ts';
-import { MetadataRequest, MetadataResponse } from '../../src/protocol/messages/03-metadata.ts';
+import { shareRecordSerde } from '../../src/broker/coordinator/share-state/share-records.ts';
+import {
+  SHARE_STATE_APIS,
+  type ShareStateApi,
+} from '../../src/broker/coordinator/share-state/share-state-apis.ts';
+import { MetadataRequest, MetadataResponse } from '../../src/common/protocol/messages/03-metadata.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../src/protocol/messages/10-find-coordinator.ts';
-import { batchesOf } from '../../src/record/record-batch.ts';
+} from '../../src/common/protocol/messages/10-find-coordinator.ts';
+import { batchesOf } from '../../src/common/record/record-batch.ts';
 import { createTopic } from '../clients/records.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../support/broker-target.ts';

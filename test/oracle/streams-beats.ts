@@ -1,17 +1,17 @@
 import {
   StreamsGroupHeartbeatRequest,
   StreamsGroupHeartbeatResponse,
-} from '../../src/protocol/messages/88-streams-group-heartbeat.ts';
+} from '../../src/common/protocol/messages/88-streams-group-heartbeat.ts';
 import {
   StreamsGroupDescribeRequest,
   StreamsGroupDescribeResponse,
-} from '../../src/protocol/messages/89-streams-group-describe.ts';
+} from '../../src/common/protocol/messages/89-streams-group-describe.ts';
 import {
   StreamsGroupTopologyDescriptionUpdateRequest,
   StreamsGroupTopologyDescriptionUpdateResponse,
-} from '../../src/protocol/messages/93-streams-group-topology-description-update.ts';
-import type { Input } from '../../src/protocol/schema.ts';
-import { subtopology } from '../unit/coordinator/group/streams/streams-members.ts';
+} from '../../src/common/protocol/messages/93-streams-group-topology-description-update.ts';
+import type { Input } from '../../src/common/protocol/schema.ts';
+import { subtopology } from '../unit/broker/coordinator/group/streams/streams-members.ts';
 import type { WireClient } from './wire-client.ts';
 
 const TOPOLOGY = {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../src/protocol/messages/10-find-coordinator.ts';
+} from '../../src/common/protocol/messages/10-find-coordinator.ts';
 import { createTopic } from '../clients/records.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { launchOf, type TargetName, targetName, temporaryFolder } from '../support/broker-target.ts';

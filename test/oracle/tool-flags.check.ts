@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { KAFKA_TOOL_NAMES } from '../../src/tools/frame/kafka-tool-names.ts';
+import { KAFKA_TOOL_NAMES } from '../../src/programs/tools/frame/kafka-tool-names.ts';
 import { runKafkaTool } from '../support/apache-kafka.ts';
 import type { CommandResult } from '../support/run-command.ts';
 import { runTool } from '../support/tool-runner.ts';

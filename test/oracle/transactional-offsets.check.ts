@@ -1,23 +1,35 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { OffsetCommitRequest, OffsetCommitResponse } from '../../src/protocol/messages/08-offset-commit.ts';
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/09-offset-fetch.ts';
+import {
+  OffsetCommitRequest,
+  OffsetCommitResponse,
+} from '../../src/common/protocol/messages/08-offset-commit.ts';
+import {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../src/common/protocol/messages/09-offset-fetch.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../src/protocol/messages/10-find-coordinator.ts';
-import { JoinGroupRequest, JoinGroupResponse } from '../../src/protocol/messages/11-join-group.ts';
-import { SyncGroupRequest, SyncGroupResponse } from '../../src/protocol/messages/14-sync-group.ts';
+} from '../../src/common/protocol/messages/10-find-coordinator.ts';
+import { JoinGroupRequest, JoinGroupResponse } from '../../src/common/protocol/messages/11-join-group.ts';
+import { SyncGroupRequest, SyncGroupResponse } from '../../src/common/protocol/messages/14-sync-group.ts';
 import {
   WriteTxnMarkersRequest,
   WriteTxnMarkersResponse,
-} from '../../src/protocol/messages/27-write-txn-markers.ts';
+} from '../../src/common/protocol/messages/27-write-txn-markers.ts';
 import {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
-} from '../../src/protocol/messages/28-txn-offset-commit.ts';
-import { DeleteGroupsRequest, DeleteGroupsResponse } from '../../src/protocol/messages/42-delete-groups.ts';
-import { OffsetDeleteRequest, OffsetDeleteResponse } from '../../src/protocol/messages/47-offset-delete.ts';
-import type { Input } from '../../src/protocol/schema.ts';
+} from '../../src/common/protocol/messages/28-txn-offset-commit.ts';
+import {
+  DeleteGroupsRequest,
+  DeleteGroupsResponse,
+} from '../../src/common/protocol/messages/42-delete-groups.ts';
+import {
+  OffsetDeleteRequest,
+  OffsetDeleteResponse,
+} from '../../src/common/protocol/messages/47-offset-delete.ts';
+import type { Input } from '../../src/common/protocol/schema.ts';
 import { type StartedTarget, startTarget } from '../support/broker-target.ts';
 import { Session } from './session.ts';
 import { NoAnswer, WireClient } from './wire-client.ts';

@@ -1,17 +1,17 @@
 import { connect, type Socket } from 'node:net';
-import { ByteReader } from '../../src/base/byte-reader.ts';
-import { ByteWriter } from '../../src/base/byte-writer.ts';
-import { codecOf } from '../../src/protocol/codec.ts';
+import { ByteReader } from '../../src/common/base/bytes/byte-reader.ts';
+import { ByteWriter } from '../../src/common/base/bytes/byte-writer.ts';
+import { codecOf } from '../../src/common/protocol/codec.ts';
 import {
   SaslHandshakeRequest,
   SaslHandshakeResponse,
-} from '../../src/protocol/messages/17-sasl-handshake.ts';
+} from '../../src/common/protocol/messages/17-sasl-handshake.ts';
 import {
   SaslAuthenticateRequest,
   SaslAuthenticateResponse,
-} from '../../src/protocol/messages/36-sasl-authenticate.ts';
-import type { Infer, Input, Message } from '../../src/protocol/schema.ts';
-import { PlainClient } from '../../src/security/sasl/plain.ts';
+} from '../../src/common/protocol/messages/36-sasl-authenticate.ts';
+import type { Infer, Input, Message } from '../../src/common/protocol/schema.ts';
+import { PlainClient } from '../../src/common/security/sasl/plain.ts';
 
 const API_VERSIONS = 18;
 

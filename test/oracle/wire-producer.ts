@@ -1,17 +1,17 @@
-import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
+import { ProduceRequest, ProduceResponse } from '../../src/common/protocol/messages/00-produce.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../src/protocol/messages/10-find-coordinator.ts';
+} from '../../src/common/protocol/messages/10-find-coordinator.ts';
 import {
   InitProducerIdRequest,
   InitProducerIdResponse,
-} from '../../src/protocol/messages/22-init-producer-id.ts';
+} from '../../src/common/protocol/messages/22-init-producer-id.ts';
 import {
   AddPartitionsToTxnRequest,
   AddPartitionsToTxnResponse,
-} from '../../src/protocol/messages/24-add-partitions-to-txn.ts';
-import { EndTxnRequest, EndTxnResponse } from '../../src/protocol/messages/26-end-txn.ts';
+} from '../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
+import { EndTxnRequest, EndTxnResponse } from '../../src/common/protocol/messages/26-end-txn.ts';
 import { type BatchOptions, batch } from './raw-batch.ts';
 import { WireClient } from './wire-client.ts';
 

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 const root = process.argv[2];
-/** Older releases have the module one folder higher. */
-const commandModule = ['odradek/odradek-command.js', 'odradek-command.js']
-  .map(path => join(root, 'dist/tools', path))
+/** Older releases have the module in other folders. */
+const commandModule = ['programs/tools/odradek', 'tools/odradek', 'tools']
+  .map(folder => join(root, 'dist', folder, 'odradek-command.js'))
   .find(existsSync);
 const { exit } = process;
 

@@ -1,42 +1,45 @@
 import { expect } from 'vitest';
-import { ConfigResourceType } from '../../src/metadata/config-resource.ts';
-import { errorName } from '../../src/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../src/protocol/messages/03-metadata.ts';
-import { OffsetCommitRequest, OffsetCommitResponse } from '../../src/protocol/messages/08-offset-commit.ts';
+import { ConfigResourceType } from '../../src/broker/metadata/config-resource.ts';
+import { errorName } from '../../src/common/protocol/errors.ts';
+import { MetadataRequest, MetadataResponse } from '../../src/common/protocol/messages/03-metadata.ts';
+import {
+  OffsetCommitRequest,
+  OffsetCommitResponse,
+} from '../../src/common/protocol/messages/08-offset-commit.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../src/protocol/messages/10-find-coordinator.ts';
-import { JoinGroupRequest, JoinGroupResponse } from '../../src/protocol/messages/11-join-group.ts';
-import { HeartbeatRequest, HeartbeatResponse } from '../../src/protocol/messages/12-heartbeat.ts';
-import { SyncGroupRequest, SyncGroupResponse } from '../../src/protocol/messages/14-sync-group.ts';
+} from '../../src/common/protocol/messages/10-find-coordinator.ts';
+import { JoinGroupRequest, JoinGroupResponse } from '../../src/common/protocol/messages/11-join-group.ts';
+import { HeartbeatRequest, HeartbeatResponse } from '../../src/common/protocol/messages/12-heartbeat.ts';
+import { SyncGroupRequest, SyncGroupResponse } from '../../src/common/protocol/messages/14-sync-group.ts';
 import {
   DescribeGroupsRequest,
   DescribeGroupsResponse,
-} from '../../src/protocol/messages/15-describe-groups.ts';
-import { ListGroupsRequest, ListGroupsResponse } from '../../src/protocol/messages/16-list-groups.ts';
+} from '../../src/common/protocol/messages/15-describe-groups.ts';
+import { ListGroupsRequest, ListGroupsResponse } from '../../src/common/protocol/messages/16-list-groups.ts';
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
-} from '../../src/protocol/messages/32-describe-configs.ts';
+} from '../../src/common/protocol/messages/32-describe-configs.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../src/protocol/messages/44-incremental-alter-configs.ts';
+} from '../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
-} from '../../src/protocol/messages/68-consumer-group-heartbeat.ts';
+} from '../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import {
   ConsumerGroupDescribeRequest,
   ConsumerGroupDescribeResponse,
-} from '../../src/protocol/messages/69-consumer-group-describe.ts';
-import { ShareFetchRequest, ShareFetchResponse } from '../../src/protocol/messages/78-share-fetch.ts';
+} from '../../src/common/protocol/messages/69-consumer-group-describe.ts';
+import { ShareFetchRequest, ShareFetchResponse } from '../../src/common/protocol/messages/78-share-fetch.ts';
 import {
   ShareAcknowledgeRequest,
   ShareAcknowledgeResponse,
-} from '../../src/protocol/messages/79-share-acknowledge.ts';
-import type { Input } from '../../src/protocol/schema.ts';
+} from '../../src/common/protocol/messages/79-share-acknowledge.ts';
+import type { Input } from '../../src/common/protocol/schema.ts';
 import { createTopic } from '../clients/records.ts';
 import { ShareGroup, TOPICS } from '../oracle/share-group-requests.ts';
 import { StreamsBeats } from '../oracle/streams-beats.ts';

@@ -113,7 +113,7 @@ describe('the package', { timeout: 300_000 }, () => {
         .filter(name => !name.includes('node_modules'))
         .sort();
     expect(files(fromGit)).toEqual(files(packed));
-    expect(files(packed)).toContain('dist/tools/odradek.js');
+    expect(files(packed)).toContain('dist/programs/tools/odradek.js');
     for (const folder of [packed, fromGit]) {
       const { stdout } = await run(folder, 'npx', '--no-install', 'odradek', '--version');
       expect(stdout).toBe('0.1.0\n');

@@ -3,11 +3,11 @@ import { describe, expect, test } from 'vitest';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../src/protocol/messages/44-incremental-alter-configs.ts';
+} from '../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import {
   AlterClientQuotasRequest,
   AlterClientQuotasResponse,
-} from '../../src/protocol/messages/49-alter-client-quotas.ts';
+} from '../../src/common/protocol/messages/49-alter-client-quotas.ts';
 import { createTopic } from '../clients/records.ts';
 import type { BrokerProcess } from '../support/broker-process.ts';
 import { deleteRecords } from '../support/delete-records.ts';

@@ -1,28 +1,31 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { errorName } from '../../src/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../src/protocol/messages/03-metadata.ts';
-import { DescribeAclsRequest, DescribeAclsResponse } from '../../src/protocol/messages/29-describe-acls.ts';
+import { errorName } from '../../src/common/protocol/errors.ts';
+import { MetadataRequest, MetadataResponse } from '../../src/common/protocol/messages/03-metadata.ts';
+import {
+  DescribeAclsRequest,
+  DescribeAclsResponse,
+} from '../../src/common/protocol/messages/29-describe-acls.ts';
 import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
-} from '../../src/protocol/messages/38-create-delegation-token.ts';
+} from '../../src/common/protocol/messages/38-create-delegation-token.ts';
 import {
   DescribeDelegationTokenRequest,
   DescribeDelegationTokenResponse,
-} from '../../src/protocol/messages/41-describe-delegation-token.ts';
+} from '../../src/common/protocol/messages/41-describe-delegation-token.ts';
 import {
   DescribeUserScramCredentialsRequest,
   DescribeUserScramCredentialsResponse,
-} from '../../src/protocol/messages/50-describe-user-scram-credentials.ts';
+} from '../../src/common/protocol/messages/50-describe-user-scram-credentials.ts';
 import { createTopic } from '../clients/records.ts';
 import { WireClient } from '../oracle/wire-client.ts';
 import type { BrokerOptions, BrokerProcess } from '../support/broker-process.ts';
 import { freePort } from '../support/free-ports.ts';
 import { builtRelease, GATE_RELEASES } from '../support/released-odradek.ts';
 import { runCommand } from '../support/run-command.ts';
-import type { RawClient } from '../unit/server/raw-client.ts';
-import { logInByScram } from '../unit/server/sasl-login.ts';
+import type { RawClient } from '../unit/broker/server/raw-client.ts';
+import { logInByScram } from '../unit/broker/server/sasl-login.ts';
 import { onSameDirectory } from './same-directory.ts';
 
 /* The users, ACLs and delegation tokens that a release stored still decide who logs in and who may do what. */

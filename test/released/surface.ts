@@ -1,8 +1,8 @@
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { KeyStatus } from '../../src/config/key-definition.ts';
-import type { ServedApi } from '../../src/server/network/served-api.ts';
+import type { KeyStatus } from '../../src/common/config/keys/key-definition.ts';
+import type { ServedApi } from '../../src/broker/server/network/served-api.ts';
 import { projectRoot } from '../support/project.ts';
 import { runCommand } from '../support/run-command.ts';
 
@@ -23,13 +23,26 @@ export interface Surface {
 
 /** The surface of the built checkout in `root`, from its modules and from its `--help`. */
 export async function surfaceOf(root: string): Promise<Surface> {
-  const load = (path: string) => import(pathToFileURL(join(root, 'dist', path)).href);
+  /** Older releases have some modules at `olderPath`. */
+  const load = (path: string, olderPath = path) => {
+    const file = join(root, 'dist', existsSync(join(root, 'dist', path)) ? path : olderPath);
+    return import(pathToFileURL(file).href);
+  };
   const exported: object = await load('cluster/create-cluster.js');
-  const { BROKER_KEYS }: typeof import('../../src/config/broker-keys.ts') =
-    await load('config/broker-keys.js');
-  const { TOPIC_KEYS }: typeof import('../../src/config/topic-keys.ts') = await load('config/topic-keys.js');
+  const { BROKER_KEYS }: typeof import('../../src/common/config/keys/broker-keys.ts') = await load(
+    'common/config/keys/broker-keys.js',
+    'config/broker-keys.js',
+  );
+  const { TOPIC_KEYS }: typeof import('../../src/common/config/keys/topic-keys.ts') = await load(
+    'common/config/keys/topic-keys.js',
+    'config/topic-keys.js',
+  );
   // The first release has no APIs of its own.
-  const { brokerHandlers, controllerHandlers, ownHandlers = [] } = await load('server/handlers/index.js');
+  const {
+    brokerHandlers,
+    controllerHandlers,
+    ownHandlers = [],
+  } = await load('broker/server/handlers/index.js', 'server/handlers/index.js');
   return {
     exports: Object.keys(exported).sort(),
     scripts: readdirSync(join(root, 'bin'))

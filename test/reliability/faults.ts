@@ -1,6 +1,6 @@
 import { closeSync, existsSync, openSync, readdirSync, readFileSync, renameSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { batchesOf } from '../../src/record/record-batch.ts';
+import { batchesOf } from '../../src/common/record/record-batch.ts';
 import { contentsOf, readReplica } from '../failover/replicas.ts';
 import type { ClusterNode } from '../support/cluster-process.ts';
 import { createTopic, leadersOf } from '../support/cluster-process-admin.ts';

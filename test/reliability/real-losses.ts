@@ -1,6 +1,6 @@
 import { appendFileSync, readFileSync, renameSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { batchesOf } from '../../src/record/record-batch.ts';
+import { batchesOf } from '../../src/common/record/record-batch.ts';
 import { partitionsOn, waitForEqualReplicas } from '../failover/replicas.ts';
 import { problemsIn } from '../failover/verdict.ts';
 import type { ClusterNode } from '../support/cluster-process.ts';

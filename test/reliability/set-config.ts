@@ -1,8 +1,8 @@
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../src/protocol/messages/44-incremental-alter-configs.ts';
-import { ConfigResourceType } from '../../src/metadata/config-resource.ts';
+} from '../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { ConfigResourceType } from '../../src/broker/metadata/config-resource.ts';
 import type { ClusterProcess } from '../support/cluster-process.ts';
 
 /** Sets a key of a topic, or of all brokers, through any broker that reaches the controller. */

@@ -1,5 +1,5 @@
-import { MalformedError } from '../../src/base/byte-reader.ts';
-import { batchesOf, type RecordBatch } from '../../src/record/record-batch.ts';
+import { MalformedError } from '../../src/common/base/bytes/byte-reader.ts';
+import { batchesOf, type RecordBatch } from '../../src/common/record/record-batch.ts';
 import type { SimDisk } from './sim-disk.ts';
 
 /** The whole batches at the beginning of a file: what a full disk or a loss of power has left behind them is none. */

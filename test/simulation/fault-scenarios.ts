@@ -1,7 +1,7 @@
-import type { Offset } from '../../src/base/int64.ts';
-import { type ElectionState, NO_ELECTION } from '../../src/raft/quorum-state.ts';
-import type { RaftCore } from '../../src/raft/raft-core.ts';
-import type { Partition } from '../../src/replication/partition.ts';
+import type { Offset } from '../../src/common/base/int64.ts';
+import { type ElectionState, NO_ELECTION } from '../../src/broker/raft/core/quorum-state.ts';
+import type { RaftCore } from '../../src/broker/raft/core/raft-core.ts';
+import type { Partition } from '../../src/broker/replication/partition/partition.ts';
 import { batchesIn } from './disk-batches.ts';
 import type { SimConnection } from './sim-connection.ts';
 import type { ClusterNode } from './sim-node.ts';

@@ -1,8 +1,8 @@
-import type { Offset, ProducerId } from '../../src/base/int64.ts';
-import type { TopicPartition } from '../../src/log/topic-partition.ts';
-import { InternalTopic } from '../../src/metadata/topic-name.ts';
-import { WriteTxnMarkersRequest } from '../../src/protocol/messages/27-write-txn-markers.ts';
-import type { ProducerStateEntry } from '../../src/log/producers/producer-state-entry.ts';
+import type { Offset, ProducerId } from '../../src/common/base/int64.ts';
+import type { TopicPartition } from '../../src/broker/log/topic-partition.ts';
+import { InternalTopic } from '../../src/broker/metadata/topic-name.ts';
+import { WriteTxnMarkersRequest } from '../../src/common/protocol/messages/27-write-txn-markers.ts';
+import type { ProducerStateEntry } from '../../src/broker/log/producers/producer-state-entry.ts';
 import { TRANSACTIONAL_TOPIC } from './checkers/transactions.ts';
 import { moveLeader, moveLeadersFrom, successorOf } from './move-leader.ts';
 import { bodyOf, requestsInFlight } from './requests-in-flight.ts';

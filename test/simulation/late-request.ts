@@ -1,6 +1,6 @@
-import { FetchRequest } from '../../src/protocol/messages/01-fetch.ts';
-import { ApiVersionsRequest } from '../../src/protocol/messages/18-api-versions.ts';
-import { BrokerHeartbeatRequest } from '../../src/protocol/messages/63-broker-heartbeat.ts';
+import { FetchRequest } from '../../src/common/protocol/messages/01-fetch.ts';
+import { ApiVersionsRequest } from '../../src/common/protocol/messages/18-api-versions.ts';
+import { BrokerHeartbeatRequest } from '../../src/common/protocol/messages/63-broker-heartbeat.ts';
 import { leads, moveLeader, moveLeadersFrom } from './move-leader.ts';
 import { type RequestInFlight, requestsInFlight } from './requests-in-flight.ts';
 import { PATIENCE_MS, type ScenarioSteps } from './scenario-steps.ts';

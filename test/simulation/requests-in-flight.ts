@@ -1,7 +1,7 @@
-import { ByteReader } from '../../src/base/byte-reader.ts';
-import { codecOf } from '../../src/protocol/codec.ts';
-import { RequestHeader } from '../../src/protocol/records/data.ts';
-import { type Infer, inVersions, type Message } from '../../src/protocol/schema.ts';
+import { ByteReader } from '../../src/common/base/bytes/byte-reader.ts';
+import { codecOf } from '../../src/common/protocol/codec.ts';
+import { RequestHeader } from '../../src/common/protocol/records/data.ts';
+import { type Infer, inVersions, type Message } from '../../src/common/protocol/schema.ts';
 import type { SimConnection } from './sim-connection.ts';
 import type { ClusterNode } from './sim-node.ts';
 import type { World } from './world.ts';

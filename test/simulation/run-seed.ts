@@ -1,5 +1,5 @@
-import { memoryPool } from '../../src/base/counted-memory.ts';
-import { prepareCodecs } from '../../src/compression/codecs.ts';
+import { memoryPool } from '../../src/common/base/bytes/counted-memory.ts';
+import { prepareCodecs } from '../../src/common/compression/codecs.ts';
 import { createWorkload } from './clients/workload.ts';
 import { Faults } from './faults.ts';
 import { SimRandom } from './sim-random.ts';
@@ -51,7 +51,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<S
   await prepareCodecs();
   const tiered =
     options.tiered === true ? drawTieredOptions(new SimRandom(seed, 'tiered options')) : undefined;
-  if (tiered !== undefined) await import('../../src/server/tier/broker-tier.ts');
+  if (tiered !== undefined) await import('../../src/broker/server/tier/broker-tier.ts');
   const world = new World(seed, options.world ?? tiered);
   world.scheduler.trace.listener = options.onTrace;
   const onRejection = (error: unknown): void => {

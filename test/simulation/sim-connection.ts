@@ -1,4 +1,4 @@
-import type { FileRange, Socket, SocketHandlers } from '../../src/runtime/runtime.ts';
+import type { FileRange, Socket, SocketHandlers } from '../../src/common/runtime/runtime.ts';
 import type { SimNetwork } from './sim-network.ts';
 import type { SimProcess } from './sim-process.ts';
 

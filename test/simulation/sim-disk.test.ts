@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Disk } from '../../src/runtime/runtime.ts';
-import { descriptorLimit } from '../../src/server/network/descriptor-limit.ts';
+import type { Disk } from '../../src/common/runtime/runtime.ts';
+import { descriptorLimit } from '../../src/broker/server/network/descriptor-limit.ts';
 import { SimDisk } from './sim-disk.ts';
 import { SimNetwork } from './sim-network.ts';
 import { SimProcess } from './sim-process.ts';

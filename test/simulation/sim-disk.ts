@@ -7,7 +7,7 @@ import type {
   DiskSpace,
   DiskStat,
   OpenMode,
-} from '../../src/runtime/runtime.ts';
+} from '../../src/common/runtime/runtime.ts';
 import { type DiskOperation, type Fault, MemoryDisk, type MemoryFile } from '../support/memory-disk.ts';
 import type { SimProcess } from './sim-process.ts';
 import type { SimRandom } from './sim-random.ts';

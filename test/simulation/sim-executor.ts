@@ -1,4 +1,4 @@
-import type { Disk, Executor } from '../../src/runtime/runtime.ts';
+import type { Disk, Executor } from '../../src/common/runtime/runtime.ts';
 import { runTask } from '../support/executor-tasks.ts';
 import type { SimProcess } from './sim-process.ts';
 

@@ -1,4 +1,4 @@
-import type { LogFields, Logger, LogLevel } from '../../src/base/logger.ts';
+import type { LogFields, Logger, LogLevel } from '../../src/common/base/logger.ts';
 import type { SimScheduler } from './sim-scheduler.ts';
 
 /** What every node says all the time: in the digest, and not in the few lines for people. */

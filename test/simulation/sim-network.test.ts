@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { FileRange, Runtime, Socket } from '../../src/runtime/runtime.ts';
+import type { FileRange, Runtime, Socket } from '../../src/common/runtime/runtime.ts';
 import { SimNetwork } from './sim-network.ts';
 import { SimProcess } from './sim-process.ts';
 import { SimRandom } from './sim-random.ts';

@@ -1,4 +1,4 @@
-import type { ListenOptions, Network, ServerSocket, Socket } from '../../src/runtime/runtime.ts';
+import type { ListenOptions, Network, ServerSocket, Socket } from '../../src/common/runtime/runtime.ts';
 import { type NetworkOptions, SimConnection, type SimSocket } from './sim-connection.ts';
 import type { SimProcess } from './sim-process.ts';
 import type { SimRandom } from './sim-random.ts';

@@ -1,5 +1,5 @@
-import type { Clock, Runtime, Timer, Timers } from '../../src/runtime/runtime.ts';
-import { TurnBudget } from '../../src/runtime/turn-budget.ts';
+import type { Clock, Runtime, Timer, Timers } from '../../src/common/runtime/runtime.ts';
+import { TurnBudget } from '../../src/common/runtime/turn-budget.ts';
 import { MountedDisk, type SimDisk } from './sim-disk.ts';
 import { SimExecutor } from './sim-executor.ts';
 import { ProcessNetwork, type SimNetwork } from './sim-network.ts';

@@ -1,6 +1,6 @@
-import type { KafkaConfig } from '../../src/config/kafka-config.ts';
-import type { HostAndPort } from '../../src/config/listeners.ts';
-import type { Runtime } from '../../src/runtime/runtime.ts';
+import type { KafkaConfig } from '../../src/common/config/kafka-config.ts';
+import type { HostAndPort } from '../../src/common/config/listeners.ts';
+import type { Runtime } from '../../src/common/runtime/runtime.ts';
 import type { NodeServer } from './node-server.ts';
 import type { SimDisk } from './sim-disk.ts';
 import type { SimProcess } from './sim-process.ts';

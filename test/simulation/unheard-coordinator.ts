@@ -1,4 +1,4 @@
-import { InternalTopic } from '../../src/metadata/topic-name.ts';
+import { InternalTopic } from '../../src/broker/metadata/topic-name.ts';
 import { PIPELINING_GROUP } from './clients/sim-pipeliner.ts';
 import { leads, moveLeader, successorOf } from './move-leader.ts';
 import type { ScenarioSteps } from './scenario-steps.ts';

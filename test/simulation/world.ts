@@ -1,7 +1,7 @@
-import { randomUuid, type Uuid } from '../../src/base/uuid.ts';
-import type { HostAndPort } from '../../src/config/listeners.ts';
-import type { MetadataImage } from '../../src/metadata/metadata-image.ts';
-import type { Runtime } from '../../src/runtime/runtime.ts';
+import { randomUuid, type Uuid } from '../../src/common/base/uuid.ts';
+import type { HostAndPort } from '../../src/common/config/listeners.ts';
+import type { MetadataImage } from '../../src/broker/metadata/image/metadata-image.ts';
+import type { Runtime } from '../../src/common/runtime/runtime.ts';
 import { SimDisk } from './sim-disk.ts';
 import { SimNetwork } from './sim-network.ts';
 import { BROKER_PORT, type ClusterIdentity, ClusterNode, hostOfNode, type NodeStore } from './sim-node.ts';

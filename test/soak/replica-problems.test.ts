@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
+import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
 import { disagreement, heldBy } from './replica-problems.ts';
 
 /** A replica with records of `[offset, key, value]`, one batch each. */

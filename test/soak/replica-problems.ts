@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { batchesOf } from '../../src/record/record-batch.ts';
+import { batchesOf } from '../../src/common/record/record-batch.ts';
 import { type Replica, readReplica } from '../failover/replicas.ts';
 import type { ClusterNode } from '../support/cluster-process.ts';
 import type { PartitionHistory } from './partition-history.ts';

@@ -1,17 +1,20 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ConfigResourceType } from '../../src/metadata/config-resource.ts';
-import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
+import { ConfigResourceType } from '../../src/broker/metadata/config-resource.ts';
+import {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from '../../src/common/protocol/messages/19-create-topics.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../src/protocol/messages/44-incremental-alter-configs.ts';
-import { ListGroupsRequest, ListGroupsResponse } from '../../src/protocol/messages/16-list-groups.ts';
-import { LeaveGroupRequest, LeaveGroupResponse } from '../../src/protocol/messages/13-leave-group.ts';
+} from '../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { ListGroupsRequest, ListGroupsResponse } from '../../src/common/protocol/messages/16-list-groups.ts';
+import { LeaveGroupRequest, LeaveGroupResponse } from '../../src/common/protocol/messages/13-leave-group.ts';
 import {
   ConsumerGroupDescribeRequest,
   ConsumerGroupDescribeResponse,
-} from '../../src/protocol/messages/69-consumer-group-describe.ts';
+} from '../../src/common/protocol/messages/69-consumer-group-describe.ts';
 import { BenchConnection, check, waitForCoordinators } from '../bench/bench-connection.ts';
 import { joinClassic, syncClassic } from '../bench/group-members.ts';
 import { consumerMember, type Member, settle, streamsThread } from './large-groups.ts';

@@ -3,11 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
-} from '../../src/protocol/messages/68-consumer-group-heartbeat.ts';
+} from '../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import {
   StreamsGroupHeartbeatRequest,
   StreamsGroupHeartbeatResponse,
-} from '../../src/protocol/messages/88-streams-group-heartbeat.ts';
+} from '../../src/common/protocol/messages/88-streams-group-heartbeat.ts';
 import { type BenchConnection, check, isComing } from '../bench/bench-connection.ts';
 
 /** Between two rounds of heartbeats, ms. */

@@ -1,5 +1,5 @@
-import { inVersions, type Message, parseVersions, type TypeRef } from '../../src/protocol/schema.ts';
-import { sampleRequest } from '../unit/server/sample-request.ts';
+import { inVersions, type Message, parseVersions, type TypeRef } from '../../src/common/protocol/schema.ts';
+import { sampleRequest } from '../unit/broker/server/sample-request.ts';
 
 /* A usual request names up to 50 topics of 10 partitions, or 500 groups, ACLs or users. These are ten times that. */
 export const TOPIC_COUNT = 500;

@@ -1,41 +1,47 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { Uuid } from '../../src/base/uuid.ts';
-import { CompressionType } from '../../src/compression/compression-type.ts';
-import { ConfigResourceType } from '../../src/metadata/config-resource.ts';
-import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/messages/02-list-offsets.ts';
-import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
+import type { Uuid } from '../../src/common/base/uuid.ts';
+import { CompressionType } from '../../src/common/compression/compression-type.ts';
+import { ConfigResourceType } from '../../src/broker/metadata/config-resource.ts';
+import { ProduceRequest, ProduceResponse } from '../../src/common/protocol/messages/00-produce.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../src/common/protocol/messages/02-list-offsets.ts';
+import {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from '../../src/common/protocol/messages/19-create-topics.ts';
 import {
   DeleteRecordsRequest,
   DeleteRecordsResponse,
-} from '../../src/protocol/messages/21-delete-records.ts';
+} from '../../src/common/protocol/messages/21-delete-records.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../src/protocol/messages/44-incremental-alter-configs.ts';
+} from '../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import {
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
-} from '../../src/protocol/messages/76-share-group-heartbeat.ts';
+} from '../../src/common/protocol/messages/76-share-group-heartbeat.ts';
 import {
   ShareGroupDescribeRequest,
   ShareGroupDescribeResponse,
-} from '../../src/protocol/messages/77-share-group-describe.ts';
+} from '../../src/common/protocol/messages/77-share-group-describe.ts';
 import {
   ShareAcknowledgeRequest,
   ShareAcknowledgeResponse,
-} from '../../src/protocol/messages/79-share-acknowledge.ts';
+} from '../../src/common/protocol/messages/79-share-acknowledge.ts';
 import {
   DescribeShareGroupOffsetsRequest,
   DescribeShareGroupOffsetsResponse,
-} from '../../src/protocol/messages/90-describe-share-group-offsets.ts';
-import { ShareFetchRequest, ShareFetchResponse } from '../../src/protocol/messages/78-share-fetch.ts';
-import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
-import { AcknowledgeType } from '../../src/share-delivery/record-state.ts';
+} from '../../src/common/protocol/messages/90-describe-share-group-offsets.ts';
+import { ShareFetchRequest, ShareFetchResponse } from '../../src/common/protocol/messages/78-share-fetch.ts';
+import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
+import { AcknowledgeType } from '../../src/broker/share-delivery/record-state.ts';
 import { BenchConnection, check, isComing, waitForCoordinators } from '../bench/bench-connection.ts';
 import { freePort } from '../support/free-ports.ts';
-import { scrape } from '../unit/server/metrics/scrape.ts';
+import { scrape } from '../unit/broker/server/metrics/scrape.ts';
 import { TURN_MAX_MS } from '../support/turn-bound.ts';
 import { LoopWatch } from './loop-watch.ts';
 

@@ -1,6 +1,6 @@
-import { ZERO_UUID } from '../../src/base/uuid.ts';
-import type { Errors } from '../../src/protocol/errors.ts';
-import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
+import { ZERO_UUID } from '../../src/common/base/uuid.ts';
+import type { Errors } from '../../src/common/protocol/errors.ts';
+import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
 import {
   NAME_COUNT,
   names,

@@ -2,16 +2,16 @@ import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Errors, errorName } from '../../src/protocol/errors.ts';
-import type { Input, Message } from '../../src/protocol/schema.ts';
-import { brokerHandlers, controllerHandlers, ownHandlers } from '../../src/server/handlers/index.ts';
-import type { Handler } from '../../src/server/network/served-api.ts';
+import { Errors, errorName } from '../../src/common/protocol/errors.ts';
+import type { Input, Message } from '../../src/common/protocol/schema.ts';
+import { brokerHandlers, controllerHandlers, ownHandlers } from '../../src/broker/server/handlers/index.ts';
+import type { Handler } from '../../src/broker/server/network/served-api.ts';
 import { logIn } from '../hostile/hostile-harness.ts';
 import { freePort } from '../support/free-ports.ts';
 import { TURN_MAX_MS } from '../support/turn-bound.ts';
-import { requestFrame } from '../unit/server/fake-network.ts';
-import { RawClient } from '../unit/server/raw-client.ts';
-import { errorCodes } from '../unit/server/sample-request.ts';
+import { requestFrame } from '../unit/broker/server/fake-network.ts';
+import { RawClient } from '../unit/broker/server/raw-client.ts';
+import { errorCodes } from '../unit/broker/server/sample-request.ts';
 import {
   entryCount,
   hasList,

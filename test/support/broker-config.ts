@@ -1,6 +1,6 @@
-import { loadKafkaConfig } from '../../src/config/config-loader.ts';
-import type { KafkaConfig } from '../../src/config/kafka-config.ts';
-import { parsePropertiesFile } from '../../src/config/properties-file.ts';
+import { loadKafkaConfig } from '../../src/common/config/loader/config-loader.ts';
+import type { KafkaConfig } from '../../src/common/config/kafka-config.ts';
+import { parsePropertiesFile } from '../../src/common/config/properties/properties-file.ts';
 
 /** The configuration of a node that is broker and controller, with `lines` of a properties file added. */
 export function brokerConfig(lines = ''): KafkaConfig {

@@ -1,38 +1,56 @@
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/messages/02-list-offsets.ts';
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/09-offset-fetch.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../src/common/protocol/messages/02-list-offsets.ts';
+import {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../src/common/protocol/messages/09-offset-fetch.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../src/protocol/messages/10-find-coordinator.ts';
-import { ApiVersionsRequest, ApiVersionsResponse } from '../../src/protocol/messages/18-api-versions.ts';
-import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
-import { ElectLeadersRequest, ElectLeadersResponse } from '../../src/protocol/messages/43-elect-leaders.ts';
+} from '../../src/common/protocol/messages/10-find-coordinator.ts';
+import {
+  ApiVersionsRequest,
+  ApiVersionsResponse,
+} from '../../src/common/protocol/messages/18-api-versions.ts';
+import {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from '../../src/common/protocol/messages/19-create-topics.ts';
+import {
+  ElectLeadersRequest,
+  ElectLeadersResponse,
+} from '../../src/common/protocol/messages/43-elect-leaders.ts';
 import {
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponse,
-} from '../../src/protocol/messages/45-alter-partition-reassignments.ts';
+} from '../../src/common/protocol/messages/45-alter-partition-reassignments.ts';
 import {
   ListPartitionReassignmentsRequest,
   ListPartitionReassignmentsResponse,
-} from '../../src/protocol/messages/46-list-partition-reassignments.ts';
+} from '../../src/common/protocol/messages/46-list-partition-reassignments.ts';
 import {
   DescribeQuorumRequest,
   DescribeQuorumResponse,
-} from '../../src/protocol/messages/55-describe-quorum.ts';
+} from '../../src/common/protocol/messages/55-describe-quorum.ts';
 import {
   UpdateFeaturesRequest,
   UpdateFeaturesResponse,
-} from '../../src/protocol/messages/57-update-features.ts';
-import { AddRaftVoterRequest, AddRaftVoterResponse } from '../../src/protocol/messages/80-add-raft-voter.ts';
+} from '../../src/common/protocol/messages/57-update-features.ts';
+import {
+  AddRaftVoterRequest,
+  AddRaftVoterResponse,
+} from '../../src/common/protocol/messages/80-add-raft-voter.ts';
 import {
   RemoveRaftVoterRequest,
   RemoveRaftVoterResponse,
-} from '../../src/protocol/messages/81-remove-raft-voter.ts';
+} from '../../src/common/protocol/messages/81-remove-raft-voter.ts';
 import {
   DescribeTransactionsRequest,
   DescribeTransactionsResponse,
-} from '../../src/protocol/messages/65-describe-transactions.ts';
-import type { Infer } from '../../src/protocol/schema.ts';
+} from '../../src/common/protocol/messages/65-describe-transactions.ts';
+import type { Infer } from '../../src/common/protocol/schema.ts';
 import { WireClient } from '../oracle/wire-client.ts';
 import type { ClusterNode, ClusterProcess } from './cluster-process.ts';
 

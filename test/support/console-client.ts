@@ -2,7 +2,7 @@ import * as http from 'node:http';
 import * as https from 'node:https';
 import { createInterface } from 'node:readline';
 import { buffer } from 'node:stream/consumers';
-import type { Problem, Routes } from '../../src/console/api.ts';
+import type { Problem, Routes } from '../../src/programs/console/api.ts';
 
 type With<Key extends string> = {
   [Name in keyof Routes]: Routes[Name] extends Record<Key, unknown> ? Name : never;

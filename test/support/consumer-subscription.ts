@@ -1,6 +1,6 @@
-import { ByteWriter } from '../../src/base/byte-writer.ts';
-import { codecOf } from '../../src/protocol/codec.ts';
-import { ConsumerProtocolSubscription } from '../../src/protocol/records/data.ts';
+import { ByteWriter } from '../../src/common/base/bytes/byte-writer.ts';
+import { codecOf } from '../../src/common/protocol/codec.ts';
+import { ConsumerProtocolSubscription } from '../../src/common/protocol/records/data.ts';
 
 /** The metadata with which a consumer joins a classic group, in version 0. */
 export function subscriptionTo(...topics: string[]): Buffer {

@@ -1,7 +1,7 @@
 import {
   DeleteRecordsRequest,
   DeleteRecordsResponse,
-} from '../../src/protocol/messages/21-delete-records.ts';
+} from '../../src/common/protocol/messages/21-delete-records.ts';
 import { WireClient } from '../oracle/wire-client.ts';
 
 const VERSION = 1;

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parsePropertiesFile } from '../../src/config/properties-file.ts';
+import { parsePropertiesFile } from '../../src/common/config/properties/properties-file.ts';
 import { projectRoot } from './project.ts';
 
 /** A fenced block of README.md or docs/. */

@@ -1,9 +1,9 @@
-import { CLEANER_TASK, cleanLogStep } from '../../src/log/cleaner/cleaner-task.ts';
-import { SCAN_BATCHES_TASK, scanBatches } from '../../src/log/append/batch-offloader.ts';
-import { SCAN_BATCH_TASK, scanBatch } from '../../src/log/append/large-batches.ts';
-import { READ_KEYS_TASK, readKeysOfBatch } from '../../src/share-delivery/record-keys.ts';
-import { SELECT_RECORDS_TASK, selectRecords } from '../../src/share-delivery/record-selector.ts';
-import type { Disk, ExecutorTask } from '../../src/runtime/runtime.ts';
+import { CLEANER_TASK, cleanLogStep } from '../../src/broker/log/cleaner/cleaner-task.ts';
+import { SCAN_BATCHES_TASK, scanBatches } from '../../src/broker/log/append/batch-offloader.ts';
+import { SCAN_BATCH_TASK, scanBatch } from '../../src/broker/log/append/large-batches.ts';
+import { READ_KEYS_TASK, readKeysOfBatch } from '../../src/broker/share-delivery/record-keys.ts';
+import { SELECT_RECORDS_TASK, selectRecords } from '../../src/broker/share-delivery/record-selector.ts';
+import type { Disk, ExecutorTask } from '../../src/common/runtime/runtime.ts';
 
 /** What the workers of a server know. */
 const executorTasks = new Map<string, ExecutorTask>([

@@ -7,7 +7,7 @@ import { freePorts } from './free-ports.ts';
 import { projectRoot } from './project.ts';
 import { type CommandResult, runCommand, startCommand } from './run-command.ts';
 
-const PROGRAM = join(projectRoot, 'dist/tools/odradek.js');
+const PROGRAM = join(projectRoot, 'dist/programs/tools/odradek.js');
 const POLL = { interval: 20 };
 
 /** A command that runs nodes. */

@@ -1,6 +1,6 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import type { Infer, Message } from '../../src/protocol/schema.ts';
-import { FrameDecoder } from '../../src/protocol/frame-decoder.ts';
+import type { Infer, Message } from '../../src/common/protocol/schema.ts';
+import { FrameDecoder } from '../../src/common/protocol/frame-decoder.ts';
 import { decodeAnswer } from '../oracle/wire-client.ts';
 import { freePorts } from './free-ports.ts';
 

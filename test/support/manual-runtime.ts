@@ -8,8 +8,8 @@ import type {
   Socket,
   Timer,
   Timers,
-} from '../../src/runtime/runtime.ts';
-import { TurnBudget } from '../../src/runtime/turn-budget.ts';
+} from '../../src/common/runtime/runtime.ts';
+import { TurnBudget } from '../../src/common/runtime/turn-budget.ts';
 import { runTask } from './executor-tasks.ts';
 import { MemoryDisk } from './memory-disk.ts';
 

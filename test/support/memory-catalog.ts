@@ -1,18 +1,22 @@
-import type { Uuid } from '../../src/base/uuid.ts';
-import { Errors, KafkaError } from '../../src/protocol/errors.ts';
+import type { Uuid } from '../../src/common/base/uuid.ts';
+import { Errors, KafkaError } from '../../src/common/protocol/errors.ts';
 import {
   type CatalogRecord,
   decodeCatalogRecord,
   encodeCatalogRecord,
   finishedSegmentRecords,
-} from '../../src/tiered/catalog/catalog-records.ts';
+} from '../../src/broker/tiered/catalog/catalog-records.ts';
 import type {
   PartitionDeletion,
   PartitionSegments,
   SegmentCatalog,
-} from '../../src/tiered/catalog/segment-catalog.ts';
-import { SegmentTable } from '../../src/tiered/catalog/segment-table.ts';
-import type { RemoteSegment, SegmentState, TopicIdPartition } from '../../src/tiered/remote-segment.ts';
+} from '../../src/broker/tiered/catalog/segment-catalog.ts';
+import { SegmentTable } from '../../src/broker/tiered/catalog/segment-table.ts';
+import type {
+  RemoteSegment,
+  SegmentState,
+  TopicIdPartition,
+} from '../../src/broker/tiered/remote-segment.ts';
 
 /** The catalog's records and state machine, without the topic. Several managers may share one. */
 export class MemoryCatalog implements SegmentCatalog {

@@ -7,8 +7,8 @@ import type {
   DiskSpace,
   DiskStat,
   OpenMode,
-} from '../../src/runtime/runtime.ts';
-import { LockedError } from '../../src/runtime/runtime.ts';
+} from '../../src/common/runtime/runtime.ts';
+import { LockedError } from '../../src/common/runtime/runtime.ts';
 
 const SECTOR_BYTES = 512;
 const PAGE_BYTES = 4096;

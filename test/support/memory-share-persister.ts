@@ -1,6 +1,6 @@
-import type { Int64 } from '../../src/base/int64.ts';
-import type { ShareStatePersister } from '../../src/coordinator/share-state/share-state-persister.ts';
-import { Errors } from '../../src/protocol/errors.ts';
+import type { Int64 } from '../../src/common/base/int64.ts';
+import type { ShareStatePersister } from '../../src/broker/coordinator/share-state/share-state-persister.ts';
+import { Errors } from '../../src/common/protocol/errors.ts';
 
 interface State {
   readonly stateEpoch: number;

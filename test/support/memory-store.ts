@@ -1,11 +1,11 @@
-import type { Timers } from '../../src/runtime/runtime.ts';
+import type { Timers } from '../../src/common/runtime/runtime.ts';
 import {
   type ObjectSource,
   type ObjectStore,
   type StoredObject,
   StoreError,
   type StoreFailure,
-} from '../../src/tiered/store/object-store.ts';
+} from '../../src/broker/tiered/store/object-store.ts';
 
 export type StoreOperation = 'put' | 'get' | 'readRange' | 'list' | 'remove' | 'removeAll';
 

@@ -1,19 +1,19 @@
 import { deflateRawSync, deflateSync, gzipSync } from 'node:zlib';
-import { crc32 } from '../../src/base/crc32c.ts';
-import type { CheckingCodec } from '../../src/compression/codec.ts';
-import { CompressionType } from '../../src/compression/compression-type.ts';
-import { nativeGzip } from '../../src/compression/gzip.ts';
+import { crc32 } from '../../src/common/base/bytes/crc32c.ts';
+import type { CheckingCodec } from '../../src/common/compression/codec.ts';
+import { CompressionType } from '../../src/common/compression/compression-type.ts';
+import { nativeGzip } from '../../src/common/compression/gzip.ts';
 import {
   loadCompiledLz4Blocks,
   loadPrebuiltLz4Blocks,
   portableLz4Blocks,
-} from '../../src/compression/lz4-block.ts';
-import { lz4With } from '../../src/compression/lz4-frame.ts';
-import { loadNativeSnappy, portableSnappy } from '../../src/compression/snappy.ts';
-import { xxhash32 } from '../../src/compression/xxhash32.ts';
-import { loadCompiledZstd, loadPortableZstd, nativeZstd } from '../../src/compression/zstd.ts';
-import { RECORD_BATCH_OVERHEAD } from '../../src/record/record-batch.ts';
-import { RecordBatchBuilder, writeBatchHeader } from '../../src/record/record-batch-builder.ts';
+} from '../../src/common/compression/lz4-block.ts';
+import { lz4With } from '../../src/common/compression/lz4-frame.ts';
+import { loadNativeSnappy, portableSnappy } from '../../src/common/compression/snappy.ts';
+import { xxhash32 } from '../../src/common/compression/xxhash32.ts';
+import { loadCompiledZstd, loadPortableZstd, nativeZstd } from '../../src/common/compression/zstd.ts';
+import { RECORD_BATCH_OVERHEAD } from '../../src/common/record/record-batch.ts';
+import { RecordBatchBuilder, writeBatchHeader } from '../../src/common/record/record-batch-builder.ts';
 
 /* Compressed bytes in forms that no usual client writes, built by hand. */
 

@@ -1,8 +1,8 @@
-import { CompressionType } from '../../src/compression/compression-type.ts';
-import { buildMessageSet } from '../../src/record/message-set-builder.ts';
-import { TimestampType } from '../../src/record/record.ts';
-import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
-import { storedBatchesOf } from '../../src/record/stored-batch.ts';
+import { CompressionType } from '../../src/common/compression/compression-type.ts';
+import { buildMessageSet } from '../../src/common/record/message-set-builder.ts';
+import { TimestampType } from '../../src/common/record/record.ts';
+import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
+import { storedBatchesOf } from '../../src/common/record/stored-batch.ts';
 
 const { NONE, GZIP, SNAPPY, LZ4 } = CompressionType;
 export const DAY_MS = 86_400_000;

@@ -1,4 +1,4 @@
-import { memoryPool } from '../../src/base/counted-memory.ts';
+import { memoryPool } from '../../src/common/base/bytes/counted-memory.ts';
 
 // Code that reads memory after its release then finds nonsense.
 memoryPool.overwritesFreed = true;

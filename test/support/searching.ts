@@ -1,12 +1,17 @@
-import { silentLogger } from '../../src/base/logger.ts';
-import { ClusterClient } from '../../src/client/cluster/cluster-client.ts';
-import { EARLIEST, LATEST, positionsAt } from '../../src/client/cluster/list-offsets.ts';
-import { TopicLeaders } from '../../src/client/cluster/topic-leaders.ts';
-import { consumePartitions } from '../../src/client/consumer/consume-loop.ts';
-import type { ReadRecord } from '../../src/client/consumer/fetched-records.ts';
-import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
-import type { Runtime } from '../../src/runtime/runtime.ts';
-import type { SearchEnd, SearchEvent, SearchHit, SearchStart } from '../../src/search/search-events.ts';
+import { silentLogger } from '../../src/common/base/logger.ts';
+import { ClusterClient } from '../../src/common/client/cluster/cluster-client.ts';
+import { EARLIEST, LATEST, positionsAt } from '../../src/common/client/cluster/list-offsets.ts';
+import { TopicLeaders } from '../../src/common/client/cluster/topic-leaders.ts';
+import { consumePartitions } from '../../src/common/client/consumer/consume-loop.ts';
+import type { ReadRecord } from '../../src/common/client/consumer/fetched-records.ts';
+import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
+import type { Runtime } from '../../src/common/runtime/runtime.ts';
+import type {
+  SearchEnd,
+  SearchEvent,
+  SearchHit,
+  SearchStart,
+} from '../../src/programs/search/search-events.ts';
 
 export function clientAt(bootstrap: string, runtime: Runtime = new NodeRuntime()): ClusterClient {
   const addresses = bootstrap

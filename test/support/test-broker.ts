@@ -1,18 +1,18 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Logger, silentLogger } from '../../src/base/logger.ts';
-import { randomUuid } from '../../src/base/uuid.ts';
-import { loadKafkaConfig } from '../../src/config/config-loader.ts';
-import type { KafkaConfig } from '../../src/config/kafka-config.ts';
-import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
-import type { Runtime } from '../../src/runtime/runtime.ts';
-import type { BrokerServices } from '../../src/server/broker-services.ts';
-import type { ControllerServices } from '../../src/server/controller-services.ts';
-import { KafkaRaftServer, type KafkaRaftServerOptions } from '../../src/server/kafka-raft-server.ts';
-import type { RequestInterceptor } from '../../src/server/network/request-router.ts';
-import { WORKER_TASKS } from '../../src/server/worker-tasks.ts';
-import { formatStorage } from '../../src/nodes/format/storage-formatter.ts';
+import { type Logger, silentLogger } from '../../src/common/base/logger.ts';
+import { randomUuid } from '../../src/common/base/uuid.ts';
+import { loadKafkaConfig } from '../../src/common/config/loader/config-loader.ts';
+import type { KafkaConfig } from '../../src/common/config/kafka-config.ts';
+import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
+import type { Runtime } from '../../src/common/runtime/runtime.ts';
+import type { BrokerServices } from '../../src/broker/server/broker-services.ts';
+import type { ControllerServices } from '../../src/broker/server/controller-services.ts';
+import { KafkaRaftServer, type KafkaRaftServerOptions } from '../../src/broker/server/kafka-raft-server.ts';
+import type { RequestInterceptor } from '../../src/broker/server/network/request-router.ts';
+import { WORKER_TASKS } from '../../src/broker/server/worker-tasks.ts';
+import { formatStorage } from '../../src/programs/nodes/format/storage-formatter.ts';
 
 export interface TestBrokerOptions {
   /** Keys of `server.properties` that differ from {@link DEFAULTS}. */

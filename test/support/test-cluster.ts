@@ -1,15 +1,15 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { MemoryLogger } from '../../src/base/logger.ts';
-import { randomUuid } from '../../src/base/uuid.ts';
-import { loadKafkaConfig } from '../../src/config/config-loader.ts';
-import type { KafkaConfig } from '../../src/config/kafka-config.ts';
-import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
-import { KafkaRaftServer } from '../../src/server/kafka-raft-server.ts';
-import { WORKER_TASKS } from '../../src/server/worker-tasks.ts';
-import { parseScramArgument } from '../../src/nodes/format/scram-argument.ts';
-import { formatStorage } from '../../src/nodes/format/storage-formatter.ts';
+import { MemoryLogger } from '../../src/common/base/logger.ts';
+import { randomUuid } from '../../src/common/base/uuid.ts';
+import { loadKafkaConfig } from '../../src/common/config/loader/config-loader.ts';
+import type { KafkaConfig } from '../../src/common/config/kafka-config.ts';
+import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
+import { KafkaRaftServer } from '../../src/broker/server/kafka-raft-server.ts';
+import { WORKER_TASKS } from '../../src/broker/server/worker-tasks.ts';
+import { parseScramArgument } from '../../src/programs/nodes/format/scram-argument.ts';
+import { formatStorage } from '../../src/programs/nodes/format/storage-formatter.ts';
 import { freePorts } from './free-ports.ts';
 
 const HOST = '127.0.0.1';

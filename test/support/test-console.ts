@@ -1,8 +1,8 @@
-import { parseBootstrapServers } from '../../src/client/connection/bootstrap-servers.ts';
-import { ConsoleServer } from '../../src/console/console-server.ts';
-import type { ConsoleSettings } from '../../src/console/console-settings.ts';
-import { Decoders } from '../../src/decoding/decoders.ts';
-import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
+import { parseBootstrapServers } from '../../src/common/client/connection/bootstrap-servers.ts';
+import { ConsoleServer } from '../../src/programs/console/console-server.ts';
+import type { ConsoleSettings } from '../../src/programs/console/console-settings.ts';
+import { Decoders } from '../../src/programs/decoding/decoders.ts';
+import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
 
 export interface TestConsole {
   /** Without a token and without a path. */

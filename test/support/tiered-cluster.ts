@@ -1,16 +1,16 @@
 import { readdirSync, renameSync } from 'node:fs';
 import { expect } from 'vitest';
-import { MemoryLogger, silentLogger } from '../../src/base/logger.ts';
-import { alterConfigs, ConfigType } from '../../src/client/admin/configs.ts';
-import { awaitPropagation } from '../../src/client/admin/metadata-propagation.ts';
-import { describeTopicTier, type PartitionTier } from '../../src/client/admin/tier.ts';
-import { createTopics, describeTopics } from '../../src/client/admin/topics.ts';
-import { ClusterClient } from '../../src/client/cluster/cluster-client.ts';
-import { EARLIEST, LATEST, positionsAt } from '../../src/client/cluster/list-offsets.ts';
-import { RecordReader } from '../../src/client/consumer/record-reader.ts';
-import { RecordProducer } from '../../src/client/producer/record-producer.ts';
+import { MemoryLogger, silentLogger } from '../../src/common/base/logger.ts';
+import { alterConfigs, ConfigType } from '../../src/common/client/admin/configs.ts';
+import { awaitPropagation } from '../../src/common/client/admin/metadata-propagation.ts';
+import { describeTopicTier, type PartitionTier } from '../../src/common/client/admin/tier.ts';
+import { createTopics, describeTopics } from '../../src/common/client/admin/topics.ts';
+import { ClusterClient } from '../../src/common/client/cluster/cluster-client.ts';
+import { EARLIEST, LATEST, positionsAt } from '../../src/common/client/cluster/list-offsets.ts';
+import { RecordReader } from '../../src/common/client/consumer/record-reader.ts';
+import { RecordProducer } from '../../src/common/client/producer/record-producer.ts';
 import { type Cluster, type ClusterOptions, createCluster } from '../../src/cluster/create-cluster.ts';
-import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
+import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
 
 type Configs = Readonly<Record<string, string | number | boolean | null>>;
 

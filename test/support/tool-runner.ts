@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream';
-import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
-import { runQuickly } from '../../src/tools/odradek/nouns.ts';
-import { runNamedTool } from '../../src/tools/kafka/tools.ts';
-import { type ToolContext, ToolError } from '../../src/tools/frame/tool-context.ts';
+import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
+import { runQuickly } from '../../src/programs/tools/odradek/nouns.ts';
+import { runNamedTool } from '../../src/programs/tools/kafka/tools.ts';
+import { type ToolContext, ToolError } from '../../src/programs/tools/frame/tool-context.ts';
 import type { CommandResult } from './run-command.ts';
 
 /** The surroundings of a command that runs in this process. Its output is dropped. */

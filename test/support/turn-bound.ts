@@ -1,4 +1,4 @@
-import { coreWaits } from '../../src/runtime/node/core-waits.ts';
+import { coreWaits } from '../../src/common/runtime/node/core-waits.ts';
 
 /** The bound of X9: no input holds the event loop for this long. */
 export const TURN_MAX_MS = 250;

@@ -3,10 +3,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
-import { ConfigType } from '../../src/client/admin/configs.ts';
-import { reassign } from '../../src/client/admin/reassignments.ts';
-import { listTopics } from '../../src/client/admin/topics.ts';
-import { InternalTopic } from '../../src/metadata/topic-name.ts';
+import { ConfigType } from '../../src/common/client/admin/configs.ts';
+import { reassign } from '../../src/common/client/admin/reassignments.ts';
+import { listTopics } from '../../src/common/client/admin/topics.ts';
+import { InternalTopic } from '../../src/broker/metadata/topic-name.ts';
 import { runTool } from '../support/tool-runner.ts';
 import { numbers, TieredCluster } from '../support/tiered-cluster.ts';
 

@@ -1,8 +1,14 @@
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/19-create-topics.ts';
-import { DeleteTopicsRequest, DeleteTopicsResponse } from '../../src/protocol/messages/20-delete-topics.ts';
+import {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from '../../src/common/protocol/messages/19-create-topics.ts';
+import {
+  DeleteTopicsRequest,
+  DeleteTopicsResponse,
+} from '../../src/common/protocol/messages/20-delete-topics.ts';
 import { WireProducer } from '../oracle/wire-producer.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { launchOf, temporaryFolder } from '../support/broker-target.ts';

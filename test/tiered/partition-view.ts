@@ -1,14 +1,17 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { Errors } from '../../src/protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../src/protocol/messages/01-fetch.ts';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/messages/02-list-offsets.ts';
+import { Errors } from '../../src/common/protocol/errors.ts';
+import { FetchRequest, FetchResponse } from '../../src/common/protocol/messages/01-fetch.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../src/common/protocol/messages/02-list-offsets.ts';
 import {
   DescribeProducersRequest,
   DescribeProducersResponse,
-} from '../../src/protocol/messages/61-describe-producers.ts';
-import { batchesOf } from '../../src/record/record-batch.ts';
+} from '../../src/common/protocol/messages/61-describe-producers.ts';
+import { batchesOf } from '../../src/common/record/record-batch.ts';
 import { WireClient } from '../oracle/wire-client.ts';
 import type { BrokerProcess } from '../support/broker-process.ts';
 

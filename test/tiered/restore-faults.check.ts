@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
-import { createTopics } from '../../src/client/admin/topics.ts';
-import type { ClusterClient } from '../../src/client/cluster/cluster-client.ts';
-import { commitOffsets, committedOffsets } from '../../src/client/cluster/group-offsets.ts';
-import { RecordProducer } from '../../src/client/producer/record-producer.ts';
+import { createTopics } from '../../src/common/client/admin/topics.ts';
+import type { ClusterClient } from '../../src/common/client/cluster/cluster-client.ts';
+import { commitOffsets, committedOffsets } from '../../src/common/client/cluster/group-offsets.ts';
+import { RecordProducer } from '../../src/common/client/producer/record-producer.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { projectRoot } from '../support/project.ts';
 import {

@@ -3,21 +3,21 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, expect, test } from 'vitest';
-import { createTopics, listPartitions } from '../../src/client/admin/topics.ts';
-import { type ClusterClient, topLevel } from '../../src/client/cluster/cluster-client.ts';
+import { createTopics, listPartitions } from '../../src/common/client/admin/topics.ts';
+import { type ClusterClient, topLevel } from '../../src/common/client/cluster/cluster-client.ts';
 import {
   askCoordinator,
   CoordinatorKind,
   takeTransactionalId,
-} from '../../src/client/cluster/coordinator.ts';
-import { committedOffsets } from '../../src/client/cluster/group-offsets.ts';
-import { LATEST, positionsAt } from '../../src/client/cluster/list-offsets.ts';
-import { TopicLeaders } from '../../src/client/cluster/topic-leaders.ts';
-import { RecordProducer } from '../../src/client/producer/record-producer.ts';
-import { Errors, isRetriable } from '../../src/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/00-produce.ts';
-import { EndTxnRequest, EndTxnResponse } from '../../src/protocol/messages/26-end-txn.ts';
-import { RecordBatchBuilder } from '../../src/record/record-batch-builder.ts';
+} from '../../src/common/client/cluster/coordinator.ts';
+import { committedOffsets } from '../../src/common/client/cluster/group-offsets.ts';
+import { LATEST, positionsAt } from '../../src/common/client/cluster/list-offsets.ts';
+import { TopicLeaders } from '../../src/common/client/cluster/topic-leaders.ts';
+import { RecordProducer } from '../../src/common/client/producer/record-producer.ts';
+import { Errors, isRetriable } from '../../src/common/protocol/errors.ts';
+import { ProduceRequest, ProduceResponse } from '../../src/common/protocol/messages/00-produce.ts';
+import { EndTxnRequest, EndTxnResponse } from '../../src/common/protocol/messages/26-end-txn.ts';
+import { RecordBatchBuilder } from '../../src/common/record/record-batch-builder.ts';
 import { ClusterProcess, combinedNodes } from '../support/cluster-process.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { projectRoot } from '../support/project.ts';

@@ -3,15 +3,15 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { NodeRuntime } from '../../src/runtime/node/node-runtime.ts';
-import type { Runtime } from '../../src/runtime/runtime.ts';
-import { WORKER_TASKS } from '../../src/server/worker-tasks.ts';
-import { S3Store } from '../../src/tiered/store/s3-store.ts';
-import { checkStore } from '../../src/tiered/store/store-check.ts';
+import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
+import type { Runtime } from '../../src/common/runtime/runtime.ts';
+import { WORKER_TASKS } from '../../src/broker/server/worker-tasks.ts';
+import { S3Store } from '../../src/broker/tiered/store/s3-store.ts';
+import { checkStore } from '../../src/broker/tiered/store/store-check.ts';
 import { startTarget, temporaryFolder } from '../support/broker-target.ts';
 import { createTopicsWithLeaders } from '../support/kafkajs-topics.ts';
 import { READER_KEY_ID, S3Server } from '../support/s3-servers.ts';
-import { CHECK, s3ConfigWith, testStoreContract } from '../unit/tiered/store/store-contract.ts';
+import { CHECK, s3ConfigWith, testStoreContract } from '../unit/broker/tiered/store/store-contract.ts';
 
 /* The S3 store against two real servers, which differ from each other and from Amazon's in their details. */
 

@@ -1,15 +1,15 @@
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
-} from '../../../src/protocol/messages/32-describe-configs.ts';
+} from '../../../src/common/protocol/messages/32-describe-configs.ts';
 import {
   AlterConfigsRequest,
   AlterConfigsResponse,
-} from '../../../src/protocol/messages/33-alter-configs.ts';
+} from '../../../src/common/protocol/messages/33-alter-configs.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../../src/protocol/messages/44-incremental-alter-configs.ts';
+} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { untilPublished } from '../published.ts';
 import type { DifferentialCase, Session } from '../session.ts';
 import { OWN_GROUP_KEYS } from '../../support/own-keys.ts';

@@ -1,14 +1,17 @@
-import { FetchRequest, FetchResponse } from '../../../src/protocol/messages/01-fetch.ts';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../../src/protocol/messages/02-list-offsets.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/protocol/messages/00-produce.ts';
+import { FetchRequest, FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
 import {
   InitProducerIdRequest,
   InitProducerIdResponse,
-} from '../../../src/protocol/messages/22-init-producer-id.ts';
+} from '../../../src/common/protocol/messages/22-init-producer-id.ts';
 import {
   OffsetForLeaderEpochRequest,
   OffsetForLeaderEpochResponse,
-} from '../../../src/protocol/messages/23-offset-for-leader-epoch.ts';
+} from '../../../src/common/protocol/messages/23-offset-for-leader-epoch.ts';
 import { BATCH_TIME, batch, oldMessage } from '../raw-batch.ts';
 import type { DifferentialCase, Session } from '../session.ts';
 

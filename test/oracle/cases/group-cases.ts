@@ -1,30 +1,39 @@
 import {
   OffsetCommitRequest,
   OffsetCommitResponse,
-} from '../../../src/protocol/messages/08-offset-commit.ts';
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../../src/protocol/messages/09-offset-fetch.ts';
+} from '../../../src/common/protocol/messages/08-offset-commit.ts';
+import {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../../src/common/protocol/messages/09-offset-fetch.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../../src/protocol/messages/10-find-coordinator.ts';
-import { JoinGroupRequest, JoinGroupResponse } from '../../../src/protocol/messages/11-join-group.ts';
-import { HeartbeatRequest, HeartbeatResponse } from '../../../src/protocol/messages/12-heartbeat.ts';
-import { LeaveGroupRequest, LeaveGroupResponse } from '../../../src/protocol/messages/13-leave-group.ts';
-import { SyncGroupRequest, SyncGroupResponse } from '../../../src/protocol/messages/14-sync-group.ts';
+} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { JoinGroupRequest, JoinGroupResponse } from '../../../src/common/protocol/messages/11-join-group.ts';
+import { HeartbeatRequest, HeartbeatResponse } from '../../../src/common/protocol/messages/12-heartbeat.ts';
+import {
+  LeaveGroupRequest,
+  LeaveGroupResponse,
+} from '../../../src/common/protocol/messages/13-leave-group.ts';
+import { SyncGroupRequest, SyncGroupResponse } from '../../../src/common/protocol/messages/14-sync-group.ts';
 import {
   DescribeGroupsRequest,
   DescribeGroupsResponse,
-} from '../../../src/protocol/messages/15-describe-groups.ts';
-import { ListGroupsRequest, ListGroupsResponse } from '../../../src/protocol/messages/16-list-groups.ts';
+} from '../../../src/common/protocol/messages/15-describe-groups.ts';
+import {
+  ListGroupsRequest,
+  ListGroupsResponse,
+} from '../../../src/common/protocol/messages/16-list-groups.ts';
 import {
   DeleteGroupsRequest,
   DeleteGroupsResponse,
-} from '../../../src/protocol/messages/42-delete-groups.ts';
+} from '../../../src/common/protocol/messages/42-delete-groups.ts';
 import {
   OffsetDeleteRequest,
   OffsetDeleteResponse,
-} from '../../../src/protocol/messages/47-offset-delete.ts';
-import type { Input, Message } from '../../../src/protocol/schema.ts';
+} from '../../../src/common/protocol/messages/47-offset-delete.ts';
+import type { Input, Message } from '../../../src/common/protocol/schema.ts';
 import type { DifferentialCase, Session } from '../session.ts';
 
 /** The versions by which a case prepares a group before it asks what it is about. */

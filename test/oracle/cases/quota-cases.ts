@@ -1,21 +1,21 @@
-import { ProduceRequest, ProduceResponse } from '../../../src/protocol/messages/00-produce.ts';
-import { FetchRequest, FetchResponse } from '../../../src/protocol/messages/01-fetch.ts';
+import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
+import { FetchRequest, FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
 import {
   CreateTopicsRequest,
   CreateTopicsResponse,
-} from '../../../src/protocol/messages/19-create-topics.ts';
+} from '../../../src/common/protocol/messages/19-create-topics.ts';
 import {
   DescribeClientQuotasRequest,
   DescribeClientQuotasResponse,
-} from '../../../src/protocol/messages/48-describe-client-quotas.ts';
+} from '../../../src/common/protocol/messages/48-describe-client-quotas.ts';
 import {
   AlterClientQuotasRequest,
   AlterClientQuotasResponse,
-} from '../../../src/protocol/messages/49-alter-client-quotas.ts';
+} from '../../../src/common/protocol/messages/49-alter-client-quotas.ts';
 import {
   DescribeUserScramCredentialsRequest,
   DescribeUserScramCredentialsResponse,
-} from '../../../src/protocol/messages/50-describe-user-scram-credentials.ts';
+} from '../../../src/common/protocol/messages/50-describe-user-scram-credentials.ts';
 import { batch } from '../raw-batch.ts';
 import { untilPublished } from '../published.ts';
 import type { DifferentialCase, Session } from '../session.ts';

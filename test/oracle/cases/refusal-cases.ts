@@ -1,34 +1,40 @@
 import {
   SaslHandshakeRequest,
   SaslHandshakeResponse,
-} from '../../../src/protocol/messages/17-sasl-handshake.ts';
+} from '../../../src/common/protocol/messages/17-sasl-handshake.ts';
 import {
   DescribeAclsRequest,
   DescribeAclsResponse,
-} from '../../../src/protocol/messages/29-describe-acls.ts';
-import { CreateAclsRequest, CreateAclsResponse } from '../../../src/protocol/messages/30-create-acls.ts';
-import { DeleteAclsRequest, DeleteAclsResponse } from '../../../src/protocol/messages/31-delete-acls.ts';
+} from '../../../src/common/protocol/messages/29-describe-acls.ts';
+import {
+  CreateAclsRequest,
+  CreateAclsResponse,
+} from '../../../src/common/protocol/messages/30-create-acls.ts';
+import {
+  DeleteAclsRequest,
+  DeleteAclsResponse,
+} from '../../../src/common/protocol/messages/31-delete-acls.ts';
 import {
   SaslAuthenticateRequest,
   SaslAuthenticateResponse,
-} from '../../../src/protocol/messages/36-sasl-authenticate.ts';
+} from '../../../src/common/protocol/messages/36-sasl-authenticate.ts';
 import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
-} from '../../../src/protocol/messages/38-create-delegation-token.ts';
+} from '../../../src/common/protocol/messages/38-create-delegation-token.ts';
 import {
   RenewDelegationTokenRequest,
   RenewDelegationTokenResponse,
-} from '../../../src/protocol/messages/39-renew-delegation-token.ts';
+} from '../../../src/common/protocol/messages/39-renew-delegation-token.ts';
 import {
   ExpireDelegationTokenRequest,
   ExpireDelegationTokenResponse,
-} from '../../../src/protocol/messages/40-expire-delegation-token.ts';
+} from '../../../src/common/protocol/messages/40-expire-delegation-token.ts';
 import {
   DescribeDelegationTokenRequest,
   DescribeDelegationTokenResponse,
-} from '../../../src/protocol/messages/41-describe-delegation-token.ts';
-import type { Input, Message } from '../../../src/protocol/schema.ts';
+} from '../../../src/common/protocol/messages/41-describe-delegation-token.ts';
+import type { Input, Message } from '../../../src/common/protocol/schema.ts';
 import type { DifferentialCase } from '../session.ts';
 
 /** The numbers of `ResourceType`, `AclOperation` and `AclPermissionType`. */

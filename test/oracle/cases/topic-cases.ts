@@ -1,46 +1,49 @@
-import { MetadataRequest, MetadataResponse } from '../../../src/protocol/messages/03-metadata.ts';
-import { ApiVersionsRequest, ApiVersionsResponse } from '../../../src/protocol/messages/18-api-versions.ts';
+import { MetadataRequest, MetadataResponse } from '../../../src/common/protocol/messages/03-metadata.ts';
+import {
+  ApiVersionsRequest,
+  ApiVersionsResponse,
+} from '../../../src/common/protocol/messages/18-api-versions.ts';
 import {
   CreateTopicsRequest,
   CreateTopicsResponse,
-} from '../../../src/protocol/messages/19-create-topics.ts';
+} from '../../../src/common/protocol/messages/19-create-topics.ts';
 import {
   DeleteTopicsRequest,
   DeleteTopicsResponse,
-} from '../../../src/protocol/messages/20-delete-topics.ts';
+} from '../../../src/common/protocol/messages/20-delete-topics.ts';
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
-} from '../../../src/protocol/messages/32-describe-configs.ts';
+} from '../../../src/common/protocol/messages/32-describe-configs.ts';
 import {
   AlterConfigsRequest,
   AlterConfigsResponse,
-} from '../../../src/protocol/messages/33-alter-configs.ts';
+} from '../../../src/common/protocol/messages/33-alter-configs.ts';
 import {
   DescribeLogDirsRequest,
   DescribeLogDirsResponse,
-} from '../../../src/protocol/messages/35-describe-log-dirs.ts';
+} from '../../../src/common/protocol/messages/35-describe-log-dirs.ts';
 import {
   CreatePartitionsRequest,
   CreatePartitionsResponse,
-} from '../../../src/protocol/messages/37-create-partitions.ts';
+} from '../../../src/common/protocol/messages/37-create-partitions.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../../src/protocol/messages/44-incremental-alter-configs.ts';
+} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import {
   DescribeClusterRequest,
   DescribeClusterResponse,
-} from '../../../src/protocol/messages/60-describe-cluster.ts';
+} from '../../../src/common/protocol/messages/60-describe-cluster.ts';
 import {
   ListConfigResourcesRequest,
   ListConfigResourcesResponse,
-} from '../../../src/protocol/messages/74-list-config-resources.ts';
+} from '../../../src/common/protocol/messages/74-list-config-resources.ts';
 import {
   DescribeTopicPartitionsRequest,
   DescribeTopicPartitionsResponse,
-} from '../../../src/protocol/messages/75-describe-topic-partitions.ts';
-import type { Input } from '../../../src/protocol/schema.ts';
+} from '../../../src/common/protocol/messages/75-describe-topic-partitions.ts';
+import type { Input } from '../../../src/common/protocol/schema.ts';
 import type { DifferentialCase, Session } from '../session.ts';
 
 const UNKNOWN_ID = 'QUJDREVGR0hJSktMTU5PUA';

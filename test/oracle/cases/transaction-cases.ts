@@ -1,13 +1,13 @@
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../../src/protocol/messages/10-find-coordinator.ts';
-import { InitProducerIdRequest } from '../../../src/protocol/messages/22-init-producer-id.ts';
-import { AddPartitionsToTxnRequest } from '../../../src/protocol/messages/24-add-partitions-to-txn.ts';
-import { AddOffsetsToTxnRequest } from '../../../src/protocol/messages/25-add-offsets-to-txn.ts';
-import { EndTxnRequest } from '../../../src/protocol/messages/26-end-txn.ts';
-import { DescribeTransactionsRequest } from '../../../src/protocol/messages/65-describe-transactions.ts';
-import { ListTransactionsRequest } from '../../../src/protocol/messages/66-list-transactions.ts';
+} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
+import { InitProducerIdRequest } from '../../../src/common/protocol/messages/22-init-producer-id.ts';
+import { AddPartitionsToTxnRequest } from '../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
+import { AddOffsetsToTxnRequest } from '../../../src/common/protocol/messages/25-add-offsets-to-txn.ts';
+import { EndTxnRequest } from '../../../src/common/protocol/messages/26-end-txn.ts';
+import { DescribeTransactionsRequest } from '../../../src/common/protocol/messages/65-describe-transactions.ts';
+import { ListTransactionsRequest } from '../../../src/common/protocol/messages/66-list-transactions.ts';
 import type { DifferentialCase } from '../session.ts';
 import { after, NOBODY, type Producer, STRANGER_ID, Transactions } from './transactions.ts';
 

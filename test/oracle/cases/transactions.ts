@@ -1,49 +1,55 @@
-import { ProduceRequest, ProduceResponse } from '../../../src/protocol/messages/00-produce.ts';
-import { FetchRequest, FetchResponse } from '../../../src/protocol/messages/01-fetch.ts';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../../src/protocol/messages/02-list-offsets.ts';
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../../src/protocol/messages/09-offset-fetch.ts';
+import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
+import { FetchRequest, FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../../src/common/protocol/messages/09-offset-fetch.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../../src/protocol/messages/10-find-coordinator.ts';
+} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import {
   DeleteRecordsRequest,
   DeleteRecordsResponse,
-} from '../../../src/protocol/messages/21-delete-records.ts';
+} from '../../../src/common/protocol/messages/21-delete-records.ts';
 import {
   InitProducerIdRequest,
   InitProducerIdResponse,
-} from '../../../src/protocol/messages/22-init-producer-id.ts';
+} from '../../../src/common/protocol/messages/22-init-producer-id.ts';
 import {
   AddPartitionsToTxnRequest,
   AddPartitionsToTxnResponse,
-} from '../../../src/protocol/messages/24-add-partitions-to-txn.ts';
+} from '../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
 import {
   AddOffsetsToTxnRequest,
   AddOffsetsToTxnResponse,
-} from '../../../src/protocol/messages/25-add-offsets-to-txn.ts';
-import { EndTxnRequest, EndTxnResponse } from '../../../src/protocol/messages/26-end-txn.ts';
+} from '../../../src/common/protocol/messages/25-add-offsets-to-txn.ts';
+import { EndTxnRequest, EndTxnResponse } from '../../../src/common/protocol/messages/26-end-txn.ts';
 import {
   WriteTxnMarkersRequest,
   WriteTxnMarkersResponse,
-} from '../../../src/protocol/messages/27-write-txn-markers.ts';
+} from '../../../src/common/protocol/messages/27-write-txn-markers.ts';
 import {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
-} from '../../../src/protocol/messages/28-txn-offset-commit.ts';
+} from '../../../src/common/protocol/messages/28-txn-offset-commit.ts';
 import {
   DescribeProducersRequest,
   DescribeProducersResponse,
-} from '../../../src/protocol/messages/61-describe-producers.ts';
+} from '../../../src/common/protocol/messages/61-describe-producers.ts';
 import {
   DescribeTransactionsRequest,
   DescribeTransactionsResponse,
-} from '../../../src/protocol/messages/65-describe-transactions.ts';
+} from '../../../src/common/protocol/messages/65-describe-transactions.ts';
 import {
   ListTransactionsRequest,
   ListTransactionsResponse,
-} from '../../../src/protocol/messages/66-list-transactions.ts';
-import type { Infer, Input, Message } from '../../../src/protocol/schema.ts';
+} from '../../../src/common/protocol/messages/66-list-transactions.ts';
+import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
 import { type BatchOptions, batch } from '../raw-batch.ts';
 import type { Session } from '../session.ts';
 

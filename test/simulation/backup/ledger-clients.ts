@@ -1,41 +1,41 @@
-import type { Int64 } from '../../../src/base/int64.ts';
-import { Errors } from '../../../src/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/protocol/messages/00-produce.ts';
+import type { Int64 } from '../../../src/common/base/int64.ts';
+import { Errors } from '../../../src/common/protocol/errors.ts';
+import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
 import {
   OffsetCommitRequest,
   OffsetCommitResponse,
-} from '../../../src/protocol/messages/08-offset-commit.ts';
+} from '../../../src/common/protocol/messages/08-offset-commit.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../../src/protocol/messages/10-find-coordinator.ts';
+} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import {
   DeleteTopicsRequest,
   DeleteTopicsResponse,
-} from '../../../src/protocol/messages/20-delete-topics.ts';
+} from '../../../src/common/protocol/messages/20-delete-topics.ts';
 import {
   DeleteRecordsRequest,
   DeleteRecordsResponse,
-} from '../../../src/protocol/messages/21-delete-records.ts';
+} from '../../../src/common/protocol/messages/21-delete-records.ts';
 import {
   InitProducerIdRequest,
   InitProducerIdResponse,
-} from '../../../src/protocol/messages/22-init-producer-id.ts';
+} from '../../../src/common/protocol/messages/22-init-producer-id.ts';
 import {
   AddPartitionsToTxnRequest,
   AddPartitionsToTxnResponse,
-} from '../../../src/protocol/messages/24-add-partitions-to-txn.ts';
+} from '../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
 import {
   AddOffsetsToTxnRequest,
   AddOffsetsToTxnResponse,
-} from '../../../src/protocol/messages/25-add-offsets-to-txn.ts';
-import { EndTxnRequest, EndTxnResponse } from '../../../src/protocol/messages/26-end-txn.ts';
+} from '../../../src/common/protocol/messages/25-add-offsets-to-txn.ts';
+import { EndTxnRequest, EndTxnResponse } from '../../../src/common/protocol/messages/26-end-txn.ts';
 import {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
-} from '../../../src/protocol/messages/28-txn-offset-commit.ts';
-import type { Infer, Input, Message } from '../../../src/protocol/schema.ts';
-import { RecordBatchBuilder } from '../../../src/record/record-batch-builder.ts';
+} from '../../../src/common/protocol/messages/28-txn-offset-commit.ts';
+import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
+import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { type ClusterClient, type KnownPartition, NO_BROKER } from '../clients/cluster-client.ts';
 import { createTopic, ifAnswered, TIMEOUT_MS } from '../clients/plain-requests.ts';
 import type { Api } from '../clients/protocol-connection.ts';

@@ -1,4 +1,4 @@
-import type { Uuid } from '../../../src/base/uuid.ts';
+import type { Uuid } from '../../../src/common/base/uuid.ts';
 
 /*
  * The ledger of a cluster has what its clients have sent, and what they were told. Nothing in it comes from a broker's

@@ -1,13 +1,13 @@
-import { ToolError } from '../../../src/base/tool-error.ts';
-import type { Runtime } from '../../../src/runtime/runtime.ts';
-import { commandNamed, quickArguments } from '../../../src/tools/frame/command.ts';
-import { CLUSTER_COMMANDS } from '../../../src/tools/odradek/cluster/cluster-commands.ts';
+import { ToolError } from '../../../src/common/base/tool-error.ts';
+import type { Runtime } from '../../../src/common/runtime/runtime.ts';
+import { commandNamed, quickArguments } from '../../../src/programs/tools/frame/command.ts';
+import { CLUSTER_COMMANDS } from '../../../src/programs/tools/odradek/cluster/cluster-commands.ts';
 import type { World } from '../world.ts';
 // The commands import these modules when they need them. Virtual time would run on during a real import.
-import '../../../src/client/admin/metadata-propagation.ts';
-import '../../../src/server/tier/broker-tier.ts';
-import '../../../src/tools/odradek/cluster/restore.ts';
-import '../../../src/tools/odradek/cluster/take-over.ts';
+import '../../../src/common/client/admin/metadata-propagation.ts';
+import '../../../src/broker/server/tier/broker-tier.ts';
+import '../../../src/programs/tools/odradek/cluster/restore.ts';
+import '../../../src/programs/tools/odradek/cluster/take-over.ts';
 
 const CONFIGS = '/etc/odradek';
 

@@ -1,8 +1,14 @@
-import { Errors, errorName } from '../../../src/protocol/errors.ts';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../../src/protocol/messages/02-list-offsets.ts';
-import { MetadataRequest, MetadataResponse } from '../../../src/protocol/messages/03-metadata.ts';
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../../src/protocol/messages/09-offset-fetch.ts';
-import { batchesOf } from '../../../src/record/record-batch.ts';
+import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { MetadataRequest, MetadataResponse } from '../../../src/common/protocol/messages/03-metadata.ts';
+import {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../../src/common/protocol/messages/09-offset-fetch.ts';
+import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import { type ClusterClient, type KnownPartition, NO_BROKER } from '../clients/cluster-client.ts';
 import { committedRecords, fetchCommitted } from '../clients/committed-fetch.ts';
 import { findCoordinator } from '../clients/group-requests.ts';

@@ -1,5 +1,5 @@
-import { copySizes } from '../../../src/backup/partition-copier.ts';
-import { prepareCodecs } from '../../../src/compression/codecs.ts';
+import { copySizes } from '../../../src/broker/backup/copy/partition-copier.ts';
+import { prepareCodecs } from '../../../src/common/compression/codecs.ts';
 import type { RunOptions, SeedResult } from '../run-seed.ts';
 import type { Violation } from '../simulation-types.ts';
 import { ClusterLife, switchOff } from './cluster-life.ts';

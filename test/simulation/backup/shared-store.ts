@@ -1,5 +1,5 @@
-import type { Disk, Runtime } from '../../../src/runtime/runtime.ts';
-import type { StoreRuntime } from '../../../src/tiered/layout/open-segment-store.ts';
+import type { Disk, Runtime } from '../../../src/common/runtime/runtime.ts';
+import type { StoreRuntime } from '../../../src/broker/tiered/layout/open-segment-store.ts';
 import { MemoryStore, type StoreFault } from '../../support/memory-store.ts';
 import { MountedDisk, SimDisk } from '../sim-disk.ts';
 import type { NodeStore } from '../sim-node.ts';

@@ -1,4 +1,4 @@
-import { add64, max64, type Offset, sub64 } from '../../../src/base/int64.ts';
+import { add64, max64, type Offset, sub64 } from '../../../src/common/base/int64.ts';
 import { type CheckOptions, type Checker, Findings, type Violation } from './checker.ts';
 import type { FinalState } from './final-state.ts';
 import type { History, PartitionKey, RecordedOf } from './history.ts';

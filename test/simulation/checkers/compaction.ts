@@ -1,5 +1,5 @@
-import { add64, type Offset } from '../../../src/base/int64.ts';
-import { InternalTopic } from '../../../src/metadata/topic-name.ts';
+import { add64, type Offset } from '../../../src/common/base/int64.ts';
+import { InternalTopic } from '../../../src/broker/metadata/topic-name.ts';
 import { type Checker, Findings } from './checker.ts';
 import type { ReplicaAtRest } from './final-state.ts';
 import type { History, KeyedRecord, PartitionKey } from './history.ts';

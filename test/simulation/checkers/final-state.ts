@@ -1,4 +1,4 @@
-import type { Int64, Offset } from '../../../src/base/int64.ts';
+import type { Int64, Offset } from '../../../src/common/base/int64.ts';
 import type { PartitionKey } from './history.ts';
 
 export interface TransactionMarkerAtRest {

@@ -1,4 +1,4 @@
-import type { Offset } from '../../../src/base/int64.ts';
+import type { Offset } from '../../../src/common/base/int64.ts';
 import type { CheckOptions, Checker } from './checker.ts';
 import type { BatchAtRest, FinalState, PartitionAtRest, ReplicaAtRest } from './final-state.ts';
 import { type AdminCall, History, type PartitionKey, type PollEvent, type PositionEvent } from './history.ts';

@@ -1,5 +1,5 @@
-import type { Int64, Offset } from '../../../src/base/int64.ts';
-import type { Uuid } from '../../../src/base/uuid.ts';
+import type { Int64, Offset } from '../../../src/common/base/int64.ts';
+import type { Uuid } from '../../../src/common/base/uuid.ts';
 import type { History as SimHistory } from '../simulation-types.ts';
 
 /** `<topic id>:<partition>`: a topic that is deleted and created again has other partitions. */

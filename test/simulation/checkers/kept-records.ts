@@ -1,4 +1,4 @@
-import { max64, type Offset } from '../../../src/base/int64.ts';
+import { max64, type Offset } from '../../../src/common/base/int64.ts';
 import type { Findings } from './checker.ts';
 import type { PartitionKey } from './history.ts';
 

@@ -1,4 +1,4 @@
-import type { Offset } from '../../../src/base/int64.ts';
+import type { Offset } from '../../../src/common/base/int64.ts';
 import type { Findings } from './checker.ts';
 import type { PartitionKey } from './history.ts';
 import type { ControlledPartition } from './partition-changes.ts';

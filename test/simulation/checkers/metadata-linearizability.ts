@@ -1,4 +1,4 @@
-import type { Uuid } from '../../../src/base/uuid.ts';
+import type { Uuid } from '../../../src/common/base/uuid.ts';
 import { type Checker, type CheckOptions, Findings } from './checker.ts';
 import type { FinalState } from './final-state.ts';
 import type { AdminCall, History, RecordedOf } from './history.ts';

@@ -1,4 +1,4 @@
-import type { Offset } from '../../../src/base/int64.ts';
+import type { Offset } from '../../../src/common/base/int64.ts';
 import { type Checker, Findings } from './checker.ts';
 import type { BurstStep } from './history.ts';
 

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
-import type { Offset } from '../../../src/base/int64.ts';
-import { PARTITION_METADATA } from '../../../src/log/log-file-names.ts';
-import { PartitionMetadataFile } from '../../../src/log/directories/partition-metadata-file.ts';
-import type { MetadataImage } from '../../../src/metadata/metadata-image.ts';
-import { batchesOf, type RecordBatch } from '../../../src/record/record-batch.ts';
+import type { Offset } from '../../../src/common/base/int64.ts';
+import { PARTITION_METADATA } from '../../../src/broker/log/log-file-names.ts';
+import { PartitionMetadataFile } from '../../../src/broker/log/directories/partition-metadata-file.ts';
+import type { MetadataImage } from '../../../src/broker/metadata/image/metadata-image.ts';
+import { batchesOf, type RecordBatch } from '../../../src/common/record/record-batch.ts';
 import type { SimNode, WorldView } from '../simulation-types.ts';
 import type {
   BatchAtRest,

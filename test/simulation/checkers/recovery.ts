@@ -1,8 +1,8 @@
-import type { Offset, Timestamp } from '../../../src/base/int64.ts';
-import { offsetByTimestamp } from '../../../src/log/read/log-offset-lookup.ts';
-import { runNow } from '../../../src/log/segment/read-steps.ts';
-import type { UnifiedLog } from '../../../src/log/unified-log.ts';
-import { batchesOf } from '../../../src/record/record-batch.ts';
+import type { Offset, Timestamp } from '../../../src/common/base/int64.ts';
+import { offsetByTimestamp } from '../../../src/broker/log/read/log-offset-lookup.ts';
+import { runNow } from '../../../src/broker/log/segment/read-steps.ts';
+import type { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
+import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import type { WorldView } from '../simulation-types.ts';
 import { Findings, type Violation } from './checker.ts';
 import { isCompacted } from './compaction.ts';

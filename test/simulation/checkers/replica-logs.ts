@@ -1,5 +1,5 @@
-import { add64, type Offset, sub64 } from '../../../src/base/int64.ts';
-import { incrementSequence } from '../../../src/record/record.ts';
+import { add64, type Offset, sub64 } from '../../../src/common/base/int64.ts';
+import { incrementSequence } from '../../../src/common/record/record.ts';
 import { type Checker, type CheckOptions, Findings } from './checker.ts';
 import type { BatchAtRest, FinalState, PartitionAtRest, ReplicaAtRest } from './final-state.ts';
 import { isCompacted } from './compaction.ts';

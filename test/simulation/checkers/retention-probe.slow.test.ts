@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { ConfigResourceType } from '../../../src/metadata/config-resource.ts';
+import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
 import { ClusterClient } from '../clients/cluster-client.ts';
 import { SimKeyedWriter } from '../clients/sim-keyed-writer.ts';
 import { mutants } from '../mutants/index.ts';

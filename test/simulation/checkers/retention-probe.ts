@@ -1,5 +1,5 @@
-import type { UnifiedLog } from '../../../src/log/unified-log.ts';
-import { MetadataImage } from '../../../src/metadata/metadata-image.ts';
+import type { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
+import { MetadataImage } from '../../../src/broker/metadata/image/metadata-image.ts';
 import type { SimNode, WorldView } from '../simulation-types.ts';
 import { Findings } from './checker.ts';
 import { partitionKey } from './history.ts';

@@ -1,4 +1,4 @@
-import { add64, type Offset } from '../../../src/base/int64.ts';
+import { add64, type Offset } from '../../../src/common/base/int64.ts';
 import { type Checker, Findings } from './checker.ts';
 import type { History, RecordedOf } from './history.ts';
 import { recordKey, writtenRecords } from './written-records.ts';

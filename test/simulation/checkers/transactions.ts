@@ -1,6 +1,6 @@
-import type { Offset } from '../../../src/base/int64.ts';
-import { InternalTopic } from '../../../src/metadata/topic-name.ts';
-import { TransactionState } from '../../../src/coordinator/transaction/transaction-state.ts';
+import type { Offset } from '../../../src/common/base/int64.ts';
+import { InternalTopic } from '../../../src/broker/metadata/topic-name.ts';
+import { TransactionState } from '../../../src/broker/coordinator/transaction/transaction-state.ts';
 import { type Checker, Findings } from './checker.ts';
 import type { BatchAtRest, FinalState, ReplicaAtRest } from './final-state.ts';
 import type {

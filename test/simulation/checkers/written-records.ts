@@ -1,4 +1,4 @@
-import { add64, type Offset } from '../../../src/base/int64.ts';
+import { add64, type Offset } from '../../../src/common/base/int64.ts';
 import type { History, PartitionKey } from './history.ts';
 
 export const recordKey = (partition: PartitionKey, offset: Offset): string => `${partition}@${offset}`;

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { NodeRuntime } from '../../../src/runtime/node/node-runtime.ts';
+import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import { TestBroker } from '../../support/test-broker.ts';
-import { CompressionType } from '../../../src/compression/compression-type.ts';
+import { CompressionType } from '../../../src/common/compression/compression-type.ts';
 import type { CheckOptions, Violation } from '../checkers/checker.ts';
 import { checkClientAnomalies, checkWatermarks } from '../checkers/client-anomalies.ts';
 import type { FinalState } from '../checkers/final-state.ts';

@@ -1,9 +1,9 @@
-import type { Uuid } from '../../../src/base/uuid.ts';
-import type { HostAndPort } from '../../../src/config/listeners.ts';
-import { MetadataRequest, MetadataResponse } from '../../../src/protocol/messages/03-metadata.ts';
-import { Errors } from '../../../src/protocol/errors.ts';
-import type { Infer, Input, Message } from '../../../src/protocol/schema.ts';
-import type { Runtime, Timer } from '../../../src/runtime/runtime.ts';
+import type { Uuid } from '../../../src/common/base/uuid.ts';
+import type { HostAndPort } from '../../../src/common/config/listeners.ts';
+import { MetadataRequest, MetadataResponse } from '../../../src/common/protocol/messages/03-metadata.ts';
+import { Errors } from '../../../src/common/protocol/errors.ts';
+import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
+import type { Runtime, Timer } from '../../../src/common/runtime/runtime.ts';
 import { type PartitionKey, partitionKey } from '../checkers/history.ts';
 import type { SimRandom } from '../sim-random.ts';
 import {

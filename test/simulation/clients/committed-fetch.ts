@@ -1,9 +1,9 @@
-import { add64, type Int64, type Offset } from '../../../src/base/int64.ts';
-import { Errors } from '../../../src/protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../../src/protocol/messages/01-fetch.ts';
-import type { Infer } from '../../../src/protocol/schema.ts';
-import { controlRecordTypeId, ControlRecordType } from '../../../src/record/control-records.ts';
-import { batchesOf, type RecordBatch } from '../../../src/record/record-batch.ts';
+import { add64, type Int64, type Offset } from '../../../src/common/base/int64.ts';
+import { Errors } from '../../../src/common/protocol/errors.ts';
+import { FetchRequest, FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
+import type { Infer } from '../../../src/common/protocol/schema.ts';
+import { controlRecordTypeId, ControlRecordType } from '../../../src/common/record/control-records.ts';
+import { batchesOf, type RecordBatch } from '../../../src/common/record/record-batch.ts';
 import type { ClusterClient, KnownPartition } from './cluster-client.ts';
 
 const FETCH = { request: FetchRequest, response: FetchResponse };

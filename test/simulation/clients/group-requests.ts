@@ -1,12 +1,12 @@
-import { Errors } from '../../../src/protocol/errors.ts';
+import { Errors } from '../../../src/common/protocol/errors.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../../src/protocol/messages/10-find-coordinator.ts';
+} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import {
   CreatePartitionsRequest,
   CreatePartitionsResponse,
-} from '../../../src/protocol/messages/37-create-partitions.ts';
+} from '../../../src/common/protocol/messages/37-create-partitions.ts';
 import { type ClusterClient, NO_BROKER } from './cluster-client.ts';
 import { Unanswered } from './protocol-connection.ts';
 

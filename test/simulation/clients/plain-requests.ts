@@ -1,13 +1,13 @@
-import type { Offset } from '../../../src/base/int64.ts';
-import { Errors } from '../../../src/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/protocol/messages/00-produce.ts';
-import { FetchRequest, FetchResponse } from '../../../src/protocol/messages/01-fetch.ts';
+import type { Offset } from '../../../src/common/base/int64.ts';
+import { Errors } from '../../../src/common/protocol/errors.ts';
+import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
+import { FetchRequest, FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
 import {
   CreateTopicsRequest,
   CreateTopicsResponse,
-} from '../../../src/protocol/messages/19-create-topics.ts';
-import type { Infer, Input } from '../../../src/protocol/schema.ts';
-import { RecordBatchBuilder } from '../../../src/record/record-batch-builder.ts';
+} from '../../../src/common/protocol/messages/19-create-topics.ts';
+import type { Infer, Input } from '../../../src/common/protocol/schema.ts';
+import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { type ClusterClient, type KnownPartition, NO_BROKER } from './cluster-client.ts';
 import { type ProtocolConnection, Unanswered } from './protocol-connection.ts';
 

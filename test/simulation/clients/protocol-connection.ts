@@ -1,13 +1,16 @@
-import { ByteReader } from '../../../src/base/byte-reader.ts';
-import { ByteWriter } from '../../../src/base/byte-writer.ts';
-import type { Int64 } from '../../../src/base/int64.ts';
-import type { HostAndPort } from '../../../src/config/listeners.ts';
-import { codecOf } from '../../../src/protocol/codec.ts';
-import { FrameDecoder } from '../../../src/protocol/frame-decoder.ts';
-import { ApiVersionsRequest, ApiVersionsResponse } from '../../../src/protocol/messages/18-api-versions.ts';
-import { RequestHeader } from '../../../src/protocol/records/data.ts';
-import { type Infer, type Input, inVersions, type Message } from '../../../src/protocol/schema.ts';
-import type { Runtime, Socket, Timer } from '../../../src/runtime/runtime.ts';
+import { ByteReader } from '../../../src/common/base/bytes/byte-reader.ts';
+import { ByteWriter } from '../../../src/common/base/bytes/byte-writer.ts';
+import type { Int64 } from '../../../src/common/base/int64.ts';
+import type { HostAndPort } from '../../../src/common/config/listeners.ts';
+import { codecOf } from '../../../src/common/protocol/codec.ts';
+import { FrameDecoder } from '../../../src/common/protocol/frame-decoder.ts';
+import {
+  ApiVersionsRequest,
+  ApiVersionsResponse,
+} from '../../../src/common/protocol/messages/18-api-versions.ts';
+import { RequestHeader } from '../../../src/common/protocol/records/data.ts';
+import { type Infer, type Input, inVersions, type Message } from '../../../src/common/protocol/schema.ts';
+import type { Runtime, Socket, Timer } from '../../../src/common/runtime/runtime.ts';
 import { SimSocket } from '../sim-connection.ts';
 
 /** A request and its response. */

@@ -1,9 +1,9 @@
-import type { Uuid } from '../../../src/base/uuid.ts';
-import { Errors } from '../../../src/protocol/errors.ts';
+import type { Uuid } from '../../../src/common/base/uuid.ts';
+import { Errors } from '../../../src/common/protocol/errors.ts';
 import {
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
-} from '../../../src/protocol/messages/76-share-group-heartbeat.ts';
+} from '../../../src/common/protocol/messages/76-share-group-heartbeat.ts';
 import { SHARED_TOPIC } from '../checkers/share-groups.ts';
 import type { ClusterClient, KnownPartition } from './cluster-client.ts';
 import { FORGOTTEN, findCoordinator, JOIN, LEAVE } from './group-requests.ts';

@@ -1,34 +1,34 @@
-import type { Uuid } from '../../../src/base/uuid.ts';
-import { Errors, errorName } from '../../../src/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../../src/protocol/messages/03-metadata.ts';
+import type { Uuid } from '../../../src/common/base/uuid.ts';
+import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
+import { MetadataRequest, MetadataResponse } from '../../../src/common/protocol/messages/03-metadata.ts';
 import {
   CreateTopicsRequest,
   CreateTopicsResponse,
-} from '../../../src/protocol/messages/19-create-topics.ts';
+} from '../../../src/common/protocol/messages/19-create-topics.ts';
 import {
   DeleteTopicsRequest,
   DeleteTopicsResponse,
-} from '../../../src/protocol/messages/20-delete-topics.ts';
+} from '../../../src/common/protocol/messages/20-delete-topics.ts';
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
-} from '../../../src/protocol/messages/32-describe-configs.ts';
+} from '../../../src/common/protocol/messages/32-describe-configs.ts';
 import {
   CreatePartitionsRequest,
   CreatePartitionsResponse,
-} from '../../../src/protocol/messages/37-create-partitions.ts';
+} from '../../../src/common/protocol/messages/37-create-partitions.ts';
 import {
   ElectLeadersRequest,
   ElectLeadersResponse,
-} from '../../../src/protocol/messages/43-elect-leaders.ts';
+} from '../../../src/common/protocol/messages/43-elect-leaders.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../../src/protocol/messages/44-incremental-alter-configs.ts';
+} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import {
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponse,
-} from '../../../src/protocol/messages/45-alter-partition-reassignments.ts';
+} from '../../../src/common/protocol/messages/45-alter-partition-reassignments.ts';
 import type { AdminCall, History } from '../checkers/history.ts';
 import { type ClusterClient, type KnownPartition, NO_BROKER } from './cluster-client.ts';
 import { Unanswered } from './protocol-connection.ts';

@@ -1,4 +1,4 @@
-import { batchesOf } from '../../../src/record/record-batch.ts';
+import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import type { World } from '../world.ts';
 import type { KnownPartition } from './cluster-client.ts';
 import { createTopic, fetchFrom, ifAnswered, leaderConnection, produceTo } from './plain-requests.ts';

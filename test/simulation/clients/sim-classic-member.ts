@@ -1,12 +1,15 @@
 import {
   decodeAssignment,
   encodeAssignment,
-} from '../../../src/coordinator/group/classic/consumer-protocol.ts';
-import { Errors } from '../../../src/protocol/errors.ts';
-import { JoinGroupRequest, JoinGroupResponse } from '../../../src/protocol/messages/11-join-group.ts';
-import { HeartbeatRequest, HeartbeatResponse } from '../../../src/protocol/messages/12-heartbeat.ts';
-import { LeaveGroupRequest, LeaveGroupResponse } from '../../../src/protocol/messages/13-leave-group.ts';
-import { SyncGroupRequest, SyncGroupResponse } from '../../../src/protocol/messages/14-sync-group.ts';
+} from '../../../src/broker/coordinator/group/classic/consumer-protocol.ts';
+import { Errors } from '../../../src/common/protocol/errors.ts';
+import { JoinGroupRequest, JoinGroupResponse } from '../../../src/common/protocol/messages/11-join-group.ts';
+import { HeartbeatRequest, HeartbeatResponse } from '../../../src/common/protocol/messages/12-heartbeat.ts';
+import {
+  LeaveGroupRequest,
+  LeaveGroupResponse,
+} from '../../../src/common/protocol/messages/13-leave-group.ts';
+import { SyncGroupRequest, SyncGroupResponse } from '../../../src/common/protocol/messages/14-sync-group.ts';
 import { subscriptionTo } from '../../support/consumer-subscription.ts';
 import { GROUPED_TOPICS, SESSION_MS } from '../checkers/consumer-groups.ts';
 import type { KnownPartition } from './cluster-client.ts';

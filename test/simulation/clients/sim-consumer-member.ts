@@ -1,9 +1,9 @@
-import type { Uuid } from '../../../src/base/uuid.ts';
-import { Errors } from '../../../src/protocol/errors.ts';
+import type { Uuid } from '../../../src/common/base/uuid.ts';
+import { Errors } from '../../../src/common/protocol/errors.ts';
 import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
-} from '../../../src/protocol/messages/68-consumer-group-heartbeat.ts';
+} from '../../../src/common/protocol/messages/68-consumer-group-heartbeat.ts';
 import { GROUPED_TOPICS, SESSION_MS } from '../checkers/consumer-groups.ts';
 import { partitionKey } from '../checkers/history.ts';
 import { FORGOTTEN, JOIN, LEAVE } from './group-requests.ts';

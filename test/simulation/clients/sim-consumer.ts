@@ -1,13 +1,16 @@
-import { diff64, type Int64, type Offset } from '../../../src/base/int64.ts';
-import { Errors } from '../../../src/protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../../src/protocol/messages/01-fetch.ts';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../../src/protocol/messages/02-list-offsets.ts';
+import { diff64, type Int64, type Offset } from '../../../src/common/base/int64.ts';
+import { Errors } from '../../../src/common/protocol/errors.ts';
+import { FetchRequest, FetchResponse } from '../../../src/common/protocol/messages/01-fetch.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../../src/common/protocol/messages/02-list-offsets.ts';
 import {
   OffsetForLeaderEpochRequest,
   OffsetForLeaderEpochResponse,
-} from '../../../src/protocol/messages/23-offset-for-leader-epoch.ts';
-import type { Infer, Input } from '../../../src/protocol/schema.ts';
-import { batchesOf } from '../../../src/record/record-batch.ts';
+} from '../../../src/common/protocol/messages/23-offset-for-leader-epoch.ts';
+import type { Infer, Input } from '../../../src/common/protocol/schema.ts';
+import { batchesOf } from '../../../src/common/record/record-batch.ts';
 import type { History, Observation, PartitionKey, PositionEvent, ReadRecord } from '../checkers/history.ts';
 import type { SimClient } from '../simulation-types.ts';
 import type { ClusterClient, KnownPartition, TrafficSettings } from './cluster-client.ts';

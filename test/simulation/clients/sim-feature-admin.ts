@@ -1,8 +1,8 @@
-import { Errors } from '../../../src/protocol/errors.ts';
+import { Errors } from '../../../src/common/protocol/errors.ts';
 import {
   UpdateFeaturesRequest,
   UpdateFeaturesResponse,
-} from '../../../src/protocol/messages/57-update-features.ts';
+} from '../../../src/common/protocol/messages/57-update-features.ts';
 import type { History } from '../checkers/history.ts';
 import { type ClusterClient, NO_BROKER } from './cluster-client.ts';
 import { Unanswered } from './protocol-connection.ts';

@@ -1,7 +1,7 @@
 import {
   CreateTopicsRequest,
   CreateTopicsResponse,
-} from '../../../src/protocol/messages/19-create-topics.ts';
+} from '../../../src/common/protocol/messages/19-create-topics.ts';
 import { GROUPED_TOPIC, LATE_TOPIC } from '../checkers/consumer-groups.ts';
 import { NO_BROKER } from './cluster-client.ts';
 import { addPartition } from './group-requests.ts';

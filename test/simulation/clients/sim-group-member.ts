@@ -1,10 +1,13 @@
-import type { Offset } from '../../../src/base/int64.ts';
-import { Errors, errorName } from '../../../src/protocol/errors.ts';
+import type { Offset } from '../../../src/common/base/int64.ts';
+import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
 import {
   OffsetCommitRequest,
   OffsetCommitResponse,
-} from '../../../src/protocol/messages/08-offset-commit.ts';
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../../src/protocol/messages/09-offset-fetch.ts';
+} from '../../../src/common/protocol/messages/08-offset-commit.ts';
+import {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../../src/common/protocol/messages/09-offset-fetch.ts';
 import { GROUPED_TOPICS, SESSION_MS, unreadRecords } from '../checkers/consumer-groups.ts';
 import type { GroupAssignedEvent, History, PartitionKey } from '../checkers/history.ts';
 import type { ClusterClient, KnownPartition } from './cluster-client.ts';

@@ -1,7 +1,7 @@
-import { ProduceRequest, ProduceResponse } from '../../../src/protocol/messages/00-produce.ts';
-import { Errors } from '../../../src/protocol/errors.ts';
-import { CompressionType } from '../../../src/compression/compression-type.ts';
-import { RecordBatchBuilder } from '../../../src/record/record-batch-builder.ts';
+import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
+import { Errors } from '../../../src/common/protocol/errors.ts';
+import { CompressionType } from '../../../src/common/compression/compression-type.ts';
+import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import type { KeyedRecord } from '../checkers/history.ts';
 import { COMPACTED_TOPIC } from '../checkers/compaction.ts';
 import type { SimRandom } from '../sim-random.ts';

@@ -1,14 +1,17 @@
-import { add64, diff64, max64, type Int64, type Offset } from '../../../src/base/int64.ts';
-import { Errors, errorName } from '../../../src/protocol/errors.ts';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../../src/protocol/messages/02-list-offsets.ts';
+import { add64, diff64, max64, type Int64, type Offset } from '../../../src/common/base/int64.ts';
+import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../../src/common/protocol/messages/02-list-offsets.ts';
 import {
   DeleteRecordsRequest,
   DeleteRecordsResponse,
-} from '../../../src/protocol/messages/21-delete-records.ts';
+} from '../../../src/common/protocol/messages/21-delete-records.ts';
 import {
   AlterReplicaLogDirsRequest,
   AlterReplicaLogDirsResponse,
-} from '../../../src/protocol/messages/34-alter-replica-log-dirs.ts';
+} from '../../../src/common/protocol/messages/34-alter-replica-log-dirs.ts';
 import type { SimRandom } from '../sim-random.ts';
 import type { KnownPartition } from './cluster-client.ts';
 import { Unanswered } from './protocol-connection.ts';

@@ -1,7 +1,7 @@
 import {
   ElectLeadersRequest,
   ElectLeadersResponse,
-} from '../../../src/protocol/messages/43-elect-leaders.ts';
+} from '../../../src/common/protocol/messages/43-elect-leaders.ts';
 import type { AbandonedPartition, SimClient, WorldView } from '../simulation-types.ts';
 import { type ClusterClient, NO_BROKER } from './cluster-client.ts';
 import { Unanswered } from './protocol-connection.ts';

@@ -1,12 +1,18 @@
-import type { Offset } from '../../../src/base/int64.ts';
-import { Errors } from '../../../src/protocol/errors.ts';
-import { ListOffsetsRequest, ListOffsetsResponse } from '../../../src/protocol/messages/02-list-offsets.ts';
-import { MetadataRequest, MetadataResponse } from '../../../src/protocol/messages/03-metadata.ts';
+import type { Offset } from '../../../src/common/base/int64.ts';
+import { Errors } from '../../../src/common/protocol/errors.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../../src/common/protocol/messages/02-list-offsets.ts';
+import { MetadataRequest, MetadataResponse } from '../../../src/common/protocol/messages/03-metadata.ts';
 import {
   OffsetCommitRequest,
   OffsetCommitResponse,
-} from '../../../src/protocol/messages/08-offset-commit.ts';
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../../src/protocol/messages/09-offset-fetch.ts';
+} from '../../../src/common/protocol/messages/08-offset-commit.ts';
+import {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../../src/common/protocol/messages/09-offset-fetch.ts';
 import type { BurstStep } from '../checkers/history.ts';
 import { PIPELINED_TOPIC } from '../checkers/pipelined-reads.ts';
 import { type KnownPartition, NO_BROKER } from './cluster-client.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { CompressionType } from '../../../src/compression/compression-type.ts';
-import { Errors } from '../../../src/protocol/errors.ts';
-import { RecordBatch } from '../../../src/record/record-batch.ts';
+import { CompressionType } from '../../../src/common/compression/compression-type.ts';
+import { Errors } from '../../../src/common/protocol/errors.ts';
+import { RecordBatch } from '../../../src/common/record/record-batch.ts';
 import { ManualRuntime } from '../../support/manual-runtime.ts';
 import type { CheckOptions } from '../checkers/checker.ts';
 import { checkClientAnomalies } from '../checkers/client-anomalies.ts';

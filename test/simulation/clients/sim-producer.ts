@@ -1,14 +1,14 @@
-import type { Int64 } from '../../../src/base/int64.ts';
-import type { CompressionType } from '../../../src/compression/compression-type.ts';
-import { Errors, errorName, isRetriable } from '../../../src/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/protocol/messages/00-produce.ts';
+import type { Int64 } from '../../../src/common/base/int64.ts';
+import type { CompressionType } from '../../../src/common/compression/compression-type.ts';
+import { Errors, errorName, isRetriable } from '../../../src/common/protocol/errors.ts';
+import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
 import {
   InitProducerIdRequest,
   InitProducerIdResponse,
-} from '../../../src/protocol/messages/22-init-producer-id.ts';
-import type { Infer, Input } from '../../../src/protocol/schema.ts';
-import { incrementSequence } from '../../../src/record/record.ts';
-import { RecordBatchBuilder } from '../../../src/record/record-batch-builder.ts';
+} from '../../../src/common/protocol/messages/22-init-producer-id.ts';
+import type { Infer, Input } from '../../../src/common/protocol/schema.ts';
+import { incrementSequence } from '../../../src/common/record/record.ts';
+import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import type { History, Observation } from '../checkers/history.ts';
 import type { SimClient } from '../simulation-types.ts';
 import {

@@ -1,9 +1,9 @@
-import { ConfigResourceType } from '../../../src/metadata/config-resource.ts';
-import { Errors, errorName } from '../../../src/protocol/errors.ts';
+import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
+import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../../src/protocol/messages/44-incremental-alter-configs.ts';
+} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { RETAINED_TOPIC, UNREACHED_LIMIT } from '../checkers/kept-records.ts';
 import type { SimRandom } from '../sim-random.ts';
 import type { WorldOptions } from '../world-options.ts';

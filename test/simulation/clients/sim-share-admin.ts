@@ -1,13 +1,13 @@
-import { ConfigResourceType } from '../../../src/metadata/config-resource.ts';
-import { Errors } from '../../../src/protocol/errors.ts';
+import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
+import { Errors } from '../../../src/common/protocol/errors.ts';
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
-} from '../../../src/protocol/messages/32-describe-configs.ts';
+} from '../../../src/common/protocol/messages/32-describe-configs.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../../src/protocol/messages/44-incremental-alter-configs.ts';
+} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import type { History } from '../checkers/history.ts';
 import { DELIVERY_LIMIT, LOCK_MS, SHARED_TOPIC } from '../checkers/share-groups.ts';
 import { type ClusterClient, NO_BROKER } from './cluster-client.ts';

@@ -1,13 +1,16 @@
-import type { Offset } from '../../../src/base/int64.ts';
-import { errorName, Errors } from '../../../src/protocol/errors.ts';
-import { ShareFetchRequest, ShareFetchResponse } from '../../../src/protocol/messages/78-share-fetch.ts';
+import type { Offset } from '../../../src/common/base/int64.ts';
+import { errorName, Errors } from '../../../src/common/protocol/errors.ts';
+import {
+  ShareFetchRequest,
+  ShareFetchResponse,
+} from '../../../src/common/protocol/messages/78-share-fetch.ts';
 import {
   ShareAcknowledgeRequest,
   ShareAcknowledgeResponse,
-} from '../../../src/protocol/messages/79-share-acknowledge.ts';
-import type { Infer } from '../../../src/protocol/schema.ts';
-import { batchesOf } from '../../../src/record/record-batch.ts';
-import { AcknowledgeType } from '../../../src/share-delivery/record-state.ts';
+} from '../../../src/common/protocol/messages/79-share-acknowledge.ts';
+import type { Infer } from '../../../src/common/protocol/schema.ts';
+import { batchesOf } from '../../../src/common/record/record-batch.ts';
+import { AcknowledgeType } from '../../../src/broker/share-delivery/record-state.ts';
 import type { History, PartitionKey } from '../checkers/history.ts';
 import { LOCK_MS, SHARED_TOPIC, unfinishedRecords } from '../checkers/share-groups.ts';
 import type { ClusterClient, KnownPartition } from './cluster-client.ts';

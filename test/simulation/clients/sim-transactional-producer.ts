@@ -1,32 +1,35 @@
-import type { Int64 } from '../../../src/base/int64.ts';
-import { FeatureName } from '../../../src/metadata/features.ts';
-import { Errors, isRetriable } from '../../../src/protocol/errors.ts';
-import { ProduceRequest, ProduceResponse } from '../../../src/protocol/messages/00-produce.ts';
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../../src/protocol/messages/09-offset-fetch.ts';
+import type { Int64 } from '../../../src/common/base/int64.ts';
+import { FeatureName } from '../../../src/broker/metadata/features.ts';
+import { Errors, isRetriable } from '../../../src/common/protocol/errors.ts';
+import { ProduceRequest, ProduceResponse } from '../../../src/common/protocol/messages/00-produce.ts';
+import {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../../src/common/protocol/messages/09-offset-fetch.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
-} from '../../../src/protocol/messages/10-find-coordinator.ts';
+} from '../../../src/common/protocol/messages/10-find-coordinator.ts';
 import {
   InitProducerIdRequest,
   InitProducerIdResponse,
-} from '../../../src/protocol/messages/22-init-producer-id.ts';
+} from '../../../src/common/protocol/messages/22-init-producer-id.ts';
 import {
   AddPartitionsToTxnRequest,
   AddPartitionsToTxnResponse,
-} from '../../../src/protocol/messages/24-add-partitions-to-txn.ts';
+} from '../../../src/common/protocol/messages/24-add-partitions-to-txn.ts';
 import {
   AddOffsetsToTxnRequest,
   AddOffsetsToTxnResponse,
-} from '../../../src/protocol/messages/25-add-offsets-to-txn.ts';
-import { EndTxnRequest, EndTxnResponse } from '../../../src/protocol/messages/26-end-txn.ts';
+} from '../../../src/common/protocol/messages/25-add-offsets-to-txn.ts';
+import { EndTxnRequest, EndTxnResponse } from '../../../src/common/protocol/messages/26-end-txn.ts';
 import {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
-} from '../../../src/protocol/messages/28-txn-offset-commit.ts';
-import type { Infer, Input, Message } from '../../../src/protocol/schema.ts';
-import { incrementSequence } from '../../../src/record/record.ts';
-import { RecordBatchBuilder } from '../../../src/record/record-batch-builder.ts';
+} from '../../../src/common/protocol/messages/28-txn-offset-commit.ts';
+import type { Infer, Input, Message } from '../../../src/common/protocol/schema.ts';
+import { incrementSequence } from '../../../src/common/record/record.ts';
+import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import type { History, PartitionKey, TransactionOutcome } from '../checkers/history.ts';
 import { type ClusterClient, type Cut, type KnownPartition, NO_BROKER } from './cluster-client.ts';
 import { type Api, type LateBytes, Unanswered } from './protocol-connection.ts';

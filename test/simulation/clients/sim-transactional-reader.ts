@@ -1,4 +1,4 @@
-import type { Offset } from '../../../src/base/int64.ts';
+import type { Offset } from '../../../src/common/base/int64.ts';
 import type { History, PartitionKey } from '../checkers/history.ts';
 import type { ClusterClient, KnownPartition } from './cluster-client.ts';
 import { committedRecords, fetchCommitted } from './committed-fetch.ts';

@@ -1,4 +1,4 @@
-import { CompressionType } from '../../../src/compression/compression-type.ts';
+import { CompressionType } from '../../../src/common/compression/compression-type.ts';
 import type { SimRandom } from '../sim-random.ts';
 import type { TopicPlan } from './sim-admin.ts';
 import type { ConsumerSettings } from './sim-consumer.ts';

@@ -1,6 +1,6 @@
 import type { SimRandom } from '../sim-random.ts';
 import { hasTheme, type WorldOptions } from '../world-options.ts';
-import { FeatureName } from '../../../src/metadata/features.ts';
+import { FeatureName } from '../../../src/broker/metadata/features.ts';
 import type { TopicPlan } from './sim-admin.ts';
 import type { FeatureAdminSettings } from './sim-feature-admin.ts';
 import type { TransactionalProducerSettings } from './sim-transactional-producer.ts';

@@ -1,5 +1,5 @@
-import type { Offset } from '../../../src/base/int64.ts';
-import { add64 } from '../../../src/base/int64.ts';
+import type { Offset } from '../../../src/common/base/int64.ts';
+import { add64 } from '../../../src/common/base/int64.ts';
 import { GROUP_WRITER, GROUPED_TOPICS, groupStates } from '../checkers/consumer-groups.ts';
 import type { FinalState } from '../checkers/final-state.ts';
 import { History, type PartitionKey, partitionKey } from '../checkers/history.ts';

@@ -1,7 +1,7 @@
-import { CleanerHolds } from '../../../src/backup/cleaner-holds.ts';
-import { CompactionCheck } from '../../../src/nodes/restore/compaction-check.ts';
-import { OwnSegments } from '../../../src/nodes/restore/own-segments.ts';
-import { Lineage } from '../../../src/tiered/lineage.ts';
+import { CleanerHolds } from '../../../src/broker/backup/copy/cleaner-holds.ts';
+import { CompactionCheck } from '../../../src/programs/nodes/restore/cut/compaction-check.ts';
+import { OwnSegments } from '../../../src/programs/nodes/restore/source/own-segments.ts';
+import { Lineage } from '../../../src/broker/tiered/lineage.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
 function all(...undos: (() => void)[]): () => void {

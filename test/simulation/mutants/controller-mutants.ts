@@ -1,5 +1,5 @@
-import { PartitionChangeBuilder } from '../../../src/controller/partition-change-builder.ts';
-import { ReplicationControlManager } from '../../../src/controller/replication-control-manager.ts';
+import { PartitionChangeBuilder } from '../../../src/broker/controller/partitions/partition-change-builder.ts';
+import { ReplicationControlManager } from '../../../src/broker/controller/partitions/replication-control-manager.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
 /** The latest partition of the image that an AlterPartition request is about. */

@@ -1,8 +1,8 @@
-import { add64 } from '../../../src/base/int64.ts';
-import { ClassicGroup } from '../../../src/coordinator/group/classic/classic-group.ts';
-import { ConsumerGroup } from '../../../src/coordinator/group/consumer/consumer-group.ts';
-import { OffsetManager } from '../../../src/coordinator/group/offsets/offset-manager.ts';
-import { CoordinatorRuntime } from '../../../src/coordinator/runtime/coordinator-runtime.ts';
+import { add64 } from '../../../src/common/base/int64.ts';
+import { ClassicGroup } from '../../../src/broker/coordinator/group/classic/classic-group.ts';
+import { ConsumerGroup } from '../../../src/broker/coordinator/group/consumer/consumer-group.ts';
+import { OffsetManager } from '../../../src/broker/coordinator/group/offsets/offset-manager.ts';
+import { CoordinatorRuntime } from '../../../src/broker/coordinator/runtime/coordinator-runtime.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
 /** Changes the records that a commit writes. */

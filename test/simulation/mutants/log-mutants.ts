@@ -1,17 +1,17 @@
-import { AppendQueue } from '../../../src/log/append/append-queue.ts';
-import { OffsetMap } from '../../../src/log/cleaner/offset-map.ts';
-import { LogManager } from '../../../src/log/directories/log-manager.ts';
-import { LeaderEpochFileCache } from '../../../src/log/leader-epoch-file-cache.ts';
-import { LogCutter } from '../../../src/log/log-cutter.ts';
-import { LogSegment } from '../../../src/log/segment/log-segment.ts';
-import { OffsetIndex } from '../../../src/log/segment/offset-index.ts';
-import { ProducerStateEntry } from '../../../src/log/producers/producer-state-entry.ts';
-import { ProducerStateManager } from '../../../src/log/producers/producer-state-manager.ts';
-import { runNow } from '../../../src/log/segment/read-steps.ts';
-import { SegmentCut } from '../../../src/log/segment/segment-cut.ts';
-import { UnifiedLog } from '../../../src/log/unified-log.ts';
-import { MetadataLoader } from '../../../src/metadata/metadata-loader.ts';
-import { RecordBatch } from '../../../src/record/record-batch.ts';
+import { AppendQueue } from '../../../src/broker/log/append/append-queue.ts';
+import { OffsetMap } from '../../../src/broker/log/cleaner/offset-map.ts';
+import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
+import { LeaderEpochFileCache } from '../../../src/broker/log/leader-epoch-file-cache.ts';
+import { LogCutter } from '../../../src/broker/log/log-cutter.ts';
+import { LogSegment } from '../../../src/broker/log/segment/log-segment.ts';
+import { OffsetIndex } from '../../../src/broker/log/segment/offset-index.ts';
+import { ProducerStateEntry } from '../../../src/broker/log/producers/producer-state-entry.ts';
+import { ProducerStateManager } from '../../../src/broker/log/producers/producer-state-manager.ts';
+import { runNow } from '../../../src/broker/log/segment/read-steps.ts';
+import { SegmentCut } from '../../../src/broker/log/segment/segment-cut.ts';
+import { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
+import { MetadataLoader } from '../../../src/broker/metadata/loader/metadata-loader.ts';
+import { RecordBatch } from '../../../src/common/record/record-batch.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
 /** Defects of the log and of what is kept beside it. */

@@ -1,12 +1,12 @@
-import type { Int64 } from '../../../src/base/int64.ts';
-import { ConfigurationsImage } from '../../../src/metadata/configurations-image.ts';
-import { Elections } from '../../../src/raft/elections.ts';
-import { LeaderState } from '../../../src/raft/leader-state.ts';
-import { LogSummary } from '../../../src/raft/log-summary.ts';
-import { FileQuorumStateStore } from '../../../src/raft/quorum-state-store.ts';
-import { RaftCore } from '../../../src/raft/raft-core.ts';
-import { RaftReplica } from '../../../src/raft/raft-replica.ts';
-import { KafkaMetadataLog } from '../../../src/server/quorum/kafka-metadata-log.ts';
+import type { Int64 } from '../../../src/common/base/int64.ts';
+import { ConfigurationsImage } from '../../../src/broker/metadata/image/configurations-image.ts';
+import { Elections } from '../../../src/broker/raft/core/elections.ts';
+import { LeaderState } from '../../../src/broker/raft/core/leader-state.ts';
+import { LogSummary } from '../../../src/broker/raft/core/log-summary.ts';
+import { FileQuorumStateStore } from '../../../src/broker/raft/storage/quorum-state-store.ts';
+import { RaftCore } from '../../../src/broker/raft/core/raft-core.ts';
+import { RaftReplica } from '../../../src/broker/raft/core/raft-replica.ts';
+import { KafkaMetadataLog } from '../../../src/broker/server/quorum/kafka-metadata-log.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
 /** Defects of the metadata quorum. */

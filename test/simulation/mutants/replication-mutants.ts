@@ -1,11 +1,11 @@
-import { Errors, KafkaError } from '../../../src/protocol/errors.ts';
-import { DelayedProduce } from '../../../src/replication/delayed-produce.ts';
-import { FetcherPartition } from '../../../src/replication/fetcher-partition.ts';
-import { FetchReader } from '../../../src/replication/fetch-reader.ts';
-import { Partition } from '../../../src/replication/partition.ts';
-import { PartitionIsr } from '../../../src/replication/partition-isr.ts';
-import { PartitionWaits } from '../../../src/replication/partition-waits.ts';
-import { ReplicaFetcher } from '../../../src/replication/replica-fetcher.ts';
+import { Errors, KafkaError } from '../../../src/common/protocol/errors.ts';
+import { DelayedProduce } from '../../../src/broker/replication/append/delayed-produce.ts';
+import { FetcherPartition } from '../../../src/broker/replication/follower/fetcher-partition.ts';
+import { FetchReader } from '../../../src/broker/replication/fetch/fetch-reader.ts';
+import { Partition } from '../../../src/broker/replication/partition/partition.ts';
+import { PartitionIsr } from '../../../src/broker/replication/partition/partition-isr.ts';
+import { PartitionWaits } from '../../../src/broker/replication/partition/partition-waits.ts';
+import { ReplicaFetcher } from '../../../src/broker/replication/follower/replica-fetcher.ts';
 import { type Inner, type Mutant, patch, patchGetter } from './mutant.ts';
 
 /** Defects of replication. */

@@ -1,7 +1,7 @@
-import { InFlightRecords } from '../../../src/share-delivery/in-flight-records.ts';
-import { KeyChains } from '../../../src/share-delivery/key-chains.ts';
-import { RecordState } from '../../../src/share-delivery/record-state.ts';
-import { ShareStateWriter } from '../../../src/share-delivery/share-state-writer.ts';
+import { InFlightRecords } from '../../../src/broker/share-delivery/in-flight-records.ts';
+import { KeyChains } from '../../../src/broker/share-delivery/key-chains.ts';
+import { RecordState } from '../../../src/broker/share-delivery/record-state.ts';
+import { ShareStateWriter } from '../../../src/broker/share-delivery/share-state-writer.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
 /** Defects of share groups. */

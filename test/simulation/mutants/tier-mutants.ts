@@ -1,4 +1,4 @@
-import { ReplicaRemoteLog } from '../../../src/tiered/read/replica-remote-log.ts';
+import { ReplicaRemoteLog } from '../../../src/broker/tiered/read/replica-remote-log.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
 /** Defects of tiered storage. Only seeds with `--tiered` can find them. */

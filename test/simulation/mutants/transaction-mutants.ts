@@ -1,13 +1,13 @@
-import { OffsetManager } from '../../../src/coordinator/group/offsets/offset-manager.ts';
-import { TransactionCompleter } from '../../../src/coordinator/transaction/transaction-completer.ts';
-import { TransactionManager } from '../../../src/coordinator/transaction/transaction-manager.ts';
-import { TransactionState } from '../../../src/coordinator/transaction/transaction-state.ts';
-import { TransactionCoordinator } from '../../../src/coordinator/transaction-coordinator.ts';
-import { ProducerStateManager } from '../../../src/log/producers/producer-state-manager.ts';
-import { UnifiedLog } from '../../../src/log/unified-log.ts';
-import { Errors, KafkaError } from '../../../src/protocol/errors.ts';
-import { Partition } from '../../../src/replication/partition.ts';
-import { TransactionMarkerChannel } from '../../../src/server/transactions/transaction-marker-channel.ts';
+import { OffsetManager } from '../../../src/broker/coordinator/group/offsets/offset-manager.ts';
+import { TransactionCompleter } from '../../../src/broker/coordinator/transaction/transaction-completer.ts';
+import { TransactionManager } from '../../../src/broker/coordinator/transaction/transaction-manager.ts';
+import { TransactionState } from '../../../src/broker/coordinator/transaction/transaction-state.ts';
+import { TransactionCoordinator } from '../../../src/broker/coordinator/transaction-coordinator.ts';
+import { ProducerStateManager } from '../../../src/broker/log/producers/producer-state-manager.ts';
+import { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
+import { Errors, KafkaError } from '../../../src/common/protocol/errors.ts';
+import { Partition } from '../../../src/broker/replication/partition/partition.ts';
+import { TransactionMarkerChannel } from '../../../src/broker/server/transactions/transaction-marker-channel.ts';
 import { type Inner, type Mutant, patch, patchGetter } from './mutant.ts';
 
 /** Defects of transactions, in their coordinator, in the logs and in groups. */

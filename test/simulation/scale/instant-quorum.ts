@@ -1,6 +1,6 @@
-import type { ControllerLog } from '../../../src/controller/controller-log-writer.ts';
-import type { MetadataLogState } from '../../../src/metadata/metadata-loader.ts';
-import type { CommittedBatch, RaftListener } from '../../../src/raft/raft-client.ts';
+import type { ControllerLog } from '../../../src/broker/controller/writer/controller-log-writer.ts';
+import type { MetadataLogState } from '../../../src/broker/metadata/loader/metadata-loader.ts';
+import type { CommittedBatch, RaftListener } from '../../../src/broker/raft/raft-client.ts';
 
 const EPOCH = 1;
 

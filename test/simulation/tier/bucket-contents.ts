@@ -1,7 +1,7 @@
-import type { Offset } from '../../../src/base/int64.ts';
-import type { Uuid } from '../../../src/base/uuid.ts';
-import type { UnifiedLog } from '../../../src/log/unified-log.ts';
-import { batchesOf, type RecordBatch } from '../../../src/record/record-batch.ts';
+import type { Offset } from '../../../src/common/base/int64.ts';
+import type { Uuid } from '../../../src/common/base/uuid.ts';
+import type { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
+import { batchesOf, type RecordBatch } from '../../../src/common/record/record-batch.ts';
 
 /** `<topic>-<topic id>/<partition>/<start offset>-<segment id>.<ending>` */
 const SEGMENT_OBJECT = /^(.+)-([\w-]{22})\/(\d+)\/\d{20}-([\w-]{22})\.(log|indexes|rsm-manifest)$/;

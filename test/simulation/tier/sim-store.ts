@@ -1,6 +1,6 @@
-import type { Runtime, Timers } from '../../../src/runtime/runtime.ts';
-import type { StoreRuntime } from '../../../src/tiered/layout/open-segment-store.ts';
-import type { ObjectStore } from '../../../src/tiered/store/object-store.ts';
+import type { Runtime, Timers } from '../../../src/common/runtime/runtime.ts';
+import type { StoreRuntime } from '../../../src/broker/tiered/layout/open-segment-store.ts';
+import type { ObjectStore } from '../../../src/broker/tiered/store/object-store.ts';
 import { MemoryStore, type StoreFault, type StoreRequest } from '../../support/memory-store.ts';
 import type { SimProcess } from '../sim-process.ts';
 import type { SimRandom } from '../sim-random.ts';

@@ -1,17 +1,17 @@
-import { ConfigResourceType } from '../../../src/metadata/config-resource.ts';
-import { Errors, errorName } from '../../../src/protocol/errors.ts';
+import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
+import { Errors, errorName } from '../../../src/common/protocol/errors.ts';
 import {
   CreateTopicsRequest,
   CreateTopicsResponse,
-} from '../../../src/protocol/messages/19-create-topics.ts';
+} from '../../../src/common/protocol/messages/19-create-topics.ts';
 import {
   DeleteTopicsRequest,
   DeleteTopicsResponse,
-} from '../../../src/protocol/messages/20-delete-topics.ts';
+} from '../../../src/common/protocol/messages/20-delete-topics.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../../src/protocol/messages/44-incremental-alter-configs.ts';
+} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { NO_BROKER } from '../clients/cluster-client.ts';
 import { Unanswered } from '../clients/protocol-connection.ts';
 import type { TopicPlan } from '../clients/sim-admin.ts';

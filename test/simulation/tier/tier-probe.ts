@@ -1,7 +1,7 @@
-import { max64, type Offset } from '../../../src/base/int64.ts';
-import type { UnifiedLog } from '../../../src/log/unified-log.ts';
-import { InternalTopic, isInternalTopic } from '../../../src/metadata/topic-name.ts';
-import { SegmentState } from '../../../src/tiered/remote-segment.ts';
+import { max64, type Offset } from '../../../src/common/base/int64.ts';
+import type { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
+import { InternalTopic, isInternalTopic } from '../../../src/broker/metadata/topic-name.ts';
+import { SegmentState } from '../../../src/broker/tiered/remote-segment.ts';
 import type { ReplicaAtRest } from '../checkers/final-state.ts';
 import { type History, type PartitionKey, partitionKey } from '../checkers/history.ts';
 import { describeBatch } from '../checkers/read-final-state.ts';

@@ -106,7 +106,7 @@ test('code from the cache imports modules as new code does', async () => {
   expect((await run()).output).toBe('/');
   expect(await run()).toEqual({ output: '/', files: ['main.cjs cached', 'part.cjs cached'] });
   // The build has replaced all others, which would fail.
-  const files = join(projectRoot, 'dist/program');
+  const files = join(projectRoot, 'dist/bundle');
   const sources = readdirSync(files).filter(name => name.endsWith('.cjs'));
   expect(sources).toContain('odradek.cjs');
   expect(sources.filter(name => /\bimport\(/.test(readFileSync(join(files, name), 'utf8')))).toEqual([]);

@@ -38,8 +38,10 @@ describe('the steps for changed files', () => {
   });
 
   test('have the simulator for the log, but not for a tool', () => {
-    expect(stepsFor('src/log/unified-log.ts')).toEqual(expect.arrayContaining(['simulation', 'every-byte']));
-    expect(stepsFor('src/tools/odradek/topic/topic-commands.ts')).not.toContain('simulation');
+    expect(stepsFor('src/broker/log/unified-log.ts')).toEqual(
+      expect.arrayContaining(['simulation', 'every-byte']),
+    );
+    expect(stepsFor('src/programs/tools/odradek/topic/topic-commands.ts')).not.toContain('simulation');
   });
 
   test.each(['package-lock.json', 'test/support/broker-process.ts', 'src/new-folder/file.ts'])(

@@ -3,19 +3,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Admin, type Consumer, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
 import { afterEach, describe, expect, test } from 'vitest';
-import { MemoryLogger } from '../../../src/base/logger.ts';
+import { MemoryLogger } from '../../../src/common/base/logger.ts';
 import {
   type Cluster,
   type ClusterOptions,
   createCluster,
   type Node,
 } from '../../../src/cluster/create-cluster.ts';
-import { ConfigResourceType } from '../../../src/metadata/config-resource.ts';
+import { ConfigResourceType } from '../../../src/broker/metadata/config-resource.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../../src/protocol/messages/44-incremental-alter-configs.ts';
-import { RawClient } from '../server/raw-client.ts';
+} from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { RawClient } from '../broker/server/raw-client.ts';
 import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
 
 /** What a test leaves open, closed in reverse. */

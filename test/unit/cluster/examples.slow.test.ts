@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { silentLogger } from '../../../src/base/logger.ts';
-import { ClusterClient } from '../../../src/client/cluster/cluster-client.ts';
-import { RecordReader } from '../../../src/client/consumer/record-reader.ts';
-import { RecordProducer } from '../../../src/client/producer/record-producer.ts';
+import { silentLogger } from '../../../src/common/base/logger.ts';
+import { ClusterClient } from '../../../src/common/client/cluster/cluster-client.ts';
+import { RecordReader } from '../../../src/common/client/consumer/record-reader.ts';
+import { RecordProducer } from '../../../src/common/client/producer/record-producer.ts';
 import { type Cluster, createCluster } from '../../../src/cluster/create-cluster.ts';
-import { NodeRuntime } from '../../../src/runtime/node/node-runtime.ts';
+import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
 import { projectRoot } from '../../support/project.ts';
 import { runCommand, startCommand } from '../../support/run-command.ts';
 

@@ -1,0 +1,269 @@
+import { crc32c } from '../../../common/base/bytes/crc32c.ts';
+import { type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
+import type { Lineage } from '../../tiered/lineage.ts';
+import { type PartitionEntry, type Piece, SEALED } from '../format/backup-format.ts';
+import { type CopyPlan, hasTransactions, planCopy, TOP_LEVEL } from './copy-plan.ts';
+import type { CleanerHolds } from './cleaner-holds.ts';
+import { startsOf } from './earlier-starts.ts';
+import { namedSegments } from '../format/named-segments.ts';
+import { followsGap } from './offset-gaps.ts';
+import type { Batches, UnpublishedPieces } from './unpublished-pieces.ts';
+
+const READ_BYTES = 1024 * 1024;
+const EMPTY_READ_RETRIES = 3;
+
+/** The simulator lowers these sizes, because its logs are small. */
+export const copySizes = {
+  /** A piece of this size gets an object to itself, so that its space is freed as soon as its records go. */
+  sealedMinBytes: 4 * 1024 * 1024,
+  /** An object is written when it has this size. It bounds the memory of a copy. */
+  objectBytes: 8 * 1024 * 1024,
+};
+
+/** A partition that this broker leads, as it was at the start of a round. */
+export interface LedPartition {
+  readonly topicId: Uuid;
+  readonly partition: number;
+  readonly leaderEpoch: LeaderEpoch;
+  /** The end of the log when `leaderEpoch` began; -1 if it is not known. */
+  readonly epochStartOffset: Offset;
+  readonly log: UnifiedLog;
+  readonly highWatermark: Offset;
+  /** Whether the broker still leads in `leaderEpoch`, with this log. */
+  isStillLed(): boolean;
+}
+
+export interface CopyRound {
+  readonly level: number;
+  readonly capturedMs: number;
+  readonly missing: ReadonlySet<string>;
+  readonly unpublished: UnpublishedPieces;
+  /** Returns the name of a new object. */
+  nextName(): string;
+  put(name: string, content: Buffer): Promise<void>;
+  lineageOf(log: UnifiedLog): Lineage | undefined;
+  readonly holds: Pick<CleanerHolds, 'compactionOf' | 'startOf'>;
+  pause(): Promise<void>;
+}
+
+interface Chunk extends Batches {
+  /** Whether the log lacks offsets in this range, or from its end up to the limit of the read. */
+  readonly hasGap: boolean;
+}
+
+/** Copies the records of one round into objects. The small pieces of all partitions share objects. */
+export class PartitionCopier {
+  private readonly round: CopyRound;
+  private shared: { readonly name: string; readonly parts: Buffer[]; sizeInBytes: number } | undefined;
+
+  constructor(round: CopyRound) {
+    this.round = round;
+  }
+
+  /**
+   * Returns the next entry of a partition, which is valid after {@link flush}. Rejects with `KafkaError` if the log
+   * cannot be read, and with `StoreError`.
+   */
+  async copy(led: LedPartition, previous: PartitionEntry | undefined): Promise<PartitionEntry> {
+    const { round } = this;
+    const { log, highWatermark } = led;
+    // A deletion of records during the copy moves the log start, and cuts the epochs with it.
+    const start = round.holds.startOf(log);
+    const firstOffset = log.isTiered ? 0 : log.segments.first!.baseOffset;
+    const allStarts = start && startsOf(start, firstOffset, previous, round.capturedMs);
+    const starts = log.isTiered ? undefined : allStarts;
+    // A tiered log keeps no deleted records for the round. With the earlier start, a restore names them as missing.
+    const logStartOffset =
+      starts?.baseOffset ?? min64(start?.offset ?? log.logStartOffset, log.logStartOffset);
+    const epochs = [...(start?.epochs ?? log.epochEntries)];
+    const isTransactional = hasTransactions(log);
+    const lineage = this.lineageOf(log);
+    if (lineage === 'not-loaded' && previous === undefined && log.segments.size > 1)
+      throw new KafkaError(
+        Errors.REPLICA_NOT_AVAILABLE,
+        'it is not known yet which segments are in the tier',
+      );
+    const request = { log, lineage, highWatermark, isTransactional, previous, missing: round.missing };
+    const compaction = round.holds.compactionOf(log);
+    const deleted = starts && { ...starts, isSameEpoch: previous?.leaderEpoch === led.leaderEpoch };
+    const planAt = (level: number): CopyPlan =>
+      planCopy({ ...request, compaction, deleted, level, nowMs: round.capturedMs });
+    let plan = planAt(round.level);
+    let chunk = await this.read(log, plan.from, plan.endOffset);
+    const isLarge = chunk.bytes.length >= copySizes.sealedMinBytes;
+    if (isLarge && plan.kept.length > 0 && plan.kept.at(-1)!.level !== SEALED) {
+      // Small pieces before a sealed one would never be merged, and would keep their shared objects alive.
+      plan = planAt(TOP_LEVEL);
+      chunk = await this.read(log, plan.from, plan.endOffset);
+    }
+    let copied = await this.copyFrom(chunk, led, plan);
+    if (copied === undefined) {
+      plan = { ...plan, kept: [], from: starts?.readableFrom ?? plan.baseOffset };
+      copied = (await this.copyFrom(await this.read(log, plan.from, plan.endOffset), led, plan))!;
+    }
+    const cleanedTo = copied.hasGap ? this.cleanedTo(log) : plan.kept.length > 0 ? previous!.cleanedTo : 0;
+    if (!led.isStillLed()) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
+    const { baseOffset } = plan;
+    const endOffset = max64(plan.endOffset, copied.pieces.at(-1)?.endOffset ?? 0);
+    return {
+      ...this.leftOut(led),
+      isLeftOut: false,
+      isTransactional,
+      logStartOffset,
+      baseOffset,
+      endOffset,
+      epochs,
+      pieces: [...plan.kept, ...copied.pieces],
+      cleanedTo,
+      earlierStarts: allStarts?.earlierStarts ?? [],
+      ...namedSegments(lineage, { logStartOffset, baseOffset }, previous),
+    };
+  }
+
+  /** The entry of a partition whose records the backup does not hold. */
+  leftOut({
+    topicId,
+    partition,
+    leaderEpoch,
+    epochStartOffset,
+    log,
+    highWatermark,
+  }: LedPartition): PartitionEntry {
+    return {
+      topicId,
+      partition,
+      leaderEpoch,
+      capturedMs: this.round.capturedMs,
+      isLeftOut: true,
+      isTransactional: false,
+      logStartOffset: min64(log.logStartOffset, highWatermark),
+      baseOffset: highWatermark,
+      endOffset: highWatermark,
+      epochs: [...log.epochEntries],
+      pieces: [],
+      cleanedTo: 0,
+      earlierStarts: [],
+      epochStartOffset,
+      pinnedLosses: [],
+      ...namedSegments(this.lineageOf(log), {
+        logStartOffset: log.logStartOffset,
+        baseOffset: highWatermark,
+      }),
+    };
+  }
+
+  /** Writes the shared object that is being filled. */
+  async flush(): Promise<void> {
+    const { shared } = this;
+    this.shared = undefined;
+    if (shared !== undefined) await this.round.put(shared.name, Buffer.concat(shared.parts));
+  }
+
+  /**
+   * Stores `first` and the rest of the plan. Resolves with `undefined` if the new pieces cannot follow the kept ones:
+   * compaction may have removed a tombstone or a marker that the kept records need.
+   */
+  private async copyFrom(first: Chunk, led: LedPartition, plan: CopyPlan) {
+    const { log } = led;
+    const { unpublished, capturedMs } = this.round;
+    const isLarge = first.bytes.length >= copySizes.sealedMinBytes;
+    const pieces: Piece[] = [];
+    let hasGap = false;
+    for (let chunk = first; ; chunk = await this.read(log, pieces.at(-1)!.endOffset, plan.endOffset)) {
+      // A tiered log is not compacted. Its kept pieces may have records that the tier has lost.
+      hasGap ||= chunk.hasGap && !log.isTiered;
+      if (hasGap && plan.kept.length > 0) return undefined;
+      if (chunk.bytes.length === 0) return { pieces, hasGap };
+      const { head, piece } = unpublished.match(led, chunk);
+      pieces.push(piece === undefined ? await this.store(head, isLarge) : { ...piece, capturedMs });
+      unpublished.add(led, pieces.at(-1)!);
+    }
+  }
+
+  /** Call it after the last read of a copy that has gaps. */
+  private cleanedTo(log: UnifiedLog): Offset {
+    const { upperBound, isOverrun } = this.round.holds.compactionOf(log);
+    if (isOverrun) throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, 'it was compacted during the copy');
+    return upperBound;
+  }
+
+  private lineageOf(log: UnifiedLog): Lineage | 'not-loaded' | undefined {
+    return log.isTiered ? (this.round.lineageOf(log) ?? 'not-loaded') : undefined;
+  }
+
+  private async store({ bytes, startOffset, endOffset }: Batches, isSealed: boolean): Promise<Piece> {
+    const { round } = this;
+    const piece = {
+      sizeInBytes: bytes.length,
+      crc: crc32c(bytes),
+      startOffset,
+      endOffset,
+      capturedMs: round.capturedMs,
+    };
+    if (isSealed) {
+      const object = round.nextName();
+      await round.put(object, bytes);
+      return { ...piece, object, position: 0, level: SEALED };
+    }
+    const shared = (this.shared ??= { name: round.nextName(), parts: [], sizeInBytes: 0 });
+    const position = shared.sizeInBytes;
+    shared.parts.push(bytes);
+    shared.sizeInBytes += bytes.length;
+    if (shared.sizeInBytes >= copySizes.objectBytes) await this.flush();
+    return { ...piece, object: shared.name, position, level: round.level };
+  }
+
+  /** Reads the batches from `startOffset` on that begin below `limit`, up to about the size of an object. */
+  private async read(log: UnifiedLog, startOffset: Offset, limit: Offset): Promise<Chunk> {
+    const parts: Buffer[] = [];
+    let size = 0;
+    let endOffset = startOffset;
+    let hasGap = false;
+    while (endOffset < limit && size < copySizes.objectBytes) {
+      let bytes = await readBatches(log, endOffset, limit);
+      // A read returns nothing if the cleaner replaces its segment meanwhile.
+      for (let retry = 0; bytes.length === 0 && retry < EMPTY_READ_RETRIES; retry++)
+        bytes = await readBatches(log, endOffset, limit);
+      if (bytes.length === 0 && log.segments.active.writtenBytes > 0)
+        throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, `nothing can be read at offset ${endOffset} now`);
+      let end = 0;
+      for (const batch of storedBatchesOf(bytes)) {
+        if (batch.baseOffset >= limit) break;
+        // A merge must not replace good records in the store by damaged ones from the disk.
+        if (!batch.isValid())
+          throw new KafkaError(Errors.CORRUPT_MESSAGE, `the batch at offset ${batch.baseOffset} is damaged`);
+        hasGap ||= followsGap(batch, endOffset);
+        end = batch.end;
+        endOffset = batch.nextOffset;
+      }
+      // Compaction has left no record from here up to the limit.
+      hasGap ||= end === 0;
+      if (end === 0) break;
+      parts.push(bytes.subarray(0, end));
+      size += end;
+      await this.round.pause();
+    }
+    return { bytes: Buffer.concat(parts), startOffset, endOffset, hasGap };
+  }
+}
+
+/** Returns a copy of the next batches. Recent records of a transactional partition may have left the disk already. */
+async function readBatches(log: UnifiedLog, startOffset: Offset, maxOffset: Offset): Promise<Buffer> {
+  const request = { startOffset, maxOffset, maxBytes: READ_BYTES, minOneMessage: true, onlyCommitted: false };
+  const { localLogStartOffset, remote } = log;
+  const isRemote = startOffset < localLogStartOffset && log.isTiered && remote !== undefined;
+  const { slices } = isRemote
+    ? ((await remote.read(request)) ?? log.read(localLogStartOffset, READ_BYTES, 'logEnd', true))
+    : startOffset < log.logStartOffset
+      ? log.readDeleted(startOffset, READ_BYTES)
+      : log.read(startOffset, READ_BYTES, 'logEnd', true);
+  const loaded: Buffer[] = [];
+  for (const slice of slices) loaded.push(await slice.load());
+  const bytes = Buffer.concat(loaded);
+  for (const slice of slices) slice.release();
+  return bytes;
+}

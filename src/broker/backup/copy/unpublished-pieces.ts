@@ -1,0 +1,85 @@
+import { crc32c } from '../../../common/base/bytes/crc32c.ts';
+import type { Offset } from '../../../common/base/int64.ts';
+import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
+import { entryKey, type Piece } from '../format/backup-format.ts';
+
+/** Whole batches of a log. */
+export interface Batches {
+  readonly bytes: Buffer;
+  readonly startOffset: Offset;
+  readonly endOffset: Offset;
+}
+
+type Term = Parameters<typeof entryKey>[0] & { readonly leaderEpoch: number };
+
+const termKey = (term: Term): string => `${entryKey(term)}:${term.leaderEpoch}`;
+
+/**
+ * The pieces that failed rounds have uploaded. The next round reads the log again, and saves the upload wherever it
+ * reads the same bytes. So it relies on nothing that the cleaner or retention may have changed in between.
+ */
+export class UnpublishedPieces {
+  /** For each leadership, in the order of their offsets and without overlaps. */
+  private readonly byTerm = new Map<string, Piece[]>();
+  /** The objects whose write the store has confirmed. */
+  private readonly stored = new Set<string>();
+
+  /** The pieces that the store has confirmed. */
+  get all(): Piece[] {
+    return [...this.byTerm.values()].flat().filter(({ object }) => this.stored.has(object));
+  }
+
+  /** Replaces the pieces that have any of its offsets. */
+  add(term: Term, piece: Piece): void {
+    const pieces = this.byTerm.get(termKey(term)) ?? [];
+    this.byTerm.set(termKey(term), pieces);
+    const from = pieces.findLastIndex(({ endOffset }) => endOffset <= piece.startOffset) + 1;
+    const to = pieces.findLastIndex(({ startOffset }) => startOffset < piece.endOffset) + 1;
+    pieces.splice(from, to - from, piece);
+  }
+
+  confirm(object: string): void {
+    this.stored.add(object);
+  }
+
+  /** Cuts `chunk` where an uploaded piece begins or ends. `piece` is set if the store has the bytes of `head`. */
+  match(term: Term, chunk: Batches): { readonly head: Batches; readonly piece: Piece | undefined } {
+    const { startOffset } = chunk;
+    const next = this.byTerm.get(termKey(term))?.find(({ endOffset }) => endOffset > startOffset);
+    if (next === undefined) return { head: chunk, piece: undefined };
+    const head = headOf(chunk, next.startOffset > startOffset ? next.startOffset : next.endOffset);
+    const isSame =
+      this.stored.has(next.object) &&
+      next.startOffset === startOffset &&
+      next.endOffset === head.endOffset &&
+      next.sizeInBytes === head.bytes.length &&
+      next.crc === crc32c(head.bytes);
+    return { head, piece: isSame ? next : undefined };
+  }
+
+  /** Forgets the pieces of other leaderships, and those that retention has passed. */
+  keepFor(led: readonly (Term & { readonly log: { readonly logStartOffset: Offset } })[]): void {
+    const starts = new Map(led.map(each => [termKey(each), each.log.logStartOffset]));
+    this.keep(({ endOffset }, term) => endOffset > (starts.get(term) ?? Infinity));
+  }
+
+  /** Forgets all other pieces, and those whose write has failed. Call it only while no write runs. */
+  keep(isKept: (piece: Piece, term: string) => boolean): void {
+    for (const [term, pieces] of this.byTerm) {
+      const kept = pieces.filter(piece => this.stored.has(piece.object) && isKept(piece, term));
+      if (kept.length > 0) this.byTerm.set(term, kept);
+      else this.byTerm.delete(term);
+    }
+    const objects = new Set(this.all.map(({ object }) => object));
+    for (const object of this.stored) if (!objects.has(object)) this.stored.delete(object);
+  }
+}
+
+/** The batches of `chunk` up to `limit`; all of them if no batch ends there. */
+function headOf(chunk: Batches, limit: Offset): Batches {
+  if (limit >= chunk.endOffset) return chunk;
+  for (const { nextOffset, end } of storedBatchesOf(chunk.bytes)) {
+    if (nextOffset === limit) return { ...chunk, bytes: chunk.bytes.subarray(0, end), endOffset: limit };
+  }
+  return chunk;
+}

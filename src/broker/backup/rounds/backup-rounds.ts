@@ -1,0 +1,273 @@
+import { mapLimited } from '../../../common/base/slots.ts';
+import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
+import { within } from '../../../common/runtime/waits.ts';
+import type { BackupContext } from '../backup-context.ts';
+import type { BackupObject, BackupSurvey } from '../format/backup-folder.ts';
+import {
+  encodeManifest,
+  entryKey,
+  type PartitionEntry,
+  SEALED,
+  sizeOfPieces,
+} from '../format/backup-format.ts';
+import { levelOfRound } from '../copy/copy-plan.ts';
+import type { Capture, Leaderships } from './leaderships.ts';
+import { lostObjects, type ObjectPart } from '../format/lost-objects.ts';
+import { LostRecords } from './lost-records.ts';
+import { type Gap, NextEntries, type Surveyed } from './next-entries.ts';
+import { type LedPartition, PartitionCopier } from '../copy/partition-copier.ts';
+import { keepSettingsOf } from '../points/point-keeping.ts';
+import { UnpublishedPieces } from '../copy/unpublished-pieces.ts';
+import { Uploads } from './uploads.ts';
+
+const COPIES_AT_ONCE = 4;
+/** After this time a round goes on without the partitions that need a survey. */
+const SURVEY_WAIT_MS = 3_000;
+const SURVEYS_AT_ONCE = 3;
+
+/** The outcome of a round that has written its manifest. */
+export interface RoundResult {
+  /** When the round read the high watermarks, on the monotonic clock. */
+  readonly capturedAtMs: number;
+  readonly sizeInBytes: number;
+  /** `undefined` if the round is complete. */
+  readonly gap: Gap | undefined;
+}
+
+/**
+ * The rounds of one broker in one backup. A round reads all high watermarks at one moment, copies the records that the
+ * store lacks, and ends with a manifest. A round that fails changes no restore, and the next one uses its uploads.
+ */
+export class BackupRounds {
+  readonly uploads: Uploads;
+  /** A sentence while the last manifest needs objects that the store has lost, and that this broker can replace. */
+  damage: string | undefined;
+  readonly lostRecords: LostRecords;
+  private readonly context: BackupContext;
+  private readonly leaderships: Leaderships;
+  private readonly unpublished = new UnpublishedPieces();
+  /** The last round that this broker has begun; `undefined` until the folder was read. */
+  private round: number | undefined;
+  /** While a round runs: the objects of earlier rounds that it may use. */
+  private reusable: readonly ObjectPart[] | undefined;
+  /** The entries of the last manifest. */
+  private entries = new Map<string, PartitionEntry>();
+  private metadata: (ObjectPart & { readonly image: MetadataImage }) | undefined;
+  private surveyed: Surveyed & { readonly number: number } = {
+    number: 0,
+    entries: new Map(),
+    allEntries: new Map(),
+    epochs: new Map(),
+  };
+  private surveysBegun = 0;
+  private surveysRunning = 0;
+  private missing: ReadonlySet<string> = new Set();
+
+  constructor(context: BackupContext, leaderships: Leaderships) {
+    this.context = context;
+    this.leaderships = leaderships;
+    this.lostRecords = new LostRecords(context);
+    this.uploads = new Uploads(context);
+  }
+
+  /** One round. Call it again only when it has ended. Rejects if it has written no manifest. */
+  async run(): Promise<RoundResult> {
+    this.uploads.beginRound();
+    const unsurveyed = await this.prepare();
+    if (this.round === undefined) throw new Error(unsurveyed);
+    const { holds } = this.context;
+    const capture = this.leaderships.capture();
+    holds.beginRound(capture.led.map(({ log }) => log));
+    let result: RoundResult | undefined;
+    try {
+      result = await this.write(++this.round, capture, unsurveyed);
+      return result;
+    } finally {
+      holds.endRound(result !== undefined);
+      this.reusable = undefined;
+      this.unpublished.keep(() => true);
+    }
+  }
+
+  /** Reads the folder, and notes the objects that it has lost. It may run beside a round. */
+  async survey(): Promise<BackupSurvey> {
+    const number = ++this.surveysBegun;
+    const { led } = this.leaderships.capture();
+    // A round may add objects that the listing does not show yet.
+    const own = this.ownParts();
+    this.surveysRunning++;
+    const survey = await this.context.folder.survey(this.context.pause).finally(() => this.surveysRunning--);
+    if (number < this.surveyed.number) return survey;
+    if (this.round === undefined) this.resume(survey);
+    const { brokerId } = this.context;
+    const ownEntries = new Set(survey.manifests.find(({ object }) => object.brokerId === brokerId)?.entries);
+    const entries = new Map([...survey.entries].filter(([, entry]) => !ownEntries.has(entry)));
+    const allEntries = new Map<string, PartitionEntry[]>();
+    for (const entry of survey.manifests.flatMap(each => each.entries))
+      allEntries.set(entryKey(entry), [...(allEntries.get(entryKey(entry)) ?? []), entry]);
+    this.surveyed = {
+      number,
+      entries,
+      allEntries,
+      epochs: new Map(led.map(each => [entryKey(each), each.leaderEpoch])),
+    };
+    this.missing = lostObjects(survey, [...own, ...[...entries.values()].flatMap(({ pieces }) => pieces)]);
+    const damage = this.damageOf(led);
+    if (damage !== undefined && this.damage === undefined) this.context.logger.warn(damage);
+    this.damage = damage;
+    return survey;
+  }
+
+  /** Returns a test for the objects of this broker that a later manifest can name. It holds for this turn only. */
+  inUse(): (object: BackupObject) => boolean {
+    const names = new Set(this.ownParts().map(({ object }) => object));
+    for (const { object } of this.reusable ?? []) names.add(object);
+    return ({ name, round }) => names.has(name) || (this.reusable !== undefined && round === this.round);
+  }
+
+  /** Surveys the folder if the round needs that. Resolves with the reason that a partition without a survey has. */
+  private async prepare(): Promise<string> {
+    const { runtime, config } = this.context;
+    const isNew = (each: LedPartition) => this.entries.get(entryKey(each))?.leaderEpoch !== each.leaderEpoch;
+    const isFirst = this.round === undefined;
+    // A new leader goes on with the pieces of the leader before it. Unpublished pieces may have been removed.
+    const isNeeded = isFirst || this.leaderships.capture().led.some(isNew) || this.unpublished.all.length > 0;
+    const waitMs = Math.max(SURVEY_WAIT_MS, isFirst ? config.int('backup.interval.ms') : 0);
+    try {
+      const isSurveyed =
+        !isNeeded ||
+        (this.surveysRunning < SURVEYS_AT_ONCE &&
+          (await within(runtime.timers, waitMs, this.survey())) !== undefined);
+      return isSurveyed
+        ? 'the broker has only just become its leader'
+        : 'the store is slow to list the backup';
+    } catch (error) {
+      return (error as Error).message;
+    }
+  }
+
+  private async write(round: number, capture: Capture, unsurveyed: string): Promise<RoundResult> {
+    const { context, uploads, unpublished, missing } = this;
+    const { runtime, folder, pause } = context;
+    const { led } = capture;
+    const image = context.metadata();
+    const capturedMs = runtime.clock.wallMs();
+    const capturedAtMs = runtime.clock.monotonicMs();
+    const gapsAtCapture = this.gapsAtCapture(led);
+    unpublished.keep(({ object }) => !missing.has(object));
+    unpublished.keepFor(led);
+    this.reusable = unpublished.all;
+    const copier = new PartitionCopier({
+      level: levelOfRound(round),
+      capturedMs,
+      missing,
+      unpublished,
+      nextName: () => uploads.nextName(round),
+      put: (name, content) => uploads.putRecords(name, content).then(() => unpublished.confirm(name)),
+      pause,
+      lineageOf: log => context.lineageOf(log),
+      holds: context.holds,
+    });
+    const { surveyed, lostRecords } = this;
+    const next = new NextEntries(context, {
+      capture,
+      copier,
+      lostRecords,
+      before: this.entries,
+      surveyed,
+      unsurveyed,
+    });
+    await mapLimited(led, COPIES_AT_ONCE, each => next.add(each).then(pause));
+    const { entries, losses } = next;
+    await copier.flush();
+    if (losses.length > 0) await lostRecords.keep(losses);
+
+    const metadata = await this.storeMetadata(round, image);
+    const intervalMs = context.config.int('backup.interval.ms');
+    const head = {
+      capturedMs,
+      intervalMs,
+      metadataOffset: image.highestOffset,
+      ...keepSettingsOf(context.config),
+    };
+    const manifest = { ...head, metadataObject: metadata.object, entries: [...entries.values()] };
+    const bytes = await encodeManifest(manifest, pause);
+    // Even a write that fails may arrive. From then on the sweep may remove the objects that it does not name.
+    const named = new Set(manifest.entries.flatMap(({ pieces }) => pieces.map(({ object }) => object)));
+    unpublished.keep(({ object }) => named.has(object));
+    await uploads.put(folder.manifestKey(`${context.brokerId}-${round}-${capturedMs}`), bytes);
+    unpublished.keep(() => false);
+    this.entries = entries;
+    this.metadata = metadata;
+    this.damage = this.damageOf(led);
+    const gaps = [...gapsAtCapture, ...next.gaps];
+    if (this.damage !== undefined) gaps.push({ problem: this.damage, isUsual: true });
+    const sizeInBytes = sizeOfPieces(led.flatMap(each => entries.get(entryKey(each))?.pieces ?? []));
+    return { capturedAtMs, sizeInBytes, gap: gaps.find(({ isUsual }) => !isUsual) ?? gaps[0] };
+  }
+
+  private async storeMetadata(
+    round: number,
+    image: MetadataImage,
+  ): Promise<NonNullable<typeof this.metadata>> {
+    const { metadata, uploads } = this;
+    const { key, runtime, folder, pause } = this.context;
+    if (metadata !== undefined && !this.missing.has(metadata.object) && hasSameContent(metadata.image, image))
+      return metadata;
+    const object = uploads.nextName(round);
+    const bytes = await key.encrypt(image, runtime.random, pause);
+    await uploads.put(folder.objectKey(object), bytes);
+    return { image, object, position: 0, sizeInBytes: bytes.length, level: SEALED };
+  }
+
+  private gapsAtCapture(led: readonly LedPartition[]): Gap[] {
+    const { leaderships } = this;
+    const gaps = leaderships
+      .withoutLog(led)
+      .map(name => ({ problem: `${name} is not covered: its log is not open`, isUsual: true }));
+    if (leaderships.isInDoubt && led.length > 0) {
+      const problem =
+        'the broker has no session with the controller, so its partitions may have other leaders and later records';
+      gaps.push({ problem, isUsual: true });
+    }
+    return gaps;
+  }
+
+  private ownParts(): ObjectPart[] {
+    const published = [...this.entries.values()].flatMap(({ pieces }) => pieces);
+    return [...published, ...this.unpublished.all, ...(this.metadata === undefined ? [] : [this.metadata])];
+  }
+
+  private damageOf(led: readonly LedPartition[]): string | undefined {
+    if (this.missing.size === 0) return undefined;
+    const { folder } = this.context;
+    const pieces = led.flatMap(each => this.entries.get(entryKey(each))?.pieces ?? []);
+    const lost = [...pieces, this.metadata].find(part => part !== undefined && this.missing.has(part.object));
+    if (lost === undefined) return undefined;
+    return `${folder.placeOf(folder.objectKey(lost.object))} is missing or has a wrong size; the broker uploads its content again`;
+  }
+
+  /** Goes on after this broker's last round before its start. */
+  private resume(survey: BackupSurvey): void {
+    const { brokerId } = this.context;
+    const own = survey.objects.filter(object => object.brokerId === brokerId);
+    this.round = own.reduce((highest, { round }) => Math.max(highest, round), 0);
+    const manifest = survey.manifests.find(({ object }) => object.brokerId === brokerId);
+    this.entries = new Map(manifest?.entries.map(entry => [entryKey(entry), entry]));
+  }
+}
+
+/** Most new images differ only in their offset, and share all parts with the image before. */
+function hasSameContent(a: MetadataImage, b: MetadataImage): boolean {
+  const parts = [
+    'features',
+    'topics',
+    'configs',
+    'clientQuotas',
+    'producerIds',
+    'acls',
+    'scram',
+    'delegationTokens',
+  ] as const;
+  return parts.every(part => a[part] === b[part]);
+}

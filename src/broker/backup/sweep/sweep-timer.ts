@@ -1,0 +1,54 @@
+import { Scheduler } from '../../../common/runtime/scheduler.ts';
+import type { BackupContext } from '../backup-context.ts';
+import { DamagedPointError } from '../points/backup-history.ts';
+
+/** A broker sweeps this soon after its start, so that frequent restarts do not stop the sweeps. */
+const FIRST_SWEEP_MS = 5_000;
+/** Damage lasts, so the pause after it grows, up to so many intervals. */
+const DAMAGE_INTERVALS_MAX = 10;
+
+/** Repeats a sweep of the store, and keeps its problem. */
+export class SweepTimer {
+  /** Why the last sweep has failed, as a sentence for the operator. */
+  problem: string | undefined;
+  private readonly context: Pick<BackupContext, 'runtime' | 'logger' | 'config'>;
+  private readonly sweep: () => Promise<number | undefined>;
+  private readonly intervalMs: number;
+  private readonly scheduler: Scheduler;
+  private damagedSweeps = 0;
+
+  /** `sweep` resolves with the time until the next one; with `undefined` that is `backup.interval.ms`. */
+  constructor(context: SweepTimer['context'], sweep: () => Promise<number | undefined>) {
+    this.context = context;
+    this.scheduler = new Scheduler(context.runtime.timers);
+    this.sweep = sweep;
+    this.intervalMs = context.config.int('backup.interval.ms');
+  }
+
+  start(): void {
+    this.scheduler.repeat(Math.min(FIRST_SWEEP_MS, this.intervalMs), () => this.run());
+  }
+
+  close(): void {
+    this.scheduler.shutdown();
+  }
+
+  private async run(): Promise<number> {
+    let delayMs: number | undefined;
+    try {
+      delayMs = await this.sweep();
+      this.problem = undefined;
+      this.damagedSweeps = 0;
+    } catch (error) {
+      const problem = `the backup cannot free space: ${(error as Error).message}`;
+      this.damagedSweeps = error instanceof DamagedPointError ? this.damagedSweeps + 1 : 0;
+      // A point that another sweep is removing looks damaged too, but it is gone at the next look.
+      if (this.damagedSweeps === 0 || this.damagedSweeps > 2) {
+        if (this.problem === undefined && !this.scheduler.isStopped) this.context.logger.warn(problem);
+        this.problem = problem;
+      }
+      delayMs = this.intervalMs * Math.min(Math.max(1, this.damagedSweeps - 2), DAMAGE_INTERVALS_MAX);
+    }
+    return delayMs ?? this.intervalMs;
+  }
+}

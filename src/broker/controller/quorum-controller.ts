@@ -1,0 +1,456 @@
+import type { BrokerEpoch, Int64, LeaderEpoch } from '../../common/base/int64.ts';
+import { LimitedLogger, type Logger } from '../../common/base/logger.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
+import type { KafkaConfig } from '../../common/config/kafka-config.ts';
+import { MetadataDelta } from '../metadata/image/metadata-delta.ts';
+import type { MetadataImage } from '../metadata/image/metadata-image.ts';
+import type { MetadataPublisher } from '../metadata/loader/metadata-publisher.ts';
+import type { MetadataRecord } from '../metadata/records/metadata-record.ts';
+import type { CreateTopicsRequest } from '../../common/protocol/messages/19-create-topics.ts';
+import type { DeleteTopicsRequest } from '../../common/protocol/messages/20-delete-topics.ts';
+import type { AlterConfigsRequest } from '../../common/protocol/messages/33-alter-configs.ts';
+import type { CreatePartitionsRequest } from '../../common/protocol/messages/37-create-partitions.ts';
+import type {
+  ElectLeadersRequest,
+  ElectLeadersResponse,
+} from '../../common/protocol/messages/43-elect-leaders.ts';
+import type { IncrementalAlterConfigsRequest } from '../../common/protocol/messages/44-incremental-alter-configs.ts';
+import type {
+  AlterPartitionReassignmentsRequest,
+  AlterPartitionReassignmentsResponse,
+} from '../../common/protocol/messages/45-alter-partition-reassignments.ts';
+import type {
+  ListPartitionReassignmentsRequest,
+  ListPartitionReassignmentsResponse,
+} from '../../common/protocol/messages/46-list-partition-reassignments.ts';
+import type { AlterClientQuotasRequest } from '../../common/protocol/messages/49-alter-client-quotas.ts';
+import type { AlterUserScramCredentialsRequest } from '../../common/protocol/messages/51-alter-user-scram-credentials.ts';
+import type {
+  AlterPartitionRequest,
+  AlterPartitionResponse,
+} from '../../common/protocol/messages/56-alter-partition.ts';
+import type {
+  UpdateFeaturesRequest,
+  UpdateFeaturesResponse,
+} from '../../common/protocol/messages/57-update-features.ts';
+import type { BrokerRegistrationRequest } from '../../common/protocol/messages/62-broker-registration.ts';
+import type { BrokerHeartbeatRequest } from '../../common/protocol/messages/63-broker-heartbeat.ts';
+import type { ControllerRegistrationRequest } from '../../common/protocol/messages/70-controller-registration.ts';
+import type {
+  AssignReplicasToDirsRequest,
+  AssignReplicasToDirsResponse,
+} from '../../common/protocol/messages/73-assign-replicas-to-dirs.ts';
+import type { Input } from '../../common/protocol/schema.ts';
+import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import type { LeaderAndEpoch } from '../raft/raft-client.ts';
+import type { Runtime } from '../../common/runtime/runtime.ts';
+import type { Acl } from '../../common/security/acl/acl.ts';
+import type { AclFilter } from '../../common/security/acl/acl-filter.ts';
+import { AclControlManager, type AclResult } from './access/acl-control-manager.ts';
+import { activationRecords } from './writer/activation-records.ts';
+import { BrokerHeartbeatManager } from './cluster/broker-heartbeat-manager.ts';
+import { type AlterQuotasResult, ClientQuotaControlManager } from './access/client-quota-control-manager.ts';
+import {
+  type BrokerHeartbeatReply,
+  BrokerStateControlManager,
+} from './cluster/broker-state-control-manager.ts';
+import { ClusterControlManager } from './cluster/cluster-control-manager.ts';
+import {
+  changedConfigs,
+  ConfigurationControlManager,
+  type ResourceResult,
+} from './configs/configuration-control-manager.ts';
+import type { ControllerActivity } from './controller-activity.ts';
+import {
+  type CommittedMetadata,
+  type ControllerLog,
+  ControllerLogWriter,
+} from './writer/controller-log-writer.ts';
+import type { ControllerResult } from './controller-result.ts';
+import { ControllerTasks } from './controller-tasks.ts';
+import {
+  type CreatedToken,
+  DelegationTokenControlManager,
+  type TokenCreation,
+} from './access/delegation-token-control-manager.ts';
+import { ElectionControlManager } from './partitions/election-control-manager.ts';
+import { FeatureControlManager, type KRaftVersionAccessor } from './cluster/feature-control-manager.ts';
+import { NO_PARTITION_CHANGE_QUOTA, type PartitionChangeQuota } from './topics/partition-change-quota.ts';
+import { PartitionIndex } from './partitions/partition-index.ts';
+import { type Policies, PolicyChecks } from './policies.ts';
+import { ProducerIdControlManager, type ProducerIdsBlock } from './cluster/producer-id-control-manager.ts';
+import { ReassignmentControlManager } from './partitions/reassignment-control-manager.ts';
+import { ReplicationControlManager } from './partitions/replication-control-manager.ts';
+import { type AlterScramResult, ScramControlManager } from './access/scram-control-manager.ts';
+import {
+  type CreatableTopicResult,
+  type CreatePartitionsTopicResult,
+  type DeletableTopicResult,
+  TopicControlManager,
+} from './topics/topic-control-manager.ts';
+
+export interface QuorumControllerOptions {
+  readonly config: KafkaConfig;
+  readonly clusterId: Uuid;
+  /** Reads the bootstrap records. Called when this controller becomes active and there is no metadata yet. */
+  readonly bootstrapRecords: () => readonly MetadataRecord[];
+  /** Left out where the level of `kraft.version` cannot change while the quorum runs. */
+  readonly kraftVersion?: KRaftVersionAccessor;
+  /** The voters of the quorum: a feature goes up only when all of them have registered. */
+  readonly voterIds?: () => readonly number[];
+  /** The nodes that currently replicate the metadata log. Any other registered controller counts as removed. */
+  readonly replicaIds?: () => readonly number[];
+  /** The user's policies for this node. */
+  readonly policies?: Policies | undefined;
+}
+
+const POLICY_LOG_PERIOD_MS = 10_000;
+
+/**
+ * The controller: it changes the metadata while this node leads the quorum. A control manager decides each requested
+ * operation, and a {@link ControllerLogWriter} writes the records. Background work is in {@link ControllerTasks}.
+ */
+export class QuorumController implements MetadataPublisher {
+  readonly name = 'quorum-controller';
+  private readonly runtime: Runtime;
+  private readonly log: ControllerLog;
+  private readonly committed: CommittedMetadata;
+  private readonly options: QuorumControllerOptions;
+  private readonly heartbeats: BrokerHeartbeatManager;
+  private readonly configs: ConfigurationControlManager;
+  private readonly cluster: ClusterControlManager;
+  private readonly brokerStates: BrokerStateControlManager;
+  private readonly topics: TopicControlManager;
+  private readonly index = new PartitionIndex();
+  private readonly replication: ReplicationControlManager;
+  private readonly elections: ElectionControlManager;
+  private readonly reassignments: ReassignmentControlManager;
+  private readonly features: FeatureControlManager;
+  private readonly clientQuotas = new ClientQuotaControlManager();
+  private readonly scram = new ScramControlManager();
+  private readonly tokens: DelegationTokenControlManager;
+  private readonly producerIds = new ProducerIdControlManager();
+  private readonly acls: AclControlManager;
+  private readonly writer: ControllerLogWriter;
+  private readonly tasks: ControllerTasks;
+  private closed = false;
+
+  constructor(
+    runtime: Runtime,
+    logger: Logger,
+    log: ControllerLog,
+    committed: CommittedMetadata,
+    options: QuorumControllerOptions,
+  ) {
+    const { config } = options;
+    this.runtime = runtime;
+    this.log = log;
+    this.committed = committed;
+    this.options = options;
+    this.heartbeats = new BrokerHeartbeatManager(config.int('broker.session.timeout.ms'));
+    const ownLogger = logger.child('controller');
+    const policyLogger = new LimitedLogger(
+      ownLogger,
+      () => runtime.clock.monotonicMs(),
+      POLICY_LOG_PERIOD_MS,
+    );
+    const policies = new PolicyChecks(runtime.clock, policyLogger, options.policies);
+    this.configs = new ConfigurationControlManager(config, policies);
+    this.acls = new AclControlManager(runtime.random);
+    this.tokens = new DelegationTokenControlManager(runtime, config);
+    this.replication = new ReplicationControlManager(this.configs, this.index);
+    this.elections = new ElectionControlManager(this.configs, this.index);
+    this.reassignments = new ReassignmentControlManager(this.configs, this.index);
+    this.features = new FeatureControlManager({
+      nodeId: log.nodeId,
+      minInsyncReplicas: config.int('min.insync.replicas'),
+      kraftVersion: options.kraftVersion,
+      voterIds: options.voterIds ?? (() => []),
+      replicaIds: options.replicaIds,
+    });
+    const identity = { nodeId: log.nodeId, clusterId: options.clusterId };
+    this.cluster = new ClusterControlManager(identity, this.heartbeats, this.replication);
+    this.brokerStates = new BrokerStateControlManager(this.heartbeats, this.replication);
+    const topicOptions = {
+      defaultPartitions: config.int('num.partitions'),
+      defaultReplicationFactor: config.int('default.replication.factor'),
+      deleteEnabled: config.boolean('delete.topic.enable'),
+    };
+    this.topics = new TopicControlManager(runtime.random, topicOptions, this.configs, policies);
+    this.writer = new ControllerLogWriter(runtime, ownLogger, log, committed, this.index, () => {
+      this.tasks.stop();
+      this.heartbeats.clear();
+    });
+    const { heartbeats, brokerStates, elections, tokens } = this;
+    const managers = { heartbeats, brokerStates, elections, tokens };
+    this.tasks = new ControllerTasks(runtime, ownLogger, config, log.nodeId, this.writer, managers);
+  }
+
+  /** Whether this node is the active controller. */
+  isActive(): boolean {
+    return this.writer.active !== undefined;
+  }
+
+  get activity(): ControllerActivity {
+    return this.writer.activity;
+  }
+
+  /** The epoch that this node leads in, or -1. */
+  get curClaimEpoch(): LeaderEpoch {
+    return this.writer.active?.epoch ?? -1;
+  }
+
+  /** The newest image: the uncommitted one while this node is active. */
+  image(): MetadataImage {
+    return this.writer.active?.image ?? this.committed.image();
+  }
+
+  // Operations. Each rejects with NOT_CONTROLLER or with the errors of its control manager.
+
+  /** All topics of the request with an answer each; see {@link TopicControlManager.createTopics}. */
+  createTopics(
+    request: CreateTopicsRequest,
+    quota: PartitionChangeQuota = NO_PARTITION_CHANGE_QUOTA,
+  ): Promise<CreatableTopicResult[]> {
+    return this.writer.write('createTopics', request.timeoutMs, ({ image }) =>
+      this.topics.createTopics(image, request.topics, request.validateOnly, quota),
+    );
+  }
+
+  deleteTopics(
+    request: DeleteTopicsRequest,
+    quota: PartitionChangeQuota = NO_PARTITION_CHANGE_QUOTA,
+  ): Promise<DeletableTopicResult[]> {
+    return this.writer.write('deleteTopics', request.timeoutMs, ({ image }) =>
+      this.topics.deleteTopics(image, request, quota),
+    );
+  }
+
+  createPartitions(
+    request: CreatePartitionsRequest,
+    quota: PartitionChangeQuota = NO_PARTITION_CHANGE_QUOTA,
+  ): Promise<CreatePartitionsTopicResult[]> {
+    return this.writer.write('createPartitions', request.timeoutMs, ({ image }) =>
+      this.topics.createPartitions(image, request, quota),
+    );
+  }
+
+  /** `isForwarded`: a broker has checked the request against its file. */
+  incrementalAlterConfigs(
+    request: IncrementalAlterConfigsRequest,
+    isForwarded = false,
+  ): Promise<ResourceResult[]> {
+    return this.alterConfigs('incrementalAlterConfigs', image =>
+      this.configs.incrementalAlterConfigs(image, request, isForwarded),
+    );
+  }
+
+  legacyAlterConfigs(request: AlterConfigsRequest, isForwarded = false): Promise<ResourceResult[]> {
+    return this.alterConfigs('legacyAlterConfigs', image =>
+      this.configs.legacyAlterConfigs(image, request, isForwarded),
+    );
+  }
+
+  alterClientQuotas(request: AlterClientQuotasRequest): Promise<AlterQuotasResult[]> {
+    return this.writer.write('alterClientQuotas', undefined, ({ image }) =>
+      this.clientQuotas.alterClientQuotas(image, request),
+    );
+  }
+
+  alterUserScramCredentials(request: AlterUserScramCredentialsRequest): Promise<AlterScramResult[]> {
+    return this.writer.write('alterUserScramCredentials', undefined, ({ image }) =>
+      this.scram.alterCredentials(image, request),
+    );
+  }
+
+  createDelegationToken(creation: TokenCreation): Promise<CreatedToken> {
+    return this.writer.write('createDelegationToken', undefined, ({ image }) =>
+      this.tokens.createToken(image, creation),
+    );
+  }
+
+  /** Resolves to the token's new expiry time, in ms since the epoch. */
+  renewDelegationToken(hmac: Buffer, renewPeriodMs: Int64, principal: string): Promise<Int64> {
+    return this.writer.write('renewDelegationToken', undefined, ({ image }) =>
+      this.tokens.renewToken(image, hmac, renewPeriodMs, principal),
+    );
+  }
+
+  /** Resolves to the token's new expiry time, in ms since the epoch. */
+  expireDelegationToken(hmac: Buffer, expiryPeriodMs: Int64, principal: string): Promise<Int64> {
+    return this.writer.write('expireDelegationToken', undefined, ({ image }) =>
+      this.tokens.expireToken(image, hmac, expiryPeriodMs, principal),
+    );
+  }
+
+  /** The id of the committed token that has this HMAC. */
+  delegationTokenId(hmac: Buffer): string | undefined {
+    return this.tokens.idOf(hmac);
+  }
+
+  createAcls(acls: readonly Acl[]): Promise<AclResult[]> {
+    return this.writer.write('createAcls', undefined, ({ image }) => this.acls.createAcls(image, acls));
+  }
+
+  deleteAcls(filters: readonly AclFilter[]): Promise<AclResult[]> {
+    return this.writer.write('deleteAcls', undefined, ({ image }) => this.acls.deleteAcls(image, filters));
+  }
+
+  /** Resolves to the new broker epoch. */
+  registerBroker(request: BrokerRegistrationRequest): Promise<BrokerEpoch> {
+    return this.writer.write('registerBroker', undefined, ({ image, nextOffset }) =>
+      this.cluster.registerBroker(image, request, nextOffset, this.nowMs()),
+    );
+  }
+
+  processBrokerHeartbeat(request: BrokerHeartbeatRequest): Promise<BrokerHeartbeatReply> {
+    return this.writer.write('processBrokerHeartbeat', undefined, ({ image, nextOffset }) =>
+      this.brokerStates.processBrokerHeartbeat(image, request, nextOffset, this.nowMs()),
+    );
+  }
+
+  unregisterBroker(brokerId: number): Promise<void> {
+    return this.writer.write('unregisterBroker', undefined, ({ image }) =>
+      this.cluster.unregisterBroker(image, brokerId),
+    );
+  }
+
+  registerController(request: ControllerRegistrationRequest): Promise<void> {
+    return this.writer.write('registerController', undefined, ({ image }) =>
+      this.cluster.registerController(image, request),
+    );
+  }
+
+  unregisterController(controllerId: number): Promise<void> {
+    return this.writer.write('unregisterController', undefined, ({ image }) => {
+      if (controllerId === this.log.nodeId) {
+        const text =
+          'the active controller cannot take itself out of the cluster: stop it first, and ask again';
+        throw new KafkaError(Errors.INVALID_REQUEST, text);
+      }
+      return this.cluster.unregisterController(image, controllerId);
+    });
+  }
+
+  /** `apiVersion` decides how topics are named, how the ISR is given, and some error codes. */
+  alterPartition(
+    request: AlterPartitionRequest,
+    apiVersion: number,
+  ): Promise<Input<typeof AlterPartitionResponse>> {
+    return this.writer.write('alterPartition', undefined, ({ image }) =>
+      this.replication.alterPartition(image, request, apiVersion),
+    );
+  }
+
+  electLeaders(request: ElectLeadersRequest): Promise<Input<typeof ElectLeadersResponse>> {
+    return this.writer.write('electLeaders', request.timeoutMs, ({ image }) =>
+      this.elections.electLeaders(image, request),
+    );
+  }
+
+  alterPartitionReassignments(
+    request: AlterPartitionReassignmentsRequest,
+  ): Promise<Input<typeof AlterPartitionReassignmentsResponse>> {
+    return this.writer.write('alterPartitionReassignments', request.timeoutMs, ({ image }) =>
+      this.reassignments.alterPartitionReassignments(image, request),
+    );
+  }
+
+  listPartitionReassignments(
+    request: ListPartitionReassignmentsRequest,
+  ): Promise<Input<typeof ListPartitionReassignmentsResponse>> {
+    return this.writer.write('listPartitionReassignments', request.timeoutMs, ({ image }) =>
+      this.reassignments.listPartitionReassignments(image, request),
+    );
+  }
+
+  /** `apiVersion` decides how a downgrade is asked for, and how failures are answered. */
+  updateFeatures(
+    request: UpdateFeaturesRequest,
+    apiVersion: number,
+  ): Promise<Input<typeof UpdateFeaturesResponse>> {
+    return this.writer.write('updateFeatures', request.timeoutMs, ({ image }) =>
+      this.features.updateFeatures(image, request, apiVersion),
+    );
+  }
+
+  assignReplicasToDirs(
+    request: AssignReplicasToDirsRequest,
+  ): Promise<Input<typeof AssignReplicasToDirsResponse>> {
+    return this.writer.write('assignReplicasToDirs', undefined, ({ image }) =>
+      this.replication.assignReplicasToDirs(image, request),
+    );
+  }
+
+  allocateProducerIds(brokerId: number, brokerEpoch: BrokerEpoch): Promise<ProducerIdsBlock> {
+    return this.writer.write('allocateProducerIds', undefined, ({ image }) =>
+      this.producerIds.generateNextBlock(image, brokerId, brokerEpoch),
+    );
+  }
+
+  // As a publisher of the loader.
+
+  onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
+    this.tokens.onCommitted(delta);
+    this.writer.onCommitted(image);
+  }
+
+  onControllerChange(leaderAndEpoch: LeaderAndEpoch): void {
+    if (this.closed) return;
+    const { leaderId, epoch } = leaderAndEpoch;
+    if (leaderId === this.log.nodeId) {
+      if (this.curClaimEpoch === epoch) return;
+      this.writer.renounce();
+      this.claim(epoch);
+    } else {
+      this.writer.renounce();
+    }
+  }
+
+  close(): void {
+    this.closed = true;
+    this.writer.renounce();
+  }
+
+  private claim(epoch: LeaderEpoch): void {
+    this.writer.claim(epoch);
+    const records = activationRecords({
+      image: this.committed.image(),
+      inTransaction: this.committed.inTransaction,
+      bootstrapRecords: this.options.bootstrapRecords,
+      minInsyncReplicas: this.options.config.int('min.insync.replicas'),
+    });
+    // The quorum may already have another leader. The activation is then abandoned.
+    this.writer.unasked('activate', active => {
+      this.writer.activate(records);
+      this.brokerStates.startSessions(active.image, this.nowMs());
+      this.tasks.start();
+    });
+  }
+
+  /** Alters configs, then rechecks the ELRs and leaderless partitions at once, since both depend on configs. */
+  private alterConfigs<T>(name: string, alter: (image: MetadataImage) => ControllerResult<T>): Promise<T> {
+    let mayElect = false;
+    const response = this.writer.write(name, undefined, ({ image }) => {
+      const result = alter(image);
+      const changed = changedConfigs(result.records);
+      mayElect = changed.has('unclean.leader.election.enable');
+      const resources = changed.get('min.insync.replicas');
+      if (resources === undefined) return result;
+      const delta = new MetadataDelta(image);
+      for (const record of result.records) delta.replay(record);
+      const next = delta.apply(image.provenance);
+      const topics = resources.has('')
+        ? next.topics.topics()
+        : [...resources].flatMap(topic => next.topics.topic(topic) ?? []);
+      const eligible = this.replication.minInsyncReplicasUpdates(next, topics);
+      return { ...result, records: [...result.records, ...eligible] };
+    });
+    if (mayElect) this.tasks.electLeaderless();
+    return response;
+  }
+
+  private nowMs(): number {
+    return this.runtime.clock.monotonicMs();
+  }
+}

@@ -1,0 +1,66 @@
+import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
+import {
+  DEFAULT_GROUP_TIMINGS,
+  type ModernGroupConfig,
+  perConfiguration,
+  readTiming,
+} from '../modern/modern-group-config.ts';
+import { CONSUMER_ASSIGNORS } from './consumer-target-assignment.ts';
+
+/** `group.consumer.migration.policy`: which groups may change their protocol while they have members. */
+export type MigrationPolicy = 'disabled' | 'downgrade' | 'upgrade' | 'bidirectional';
+
+/** The broker keys `group.consumer.*`. */
+export interface ConsumerGroupConfig extends ModernGroupConfig {
+  /** Names of assignors, the default first. */
+  readonly assignors: readonly string[];
+  readonly migrationPolicy: MigrationPolicy;
+
+  /** How long a resolved pattern is used before it is resolved again. */
+  readonly patternRefreshIntervalMs: number;
+}
+
+/** Kafka's defaults. */
+export const DEFAULT_CONSUMER_GROUP_CONFIG: ConsumerGroupConfig = {
+  assignors: ['uniform', 'range'],
+  migrationPolicy: 'bidirectional',
+  maxSize: 0x7fff_ffff,
+  ...DEFAULT_GROUP_TIMINGS,
+  patternRefreshIntervalMs: 600_000,
+};
+
+/**
+ * Returns a function that gives the current values. The keys are read again only after the configuration has changed.
+ */
+export function currentConsumerGroupConfig(current: () => KafkaConfig): () => ConsumerGroupConfig {
+  return perConfiguration(current, consumerGroupConfigOf);
+}
+
+function consumerGroupConfigOf(config: KafkaConfig): ConsumerGroupConfig {
+  // Ignore the names of Java classes: only the built-in assignors exist.
+  const assignors = config.list('group.consumer.assignors').filter(name => CONSUMER_ASSIGNORS.has(name));
+  return {
+    assignors: assignors.length === 0 ? DEFAULT_CONSUMER_GROUP_CONFIG.assignors : assignors,
+    migrationPolicy: config.string('group.consumer.migration.policy').toLowerCase() as MigrationPolicy,
+    maxSize: config.int('group.consumer.max.size'),
+    sessionTimeoutMs: readTiming(
+      config,
+      'group.consumer.session.timeout.ms',
+      'group.consumer.min.session.timeout.ms',
+      'group.consumer.max.session.timeout.ms',
+    ),
+    heartbeatIntervalMs: readTiming(
+      config,
+      'group.consumer.heartbeat.interval.ms',
+      'group.consumer.min.heartbeat.interval.ms',
+      'group.consumer.max.heartbeat.interval.ms',
+    ),
+    assignmentIntervalMs: readTiming(
+      config,
+      'group.consumer.assignment.interval.ms',
+      'group.consumer.min.assignment.interval.ms',
+      'group.consumer.max.assignment.interval.ms',
+    ),
+    patternRefreshIntervalMs: config.int('group.consumer.regex.refresh.interval.ms'),
+  };
+}

@@ -1,0 +1,325 @@
+import type { Offset, ProducerId } from '../../../common/base/int64.ts';
+import { errorCodeOf, Errors } from '../../../common/protocol/errors.ts';
+import type { OffsetCommitRequest } from '../../../common/protocol/messages/08-offset-commit.ts';
+import type { JoinGroupRequest } from '../../../common/protocol/messages/11-join-group.ts';
+import type { HeartbeatRequest } from '../../../common/protocol/messages/12-heartbeat.ts';
+import type { LeaveGroupRequest } from '../../../common/protocol/messages/13-leave-group.ts';
+import type { SyncGroupRequest } from '../../../common/protocol/messages/14-sync-group.ts';
+import type { TxnOffsetCommitRequest } from '../../../common/protocol/messages/28-txn-offset-commit.ts';
+import type { OffsetDeleteRequest } from '../../../common/protocol/messages/47-offset-delete.ts';
+import type { ConsumerGroupHeartbeatRequest } from '../../../common/protocol/messages/68-consumer-group-heartbeat.ts';
+import type { StreamsGroupHeartbeatRequest } from '../../../common/protocol/messages/88-streams-group-heartbeat.ts';
+import type { StreamsGroupTopologyDescriptionUpdateRequest } from '../../../common/protocol/messages/93-streams-group-topology-description-update.ts';
+import type {
+  CoordinatorResult,
+  CoordinatorShard,
+  CoordinatorShardContext,
+  OperationOutcome,
+  RecordPosition,
+} from '../runtime/coordinator-shard.ts';
+import {
+  ClassicGroupManager,
+  type HeartbeatAnswer,
+  type LeaveGroupAnswer,
+} from './classic/classic-group-manager.ts';
+import type { JoinGroupAnswer, Respond, SyncGroupAnswer } from './classic/classic-group-member.ts';
+import type { PartitionCounts } from './classic/topic-arrivals.ts';
+import type { GroupCoordinatorConfig } from './common/group-coordinator-config.ts';
+import type { GroupRequestContext } from './common/group-request-context.ts';
+import { ClassicMembers } from './consumer/classic-members.ts';
+import type { ConsumerGroup } from './consumer/consumer-group.ts';
+import {
+  type ConsumerGroupHeartbeatAnswer,
+  ConsumerGroupManager,
+  type ConsumerGroupSurroundings,
+  type ConsumerRequestContext,
+} from './consumer/consumer-group-manager.ts';
+import { describeConsumerGroup, type DescribedConsumerGroup } from './consumer/describe-consumer-group.ts';
+import {
+  type CommittedOffset,
+  type DeletedTopic,
+  type OffsetCommitAnswer,
+  type OffsetDeleteAnswer,
+  type OffsetFetchGroup,
+  type OffsetFetchGroupAnswer,
+  OffsetManager,
+  type TxnOffsetCommitAnswer,
+} from './offsets/offset-manager.ts';
+import type { GroupRecord } from './records/group-records.ts';
+import { type DescribedGroup, GroupManager, type ListedGroup } from './registry/group-manager.ts';
+import { type DescribedShareGroup, describeShareGroup } from './share/describe-share-group.ts';
+import type { ShareGroup } from './share/share-group.ts';
+import { ShareGroupManager, type ShareGroupSurroundings } from './share/share-group-manager.ts';
+import type { ShareGroupShard } from './share/share-group-service.ts';
+import { ShareOffsetsManager } from './share/share-offsets-manager.ts';
+import type { DescribedStreamsGroup } from './streams/describe-streams-group.ts';
+import {
+  StreamsGroupManager,
+  type StreamsGroupSurroundings,
+  type StreamsHeartbeatResult,
+} from './streams/streams-group-manager.ts';
+
+type Result<T = void> = CoordinatorResult<T, GroupRecord>;
+type Outcome<T = void> = OperationOutcome<T, GroupRecord>;
+
+export interface DeletedGroupResult {
+  readonly groupId: string;
+  readonly errorCode: number;
+}
+
+/** The committed offsets of a group. */
+export interface GroupOffsets {
+  readonly groupId: string;
+  /** `undefined` if the group is gone. */
+  readonly state: string | undefined;
+  readonly offsets: readonly CommittedOffset[];
+}
+
+/** The metadata and configuration that the groups of all shards read. */
+export type GroupSurroundings = ConsumerGroupSurroundings & ShareGroupSurroundings & StreamsGroupSurroundings;
+
+const EXPIRY_KEY = 'expire-offsets';
+
+/** The groups and offsets of one partition of `__consumer_offsets`. */
+export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, ShareGroupShard {
+  readonly shareGroups: ShareGroupManager;
+  readonly shareOffsets: ShareOffsetsManager;
+  private readonly context: CoordinatorShardContext<GroupRecord>;
+  private readonly config: GroupCoordinatorConfig;
+  private readonly groups: GroupManager;
+  private readonly classic: ClassicGroupManager;
+  private readonly consumer: ConsumerGroupManager;
+  private readonly classicMembers: ClassicMembers;
+  private readonly streams: StreamsGroupManager;
+  private readonly surroundings: GroupSurroundings;
+  private readonly offsets: OffsetManager;
+
+  constructor(
+    context: CoordinatorShardContext<GroupRecord>,
+    config: GroupCoordinatorConfig,
+    surroundings: GroupSurroundings,
+  ) {
+    this.context = context;
+    this.config = config;
+    this.surroundings = surroundings;
+    this.groups = new GroupManager(context);
+    this.classic = new ClassicGroupManager(context, config, this.groups.classic);
+    this.consumer = new ConsumerGroupManager(context, this.groups, surroundings, this.classic);
+    this.classicMembers = new ClassicMembers(context, this.consumer, surroundings);
+    this.streams = new StreamsGroupManager(context, this.groups.streams, surroundings);
+    this.offsets = new OffsetManager(context, config, this.groups, this.classic, surroundings);
+    this.shareGroups = new ShareGroupManager(context, this.groups.share, surroundings);
+    this.shareOffsets = new ShareOffsetsManager(this.groups.share, surroundings);
+  }
+
+  // Members
+
+  join(context: GroupRequestContext, request: JoinGroupRequest, respond: Respond<JoinGroupAnswer>): Outcome {
+    const group = this.consumerGroup(request.groupId);
+    return group === undefined
+      ? this.classic.join(context, request, respond)
+      : this.classicMembers.join(group, context, request, respond);
+  }
+
+  sync(request: SyncGroupRequest, respond: Respond<SyncGroupAnswer>): Result {
+    const group = this.consumerGroup(request.groupId);
+    return group === undefined
+      ? this.classic.sync(request, respond)
+      : this.classicMembers.sync(group, request, respond);
+  }
+
+  heartbeat(request: HeartbeatRequest): Outcome<HeartbeatAnswer> {
+    const group = this.consumerGroup(request.groupId);
+    return group === undefined
+      ? this.classic.heartbeat(request)
+      : this.classicMembers.heartbeat(group, request);
+  }
+
+  leave(request: LeaveGroupRequest): Outcome<LeaveGroupAnswer> {
+    const group = this.consumerGroup(request.groupId);
+    return group === undefined ? this.classic.leave(request) : this.classicMembers.leave(group, request);
+  }
+
+  /** Returns the group if it is a consumer group with members. */
+  private consumerGroup(groupId: string): ConsumerGroup | undefined {
+    const group = this.groups.consumer.find(groupId);
+    return group?.isEmpty === false ? group : undefined;
+  }
+
+  consumerHeartbeat(
+    context: ConsumerRequestContext,
+    request: ConsumerGroupHeartbeatRequest,
+  ): Outcome<ConsumerGroupHeartbeatAnswer> {
+    return this.consumer.heartbeat(context, request);
+  }
+
+  streamsHeartbeat(
+    context: GroupRequestContext,
+    request: StreamsGroupHeartbeatRequest,
+  ): Outcome<StreamsHeartbeatResult> {
+    return this.streams.heartbeat(context, request);
+  }
+
+  // Groups
+
+  /** Throws `GROUP_ID_NOT_FOUND`. */
+  describeStreamsGroup(
+    groupId: string,
+    withDescription: boolean,
+    committedOffset: Offset,
+  ): DescribedStreamsGroup {
+    return this.streams.describe(groupId, withDescription, committedOffset);
+  }
+
+  /** Throws `GROUP_ID_NOT_FOUND`, `UNKNOWN_MEMBER_ID`, `INVALID_REQUEST`. */
+  updateTopologyDescription(request: StreamsGroupTopologyDescriptionUpdateRequest): void {
+    this.streams.updateDescription(request);
+  }
+
+  /** Throws `GROUP_ID_NOT_FOUND`. */
+  describeConsumerGroup(groupId: string, committedOffset: Offset): DescribedConsumerGroup {
+    const { assignors } = this.surroundings.config();
+    const { topics } = this.surroundings.metadata();
+    return describeConsumerGroup(this.groups.consumer.get(groupId, committedOffset), assignors[0]!, topics);
+  }
+
+  /** The share group as of `committedOffset`; `undefined` for a group of another type, too. */
+  shareGroup(groupId: string, committedOffset: Offset): ShareGroup | undefined {
+    return this.groups.share.find(groupId, committedOffset);
+  }
+
+  /** Throws `GROUP_ID_NOT_FOUND`. */
+  describeShareGroup(groupId: string, committedOffset: Offset): DescribedShareGroup {
+    const { topics } = this.surroundings.metadata();
+    return describeShareGroup(this.groups.share.get(groupId, committedOffset), topics);
+  }
+
+  describeGroup(groupId: string, apiVersion: number, committedOffset: Offset): DescribedGroup {
+    return this.groups.describe(groupId, apiVersion, committedOffset);
+  }
+
+  listGroups(
+    states: ReadonlySet<string>,
+    types: ReadonlySet<string>,
+    committedOffset: Offset,
+  ): ListedGroup[] {
+    return this.groups.list(states, types, committedOffset);
+  }
+
+  deleteGroups(groupIds: readonly string[]): Result<DeletedGroupResult[]> {
+    const records: GroupRecord[] = [];
+    const results = groupIds.map(groupId => {
+      let removal: readonly GroupRecord[];
+      try {
+        removal = this.groups.removal(groupId);
+      } catch (error) {
+        return { groupId, errorCode: errorCodeOf(error) };
+      }
+      this.offsets.deleteAll(groupId, records);
+      records.push(...removal);
+      return { groupId, errorCode: Errors.NONE };
+    });
+    return { records, response: results, atomic: false };
+  }
+
+  // Offsets
+
+  commitOffsets(request: OffsetCommitRequest, apiVersion: number): Result<OffsetCommitAnswer> {
+    return this.offsets.commit(request, apiVersion);
+  }
+
+  commitTransactionalOffsets(
+    request: TxnOffsetCommitRequest,
+    apiVersion: number,
+  ): Result<TxnOffsetCommitAnswer> {
+    return this.offsets.commitTransactional(request, apiVersion);
+  }
+
+  fetchOffsets(
+    request: OffsetFetchGroup,
+    requireStable: boolean,
+    committedOffset: Offset,
+  ): OffsetFetchGroupAnswer {
+    return this.offsets.fetch(request, requireStable, committedOffset);
+  }
+
+  fetchSettledOffsets(request: OffsetFetchGroup, committedOffset: Offset): OffsetFetchGroupAnswer {
+    return this.offsets.fetchSettled(request, committedOffset);
+  }
+
+  /** Returns the next group of `ids` with its offsets, or `undefined` at the end. A deleted group has no state. */
+  nextGroupOffsets(ids: Iterator<string>, committedOffset: Offset): GroupOffsets | undefined {
+    const { done, value: groupId } = ids.next();
+    if (done === true) return undefined;
+    const state = this.groups.find(groupId, committedOffset)?.state;
+    return { groupId, state, offsets: [...this.offsets.committed(groupId, committedOffset)] };
+  }
+
+  /** The ids of all groups. The iterator can be continued in later turns. */
+  groupIds(): Iterator<string> {
+    return this.groups.ids();
+  }
+
+  deleteOffsets(request: OffsetDeleteRequest): Result<OffsetDeleteAnswer> {
+    return this.offsets.delete(request);
+  }
+
+  onTopicsDeleted(topics: readonly DeletedTopic[]): Result {
+    const topicIds = new Set(topics.map(({ topicId }) => topicId));
+    const records = [...this.offsets.deleteTopics(topics), ...this.shareOffsets.onTopicsDeleted(topicIds)];
+    return { records, response: undefined, atomic: false };
+  }
+
+  onTopicsDue(topics: PartitionCounts): Result {
+    return this.classic.onTopicsDue(topics);
+  }
+
+  /** Removes expired offsets, and empty groups without offsets. */
+  private cleanup(): Result {
+    const records: GroupRecord[] = [];
+    for (const { groupId, type } of this.config.isExpiryPaused?.() ? [] : this.groups.all()) {
+      // The start offsets of share groups are not kept here, and do not expire.
+      if (type === 'share') continue;
+      if (this.offsets.cleanupExpired(groupId, records)) this.groups.maybeDelete(groupId, records);
+    }
+    if (records.length > 0) {
+      this.context.logger.info('removing expired offsets and groups', {
+        partition: this.context.partition,
+        records: records.length,
+      });
+    }
+    this.streams.cleanup();
+    this.scheduleCleanup();
+    return { records, response: undefined, atomic: false };
+  }
+
+  private scheduleCleanup(): void {
+    this.context.timer.schedule(EXPIRY_KEY, this.config.offsetsRetentionCheckIntervalMs, () =>
+      this.cleanup(),
+    );
+  }
+
+  // CoordinatorShard
+
+  replay(record: GroupRecord, position: RecordPosition): void {
+    if (record.type === 'offset-commit') this.offsets.replay(record, position);
+    else this.groups.replay(record);
+  }
+
+  replayEndTransactionMarker(producerId: ProducerId, _producerEpoch: number, committed: boolean): void {
+    this.offsets.replayEndTransactionMarker(producerId, committed);
+  }
+
+  onLoaded(): void {
+    this.classic.onLoaded();
+    this.consumer.onLoaded();
+    this.shareGroups.onLoaded();
+    this.streams.onLoaded();
+    this.scheduleCleanup();
+  }
+
+  onUnloaded(): void {
+    this.groups.onUnloaded();
+    this.consumer.onUnloaded();
+  }
+}

@@ -1,0 +1,55 @@
+import type { BrokerKeyName } from '../../../../common/config/keys/broker-keys.ts';
+import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
+
+/** A broker's value for groups, with the bounds for a group's own value. Timings are in ms. */
+export interface GroupTiming {
+  readonly value: number;
+  readonly min: number;
+  readonly max: number;
+}
+
+/** The broker keys that consumer, share and streams groups each have under their own prefix, `group.<type>.`. */
+export interface ModernGroupConfig {
+  /** The maximum number of members. */
+  readonly maxSize: number;
+  readonly sessionTimeoutMs: GroupTiming;
+  readonly heartbeatIntervalMs: GroupTiming;
+  /** The minimum time between two target assignments. */
+  readonly assignmentIntervalMs: GroupTiming;
+}
+
+/** Kafka's defaults, which are the same for all three types. */
+export const DEFAULT_GROUP_TIMINGS: Omit<ModernGroupConfig, 'maxSize'> = {
+  sessionTimeoutMs: { value: 45_000, min: 45_000, max: 60_000 },
+  heartbeatIntervalMs: { value: 5_000, min: 5_000, max: 15_000 },
+  assignmentIntervalMs: { value: 1_000, min: 0, max: 15_000 },
+};
+
+/** The group keys that override the broker's timings, without their prefix `<type>.`. */
+export const GROUP_TIMING_KEYS = {
+  sessionTimeoutMs: 'session.timeout.ms',
+  heartbeatIntervalMs: 'heartbeat.interval.ms',
+  assignmentIntervalMs: 'assignment.interval.ms',
+} as const;
+
+type IntKey = BrokerKeyName<'INT'>;
+
+/** Reads a timing from the keys for its value, minimum and maximum. */
+export function readTiming(config: KafkaConfig, value: IntKey, min: IntKey, max: IntKey): GroupTiming {
+  return { value: config.int(value), min: config.int(min), max: config.int(max) };
+}
+
+/** Returns a function that applies `read` to the current configuration, and caches the result until that changes. */
+export function perConfiguration<T>(current: () => KafkaConfig, read: (config: KafkaConfig) => T): () => T {
+  let last: { readonly config: KafkaConfig; readonly result: T } | undefined;
+  return () => {
+    const config = current();
+    if (last?.config !== config) last = { config, result: read(config) };
+    return last.result;
+  };
+}
+
+/** Returns the group's `own` value, limited to the broker's bounds, or the broker's value if the group has none. */
+export function timingOf({ value, min, max }: GroupTiming, own: string | undefined): number {
+  return own === undefined ? value : Math.min(Math.max(Number(own), min), max);
+}

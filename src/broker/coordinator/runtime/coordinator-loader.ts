@@ -1,0 +1,139 @@
+import { add64, type Offset } from '../../../common/base/int64.ts';
+import type { SnapshotRegistry } from '../../../common/base/collections/snapshot-registry.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { ControlRecordType } from '../../../common/record/control-records.ts';
+import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
+import type { LoopShare } from '../../../common/runtime/turn-budget.ts';
+import type { CoordinatorRecordSerde, CoordinatorShard } from './coordinator-shard.ts';
+import type { CoordinatorPartition, PartitionReader } from './partition-writer.ts';
+
+const READ_BYTES_MAX = 256 * 1024;
+/** The number of records between two readings of the clock. */
+const RECORDS_PER_LOOK = 200;
+/** The clock is also read before each record with a value of this size, bytes. */
+const LARGE_VALUE_BYTES = 1024;
+/** The most empty reads in a row at one offset. Compaction can explain a few; more mean a corrupt log. */
+const EMPTY_READS_MAX = 10;
+
+export interface LoadTarget<R> {
+  readonly partition: CoordinatorPartition;
+  readonly registry: SnapshotRegistry;
+  readonly shard: CoordinatorShard<R>;
+  /** Once false, the load ends without a result. */
+  isWanted(): boolean;
+  /** Called for a record that is skipped because it cannot be read, or for a whole batch with its first offset. */
+  onUnreadable(offset: Offset, reason: string): void;
+}
+
+export interface LoadSummary {
+  /** Exclusive. */
+  readonly endOffset: Offset;
+  readonly highWatermark: Offset;
+  readonly records: number;
+  /** The number of records of unknown types. */
+  readonly skipped: number;
+  /** The number of records and batches that could not be read. */
+  readonly unreadable: number;
+}
+
+type Counts = { -readonly [name in 'records' | 'skipped' | 'unreadable']: LoadSummary[name] };
+
+/**
+ * Replays a coordinator's partition, from its start to its end, into a shard. The state gets a snapshot at the last
+ * batch end that the high watermark has passed, and at every batch end after it.
+ *
+ * A record that cannot be read is skipped: one such record, written by a client or damaged on the disk, must not take
+ * all other groups or transactions of the partition down. Rejects with `KafkaError` of the reader, or
+ * `CORRUPT_MESSAGE` where the log has no record batch at an offset below its end.
+ */
+export async function loadShard<R>(
+  turns: LoopShare,
+  reader: PartitionReader,
+  serde: CoordinatorRecordSerde<R>,
+  target: LoadTarget<R>,
+): Promise<LoadSummary | undefined> {
+  const { partition, registry } = target;
+  const bounds = reader.bounds(partition);
+  if (bounds === undefined) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
+  const counts: Counts = { records: 0, skipped: 0, unreadable: 0 };
+  let offset = bounds.logStartOffset;
+  let emptyReads = 0;
+  for (;;) {
+    const now = reader.bounds(partition);
+    if (now === undefined) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
+    if (offset >= now.logEndOffset) {
+      registry.takeSnapshot(offset);
+      return { endOffset: offset, highWatermark: now.highWatermark, ...counts };
+    }
+    const buffer = await reader.read(partition, offset, READ_BYTES_MAX);
+    await turns.next();
+    if (!target.isWanted()) return undefined;
+    let next = offset;
+    for (const batch of storedBatchesOf(buffer)) {
+      if (batch.nextOffset <= offset) continue;
+      if (batch.nextOffset > now.highWatermark) registry.takeSnapshot(next);
+      for (const _ of replayBatch(batch, offset, serde, target, counts)) {
+        if (!turns.isOver) continue;
+        await turns.next();
+        if (!target.isWanted()) return undefined;
+      }
+      next = batch.nextOffset;
+    }
+    // A read returns nothing if the cleaner replaced the segment during it.
+    emptyReads = next === offset ? emptyReads + 1 : 0;
+    if (emptyReads > EMPTY_READS_MAX)
+      throw new KafkaError(Errors.CORRUPT_MESSAGE, `no record batch at offset ${offset}`);
+    offset = next;
+  }
+}
+
+/** Yields every few records, also inside a batch, so that the event loop can do other work. */
+function* replayBatch<R>(
+  batch: RecordBatch,
+  fromOffset: Offset,
+  serde: CoordinatorRecordSerde<R>,
+  { shard, onUnreadable }: LoadTarget<R>,
+  counts: Counts,
+): Generator<void> {
+  const skip = (offset: Offset, reason: string): void => {
+    counts.unreadable++;
+    onUnreadable(offset, reason);
+  };
+  if (!batch.isValid()) {
+    skip(batch.baseOffset, 'the checksum of the batch is wrong');
+    return;
+  }
+  const producerId = batch.isTransactional ? batch.producerId : -1;
+  const { producerEpoch, isControlBatch } = batch;
+  let next = batch.baseOffset;
+  try {
+    for (const { offset, key, value } of batch.records()) {
+      next = add64(offset, 1);
+      if (offset < fromOffset) continue;
+      counts.records++;
+      if (counts.records % RECORDS_PER_LOOK === 0 || (value?.length ?? 0) >= LARGE_VALUE_BYTES) yield;
+      if (isControlBatch) {
+        const type = key !== null && key.length >= 4 ? key.readInt16BE(2) : -1;
+        if (type === ControlRecordType.COMMIT || type === ControlRecordType.ABORT) {
+          const committed = type === ControlRecordType.COMMIT;
+          shard.replayEndTransactionMarker(batch.producerId, producerEpoch, committed);
+        }
+        continue;
+      }
+      if (key === null) {
+        skip(offset, 'the record has no key');
+        continue;
+      }
+      try {
+        const record = serde.deserialize(key, value);
+        if (record === undefined) counts.skipped++;
+        else shard.replay(record, { offset, producerId, producerEpoch });
+      } catch (error) {
+        skip(offset, String(error));
+      }
+    }
+  } catch (error) {
+    skip(next, `the rest of the batch cannot be read: ${String(error)}`);
+  }
+}

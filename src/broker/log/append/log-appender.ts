@@ -1,0 +1,158 @@
+import { readInt32BE } from '../../../common/base/bytes/big-endian.ts';
+import { invariant } from '../../../common/base/assert.ts';
+import { diff64, type LeaderEpoch, type Offset } from '../../../common/base/int64.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { NO_PRODUCER_ID } from '../../../common/record/record.ts';
+import { BATCH_LENGTH_POSITION, LOG_OVERHEAD, RecordBatch } from '../../../common/record/record-batch.ts';
+import { storedBatch } from '../../../common/record/stored-batch.ts';
+import type { LocalLog } from '../local-log.ts';
+import type { LogAppendInfo } from './log-append-info.ts';
+import type { LogEnvironment } from '../log-environment.ts';
+import { updateProducerState } from '../producers/log-replay.ts';
+import type { LogRoller } from '../log-roller.ts';
+import { MAX_RELATIVE_OFFSET } from '../segment/log-segment.ts';
+import { validateAndAssignOffsets } from './log-validator.ts';
+import type { AppendOrigin } from '../append-origin.ts';
+import { type AppendedRecords, PendingAppend } from './pending-append.ts';
+import type { BatchMetadata } from '../producers/producer-state-entry.ts';
+import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
+import { startOfBatchAround, runsOf, validateReplicated } from './replicated-records.ts';
+import type { VerificationGuard } from '../producers/verification-guard.ts';
+
+export interface AppendOptions {
+  /** Where the records come from. Default `client`. */
+  readonly origin?: Exclude<AppendOrigin, 'replication'>;
+  /** For a marker: the version of the transaction that it ends (KIP-890). Default 0. */
+  readonly transactionVersion?: number;
+  /** The guard that `UnifiedLog.maybeStartTransactionVerification` returned for these records. */
+  readonly verificationGuard?: VerificationGuard | undefined;
+}
+
+/** The log that a {@link LogAppender} appends to. */
+export interface AppendedLog {
+  readonly logStartOffset: Offset;
+  readonly latestEpoch: LeaderEpoch | undefined;
+  readonly producerState: ProducerStateManager;
+  assignEpochStartOffset(epoch: LeaderEpoch, startOffset: Offset): void;
+  truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset): void;
+}
+
+/**
+ * The first half of every append to one log: validates the records, assigns offsets, updates producer state, leader
+ * epochs and indexes, and stages the bytes for {@link AppendQueue}.
+ */
+export class LogAppender {
+  private readonly environment: LogEnvironment;
+  private readonly log: AppendedLog;
+  private readonly local: LocalLog;
+  private readonly roller: LogRoller;
+  private readonly producerState: ProducerStateManager;
+
+  constructor(environment: LogEnvironment, log: AppendedLog, local: LocalLog, roller: LogRoller) {
+    this.environment = environment;
+    this.log = log;
+    this.local = local;
+    this.roller = roller;
+    this.producerState = log.producerState;
+  }
+
+  /** See `UnifiedLog.appendAsLeader`. */
+  appendAsLeader(records: Buffer, leaderEpoch: LeaderEpoch, options: AppendOptions = {}): LogAppendInfo {
+    const { local } = this;
+    local.checkOnline();
+    local.dir.space?.checkNotFull();
+    const origin = options.origin ?? 'client';
+    const nowMs = this.environment.runtime.clock.wallMs();
+    const valid = validateAndAssignOffsets(records, {
+      origin,
+      firstOffset: local.stagedEndOffset,
+      leaderEpoch,
+      nowMs,
+      config: local.config,
+    });
+    if (valid.recordCount === 0)
+      return PendingAppend.empty(leaderEpoch, this.log.logStartOffset, local.stagedEndOffset);
+    const { segmentBytes } = local.config;
+    if (valid.records.length > segmentBytes) {
+      throw new KafkaError(
+        Errors.RECORD_LIST_TOO_LARGE,
+        `${valid.records.length} bytes do not fit in a segment of ${segmentBytes}`,
+      );
+    }
+    const first = new RecordBatch(valid.records, 0);
+    if (first.producerId !== NO_PRODUCER_ID) {
+      if (origin === 'client') {
+        const duplicate = this.producerState.findDuplicate(first);
+        if (duplicate !== undefined) return this.duplicateOf(duplicate, leaderEpoch, valid.recordCount);
+      }
+      this.validateProducers(valid.records, origin, options);
+    }
+    return this.stage(valid, leaderEpoch, nowMs);
+  }
+
+  /** See `UnifiedLog.appendAsFollower`. */
+  appendAsFollower(records: Buffer): LogAppendInfo {
+    const { log, local } = this;
+    const { logStartOffset } = log;
+    local.checkOnline();
+    local.dir.space?.checkNotFull();
+    const { stagedEndOffset } = local;
+    const around =
+      stagedEndOffset === logStartOffset ? startOfBatchAround(records, logStartOffset) : undefined;
+    const whole = validateReplicated(records, around ?? stagedEndOffset);
+    if (around !== undefined) log.truncateFullyAndStartAt(around, logStartOffset);
+    const nowMs = this.environment.runtime.clock.wallMs();
+    let pending: LogAppendInfo | undefined;
+    for (const run of runsOf(whole, local.config.segmentBytes)) {
+      // One fetch can return batches of several leader epochs.
+      for (const batch of run.batches)
+        log.assignEpochStartOffset(batch.partitionLeaderEpoch, batch.baseOffset);
+      pending = this.stage(run, run.leaderEpoch, nowMs);
+    }
+    return pending ?? PendingAppend.empty(log.latestEpoch ?? -1, logStartOffset, local.stagedEndOffset);
+  }
+
+  private validateProducers(records: Buffer, origin: AppendOrigin, options: AppendOptions): void {
+    for (let at = 0; at < records.length; ) {
+      const batch = new RecordBatch(records, at);
+      if (batch.isTransactional && origin !== 'raftLeader' && this.environment.verifiesTransactions()) {
+        this.producerState.checkVerified(batch, options.verificationGuard);
+      }
+      this.producerState.validate(batch, origin, options.transactionVersion);
+      at = batch.end;
+    }
+  }
+
+  private stage(append: AppendedRecords, leaderEpoch: LeaderEpoch, nowMs: number): LogAppendInfo {
+    const { local, producerState } = this;
+    const { records, firstOffset, lastOffset, maxTimestamp } = append;
+    const { stagedEndOffset } = local;
+    invariant(firstOffset >= stagedEndOffset, 'S1', () => `offset ${firstOffset} below ${stagedEndOffset}`);
+    this.log.assignEpochStartOffset(leaderEpoch, firstOffset);
+    if (local.shouldRoll(records.length, lastOffset, maxTimestamp, nowMs)) {
+      // In a compacted log the new records can start above the log end offset. The new segment must start at the log
+      // end offset nevertheless: after a crash, recovery would take a gap between two segments for lost records.
+      const fits = diff64(lastOffset, stagedEndOffset) <= MAX_RELATIVE_OFFSET;
+      this.roller.roll(fits ? stagedEndOffset : firstOffset);
+    }
+    const segment = local.segments.active;
+    const position = segment.stage(records, local.config.indexIntervalBytes);
+    segment.lastStagedMs = nowMs;
+    for (let at = 0; at < records.length; ) {
+      updateProducerState(producerState, storedBatch(records, at), segment);
+      at += readInt32BE(records, at + BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
+    }
+    const pending = PendingAppend.staged(append, leaderEpoch, this.log.logStartOffset, segment, position);
+    producerState.updateMapEndOffset(pending.endOffset);
+    local.stage(pending);
+    return pending;
+  }
+
+  private duplicateOf(batch: BatchMetadata, leaderEpoch: LeaderEpoch, recordCount: number): LogAppendInfo {
+    const pending = PendingAppend.duplicateOf(batch, leaderEpoch, recordCount, this.log.logStartOffset);
+    // The original batch may still be staged. The duplicate must then be answered after it.
+    if (batch.lastOffset < this.local.logEndOffset) pending.settle();
+    else this.local.stage(pending);
+    return pending;
+  }
+}

@@ -1,0 +1,216 @@
+import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
+import { add64 } from '../../../common/base/int64.ts';
+import { prepareCodecs } from '../../../common/compression/codecs.ts';
+import { CompressionType } from '../../../common/compression/compression-type.ts';
+import { OffsetOrder } from '../../../common/record/offset-order.ts';
+import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import { inFormatV2 } from '../../../common/record/stored-batch.ts';
+import type { Disk, DiskError, TaskEffects } from '../../../common/runtime/runtime.ts';
+import { isConsistent, scanBatches } from '../segment/batch-scanner.ts';
+import { BatchFilter } from './batch-filter.ts';
+import { CleanedSegment } from './cleaned-segment.ts';
+import { CleanedTransactions } from './cleaned-transactions.ts';
+import type {
+  CleanerStep,
+  CleanerStepResult,
+  CopyResult,
+  CopyStep,
+  DoneResult,
+  FinishStep,
+  MapResult,
+  MapStep,
+  StepFailure,
+  StepSource,
+} from './cleaner-steps.ts';
+import { OffsetMap } from './offset-map.ts';
+
+/** The name under which {@link cleanLogStep} is registered with `Executor.run`. */
+export const CLEANER_TASK = 'clean-log';
+
+/** The location from which a worker imports the task. */
+export const CLEANER_TASK_LOCATION = { module: import.meta.url, export: 'cleanLogStepInWorker' } as const;
+
+/** A segment contains invalid data. */
+class DamagedSegmentError extends Error {
+  constructor(path: string, position: number, reason: string) {
+    super(`${path} is damaged at ${position}: ${reason}`);
+    this.name = 'DamagedSegmentError';
+  }
+}
+
+/** The task that a worker runs: loads the codecs, then calls {@link cleanLogStep}. */
+export async function cleanLogStepInWorker(
+  step: CleanerStep,
+  effects: TaskEffects,
+): Promise<CleanerStepResult> {
+  await prepareCodecs();
+  return cleanLogStep(step, effects);
+}
+
+/** Runs one step of a cleaning. The codecs must be loaded. */
+export function cleanLogStep(step: CleanerStep, { disk }: TaskEffects): CleanerStepResult {
+  try {
+    switch (step.kind) {
+      case 'map':
+        return mapKeys(disk, step);
+      case 'copy':
+        return copyBatches(disk, step);
+      case 'finish':
+        return finishSegment(disk, step);
+      case 'syncNames':
+        disk.syncDirectorySync(step.directory);
+        return { kind: 'done' };
+    }
+  } catch (error) {
+    return failureOf(error);
+  }
+}
+
+function failureOf(error: unknown): StepFailure {
+  if (!(error instanceof Error)) throw error;
+  const { message } = error;
+  if (error instanceof DamagedSegmentError)
+    return { kind: 'failed', reason: 'damaged', message, code: undefined };
+  const { code } = error as DiskError;
+  if (typeof code !== 'string') throw error;
+  return { kind: 'failed', reason: 'disk', message, code };
+}
+
+/**
+ * Passes the batches of `source` to `visit` until it returns `false` or `maxBytes` are read. Checks each batch first:
+ * data must not be removed because of a damaged batch, and a damaged batch must not get a valid checksum by being
+ * rewritten. Returns the place of the first batch that was not visited, or the end.
+ */
+function visitBatches(
+  disk: Disk,
+  source: StepSource,
+  visit: (batch: RecordBatch, position: number) => boolean,
+): Pick<StepSource, 'position' | 'lowestOffset'> {
+  const { path, position: from, end, nextSegmentOffset, maxBytes, bufferBytes } = source;
+  let { lowestOffset } = source;
+  const order = new OffsetOrder(lowestOffset, nextSegmentOffset);
+  const file = disk.openSync(path, 'read');
+  try {
+    const { outcome, position } = scanBatches(
+      file,
+      from,
+      end,
+      (batch, at, successor) => {
+        if (at > from && at - from >= maxBytes) return false;
+        if (!isConsistent(batch) || !order.accept(batch, successor))
+          throw new DamagedSegmentError(path, at, `offset ${batch.baseOffset} is out of order`);
+        if (!batch.isValid())
+          throw new DamagedSegmentError(
+            path,
+            at,
+            `the batch at offset ${batch.baseOffset} has a wrong checksum`,
+          );
+        try {
+          if (!visit(batch, at)) return false;
+        } catch (error) {
+          if (error instanceof MalformedError) throw new DamagedSegmentError(path, at, error.message);
+          throw error;
+        }
+        lowestOffset = order.expected;
+        return true;
+      },
+      bufferBytes,
+    );
+    if (outcome === 'incomplete' || outcome === 'malformed')
+      throw new DamagedSegmentError(path, position, 'what stands there is no whole batch');
+    return { position, lowestOffset };
+  } finally {
+    file.closeSync();
+  }
+}
+
+function mapKeys(disk: Disk, { map: state, clearMap, source, transactions: before }: MapStep): MapResult {
+  const map = new OffsetMap(state);
+  if (clearMap) map.clear();
+  const transactions = new CleanedTransactions(before);
+  let isFull = false;
+  const gone = visitBatches(disk, source, batch => {
+    if (batch.isControlBatch) {
+      transactions.onControlBatch(batch);
+    } else if (!transactions.onDataBatch(batch) && !noteKeys(map, inFormatV2(batch, CompressionType.NONE))) {
+      // Some keys of this batch are in the map already. That is safe: their records are kept, and are newer than the
+      // records that they supersede.
+      isFull = true;
+      return false;
+    }
+    if (batch.lastOffset > state.latestOffset) state.latestOffset = batch.lastOffset;
+    return true;
+  });
+  return {
+    kind: 'map',
+    ...gone,
+    bytes: gone.position - source.position,
+    transactions: transactions.state,
+    entries: state.entries,
+    latestOffset: state.latestOffset,
+    isFull,
+  };
+}
+
+/** Adds the keys of a batch to the map, except those below its first offset. Returns `false` if the map is full. */
+function noteKeys(map: OffsetMap, batch: RecordBatch): boolean {
+  const { baseOffset, count } = batch;
+  const { firstOffset } = map.state;
+  const cursor = batch.cursor();
+  const { buffer } = cursor;
+  for (let index = 0; index < count; index++) {
+    cursor.next();
+    if (cursor.keyLength < 0) continue;
+    const offset = add64(baseOffset, cursor.offsetDelta);
+    if (offset >= firstOffset && !map.put(buffer, cursor.keyStart, cursor.keyLength, offset)) return false;
+  }
+  return true;
+}
+
+function copyBatches(disk: Disk, step: CopyStep): CopyResult {
+  const { source, endOffset } = step;
+  const transactions = new CleanedTransactions(step.transactions);
+  const filter = new BatchFilter({
+    map: new OffsetMap(step.map),
+    transactions,
+    producers: new Map(step.producers.map(last => [last.producerId, last])),
+    nowMs: step.nowMs,
+    deleteRetentionMs: step.deleteRetentionMs,
+    keepsTombstones: step.keepsTombstones,
+  });
+  const target = new CleanedSegment(disk, step.target, source.bufferBytes);
+  try {
+    const gone = visitBatches(disk, source, batch => {
+      // As in Apache Kafka 4, compaction converts messages of the old formats.
+      const kept = filter.filter(inFormatV2(batch), batch.nextOffset === endOffset);
+      if (kept !== undefined) target.append(kept);
+      for (const txn of transactions.retained.splice(0)) target.appendAbortedTxn(txn);
+      return true;
+    });
+    const written = target.persist();
+    return {
+      kind: 'copy',
+      ...gone,
+      bytes: gone.position - source.position + written.logBytes - step.target.logBytes,
+      transactions: transactions.state,
+      target: written,
+      recordsRead: filter.recordsRead,
+      recordsKept: filter.recordsKept,
+    };
+  } finally {
+    target.close();
+  }
+}
+
+function finishSegment(disk: Disk, { target }: FinishStep): DoneResult {
+  const segment = new CleanedSegment(disk, target, 0);
+  try {
+    // If no record was kept, the files do not exist yet.
+    segment.persist();
+    segment.sync();
+  } finally {
+    segment.close();
+  }
+  disk.syncDirectorySync(target.directory);
+  return { kind: 'done' };
+}

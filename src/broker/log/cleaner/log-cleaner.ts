@@ -1,0 +1,228 @@
+import type { Logger } from '../../../common/base/logger.ts';
+import { allowsCompaction } from '../../../common/config/topic/log-config.ts';
+import { KafkaError } from '../../../common/protocol/errors.ts';
+import { Sleepers } from '../../../common/runtime/waits.ts';
+import type { LogEnvironment } from '../log-environment.ts';
+import type { UnifiedLog } from '../unified-log.ts';
+import { type CleanableRange, cleanableRange } from './cleanable-log.ts';
+import type { CleanerConfig } from './cleaner-config.ts';
+import type { CleanerGuard } from './cleaner-guard.ts';
+import { CleanerThrottle } from './cleaner-throttle.ts';
+import {
+  CleaningAbortedError,
+  type CleaningSummary,
+  LogCleaning,
+  MapMemory,
+  UncleanableLogError,
+} from './log-cleaning.ts';
+
+/** The number of logs to check before yielding to the event loop. */
+const LOGS_PER_TURN = 64;
+
+/** The logs that a {@link LogCleaner} works on. */
+export interface CleanedLogs {
+  /** The current logs of all partitions, without future logs. */
+  readonly all: Iterable<UnifiedLog>;
+  guard(): CleanerGuard | undefined;
+  /**
+   * Whether the log is still in use and not being moved to another log directory. A copy could otherwise get a record
+   * but miss the tombstone that deletes it.
+   */
+  mayBeCleaned(log: UnifiedLog): boolean;
+  /** Writes the cleaner checkpoint of a log directory. Resolves when it is on disk. */
+  writeCheckpoint(logDirectory: string): Promise<void>;
+}
+
+/**
+ * Compacts the logs with `cleanup.policy=compact`. The next log is the one with the highest dirty share, if that
+ * exceeds `min.cleanable.dirty.ratio` or a record is older than `max.compaction.lag.ms`. `log.cleaner.threads` logs are
+ * compacted at the same time.
+ *
+ * A log with a damaged segment is logged once, and skipped until the next start.
+ */
+export class LogCleaner {
+  private readonly environment: LogEnvironment;
+  private readonly logger: Logger;
+  private readonly logs: CleanedLogs;
+  private readonly config: () => CleanerConfig;
+  /** Pauses between checks (`idle`) and pauses of throttled cleanings. */
+  private readonly idle: Sleepers;
+  private readonly throttled: Sleepers;
+  private readonly throttle: CleanerThrottle;
+  private readonly running = new Map<UnifiedLog, Promise<void>>();
+  private readonly idleMemories: MapMemory[] = [];
+  private readonly uncleanable = new WeakSet<UnifiedLog>();
+  /** Logs whose cleaning has failed, with the time of the next attempt. Monotonic clock, ms. */
+  private readonly postponed = new WeakMap<UnifiedLog, number>();
+  private driving: Promise<void> | undefined;
+  private stopped = false;
+
+  constructor(environment: LogEnvironment, logs: CleanedLogs, config: () => CleanerConfig) {
+    const { clock, timers } = environment.runtime;
+    this.environment = environment;
+    this.logger = environment.logger.child('cleaner');
+    this.logs = logs;
+    this.config = config;
+    this.idle = new Sleepers(timers);
+    this.throttled = new Sleepers(timers);
+    this.throttle = new CleanerThrottle(clock, this.throttled, () => config().maxBytesPerSecond);
+  }
+
+  startup(): void {
+    this.driving ??= this.drive();
+  }
+
+  /** Applies a new rate or number of threads now. Running cleanings keep their memory until they end. */
+  onConfigChanged(): void {
+    this.throttle.forget();
+    this.idle.wakeAll();
+    this.throttled.wakeAll();
+  }
+
+  /** Stops all cleanings after their current step. Nothing is written to the log directories afterwards. */
+  async shutdown(): Promise<void> {
+    this.stopped = true;
+    this.idle.wakeAll();
+    this.throttled.wakeAll();
+    await this.driving;
+    await Promise.all(this.running.values());
+  }
+
+  isCleaning(log: UnifiedLog): boolean {
+    return this.running.has(log);
+  }
+
+  private async drive(): Promise<void> {
+    while (!this.stopped) {
+      const { threads, backoffMs } = this.config();
+      const next = this.running.size < threads ? await this.dirtiest() : undefined;
+      if (this.stopped) return;
+      if (next === undefined) await this.idle.sleep(backoffMs);
+      else this.start(next);
+    }
+  }
+
+  private async dirtiest(): Promise<UnifiedLog | undefined> {
+    const { turns } = this.environment.runtime;
+    let dirtiest: UnifiedLog | undefined;
+    let highestRatio = -1;
+    let seen = 0;
+    for (const log of [...this.logs.all]) {
+      if (!allowsCompaction(log.config) || !this.isCandidate(log)) continue;
+      if (++seen % LOGS_PER_TURN === 0) await turns.background.next();
+      if (!this.isWanted(log)) continue;
+      const range = this.rangeOf(log);
+      if (range === undefined || range.cleanableBytes === 0) continue;
+      const { cleanableRatio, isOverdue } = range;
+      if (!isOverdue && cleanableRatio <= log.config.minCleanableDirtyRatio) continue;
+      if (cleanableRatio <= highestRatio) continue;
+      dirtiest = log;
+      highestRatio = cleanableRatio;
+    }
+    return dirtiest;
+  }
+
+  private isCandidate(log: UnifiedLog): boolean {
+    if (log.isOffline || this.running.has(log) || this.uncleanable.has(log)) return false;
+    const untilMs = this.postponed.get(log);
+    return untilMs === undefined || untilMs <= this.environment.runtime.clock.monotonicMs();
+  }
+
+  private isWanted(log: UnifiedLog): boolean {
+    return !this.stopped && !log.isOffline && this.logs.mayBeCleaned(log);
+  }
+
+  private rangeOf(log: UnifiedLog): CleanableRange | undefined {
+    try {
+      return cleanableRange(log, this.environment.runtime.clock.wallMs(), this.logs.guard()?.limitOf(log));
+    } catch (error) {
+      const storageError = log.storageError(error);
+      // An error in one log must not stop the compaction of others.
+      if (!(storageError instanceof KafkaError)) this.fail(log, storageError);
+      return undefined;
+    }
+  }
+
+  private start(log: UnifiedLog): void {
+    // Check the range again, since the log may have changed while others were checked.
+    const range = this.isWanted(log) && allowsCompaction(log.config) ? this.rangeOf(log) : undefined;
+    if (range === undefined || range.cleanableBytes === 0) return;
+    let isNoted: Promise<void> | undefined;
+    if (log.cleanerCheckpoint === undefined) {
+      // Compaction leaves gaps between segments. An entry in the checkpoint tells recovery that they are not lost
+      // records.
+      log.cleanerCheckpoint = range.firstDirtyOffset;
+      isNoted = this.logs.writeCheckpoint(log.logDirectory);
+    }
+    const memory = this.idleMemories.pop() ?? new MapMemory();
+    const { environment, throttle } = this;
+    const config = this.config();
+    const guard = this.logs.guard();
+    const keepsTombstones = guard?.keepsTombstones(log) ?? false;
+    guard?.onCleaning(log, range.firstUncleanableOffset);
+    const cleaning = new LogCleaning(
+      { environment, config, throttle, memory, keepsTombstones, isWanted: wanted => this.isWanted(wanted) },
+      log,
+      range,
+    );
+    const startMs = environment.runtime.clock.monotonicMs();
+    const finished = Promise.resolve(isNoted)
+      .then(() => cleaning.run())
+      .then(
+        summary => this.finish(log, range, summary, startMs),
+        error => this.fail(log, error),
+      )
+      .finally(() => {
+        this.running.delete(log);
+        this.idleMemories.push(memory);
+        this.deleteOldSegments(log);
+        this.idle.wakeAll();
+      });
+    this.running.set(log, finished);
+  }
+
+  /**
+   * Applies retention to a log after its cleaning. The periodic check skips logs that are being compacted, and could
+   * otherwise miss this one each time.
+   */
+  private deleteOldSegments(log: UnifiedLog): void {
+    if (!this.isWanted(log)) return;
+    try {
+      log.deleteOldSegments();
+    } catch (error) {
+      if (!(error instanceof KafkaError))
+        this.logger.error('old segments of a log could not be deleted', { log: log.directory, error });
+    }
+  }
+
+  private finish(log: UnifiedLog, range: CleanableRange, summary: CleaningSummary, startMs: number): void {
+    const { endOffset, ...counts } = summary;
+    log.cleanerCheckpoint = endOffset;
+    void this.logs.writeCheckpoint(log.logDirectory);
+    this.logger.info('a log was compacted', {
+      log: log.directory,
+      dirtyFrom: String(range.firstDirtyOffset),
+      upTo: String(endOffset),
+      ...counts,
+      ms: Math.round(this.environment.runtime.clock.monotonicMs() - startMs),
+    });
+  }
+
+  private fail(log: UnifiedLog, error: unknown): void {
+    const { directory } = log;
+    this.postponed.set(log, this.environment.runtime.clock.monotonicMs() + this.config().backoffMs);
+    if (!this.isWanted(log) || error instanceof KafkaError) return;
+    if (error instanceof CleaningAbortedError) {
+      this.logger.warn('a log is compacted later', { log: directory, reason: error.message });
+      return;
+    }
+    this.uncleanable.add(log);
+    this.logger.error(
+      'a log is not compacted any more, and nothing of it is removed: it grows until its disk is full. Repair it, for ' +
+        'instance by having this replica made anew from another one, and start the broker again',
+      error instanceof UncleanableLogError
+        ? { log: directory, reason: error.message }
+        : { log: directory, error },
+    );
+  }
+}

@@ -1,0 +1,346 @@
+import { add64, diff64, max64, type Offset, sub64 } from '../../../common/base/int64.ts';
+import { CLEANED_SUFFIX } from '../log-file-names.ts';
+import type { LogEnvironment } from '../log-environment.ts';
+import { LogSegment, NEW_SEGMENT_FILES } from '../segment/log-segment.ts';
+import type { AbortedTxn } from '../segment/transaction-index.ts';
+import type { UnifiedLog } from '../unified-log.ts';
+import type { LastOfProducer } from './batch-filter.ts';
+import { type CleanableRange, groupSegments } from './cleanable-log.ts';
+import { type CleanedTransactionsState, NO_TRANSACTIONS, withAborted } from './cleaned-transactions.ts';
+import { allowsCompaction, type LogConfig } from '../../../common/config/topic/log-config.ts';
+import type { CleanerConfig } from './cleaner-config.ts';
+import type {
+  CleanerStep,
+  CleanerStepResult,
+  StepProgress,
+  StepSource,
+  StepTarget,
+} from './cleaner-steps.ts';
+import { CLEANER_TASK } from './cleaner-task.ts';
+import type { CleanerThrottle } from './cleaner-throttle.ts';
+import { OFFSET_MAP_ENTRY_BYTES, type OffsetMapState } from './offset-map.ts';
+
+/** The most bytes to read in one step. */
+const STEP_BYTES = 8 * 1024 * 1024;
+const STEP_BYTES_MIN = 64 * 1024;
+/** With a rate limit, a step reads at most as much as the rate allows in this time. */
+const THROTTLED_STEP_SECONDS = 0.3;
+const BUFFER_BYTES_MIN = 64 * 1024;
+const BUFFER_BYTES_MAX = 8 * 1024 * 1024;
+/** The largest size of a typed array on all platforms. */
+const MAP_BYTES_MAX = 0x7fff_ffff;
+/** Error codes of a full disk or of a deleted log. They do not take the log directory offline. */
+const HARMLESS_CODES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT', 'ENOENT', 'EMFILE', 'ENFILE']);
+
+/** The log was truncated, deleted or closed during the cleaning, or the disk is full. It can be tried again. */
+export class CleaningAbortedError extends Error {
+  constructor(reason: string) {
+    super(reason);
+    this.name = 'CleaningAbortedError';
+  }
+}
+
+/** The log has invalid data, or needs more memory than configured. Trying again would not help. */
+export class UncleanableLogError extends Error {
+  constructor(reason: string) {
+    super(reason);
+    this.name = 'UncleanableLogError';
+  }
+}
+
+/**
+ * The memory of one offset map. It is kept for the next cleaning, so that no memory has to be allocated and freed each
+ * time.
+ */
+export class MapMemory {
+  private memory = new SharedArrayBuffer(0);
+
+  /** Returns a buffer of at least `bytes`, with arbitrary content. */
+  take(bytes: number): SharedArrayBuffer {
+    if (this.memory.byteLength < bytes) this.memory = new SharedArrayBuffer(bytes);
+    return this.memory;
+  }
+}
+
+/** The parts of the {@link LogCleaner} that a cleaning uses. */
+export interface CleaningTools {
+  readonly environment: LogEnvironment;
+  readonly config: CleanerConfig;
+  readonly throttle: CleanerThrottle;
+  readonly memory: MapMemory;
+  /** Whether tombstones and markers stay beyond their delete horizon. */
+  readonly keepsTombstones: boolean;
+  /** Whether the log must still be compacted. */
+  isWanted(log: UnifiedLog): boolean;
+}
+
+export interface CleaningSummary {
+  /** All records below this offset are now compacted. */
+  readonly endOffset: Offset;
+  readonly bytesBefore: number;
+  readonly bytesAfter: number;
+  readonly recordsRead: number;
+  readonly recordsKept: number;
+}
+
+/**
+ * One cleaning of one log. First builds a map with the last offset of each key in the dirty part, up to the capacity of
+ * the map. Then copies all segments up to there, in groups, without the records that a later one in the map replaces.
+ * Each group's copy replaces its segments before the next group starts.
+ *
+ * Workers read and write the records, in steps. This class runs on the event loop between the steps. If the log was
+ * truncated, deleted or closed meanwhile, the cleaning ends after the current step and removes its `.cleaned` files.
+ */
+export class LogCleaning {
+  private readonly tools: CleaningTools;
+  private readonly log: UnifiedLog;
+  private readonly range: CleanableRange;
+  private readonly life: number;
+  /** The configuration of the log when {@link range} was chosen. */
+  private readonly startConfig: LogConfig;
+  private readonly bufferBytes: number;
+  private bytesBefore = 0;
+  private bytesAfter = 0;
+  private recordsRead = 0;
+  private recordsKept = 0;
+
+  constructor(tools: CleaningTools, log: UnifiedLog, range: CleanableRange) {
+    const { ioBufferSize, threads } = tools.config;
+    const share = Math.floor(ioBufferSize / Math.max(1, threads) / 2);
+    this.tools = tools;
+    this.log = log;
+    this.range = range;
+    this.life = log.life;
+    this.startConfig = log.config;
+    this.bufferBytes = Math.max(BUFFER_BYTES_MIN, Math.min(share, BUFFER_BYTES_MAX));
+  }
+
+  /**
+   * Throws {@link CleaningAbortedError}, {@link UncleanableLogError} or KAFKA_STORAGE_ERROR. Some groups may be
+   * compacted then; the others are unchanged.
+   */
+  async run(): Promise<CleaningSummary> {
+    const { log, range } = this;
+    // The compacted segments are fsynced before they replace the old ones, so the old ones must be as durable.
+    await log.flush(range.firstUncleanableOffset);
+    this.check();
+    const map = await this.buildMap();
+    const endOffset = add64(map.latestOffset, 1);
+    const segments = log.segments.overlapping(log.segments.first!.baseOffset, endOffset);
+    for (const group of groupSegments(segments, range.firstUncleanableOffset, log.config))
+      await this.cleanGroup(group, map);
+    // Sync the new names before the checkpoint is written. If a power failure restored old segments below the
+    // checkpoint, their superseded records would never be removed.
+    await this.step({ kind: 'syncNames', directory: log.directory });
+    const { bytesBefore, bytesAfter, recordsRead, recordsKept } = this;
+    return { endOffset, bytesBefore, bytesAfter, recordsRead, recordsKept };
+  }
+
+  private check(): void {
+    const { log } = this;
+    if (log.isOffline || log.life !== this.life || !this.tools.isWanted(log))
+      throw new CleaningAbortedError('the log was changed or closed while it was compacted');
+    const { config } = log;
+    const keepsMore =
+      config.minCompactionLagMs > this.startConfig.minCompactionLagMs ||
+      config.deleteRetentionMs > this.startConfig.deleteRetentionMs;
+    if (keepsMore || !allowsCompaction(config))
+      throw new CleaningAbortedError('the configuration of the log was changed to keep more records');
+  }
+
+  /** Runs one step in a worker, then waits if the rate limit requires it. */
+  private async step(input: CleanerStep): Promise<Exclude<CleanerStepResult, { kind: 'failed' }>> {
+    const { runtime } = this.tools.environment;
+    const changes = this.log.changesDone();
+    if (changes !== undefined) await changes.then(() => this.check());
+    const startMs = runtime.clock.monotonicMs();
+    const result = (await runtime.executor.run(CLEANER_TASK, input)) as CleanerStepResult;
+    this.check();
+    if (result.kind === 'failed') {
+      const { reason, message, code } = result;
+      if (reason === 'damaged') throw new UncleanableLogError(message);
+      if (code === undefined || HARMLESS_CODES.has(code)) throw new CleaningAbortedError(message);
+      throw this.log.storageError(Object.assign(new Error(message), { code }));
+    }
+    if (result.kind !== 'done') {
+      await this.tools.throttle.pass(result.bytes, startMs);
+      this.check();
+    }
+    return result;
+  }
+
+  private newMap(): OffsetMapState {
+    const { memory, config, environment } = this.tools;
+    const { firstDirtyOffset, firstUncleanableOffset } = this.range;
+    const { dedupeBufferSize, dedupeBufferLoadFactor: loadFactor, threads } = config;
+    const bytes = Math.min(Math.floor(dedupeBufferSize / Math.max(1, threads)), MAP_BYTES_MAX);
+    // There are at most as many keys as offsets.
+    const keysMax = diff64(firstUncleanableOffset, firstDirtyOffset);
+    const slots = Math.min(Math.floor(bytes / OFFSET_MAP_ENTRY_BYTES), Math.ceil(keysMax / loadFactor) + 2);
+    const secret = environment.runtime.random.bytes(8);
+    return {
+      memory: memory.take(slots * OFFSET_MAP_ENTRY_BYTES),
+      slots,
+      secret: [secret.readInt32LE(0), secret.readInt32LE(4)],
+      firstOffset: firstDirtyOffset,
+      entries: 0,
+      entriesMax: Math.min(Math.floor(slots * loadFactor), slots - 1),
+      latestOffset: sub64(firstDirtyOffset, 1),
+    };
+  }
+
+  private async buildMap(): Promise<OffsetMapState> {
+    const { log } = this;
+    const { firstDirtyOffset, firstUncleanableOffset } = this.range;
+    const map = this.newMap();
+    const dirty = log.segments.overlapping(firstDirtyOffset, firstUncleanableOffset);
+    const aborted = await this.abortedTxns(firstDirtyOffset, firstUncleanableOffset);
+    let transactions = withAborted(NO_TRANSACTIONS, aborted);
+    let clearMap = true;
+    for (const [slot, segment] of dirty.entries()) {
+      const from = segment.baseOffset < firstDirtyOffset ? this.floorPosition(segment, firstDirtyOffset) : 0;
+      let isFull = false;
+      for (let source = this.sourceOf(segment, from); source.position < source.end && !isFull; ) {
+        const result = await this.step({ kind: 'map', map, clearMap, source, transactions });
+        if (result.kind !== 'map') throw new Error(`a step gave '${result.kind}'`);
+        clearMap = false;
+        map.entries = result.entries;
+        map.latestOffset = result.latestOffset;
+        ({ isFull, transactions } = result);
+        source = following(source, result);
+      }
+      if (isFull) break;
+      // The segment may end with offsets that have no records. They count as mapped too.
+      const end = dirty[slot + 1]?.baseOffset ?? firstUncleanableOffset;
+      map.latestOffset = max64(map.latestOffset, sub64(end, 1));
+    }
+    if (map.latestOffset < firstDirtyOffset) {
+      throw new UncleanableLogError(
+        `the ${map.slots * OFFSET_MAP_ENTRY_BYTES} bytes of a cleaner's share of log.cleaner.dedupe.buffer.size do not ` +
+          `hold the keys of the batch at offset ${firstDirtyOffset}`,
+      );
+    }
+    return map;
+  }
+
+  private async abortedTxns(from: Offset, to: Offset): Promise<AbortedTxn[]> {
+    for (;;) {
+      const reading = this.log.readTransactionIndexes(from, to);
+      if (reading === undefined) return this.log.collectAbortedTxns(from, to);
+      await reading;
+      this.check();
+    }
+  }
+
+  private floorPosition(segment: LogSegment, offset: Offset): number {
+    try {
+      return segment.floorPosition(offset);
+    } catch (error) {
+      throw this.log.storageError(error);
+    }
+  }
+
+  private sourceOf(segment: LogSegment, position = 0): StepSource {
+    const { bufferBytes } = this;
+    const throttled = this.tools.config.maxBytesPerSecond * THROTTLED_STEP_SECONDS;
+    return {
+      path: segment.log.path,
+      position,
+      end: segment.writtenBytes,
+      lowestOffset: segment.baseOffset,
+      nextSegmentOffset: this.log.segments.endOf(segment, this.log.logEndOffset),
+      maxBytes: Math.max(STEP_BYTES_MIN, Math.min(STEP_BYTES, throttled)),
+      bufferBytes,
+    };
+  }
+
+  private async cleanGroup(group: readonly LogSegment[], map: OffsetMapState): Promise<void> {
+    const { log } = this;
+    if (group.length === 1 && group[0]!.writtenBytes === 0) return;
+    let target: StepTarget = {
+      directory: log.directory,
+      baseOffset: group[0]!.baseOffset,
+      logBytes: 0,
+      hasTransactionIndex: false,
+      indexIntervalBytes: log.config.indexIntervalBytes,
+    };
+    try {
+      for (const segment of group) target = await this.copy(segment, map, target);
+      await this.step({ kind: 'finish', target });
+      this.replace(group, target);
+    } catch (error) {
+      this.removeCleaned(target);
+      throw error;
+    }
+  }
+
+  /** The transactions that are open at the end of the copied part of the log. */
+  private transactions: CleanedTransactionsState = NO_TRANSACTIONS;
+
+  private async copy(segment: LogSegment, map: OffsetMapState, before: StepTarget): Promise<StepTarget> {
+    const { log } = this;
+    const endOffset = this.range.firstUncleanableOffset;
+    const end = log.segments.higher(segment.baseOffset)?.baseOffset ?? log.logEndOffset;
+    const aborted = await this.abortedTxns(segment.baseOffset, end);
+    const producers = lastOfProducers(log, segment.baseOffset, end);
+    const nowMs = this.tools.environment.runtime.clock.wallMs();
+    const { deleteRetentionMs } = log.config;
+    this.transactions = withAborted(this.transactions, aborted);
+    let target = before;
+    for (let source = this.sourceOf(segment); source.position < source.end; ) {
+      const { transactions } = this;
+      const result = await this.step({
+        kind: 'copy',
+        ...{ map, source, endOffset, target, transactions, producers, nowMs, deleteRetentionMs },
+        keepsTombstones: this.tools.keepsTombstones,
+      });
+      if (result.kind !== 'copy') throw new Error(`a step gave '${result.kind}'`);
+      target = result.target;
+      this.transactions = result.transactions;
+      this.recordsRead += result.recordsRead;
+      this.recordsKept += result.recordsKept;
+      source = following(source, result);
+    }
+    return target;
+  }
+
+  private replace(group: readonly LogSegment[], target: StepTarget): void {
+    const { logBytes, baseOffset, hasTransactionIndex } = target;
+    const files = { logBytes, hasLog: true, hasOffsetIndex: true, hasTimeIndex: true, hasTransactionIndex };
+    if (!this.log.replaceSegments(group, baseOffset, files))
+      throw new CleaningAbortedError('segments were deleted while they were compacted');
+    for (const segment of group) this.bytesBefore += segment.writtenBytes;
+    this.bytesAfter += logBytes;
+  }
+
+  /** Removes the `.cleaned` files of an incomplete group, unless the whole directory is gone. */
+  private removeCleaned({ baseOffset }: StepTarget): void {
+    const { log } = this;
+    const { environment } = this.tools;
+    if (log.isOffline || log.life === -1) return;
+    try {
+      const segment = new LogSegment(environment, log.directory, baseOffset, NEW_SEGMENT_FILES, 0, 0);
+      for (const path of segment.paths) environment.disk.removeFileSync(path + CLEANED_SUFFIX);
+    } catch (error) {
+      throw log.storageError(error);
+    }
+  }
+}
+
+function following(source: StepSource, { position, lowestOffset }: StepProgress): StepSource {
+  return { ...source, position, lowestOffset };
+}
+
+/**
+ * Returns the last batches of the active producers that are in [`from`, `to`), and the producers of which only a marker
+ * is left.
+ */
+function lastOfProducers(log: UnifiedLog, from: Offset, to: Offset): LastOfProducer[] {
+  const found: LastOfProducer[] = [];
+  for (const { producerId, producerEpoch, lastBatch } of log.activeProducers.values()) {
+    const lastOffset = lastBatch?.lastOffset;
+    if (lastOffset === undefined || (lastOffset >= from && lastOffset < to))
+      found.push({ producerId, producerEpoch, lastOffset });
+  }
+  return found;
+}

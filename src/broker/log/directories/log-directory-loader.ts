@@ -1,0 +1,120 @@
+import { min64 } from '../../../common/base/int64.ts';
+import type { LogConfig } from '../../../common/config/topic/log-config.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { LogDirectory } from './log-directory.ts';
+import type { LogEnvironment } from '../log-environment.ts';
+import { parseLogDirectoryName } from '../log-file-names.ts';
+import { type LoadedLog, type LoadOptions, loadLogInTurns } from '../log-loader.ts';
+import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
+import { UnifiedLog } from '../unified-log.ts';
+
+const CLUSTER_METADATA_TOPIC = '__cluster_metadata';
+/** The number of logs to load before yielding to the event loop. */
+const LOGS_PER_TURN = 64;
+const FLUSHES_AT_ONCE = 8;
+
+/** Receives the partitions that {@link loadLogDirectory} finds in a log directory. */
+export interface LoadedLogs {
+  onLog(log: UnifiedLog): void;
+  /** Called for a partition that cannot be served, because it needs a tier that this broker lacks. */
+  onRefused(topicPartition: TopicPartition, error: Error): void;
+  /** Called for the directory of a deleted partition, which still has to be removed. */
+  onDeleted(path: string): void;
+}
+
+/** Opens the logs of a log directory, and recovers those that need it. */
+export async function loadLogDirectory(
+  environment: LogEnvironment,
+  directory: LogDirectory,
+  configOf: (topic: string) => LogConfig,
+  found: LoadedLogs,
+): Promise<void> {
+  const { disk, logger, runtime } = environment;
+  const startedMs = runtime.clock.monotonicMs();
+  await directory.removeCleanShutdownMarker();
+  const offsets = directory.readOffsets();
+  const { recoveryPoints, logStartOffsets, highWatermarks, cleanerOffsets } = offsets;
+  const lossEpochs = directory.readLossEpochs();
+  const unsynced: UnifiedLog[] = [];
+  let loaded = 0;
+  for (const entry of disk.readDirectorySync(directory.path)) {
+    if (!entry.isDirectory) continue;
+    const parsed = parseLogDirectoryName(entry.name);
+    const path = `${directory.path}/${entry.name}`;
+    if (parsed === undefined) {
+      logger.warn('ignoring a directory that is not a partition', { path });
+      continue;
+    }
+    const { topicPartition, kind } = parsed;
+    if (topicPartition.topic === CLUSTER_METADATA_TOPIC) continue;
+    if (kind === 'delete') {
+      found.onDeleted(path);
+      continue;
+    }
+    if (kind === 'stray') {
+      logger.warn('ignoring a stray partition', { path });
+      continue;
+    }
+    const key = topicPartitionKey(topicPartition);
+    const isStartGiven = logStartOffsets.has(key) || (directory.hasLostStartOffsets && kind === 'current');
+    const options: LoadOptions = {
+      directory: path,
+      topicPartition,
+      isFuture: kind === 'future',
+      config: configOf(topicPartition.topic),
+      hadCleanShutdown: directory.hadCleanShutdown,
+      recoveryPoint: recoveryPoints.get(key) ?? 0,
+      logStartOffset: logStartOffsets.get(key) ?? 0,
+      remoteStart: environment.tier && (isStartGiven ? 'given' : 'epochs'),
+      isCompacted: cleanerOffsets.has(key) || directory.hasLostCleanerOffsets,
+    };
+    const content = await loadIfSupported(environment, options, found);
+    if (content === undefined) {
+      directory.preserve(topicPartition, offsets, lossEpochs.get(key) ?? []);
+      continue;
+    }
+    const log = new UnifiedLog(environment, directory.state, content);
+    log.checkpointedRecoveryPoint = options.recoveryPoint;
+    log.checkpointedStartOffset = logStartOffsets.get(key);
+    log.updateHighWatermark(highWatermarks.get(key) ?? 0);
+    log.lacksCommittedRecords = (highWatermarks.get(key) ?? 0) > log.logEndOffset;
+    for (const epoch of lossEpochs.get(key) ?? []) log.noteLoss(epoch);
+    log.isHighWatermarkExact =
+      kind === 'current' && directory.exactHighWatermarks.get(key) === log.highWatermark;
+    const cleanedUpTo = cleanerOffsets.get(key);
+    // Records at the end of the log are not compacted, even if the checkpoint is higher than the log's end.
+    if (kind === 'current' && cleanedUpTo !== undefined)
+      log.cleanerCheckpoint = min64(cleanedUpTo, log.logEndOffset);
+    if (log.owesSync) unsynced.push(log);
+    found.onLog(log);
+    if (++loaded % LOGS_PER_TURN === 0) await runtime.turns.loads.next();
+  }
+  // fsync before anybody relies on the log end offsets: replicas and clients take them for a guarantee.
+  while (unsynced.length > 0) await Promise.all(unsynced.splice(0, FLUSHES_AT_ONCE).map(log => log.flush()));
+  logger.info('logs loaded', {
+    logDir: directory.path,
+    logs: loaded,
+    cleanShutdown: directory.hadCleanShutdown,
+    ms: Math.round(runtime.clock.monotonicMs() - startedMs),
+  });
+}
+
+/**
+ * Loads a log. Returns `undefined` if it needs a tier that this broker lacks, so that the other logs can still be
+ * served.
+ */
+async function loadIfSupported(
+  environment: LogEnvironment,
+  options: LoadOptions,
+  found: LoadedLogs,
+): Promise<LoadedLog | undefined> {
+  if (options.config.remoteStorageEnable && environment.tier === undefined) {
+    // Loading would cut the leader epochs to the local segments and raise the log start offset. Apache Kafka would then
+    // delete the remote segments.
+    const reason =
+      'its topic had remote.storage.enable=true when this broker started; the next start looks again';
+    found.onRefused(options.topicPartition, new KafkaError(Errors.KAFKA_STORAGE_ERROR, reason));
+    return undefined;
+  }
+  return loadLogInTurns(environment, options);
+}

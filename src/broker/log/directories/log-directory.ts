@@ -1,0 +1,271 @@
+import { max64, parseInt64, type BrokerEpoch, type Offset } from '../../../common/base/int64.ts';
+import type { Logger } from '../../../common/base/logger.ts';
+import type { Disk, DiskLock } from '../../../common/runtime/runtime.ts';
+import { CorruptCheckpointError, OffsetCheckpointFile, type PartitionOffset } from './checkpoint-file.ts';
+import type { DirectoryLane } from '../disk/directory-lane.ts';
+import { LogDirSpace } from '../disk/log-dir-space.ts';
+import { LogDirectoryState } from '../log-environment.ts';
+import {
+  CLEAN_SHUTDOWN_FILE,
+  CLEANER_OFFSET_CHECKPOINT,
+  HIGH_WATERMARK_CHECKPOINT,
+  LOCK_FILE,
+  LOG_START_OFFSET_CHECKPOINT,
+  LOSS_EPOCH_CHECKPOINT,
+  RECOVERY_POINT_CHECKPOINT,
+} from '../log-file-names.ts';
+import { ReplacedFile } from '../disk/replaced-file.ts';
+import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
+import type { UnifiedLog } from '../unified-log.ts';
+
+/** The entries of the four offset checkpoints of a log directory, by {@link topicPartitionKey}. */
+export interface CheckpointedOffsets {
+  readonly recoveryPoints: ReadonlyMap<string, Offset>;
+  readonly logStartOffsets: ReadonlyMap<string, Offset>;
+  readonly highWatermarks: ReadonlyMap<string, Offset>;
+  /** The offset up to which each log was compacted. */
+  readonly cleanerOffsets: ReadonlyMap<string, Offset>;
+}
+
+/** One of `log.dirs`: its lock, its checkpoints and its clean-shutdown marker. */
+export class LogDirectory {
+  readonly path: string;
+  readonly state: LogDirectoryState;
+  readonly space: LogDirSpace;
+  /** Whether the clean-shutdown marker was found at start. */
+  hadCleanShutdown = false;
+  /** The broker epoch in the clean-shutdown marker; -1 if there was no marker. */
+  cleanShutdownBrokerEpoch: BrokerEpoch = -1;
+  /** The exact high watermarks in the clean-shutdown marker, by partition: see `UnifiedLog.isHighWatermarkExact`. */
+  readonly exactHighWatermarks = new Map<string, Offset | undefined>();
+  /** The number of partitions in the directory. New ones go where it is lowest. */
+  partitions = 0;
+  checkpointsAreStale = false;
+  /** The cleaner checkpoint was corrupt at start, so any log may have been compacted. */
+  hasLostCleanerOffsets = false;
+  /** The checkpoint of the log start offsets was missing or corrupt at start. */
+  hasLostStartOffsets = false;
+
+  private readonly disk: Disk;
+  private readonly logger: Logger;
+  private readonly recoveryPoints: OffsetCheckpointFile;
+  private readonly logStartOffsets: OffsetCheckpointFile;
+  private readonly highWatermarks: OffsetCheckpointFile;
+  private readonly cleanerOffsets: OffsetCheckpointFile;
+  private readonly lossEpochs: OffsetCheckpointFile;
+  private lock: DiskLock | undefined;
+  private hasUnrecoveredLog = false;
+
+  constructor(
+    disk: Disk,
+    logger: Logger,
+    path: string,
+    minFreeBytes: () => number,
+    onFailure: (error: Error) => void,
+    lane: DirectoryLane,
+  ) {
+    this.disk = disk;
+    this.logger = logger;
+    this.path = path;
+    this.space = new LogDirSpace(disk, logger, path, minFreeBytes);
+    this.state = new LogDirectoryState(path, onFailure, lane, this.space);
+    this.recoveryPoints = new OffsetCheckpointFile(disk, `${path}/${RECOVERY_POINT_CHECKPOINT}`);
+    this.logStartOffsets = new OffsetCheckpointFile(disk, `${path}/${LOG_START_OFFSET_CHECKPOINT}`);
+    this.highWatermarks = new OffsetCheckpointFile(disk, `${path}/${HIGH_WATERMARK_CHECKPOINT}`);
+    this.cleanerOffsets = new OffsetCheckpointFile(disk, `${path}/${CLEANER_OFFSET_CHECKPOINT}`);
+    this.lossEpochs = new OffsetCheckpointFile(disk, `${path}/${LOSS_EPOCH_CHECKPOINT}`);
+  }
+
+  get isLocked(): boolean {
+    return this.lock !== undefined;
+  }
+
+  /** Creates the directory if it is missing, and locks it (S12). Throws `LockedError`, `DiskError`. */
+  open(): void {
+    if (this.lock !== undefined) return;
+    this.disk.makeDirectorySync(this.path);
+    this.lock = this.disk.lockSync(`${this.path}/${LOCK_FILE}`);
+    this.readCleanShutdownMarker();
+  }
+
+  private readCleanShutdownMarker(): void {
+    const path = `${this.path}/${CLEAN_SHUTDOWN_FILE}`;
+    if (this.disk.statSync(path) === undefined) return;
+    this.hadCleanShutdown = true;
+    const text = this.disk.readFileSync(path).toString('utf8');
+    // Kafka before 3.8 wrote an empty file.
+    const epoch = /"brokerEpoch"\s*:\s*(-?\d+)/.exec(text)?.[1];
+    this.cleanShutdownBrokerEpoch = (epoch === undefined ? undefined : parseInt64(epoch)) ?? -1;
+    const exact = /"exactHighWatermarks":\{([^}]*)\}/.exec(text)?.[1] ?? '';
+    for (const [, key, offset] of exact.matchAll(/"([^"]+)":(\d+)/g))
+      this.exactHighWatermarks.set(key!, parseInt64(offset!));
+  }
+
+  /**
+   * Removes the clean-shutdown marker, so that the next start recovers the logs unless there is another clean shutdown.
+   * Call it only after the logs are loaded: a process that stops before that has changed nothing.
+   */
+  async removeCleanShutdownMarker(): Promise<void> {
+    if (!this.hadCleanShutdown) return;
+    this.disk.removeFileSync(`${this.path}/${CLEAN_SHUTDOWN_FILE}`);
+    await this.disk.syncDirectory(this.path);
+  }
+
+  /** Reads a checkpoint. A corrupt one counts as empty: the start then reads more of the logs, and no data is lost. */
+  private readCheckpoint(file: OffsetCheckpointFile): Map<string, Offset> {
+    try {
+      return file.read();
+    } catch (error) {
+      if (!(error instanceof CorruptCheckpointError)) throw error;
+      this.logger.warn('a checkpoint is corrupt and is treated as empty', { reason: error.message });
+      if (file === this.cleanerOffsets) this.hasLostCleanerOffsets = true;
+      if (file === this.logStartOffsets) this.hasLostStartOffsets = true;
+      return new Map();
+    }
+  }
+
+  readOffsets(): CheckpointedOffsets {
+    this.hasLostStartOffsets = (this.disk.statSync(this.logStartOffsets.path)?.size ?? 0) === 0;
+    return {
+      recoveryPoints: this.readCheckpoint(this.recoveryPoints),
+      logStartOffsets: this.readCheckpoint(this.logStartOffsets),
+      highWatermarks: this.readCheckpoint(this.highWatermarks),
+      cleanerOffsets: this.readCheckpoint(this.cleanerOffsets),
+    };
+  }
+
+  /** Returns `UnifiedLog.lossEpochs` by {@link topicPartitionKey}. A file that cannot be read counts as empty. */
+  readLossEpochs(): Map<string, number[]> {
+    const epochs = new Map<string, number[]>();
+    try {
+      for (const [key, epoch] of this.lossEpochs.readEntries())
+        epochs.set(key, [...(epochs.get(key) ?? []), Number(epoch)]);
+    } catch (error) {
+      this.logger.warn('a checkpoint is corrupt and is treated as empty', { reason: String(error) });
+    }
+    return epochs;
+  }
+
+  /**
+   * Preserves the state of a partition whose log is not loaded, for a later process that can load it: its entries in
+   * `offsets` and its `lossEpochs` stay in the checkpoints, and a recovery that it needs stays due.
+   */
+  preserve(
+    topicPartition: TopicPartition,
+    offsets: CheckpointedOffsets,
+    lossEpochs: readonly number[],
+  ): void {
+    for (const offset of lossEpochs) this.lossEpochs.keep({ topicPartition, offset });
+    if (!this.hadCleanShutdown) this.hasUnrecoveredLog = true;
+    for (const kind of Object.keys(offsets) as (keyof CheckpointedOffsets)[]) {
+      const offset = offsets[kind].get(topicPartitionKey(topicPartition));
+      if (offset !== undefined) this[kind].keep({ topicPartition, offset });
+    }
+  }
+
+  // The methods below take `logsNow`, which returns the logs when the checkpoint is written, possibly later than the
+  // call. The promises resolve when the checkpoint is on disk, and reject with a `DiskError`.
+
+  writeRecoveryPoints(logsNow: () => readonly UnifiedLog[]): Promise<void> {
+    const written: (readonly [log: UnifiedLog, offset: Offset])[] = [];
+    const offsetsNow = (): PartitionOffset[] =>
+      logsNow().map(log => {
+        const { topicPartition, recoveryPoint } = log;
+        written.push([log, recoveryPoint]);
+        // Until the write is confirmed, a crash can leave either recovery point on disk. Remember the higher one.
+        log.checkpointedRecoveryPoint = max64(log.checkpointedRecoveryPoint, recoveryPoint);
+        return { topicPartition, offset: recoveryPoint };
+      });
+    return this.recoveryPoints.write(offsetsNow, () => {
+      for (const [log, offset] of written) log.checkpointedRecoveryPoint = offset;
+    });
+  }
+
+  /** Writes the log start offsets of tiered logs, and of the logs that do not start with their first segment. */
+  writeLogStartOffsets(logsNow: () => readonly UnifiedLog[]): Promise<void> {
+    const written: (readonly [log: UnifiedLog, offset: Offset])[] = [];
+    const offsetsNow = (): PartitionOffset[] => {
+      for (const log of logsNow()) {
+        const { logStartOffset } = log;
+        if (log.isTiered || logStartOffset !== log.segments.first!.baseOffset)
+          written.push([log, logStartOffset]);
+        else log.checkpointedStartOffset = undefined;
+      }
+      return written.map(([{ topicPartition }, offset]) => ({ topicPartition, offset }));
+    };
+    return this.logStartOffsets.write(offsetsNow, () => {
+      for (const [log, offset] of written) log.checkpointedStartOffset = offset;
+    });
+  }
+
+  /** Also writes the loss epochs, if there are any. */
+  async writeHighWatermarks(logsNow: () => readonly UnifiedLog[]): Promise<void> {
+    const offsetsNow = (): PartitionOffset[] =>
+      logsNow().map(log => ({ topicPartition: log.topicPartition, offset: log.highWatermark }));
+    await Promise.all([this.highWatermarks.write(offsetsNow), this.writeLossEpochs(logsNow)]);
+  }
+
+  private async writeLossEpochs(logsNow: () => readonly UnifiedLog[]): Promise<void> {
+    if (!this.lossEpochs.isWritten && logsNow().every(log => log.lossEpochs.length === 0)) return;
+    await this.lossEpochs.write(() =>
+      logsNow().flatMap(({ topicPartition, lossEpochs }) =>
+        lossEpochs.map((offset: number) => ({ topicPartition, offset })),
+      ),
+    );
+  }
+
+  async writeCleanerOffsets(logsNow: () => readonly UnifiedLog[]): Promise<void> {
+    const offsetsNow = (): PartitionOffset[] => cleanerOffsetsOf(logsNow());
+    if (this.cleanerOffsets.isWritten || offsetsNow().length > 0) await this.cleanerOffsets.write(offsetsNow);
+  }
+
+  async writeCheckpoints(logsNow: () => readonly UnifiedLog[]): Promise<void> {
+    this.checkpointsAreStale = false;
+    try {
+      await Promise.all([
+        this.writeRecoveryPoints(logsNow),
+        this.writeLogStartOffsets(logsNow),
+        this.writeHighWatermarks(logsNow),
+        this.writeCleanerOffsets(logsNow),
+      ]);
+    } catch (error) {
+      // The disk may have been full. The checkpoints still have to be written.
+      this.checkpointsAreStale = true;
+      throw error;
+    }
+  }
+
+  /** Whether any checkpoint file has an entry for the partition. */
+  checkpointsName(topicPartition: TopicPartition): boolean {
+    const files = [this.recoveryPoints, this.logStartOffsets, this.highWatermarks, this.cleanerOffsets];
+    return [...files, this.lossEpochs].some(file => file.names(topicPartition));
+  }
+
+  /**
+   * Writes nothing if a log still needs recovery: see {@link preserve}. The marker lists the exact high watermarks that
+   * are below the end of their log. Every broker removes the marker at its start, so the list cannot become outdated.
+   * Apache Kafka ignores the list.
+   */
+  writeCleanShutdownMarker(brokerEpoch: BrokerEpoch, logs: readonly UnifiedLog[]): Promise<void> {
+    if (this.hasUnrecoveredLog) return Promise.resolve();
+    const exact = logs
+      .filter(log => log.isHighWatermarkExact && log.highWatermark < log.logEndOffset)
+      .map(log => `"${topicPartitionKey(log.topicPartition)}":${log.highWatermark}`);
+    const list = exact.length === 0 ? '' : `,"exactHighWatermarks":{${exact.join()}}`;
+    const content = Buffer.from(`{"version":0,"brokerEpoch":${brokerEpoch}${list}}`);
+    const marker = new ReplacedFile(this.disk, `${this.path}/${CLEAN_SHUTDOWN_FILE}`);
+    return marker.replace(() => ({ content, onReplaced() {} }));
+  }
+
+  release(): void {
+    this.lock?.release();
+    this.lock = undefined;
+  }
+}
+
+function cleanerOffsetsOf(logs: readonly UnifiedLog[]): PartitionOffset[] {
+  const entries: PartitionOffset[] = [];
+  for (const { topicPartition, cleanerCheckpoint } of logs)
+    if (cleanerCheckpoint !== undefined) entries.push({ topicPartition, offset: cleanerCheckpoint });
+  return entries;
+}

@@ -1,0 +1,674 @@
+import { Scheduler } from '../../../common/runtime/scheduler.ts';
+import { SpareRoom } from '../disk/spare-room.ts';
+import type { BrokerEpoch } from '../../../common/base/int64.ts';
+import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import type { LogConfig } from '../../../common/config/topic/log-config.ts';
+import { KafkaError } from '../../../common/protocol/errors.ts';
+import type { Runtime } from '../../../common/runtime/runtime.ts';
+import type { CleanerConfig } from '../cleaner/cleaner-config.ts';
+import type { CleanerGuard } from '../cleaner/cleaner-guard.ts';
+import { LogCleaner } from '../cleaner/log-cleaner.ts';
+import type { DescriptorLimits } from '../disk/descriptor-cache.ts';
+import { DirectoryLanes } from '../disk/directory-lanes.ts';
+import { IndexMemory } from '../segment/index-memory.ts';
+import { FutureLogs } from './future-logs.ts';
+import { describeLogDir, type LogDirDescription } from './log-dir-description.ts';
+import { type CheckpointKind, LogDirectories } from './log-directories.ts';
+import type { LogDirectory } from './log-directory.ts';
+import { loadLogDirectory } from './log-directory-loader.ts';
+import type { LogEnvironment, TierEnvironment } from '../log-environment.ts';
+import { deleteDirectoryName, logDirectoryName, strayDirectoryName } from '../log-file-names.ts';
+import { loadLog } from '../log-loader.ts';
+import { LogRegistry } from './log-registry.ts';
+import { LogWriter, type WriteMode } from '../append/log-writer.ts';
+import { writeTopicId } from './partition-metadata-file.ts';
+import { reportDeletion } from '../segment/deletion-report.ts';
+import type { RemoteLog } from '../remote-log.ts';
+import { RemoteReads } from '../tier/remote-reads.ts';
+import { RetentionHolds } from '../retention-holds.ts';
+import { TailCache } from '../read/tail-cache.ts';
+import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
+import { UnifiedLog } from '../unified-log.ts';
+
+export type { LogDirDescription } from './log-dir-description.ts';
+
+export interface LogManagerOptions extends DescriptorLimits {
+  /** The absolute paths of `log.dirs`. */
+  readonly logDirs: readonly string[];
+  /** The configuration of topics that have none of their own. */
+  readonly defaultConfig: LogConfig;
+  /**
+   * Returns the current configuration of a topic, for logs that are loaded. Default: `defaultConfig` for all topics.
+   */
+  readonly configOf?: (topic: string) => LogConfig;
+  /** The `directory.id` of each log directory, from its meta.properties. */
+  readonly directoryIds?: ReadonlyMap<string, Uuid>;
+  /** Log directories whose disk has already failed, with the error. They are offline from the start. */
+  readonly unreadable?: ReadonlyMap<string, Error>;
+  readonly writeMode?: WriteMode;
+  /**
+   * Memory for the most recently appended records of all logs. The default of 2 MiB (1 MiB per log) is enough for
+   * waiting consumers. A larger cache costs more than it saves, because buffers that live longer cause full garbage
+   * collections.
+   */
+  readonly tailCacheBytes?: number;
+  readonly tailCacheBytesPerLog?: number;
+  /** Memory for the indexes of segments. Default 32 MiB. */
+  readonly indexMemoryBytes?: number;
+  readonly verifyChecksumsOnRead?: boolean;
+  /** log.flush.scheduler.interval.ms. Default: never. */
+  readonly flushSchedulerIntervalMs?: number;
+  /** log.flush.offset.checkpoint.interval.ms */
+  readonly flushOffsetCheckpointMs?: number;
+  /** log.flush.start.offset.checkpoint.interval.ms */
+  readonly flushStartOffsetCheckpointMs?: number;
+  /** fsync before the log end offsets are used: replicas and clients take them as a guarantee of durability. */
+  readonly highWatermarkCheckpointMs?: number;
+  /** log.retention.check.interval.ms */
+  readonly retentionCheckMs?: number;
+  /** Returns the current log.dirs.min.free.bytes. Default: 0, no limit. */
+  readonly minFreeBytes?: () => number;
+  /** Returns the current cordoned.log.dirs, as paths of {@link logDirs}. Default: none. */
+  readonly cordonedLogDirs?: () => readonly string[];
+  /** Returns the current producer.id.expiration.ms. */
+  readonly producerIdExpirationMs?: () => number;
+  /** Returns the current transaction.partition.verification.enable. Default: false. */
+  readonly verifiesTransactions?: () => boolean;
+  /** producer.id.expiration.check.interval.ms */
+  readonly producerIdExpirationCheckMs?: number;
+  /** Whether the broker has tiered storage. Without it the logs of tiered topics stay offline and untouched. */
+  readonly hasTier?: boolean;
+  /** The remote part of a log; `undefined` until the tier is open. Until then nothing counts as copied. */
+  readonly remoteOf?: (log: UnifiedLog) => RemoteLog | undefined;
+  /** Returns the current configuration of the cleaner. Default: nothing is compacted. */
+  readonly cleanerConfig?: () => CleanerConfig;
+  /**
+   * Called when a log directory fails. `remaining` is the number of working log directories; at 0 the broker must stop.
+   */
+  readonly onLogDirFailure?: (logDir: string, error: Error, remaining: number) => void;
+}
+
+const MIB = 1024 * 1024;
+/** The number of logs that a periodic task handles before it yields to the event loop. */
+const LOGS_PER_TURN = 64;
+/**
+ * The number of logs that get a new configuration in one turn. One takes 16 us if its topic has its own configuration.
+ */
+const CONFIGS_PER_TURN = 1_000;
+const CLOSES_AT_ONCE = 8;
+const SLOW_LOG_PERIOD_MS = 60_000;
+/** The interval between checks of the free space. Other processes write to the disk too. */
+const SPACE_CHECK_MS = 1_000;
+
+/** All logs of a broker, in one or more log directories. */
+export class LogManager {
+  readonly retentionHolds = new RetentionHolds<UnifiedLog>(log => this.cleanupLog(log));
+  /** Set by the backup. */
+  cleanerGuard: CleanerGuard | undefined;
+  readonly environment: LogEnvironment;
+  /** The logs of replicas that are being moved between log directories. */
+  readonly futures: FutureLogs;
+  private readonly runtime: Runtime;
+  private readonly logger: Logger;
+  private readonly options: LogManagerOptions;
+  private readonly disk: DirectoryLanes;
+  private readonly directories: LogDirectories;
+  private readonly registry = new LogRegistry();
+  /** Partitions whose log was not loaded, with the error. No new log may be created for them. */
+  private readonly refused = new Map<string, Error>();
+  /** Logs that {@link updateAllConfigs} has not reached yet. */
+  private readonly outdated = new Set<UnifiedLog>();
+  private readonly scheduler: Scheduler;
+  private readonly cleaner: LogCleaner | undefined;
+  private started = false;
+  private cleansUp = false;
+  private stopped = false;
+
+  constructor(runtime: Runtime, parentLogger: Logger, options: LogManagerOptions) {
+    const logger = parentLogger.child('log');
+    this.runtime = runtime;
+    this.logger = logger;
+    this.options = options;
+    const tailCacheBytes = options.tailCacheBytes ?? 2 * MIB;
+    const disk = new DirectoryLanes(runtime, options.logDirs, options);
+    this.disk = disk;
+    this.environment = {
+      runtime,
+      logger,
+      disk,
+      indexMemory: new IndexMemory(options.indexMemoryBytes ?? 32 * MIB),
+      tailCache: new TailCache(tailCacheBytes, options.tailCacheBytesPerLog ?? MIB),
+      writer: new LogWriter(runtime.timers, options.writeMode ?? 'adaptive'),
+      producerIdExpirationMs: options.producerIdExpirationMs ?? (() => 86_400_000),
+      verifiesTransactions: options.verifiesTransactions ?? (() => false),
+      writeCleanerCheckpoint: logDir => this.checkpointOf('writeCleanerOffsets', logDir),
+      writeRecoveryPoints: logDir => this.checkpointOf('writeRecoveryPoints', logDir),
+      tier: options.hasTier === true ? this.createTier() : undefined,
+      retentionHolds: this.retentionHolds,
+      firstKeptDeleted: (log: UnifiedLog) => this.cleanerGuard?.firstKeptDeleted(log),
+      verifyChecksumsOnRead: options.verifyChecksumsOnRead ?? false,
+    };
+    this.directories = new LogDirectories(
+      disk,
+      logger,
+      options.logDirs,
+      this.registry,
+      options.minFreeBytes ?? (() => 0),
+      options.onLogDirFailure,
+    );
+    for (const { space, path } of options.hasTier === true ? this.directories.all : [])
+      space.keepRoomForTier(new SpareRoom(runtime, path));
+    const limited = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), SLOW_LOG_PERIOD_MS);
+    for (const logDir of options.logDirs) {
+      disk.laneOf(logDir).onSlowForLong = () => {
+        limited.warn(logDir, 'a log directory is on a slow disk: only its partitions wait for it', {
+          logDir,
+        });
+      };
+    }
+    this.directories.isCordoned = path => options.cordonedLogDirs?.().includes(path) ?? false;
+    this.scheduler = new Scheduler(runtime.timers);
+    this.futures = new FutureLogs(
+      this.environment,
+      this.directories,
+      this.registry,
+      (path, log, directory) => {
+        this.reportRemoval(log, 'the replica has moved to another log directory');
+        this.removeLater(path, log.config.fileDeleteDelayMs, directory, () => log.releaseFiles());
+      },
+    );
+    this.cleaner = options.cleanerConfig && this.createCleaner(options.cleanerConfig);
+  }
+
+  private createTier(): TierEnvironment {
+    return {
+      reads: new RemoteReads(this.runtime),
+      remoteOf: (log: UnifiedLog) => this.options.remoteOf?.(log),
+      writeLogStartOffsets: logDir => this.checkpointOf('writeLogStartOffsets', logDir),
+    };
+  }
+
+  get hasTier(): boolean {
+    return this.environment.tier !== undefined;
+  }
+
+  private createCleaner(config: () => CleanerConfig): LogCleaner {
+    const { registry } = this;
+    const logs = {
+      get all() {
+        return registry.current;
+      },
+      guard: () => this.cleanerGuard,
+      mayBeCleaned: (log: UnifiedLog) =>
+        this.mayLoseRecords(log) && registry.get(log.topicPartition, true) === undefined,
+      writeCheckpoint: (logDir: string) => this.checkpointOf('writeCleanerOffsets', logDir),
+    };
+    return new LogCleaner(this.environment, logs, config);
+  }
+
+  private checkpointOf(kind: CheckpointKind, logDir: string): Promise<void> {
+    return this.directories.checkpoint(kind, new Set([logDir]));
+  }
+
+  // Start.
+
+  /**
+   * Creates missing log directories and locks all of them. {@link startup} does this as well; call it earlier if the
+   * metadata log in one of them is opened first. Throws `LockedError` (S12).
+   */
+  lockDirectories(): void {
+    this.directories.lock(this.options.unreadable);
+  }
+
+  /** Loads all logs, recovers them if necessary, and starts the periodic tasks that delete no records. */
+  async startup(): Promise<void> {
+    this.lockDirectories();
+    for (const directory of this.directories.online) {
+      try {
+        await loadLogDirectory(this.environment, directory, topic => this.configOf(topic), {
+          onLog: log => this.register(directory, log),
+          onRefused: (topicPartition, error) => this.refused.set(topicPartitionKey(topicPartition), error),
+          onDeleted: path => this.removeLater(path, this.options.defaultConfig.fileDeleteDelayMs, directory),
+        });
+        // Recovery may have truncated a log below its recovery point on disk. Write the lower one before new records
+        // are appended, or a later start would take unsynced records for synced ones.
+        const logs = this.registry.checkpointedIn(directory.path);
+        if (logs.some(log => log.checkpointedRecoveryPoint > log.recoveryPoint)) {
+          await this.checkpointOf('writeRecoveryPoints', directory.path);
+        }
+      } catch (error) {
+        this.logger.error('a log directory cannot be loaded', { logDir: directory.path, error });
+        directory.state.fail(error as Error);
+      }
+    }
+    this.started = true;
+    if (this.environment.writer.mode !== 'synchronous') this.directories.allowDeferring();
+    this.schedulePeriodicWork();
+  }
+
+  /**
+   * Starts retention and compaction. Neither can be undone, so call it only when the broker has registered and has
+   * applied the metadata up to its registration.
+   */
+  startCleanup(): void {
+    this.cleansUp = true;
+    this.scheduler.every(this.options.retentionCheckMs ?? 300_000, () => void this.cleanupLogs());
+    this.cleaner?.startup();
+  }
+
+  /** Applies changed values of {@link LogManagerOptions} now, instead of at the next periodic check. */
+  onConfigChanged(): void {
+    if (!this.started) return;
+    this.directories.checkSpace();
+    this.cleaner?.onConfigChanged();
+  }
+
+  private register(directory: LogDirectory, log: UnifiedLog): void {
+    directory.partitions++;
+    this.registry.add(log);
+  }
+
+  /**
+   * Chooses between two copies of the same partition. They exist when a log directory fails, the replica is created
+   * again in another one, and the failed directory comes back. The copy to keep has the current topic id, then the
+   * newest leader epoch, then the most records: it holds all committed records of the other. The other copy is renamed
+   * to `-stray`. Call it before the first replica is opened.
+   */
+  setDuplicatesAside(topicIdOf: (topic: string) => Uuid | undefined): void {
+    for (const duplicate of this.registry.takeDuplicates()) {
+      const first = this.registry.get(duplicate.topicPartition, duplicate.isFuture);
+      const topicId = topicIdOf(duplicate.topicPartition.topic);
+      const isBetter = first === undefined || isBetterCopy(duplicate, first, topicId);
+      const [kept, other] = isBetter ? [duplicate, first] : [first, duplicate];
+      this.registry.set(kept);
+      if (other === undefined) continue;
+      const path = other.directory;
+      this.retire(other, true);
+      this.logger.warn(
+        'two log directories hold the same partition: the copy with the newest records is used, the other is set ' +
+          'aside under a name that ends in -stray and may be deleted by hand',
+        { used: kept.directory, setAside: path, now: other.directory, ...endsOf(kept, other) },
+      );
+    }
+  }
+
+  private configOf(topic: string): LogConfig {
+    return this.options.configOf?.(topic) ?? this.options.defaultConfig;
+  }
+
+  // Logs.
+
+  get allLogs(): Iterable<UnifiedLog> {
+    return this.registry.current;
+  }
+
+  get logCount(): number {
+    return this.registry.size;
+  }
+
+  getLog(topicPartition: TopicPartition, isFuture = false): UnifiedLog | undefined {
+    return this.registry.get(topicPartition, isFuture);
+  }
+
+  /**
+   * Returns the log of a partition. If there is none, creates it in `logDir`, or in the log directory with the fewest
+   * partitions. A partition directory without a topic id gets `topicId`. Throws INCONSISTENT_TOPIC_ID if it has another
+   * one, KAFKA_STORAGE_ERROR if no log directory works.
+   */
+  getOrCreateLog(
+    topicPartition: TopicPartition,
+    topicId?: Uuid,
+    config?: LogConfig,
+    logDir?: string,
+  ): UnifiedLog {
+    const existing = this.getLog(topicPartition);
+    if (existing !== undefined) {
+      if (topicId !== undefined) existing.assignTopicId(topicId);
+      this.updateIfOutdated(existing);
+      return existing;
+    }
+    const refusal = this.refused.get(topicPartitionKey(topicPartition));
+    if (refusal !== undefined) throw refusal;
+    const directory = this.directories.place(logDir);
+    const { disk } = this.environment;
+    const path = `${directory.path}/${logDirectoryName(topicPartition)}`;
+    try {
+      const isNew = !this.directories.hasDirectory(path);
+      if (isNew) {
+        disk.makeDirectorySync(path);
+        directory.state.names.onChanged();
+        if (topicId !== undefined) writeTopicId(disk, path, topicId);
+      }
+      const loaded = loadLog(this.environment, {
+        directory: path,
+        topicPartition,
+        isFuture: false,
+        config: config ?? this.configOf(topicPartition.topic),
+        hadCleanShutdown: isNew,
+        recoveryPoint: 0,
+        logStartOffset: 0,
+        remoteStart: this.environment.tier && 'epochs',
+        isNew,
+        topicId: isNew ? topicId : undefined,
+      });
+      const log = new UnifiedLog(this.environment, directory.state, loaded);
+      // The checkpoints may still have entries of a deleted partition with the same name. Remove them before any
+      // append.
+      if (directory.checkpointsName(topicPartition))
+        log.holdAppends(this.directories.writeCheckpoints(directory));
+      if (!isNew && topicId !== undefined) log.assignTopicId(topicId);
+      log.updateConfig(loaded.config);
+      this.register(directory, log);
+      return log;
+    } catch (error) {
+      // If the disk is full, only this replica fails, and the log directory stays online.
+      return directory.state.onDiskWithRoom(() => {
+        throw error;
+      });
+    }
+  }
+
+  /**
+   * Removes the log of a partition: renames its directory to `-delete` now, and deletes it after
+   * `file.delete.delay.ms`. With `stray` the directory is renamed to `-stray` and kept for inspection.
+   */
+  asyncDelete(topicPartition: TopicPartition, options: { stray?: boolean; isFuture?: boolean } = {}): void {
+    const log = this.registry.get(topicPartition, options.isFuture);
+    if (log === undefined) return;
+    this.registry.remove(log);
+    this.retire(log, options.stray === true);
+  }
+
+  private retire(log: UnifiedLog, stray: boolean): void {
+    const { topicPartition } = log;
+    const directory = this.directories.find(log.logDirectory);
+    if (directory === undefined || directory.state.isOffline) return;
+    directory.partitions--;
+    const uniqueId = this.runtime.random.bytes(16).toString('hex');
+    const name = stray
+      ? strayDirectoryName(topicPartition, uniqueId)
+      : deleteDirectoryName(topicPartition, uniqueId);
+    const path = `${directory.path}/${name}`;
+    if (!stray)
+      this.reportRemoval(
+        log,
+        log.isFuture ? 'a move is cancelled' : 'the replica is removed from this broker',
+      );
+    log.retireTo(path);
+    if (!stray) this.removeLater(path, log.config.fileDeleteDelayMs, directory);
+    // Remove the entries of this partition from the checkpoints, so that a new partition of the same name does not get
+    // them.
+    if (directory.checkpointsAreStale || !directory.checkpointsName(topicPartition)) return;
+    directory.checkpointsAreStale = true;
+    this.runtime.timers.soon(() => {
+      if (!directory.checkpointsAreStale || this.stopped) return;
+      void this.directories.writeCheckpoints(directory);
+    });
+  }
+
+  private reportRemoval(log: UnifiedLog, reason: string): void {
+    const setting = `file.delete.delay.ms=${log.config.fileDeleteDelayMs}`;
+    reportDeletion(this.logger, log.directory, log.segments.all, { reason, setting });
+  }
+
+  private removeLater(
+    path: string,
+    delayMs: number,
+    directory: LogDirectory,
+    before: () => void = () => {},
+  ): void {
+    this.scheduler.after(delayMs, () => {
+      before();
+      if (directory.state.isOffline) return;
+      this.environment.disk.removeTree(path).catch((error: Error) => directory.state.fail(error));
+    });
+  }
+
+  /** Gives every log the current configuration of its topic, in several turns of the event loop if there are many. */
+  updateAllConfigs(): void {
+    const logs = [...this.registry.all()];
+    for (const log of logs) this.outdated.add(log);
+    const next = (): void => {
+      // Cache the configurations for one turn only, since they may change before the next one.
+      const configs = new Map<string, LogConfig>();
+      for (const log of logs.splice(0, CONFIGS_PER_TURN)) {
+        const { topic } = log.topicPartition;
+        const config = configs.get(topic) ?? this.configOf(topic);
+        configs.set(topic, config);
+        log.updateConfig(config);
+        this.outdated.delete(log);
+      }
+      if (logs.length > 0 && !this.stopped) this.runtime.turns.background.wait(next);
+    };
+    next();
+  }
+
+  /** Whether retention and compaction may work on the log. Brings its configuration up to date first. */
+  private mayLoseRecords(log: UnifiedLog): boolean {
+    if (this.getLog(log.topicPartition) !== log) return false;
+    this.updateIfOutdated(log);
+    return !log.config.remoteStorageEnable || this.hasTier;
+  }
+
+  private updateIfOutdated(log: UnifiedLog): void {
+    if (this.outdated.delete(log)) log.updateConfig(this.configOf(log.topicPartition.topic));
+  }
+
+  updateTopicConfig(topic: string, config: LogConfig): void {
+    for (const log of this.registry.ofTopic(topic)) log.updateConfig(config);
+  }
+
+  // Log directories.
+
+  get onlineLogDirs(): string[] {
+    return this.directories.online.map(directory => directory.path);
+  }
+
+  get hasOfflineLogDirs(): boolean {
+    return this.directories.hasOffline;
+  }
+
+  get hasFullLogDirs(): boolean {
+    return this.directories.online.some(directory => directory.space.state === 'full');
+  }
+
+  get offlineLogDirCount(): number {
+    return this.directories.all.length - this.directories.online.length;
+  }
+
+  isOffline(logDir: string): boolean {
+    return this.directories.find(logDir)?.state.isOffline ?? false;
+  }
+
+  directoryIdOf(logDir: string): Uuid | undefined {
+    return this.options.directoryIds?.get(logDir);
+  }
+
+  /** The broker epoch in the clean-shutdown markers of all log directories; -1 if one is missing or they differ. */
+  get previousBrokerEpoch(): BrokerEpoch {
+    return this.directories.previousBrokerEpoch;
+  }
+
+  describeLogDirs(): LogDirDescription[] {
+    const { disk } = this.environment;
+    return this.directories.all.map(directory =>
+      describeLogDir(disk, directory, this.directoryIdOf(directory.path), this.registry),
+    );
+  }
+
+  // Periodic work.
+
+  private schedulePeriodicWork(): void {
+    const { directories, options, scheduler } = this;
+    directories.checkSpace();
+    scheduler.every(SPACE_CHECK_MS, () => directories.checkSpace());
+    scheduler.every(options.flushSchedulerIntervalMs, () => void this.flushDirtyLogs());
+    scheduler.every(options.flushOffsetCheckpointMs ?? 60_000, () => {
+      void directories.checkpoint('writeRecoveryPoints');
+    });
+    scheduler.every(options.flushStartOffsetCheckpointMs ?? 60_000, () => {
+      void directories.checkpoint('writeLogStartOffsets');
+    });
+    scheduler.every(options.highWatermarkCheckpointMs ?? 5_000, () => {
+      void directories.checkpoint('writeHighWatermarks');
+    });
+    scheduler.every(options.producerIdExpirationCheckMs ?? 600_000, () => {
+      const nowMs = this.runtime.clock.wallMs();
+      for (const log of this.registry.current) log.producerState.removeExpiredProducers(nowMs);
+    });
+  }
+
+  /** Writes the high watermarks now, for example before a controlled shutdown. Resolves when they are on disk. */
+  checkpointHighWatermarks(): Promise<void> {
+    return this.directories.checkpoint('writeHighWatermarks');
+  }
+
+  /**
+   * Writes the log start offsets of `logDirs` now. When it resolves, DeleteRecords may be answered: the offsets survive
+   * a crash.
+   */
+  checkpointStartOffsets(logDirs: ReadonlySet<string>): Promise<void> {
+    return this.directories.checkpoint('writeLogStartOffsets', logDirs);
+  }
+
+  /** Applies `flush.ms`: fsyncs the logs whose last fsync is longer ago than that. */
+  async flushDirtyLogs(): Promise<void> {
+    for (const log of [...this.registry.current]) {
+      if (this.stopped) return;
+      const waitedMs = this.runtime.clock.monotonicMs() - log.lastFlushTimeMs;
+      if (log.isOffline || !log.isDirty || waitedMs < log.config.flushMs) continue;
+      await log.flush().catch(() => {});
+    }
+  }
+
+  /**
+   * Applies `retention.ms`, `retention.bytes` and the log start offsets to all logs. Returns the number of deleted
+   * segments.
+   */
+  async cleanupLogs(): Promise<number> {
+    let deleted = 0;
+    let seen = 0;
+    const local: Promise<number>[] = [];
+    for (const log of [...this.registry.current]) {
+      if (this.stopped) break;
+      if (++seen % LOGS_PER_TURN === 0) await this.runtime.turns.background.next();
+      deleted += this.cleanupLog(log);
+      if (log.isTiered) local.push(this.deleteCopiedSegments(log));
+    }
+    for (const count of local) deleted += await count;
+    return deleted;
+  }
+
+  /**
+   * Applies the log start offset and the local retention to one tiered log now, for example after a copy has finished.
+   * It is cheap if there is nothing to delete, and does nothing before {@link startCleanup}. Never rejects.
+   */
+  async cleanupTieredLog(log: UnifiedLog): Promise<void> {
+    if (!this.cleansUp || !log.isTiered) return;
+    this.cleanupLog(log);
+    await this.deleteCopiedSegments(log);
+  }
+
+  private async deleteCopiedSegments(log: UnifiedLog): Promise<number> {
+    if (this.stopped || log.isOffline || !this.mayLoseRecords(log)) return 0;
+    try {
+      return await log.deleteCopiedSegments();
+    } catch (error) {
+      this.reportCleanupError(log, error);
+      return 0;
+    }
+  }
+
+  /** An error in one log does not stop the check of the others. */
+  private reportCleanupError(log: UnifiedLog, error: unknown): void {
+    if (error instanceof KafkaError) return;
+    this.logger.error('old segments of a log could not be deleted', { log: log.directory, error });
+  }
+
+  private cleanupLog(log: UnifiedLog): number {
+    if (this.stopped || log.isOffline || !this.mayLoseRecords(log)) return 0;
+    // Skip a log that is being compacted: deleting segments now would waste that work. The next check deletes them.
+    if (this.cleaner?.isCleaning(log) === true) return 0;
+    try {
+      log.rollIfDue();
+      const deleted = log.deleteOldSegments();
+      // Retention stops at a segment whose indexes are being read. Continue when its age is known.
+      const oldest = log.segments.all.find(segment => segment.writtenBytes > 0);
+      oldest?.indexes.preparing?.then(
+        () => this.cleanupLog(log),
+        () => {},
+      );
+      return deleted;
+    } catch (error) {
+      this.reportCleanupError(log, error);
+      return 0;
+    }
+  }
+
+  // Stop.
+
+  /**
+   * Closes all logs and writes the checkpoints. If all of that succeeds, writes the clean-shutdown marker with
+   * `brokerEpoch`. Releases the locks at the end.
+   */
+  async shutdown(brokerEpoch: BrokerEpoch = -1): Promise<void> {
+    if (this.stopped) return;
+    this.stopped = true;
+    this.scheduler.shutdown();
+    this.environment.tier?.reads.close();
+    await this.cleaner?.shutdown();
+    await Promise.all(
+      this.directories.all.map(async directory => {
+        if (directory.isLocked && !directory.state.isOffline)
+          await this.closeDirectory(directory, brokerEpoch);
+        directory.release();
+      }),
+    );
+    this.disk.close();
+  }
+
+  private async closeDirectory(directory: LogDirectory, brokerEpoch: BrokerEpoch): Promise<void> {
+    const queue = this.registry.allIn(directory.path);
+    let failed = false;
+    const worker = async (): Promise<void> => {
+      for (let log = queue.pop(); log !== undefined; log = queue.pop()) {
+        await log.close().catch(error => {
+          failed = true;
+          this.logger.error('a log could not be closed cleanly', { log: log!.directory, error });
+        });
+      }
+    };
+    await Promise.all(Array.from({ length: CLOSES_AT_ONCE }, worker));
+    if (directory.state.isOffline) return;
+    // No change may follow the release of the lock. A failed one has taken the directory offline.
+    await directory.state.changesDone(directory.path)?.catch(() => {});
+    if (failed || !this.started) return;
+    await this.directories.guardedAside(directory, async () => {
+      await directory.state.names.sync(this.environment.disk);
+      await directory.writeCheckpoints(() => this.registry.checkpointedIn(directory.path));
+      await directory.writeCleanShutdownMarker(brokerEpoch, this.registry.checkpointedIn(directory.path));
+    });
+  }
+}
+
+/** Whether to keep `one` rather than `other`, two copies of the same partition. */
+function isBetterCopy(one: UnifiedLog, other: UnifiedLog, topicId: Uuid | undefined): boolean {
+  const isOfTopic = one.topicId === topicId;
+  if (isOfTopic !== (other.topicId === topicId)) return isOfTopic;
+  const epochs = (one.latestEpoch ?? -1) - (other.latestEpoch ?? -1);
+  if (epochs !== 0) return epochs > 0;
+  if (one.logEndOffset !== other.logEndOffset) return one.logEndOffset > other.logEndOffset;
+  // Two equal copies remain when a move between log directories was interrupted at its end. Keep the higher log start
+  // offset, so that deleted records stay deleted.
+  return one.logStartOffset > other.logStartOffset;
+}
+
+function endsOf(kept: UnifiedLog, other: UnifiedLog) {
+  return {
+    usedEpoch: kept.latestEpoch,
+    usedEnd: kept.logEndOffset,
+    setAsideEpoch: other.latestEpoch,
+    setAsideEnd: other.logEndOffset,
+  };
+}

@@ -1,0 +1,297 @@
+import { invariant } from '../../../common/base/assert.ts';
+import type { Disk, DiskError, DiskFile, OpenMode } from '../../../common/runtime/runtime.ts';
+import { TRANSACTION_INDEX_SUFFIX } from '../log-file-names.ts';
+import type { DeferredChange } from './deferred-changes.ts';
+import type { CachedFile, DescriptorCache } from './descriptor-cache.ts';
+import type { DirectoryLane } from './directory-lane.ts';
+import type { DiskState } from './disk-state.ts';
+import type { WorkKind } from './fair-slots.ts';
+import { isNoRoom } from './log-dir-space.ts';
+import { sameFile } from './same-file.ts';
+
+const CLOSED = Object.assign(new Error('EBADF: a file of a log is used after it was closed'), {
+  code: 'EBADF',
+});
+
+/** The user of a file that stays open between its uses, and that it can open again. */
+export interface FileOwner {
+  usedLately: boolean;
+  /** The identity that the file must have: the open fails with ESTALE if its path names another file by now. */
+  readonly identity: string | undefined;
+  /** Whether an operation needs the file. */
+  readonly pinned: boolean;
+  /** Closes the file as soon as it is not pinned. */
+  close(): void;
+}
+
+/**
+ * An open file of `DirectoryLanes`. While its lane defers changes, opening, writing, truncating and closing are
+ * deferred. It has a descriptor only while the {@link DescriptorCache} can spare one.
+ */
+export class FileInLane implements DiskFile, CachedFile {
+  readonly path: string;
+  pathNow: string;
+  identity: string | undefined;
+  slot = -1;
+  private readonly cache: DescriptorCache;
+  private readonly lane: DirectoryLane;
+  private mode: OpenMode;
+  /** `undefined` once the owner has closed this file: it may have opened another one since. */
+  private owner: FileOwner | undefined;
+  private descriptor: DiskFile | undefined;
+  /** The deferred open, until it has ended. */
+  private opening: DeferredChange | undefined;
+  /** The number of reasons not to park the file. */
+  private holds = 0;
+  /** The error of every further use: the file is closed, could not be opened, or has lost a write. */
+  private end: Error | undefined;
+
+  constructor(cache: DescriptorCache, lane: DirectoryLane, path: string, mode: OpenMode, owner?: FileOwner) {
+    this.path = path;
+    this.pathNow = path;
+    this.identity = owner?.identity;
+    this.cache = cache;
+    this.lane = lane;
+    this.mode = mode;
+    this.owner = owner;
+    if (this.diskState.defers) {
+      this.opening = { kind: 'open', path, run: () => this.openAside() };
+      lane.changes.add(this.opening);
+    } else {
+      this.openNow();
+      cache.register(this);
+    }
+  }
+
+  get diskState(): DiskState {
+    return this.lane.stateAt(this.path);
+  }
+
+  get isOpening(): boolean {
+    return this.opening !== undefined;
+  }
+
+  private openNow(): DiskFile {
+    const { cache } = this;
+    cache.makeRoom();
+    const descriptor = this.adopt(this.lane.timed(() => cache.disk.openSync(this.pathNow, this.mode)));
+    cache.addHolder(this);
+    return descriptor;
+  }
+
+  private async openAside(): Promise<void> {
+    const { cache, mode } = this;
+    cache.makeRoom();
+    cache.addHolder(this);
+    cache.register(this);
+    try {
+      this.adopt(await cache.disk.open(this.path, mode));
+    } catch (error) {
+      this.release(error as Error);
+      // If an existing file cannot be opened, the operation that needs it gets the error. A failed creation is a failed
+      // change.
+      if (mode !== 'read' && mode !== 'existing') throw error;
+    } finally {
+      this.opening = undefined;
+    }
+  }
+
+  private adopt(descriptor: DiskFile): DiskFile {
+    this.descriptor = sameFile(descriptor, this.identity);
+    this.identity ??= descriptor.identity;
+    if (this.mode !== 'read') this.mode = 'existing';
+    return descriptor;
+  }
+
+  evict(isUrgent: boolean): void {
+    const { owner } = this;
+    if (this.isOpening) return;
+    if (owner?.usedLately === true) {
+      owner.usedLately = false;
+      return;
+    }
+    const parks = isUrgent && this.holds === 0;
+    if (parks) this.park();
+    if (parks || owner?.pinned === false) owner?.close();
+  }
+
+  private park(): void {
+    const { descriptor } = this;
+    this.descriptor = undefined;
+    this.cache.removeHolder(this);
+    try {
+      descriptor?.closeSync();
+    } catch (error) {
+      // A network file system may report a lost write here. That is an error of this file, not of the one that opens.
+      this.release(error as Error);
+      this.lane.changes.fail(error as Error);
+    }
+  }
+
+  hold(): () => void {
+    this.holds++;
+    try {
+      if (this.slot < 0 && this.end === undefined) this.openNow();
+    } catch (error) {
+      // Later the path may name another file.
+      this.release(error as Error);
+    }
+    return () => void this.holds--;
+  }
+
+  /** Takes the file out of the cache. Returns the descriptor that is still to be closed, if there is one. */
+  private release(end: Error): DiskFile | undefined {
+    const { cache, descriptor } = this;
+    this.end = end;
+    this.descriptor = undefined;
+    cache.removeHolder(this);
+    cache.files.delete(this.pathNow, this);
+    return descriptor;
+  }
+
+  /** The descriptor, for one call on the event loop. */
+  private get opened(): DiskFile {
+    if (this.descriptor !== undefined) return this.descriptor;
+    invariant(!this.isOpening, 'deferred changes', () => `${this.path} is used before it is open`);
+    if (this.end !== undefined) throw this.end;
+    return this.openNow();
+  }
+
+  /** Runs an operation off the event loop. The file is not parked meanwhile. */
+  private async use<Value>(operation: (descriptor: DiskFile) => Promise<Value>): Promise<Value> {
+    this.holds++;
+    try {
+      return await operation(this.opened);
+    } finally {
+      this.holds--;
+    }
+  }
+
+  /** Reads on the event loop. If the open is still pending, uses a descriptor of its own. */
+  private readNow<Value>(read: (descriptor: DiskFile) => Value): Value {
+    const { opening } = this;
+    if (opening === undefined) {
+      const { opened } = this;
+      return this.lane.timed(() => read(opened));
+    }
+    this.cache.makeRoom();
+    const descriptor = openFirst(this.cache.disk, this.lane.changes.pathsBefore(opening));
+    try {
+      return read(descriptor);
+    } finally {
+      descriptor.closeSync();
+    }
+  }
+
+  readSync(target: Buffer, offset: number, length: number, position: number): number {
+    return this.readNow(file => file.readSync(target, offset, length, position));
+  }
+
+  sizeSync(): number {
+    return this.readNow(file => file.sizeSync());
+  }
+
+  read(target: Buffer, offset: number, length: number, position: number): Promise<number> {
+    return this.inOrder(() => this.use(file => file.read(target, offset, length, position)), 'read');
+  }
+
+  isCached(position: number, length: number): boolean {
+    return !this.diskState.defers && this.descriptor?.isCached?.(position, length) === true;
+  }
+
+  sendCached(socket: number, position: number, length: number): number {
+    if (this.diskState.defers) return 0;
+    return this.lane.timed(() => this.descriptor?.sendCached?.(socket, position, length) ?? 0);
+  }
+
+  writeSync(chunks: readonly Uint8Array[], position: number): void {
+    const { lane, path } = this;
+    if (!this.diskState.defers) {
+      lane.writeNow(this.opened, chunks, position);
+      return;
+    }
+    const bytes = Buffer.concat(chunks);
+    const run = () => this.writeSmall(bytes, position);
+    lane.changes.add({ kind: 'write', path, run, ...(position === 0 && { content: bytes }) });
+  }
+
+  /**
+   * A full disk may leave an index, a producer snapshot or `partition.metadata` incomplete: that is noticed when the
+   * file is read. Missing entries of a transaction index would not be noticed.
+   */
+  private async writeSmall(bytes: Buffer, position: number): Promise<void> {
+    try {
+      await this.use(file => file.write([bytes], position));
+    } catch (error) {
+      if (!isNoRoom(error) || this.path.endsWith(TRANSACTION_INDEX_SUFFIX)) throw error;
+      this.lane.onNoRoom();
+    }
+  }
+
+  write(chunks: readonly Uint8Array[], position: number): Promise<void> {
+    const { lane } = this;
+    return lane.afterChanges(this.path, () =>
+      lane.write(chunks, () => this.use(file => file.write(chunks, position))),
+    );
+  }
+
+  truncateSync(size: number): void {
+    const run = () => this.use(file => file.truncate(size));
+    this.lane.change({ kind: 'truncate', path: this.path, run }, () => this.opened.truncateSync(size));
+  }
+
+  truncate(size: number): Promise<void> {
+    return this.inOrder(() => this.use(file => file.truncate(size)));
+  }
+
+  syncSync(): void {
+    this.lane.checkNoChanges(this.path);
+    this.lane.changes.throwIfFailed();
+    this.opened.syncSync();
+  }
+
+  sync(): Promise<void> {
+    return this.inOrder(async () => {
+      await this.use(file => file.sync());
+      // A write that was lost when the file was parked is not reported again by the fsync.
+      this.lane.changes.throwIfFailed();
+    });
+  }
+
+  /** Never throws: an error takes the directory of this file offline, whichever log has caused the call. */
+  closeSync(): void {
+    this.owner = undefined;
+    const change = {
+      kind: 'close',
+      path: this.path,
+      run: async () => this.release(CLOSED)?.close(),
+    } as const;
+    try {
+      this.lane.change(change, () => this.release(CLOSED)?.closeSync());
+      this.cache.noteClosing(this);
+    } catch (error) {
+      this.lane.changes.fail(error as Error);
+    }
+  }
+
+  close(): Promise<void> {
+    return this.inOrder(async () => this.release(CLOSED)?.close()).catch((error: Error) => {
+      this.lane.changes.fail(error);
+      throw error;
+    });
+  }
+
+  private inOrder<Value>(operation: () => Promise<Value>, kind?: WorkKind): Promise<Value> {
+    return this.lane.afterChanges(this.path, () => this.lane.run(operation, kind));
+  }
+}
+
+/** Opens the first of `paths` that exists, for reading. */
+function openFirst(disk: Disk, [path, ...others]: readonly string[]): DiskFile {
+  try {
+    return disk.openSync(path!, 'read');
+  } catch (error) {
+    if (others.length === 0 || (error as DiskError).code !== 'ENOENT') throw error;
+    return openFirst(disk, others);
+  }
+}

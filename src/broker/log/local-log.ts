@@ -1,0 +1,636 @@
+import { invariant } from '../../common/base/assert.ts';
+import {
+  diff64,
+  type LeaderEpoch,
+  max64,
+  min64,
+  type Offset,
+  sub64,
+  type Timestamp,
+} from '../../common/base/int64.ts';
+import type { LogConfig } from '../../common/config/topic/log-config.ts';
+import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import { AppendQueue, type AppendQueueOwner } from './append/append-queue.ts';
+import { DirectoryNames } from './disk/directory-names.ts';
+import type { DiskState } from './disk/disk-state.ts';
+import { isNoRoom } from './disk/log-dir-space.ts';
+import type { LogDirectoryState, LogEnvironment } from './log-environment.ts';
+import type { LoadedLog } from './log-loader.ts';
+import { LogReader } from './read/log-reader.ts';
+import { CLEANED_SUFFIX, PARTITION_METADATA, SWAP_SUFFIX } from './log-file-names.ts';
+import type { LogSegment, SegmentCutPoint, SegmentFiles } from './segment/log-segment.ts';
+import { type LogSegments, openSegment } from './segment/log-segments.ts';
+import { SegmentCut } from './segment/segment-cut.ts';
+import type { PendingAppend } from './append/pending-append.ts';
+import type { TailCacheOfLog } from './read/tail-cache.ts';
+import type { TopicPartition } from './topic-partition.ts';
+
+/** The log that uses a {@link LocalLog}. */
+export interface LocalLogOwner {
+  /** Called once per write when `logEndOffset` has increased, before the callbacks of the appends. Must not throw. */
+  onLogEndOffsetAdvanced(): void;
+  /**
+   * Makes the state outside of the segments durable, such as the leader epochs. The recovery point moves only after
+   * that. Rejects with a `DiskError`.
+   */
+  persistBesideSegments(): Promise<void>;
+  /** Removes the state that came from appends at or above `offset`, because they were not written. */
+  forgetFrom(offset: Offset): void;
+}
+
+/**
+ * The segments of one log and their files: writes appends, reads, rolls, truncates, deletes and fsyncs. It handles
+ * offsets and bytes only. `UnifiedLog` keeps producer state, leader epochs, the high watermark and the log start offset.
+ *
+ *     recoveryPoint <= logEndOffset <= stagedEndOffset
+ */
+export class LocalLog implements AppendQueueOwner {
+  readonly topicPartition: TopicPartition;
+  readonly dir: LogDirectoryState;
+  readonly segments: LogSegments;
+  readonly reader: LogReader;
+  config: LogConfig;
+
+  private readonly environment: LogEnvironment;
+  private readonly owner: LocalLogOwner;
+  private readonly queue: AppendQueue;
+  private readonly tail: TailCacheOfLog;
+  private currentDirectory: string;
+  private endOffset: Offset;
+  private stagedEnd: Offset;
+  private recoveryPointOffset: Offset;
+  private lastFlushMs: number;
+  /** Tracks whether the names of the partition's files are on disk. */
+  private readonly names = new DirectoryNames(() => this.currentDirectory);
+  /** The segments whose `.deleted` files wait for `file.delete.delay.ms`. */
+  private readonly deletedSegments = new Set<LogSegment>();
+  private flushing: Promise<void> | undefined;
+  /** `partition.metadata` may not be on disk yet. */
+  owesTopicIdSync: boolean;
+  private rewindCount = 0;
+  /** The last cut of a file. Cuts run one after the other. */
+  private cutting: Promise<void> | undefined;
+  /** Set when a clean stop begins. A truncation that waits for room then fails. */
+  isClosing = false;
+  private closed = false;
+
+  constructor(environment: LogEnvironment, dir: LogDirectoryState, loaded: LoadedLog, owner: LocalLogOwner) {
+    this.environment = environment;
+    this.dir = dir;
+    this.owner = owner;
+    this.topicPartition = loaded.topicPartition;
+    this.currentDirectory = loaded.directory;
+    this.config = loaded.config;
+    this.segments = loaded.segments;
+    this.endOffset = loaded.nextOffset;
+    this.stagedEnd = loaded.nextOffset;
+    this.recoveryPointOffset = loaded.recoveryPoint;
+    this.owesTopicIdSync = loaded.topicId !== undefined && loaded.recoveryPoint === 0;
+    this.lastFlushMs = environment.runtime.clock.monotonicMs();
+    this.tail = environment.tailCache.forLog();
+    this.queue = new AppendQueue(this, environment.writer);
+    this.reader = new LogReader(environment, dir, this.segments, this.tail, () => this.endOffset);
+  }
+
+  /** The absolute path of the partition's directory. */
+  get directory(): string {
+    return this.currentDirectory;
+  }
+
+  get logEndOffset(): Offset {
+    return this.endOffset;
+  }
+
+  get stagedEndOffset(): Offset {
+    return this.stagedEnd;
+  }
+
+  get recoveryPoint(): Offset {
+    return this.recoveryPointOffset;
+  }
+
+  /** When all records were last known to be on disk. Monotonic clock, ms. */
+  get lastFlushTimeMs(): number {
+    return this.lastFlushMs;
+  }
+
+  /** The number of times that records at the end of the log were removed. */
+  get rewinds(): number {
+    return this.rewindCount;
+  }
+
+  get isClosed(): boolean {
+    return this.closed;
+  }
+
+  get sizeInBytes(): number {
+    let size = 0;
+    for (const segment of this.segments.all) size += segment.writtenBytes;
+    return size;
+  }
+
+  /** Throws KAFKA_STORAGE_ERROR if the log directory is offline, NOT_LEADER_OR_FOLLOWER if the log is closed. */
+  checkOnline(): void {
+    if (this.dir.isOffline)
+      throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `log directory ${this.dir.path} is offline`);
+    if (this.closed) {
+      throw new KafkaError(
+        Errors.NOT_LEADER_OR_FOLLOWER,
+        `the log of ${this.topicPartition.topic}-${this.topicPartition.partition} is closed`,
+      );
+    }
+  }
+
+  // Appending.
+
+  /** Whether a new segment must begin before an append of `bytes` that ends at `lastOffset`. */
+  shouldRoll(bytes: number, lastOffset: Offset, maxTimestamp: Timestamp, nowMs: number): boolean {
+    try {
+      return this.segments.active.shouldRoll(this.config, bytes, lastOffset, maxTimestamp, nowMs);
+    } catch (error) {
+      throw this.dir.storageError(error);
+    }
+  }
+
+  /**
+   * Whether the active segment is older than `segment.ms`, both by this broker's clock and by the timestamps of its
+   * records. With only one of the two, a topic that is filled with old records would get a new segment at every check.
+   */
+  isRollDue(nowMs: number): boolean {
+    const { active } = this.segments;
+    if (active.writtenBytes === 0) return false;
+    const limitMs = this.config.segmentMs - active.rollJitterMs;
+    if (nowMs - active.createdMs <= limitMs) return false;
+    return this.dir.onDisk(
+      () => active.prepareFirstTimestamp() && active.timeWaitedForRoll(nowMs, nowMs) > limitMs,
+    );
+  }
+
+  /** Adds an append to the queue: one whose bytes the active segment has staged, or a duplicate of a pending one. */
+  stage(append: PendingAppend): void {
+    if (append.segment !== undefined) this.stagedEnd = append.endOffset;
+    this.queue.stage(append);
+  }
+
+  /** Starts to write the staged appends now, not at the end of the turn of the event loop. */
+  writeStaged(): void {
+    this.queue.write();
+  }
+
+  /** See {@link AppendQueue.hold}. */
+  holdAppends(work: Promise<void>): void {
+    this.queue.hold(work);
+  }
+
+  /** Resolves when no append is pending; returns `undefined` if none is pending now. */
+  settled(): Promise<void> | undefined {
+    return this.queue.settled();
+  }
+
+  // Implementation of AppendQueueOwner.
+
+  mustSync(unsyncedRecords: number): boolean {
+    return this.config.durability === 'fsync' || unsyncedRecords >= this.config.flushMessages;
+  }
+
+  get diskState(): DiskState {
+    return this.dir.lane.stateAt(this.currentDirectory);
+  }
+
+  onLoop(work: () => void): void {
+    this.dir.onLoop(this.currentDirectory, work);
+  }
+
+  syncNames(): Promise<void> | undefined {
+    const { disk } = this.environment;
+    const own = this.names.sync(disk);
+    const ofDirectories = this.dir.names.sync(disk);
+    const topicId = this.owesTopicIdSync && !this.closed ? this.syncTopicId() : undefined;
+    if (own === undefined && ofDirectories === undefined && topicId === undefined) return undefined;
+    return Promise.all([own, ofDirectories, topicId]).then(
+      () => {},
+      error => {
+        // Ignore errors of a closed log: its directory may have been renamed or removed.
+        if (!this.closed) throw error;
+      },
+    );
+  }
+
+  /** Records that outlive their topic id could be taken for those of a later topic with the same name. */
+  private async syncTopicId(): Promise<void> {
+    const file = this.environment.disk.openSync(`${this.currentDirectory}/${PARTITION_METADATA}`, 'write');
+    try {
+      await file.sync();
+    } finally {
+      file.closeSync();
+    }
+    this.owesTopicIdSync = false;
+  }
+
+  syncNamesNow(): void {
+    const { disk } = this.environment;
+    if (this.owesTopicIdSync) {
+      const file = disk.openSync(`${this.currentDirectory}/${PARTITION_METADATA}`, 'write');
+      try {
+        file.syncSync();
+      } finally {
+        file.closeSync();
+      }
+      this.owesTopicIdSync = false;
+    }
+    this.names.syncNow(disk);
+    this.dir.names.syncNow(disk);
+  }
+
+  publish(appends: readonly PendingAppend[]): void {
+    for (const { segment, records, firstOffset, endOffset, position } of appends) {
+      if (segment === undefined || records === undefined) continue;
+      this.tail.add(firstOffset, endOffset, segment, position, records);
+      this.endOffset = endOffset;
+    }
+    this.owner.onLogEndOffsetAdvanced();
+  }
+
+  onError(error: Error): void {
+    if (this.closed && (error instanceof KafkaError || isNoRoom(error))) {
+      // The log was closed during the write. The disk has not failed.
+      this.queue.failAll(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the log is closed'));
+      return;
+    }
+    this.dir.fail(error);
+    this.markOffline();
+  }
+
+  onBytesWritten(bytes: number): void {
+    this.dir.space?.onWritten(bytes);
+  }
+
+  /**
+   * If the disk was full, truncates the partly written bytes of the failed appends, and restores the state before them.
+   */
+  undoWrite(
+    error: Error,
+    failed: readonly PendingAppend[],
+    writtenEnd: Offset = this.endOffset,
+  ): KafkaError | undefined {
+    const { space } = this.dir;
+    if (space === undefined || !isNoRoom(error) || this.closed) return undefined;
+    try {
+      this.rewindCount++;
+      const first = failed.find(append => append.segment !== undefined);
+      if (first !== undefined) this.dropStaged(first.segment!, first.firstOffset);
+      this.stagedEnd = writtenEnd;
+      this.reader.forgetPlaces();
+      this.owner.forgetFrom(writtenEnd);
+    } catch {
+      // The end of the log is unknown now, so the log directory must go offline as after any other error.
+      return undefined;
+    }
+    space.onNoRoom();
+    return new KafkaError(Errors.KAFKA_STORAGE_ERROR, `the file system of ${this.dir.path} is full`);
+  }
+
+  /** Drops the staged batches from `offset` on. `segment` is the segment of the first one. */
+  private dropStaged(segment: LogSegment, offset: Offset): void {
+    for (const later of [...this.segments.all].reverse()) {
+      if (later.baseOffset <= segment.baseOffset) break;
+      this.dropSegment(later);
+    }
+    segment.dropStaged(offset);
+  }
+
+  /** Fails all pending appends, because the log directory is offline. */
+  markOffline(): void {
+    this.queue.failAll(
+      new KafkaError(Errors.KAFKA_STORAGE_ERROR, `log directory ${this.dir.path} is offline`),
+    );
+  }
+
+  // Segments.
+
+  /**
+   * The first half of a roll: closes the active segment. Returns whether {@link addSegment} must follow; it must not if
+   * the active segment already starts at `baseOffset` and is empty.
+   */
+  finishActiveSegment(baseOffset: Offset): boolean {
+    const { active } = this.segments;
+    if (active.baseOffset === baseOffset && active.stagedBytes === 0) return false;
+    invariant(
+      baseOffset > active.baseOffset,
+      'S1',
+      () => `segment ${baseOffset} in front of ${active.baseOffset}`,
+    );
+    if (!active.log.exists) {
+      // Create the .log now, although its first write may still be pending. If only the next segment existed after a
+      // crash, the log would seem to start there.
+      active.log.open();
+      this.names.onChanged();
+    }
+    active.indexes.persist(true);
+    // The closed segment needs an fsync of its indexes, even if all its records are synced. A lower recovery point
+    // makes the next flush include it.
+    this.lowerRecoveryPoint(sub64(baseOffset, 1));
+    return true;
+  }
+
+  /** The second half of a roll: adds a new active segment. */
+  addSegment(baseOffset: Offset): void {
+    this.segments.add(openSegment(this.environment, this.currentDirectory, this.config, baseOffset));
+    this.names.onChanged();
+  }
+
+  /** Writes the staged appends before a truncation. With pooled writes wait for {@link settled} first. */
+  prepareToTruncate(): void {
+    this.checkOnline();
+    this.queue.writeNow();
+    this.checkOnline();
+  }
+
+  /** See {@link LogSegment.findCut}. `offset` must not be below the first segment. */
+  findCut(offset: Offset, laterEpoch: LeaderEpoch | undefined): SegmentCutPoint {
+    const segment = this.segments.floor(offset)!;
+    return segment.findCut(offset, this.segments.endOf(segment, this.stagedEnd), laterEpoch);
+  }
+
+  /**
+   * Removes the batches from a result of {@link findCut} on. Unless the write mode is `synchronous`, the .log of the last
+   * segment keeps its length until {@link finishTruncation}.
+   */
+  truncateTo(cut: SegmentCutPoint): void {
+    const { offset } = cut;
+    this.beginRewind(offset);
+    for (const segment of [...this.segments.all].reverse()) {
+      if (segment.baseOffset <= offset) break;
+      this.dropSegment(segment);
+    }
+    this.segments.active.truncateTo(cut, this.truncatesNow);
+    this.rewindTo(offset);
+  }
+
+  /** Whether {@link truncateTo} changes the disk before it returns. */
+  get truncatesNow(): boolean {
+    return this.environment.writer.mode === 'synchronous';
+  }
+
+  /**
+   * The second half of a truncation. Waits for `before`, cuts the .log of the last segment, then runs `after`. Appends
+   * are not written until all of it is on disk, because a crash in between can restore the old content of the log.
+   */
+  finishTruncation(before: Promise<void>, after: () => Promise<void>): void {
+    // Appends that are staged meanwhile may begin a new segment.
+    const { active } = this.segments;
+    const finish = async (): Promise<void> => {
+      await Promise.all([before, this.cutting]);
+      if (this.closed || this.dir.isOffline) return;
+      await this.cutFile(active);
+      await after();
+    };
+    this.cutting = finish();
+    this.queue.hold(
+      this.cutting.catch(error => {
+        // Ignore errors of a closed log: its files may have been renamed or removed.
+        if (!this.closed) throw error;
+      }),
+    );
+  }
+
+  private cutFile(segment: LogSegment): Promise<void> {
+    const { runtime, disk, logger } = this.environment;
+    const context = {
+      runtime,
+      disk,
+      logger,
+      logDirectory: this.dir.path,
+      isOver: () => this.closed || this.dir.isOffline,
+      isClosing: () => this.isClosing,
+      isShortOfSpace: () => this.dir.space?.isLow === true,
+      persistRename: () => {
+        this.names.onChanged();
+        return this.syncNames();
+      },
+    };
+    return new SegmentCut(context, segment).run();
+  }
+
+  /** Removes all batches. The log is then empty, also on disk, and continues at `offset`. */
+  truncateFullyAndStartAt(offset: Offset): void {
+    this.beginRewind(min64(offset, this.segments.first!.baseOffset));
+    for (const segment of [...this.segments.all].reverse()) this.dropSegment(segment);
+    this.addSegment(offset);
+    this.rewindTo(offset);
+    this.recoveryPointOffset = offset;
+  }
+
+  private beginRewind(offset: Offset): void {
+    this.rewindCount++;
+    this.queue.dropFrom(offset);
+    this.tail.clear();
+    this.reader.forgetPlaces();
+  }
+
+  private rewindTo(offset: Offset): void {
+    this.endOffset = offset;
+    this.stagedEnd = offset;
+    this.lowerRecoveryPoint(offset);
+  }
+
+  lowerRecoveryPoint(offset: Offset): void {
+    this.recoveryPointOffset = min64(this.recoveryPointOffset, offset);
+  }
+
+  private dropSegment(segment: LogSegment): void {
+    this.segments.remove(segment);
+    segment.removeFiles();
+    this.names.onChanged();
+  }
+
+  /**
+   * Renames the files of `segments`, which are no longer in {@link segments}, to `.deleted`. Removes them after
+   * `file.delete.delay.ms`.
+   */
+  deleteSegmentFiles(segments: readonly LogSegment[]): void {
+    for (const segment of segments) {
+      segment.markDeleted();
+      this.deletedSegments.add(segment);
+    }
+    this.reader.forgetPlaces();
+    const { timers } = this.environment.runtime;
+    timers.after(this.config.fileDeleteDelayMs, () => {
+      this.removeDeleted(segments).catch((error: Error) => this.dir.fail(error));
+    });
+  }
+
+  /** Deletes the oldest segments, whose records are read from the tier from now on. */
+  deleteCopied(segments: readonly LogSegment[]): void {
+    for (const segment of segments) {
+      segment.replaced = true;
+      this.segments.remove(segment);
+    }
+    this.tail.dropReplaced();
+    this.deleteSegmentFiles(segments);
+  }
+
+  private async removeDeleted(segments: readonly LogSegment[]): Promise<void> {
+    for (const segment of segments) {
+      // The files of a closed log are removed with its directory, or by the next start.
+      if (this.dir.isOffline || this.closed) return;
+      this.deletedSegments.delete(segment);
+      await segment.removeFilesAside();
+    }
+  }
+
+  /**
+   * Replaces the segments `old` by the compacted segment at `baseOffset`, whose `.cleaned` files are on disk. If the
+   * process ends in the middle, the next start either removes the new files or completes the replacement:
+   *
+   *     step                                         next start if the process ends in this step
+   *     1 rename .cleaned to .swap                   removes the new files, as long as one is still .cleaned
+   *     2 rename the old files to .deleted           removes the remaining old files that the .swap files replace
+   *     3 remove the suffix .swap                    does the same
+   */
+  replaceSegments(old: readonly LogSegment[], baseOffset: Offset, files: SegmentFiles): void {
+    const { environment, currentDirectory, config } = this;
+    const { disk } = environment;
+    const cleaned = openSegment(
+      environment,
+      currentDirectory,
+      config,
+      baseOffset,
+      files,
+      old.at(-1)!.createdMs,
+    );
+    cleaned.recordsWrittenMs = old.at(-1)!.lastWrittenMs;
+    const paths = cleaned.existingPaths;
+    for (const path of paths) disk.renameSync(path + CLEANED_SUFFIX, path + SWAP_SUFFIX);
+    this.deleteSegmentFiles(old);
+    for (const path of paths) disk.renameSync(path + SWAP_SUFFIX, path);
+    for (const segment of old) {
+      segment.replaced = true;
+      this.segments.remove(segment);
+    }
+    this.segments.add(cleaned);
+    this.tail.dropReplaced();
+    this.names.onChanged();
+  }
+
+  // Durability.
+
+  get isDirty(): boolean {
+    return this.recoveryPointOffset < this.endOffset;
+  }
+
+  /**
+   * Whether a newly loaded log has records that must be fsynced before it is used. An earlier process may have been
+   * killed between writing and syncing them; with `log.durability=fsync` they would count as durable.
+   */
+  get owesSync(): boolean {
+    return this.isDirty && this.mustSync(diff64(this.endOffset, this.recoveryPointOffset));
+  }
+
+  /**
+   * Writes the staged appends, fsyncs the segments below `upTo` (exclusive; default: the end), and raises the recovery
+   * point.
+   */
+  flush(upTo?: Offset): Promise<void> {
+    const before = this.flushing ?? Promise.resolve();
+    const flushing = before.catch(() => {}).then(() => this.flushNow(upTo));
+    this.flushing = flushing;
+    return flushing;
+  }
+
+  private async flushNow(upTo: Offset | undefined): Promise<void> {
+    this.checkOnline();
+    this.queue.write();
+    if (!this.queue.isWritten || this.queue.isHeld) await this.queue.settled();
+    this.checkOnline();
+    const target = upTo === undefined ? this.stagedEnd : min64(upTo, this.stagedEnd);
+    if (target <= this.recoveryPointOffset) return;
+    const { rewindCount } = this;
+    const isOver = (): boolean => this.closed || this.rewindCount !== rewindCount;
+    try {
+      // Sync the names first: an fsync of a segment can make its own name durable, and after a power failure no segment
+      // may exist without its predecessors.
+      await this.syncNames();
+      for (const segment of this.segments.overlapping(this.recoveryPointOffset, target)) {
+        if (!segment.deleted) await segment.flush();
+      }
+      if (isOver()) return;
+      await this.persistBesideSegments();
+      // Index files may have been created meanwhile.
+      await this.syncNames();
+      if (isOver()) return;
+    } catch (error) {
+      if (isOver()) return;
+      throw this.dir.storageError(error);
+    }
+    this.recoveryPointOffset = max64(this.recoveryPointOffset, target);
+    this.lastFlushMs = this.environment.runtime.clock.monotonicMs();
+    if (this.recoveryPointOffset >= this.stagedEnd) this.queue.resetUnsyncedRecords();
+  }
+
+  /** Calls the owner's {@link LocalLogOwner.persistBesideSegments}. Throws KAFKA_STORAGE_ERROR. */
+  async persistBesideSegments(): Promise<void> {
+    try {
+      await this.owner.persistBesideSegments();
+    } catch (error) {
+      throw this.closed ? error : this.dir.roomError(error);
+    }
+  }
+
+  /** Writes all index files, before a clean shutdown. */
+  persistIndexes(): void {
+    for (const segment of this.segments.all) segment.indexes.persist(segment.stagedBytes > 0);
+  }
+
+  /** Closes all files and frees the memory. I/O that has begun continues, but no file is opened afterwards. */
+  closeFiles(): void {
+    this.closed = true;
+    this.tail.clear();
+    for (const segment of this.segmentsWithFiles) segment.closeFiles();
+  }
+
+  private get segmentsWithFiles(): LogSegment[] {
+    return [...this.segments.all, ...this.deletedSegments];
+  }
+
+  /** Writes the last entries of the indexes before a clean stop. The next flush syncs them. */
+  finishIndexes(): void {
+    this.persistIndexes();
+    const { active } = this.segments;
+    if (active.indexes.needsSync) this.lowerRecoveryPoint(max64(active.baseOffset, sub64(this.endOffset, 1)));
+  }
+
+  /** fsyncs everything that is written, on the event loop. Throws `DiskError`. */
+  syncNow(): void {
+    for (const segment of this.segments.all) segment.flushSync();
+    this.syncNamesNow();
+  }
+
+  /** See `UnifiedLog.finishAppends`. */
+  finishAppends(evenIfSlow: boolean): void {
+    if (evenIfSlow && !this.diskState.isBehind) this.onLoop(() => this.queue.finishNow());
+    else this.queue.finishNow();
+  }
+
+  whenNotSyncing(callback: () => void): void {
+    this.queue.whenNotSyncing(callback);
+  }
+
+  /** Renames the directory and closes the log. Reads that have begun continue. */
+  moveAside(directory: string): void {
+    this.queue.failAll(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the replica has moved'));
+    this.closed = true;
+    this.tail.clear();
+    this.dir.onDisk(() => this.environment.disk.renameSync(this.currentDirectory, directory));
+    for (const segment of this.segmentsWithFiles) segment.relocate(directory);
+    this.currentDirectory = directory;
+  }
+
+  /** Renames the directory of a deleted or stray partition to `directory`, and closes the log and its files. */
+  retireTo(directory: string): void {
+    this.queue.failAll(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the partition was deleted'));
+    this.closeFiles();
+    this.dir.onDisk(() => this.environment.disk.renameSync(this.currentDirectory, directory));
+    this.currentDirectory = directory;
+  }
+}

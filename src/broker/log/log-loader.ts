@@ -1,0 +1,480 @@
+import { add64, max64, min64, type Offset } from '../../common/base/int64.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
+import type { LogConfig } from '../../common/config/topic/log-config.ts';
+import type { RecordBatch } from '../../common/record/record-batch.ts';
+import { CorruptCheckpointError } from './directories/checkpoint-file.ts';
+import { LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
+import type { LogEnvironment } from './log-environment.ts';
+import {
+  CLEANED_SUFFIX,
+  DELETED_SUFFIX,
+  LEADER_EPOCH_CHECKPOINT,
+  LOG_SUFFIX,
+  OFFSET_INDEX_SUFFIX,
+  offsetFromFileName,
+  PARTITION_METADATA,
+  PRODUCER_SNAPSHOT_SUFFIX,
+  SWAP_SUFFIX,
+  TIME_INDEX_SUFFIX,
+  TRANSACTION_INDEX_SUFFIX,
+} from './log-file-names.ts';
+import { replaySteps, updateProducerState } from './producers/log-replay.ts';
+import { reportDeletion } from './segment/deletion-report.ts';
+import { LogSegment, NEW_SEGMENT_FILES, type SegmentFiles } from './segment/log-segment.ts';
+import { LogSegments, openSegment } from './segment/log-segments.ts';
+import { PartitionMetadataFile } from './directories/partition-metadata-file.ts';
+import { ProducerStateManager } from './producers/producer-state-manager.ts';
+import { type ReadSteps, runInTurns, runNow } from './segment/read-steps.ts';
+import type { TopicPartition } from './topic-partition.ts';
+
+export interface LoadOptions {
+  readonly directory: string;
+  readonly topicPartition: TopicPartition;
+  readonly isFuture: boolean;
+  readonly config: LogConfig;
+  /** The broker was shut down cleanly, so that the segments need no recovery. */
+  readonly hadCleanShutdown: boolean;
+  /** From the checkpoints of the log directory; 0 if they have no entry for the partition. */
+  readonly recoveryPoint: Offset;
+  readonly logStartOffset: Offset;
+  /**
+   * Set on a broker with a tier, where a log may start below its first segment. `config` cannot tell, since it may be
+   * out of date. `given`: the log starts at `logStartOffset`. `epochs`: the checkpoint does not list the log yet, and it
+   * starts with its leader epochs.
+   */
+  readonly remoteStart?: 'given' | 'epochs' | undefined;
+  /** The partition is or may have been in the cleaner checkpoint, so that offsets may be missing anywhere. */
+  readonly isCompacted?: boolean;
+  /** The directory was just created and is empty. */
+  readonly isNew?: boolean;
+  readonly topicId?: Uuid | undefined;
+}
+
+/** The state of a log, as loaded from disk or newly created. */
+export interface LoadedLog {
+  readonly topicPartition: TopicPartition;
+  readonly topicId: Uuid | undefined;
+  /** A power failure has destroyed `partition.metadata` before any record was fsynced, and some records are left. */
+  readonly hasLostTopicId: boolean;
+  readonly directory: string;
+  readonly isFuture: boolean;
+  readonly config: LogConfig;
+  readonly segments: LogSegments;
+  readonly leaderEpochCache: LeaderEpochFileCache;
+  readonly producerState: ProducerStateManager;
+  readonly logStartOffset: Offset;
+  readonly nextOffset: Offset;
+  readonly recoveryPoint: Offset;
+}
+
+/**
+ * Opens the log in a partition's directory.
+ *
+ * 1. Files of interrupted operations are removed (`.deleted`, `.cleaned`) or completed (`.swap`).
+ * 2. After an unclean shutdown, the segments from the recovery point on are recovered: all batches are checked,
+ *    indexes, leader epochs and producer snapshots are rebuilt, and the log is truncated after the last valid batch
+ *    (S4, S5).
+ * 3. The log end offset is read from the last segment, and the leader epochs are truncated to it. The producer state is
+ *    loaded from the latest snapshot and the batches after it (S7, S11).
+ */
+export function loadLog(environment: LogEnvironment, options: LoadOptions): LoadedLog {
+  return runNow(new LogLoader(environment, options).load());
+}
+
+/** As {@link loadLog}. Long reads run off the event loop, and then a promise is returned. */
+export function loadLogInTurns(
+  environment: LogEnvironment,
+  options: LoadOptions,
+): LoadedLog | Promise<LoadedLog> {
+  return runInTurns(new LogLoader(environment, options).load());
+}
+
+class LogLoader {
+  private readonly environment: LogEnvironment;
+  private readonly options: LoadOptions;
+  private names: Set<string>;
+  private readonly segments = new LogSegments();
+  private readonly epochs: LeaderEpochFileCache;
+  private producers: ProducerStateManager | undefined;
+  private epochsAreSuspect = false;
+  /** The start offset of the first epoch in the file; 0 if it has none. */
+  private storedEpochsStart: Offset = 0;
+  /** The base offset of the first recovered segment; the recovery point if none was recovered. */
+  private recoveredFrom: Offset;
+
+  constructor(environment: LogEnvironment, options: LoadOptions) {
+    this.environment = environment;
+    this.options = options;
+    this.recoveredFrom = options.recoveryPoint;
+    this.names = new Set(
+      options.isNew === true
+        ? []
+        : environment.disk.readDirectorySync(options.directory).map(entry => entry.name),
+    );
+    const hasEpochs = this.names.has(LEADER_EPOCH_CHECKPOINT);
+    this.epochs = new LeaderEpochFileCache(
+      environment.disk,
+      `${options.directory}/${LEADER_EPOCH_CHECKPOINT}`,
+      hasEpochs,
+    );
+  }
+
+  *load(): ReadSteps<LoadedLog> {
+    const { options, epochs } = this;
+    yield* this.removeLeftovers();
+    this.findSegments();
+    try {
+      epochs.load();
+      this.storedEpochsStart = epochs.earliest?.startOffset ?? 0;
+    } catch (error) {
+      if (!(error instanceof CorruptCheckpointError)) throw error;
+      this.epochsAreSuspect = true;
+      this.warn('the leader epoch checkpoint is corrupt; rebuilding it from the batches', {
+        reason: error.message,
+      });
+    }
+    const producers = this.openProducerState();
+    if (!options.hadCleanShutdown) yield* this.recover(yield* this.recoveryStart());
+    let end = yield* this.readEnd();
+    if (end.nextOffset < options.logStartOffset) {
+      // All remaining records are below the log start offset: they were deleted before.
+      reportDeletion(this.environment.logger, options.directory, this.segments.all, {
+        reason: `they are below the log start offset ${options.logStartOffset} (from log-start-offset-checkpoint)`,
+      });
+      for (const segment of [...this.segments.all]) this.drop(segment);
+      end = { nextOffset: options.logStartOffset, lastEpoch: undefined };
+    }
+    const { nextOffset } = end;
+    if (this.segments.size === 0) this.addSegment(max64(options.logStartOffset, 0));
+    const logStartOffset = this.logStart();
+    yield* this.fitEpochs(logStartOffset, nextOffset, end.lastEpoch);
+    producers.truncateAndReload(logStartOffset, nextOffset, this.nowMs());
+    yield* replaySteps(producers, this.segments, nextOffset);
+    const topicId = options.topicId ?? this.readTopicId();
+    const isUnsynced = !options.hadCleanShutdown && options.recoveryPoint === 0 && nextOffset > 0;
+    return {
+      topicPartition: options.topicPartition,
+      topicId,
+      hasLostTopicId: topicId === undefined && isUnsynced && this.names.has(PARTITION_METADATA),
+      directory: options.directory,
+      isFuture: options.isFuture,
+      config: options.config,
+      segments: this.segments,
+      leaderEpochCache: epochs,
+      producerState: producers,
+      logStartOffset,
+      nextOffset,
+      recoveryPoint: options.hadCleanShutdown ? nextOffset : min64(this.recoveredFrom, nextOffset),
+    };
+  }
+
+  /** The start of a log with at least one segment. Where it is in doubt, it is too low: nothing is deleted for that. */
+  private logStart(): Offset {
+    const { logStartOffset, remoteStart } = this.options;
+    const { baseOffset } = this.segments.first!;
+    if (remoteStart === undefined) return max64(logStartOffset, baseOffset);
+    return remoteStart === 'given' ? logStartOffset : min64(this.storedEpochsStart, baseOffset);
+  }
+
+  private nowMs(): number {
+    return this.environment.runtime.clock.wallMs();
+  }
+
+  private warn(message: string, fields: Record<string, unknown>): void {
+    this.environment.logger.warn(message, { directory: this.options.directory, ...fields });
+  }
+
+  private pathOf(name: string): string {
+    return `${this.options.directory}/${name}`;
+  }
+
+  private removeFile(name: string): void {
+    this.environment.disk.removeFileSync(this.pathOf(name));
+    this.names.delete(name);
+  }
+
+  /** Removes or completes files that an interrupted rename, compaction or deletion left behind. */
+  private *removeLeftovers(): ReadSteps<void> {
+    let firstCleaned: Offset | undefined;
+    const cleaned: string[] = [];
+    const swaps: string[] = [];
+    for (const name of [...this.names]) {
+      if (name.endsWith(CLEANED_SUFFIX)) {
+        const offset = offsetFromFileName(name);
+        if (offset !== undefined)
+          firstCleaned = firstCleaned === undefined ? offset : min64(firstCleaned, offset);
+        cleaned.push(name);
+      } else if (name.endsWith(DELETED_SUFFIX) || name.endsWith('.tmp')) {
+        this.removeFile(name);
+      } else if (name.endsWith(SWAP_SUFFIX)) {
+        swaps.push(name);
+      }
+    }
+    const valid: string[] = [];
+    for (const name of swaps) {
+      const offset = offsetFromFileName(name);
+      // Not all `.cleaned` files had been renamed to `.swap` yet, so the old segments are still complete.
+      if (offset === undefined || (firstCleaned !== undefined && offset >= firstCleaned))
+        this.removeFile(name);
+      else valid.push(name);
+    }
+    // Remove these last: without them, a start after an interruption would take the `.swap` files for complete.
+    for (const name of cleaned) this.removeFile(name);
+    yield* this.finishSwap(valid);
+  }
+
+  private *finishSwap(swaps: readonly string[]): ReadSteps<void> {
+    let from: Offset | undefined;
+    let to: Offset = 0;
+    for (const name of swaps) {
+      if (!name.endsWith(LOG_SUFFIX + SWAP_SUFFIX)) continue;
+      const baseOffset = offsetFromFileName(name)!;
+      from = from === undefined ? baseOffset : min64(from, baseOffset);
+      to = max64(to, yield* this.endOfSwap(name, baseOffset));
+    }
+    if (from !== undefined) {
+      for (const name of [...this.names]) {
+        const offset = offsetFromFileName(name);
+        const isSegmentFile = /\.(log|index|timeindex|txnindex)$/.test(name);
+        if (isSegmentFile && offset !== undefined && offset >= from && offset < to) this.removeFile(name);
+      }
+    }
+    for (const name of swaps) {
+      const target = name.slice(0, -SWAP_SUFFIX.length);
+      this.environment.disk.renameSync(this.pathOf(name), this.pathOf(target));
+      this.names.delete(name);
+      this.names.add(target);
+    }
+  }
+
+  private *endOfSwap(name: string, baseOffset: Offset): ReadSteps<Offset> {
+    const segment = new LogSegment(
+      this.environment,
+      this.options.directory,
+      baseOffset,
+      {
+        ...NEW_SEGMENT_FILES,
+        hasLog: true,
+        logBytes: this.environment.disk.statSync(this.pathOf(name))?.size ?? 0,
+      },
+      this.nowMs(),
+      0,
+    );
+    segment.log.relocate(this.pathOf(name));
+    let end = add64(baseOffset, 1);
+    yield* segment.scanSteps(0, segment.writtenBytes, batch => {
+      end = batch.nextOffset;
+      return true;
+    });
+    segment.closeFiles();
+    return end;
+  }
+
+  private findSegments(): void {
+    const { disk } = this.environment;
+    for (const name of [...this.names]) {
+      const offset = offsetFromFileName(name);
+      if (offset === undefined) continue;
+      const prefix = name.slice(0, 20);
+      if (name === prefix + LOG_SUFFIX) {
+        const stat = disk.statSync(this.pathOf(name));
+        const files = {
+          hasLog: true,
+          logBytes: stat?.size ?? 0,
+          hasOffsetIndex: this.names.has(prefix + OFFSET_INDEX_SUFFIX),
+          hasTimeIndex: this.names.has(prefix + TIME_INDEX_SUFFIX),
+          hasTransactionIndex: this.names.has(prefix + TRANSACTION_INDEX_SUFFIX),
+        };
+        this.addSegment(offset, files, Math.min(stat?.modifiedMs ?? Infinity, this.nowMs()));
+      } else if (/\.(index|timeindex|txnindex)$/.test(name) && !this.names.has(prefix + LOG_SUFFIX)) {
+        this.warn('an index without a log file is removed', { name });
+        this.removeFile(name);
+      }
+    }
+  }
+
+  private addSegment(baseOffset: Offset, files?: SegmentFiles, createdMs?: number): void {
+    const { directory, config } = this.options;
+    this.segments.add(openSegment(this.environment, directory, config, baseOffset, files, createdMs));
+  }
+
+  private openProducerState(): ProducerStateManager {
+    const { environment, options } = this;
+    const snapshots: Offset[] = [];
+    for (const name of this.names) {
+      const offset = name.endsWith(PRODUCER_SNAPSHOT_SUFFIX) ? offsetFromFileName(name) : undefined;
+      if (offset !== undefined) snapshots.push(offset);
+    }
+    this.producers = new ProducerStateManager(
+      environment.disk,
+      environment.logger,
+      options.directory,
+      snapshots,
+      environment.producerIdExpirationMs,
+    );
+    if (this.segments.size > 0) {
+      const bases = new Set(this.segments.all.map(segment => segment.baseOffset));
+      this.producers.removeStraySnapshots(bases, this.segments.active.baseOffset);
+    }
+    return this.producers;
+  }
+
+  /**
+   * A segment can begin while a truncation has not cut the file before it yet. It stays empty until then. So the last
+   * segment with records is recovered if it reaches into the next one, even below the recovery point.
+   */
+  private *recoveryStart(): ReadSteps<Offset> {
+    const { recoveryPoint, logStartOffset } = this.options;
+    const start = max64(recoveryPoint, logStartOffset);
+    const last = this.segments.all.findLast(({ writtenBytes }) => writtenBytes > 0);
+    const next = last && this.segments.higher(last.baseOffset);
+    if (last === undefined || next === undefined || next.baseOffset > start) return start;
+    const { nextOffset } = yield* last.nextOffsetSteps();
+    return nextOffset > next.baseOffset ? last.baseOffset : start;
+  }
+
+  /** Recovers the segments that contain `from` or follow it, and truncates the log after the last valid batch. */
+  private *recover(from: Offset): ReadSteps<void> {
+    const { config } = this.options;
+    const producers = this.producers!;
+    const unflushed = this.segments.all.filter(
+      (segment, slot, all) =>
+        segment.baseOffset >= from || all[slot + 1] === undefined || all[slot + 1]!.baseOffset > from,
+    );
+    const first = unflushed[0];
+    if (first === undefined) return;
+    // The rebuilt indexes must be fsynced before a later start may trust them. A lower recovery point ensures that.
+    this.recoveredFrom = min64(this.recoveredFrom, first.baseOffset);
+    producers.truncateAndReload(this.logStart(), first.baseOffset, this.nowMs());
+    yield* replaySteps(producers, this.segments, first.baseOffset);
+
+    let expected: Offset = first.baseOffset;
+    const mayBeCompacted =
+      config.cleanupPolicy.has('compact') || config.unreadableKeys.includes('cleanup.policy');
+    let gaps = this.options.isCompacted === true || mayBeCompacted;
+    let cut = false;
+    for (const segment of unflushed) {
+      // Recently appended records have no gaps, unless they were copied from a compacted log. A gap between two
+      // segments therefore means that a power failure has removed the end of the first one.
+      if (cut || segment.baseOffset < expected || (!gaps && segment.baseOffset > expected)) {
+        this.warn('removing a segment that follows a damaged one', {
+          baseOffset: String(segment.baseOffset),
+        });
+        this.drop(segment);
+        cut = true;
+        continue;
+      }
+      producers.updateMapEndOffset(segment.baseOffset);
+      if (segment !== first) producers.takeSnapshot();
+      expected = segment.baseOffset;
+      const end = this.segments.higher(segment.baseOffset)?.baseOffset;
+      const bytesCut = yield* segment.recover(config.indexIntervalBytes, end, batch => {
+        if (batch.baseOffset !== expected) gaps = true;
+        expected = batch.nextOffset;
+        this.take(batch, segment);
+      });
+      if (bytesCut > 0) {
+        cut = true;
+        this.warn('a segment was truncated after its last valid batch', {
+          path: segment.log.path,
+          bytesCut,
+          validBytes: segment.writtenBytes,
+          nextOffset: String(expected),
+        });
+      }
+      producers.updateMapEndOffset(expected);
+    }
+  }
+
+  private take(batch: RecordBatch, segment: LogSegment): void {
+    const producers = this.producers!;
+    const epoch = batch.partitionLeaderEpoch;
+    if (epoch >= 0 && epoch > (this.epochs.latestEpoch ?? -1)) this.epochs.assign(epoch, batch.baseOffset);
+    updateProducerState(producers, batch, segment);
+  }
+
+  private drop(segment: LogSegment): void {
+    this.segments.remove(segment);
+    segment.removeFiles();
+    this.producers?.removeSnapshot(segment.baseOffset);
+  }
+
+  private *readEnd(): ReadSteps<{ nextOffset: Offset; lastEpoch: number | undefined }> {
+    if (this.segments.size === 0)
+      return { nextOffset: max64(this.options.logStartOffset, 0), lastEpoch: undefined };
+    const { hadCleanShutdown, recoveryPoint } = this.options;
+    // A clean stop leaves the recovery point at the log end offset.
+    const knownEnd = hadCleanShutdown ? recoveryPoint : undefined;
+    for (let retry = false; ; retry = true) {
+      const { active } = this.segments;
+      const { nextOffset, end, lastEpoch, isOutOfOrder } = yield* active.nextOffsetSteps(undefined, knownEnd);
+      if ((end.outcome === 'end' && !isOutOfOrder) || retry)
+        return { nextOffset, lastEpoch: lastEpoch ?? (yield* this.lastEpochBehindActive()) };
+      if (end.outcome === 'end' && knownEnd !== undefined && knownEnd >= nextOffset) {
+        this.warn(
+          'a base offset near the end of the log is damaged, and reads of it fail; replace the replica',
+          {
+            path: active.log.path,
+          },
+        );
+        yield* active.indexes.prepareSteps();
+        active.indexes.truncateTo(knownEnd);
+        active.indexes.endAt(active.writtenBytes, knownEnd);
+        return { nextOffset: knownEnd, lastEpoch };
+      }
+      this.warn(
+        'the last segment ends with an incomplete batch, although the shutdown was clean; recovering it',
+        {
+          position: end.position,
+        },
+      );
+      yield* this.recover(this.segments.active.baseOffset);
+    }
+  }
+
+  /** Reads the leader epoch of the last batch from earlier segments, if the last segment is empty. */
+  private *lastEpochBehindActive(): ReadSteps<number | undefined> {
+    const { all } = this.segments;
+    for (let slot = all.length - 2; slot >= 0; slot--) {
+      if (all[slot]!.writtenBytes > 0) return (yield* all[slot]!.nextOffsetSteps()).lastEpoch;
+    }
+    return undefined;
+  }
+
+  /**
+   * Truncates the leader epochs to the range of the log. Rebuilds them from the batches if they lack the epoch of the
+   * last one. The epochs of the remote part stay if the first batch confirms them.
+   */
+  private *fitEpochs(
+    logStartOffset: Offset,
+    nextOffset: Offset,
+    lastEpoch: number | undefined,
+  ): ReadSteps<void> {
+    const { epochs } = this;
+    epochs.truncateFromEnd(nextOffset);
+    const suspect =
+      this.epochsAreSuspect ||
+      (lastEpoch !== undefined && lastEpoch >= 0 && epochs.latestEpoch !== lastEpoch);
+    if (suspect) {
+      const firstBase = this.segments.first!.baseOffset;
+      const remote =
+        logStartOffset < firstBase ? epochs.entries.filter(each => each.startOffset < firstBase) : [];
+      const storedEpoch = epochs.epochForOffset(firstBase);
+      epochs.clear();
+      for (const segment of this.segments.all) {
+        yield* segment.scanSteps(0, segment.writtenBytes, batch => {
+          const epoch = batch.partitionLeaderEpoch;
+          if (epoch >= 0 && epoch > (epochs.latestEpoch ?? -1)) epochs.assign(epoch, batch.baseOffset);
+          return true;
+        });
+      }
+      if (epochs.earliest?.epoch === storedEpoch) epochs.prepend(remote);
+    }
+    epochs.truncateFromStart(logStartOffset);
+  }
+
+  private readTopicId(): Uuid | undefined {
+    if (!this.names.has(PARTITION_METADATA)) return undefined;
+    return PartitionMetadataFile.parse(this.environment.disk.readFileSync(this.pathOf(PARTITION_METADATA)));
+  }
+}

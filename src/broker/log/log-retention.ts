@@ -1,0 +1,80 @@
+import { diff64, type Offset } from '../../common/base/int64.ts';
+import type { LogConfig } from '../../common/config/topic/log-config.ts';
+import type { LogSegment } from './segment/log-segment.ts';
+import type { LogSegments } from './segment/log-segments.ts';
+
+/** The log whose old segments are deleted. */
+export interface RetainedLog {
+  readonly segments: LogSegments;
+  readonly config: LogConfig;
+  readonly highWatermark: Offset;
+  readonly logStartOffset: Offset;
+  readonly stagedEndOffset: Offset;
+  readonly sizeInBytes: number;
+}
+
+/** The limit that lets a segment be deleted. */
+export type RetentionLimit = 'retention.ms' | 'retention.bytes' | 'logStartOffset';
+
+/**
+ * Returns the oldest segments that may be deleted, in order and each with its limit: those older than `retention.ms`,
+ * by their highest timestamp or, without timestamps, by their last write; those that exceed `retention.bytes`; and
+ * those below the log start offset. Segments that reach the high watermark are never deleted (S9). With
+ * `cleanup.policy=compact` alone, only the log start offset counts. `onFuture` is called for a segment that stays
+ * because its timestamps are in the future.
+ *
+ * A tiered log loses these segments for good, copied or not, so that its disk does not fill up for ever while the store
+ * is away. `retention.bytes` is left to the leader's count of the whole log, unless copying is switched off.
+ */
+export function deletableSegments(
+  log: RetainedLog,
+  nowMs: number,
+  onFuture: (segment: LogSegment) => void = () => {},
+): Map<LogSegment, RetentionLimit> {
+  const { config, segments } = log;
+  const byPolicy = config.cleanupPolicy.has('delete');
+  const deletable = new Map<LogSegment, RetentionLimit>();
+  const empty: LogSegment[] = [];
+  const bySize = byPolicy && (!config.remoteStorageEnable || config.remoteCopyDisable);
+  const hasRemotePart = log.logStartOffset < segments.first!.baseOffset;
+  let excessBytes = bySize && config.retentionBytes >= 0 ? log.sizeInBytes - config.retentionBytes : 0;
+  const { all } = segments;
+  for (const [slot, segment] of all.entries()) {
+    const next = all[slot + 1];
+    if (log.highWatermark < (next?.baseOffset ?? log.stagedEndOffset)) break;
+    if (next === undefined && segment.stagedBytes === 0) break;
+    // The remote part goes with the segment. Its timestamps may be later, but it was written before the segment.
+    const tooOld =
+      byPolicy &&
+      isTooOld(segment, config.retentionMs, nowMs) &&
+      (!hasRemotePart || nowMs - segment.lastWrittenMs > config.retentionMs);
+    const tooMuch = excessBytes >= segment.writtenBytes && excessBytes > 0;
+    const belowStart = next !== undefined && next.baseOffset <= log.logStartOffset;
+    if (!tooOld && !tooMuch && !belowStart) {
+      // A tiered log is checked often, and local retention frees its disk regardless of the timestamps.
+      const expires = byPolicy && config.retentionMs >= 0 && !config.remoteStorageEnable;
+      if (expires && isOfTheFuture(segment, nowMs)) onFuture(segment);
+      // Compaction can leave a segment empty. Delete it only together with the next one.
+      if (segment.stagedBytes > 0) break;
+      empty.push(segment);
+      continue;
+    }
+    excessBytes -= segment.writtenBytes;
+    const limit = belowStart ? 'logStartOffset' : tooOld ? 'retention.ms' : 'retention.bytes';
+    for (const each of [...empty.splice(0), segment]) deletable.set(each, limit);
+  }
+  return deletable;
+}
+
+function isOfTheFuture({ stagedBytes, indexes }: LogSegment, nowMs: number): boolean {
+  return stagedBytes > 0 && indexes.knowsMaxTimestamp && indexes.maxTimestampSoFar().timestamp > nowMs;
+}
+
+function isTooOld(segment: LogSegment, retentionMs: number, nowMs: number): boolean {
+  if (retentionMs < 0 || segment.stagedBytes === 0) return false;
+  const { indexes } = segment;
+  // While the indexes are being rebuilt the latest timestamp is unknown. A later check decides.
+  if (!indexes.knowsMaxTimestamp && !indexes.prepare()) return false;
+  const { timestamp } = indexes.maxTimestampSoFar();
+  return diff64(nowMs, timestamp >= 0 ? timestamp : segment.lastWrittenMs) > retentionMs;
+}

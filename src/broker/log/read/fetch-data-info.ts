@@ -1,0 +1,86 @@
+import { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
+import type { Offset, ProducerId } from '../../../common/base/int64.ts';
+import type { FileRange } from '../../../common/runtime/runtime.ts';
+
+/**
+ * Limits how far a read may go. `logEnd`: to the log end offset, for replicas; `highWatermark`: for consumers;
+ * `txnCommitted`: to the last stable offset, for consumers with read_committed.
+ */
+export type FetchIsolation = 'logEnd' | 'highWatermark' | 'txnCommitted';
+
+/** Consecutive whole batches of one log, in memory or still on disk. */
+export interface FetchSlice {
+  /**
+   * The size in bytes if the batches are in memory; else an upper bound, unless the first batch is larger than
+   * requested.
+   */
+  readonly sizeInBytes: number;
+  /** Whether the batches are in memory, so that {@link load} returns a `Buffer`. */
+  readonly isLoaded: boolean;
+  /**
+   * Returns the batches, which must not be changed: a `Buffer` without a copy if they are in memory, else the promise
+   * of one read. It rejects with a `KafkaError` (CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR).
+   */
+  load(): Buffer | Promise<Buffer>;
+  /** In place of {@link load}: returns the batches as a range of their file, or `undefined` if they have to be loaded. */
+  readonly leaveInFile?: (() => FileRange | undefined) | undefined;
+  /**
+   * Lets the pool reuse the memory of the batches. The owner of the slice calls it at most once, after its last read of
+   * what {@link load} returned. A second reader makes a {@link LoadedSlice} of its own. Without the call the garbage
+   * collector frees the memory.
+   */
+  release(): void;
+}
+
+/** Batches in memory. The slice has its own reference to that memory. */
+export class LoadedSlice implements FetchSlice {
+  readonly sizeInBytes: number;
+  private readonly records: MemoryReference;
+
+  constructor(records: Buffer) {
+    this.sizeInBytes = records.length;
+    this.records = new MemoryReference(records);
+  }
+
+  get isLoaded(): boolean {
+    return true;
+  }
+
+  load(): Buffer {
+    return this.records.bytes;
+  }
+
+  release(): void {
+    this.records.release();
+  }
+}
+
+/** An aborted transaction, as returned to consumers with read_committed. */
+export interface AbortedTransaction {
+  readonly producerId: ProducerId;
+  readonly firstOffset: Offset;
+}
+
+/** The position of an offset in the log. Two of them give the number of bytes that a fetch could return. */
+export interface LogOffsetMetadata {
+  readonly offset: Offset;
+  readonly segmentBaseOffset: Offset;
+  /** The position in bytes of the offset's batch, or somewhat before it. */
+  readonly relativePositionInSegment: number;
+}
+
+/** The result of {@link UnifiedLog.read}. */
+export interface FetchDataInfo {
+  readonly fetchOffset: LogOffsetMetadata;
+  readonly slices: readonly FetchSlice[];
+  /** Set if the records were left in their file. There are no slices then. */
+  readonly inFile?: FileRange;
+  /** The size of all slices together, or of `inFile`. */
+  readonly sizeInBytes: number;
+  /** Only with `txnCommitted`. May include transactions without any of the returned records. */
+  readonly abortedTransactions: readonly AbortedTransaction[] | undefined;
+  /** Set if the records are on their way from the tier. There are no slices: read again when it has resolved. */
+  readonly pending?: Promise<void>;
+  /** The records come from the tier, so a wait does not add to them. */
+  readonly isRemote?: boolean;
+}

@@ -1,0 +1,173 @@
+import { max64, type Offset, type Timestamp } from '../../../common/base/int64.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { OffsetOrder } from '../../../common/record/offset-order.ts';
+import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import type { LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
+import type { LogSegment } from '../segment/log-segment.ts';
+import type { LogSegments } from '../segment/log-segments.ts';
+import type { ReadSteps } from '../segment/read-steps.ts';
+import type { TimestampOffset } from '../segment/time-index.ts';
+import type { TimestampAndOffset } from './timestamp-and-offset.ts';
+
+export type { TimestampAndOffset } from './timestamp-and-offset.ts';
+
+/** The special timestamps of ListOffsets. */
+export const ListOffsetsTimestamp = {
+  LATEST: -1,
+  EARLIEST: -2,
+  MAX_TIMESTAMP: -3,
+  EARLIEST_LOCAL: -4,
+  LATEST_TIERED: -5,
+  EARLIEST_PENDING_UPLOAD: -6,
+} as const;
+
+/** The log in which offsets are looked up. */
+export interface OffsetLookupLog {
+  readonly segments: LogSegments;
+  readonly leaderEpochCache: LeaderEpochFileCache;
+  readonly logStartOffset: Offset;
+  readonly localLogStartOffset: Offset;
+  readonly logEndOffset: Offset;
+  readonly highWatermark: Offset;
+  readonly lastStableOffset: Offset;
+}
+
+/** A segment was deleted or replaced between two steps of a look-up, which must start again. */
+export class SegmentGoneError extends Error {}
+
+/**
+ * See {@link UnifiedLog.fetchOffsetByTimestamp}. `bound` is the exclusive upper bound of the offsets that the reader
+ * may see. If the log changes between two steps, throws {@link SegmentGoneError}, or any error of a failed read.
+ */
+export function* offsetByTimestamp(
+  log: OffsetLookupLog,
+  target: Timestamp,
+  bound: Offset,
+): ReadSteps<TimestampAndOffset | undefined> {
+  const { leaderEpochCache } = log;
+  switch (target) {
+    case ListOffsetsTimestamp.LATEST:
+      return { timestamp: -1, offset: bound, leaderEpoch: leaderEpochCache.latestEpoch ?? -1 };
+    case ListOffsetsTimestamp.EARLIEST:
+    case ListOffsetsTimestamp.EARLIEST_LOCAL: {
+      const offset = target === ListOffsetsTimestamp.EARLIEST ? log.logStartOffset : log.localLogStartOffset;
+      return { timestamp: -1, offset, leaderEpoch: leaderEpochCache.epochForOffset(offset) ?? -1 };
+    }
+    case ListOffsetsTimestamp.LATEST_TIERED:
+    case ListOffsetsTimestamp.EARLIEST_PENDING_UPLOAD:
+      return { timestamp: -1, offset: -1, leaderEpoch: -1 };
+  }
+  const found =
+    target === ListOffsetsTimestamp.MAX_TIMESTAMP
+      ? yield* offsetOfMaxTimestamp(log)
+      : yield* firstFrom(log, target);
+  return found !== undefined && found.offset < bound ? found : undefined;
+}
+
+/** Returns the first record at or above the log start offset whose timestamp is >= `target`. */
+function* firstFrom(log: OffsetLookupLog, target: Timestamp): ReadSteps<TimestampAndOffset | undefined> {
+  for (const segment of [...log.segments.all]) {
+    if (segment.writtenBytes === 0) continue;
+    if ((yield* maxTimestampOf(segment)).timestamp < target) continue;
+    const found = yield* searchSegment(log, segment, target, log.logStartOffset);
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+function* maxTimestampOf(segment: LogSegment): ReadSteps<TimestampOffset> {
+  if (segment.deleted) throw new SegmentGoneError();
+  if (!segment.indexes.knowsMaxTimestamp) yield* segment.indexes.prepareSteps();
+  return segment.indexes.maxTimestampSoFar();
+}
+
+/** Throws CORRUPT_MESSAGE at a batch that may hold the record, if its offsets cannot be trusted. */
+function* searchSegment(
+  log: OffsetLookupLog,
+  segment: LogSegment,
+  target: Timestamp,
+  startOffset: Offset,
+): ReadSteps<TimestampAndOffset | undefined> {
+  if (segment.deleted) throw new SegmentGoneError();
+  yield* segment.indexes.prepareSteps();
+  // All records before that batch have lower timestamps than `target`.
+  const from = max64(segment.indexes.times.lookup(target).offset, startOffset);
+  let found: TimestampAndOffset | undefined;
+  const order = new OffsetOrder(segment.baseOffset);
+  const end = log.segments.endOf(segment, log.logEndOffset);
+  yield* segment.scanSteps(
+    segment.floorPosition(from),
+    segment.writtenBytes,
+    (batch, position, successor) => {
+      const isSound = order.accept(batch, successor ?? end);
+      if (batch.maxTimestamp < target) return true;
+      if (!isSound) {
+        throw new KafkaError(
+          Errors.CORRUPT_MESSAGE,
+          `${segment.log.path} is damaged at position ${position}: offset ${batch.baseOffset} is out of order`,
+        );
+      }
+      if (batch.lastOffset < startOffset) return true;
+      found = firstRecord(batch, target, startOffset);
+      return found === undefined;
+    },
+  );
+  return found;
+}
+
+/** The first record of `batch` at or above `startOffset` whose timestamp is >= `target`. */
+export function firstRecord(
+  batch: RecordBatch,
+  target: Timestamp,
+  startOffset: Offset,
+): TimestampAndOffset | undefined {
+  for (const { offset, timestamp } of batch.records()) {
+    if (timestamp >= target && offset >= startOffset)
+      return { timestamp, offset, leaderEpoch: batch.partitionLeaderEpoch };
+  }
+  return undefined;
+}
+
+function* offsetOfMaxTimestamp(log: OffsetLookupLog): ReadSteps<TimestampAndOffset | undefined> {
+  let segment: LogSegment | undefined;
+  let highest: TimestampOffset = { timestamp: -1, offset: -1 };
+  for (const candidate of [...log.segments.all]) {
+    if (candidate.writtenBytes === 0) continue;
+    const latest = yield* maxTimestampOf(candidate);
+    if (latest.timestamp <= highest.timestamp) continue;
+    segment = candidate;
+    highest = latest;
+  }
+  return segment && (yield* searchSegment(log, segment, highest.timestamp, 0));
+}
+
+/**
+ * The result of ListOffsets v0: the base offsets of the segments that were last modified at or before `timestamp`,
+ * newest first. For LATEST the high watermark comes before them.
+ */
+export function legacyFetchOffsetsBefore(
+  log: OffsetLookupLog,
+  timestamp: Timestamp,
+  maxOffsets: number,
+): Offset[] {
+  const places: { offset: Offset; modifiedMs: number }[] = [];
+  // The remote part counts as one segment that is as old as the first local one.
+  if (log.logStartOffset < log.localLogStartOffset)
+    places.push({ offset: log.logStartOffset, modifiedMs: log.segments.first!.lastWrittenMs });
+  for (const segment of log.segments.all) {
+    const offset = max64(segment.baseOffset, log.logStartOffset);
+    places.push({ offset, modifiedMs: segment.lastWrittenMs });
+  }
+  if (log.segments.active.writtenBytes > 0)
+    places.push({ offset: log.highWatermark, modifiedMs: Number.POSITIVE_INFINITY });
+  let last = places.length - 1;
+  if (timestamp === ListOffsetsTimestamp.EARLIEST) last = 0;
+  else if (timestamp !== ListOffsetsTimestamp.LATEST)
+    while (last >= 0 && places[last]!.modifiedMs > timestamp) last--;
+  const offsets: Offset[] = [];
+  for (let slot = last; slot >= 0 && offsets.length < maxOffsets; slot--) {
+    const { offset } = places[slot]!;
+    if (offset <= log.highWatermark && offset !== offsets.at(-1)) offsets.push(offset);
+  }
+  return offsets;
+}

@@ -1,0 +1,102 @@
+import type { Logger } from '../../../common/base/logger.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { FileRange } from '../../../common/runtime/runtime.ts';
+import { isDiskError, type LogDirectoryState } from '../log-environment.ts';
+import { DiskBytes } from '../segment/disk-bytes.ts';
+import type { LogSegment } from '../segment/log-segment.ts';
+
+export const SHORTER_FILE = 'the file is shorter than it was';
+
+/** Logs the damage and returns the error for the reader. */
+export function damageIn(logger: Logger, segment: LogSegment, position: number, reason: string): KafkaError {
+  logger.error('a segment contains damaged data', { path: segment.log.path, position, reason });
+  return new KafkaError(Errors.CORRUPT_MESSAGE, `a batch on disk is damaged: ${reason}`);
+}
+
+/**
+ * Fills `target` from the .log of a segment, off the event loop. Returns fewer bytes only at the end of the file.
+ * Rejects with KAFKA_STORAGE_ERROR, or with OFFSET_OUT_OF_RANGE if the segment was deleted meanwhile.
+ */
+export async function readSegment(
+  directory: LogDirectoryState,
+  segment: LogSegment,
+  position: number,
+  target: Buffer,
+): Promise<Buffer> {
+  if (directory.isOffline) throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${directory.path} is offline`);
+  const size = target.length;
+  try {
+    const handle = segment.log.pin();
+    try {
+      const count = await DiskBytes.readUpToAsync(handle, target, size, position);
+      return count === size ? target : target.subarray(0, count);
+    } finally {
+      segment.log.unpin();
+    }
+  } catch (error) {
+    if (segment.deleted)
+      throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, 'the segment was deleted while it was read');
+    throw directory.storageError(error);
+  }
+}
+
+/**
+ * Whole batches that stay in their segment until a socket takes them. The range does not keep its file open, so a
+ * client that reads slowly holds neither a descriptor nor the space of a deleted segment.
+ */
+export class SegmentRange implements FileRange {
+  readonly length: number;
+  private readonly logger: Logger;
+  private readonly directory: LogDirectoryState;
+  private readonly segment: LogSegment;
+  private readonly position: number;
+  private readonly truncations: number;
+
+  constructor(
+    logger: Logger,
+    directory: LogDirectoryState,
+    segment: LogSegment,
+    position: number,
+    length: number,
+  ) {
+    this.length = length;
+    this.logger = logger;
+    this.directory = directory;
+    this.segment = segment;
+    this.position = position;
+    this.truncations = segment.truncations;
+    segment.sentBytes = Math.max(segment.sentBytes, position + length);
+  }
+
+  send(socket: number, offset: number): number {
+    if (!this.isReadable || this.directory.isOffline) return 0;
+    try {
+      return this.segment.log.open().sendCached?.(socket, this.position + offset, this.length - offset) ?? 0;
+    } catch (error) {
+      // The read that follows reports why the file cannot be opened.
+      if (isDiskError(error) || error instanceof KafkaError) return 0;
+      throw error;
+    }
+  }
+
+  async read(target: Buffer, offset: number): Promise<void> {
+    const { directory, segment } = this;
+    if (this.isReadable) {
+      const { length } = await readSegment(directory, segment, this.position + offset, target);
+      if (segment.truncations === this.truncations) {
+        if (length === target.length) return;
+        throw damageIn(this.logger, segment, this.position + offset, SHORTER_FILE);
+      }
+    }
+    const message =
+      'a segment was cut or deleted while its records were sent: the consumer has to fetch again';
+    this.logger.info(message, { path: segment.log.path });
+    throw new Error(message);
+  }
+
+  /** A deleted segment is not opened again: after two compactions its path names the file of another segment. */
+  private get isReadable(): boolean {
+    const { truncations, deleted, log } = this.segment;
+    return truncations === this.truncations && (!deleted || log.isOpen);
+  }
+}

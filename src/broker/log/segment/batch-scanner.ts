@@ -1,0 +1,113 @@
+import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
+import { type Offset, readInt64 } from '../../../common/base/int64.ts';
+import {
+  BATCH_LENGTH_POSITION,
+  HEADER_SIZE_UP_TO_MAGIC,
+  LOG_OVERHEAD,
+  MAGIC_POSITION,
+  MAGIC_V2,
+  RECORD_BATCH_OVERHEAD,
+  RecordBatch,
+} from '../../../common/record/record-batch.ts';
+import { isLegacyMagic, storedBatchAt } from '../../../common/record/stored-batch.ts';
+import type { DiskFile } from '../../../common/runtime/runtime.ts';
+import { type ReadSteps, runNow } from './read-steps.ts';
+
+const FIRST_CHUNK_BYTES = 16 * 1024;
+/** The size of a read. Processing its batches blocks the event loop for about a millisecond. */
+const CHUNK_BYTES = 256 * 1024;
+
+/**
+ * How a scan ended. `end`: at the end of the range; `stopped`: the visitor returned `false`; `incomplete`: the last
+ * batch extends past the range; `malformed`: the data is not a batch.
+ */
+export type ScanOutcome = 'end' | 'stopped' | 'incomplete' | 'malformed';
+
+export interface ScanResult {
+  readonly outcome: ScanOutcome;
+  /** The start position of the first batch that was not accepted, or the end of the range. */
+  readonly position: number;
+}
+
+/** Returns whether to go on. `successor` is the base offset of the next batch; `undefined` at the end of the range. */
+export type BatchVisitor = (batch: RecordBatch, position: number, successor: Offset | undefined) => boolean;
+
+/**
+ * Reads the batches of a file between two positions in bytes, and passes each to `visit` until it returns `false`.
+ * Checks only the framing. The buffer is used again, so the visitor must copy what it keeps. Reads `chunkBytes` at a
+ * time, more for a larger batch.
+ */
+export function scanBatches(
+  file: DiskFile,
+  from: number,
+  to: number,
+  visit: BatchVisitor,
+  chunkBytes = CHUNK_BYTES,
+): ScanResult {
+  return runNow(scanSteps(file, from, to, visit, chunkBytes));
+}
+
+/** As {@link scanBatches}, with a pause at each read. */
+export function* scanSteps(
+  file: DiskFile,
+  from: number,
+  to: number,
+  visit: BatchVisitor,
+  chunkBytes = CHUNK_BYTES,
+): ReadSteps<ScanResult> {
+  let position = from;
+  let chunk = Buffer.alloc(0);
+  let chunkStart = from;
+  let chunkEnd = from;
+  let nextChunkBytes = Math.min(FIRST_CHUNK_BYTES, chunkBytes);
+
+  // Makes the bytes [position, position + size) available; returns false at the end of the file.
+  function* read(size: number): ReadSteps<boolean> {
+    const wanted = Math.min(Math.max(size, nextChunkBytes), to - position);
+    if (wanted < size) return false;
+    if (chunk.length < wanted) chunk = Buffer.allocUnsafeSlow(wanted);
+    nextChunkBytes = Math.min(nextChunkBytes * 4, chunkBytes);
+    chunkStart = position;
+    chunkEnd = position + (yield { file, target: chunk, length: wanted, position });
+    return position + size <= chunkEnd;
+  }
+
+  while (position < to) {
+    if (position + HEADER_SIZE_UP_TO_MAGIC > chunkEnd && !(yield* read(HEADER_SIZE_UP_TO_MAGIC)))
+      return { outcome: 'incomplete', position };
+    const at = position - chunkStart;
+    const length = chunk.readInt32BE(at + BATCH_LENGTH_POSITION);
+    const magic = chunk.readInt8(at + MAGIC_POSITION);
+    const size = length + LOG_OVERHEAD;
+    const isLegacy = isLegacyMagic(magic);
+    if (isLegacy ? size < HEADER_SIZE_UP_TO_MAGIC : magic !== MAGIC_V2 || size < RECORD_BATCH_OVERHEAD)
+      return { outcome: 'malformed', position };
+    if (size > to - position) return { outcome: 'incomplete', position };
+    const withSuccessor = Math.min(size + LOG_OVERHEAD, to - position);
+    if (position + withSuccessor > chunkEnd) yield* read(withSuccessor);
+    if (position + size > chunkEnd) return { outcome: 'incomplete', position };
+    const start = position - chunkStart;
+    const batch = isLegacy ? legacyBatchAt(chunk, start) : new RecordBatch(chunk, start);
+    if (batch === undefined) return { outcome: 'malformed', position };
+    const successor = position + size + LOG_OVERHEAD <= chunkEnd ? readInt64(chunk, start + size) : undefined;
+    if (!visit(batch, position, successor)) return { outcome: 'stopped', position };
+    position += size;
+  }
+  return { outcome: 'end', position };
+}
+
+/** Returns `undefined` if the bytes are not a message of the format v0 or v1. */
+function legacyBatchAt(chunk: Buffer, position: number): RecordBatch | undefined {
+  try {
+    return storedBatchAt(chunk, position);
+  } catch (error) {
+    if (error instanceof MalformedError) return undefined;
+    throw error;
+  }
+}
+
+/** Whether the header fields of a batch are consistent. A scan checks this without reading the records (S1). */
+export function isConsistent(batch: RecordBatch): boolean {
+  const { count, lastOffsetDelta } = batch;
+  return lastOffsetDelta >= 0 && count >= 0 && count <= lastOffsetDelta + 1 && batch.baseOffset >= 0;
+}

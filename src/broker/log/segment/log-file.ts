@@ -1,0 +1,126 @@
+import { invariant } from '../../../common/base/assert.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { Disk, DiskFile } from '../../../common/runtime/runtime.ts';
+import { diskStateAt, openFor } from '../disk/directory-lanes.ts';
+import type { DiskState } from '../disk/disk-state.ts';
+import type { FileOwner } from '../disk/file-in-lane.ts';
+import { DELETED_SUFFIX } from '../log-file-names.ts';
+
+/** A file of a log. It is opened when it is used, and closed when the `DescriptorCache` needs its place. */
+export class LogFile implements FileOwner {
+  usedLately = false;
+  private readonly disk: Disk;
+  private pathNow: string;
+  private existsNow: boolean;
+  private handle: DiskFile | undefined;
+  /** The identity of the file when it was last open. */
+  private lastIdentity: string | undefined;
+  private pins = 0;
+  private closeWhenUnpinned = false;
+  /** Why the file must not be opened again: its path may name a file of another segment or log by now. */
+  private end: 'removed' | 'retired' | undefined;
+
+  /** `exists`: whether the file is on disk. If not, it is created when it is first opened. */
+  constructor(disk: Disk, path: string, exists: boolean) {
+    this.disk = disk;
+    this.pathNow = path;
+    this.existsNow = exists;
+  }
+
+  get path(): string {
+    return this.pathNow;
+  }
+
+  get exists(): boolean {
+    return this.existsNow;
+  }
+
+  get diskState(): DiskState {
+    return diskStateAt(this.disk, this.pathNow);
+  }
+
+  get identity(): string | undefined {
+    // The broker itself replaces a `.deleted` file, when it compacts the same offsets again.
+    return this.pathNow.endsWith(DELETED_SUFFIX) ? undefined : this.lastIdentity;
+  }
+
+  get isOpen(): boolean {
+    return this.handle !== undefined;
+  }
+
+  get pinned(): boolean {
+    return this.pins > 0;
+  }
+
+  /**
+   * Returns the handle for use until another file is opened or this turn of the event loop ends. Throws `DiskError`, with
+   * ENOENT if the file was removed; NOT_LEADER_OR_FOLLOWER after {@link retire}.
+   */
+  open(): DiskFile {
+    this.usedLately = true;
+    if (this.handle !== undefined) return this.handle;
+    if (this.end === 'retired') throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the log is closed');
+    if (this.end === 'removed')
+      throw Object.assign(new Error(`ENOENT: ${this.pathNow} was removed`), { code: 'ENOENT' });
+    this.handle = openFor(this, this.disk, this.pathNow, this.existsNow ? 'existing' : 'write');
+    this.existsNow = true;
+    return this.handle;
+  }
+
+  /** Returns the handle for asynchronous I/O. It stays open until {@link unpin}. */
+  pin(): DiskFile {
+    const handle = this.open();
+    this.pins++;
+    return handle;
+  }
+
+  unpin(): void {
+    invariant(this.pins > 0, 'handle pins', `${this.pathNow} is not pinned`);
+    this.pins--;
+    if (this.pins === 0 && this.closeWhenUnpinned) this.close();
+  }
+
+  close(): void {
+    if (this.pins > 0) {
+      this.closeWhenUnpinned = true;
+      return;
+    }
+    this.closeWhenUnpinned = false;
+    if (this.handle === undefined) return;
+    const { handle } = this;
+    this.handle = undefined;
+    this.lastIdentity = handle.identity ?? this.lastIdentity;
+    handle.closeSync();
+  }
+
+  /** Closes the file for good, because its log has ended. I/O that has begun continues. */
+  retire(): void {
+    this.end = 'retired';
+    this.close();
+  }
+
+  /** Renames the file. An open handle stays valid. */
+  rename(path: string): void {
+    if (this.existsNow) this.disk.renameSync(this.pathNow, path);
+    this.pathNow = path;
+  }
+
+  /** Updates the path after the directory was renamed. */
+  relocate(path: string): void {
+    this.pathNow = path;
+  }
+
+  remove(): void {
+    this.end = 'removed';
+    this.close();
+    this.disk.removeFileSync(this.pathNow);
+    this.existsNow = false;
+  }
+
+  removeAside(): Promise<void> {
+    this.end = 'removed';
+    this.close();
+    this.existsNow = false;
+    return this.disk.removeTree(this.pathNow);
+  }
+}

@@ -1,0 +1,529 @@
+import { invariant } from '../../../common/base/assert.ts';
+import {
+  add64,
+  diff64,
+  max64,
+  min64,
+  type LeaderEpoch,
+  type Offset,
+  type Timestamp,
+} from '../../../common/base/int64.ts';
+import type { LogConfig } from '../../../common/config/topic/log-config.ts';
+import { OffsetOrder } from '../../../common/record/offset-order.ts';
+import {
+  BATCH_LENGTH_POSITION,
+  LOG_OVERHEAD,
+  type RecordBatch,
+} from '../../../common/record/record-batch.ts';
+import { storedBatch } from '../../../common/record/stored-batch.ts';
+import { type BatchVisitor, isConsistent, type ScanResult, scanSteps } from './batch-scanner.ts';
+import { DELETED_SUFFIX, LOG_SUFFIX, offsetPrefix } from '../log-file-names.ts';
+import { LogFile } from './log-file.ts';
+import type { OffsetPosition } from './offset-index.ts';
+import { type ReadSteps, runInTurns, runNow } from './read-steps.ts';
+import { type IndexFilesOnDisk, type SegmentEnvironment, SegmentIndexes } from './segment-indexes.ts';
+
+/** The largest offset, relative to the base offset, that fits into the 32 bits of an index entry. */
+export const MAX_RELATIVE_OFFSET = 0x7fff_ffff;
+
+/** The files of a segment that a listing of its directory shows. */
+export interface SegmentFiles extends IndexFilesOnDisk {
+  /** The size of the .log; 0 if it does not exist yet. */
+  readonly logBytes: number;
+  readonly hasLog: boolean;
+}
+
+export const NEW_SEGMENT_FILES: SegmentFiles = {
+  logBytes: 0,
+  hasLog: false,
+  hasOffsetIndex: false,
+  hasTimeIndex: false,
+  hasTransactionIndex: false,
+};
+
+/** The end of a segment, as read from its .log. */
+export interface SegmentEnd {
+  readonly nextOffset: Offset;
+  /** How the scan ended; `position` is the end of the last whole batch. */
+  readonly end: ScanResult;
+  /** The leader epoch of the last batch. */
+  readonly lastEpoch: number | undefined;
+  /** A base offset near the end is damaged. `nextOffset` is then the lowest one that is possible. */
+  readonly isOutOfOrder: boolean;
+}
+
+/** Where a truncation ends a segment. */
+export interface SegmentCutPoint {
+  /** The new log end offset. */
+  readonly offset: Offset;
+  readonly position: number;
+}
+
+/**
+ * One segment of a log: a .log file with the batches from `baseOffset` on, and its indexes. A file is created when the
+ * first bytes are written to it.
+ *
+ * Appended batches are staged first: `stagedBytes` is the size of the .log once all pending writes are done,
+ * `writtenBytes` its size now. Only written batches can be read.
+ */
+export class LogSegment {
+  readonly baseOffset: Offset;
+  log: LogFile;
+  readonly indexes: SegmentIndexes;
+  /** When this process created the segment; for an older one, when its .log was last modified. Wall clock, ms. */
+  readonly createdMs: number;
+  /** For a compacted segment: when its original was last written, since its own file is newer. Wall clock, ms. */
+  recordsWrittenMs: number | undefined;
+  /** When this process last staged batches for the segment. Wall clock, ms. */
+  lastStagedMs: number | undefined;
+  readonly rollJitterMs: number;
+  stagedBytes: number;
+  writtenBytes: number;
+  /** The .log is known to be fsynced up to this position. */
+  syncedBytes: number;
+  /** A socket may hold pages of the .log up to this position: see `SegmentCut`. */
+  sentBytes: number;
+  /** The files have been renamed to `.deleted`, or removed. */
+  deleted = false;
+  /**
+   * A compacted segment or the copy in the tier has replaced this one. New reads must not use it, since files with its
+   * names may belong to the replacement. Reads that have begun continue with the open file.
+   */
+  replaced = false;
+  /**
+   * The number of truncations so far. If it changes during a read, the bytes read may include batches that were written
+   * after the truncation.
+   */
+  truncations = 0;
+
+  private readonly environment: SegmentEnvironment;
+  private firstBatchTimestampMs: Timestamp | undefined;
+  private knownEndOffset: Offset | undefined;
+  /** The first timestamp or the end offset is being read off the event loop. */
+  private isReadingAside = false;
+
+  constructor(
+    environment: SegmentEnvironment,
+    directory: string,
+    baseOffset: Offset,
+    files: SegmentFiles,
+    createdMs: number,
+    rollJitterMs: number,
+  ) {
+    const prefix = `${directory}/${offsetPrefix(baseOffset)}`;
+    this.environment = environment;
+    this.baseOffset = baseOffset;
+    this.createdMs = createdMs;
+    this.rollJitterMs = rollJitterMs;
+    this.log = new LogFile(environment.disk, prefix + LOG_SUFFIX, files.hasLog);
+    this.stagedBytes = files.logBytes;
+    this.writtenBytes = files.logBytes;
+    this.syncedBytes = files.logBytes;
+    // The answers of an earlier process may still be unread.
+    this.sentBytes = files.logBytes;
+    this.indexes = new SegmentIndexes(environment, prefix, files, this);
+  }
+
+  // Appending.
+
+  /** Whether `offset` fits into an index entry: see {@link MAX_RELATIVE_OFFSET}. */
+  canHold(offset: Offset): boolean {
+    const relative = diff64(offset, this.baseOffset);
+    return relative >= 0 && relative <= MAX_RELATIVE_OFFSET;
+  }
+
+  /**
+   * Whether a new segment must begin before an append of `bytes` that ends at `lastOffset` and has timestamps up to
+   * `maxTimestamp`.
+   */
+  shouldRoll(
+    config: LogConfig,
+    bytes: number,
+    lastOffset: Offset,
+    maxTimestamp: Timestamp,
+    nowMs: number,
+  ): boolean {
+    if (this.stagedBytes > config.segmentBytes - bytes) return true;
+    if (
+      this.stagedBytes > 0 &&
+      this.timeWaitedForRoll(nowMs, maxTimestamp) > maxSegmentMs(config) - this.rollJitterMs
+    )
+      return true;
+    if (!this.canHold(lastOffset)) return true;
+    if (this.stagedBytes === 0) return false;
+    this.indexes.prepareNow();
+    return this.indexes.isFull(config.maxIndexSize);
+  }
+
+  /**
+   * The age of the segment for `segment.ms`: by record timestamps if the first batch has one, else by the wall clock.
+   */
+  timeWaitedForRoll(nowMs: number, messageTimestamp: Timestamp): number {
+    const first = this.firstBatchTimestamp();
+    return first !== undefined && first >= 0 ? diff64(messageTimestamp, first) : nowMs - this.createdMs;
+  }
+
+  /** The highest timestamp of the first batch; `undefined` if the segment is empty. */
+  firstBatchTimestamp(): Timestamp | undefined {
+    if (this.firstBatchTimestampMs === undefined && this.writtenBytes > 0) runNow(this.firstTimestampSteps());
+    return this.firstBatchTimestampMs;
+  }
+
+  /** Returns whether {@link firstBatchTimestamp} answers without a read from a slow disk. If not, starts that read. */
+  prepareFirstTimestamp(): boolean {
+    if (this.firstBatchTimestampMs !== undefined || this.writtenBytes === 0 || !this.log.diskState.defers)
+      return true;
+    this.readAside(this.firstTimestampSteps());
+    return false;
+  }
+
+  private *firstTimestampSteps(): ReadSteps<void> {
+    const { truncations } = this;
+    yield* this.scanSteps(0, this.writtenBytes, batch => {
+      if (this.truncations === truncations) this.firstBatchTimestampMs = batch.maxTimestamp;
+      return false;
+    });
+  }
+
+  /** Runs `steps` off the event loop, unless others are running. Errors are left to the reads of records. */
+  private readAside(steps: ReadSteps<void>): void {
+    if (this.isReadingAside) return;
+    const reading = runInTurns(steps, 0);
+    if (reading === undefined) return;
+    this.isReadingAside = true;
+    const onEnd = (): void => {
+      this.isReadingAside = false;
+    };
+    reading.then(onEnd, onEnd);
+  }
+
+  /** Reserves the next bytes of the .log for whole batches, and indexes them. Returns the position to write them to. */
+  stage(records: Buffer, indexIntervalBytes: number): number {
+    this.indexes.prepareNow();
+    this.knownEndOffset = undefined;
+    const start = this.stagedBytes;
+    for (let at = 0; at < records.length; ) {
+      const batch = storedBatch(records, at);
+      const size = records.readInt32BE(at + BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
+      this.index(batch, start + at, size, indexIntervalBytes);
+      at += size;
+    }
+    this.stagedBytes = start + records.length;
+    return start;
+  }
+
+  /** Adds a batch to the indexes. */
+  private index(batch: RecordBatch, position: number, size: number, indexIntervalBytes: number): void {
+    if (position === 0) this.firstBatchTimestampMs = batch.maxTimestamp;
+    this.indexes.add(batch, position, size, indexIntervalBytes);
+  }
+
+  /** When records were last written to the segment. Wall clock, ms. */
+  get lastWrittenMs(): number {
+    if (this.recordsWrittenMs !== undefined) return this.recordsWrittenMs;
+    if (this.log.diskState.defers) return this.lastStagedMs ?? this.createdMs;
+    return this.environment.disk.statSync(this.log.path)?.modifiedMs ?? this.createdMs;
+  }
+
+  // Reading.
+
+  /** Passes the batches between two positions to `visit` until it returns `false`. */
+  scan(from: number, to: number, visit: BatchVisitor): ScanResult {
+    return runNow(this.scanSteps(from, to, visit));
+  }
+
+  /** As {@link scan}, with a pause at each read. The file stays open until the end, even if the segment is removed. */
+  *scanSteps(from: number, to: number, visit: BatchVisitor): ReadSteps<ScanResult> {
+    if (from >= to) return { outcome: 'end', position: from };
+    const handle = this.log.pin();
+    try {
+      return yield* scanSteps(handle, from, to, visit);
+    } finally {
+      this.log.unpin();
+    }
+  }
+
+  /**
+   * The position of a batch that ends below `offset`, from the offset index, or else the start of the segment. The
+   * offsets of the first batch of a read cannot be checked, so it must not be the wanted one.
+   */
+  floorPosition(offset: Offset): number {
+    return this.entryBelow(offset)?.position ?? 0;
+  }
+
+  /** `undefined` also while the indexes are being rebuilt. */
+  private entryBelow(offset: Offset): OffsetPosition | undefined {
+    return this.indexes.prepare() ? this.indexes.offsets.lookup(add64(offset, -1)) : undefined;
+  }
+
+  /**
+   * Finds the first batch that holds or follows `offset`. A batch with doubtful offsets stays only if a sound one shows
+   * that it lies below `offset`. Otherwise the log ends where that batch may begin, so that no gap hides a loss. `end` is
+   * the offset after the segment. `laterEpoch` is the first leader epoch that begins at or above `offset`.
+   */
+  findCut(offset: Offset, end: Offset, laterEpoch: LeaderEpoch = Infinity): SegmentCutPoint {
+    this.indexes.prepareNow();
+    const entry = this.entryBelow(offset);
+    const order = new OffsetOrder(this.baseOffset);
+    let doubted: SegmentCutPoint | undefined;
+    const { position } = this.scan(entry?.position ?? 0, this.writtenBytes, (batch, at, successor) => {
+      const lowest = entry === undefined ? order.expected : max64(order.expected, add64(entry.offset, 1));
+      const isSound = order.accept(batch, successor ?? end);
+      if (at === entry?.position) return true;
+      // Only its epoch shows that a batch has moved down within a gap.
+      const isMoved =
+        order.followsGap && batch.lastOffset < offset && batch.partitionLeaderEpoch >= laterEpoch;
+      if (!isSound || isMoved) {
+        doubted ??= { offset: min64(offset, lowest), position: at };
+        return true;
+      }
+      if (batch.baseOffset <= offset) doubted = undefined;
+      return batch.lastOffset < offset;
+    });
+    return doubted ?? { offset, position };
+  }
+
+  /**
+   * Reads the end of the segment, up to the first batch that `isSound` rejects, with a pause at each read. `knownEnd` may
+   * be out of date, so it counts against the last batch only if that batch would end exactly there without its gap.
+   */
+  *nextOffsetSteps(
+    isSound: (batch: RecordBatch) => boolean = isConsistent,
+    knownEnd?: Offset,
+  ): ReadSteps<SegmentEnd> {
+    const order = new OffsetOrder(this.baseOffset);
+    let isOutOfOrder = false;
+    let lastEpoch: number | undefined;
+    const visit: BatchVisitor = (batch, _, successor) => {
+      if (!isSound(batch)) return false;
+      const fits = knownEnd === add64(order.expected, batch.lastOffsetDelta + 1);
+      if (!order.accept(batch, successor ?? (fits ? knownEnd : undefined))) isOutOfOrder = true;
+      lastEpoch = batch.partitionLeaderEpoch;
+      return true;
+    };
+    // Reading a short segment from its start is cheaper than reading its index files.
+    let from = 0;
+    if (this.writtenBytes > SHORT_SEGMENT_BYTES) {
+      yield* this.indexes.prepareSteps();
+      from = this.floorPosition(this.indexes.offsets.lastEntry()?.offset ?? this.baseOffset);
+    }
+    const end = yield* this.scanSteps(from, this.writtenBytes, visit);
+    return { end, nextOffset: order.expected, lastEpoch, isOutOfOrder };
+  }
+
+  /**
+   * The offset after the last record, read from the .log once and then remembered. `undefined` if the end of the
+   * segment is damaged, while the indexes are being rebuilt, until a slow disk has delivered the end, and while appends
+   * are unwritten, which also happens after a roll.
+   */
+  endOffset(): Offset | undefined {
+    if (this.knownEndOffset !== undefined) return this.knownEndOffset;
+    if (this.writtenBytes < this.stagedBytes || !this.indexes.prepare()) return undefined;
+    if (this.log.diskState.defers) this.readAside(this.endOffsetSteps());
+    else runNow(this.endOffsetSteps());
+    return this.knownEndOffset;
+  }
+
+  private *endOffsetSteps(): ReadSteps<void> {
+    const { truncations, writtenBytes } = this;
+    const { nextOffset, end, isOutOfOrder } = yield* this.nextOffsetSteps(batch => batch.isValid());
+    const isUnchanged = this.truncations === truncations && this.stagedBytes === writtenBytes;
+    if (end.outcome === 'end' && !isOutOfOrder && isUnchanged) this.knownEndOffset = nextOffset;
+  }
+
+  // Changing.
+
+  /**
+   * Reads and checks all batches, rebuilds the indexes, and cuts the .log after the last valid batch. Each valid batch
+   * is passed to `take`. Returns the number of bytes cut. `end` is the base offset of the next segment. Only for a log
+   * that is still being opened.
+   */
+  *recover(
+    indexIntervalBytes: number,
+    end: Offset | undefined,
+    take: (batch: RecordBatch) => void,
+  ): ReadSteps<number> {
+    this.indexes.reset();
+    this.firstBatchTimestampMs = undefined;
+    const order = new OffsetOrder(this.baseOffset);
+    const { position: validBytes } = yield* this.scanSteps(
+      0,
+      this.writtenBytes,
+      (batch, position, successor) => {
+        if (!isConsistent(batch) || !order.accept(batch, successor ?? end)) return false;
+        if (!this.canHold(batch.lastOffset) || !batch.isValid()) return false;
+        this.index(batch, position, batch.sizeInBytes, indexIntervalBytes);
+        take(batch);
+        return true;
+      },
+    );
+    const truncated = this.writtenBytes - validBytes;
+    if (truncated > 0) {
+      this.log.open().truncateSync(validBytes);
+      this.stagedBytes = validBytes;
+      this.writtenBytes = validBytes;
+    }
+    this.syncedBytes = 0;
+    if (validBytes > 0 || this.indexes.offsets.index.file.exists) {
+      this.indexes.addMaxTimestamp();
+      this.indexes.persist();
+    }
+    return truncated;
+  }
+
+  /**
+   * Removes the batches from a result of {@link findCut} on. Returns the number of bytes removed. With `cutsFile` false the
+   * .log keeps its length until a `SegmentCut`.
+   */
+  truncateTo({ offset, position }: SegmentCutPoint, cutsFile: boolean): number {
+    invariant(this.stagedBytes === this.writtenBytes, 'truncate', () => `${this.log.path} has staged bytes`);
+    this.indexes.prepareNow();
+    const truncated = this.writtenBytes - position;
+    if (truncated === 0) return 0;
+    this.truncations++;
+    this.indexes.truncateTo(offset);
+    if (cutsFile) {
+      const file = this.log.open();
+      file.truncateSync(position);
+      // fsync now: a power failure could restore the old length, with batches that the leader does not have. If the
+      // recovery point were past them by then, recovery would not check them.
+      file.syncSync();
+    }
+    this.syncedBytes = Math.min(this.syncedBytes, position);
+    this.endAt(position, offset);
+    return truncated;
+  }
+
+  /**
+   * Drops the batches from `offset` on, which were staged but not written completely. Cuts the .log after the last
+   * batch that was.
+   */
+  dropStaged(offset: Offset): void {
+    this.truncations++;
+    this.indexes.prepareNow();
+    this.indexes.truncateTo(offset);
+    if (this.log.exists) this.log.open().truncateSync(this.writtenBytes);
+    this.endAt(this.writtenBytes, offset);
+  }
+
+  /** Sets the end of the .log to `position`, after the index entries from `offset` on were removed. */
+  private endAt(position: number, offset: Offset): void {
+    this.knownEndOffset = undefined;
+    this.stagedBytes = position;
+    this.writtenBytes = position;
+    if (position === 0) this.firstBatchTimestampMs = undefined;
+    this.indexes.endAt(position, offset);
+  }
+
+  // Files.
+
+  private get files(): LogFile[] {
+    return [this.log, ...this.indexes.files];
+  }
+
+  /** The paths of all files that the segment can have. */
+  get paths(): string[] {
+    return this.files.map(file => file.path);
+  }
+
+  /** The paths of the files that exist. */
+  get existingPaths(): string[] {
+    return this.files.filter(file => file.exists).map(file => file.path);
+  }
+
+  get needsSync(): boolean {
+    return this.log.exists && this.syncedBytes < this.writtenBytes;
+  }
+
+  /**
+   * Writes the indexes and fsyncs the .log, at least up to the bytes written before the call. {@link
+   * SegmentIndexes.sync} says which indexes are fsynced.
+   */
+  async flush(): Promise<void> {
+    const target = this.writtenBytes;
+    this.indexes.persist();
+    // Start all fsyncs at once, so that every file is open before the segment can be removed.
+    await Promise.all([this.needsSync ? this.syncLog(target) : undefined, this.indexes.sync()]);
+  }
+
+  /** Renames the file at `copy` over the .log, which must not be pinned. */
+  replaceLog(copy: string): void {
+    const { disk } = this.environment;
+    const { path } = this.log;
+    this.log.close();
+    disk.renameSync(copy, path);
+    this.log.retire();
+    this.log = new LogFile(disk, path, true);
+  }
+
+  /** Whether a cut of the .log at `writtenBytes` could change a page that a socket holds. */
+  get isSentBeyondEnd(): boolean {
+    return this.writtenBytes > 0 && this.sentBytes > this.writtenBytes;
+  }
+
+  /** As {@link flush}, on the event loop. */
+  flushSync(): void {
+    this.indexes.persist();
+    if (this.needsSync) {
+      this.log.open().syncSync();
+      this.syncedBytes = this.writtenBytes;
+    }
+    this.indexes.syncSync();
+  }
+
+  /** Updates the paths of the files after their directory was renamed. */
+  relocate(directory: string): void {
+    for (const file of this.files) file.relocate(directory + file.path.slice(file.path.lastIndexOf('/')));
+  }
+
+  /** fsyncs the .log, whose first `bytes` were written before the call. */
+  async syncLog(bytes: number): Promise<void> {
+    const handle = this.log.pin();
+    try {
+      await handle.sync();
+    } finally {
+      this.log.unpin();
+    }
+    this.syncedBytes = Math.max(this.syncedBytes, Math.min(bytes, this.writtenBytes));
+  }
+
+  /** Closes the files for good: see {@link LogFile.retire}. */
+  closeFiles(): void {
+    for (const file of this.files) file.retire();
+    this.indexes.forget();
+  }
+
+  /** Renames the files to `.deleted`. If the process ends before they are removed, the next start removes them. */
+  markDeleted(): void {
+    this.deleted = true;
+    this.indexes.forget();
+    // Also change the path of a file that does not exist: the replacing segment may create one with the old name.
+    for (const file of this.files) file.rename(file.path + DELETED_SUFFIX);
+  }
+
+  removeFiles(): void {
+    this.deleted = true;
+    this.indexes.forget();
+    for (const file of this.files) file.remove();
+  }
+
+  /** As {@link removeFiles}, off the event loop: removing a file of 1 GiB takes 0.1 s or more. */
+  async removeFilesAside(): Promise<void> {
+    this.deleted = true;
+    this.indexes.forget();
+    for (const file of this.files) await file.removeAside();
+  }
+}
+
+/**
+ * The time after which a segment is closed: `segment.ms`, or less in a compacted topic. The active segment is never
+ * compacted, so it must be closed within `max.compaction.lag.ms`.
+ */
+export function maxSegmentMs(config: LogConfig): number {
+  return config.cleanupPolicy.has('compact')
+    ? Math.min(config.segmentMs, config.maxCompactionLagMs)
+    : config.segmentMs;
+}
+
+/** To find the end of a segment up to this size, it is read from its start, without its indexes. */
+const SHORT_SEGMENT_BYTES = 64 * 1024;

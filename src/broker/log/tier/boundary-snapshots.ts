@@ -1,0 +1,89 @@
+import type { Offset } from '../../../common/base/int64.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { LogEnvironment } from '../log-environment.ts';
+import { replaySteps } from '../producers/log-replay.ts';
+import { CorruptSnapshotError, ProducerSnapshotFile } from '../producers/producer-snapshot-file.ts';
+import { ProducerStateManager } from '../producers/producer-state-manager.ts';
+import type { LogSegments } from '../segment/log-segments.ts';
+import { runInTurns } from '../segment/read-steps.ts';
+
+/** The log whose producer snapshots are needed. */
+export interface SnapshottedLog {
+  readonly directory: string;
+  readonly life: number;
+  readonly logStartOffset: Offset;
+  readonly segments: LogSegments;
+  readonly producerState: ProducerStateManager;
+}
+
+/** The error of work that the log has overtaken. The caller tries again later. */
+export function logChangedError(): KafkaError {
+  return new KafkaError(Errors.REPLICA_NOT_AVAILABLE, 'the log was truncated, shortened or closed meanwhile');
+}
+
+/**
+ * Returns the producer snapshot at `offset`, the base offset of a segment. A missing or damaged snapshot is replayed
+ * from the batches and written. Rejects with a `DiskError` or with {@link logChangedError}.
+ */
+export async function snapshotAt(
+  { disk, logger, runtime }: LogEnvironment,
+  log: SnapshottedLog,
+  offset: Offset,
+): Promise<Buffer> {
+  const { life, producerState, segments } = log;
+  const stored = producerState.readSnapshot(offset);
+  if (stored !== undefined) return stored;
+  const from = producerState.snapshotOffsets
+    .filter(each => each > log.logStartOffset && each < offset)
+    .findLast(each => producerState.readSnapshot(each) !== undefined);
+  const never = (): number => Number.POSITIVE_INFINITY;
+  const state = new ProducerStateManager(
+    disk,
+    logger,
+    log.directory,
+    from === undefined ? [] : [from],
+    never,
+  );
+  state.truncateAndReload(log.logStartOffset, offset, runtime.clock.wallMs());
+  const first = segments.floor(state.mapEndOffset) ?? segments.first!;
+  const hasChanged = (): boolean => log.life !== life || first.deleted;
+  try {
+    await runInTurns(replaySteps(state, segments, offset), 0);
+  } catch (error) {
+    if (!hasChanged()) throw error;
+  }
+  if (hasChanged()) throw logChangedError();
+  const content = ProducerSnapshotFile.format(state.activeProducers.values(), state.activeProducers.size);
+  producerState.addSnapshot(offset, content);
+  return content;
+}
+
+/** Makes the snapshot at `offset` and its name durable. Rejects with a `DiskError`. */
+export async function syncSnapshot(
+  { disk }: LogEnvironment,
+  log: SnapshottedLog,
+  offset: Offset,
+): Promise<void> {
+  const file = disk.openSync(log.producerState.snapshotPath(offset), 'existing');
+  try {
+    await file.sync();
+  } finally {
+    file.closeSync();
+  }
+  await disk.syncDirectory(log.directory);
+}
+
+/** Checks a snapshot from the tier. A missing one counts as empty. Throws KAFKA_STORAGE_ERROR. */
+export function checkedSnapshot(content: Buffer | undefined, offset: Offset): Buffer {
+  if (content === undefined || content.length === 0) return ProducerSnapshotFile.format([], 0);
+  try {
+    ProducerSnapshotFile.parse(content);
+    return content;
+  } catch (error) {
+    if (!(error instanceof CorruptSnapshotError)) throw error;
+    throw new KafkaError(
+      Errors.KAFKA_STORAGE_ERROR,
+      `the producer snapshot at offset ${offset} in the tier is damaged: ${error.message}`,
+    );
+  }
+}

@@ -1,0 +1,154 @@
+import type { Int64, Offset, Timestamp } from '../../../common/base/int64.ts';
+import type { LogAppendInfo } from '../../log/append/log-append-info.ts';
+import { RecordValidationError } from '../../log/append/log-validator.ts';
+import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
+import type { Timer, Timers } from '../../../common/runtime/runtime.ts';
+import { type Partition, requiredOffset } from '../partition/partition.ts';
+
+/** The append result of one partition. */
+export interface PartitionAppendResult {
+  errorCode: number;
+  errorMessage: string | null;
+  /** The invalid records that the validator found, if any. */
+  recordErrors: readonly { batchIndex: number; batchIndexErrorMessage: string | null }[];
+  /** -1 with an error. */
+  baseOffset: Offset;
+  /** -1 under CreateTime. */
+  logAppendTimeMs: Timestamp;
+  logStartOffset: Int64;
+}
+
+/** Builds a failed result. `logStartOffset` is -1 if the log was not consulted or did not cause the error. */
+export function failedAppend(error: unknown, logStartOffset: Offset = -1): PartitionAppendResult {
+  const faults = error instanceof RecordValidationError ? error.recordErrors : [];
+  return {
+    errorCode: errorCodeOf(error),
+    errorMessage: error instanceof KafkaError ? error.message : null,
+    recordErrors: faults.map(({ batchIndex, message }) => ({ batchIndex, batchIndexErrorMessage: message })),
+    baseOffset: -1,
+    logAppendTimeMs: -1,
+    logStartOffset,
+  };
+}
+
+const NO_RECORD_ERRORS: PartitionAppendResult['recordErrors'] = [];
+
+function appended(info: LogAppendInfo): PartitionAppendResult {
+  return {
+    errorCode: Errors.NONE,
+    errorMessage: null,
+    recordErrors: NO_RECORD_ERRORS,
+    baseOffset: info.firstOffset,
+    logAppendTimeMs: info.logAppendTime,
+    logStartOffset: info.logStartOffset,
+  };
+}
+
+/** The placeholder for a result that is still pending. */
+const NOT_YET: PartitionAppendResult = failedAppend(new KafkaError(Errors.UNKNOWN_SERVER_ERROR));
+
+export type AppendCallback = (results: readonly PartitionAppendResult[]) => void;
+
+/**
+ * The asynchronous half of an append to several partitions. It waits until each is written and, with acks=all, covered
+ * by the high watermark, then calls back once. Only waiting for other replicas needs a timer: a write finishes or fails
+ * in the same event loop turn.
+ */
+export class DelayedProduce {
+  private readonly timers: Timers;
+  private readonly acks: number;
+  private readonly timeoutMs: number;
+  private readonly results: PartitionAppendResult[];
+  private readonly onComplete: AppendCallback;
+  private readonly onWritten: (() => void) | undefined;
+  private readonly waiting: boolean[] = [];
+  private unwritten = 0;
+  /** The pending waits, plus one until {@link seal}, so that the first partition cannot complete the request. */
+  private pending = 1;
+  private timer: Timer | undefined;
+
+  /** `onWritten` is called when all records are in the log of this broker; again if others are added after that. */
+  constructor(
+    timers: Timers,
+    acks: number,
+    timeoutMs: number,
+    onComplete: AppendCallback,
+    onWritten?: () => void,
+  ) {
+    this.timers = timers;
+    this.acks = acks;
+    this.timeoutMs = timeoutMs;
+    this.onComplete = onComplete;
+    this.onWritten = onWritten;
+    this.results = [];
+  }
+
+  addFailure(error: unknown, logStartOffset?: Offset): void {
+    this.results.push(failedAppend(error, logStartOffset));
+  }
+
+  add(partition: Partition, info: LogAppendInfo): void {
+    const index = this.results.length;
+    this.results.push(appended(info));
+    this.pending++;
+    this.follow(index, partition, info);
+  }
+
+  /** Reserves a slot for a deferred append. Pass the returned index to {@link begin} or {@link refuse}. */
+  addLater(): number {
+    this.pending++;
+    return this.results.push(NOT_YET) - 1;
+  }
+
+  begin(index: number, partition: Partition, info: LogAppendInfo): void {
+    this.results[index] = appended(info);
+    this.follow(index, partition, info);
+  }
+
+  refuse(index: number, error: unknown, logStartOffset?: Offset): void {
+    this.results[index] = failedAppend(error, logStartOffset);
+    this.seal();
+  }
+
+  private follow(index: number, partition: Partition, info: LogAppendInfo): void {
+    this.waiting[index] = true;
+    this.unwritten++;
+    info.onWritten(error => {
+      if (--this.unwritten === 0) this.onWritten?.();
+      if (error !== undefined) this.complete(index, error);
+      else if (this.acks !== -1) this.complete(index, undefined);
+      else this.awaitReplicas(index, partition, info);
+    });
+  }
+
+  /** All partitions have been added. */
+  seal(): void {
+    if (--this.pending === 0) this.onComplete(this.results);
+  }
+
+  private awaitReplicas(index: number, partition: Partition, info: LogAppendInfo): void {
+    const offset = requiredOffset(info);
+    partition.awaitHighWatermark(offset, info.lastLeaderEpoch, error => this.complete(index, error));
+    if (this.waiting[index] && this.timer === undefined) {
+      this.timer = this.timers.after(this.timeoutMs, () => this.expire());
+    }
+  }
+
+  private expire(): void {
+    const error = new KafkaError(
+      Errors.REQUEST_TIMED_OUT,
+      `the records were not replicated within ${this.timeoutMs} ms`,
+    );
+    this.timer = undefined;
+    for (let index = 0; index < this.waiting.length; index++) this.complete(index, error);
+  }
+
+  private complete(index: number, error: KafkaError | undefined): void {
+    if (!this.waiting[index]) return;
+    this.waiting[index] = false;
+    if (error !== undefined) this.results[index] = failedAppend(error);
+    if (--this.pending > 0) return;
+    this.timer?.cancel();
+    this.onComplete(this.results);
+  }
+}

@@ -1,0 +1,183 @@
+import { type FetchDataInfo, type FetchIsolation, LoadedSlice } from '../../log/read/fetch-data-info.ts';
+import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
+import type { Timers } from '../../../common/runtime/runtime.ts';
+import type { FetchRead } from './delayed-fetch.ts';
+import type { FetchPartitionResult } from './fetch-params.ts';
+import { type FetchTarget, releaseRead, type TargetRead } from './fetch-target.ts';
+
+/** How long an answer waits for the disk when it can leave partitions out, ms. */
+const PATIENCE_MS = 100;
+/** How long records that loaded too late for a response are kept, in ms. */
+const KEEP_LATE_MS = 10_000;
+
+export interface FetchLoaderOptions {
+  readonly timers: Timers;
+  /** Partitions may be left out of the answer, and their targets are those of the next fetch. */
+  readonly isSession: boolean;
+  readonly isolation: FetchIsolation;
+  /** See `FetchParams.sendsFiles`. */
+  readonly sendsFiles: boolean;
+  /** The size limit of the whole response. */
+  readonly maxBytes: number;
+  /** Returns the requested targets that may have records. */
+  readonly due: () => readonly FetchTarget[];
+  /** Reads more targets for a response that already holds `sizeInBytes`. */
+  readonly readMore: (targets: readonly FetchTarget[], sizeInBytes: number) => FetchRead;
+  /** Nobody waits for the answer any more. */
+  readonly isOver: () => boolean;
+}
+
+/**
+ * Loads the on-disk records of a fetch. A partition's real size is known only after loading: no batch may fit, or a
+ * batch may be corrupt. If the response is less than half full, other partitions get the space. If it is empty, each
+ * partition in turn may exceed its limit with its first batch.
+ *
+ * A fetch session does not wait for a slow disk. A late read is left out; when it finishes, it wakes the fetch that is
+ * waiting then and goes into that response.
+ */
+export async function loadFetch(first: FetchRead, options: FetchLoaderOptions): Promise<FetchRead> {
+  const { timers, isSession, maxBytes, due, readMore, isOver } = options;
+  const answer = new Map<FetchTarget, TargetRead>();
+  /** Targets with nothing more to read. */
+  const settled = new Set<FetchTarget>();
+  /** Targets that an earlier pass has already read. */
+  const tried = new Set<FetchTarget>();
+  let sizeInBytes = 0;
+  let mustAnswer = false;
+  let awaitsTier = false;
+  for (let pass = first; ; ) {
+    const loads = pass.reads.map(read => loadTarget(read, options));
+    const mayBeLate = isSession && pass.isCold;
+    const loaded = mayBeLate ? await inTime(loads, timers) : await Promise.all(loads);
+    const isFirst = sizeInBytes === 0;
+    mustAnswer ||= pass.mustAnswer;
+    awaitsTier ||= pass.awaitsTier;
+    for (const [index, read] of loaded.entries()) {
+      if (read === undefined) {
+        const { target } = pass.reads[index]!;
+        settled.add(target);
+        void Promise.resolve(loads[index]!).then(releaseRead);
+        keepLate(target, timers);
+        continue;
+      }
+      const { target, result } = read;
+      target.setPendingLoad(undefined);
+      answer.set(target, read);
+      sizeInBytes += result.data?.sizeInBytes ?? 0;
+      mustAnswer ||= result.errorCode !== Errors.NONE;
+      if (!mayHaveMore(result)) settled.add(target);
+    }
+    const planned = pass.reads.filter(({ result }) => (result.data?.sizeInBytes ?? 0) > 0);
+    if (isFirst && sizeInBytes === 0 && planned.length > 0) {
+      // The first target may exceed the limit, yet gave nothing. Try it twice: its log may just have changed.
+      const { target } = planned[0]!;
+      if (tried.has(target)) settled.add(target);
+    }
+    for (const { target } of planned) tried.add(target);
+    if (planned.length === 0 || sizeInBytes * 2 > maxBytes || isOver()) break;
+    const isEmpty = sizeInBytes === 0;
+    const rest = due().filter(target => !settled.has(target) && (isEmpty || !tried.has(target)));
+    if (rest.length === 0) break;
+    pass = readMore(rest, sizeInBytes);
+  }
+  return { reads: [...answer.values()], sizeInBytes, mustAnswer, isCold: false, awaitsTier };
+}
+
+function mayHaveMore({ data, isAtEnd }: FetchPartitionResult): boolean {
+  return data !== undefined && data.sizeInBytes === 0 && !isAtEnd;
+}
+
+/** The results of `loads`, undefined for those that are not there within {@link PATIENCE_MS}. */
+function inTime(
+  loads: readonly (TargetRead | Promise<TargetRead>)[],
+  timers: Timers,
+): Promise<(TargetRead | undefined)[]> {
+  return new Promise(resolve => {
+    const results: (TargetRead | undefined)[] = loads.map(() => undefined);
+    let waiting = loads.length;
+    const timer = timers.after(PATIENCE_MS, () => resolve(results.slice()));
+    for (const [index, load] of loads.entries()) {
+      void Promise.resolve(load).then(read => {
+        results[index] = read;
+        if (--waiting > 0) return;
+        timer.cancel();
+        resolve(results);
+      });
+    }
+  });
+}
+
+/** Keeps a late read for a while, and wakes the waiting fetch when the read finishes. */
+function keepLate(target: FetchTarget, timers: Timers): void {
+  const late = target.pendingLoad;
+  if (late === undefined || late.isLate) return;
+  late.isLate = true;
+  void late.read.then(() => {
+    if (target.pendingLoad !== late) return;
+    timers.after(KEEP_LATE_MS, () => {
+      if (target.pendingLoad === late) target.setPendingLoad(undefined);
+    });
+    // A target without a partition has left the session.
+    if (target.partition !== undefined) target.onPartitionProgress('logEnd');
+  });
+}
+
+/** Returns `read` with its records as a range of a file, or in memory, in slices that belong to the caller alone. */
+function loadTarget(
+  read: TargetRead,
+  { isSession, isolation, sendsFiles }: FetchLoaderOptions,
+): TargetRead | Promise<TargetRead> {
+  const { target, result } = read;
+  const { data } = result;
+  const { partition } = target;
+  if (data === undefined || isInMemory(data)) return read;
+  const inFile = sendsFiles ? data.slices[0]!.leaveInFile?.() : undefined;
+  if (inFile !== undefined) {
+    return {
+      target,
+      result: { ...result, data: { inFile, ...data, slices: [], sizeInBytes: inFile.length } },
+    };
+  }
+  if (!isSession || partition === undefined) return loadFrom(read, data);
+  const fetchOffset = data.fetchOffset.offset;
+  const { leaderEpoch } = partition;
+  let load = target.pendingLoad;
+  if (load?.fetchOffset !== fetchOffset || load.leaderEpoch !== leaderEpoch || load.isolation !== isolation) {
+    load = { fetchOffset, leaderEpoch, isolation, read: loadFrom(read, data), isLate: false };
+    target.setPendingLoad(load);
+  }
+  const { highWatermark, lastStableOffset, logStartOffset } = result;
+  return load.read.then(({ result: loaded }) => {
+    const own =
+      loaded.data &&
+      withRecords(
+        loaded.data,
+        loaded.data.slices.map(slice => slice.load() as Buffer),
+      );
+    return { target, result: { ...loaded, data: own, highWatermark, lastStableOffset, logStartOffset } };
+  });
+}
+
+/** Returns `read` with its records in memory, and releases `read`. */
+async function loadFrom(read: TargetRead, data: FetchDataInfo): Promise<TargetRead> {
+  const { target, result } = read;
+  try {
+    const records = await Promise.all(data.slices.map(slice => slice.load()));
+    return { target, result: { ...result, data: withRecords(data, records) } };
+  } catch (error) {
+    return { target, result: { ...result, errorCode: errorCodeOf(error), data: undefined } };
+  } finally {
+    releaseRead(read);
+  }
+}
+
+/** Returns `data` with new slices, each with its own reference to the memory of `records`. */
+function withRecords(data: FetchDataInfo, records: readonly Buffer[]): FetchDataInfo {
+  const slices = records.filter(each => each.length > 0).map(each => new LoadedSlice(each));
+  return { ...data, slices, sizeInBytes: slices.reduce((size, slice) => size + slice.sizeInBytes, 0) };
+}
+
+/** A read is served from memory as a whole, or from disk. */
+export function isInMemory({ slices }: FetchDataInfo): boolean {
+  return slices.length === 0 || slices[0]!.isLoaded;
+}

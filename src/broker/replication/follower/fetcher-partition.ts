@@ -1,0 +1,154 @@
+import { diff64, type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
+import type { Logger } from '../../../common/base/logger.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
+import type { FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
+import type { Partition } from '../partition/partition.ts';
+
+/** A partition's part of a leader's answer. */
+export type FetchedPartition = FetchResponse['responses'][number]['partitions'][number];
+
+/**
+ * | status   | meaning                                                                                        |
+ * |----------|------------------------------------------------------------------------------------------------|
+ * | fetching | it is in the fetcher's session, or in its next request                                          |
+ * | waiting  | an error, the throttle, or appends that are not written yet: it is left out until that is over  |
+ * | removed  | another leader, another epoch, or no replica here any more: responses for it are dropped        |
+ */
+export type FetcherPartitionStatus = 'fetching' | 'waiting' | 'removed';
+
+/** A replica that follows a leader in one leader epoch. A new epoch makes a new one. */
+export class FetcherPartition {
+  readonly partition: Partition;
+  readonly log: UnifiedLog;
+  readonly leaderId: number;
+  readonly leaderEpoch: LeaderEpoch;
+  status: FetcherPartitionStatus = 'fetching';
+  /** A request has listed this partition, so a response may contain it. */
+  isRequested = false;
+  /** Failures in a row. */
+  failures = 0;
+  /** Records from this leader have been appended in this epoch. */
+  hasAppended = false;
+  /** The log was started after a remote segment in this epoch. */
+  hasStartedFromTier = false;
+  /**
+   * The checkpointed log start offset; `undefined` if the checkpoint is current. The leader relies on the log start
+   * offset in a fetch, even after this process crashes.
+   */
+  savedStartOffset: Offset | undefined;
+  /** The log start offset in the latest request that has listed this partition. */
+  toldStartOffset: Offset = -1;
+  /** How often the leader has reported divergence for records that it sent itself in this epoch. */
+  contradictions = 0;
+  /** The committed records that this replica lacked when the leader last answered. */
+  lag = 0;
+  /** The log was truncated below the high watermark, so only the leader knows what is committed. */
+  private isUnclean = false;
+
+  constructor(partition: Partition, log: UnifiedLog) {
+    this.partition = partition;
+    this.log = log;
+    this.leaderId = partition.leaderId;
+    this.leaderEpoch = partition.leaderEpoch;
+  }
+
+  get index(): number {
+    return this.partition.topicPartition.partition;
+  }
+
+  get fetchOffset(): Offset {
+    return this.log.logEndOffset;
+  }
+
+  get isEmpty(): boolean {
+    return this.log.logEndOffset === this.log.logStartOffset;
+  }
+
+  /** The epoch of the last record; -1 of an empty log. */
+  get lastFetchedEpoch(): LeaderEpoch {
+    return this.log.latestEpoch ?? -1;
+  }
+
+  /**
+   * Truncates a log without leader epochs to its high watermark, as Kafka did before epochs existed: nothing shows
+   * which later records the leader has.
+   */
+  prepare(logger: Logger): void {
+    const { log } = this;
+    if (log.latestEpoch === undefined && log.logEndOffset > log.highWatermark) {
+      this.truncate(log.highWatermark, logger);
+    }
+  }
+
+  /** Applies the leader's high watermark and log start offset. Returns whether the local log start offset moved. */
+  onLeaderOffsets(highWatermark: Offset, logStartOffset: Offset): boolean {
+    const { log } = this;
+    this.lag = Math.max(0, diff64(highWatermark, log.logEndOffset));
+    const committed = min64(highWatermark, log.logEndOffset);
+    if (this.isUnclean) log.updateHighWatermark(max64(committed, log.logStartOffset));
+    else if (committed > log.highWatermark) log.maybeIncrementHighWatermark(committed);
+    const start = min64(logStartOffset, log.highWatermark);
+    return log.maybeIncrementLogStartOffset(start, 'the log start of the leader');
+  }
+
+  /**
+   * Advances the log start offset towards `leaderStart`; records below it were committed and are no longer needed. The
+   * log end offset stays. Returns whether the log start offset moved.
+   */
+  followLogStart(leaderStart: Offset): boolean {
+    const { log } = this;
+    const start = min64(leaderStart, log.logEndOffset);
+    if (start <= log.logStartOffset) return false;
+    if (start > log.highWatermark) log.maybeIncrementHighWatermark(start);
+    return log.maybeIncrementLogStartOffset(start, 'the log start of the leader');
+  }
+
+  /**
+   * Truncates to the end of the largest epoch that both logs share (KIP-101, KIP-279). `leaderEpoch` is the leader's
+   * largest epoch not above our last one, and `leaderEnd` is its end offset. If we lack that epoch too, the next fetch
+   * asks again from the end of our largest epoch below it.
+   *
+   * The leader has no epochs below its log start offset, so our records there cannot be verified. If only such records
+   * remain, the log restarts at `leaderStart`. Otherwise a power failure before the new start is on disk could leave
+   * the two replicas with different records (R1).
+   */
+  truncateToDivergence(
+    leaderEpoch: LeaderEpoch,
+    leaderEnd: Offset,
+    leaderStart: Offset,
+    logger: Logger,
+  ): void {
+    const { log } = this;
+    const ours = log.endOffsetForEpoch(leaderEpoch);
+    let offset = log.logEndOffset;
+    if (ours === undefined || ours.leaderEpoch === leaderEpoch) offset = min64(offset, leaderEnd);
+    if (ours !== undefined) offset = min64(offset, ours.offset);
+    this.truncate(offset, logger);
+    if (offset <= leaderStart && log.logStartOffset < leaderStart) log.truncateFullyAndStartAt(leaderStart);
+  }
+
+  /** Removes the records at and after `offset` (R8). */
+  truncate(offset: Offset, logger: Logger): void {
+    const { log } = this;
+    const fields = {
+      partition: this.partition.name,
+      to: offset,
+      from: log.logEndOffset,
+      highWatermark: log.highWatermark,
+      leaderId: this.leaderId,
+      leaderEpoch: this.leaderEpoch,
+    };
+    if (offset < log.highWatermark) {
+      this.isUnclean = true;
+      // The election may be long past. Any epoch after those of this log has begun without the records.
+      log.noteLoss((log.latestEpoch ?? -1) + 1);
+      logger.warn(
+        'a log is cut below its high watermark, as after an unclean election: committed records are lost',
+        fields,
+      );
+    } else if (offset < log.logEndOffset) {
+      logger.info('a log is cut to where it parts from that of the leader', fields);
+    }
+    log.truncateTo(offset);
+  }
+}

@@ -1,0 +1,146 @@
+import type { BrokerEpoch } from '../../../common/base/int64.ts';
+import type { Logger } from '../../../common/base/logger.ts';
+import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
+import type { TopicPartition } from '../../log/topic-partition.ts';
+import { NO_LEADER } from '../../metadata/image/partition-registration.ts';
+import type { Runtime } from '../../../common/runtime/runtime.ts';
+import { FetcherPartition } from './fetcher-partition.ts';
+import type { LeaderEndPoint } from './leader-end-point.ts';
+import type { Partition } from '../partition/partition.ts';
+import { ReplicaFetcher } from './replica-fetcher.ts';
+import type { ReplicationQuota } from '../replication-quota.ts';
+import type { TopicTraffic } from '../topic-traffic.ts';
+
+export interface ReplicaFetcherManagerOptions {
+  readonly brokerId: number;
+  readonly brokerEpoch: () => BrokerEpoch;
+  readonly config: () => KafkaConfig;
+  readonly leaderEndPoint: (leaderId: number, fetcherId: number) => LeaderEndPoint;
+  /** The quota for this broker's throttled replicas, shared by all fetchers. */
+  readonly quota: ReplicationQuota;
+  /** Checkpoints the log start offsets of these log directories, so that they survive a process crash. */
+  readonly persistLogStartOffsets: (logDirs: ReadonlySet<string>) => Promise<void>;
+  /** The traffic counters for all topics together. */
+  readonly traffic: TopicTraffic;
+}
+
+interface Assignment {
+  readonly state: FetcherPartition;
+  readonly fetcher: ReplicaFetcher;
+}
+
+/** The fetchers of a broker: `num.replica.fetchers` for each leader that it follows, made and closed as needed. */
+export class ReplicaFetcherManager {
+  private readonly runtime: Runtime;
+  private readonly logger: Logger;
+  private readonly options: ReplicaFetcherManagerOptions;
+  /** By leader id and fetcher id. */
+  private readonly fetchers = new Map<string, ReplicaFetcher>();
+  private readonly assignments = new Map<Partition, Assignment>();
+  /** `num.replica.fetchers`, for each leader. */
+  private fetcherCount: number;
+  private isSweepScheduled = false;
+  private stopped = false;
+
+  constructor(runtime: Runtime, logger: Logger, options: ReplicaFetcherManagerOptions) {
+    this.runtime = runtime;
+    this.logger = logger;
+    this.options = options;
+    this.fetcherCount = options.config().int('num.replica.fetchers');
+  }
+
+  /** The count of fetchers that have partitions, or had until just now. */
+  get size(): number {
+    return this.fetchers.size;
+  }
+
+  /** The fetchers that {@link size} counts. */
+  all(): Iterable<Readonly<Pick<ReplicaFetcher, 'fetchCount'>>> {
+    return this.fetchers.values();
+  }
+
+  /** Yields each follower replica with its lag in committed records. */
+  *lags(): Iterable<[partition: Partition, lag: number]> {
+    for (const [partition, { state }] of this.assignments) yield [partition, state.lag];
+  }
+
+  /** Fetches `partition` from its leader from now on; from nobody if it has none. */
+  follow(partition: Partition): void {
+    const { leaderId, leaderEpoch, log } = partition;
+    const present = this.assignments.get(partition)?.state;
+    const isSame = present?.leaderId === leaderId && present.leaderEpoch === leaderEpoch;
+    if (isSame && present.status !== 'removed') return;
+    this.remove(partition);
+    if (this.stopped || leaderId === NO_LEADER || log === undefined) return;
+    const fetcher = this.fetcherFor(leaderId, partition.topicPartition);
+    const state = new FetcherPartition(partition, log);
+    this.assignments.set(partition, { state, fetcher });
+    fetcher.add(state);
+  }
+
+  /** Stops fetching a partition that this broker now leads, or no longer has a working replica of. */
+  remove(partition: Partition): void {
+    const assignment = this.assignments.get(partition);
+    if (assignment === undefined) return;
+    this.assignments.delete(partition);
+    assignment.fetcher.remove(assignment.state);
+    this.sweepLater();
+  }
+
+  /** Redistributes the partitions if `num.replica.fetchers` has changed. */
+  onConfigChanged(): void {
+    const count = this.options.config().int('num.replica.fetchers');
+    if (count === this.fetcherCount) return;
+    this.fetcherCount = count;
+    for (const [partition, { fetcher }] of [...this.assignments]) {
+      if (this.fetcherFor(partition.leaderId, partition.topicPartition) === fetcher) continue;
+      this.remove(partition);
+      this.follow(partition);
+    }
+    this.sweepLater();
+  }
+
+  /** Retries at once, because an unreachable broker may be back. */
+  onBrokersChanged(): void {
+    for (const fetcher of this.fetchers.values()) fetcher.retryNow();
+  }
+
+  async shutdown(): Promise<void> {
+    this.stopped = true;
+    this.assignments.clear();
+    for (const fetcher of this.fetchers.values()) fetcher.close();
+    this.fetchers.clear();
+  }
+
+  private fetcherFor(leaderId: number, topicPartition: TopicPartition): ReplicaFetcher {
+    const fetcherId = hashOf(topicPartition) % this.fetcherCount;
+    const key = `${leaderId}-${fetcherId}`;
+    let fetcher = this.fetchers.get(key);
+    if (fetcher === undefined) {
+      const endPoint = this.options.leaderEndPoint(leaderId, fetcherId);
+      fetcher = new ReplicaFetcher(this.runtime, this.logger, endPoint, this.options);
+      this.fetchers.set(key, fetcher);
+    }
+    return fetcher;
+  }
+
+  /** Closes idle fetchers later: one metadata delta may remove all partitions of a fetcher and add others. */
+  private sweepLater(): void {
+    if (this.isSweepScheduled) return;
+    this.isSweepScheduled = true;
+    this.runtime.timers.soon(() => {
+      this.isSweepScheduled = false;
+      for (const [key, fetcher] of this.fetchers) {
+        if (!fetcher.isEmpty) continue;
+        fetcher.close();
+        this.fetchers.delete(key);
+      }
+    });
+  }
+}
+
+function hashOf({ topic, partition }: TopicPartition): number {
+  let hash = 0;
+  for (let i = 0; i < topic.length; i++) hash = (Math.imul(hash, 31) + topic.charCodeAt(i)) | 0;
+  return (Math.imul(hash, 31) + partition) & 0x7fff_ffff;
+}

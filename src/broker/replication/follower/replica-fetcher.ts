@@ -1,0 +1,714 @@
+import { Backoff } from '../../../common/base/backoff.ts';
+import type { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
+import { type BrokerEpoch, min64, type Offset } from '../../../common/base/int64.ts';
+import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
+import { ZERO_UUID } from '../../../common/base/uuid.ts';
+import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
+import { mayUseReserve } from '../../metadata/topic-name.ts';
+import { Errors, errorCodeOf, errorName, KafkaError } from '../../../common/protocol/errors.ts';
+import type { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
+import type { Infer, Input } from '../../../common/protocol/schema.ts';
+import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
+import type { FetchedPartition, FetcherPartition } from './fetcher-partition.ts';
+import { FetcherSession } from './fetcher-session.ts';
+import type { LeaderEndPoint } from './leader-end-point.ts';
+import { answerFor, LeaderOffsets } from './leader-offsets.ts';
+import { findTierStarts, startFromTier, type TierStart } from './tier-start.ts';
+import { isThrottledReplica, type ReplicationQuota } from '../replication-quota.ts';
+import type { TopicTraffic } from '../topic-traffic.ts';
+
+export interface ReplicaFetcherOptions {
+  readonly brokerId: number;
+  readonly brokerEpoch: () => BrokerEpoch;
+  readonly config: () => KafkaConfig;
+  readonly quota: ReplicationQuota;
+  /** Checkpoints the log start offsets of these log directories, so that they survive a process crash. */
+  readonly persistLogStartOffsets: (logDirs: ReadonlySet<string>) => Promise<void>;
+  /** The traffic counters for all topics together. */
+  readonly traffic: TopicTraffic;
+}
+
+type RequestedPartition = NonNullable<
+  NonNullable<Input<typeof FetchRequest>['topics']>[number]['partitions']
+>[number];
+type ForgottenTopics = NonNullable<Input<typeof FetchRequest>['forgottenTopicsData']>;
+
+const LATEST = -1;
+const EARLIEST = -2;
+/** The first version in which the leader tells that logs have diverged. Every broker of a KRaft cluster has it. */
+const FIRST_VERSION_OF_DIVERGENCE = 12;
+const FIRST_VERSION_OF_REPLICA_STATE = 15;
+/** The wait after a first failure, ms; it doubles up to `replica.fetch.backoff.ms`. */
+const BACKOFF_MIN_MS = 50;
+const LOG_PERIOD_MS = 10_000;
+/** A log directory that takes longer than this to write something holds up its own partitions only. */
+const SLOW_DISK_MS = 100;
+/** How often a paused partition checks its log directory for free space. */
+const ROOM_PERIOD_MS = 1_000;
+/** How often a leader is asked for the log start offsets of partitions that are paused for lack of space. */
+const LOG_START_PERIOD_MS = 5_000;
+
+/**
+ * Follows one leader for some of the partitions that it leads. There is one fetch at a time; the next one is sent as
+ * soon as what the last one brought is written, and names only what has changed since. Idle partitions cost nothing.
+ *
+ * ```text
+ *            ┌──────────────────────────── written ◄─────────────────────────┐
+ *            ▼                                                                │
+ *  idle ─► request ─► leader waits ─► answer ─► each partition: ─► append ────┤
+ *            ▲             │                     ├ diverged ───► truncate ────┤
+ *            │             │                     ├ out of range ► ask offsets ┤
+ *            │             └ no answer           ├ in the tier ─► start again ┤
+ *            └── backoff ◄─────┘                 └ other error ──► backoff ───┘
+ * ```
+ */
+export class ReplicaFetcher {
+  /** Fetch requests that were sent, for metrics. */
+  fetchCount = 0;
+  private readonly runtime: Runtime;
+  private readonly logger: Logger;
+  private readonly limitedLogger: LimitedLogger;
+  private readonly endPoint: LeaderEndPoint;
+  private readonly offsets: LeaderOffsets;
+  private readonly options: ReplicaFetcherOptions;
+  private readonly session = new FetcherSession();
+  private readonly partitions = new Map<string, FetcherPartition>();
+  /** Partitions that the next incremental request must list. */
+  private readonly changed = new Set<FetcherPartition>();
+  /** Partitions to remove from the session with the next request. */
+  private readonly forgotten = new Map<string, FetcherPartition>();
+  /** The resume timers of paused partitions. */
+  private readonly timers = new Map<FetcherPartition, Timer>();
+  /** The timers of fetches that wait for a disk. */
+  private readonly diskTimers = new Set<Timer>();
+  /** Partitions with a new log start offset and no checkpoint write in progress for it. */
+  private readonly unsavedStarts = new Set<FetcherPartition>();
+  private backoffTimer: Timer | undefined;
+  private failures = 0;
+  /** The number of partitions that are not paused. */
+  private fetching = 0;
+  private logStartsAskedMs = Number.NEGATIVE_INFINITY;
+  private mustAskLogStarts = false;
+  private isBusy = false;
+  private isScheduled = false;
+  private closed = false;
+
+  constructor(runtime: Runtime, logger: Logger, endPoint: LeaderEndPoint, options: ReplicaFetcherOptions) {
+    this.runtime = runtime;
+    this.logger = logger;
+    this.limitedLogger = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), LOG_PERIOD_MS);
+    this.endPoint = endPoint;
+    this.offsets = new LeaderOffsets(endPoint, options.brokerId);
+    this.options = options;
+  }
+
+  get isEmpty(): boolean {
+    return this.partitions.size === 0;
+  }
+
+  /**
+   * Adds a partition. Appends staged in an earlier leader epoch are written first: until then the log end offset and
+   * the last epoch do not match, and truncation is unsafe.
+   */
+  add(partition: FetcherPartition): void {
+    this.partitions.set(keyOf(partition), partition);
+    partition.status = 'waiting';
+    partition.log.writeStaged();
+    const settled = partition.log.settled();
+    if (settled === undefined) {
+      partition.prepare(this.logger);
+      this.resume(partition);
+    } else void settled.then(() => this.begin(partition));
+  }
+
+  private begin(partition: FetcherPartition): void {
+    if (partition.status !== 'waiting') return;
+    this.resume(partition);
+    try {
+      partition.prepare(this.logger);
+    } catch (error) {
+      this.onPartitionFailure(partition, error);
+    }
+  }
+
+  remove(partition: FetcherPartition): void {
+    if (partition.status === 'fetching') this.fetching--;
+    partition.status = 'removed';
+    const key = keyOf(partition);
+    if (this.partitions.get(key) !== partition) return;
+    this.partitions.delete(key);
+    this.leaveSession(partition);
+  }
+
+  /** The leader may be reachable now: an attempt is made at once. */
+  retryNow(): void {
+    if (this.backoffTimer === undefined) return;
+    this.backoffTimer.cancel();
+    this.backoffTimer = undefined;
+    this.schedule();
+  }
+
+  close(): void {
+    this.closed = true;
+    this.backoffTimer?.cancel();
+    for (const timer of [...this.timers.values(), ...this.diskTimers]) timer.cancel();
+    this.timers.clear();
+    this.diskTimers.clear();
+    for (const partition of this.partitions.values()) partition.status = 'removed';
+    this.partitions.clear();
+    this.endPoint.close();
+  }
+
+  private leaveSession(partition: FetcherPartition): void {
+    this.changed.delete(partition);
+    if (partition.isRequested) this.forgotten.set(keyOf(partition), partition);
+    partition.isRequested = false;
+  }
+
+  // The loop.
+
+  /** Defers the fetch, so that all partitions added by one metadata delta go into one request. */
+  private schedule(): void {
+    if (this.isScheduled || this.isBusy || this.closed) return;
+    this.isScheduled = true;
+    this.runtime.timers.soon(() => {
+      this.isScheduled = false;
+      this.fetch();
+    });
+  }
+
+  private fetch(): void {
+    if (this.isBusy || this.closed || this.backoffTimer !== undefined) return;
+    if (this.mustAskLogStarts) {
+      this.mustAskLogStarts = false;
+      this.isBusy = true;
+      void this.followLogStarts().then(() => this.next());
+      return;
+    }
+    if (this.fetching === 0) return;
+    if (this.unsavedStarts.size > 0) {
+      this.saveStarts();
+      return;
+    }
+    const body = this.nextRequest();
+    this.fetchCount++;
+    this.isBusy = true;
+    const inVersion = (version: number): Input<typeof FetchRequest> => {
+      if (version < FIRST_VERSION_OF_DIVERGENCE) {
+        throw new KafkaError(Errors.UNSUPPORTED_VERSION, `broker ${this.endPoint.brokerId} is too old`);
+      }
+      const { brokerId, brokerEpoch } = this.options;
+      return version >= FIRST_VERSION_OF_REPLICA_STATE
+        ? { ...body, replicaState: { replicaId: brokerId, replicaEpoch: brokerEpoch() } }
+        : { ...body, replicaId: brokerId };
+    };
+    let frame: MemoryReference | undefined;
+    this.endPoint
+      .fetch(inVersion, received => {
+        frame = received;
+      })
+      .then(
+        response => {
+          this.onResponse(response);
+          // Each append has its own reference to the records that it has taken from the frame.
+          frame?.release();
+        },
+        error => this.onFailure(error),
+      );
+  }
+
+  /** Checkpoints the log start offsets, then fetches. Partitions on other disks do not wait for a slow one. */
+  private saveStarts(): void {
+    const starts = new Map(Array.from(this.unsavedStarts, state => [state, state.log.logStartOffset]));
+    const logDirs = new Set(Array.from(this.unsavedStarts, state => state.log.logDirectory));
+    this.unsavedStarts.clear();
+    this.isBusy = true;
+    const goOn = (): void => {
+      if (!this.diskTimers.delete(timer)) return;
+      timer.cancel();
+      this.next();
+    };
+    const timer = this.runtime.timers.after(SLOW_DISK_MS, goOn);
+    this.diskTimers.add(timer);
+    void this.options.persistLogStartOffsets(logDirs).then(() => {
+      for (const [state, offset] of starts) {
+        state.savedStartOffset = state.log.logStartOffset === offset ? undefined : offset;
+        if (state.status === 'fetching') this.changed.add(state);
+      }
+      goOn();
+      this.schedule();
+    });
+  }
+
+  /** Builds a full request with all partitions, or an incremental one with the changed and forgotten partitions. */
+  private nextRequest(): Input<typeof FetchRequest> {
+    const { session } = this;
+    const config = this.options.config();
+    const partitionMaxBytes = config.int('replica.fetch.max.bytes');
+    const named = session.isFull ? this.partitions.values() : this.changed;
+    const topics: { topic: string; topicId: string; partitions: RequestedPartition[] }[] = [];
+    for (const state of named) {
+      if (state.status !== 'fetching') continue;
+      state.isRequested = true;
+      state.toldStartOffset = state.savedStartOffset ?? state.log.logStartOffset;
+      const { topic } = state.partition.topicPartition;
+      const { topicId } = state.partition;
+      let last = topics.at(-1);
+      if (last?.topicId !== topicId) {
+        last = { topic, topicId, partitions: [] };
+        topics.push(last);
+      }
+      last.partitions.push({
+        partition: state.index,
+        currentLeaderEpoch: state.leaderEpoch,
+        fetchOffset: state.fetchOffset,
+        lastFetchedEpoch: state.lastFetchedEpoch,
+        logStartOffset: state.toldStartOffset,
+        partitionMaxBytes,
+      });
+    }
+    const forgottenTopicsData = session.isFull ? [] : this.forgottenTopics();
+    this.changed.clear();
+    this.forgotten.clear();
+    return {
+      maxWaitMs: config.int('replica.fetch.wait.max.ms'),
+      minBytes: config.int('replica.fetch.min.bytes'),
+      maxBytes: config.int('replica.fetch.response.max.bytes'),
+      sessionId: session.id,
+      sessionEpoch: session.epoch,
+      topics,
+      forgottenTopicsData,
+    };
+  }
+
+  private forgottenTopics(): ForgottenTopics {
+    const topics: { topic: string; topicId: string; partitions: number[] }[] = [];
+    for (const { partition, index } of this.forgotten.values()) {
+      const last = topics.at(-1);
+      if (last?.topicId === partition.topicId) last.partitions.push(index);
+      else {
+        const { topic } = partition.topicPartition;
+        topics.push({ topic, topicId: partition.topicId, partitions: [index] });
+      }
+    }
+    return topics;
+  }
+
+  /** Handles a request that failed or has an unknown outcome. The leader's session state is no longer trusted. */
+  private onFailure(error: unknown): void {
+    this.isBusy = false;
+    if (this.closed) return;
+    this.session.reset();
+    const delayMs = this.backoffMs(this.failures++);
+    this.limitedLogger.warn(
+      `fetch-${errorCodeOf(error)}`,
+      'a fetch from a leader failed: its partitions here fall behind until it answers',
+      { leaderId: this.endPoint.brokerId, error: String(error), retryMs: delayMs },
+    );
+    this.backoffTimer = this.runtime.timers.after(delayMs, () => {
+      this.backoffTimer = undefined;
+      this.fetch();
+    });
+  }
+
+  private backoffMs(failures: number): number {
+    const maxMs = this.options.config().int('replica.fetch.backoff.ms');
+    return new Backoff(BACKOFF_MIN_MS, maxMs).delayMs(failures);
+  }
+
+  private onResponse(response: Infer<typeof FetchResponse>): void {
+    if (this.closed) return;
+    const { errorCode } = response;
+    if (errorCode !== Errors.NONE) {
+      if (errorCode === Errors.FETCH_SESSION_ID_NOT_FOUND) {
+        // The leader has evicted the session or has restarted.
+        this.session.forget();
+        this.next();
+      } else this.onFailure(new KafkaError(errorCode));
+      return;
+    }
+    this.failures = 0;
+    this.session.onAnswer(response.sessionId);
+    const round = new Round(() => this.next());
+    const outOfRange: FetcherPartition[] = [];
+    const moved: FetcherPartition[] = [];
+    for (const { topic, topicId, partitions } of response.responses) {
+      for (const fetched of partitions) {
+        const state = this.stateOf(topic, topicId, fetched.partitionIndex);
+        if (state === undefined) continue;
+        if (fetched.errorCode === Errors.OFFSET_MOVED_TO_TIERED_STORAGE) moved.push(state);
+        else if (fetched.errorCode !== Errors.OFFSET_OUT_OF_RANGE) this.onPartition(state, fetched, round);
+        else if (state.log.isTiered && state.fetchOffset === 0 && this.skipsCopied) moved.push(state);
+        else outOfRange.push(state);
+      }
+    }
+    if (moved.length > 0) {
+      round.begin();
+      void this.resolveMoved(moved).then(() => round.end());
+    }
+    if (outOfRange.length > 0) {
+      round.begin();
+      void this.resolveOutOfRange(outOfRange).then(() => round.end());
+    }
+    round.end();
+    if (round.appending.size > 0) this.leaveSlowOnes(round);
+  }
+
+  /** Pauses partitions with a slow append until it is written, so that partitions on other disks do not wait. */
+  private leaveSlowOnes(round: Round): void {
+    const timer = this.runtime.timers.after(SLOW_DISK_MS, () => {
+      this.diskTimers.delete(timer);
+      for (const state of round.appending) {
+        round.appending.delete(state);
+        this.leaveOut(state);
+        round.end();
+      }
+    });
+    this.diskTimers.add(timer);
+    round.onAppended = () => {
+      if (this.diskTimers.delete(timer)) timer.cancel();
+    };
+  }
+
+  /** Returns the partition's state; undefined if the partition was removed or replaced since the request. */
+  private stateOf(topic: string, topicId: string, index: number): FetcherPartition | undefined {
+    let state: FetcherPartition | undefined;
+    if (topicId !== ZERO_UUID) state = this.partitions.get(`${topicId}-${index}`);
+    else {
+      for (const each of this.partitions.values()) {
+        if (each.index === index && each.partition.topicPartition.topic === topic) state = each;
+      }
+    }
+    return state?.isRequested && state.status === 'fetching' ? state : undefined;
+  }
+
+  private next(): void {
+    this.isBusy = false;
+    this.fetch();
+  }
+
+  // One partition's answer.
+
+  private onPartition(state: FetcherPartition, fetched: FetchedPartition, round: Round): void {
+    try {
+      if (fetched.errorCode !== Errors.NONE) {
+        throw new KafkaError(fetched.errorCode, 'the leader refuses the fetch');
+      }
+      const { divergingEpoch, logStartOffset, records } = fetched;
+      if (divergingEpoch.epoch >= 0 || divergingEpoch.endOffset >= 0) {
+        const { fetchOffset, lastFetchedEpoch } = state;
+        const { epoch, endOffset } = divergingEpoch;
+        state.truncateToDivergence(epoch, endOffset, logStartOffset, this.logger);
+        if (state.fetchOffset >= fetchOffset && state.lastFetchedEpoch >= lastFetchedEpoch) {
+          throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the leader names no point of divergence');
+        }
+        // The leader must have the records it sent in this epoch. Truncating and refetching could loop forever.
+        if (state.hasAppended) {
+          state.contradictions++;
+          throw new KafkaError(
+            Errors.UNKNOWN_SERVER_ERROR,
+            'the leader denies records that it has given itself',
+          );
+        }
+        this.changed.add(state);
+      } else if (records !== null && records.length > 0) {
+        this.append(state, fetched, records, round);
+      } else this.takeOffsets(state, fetched);
+      state.failures = state.contradictions;
+    } catch (error) {
+      this.onPartitionFailure(state, error);
+    }
+  }
+
+  private append(state: FetcherPartition, fetched: FetchedPartition, records: Buffer, round: Round): void {
+    const { log } = state;
+    if (lacksRoom(state)) {
+      // Following the leader's log start offset may free space here.
+      this.takeOffsets(state, fetched);
+      log.checkSpace();
+    }
+    const { baseOffset: before } = log.segments.first!;
+    const info = log.appendAsFollower(records);
+    // An empty log has taken a batch that begins below its start. From now on only the checkpoint keeps that start.
+    const { baseOffset } = log.segments.first!;
+    if (baseOffset < before) {
+      state.savedStartOffset ??= baseOffset;
+      this.unsavedStarts.add(state);
+    }
+    round.begin();
+    round.appending.add(state);
+    log.writeStaged();
+    info.onWritten(error => {
+      const isInTime = round.appending.delete(state);
+      if (!isInTime) this.resume(state);
+      if (state.status === 'fetching') {
+        if (error !== undefined) this.onPartitionFailure(state, error);
+        else this.onAppended(state, fetched, records.length);
+      }
+      if (!isInTime) return;
+      if (round.appending.size === 0) round.onAppended?.();
+      round.end();
+    });
+  }
+
+  private takeOffsets(state: FetcherPartition, { highWatermark, logStartOffset }: FetchedPartition): void {
+    const { logStartOffset: before } = state.log;
+    // Retention, or switching the tier off, may have moved the start here first. Remote deletion waits for the news.
+    const isUntold =
+      state.savedStartOffset === undefined &&
+      state.toldStartOffset < min64(before, logStartOffset) &&
+      state.log.remote !== undefined;
+    if (!state.onLeaderOffsets(highWatermark, logStartOffset) && !isUntold) return;
+    state.savedStartOffset ??= isUntold ? state.toldStartOffset : before;
+    this.unsavedStarts.add(state);
+    // A DeleteRecords request on the leader may be waiting for our new log start offset.
+    this.changed.add(state);
+  }
+
+  private onAppended(state: FetcherPartition, fetched: FetchedPartition, bytes: number): void {
+    this.changed.add(state);
+    state.hasAppended = true;
+    state.partition.traffic.replicationBytesIn += bytes;
+    this.options.traffic.replicationBytesIn += bytes;
+    try {
+      this.takeOffsets(state, fetched);
+    } catch (error) {
+      this.onPartitionFailure(state, error);
+      return;
+    }
+    const throttled = state.log.config.followerReplicationThrottledReplicas;
+    const { topicPartition } = state.partition;
+    if (!isThrottledReplica(throttled, topicPartition, this.options.brokerId)) return;
+    // An in-sync replica is not throttled, or it would drop out of the ISR.
+    if (state.partition.isInSync(this.options.brokerId)) return;
+    this.options.quota.record(bytes);
+    const delayMs = this.options.quota.delayMs();
+    if (delayMs > 0) this.pause(state, delayMs);
+  }
+
+  /**
+   * | error                                             | what it means, and what follows                             |
+   * |---------------------------------------------------|-------------------------------------------------------------|
+   * | UNKNOWN_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER, ... | one broker's metadata is behind: retry after a wait         |
+   * | FENCED_LEADER_EPOCH                               | this broker is behind: retry until it learns the new epoch  |
+   * | CORRUPT_MESSAGE, INVALID_RECORD                   | the records are refused: retry after a wait                 |
+   * | KAFKA_STORAGE_ERROR here                          | the log directory is lost: the partition is taken out       |
+   * | the same, and the directory is short of space     | it is not fetched until there is room                       |
+   */
+  private onPartitionFailure(state: FetcherPartition, error: unknown): void {
+    if (state.log.isOffline) {
+      this.remove(state);
+      return;
+    }
+    const code = errorCodeOf(error);
+    const fields = {
+      partition: state.partition.name,
+      leaderId: state.leaderId,
+      leaderEpoch: state.leaderEpoch,
+      fetchOffset: state.fetchOffset,
+      error: error instanceof KafkaError ? `${errorName(code)}: ${error.message}` : String(error),
+    };
+    const isExpected = EXPECTED_ERRORS.has(code);
+    if (isExpected) this.logger.debug('a leader refuses to serve a partition', fields);
+    else if (state.log.isShortOfSpace) this.logger.debug('a partition waits for space on the disk', fields);
+    else {
+      const key = `partition-${code}`;
+      this.limitedLogger.error(key, 'a partition cannot be replicated and is tried again', fields);
+    }
+    this.pause(state, this.backoffMs(state.failures++));
+  }
+
+  /** Leaves the partition out of fetches for a while. */
+  private pause(state: FetcherPartition, delayMs: number): void {
+    if (this.leaveOut(state)) this.resumeLater(state, delayMs);
+  }
+
+  /** Leaves the partition out of fetches until {@link resume}. Returns whether it was being fetched. */
+  private leaveOut(state: FetcherPartition): boolean {
+    if (state.status !== 'fetching') return false;
+    this.fetching--;
+    state.status = 'waiting';
+    this.leaveSession(state);
+    return true;
+  }
+
+  /** Resumes the partition after `delayMs`, once it has disk space. Meanwhile the leader may drop it from the ISR. */
+  private resumeLater(state: FetcherPartition, delayMs: number): void {
+    const timer = this.runtime.timers.after(delayMs, () => {
+      this.timers.delete(state);
+      if (state.status !== 'waiting') return;
+      if (!lacksRoom(state)) this.resume(state);
+      else {
+        this.resumeLater(state, ROOM_PERIOD_MS);
+        this.askLogStarts();
+      }
+    });
+    this.timers.set(state, timer);
+  }
+
+  private resume(state: FetcherPartition): void {
+    if (state.status !== 'waiting') return;
+    this.timers.get(state)?.cancel();
+    this.timers.delete(state);
+    state.status = 'fetching';
+    this.fetching++;
+    this.forgotten.delete(keyOf(state));
+    this.changed.add(state);
+    this.schedule();
+  }
+
+  // Lack of disk space.
+
+  private askLogStarts(): void {
+    const nowMs = this.runtime.clock.monotonicMs();
+    if (nowMs - this.logStartsAskedMs < LOG_START_PERIOD_MS) return;
+    this.logStartsAskedMs = nowMs;
+    this.mustAskLogStarts = true;
+    this.schedule();
+  }
+
+  /**
+   * Asks the leader for the log start offsets of partitions paused for lack of space, since deleting records may free
+   * space. If a log start offset moves, the partition is fetched once to report it to the leader.
+   */
+  private async followLogStarts(): Promise<void> {
+    const states = [...this.partitions.values()].filter(each => each.status === 'waiting' && lacksRoom(each));
+    if (states.length === 0) return;
+    try {
+      const starts = await this.offsets.list(states, EARLIEST);
+      for (const state of states) {
+        const start = starts.get(state);
+        if (state.status !== 'waiting' || start === undefined || start instanceof KafkaError) continue;
+        const { logStartOffset: before } = state.log;
+        if (!state.followLogStart(start.offset)) continue;
+        state.savedStartOffset ??= before;
+        this.unsavedStarts.add(state);
+        this.resume(state);
+      }
+    } catch (error) {
+      // The offsets are requested again later.
+      this.logger.debug('a leader does not say where its logs start', { error: String(error) });
+    }
+  }
+
+  // Out of range.
+
+  /**
+   * Handles OFFSET_OUT_OF_RANGE. The leader's log was truncated (an unclean election), or the leader has deleted all
+   * records that we have, or this replica is new and the leader's log does not start at 0.
+   */
+  private async resolveOutOfRange(states: readonly FetcherPartition[]): Promise<void> {
+    try {
+      const latest = await this.offsets.list(states, LATEST);
+      const earliest = await this.offsets.list(states, EARLIEST);
+      for (const state of states) {
+        if (state.status !== 'fetching') continue;
+        try {
+          this.moveIntoRange(state, answerFor(earliest, state).offset, answerFor(latest, state).offset);
+          this.changed.add(state);
+        } catch (error) {
+          this.onPartitionFailure(state, error);
+        }
+      }
+    } catch (error) {
+      for (const state of states) if (state.status === 'fetching') this.onPartitionFailure(state, error);
+    }
+  }
+
+  private moveIntoRange(state: FetcherPartition, leaderStart: Offset, leaderEnd: Offset): void {
+    const { log } = state;
+    if (leaderEnd < log.logEndOffset) {
+      state.truncate(leaderEnd, this.logger);
+    } else if (leaderStart > log.logEndOffset) {
+      if (log.hasNoRoom) {
+        // Restarting the log creates files. Deleting the old records first may free space for them.
+        state.followLogStart(leaderStart);
+        log.checkSpace();
+      }
+      this.logger.warn('a replica starts again: the leader has deleted all that it had, and more', {
+        partition: state.partition.name,
+        logEndOffset: log.logEndOffset,
+        leaderStart,
+      });
+      log.truncateFullyAndStartAt(leaderStart);
+    }
+  }
+
+  // Records that the leader has only in the tier.
+
+  private get skipsCopied(): boolean {
+    return this.options.config().boolean('follower.fetch.last.tiered.offset.enable');
+  }
+
+  /**
+   * Handles OFFSET_MOVED_TO_TIERED_STORAGE. Resolves when the leader has answered. The partitions then wait for the
+   * store, and the others are fetched meanwhile.
+   */
+  private async resolveMoved(states: readonly FetcherPartition[]): Promise<void> {
+    try {
+      const startOf = await findTierStarts(this.offsets, states, this.skipsCopied);
+      for (const state of states) if (this.leaveOut(state)) void this.startFromTier(state, startOf);
+    } catch (error) {
+      for (const state of states) if (state.status === 'fetching') this.onPartitionFailure(state, error);
+    }
+  }
+
+  private async startFromTier(
+    state: FetcherPartition,
+    startOf: (state: FetcherPartition) => TierStart,
+  ): Promise<void> {
+    try {
+      const { fetchOffset } = state;
+      await startFromTier(state, startOf(state), this.logger);
+      this.resume(state);
+      if (state.fetchOffset === fetchOffset) this.pause(state, this.backoffMs(state.failures++));
+    } catch (error) {
+      if (state.status !== 'waiting') return;
+      this.resume(state);
+      this.onPartitionFailure(state, error);
+    }
+  }
+}
+
+/** Errors that clear up once the metadata has reached both brokers. */
+const EXPECTED_ERRORS: ReadonlySet<number> = new Set([
+  Errors.UNKNOWN_LEADER_EPOCH,
+  Errors.FENCED_LEADER_EPOCH,
+  Errors.NOT_LEADER_OR_FOLLOWER,
+  Errors.UNKNOWN_TOPIC_OR_PARTITION,
+  Errors.UNKNOWN_TOPIC_ID,
+  Errors.INCONSISTENT_TOPIC_ID,
+  Errors.OFFSET_NOT_AVAILABLE,
+]);
+
+/** The pending work from one fetch response. The next request is sent when all of it is done. */
+class Round {
+  /** The partitions with records from this response that are not written yet. */
+  readonly appending = new Set<FetcherPartition>();
+  /** Called when `appending` becomes empty. */
+  onAppended: (() => void) | undefined;
+  private readonly onDone: () => void;
+  /** Starts at 1, for the handling of the response itself. */
+  private pending = 1;
+
+  constructor(onDone: () => void) {
+    this.onDone = onDone;
+  }
+
+  begin(): void {
+    this.pending++;
+  }
+
+  end(): void {
+    if (--this.pending === 0) this.onDone();
+  }
+}
+
+/** Whether fetching must pause for disk space. */
+function lacksRoom({ log, partition }: FetcherPartition): boolean {
+  return log.hasNoRoom || (log.isShortOfSpace && !mayUseReserve(partition.topicPartition.topic));
+}
+
+function keyOf({ partition, index }: FetcherPartition): string {
+  return `${partition.topicId}-${index}`;
+}

@@ -1,0 +1,149 @@
+import type { Offset } from '../../../common/base/int64.ts';
+import type { TopicPartition } from '../../log/topic-partition.ts';
+import { isInternalTopic } from '../../metadata/topic-name.ts';
+import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
+import type { Timer, Timers } from '../../../common/runtime/runtime.ts';
+import type { Partition } from './partition.ts';
+
+/** One partition of a DeleteRecords request. */
+export interface DeleteRecordsEntry {
+  readonly topicPartition: TopicPartition;
+  /** The first offset that stays; -1 for the high watermark. */
+  readonly offset: Offset;
+}
+
+/** The DeleteRecords result of one partition. */
+export interface DeleteRecordsResult {
+  errorCode: number;
+  /** The smallest log start offset of the live replicas; -1 with an error, except with REQUEST_TIMED_OUT. */
+  lowWatermark: Offset;
+}
+
+export type DeleteRecordsCallback = (results: readonly DeleteRecordsResult[]) => void;
+
+/** What a {@link DelayedDeleteRecords} works on. */
+export interface DeleteRecordsOptions {
+  readonly timers: Timers;
+  readonly timeoutMs: number;
+  /** Throws UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER. */
+  readonly partition: (topicPartition: TopicPartition) => Partition;
+  /** Checkpoints the log start offsets of these log directories. Once it resolves, they survive a process crash. */
+  readonly persist: (logDirs: ReadonlySet<string>) => Promise<void>;
+}
+
+/** The pseudo entry index that stands for the pending checkpoint write. */
+const CHECKPOINTS = -1;
+
+/**
+ * A DeleteRecords request (KIP-107). The local log start offsets advance at once and are checkpointed. The request then
+ * waits until every live replica has advanced its own. REQUEST_TIMED_OUT does not undo the deletion.
+ */
+export class DelayedDeleteRecords {
+  private readonly options: DeleteRecordsOptions;
+  private readonly results: DeleteRecordsResult[];
+  private readonly onComplete: DeleteRecordsCallback;
+  /** The cancel functions of the pending waits, by entry index. */
+  private readonly cancels = new Map<number, () => void>();
+  private timer: Timer | undefined;
+
+  /** `onComplete` gets a result for each entry, in their order. */
+  constructor(
+    entries: readonly DeleteRecordsEntry[],
+    options: DeleteRecordsOptions,
+    onComplete: DeleteRecordsCallback,
+  ) {
+    this.options = options;
+    this.onComplete = onComplete;
+    this.results = entries.map(() => ({ errorCode: Errors.NONE, lowWatermark: -1 }));
+    this.run(entries);
+  }
+
+  private run(entries: readonly DeleteRecordsEntry[]): void {
+    const logDirs = new Set<string>();
+    const deleted = new Map<number, { partition: Partition; offset: Offset }>();
+    for (const [index, entry] of entries.entries()) {
+      try {
+        const partition = this.partitionOf(entry);
+        deleted.set(index, { partition, offset: partition.deleteRecordsOnLeader(entry.offset) });
+        logDirs.add(partition.leaderLog().logDirectory);
+      } catch (error) {
+        this.fail(index, error);
+      }
+    }
+    if (deleted.size > 0) {
+      this.timer = this.options.timers.after(Math.max(0, this.options.timeoutMs), () => this.expire());
+      this.persist(logDirs, deleted);
+    } else this.onComplete(this.results);
+  }
+
+  /** Checkpoints before the response: records reported as deleted must not reappear after a crash (S6). */
+  private persist(
+    logDirs: ReadonlySet<string>,
+    deleted: ReadonlyMap<number, { partition: Partition; offset: Offset }>,
+  ): void {
+    this.cancels.set(CHECKPOINTS, () => {
+      for (const [index, { partition }] of deleted) this.onTimeout(index, partition);
+    });
+    void this.options.persist(logDirs).then(() => {
+      if (!this.cancels.has(CHECKPOINTS)) return;
+      for (const [index, { partition, offset }] of deleted) this.wait(index, partition, offset);
+      this.done(CHECKPOINTS);
+    });
+  }
+
+  private onTimeout(index: number, partition: Partition): void {
+    const result = this.results[index]!;
+    try {
+      result.lowWatermark = partition.lowWatermark;
+      result.errorCode = Errors.REQUEST_TIMED_OUT;
+    } catch (error) {
+      this.fail(index, error);
+    }
+  }
+
+  private partitionOf({ topicPartition }: DeleteRecordsEntry): Partition {
+    if (isInternalTopic(topicPartition.topic)) {
+      throw new KafkaError(
+        Errors.INVALID_TOPIC_EXCEPTION,
+        'the records of an internal topic are not deleted by clients',
+      );
+    }
+    return this.options.partition(topicPartition);
+  }
+
+  private wait(index: number, partition: Partition, offset: Offset): void {
+    const result = this.results[index]!;
+    try {
+      result.lowWatermark = partition.lowWatermark;
+      if (result.lowWatermark >= offset) return;
+      const cancel = partition.awaitLowWatermark(offset, (error, lowWatermark) => {
+        if (error === undefined) result.lowWatermark = lowWatermark;
+        else this.fail(index, error);
+        this.done(index);
+      });
+      this.cancels.set(index, cancel);
+    } catch (error) {
+      this.fail(index, error);
+    }
+  }
+
+  private fail(index: number, error: unknown): void {
+    this.results[index] = { errorCode: errorCodeOf(error), lowWatermark: -1 };
+  }
+
+  private done(index: number): void {
+    this.cancels.delete(index);
+    if (this.cancels.size > 0) return;
+    this.timer?.cancel();
+    this.onComplete(this.results);
+  }
+
+  private expire(): void {
+    for (const [index, cancel] of this.cancels) {
+      cancel();
+      if (index !== CHECKPOINTS) this.results[index]!.errorCode = Errors.REQUEST_TIMED_OUT;
+    }
+    this.cancels.clear();
+    this.onComplete(this.results);
+  }
+}

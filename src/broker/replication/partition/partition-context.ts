@@ -1,0 +1,26 @@
+import type { BrokerEpoch } from '../../../common/base/int64.ts';
+import type { Logger } from '../../../common/base/logger.ts';
+import type { ClusterImage } from '../../metadata/image/cluster-image.ts';
+import type { Clock } from '../../../common/runtime/runtime.ts';
+import type { AlterPartitionManager } from './alter-partition-manager.ts';
+
+/** A partition whose ISR may change. */
+export interface IsrOwner {
+  maybeShrinkIsr(): void;
+  maybeExpandIsrs(): void;
+}
+
+/** The state and services that all partitions of a broker share. */
+export interface PartitionContext {
+  readonly localId: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly alterPartitions: AlterPartitionManager;
+  /** The brokers as the latest metadata has them. */
+  cluster(): ClusterImage;
+  localBrokerEpoch(): BrokerEpoch;
+  /** `replica.lag.time.max.ms` */
+  replicaLagTimeMaxMs(): number;
+  /** Schedules another ISR check for the partition. */
+  checkIsrLater(partition: IsrOwner): void;
+}

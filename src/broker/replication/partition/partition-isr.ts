@@ -1,0 +1,225 @@
+import { diff64, type LeaderEpoch, type Offset } from '../../../common/base/int64.ts';
+import { logCause, type LogFields } from '../../../common/base/logger.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import type { TopicPartition } from '../../log/topic-partition.ts';
+import type { PartitionRegistration } from '../../metadata/image/partition-registration.ts';
+import { Errors, errorName } from '../../../common/protocol/errors.ts';
+import type { AlterPartitionResult } from './alter-partition-manager.ts';
+import type { IsrOwner, PartitionContext } from './partition-context.ts';
+import {
+  type BrokerState,
+  committedState,
+  type PartitionState,
+  pendingExpandState,
+  pendingShrinkState,
+} from './partition-state.ts';
+import type { Replica } from './replica.ts';
+
+/** The partition that owns a {@link PartitionIsr}. */
+export interface LedPartition extends IsrOwner {
+  readonly topicPartition: TopicPartition;
+  readonly topicId: Uuid;
+  readonly name: string;
+  readonly leaderEpoch: LeaderEpoch;
+  readonly leaderEpochStartOffset: Offset | undefined;
+  readonly isLeader: boolean;
+  readonly isUnderReplicated: boolean;
+  readonly log: { readonly highWatermark: Offset; readonly logEndOffset: Offset } | undefined;
+  readonly remoteReplicas: Iterable<Replica>;
+  replica(brokerId: number): Replica | undefined;
+  onIsrCommitted(): void;
+}
+
+/**
+ * A partition's ISR as committed by the controller and, on the leader, the one pending proposal to change it. See
+ * {@link PartitionState} for the rules while a proposal is pending.
+ */
+export class PartitionIsr {
+  private readonly partition: LedPartition;
+  private readonly context: PartitionContext;
+  private current: PartitionState;
+
+  constructor(partition: LedPartition, context: PartitionContext, registration: PartitionRegistration) {
+    this.partition = partition;
+    this.context = context;
+    this.current = committedState(registration.isr, registration.partitionEpoch);
+  }
+
+  get state(): PartitionState {
+    return this.current;
+  }
+
+  /** Adopts the ISR from the metadata, which settles any earlier proposal. */
+  adopt({ isr, partitionEpoch, leader }: PartitionRegistration): void {
+    if (leader === this.context.localId && this.current.kind === 'committed') {
+      const removed = this.current.isr.filter(brokerId => !isr.includes(brokerId));
+      if (removed.length > 0) this.noteRemoval(removed, isr);
+    }
+    this.current = committedState(isr, partitionEpoch);
+  }
+
+  /** The controller takes brokers out of every ISR at once. One line for each partition would flood the log. */
+  private noteRemoval(removed: readonly number[], isr: readonly number[]): void {
+    const { cluster, logger } = this.context;
+    const reasons = removed.map(brokerId => {
+      const broker = cluster().broker(brokerId);
+      if (broker === undefined) return `broker ${brokerId} is not registered`;
+      if (broker.inControlledShutdown) return `broker ${brokerId} is being stopped`;
+      return broker.fenced
+        ? `broker ${brokerId} is fenced: it has not sent heartbeats`
+        : `broker ${brokerId} has no replica any more, or was fenced for a moment`;
+    });
+    const { topicPartition, name } = this.partition;
+    logCause(
+      logger,
+      { type: 'topic', name: topicPartition.topic },
+      'the controller has shrunk an ISR',
+      { partition: name, to: isr, reasons },
+      'debug',
+    );
+  }
+
+  /** Whether the replica is about to join the ISR. The high watermark waits for it, or it might never catch up. */
+  isJoining(replica: Replica, leaderEndOffset: Offset): boolean {
+    const { clock } = this.context;
+    const lagMaxMs = this.context.replicaLagTimeMaxMs();
+    return replica.isCaughtUp(leaderEndOffset, clock.monotonicMs(), lagMaxMs) && this.isEligible(replica);
+  }
+
+  /** Whether the broker is neither fenced nor shutting down, and still has the broker epoch of its last fetch. */
+  private isEligible(replica: Replica): boolean {
+    const { brokerEpoch } = replica;
+    const broker = this.context.cluster().broker(replica.brokerId);
+    if (broker === undefined || broker.fenced || broker.inControlledShutdown) return false;
+    return brokerEpoch !== undefined && (brokerEpoch === -1 || brokerEpoch === broker.epoch);
+  }
+
+  /** Retries ISR expansions that were not possible at the followers' last fetch. Followers that are gone stay out. */
+  maybeExpandIsrs(): void {
+    if (!this.partition.isUnderReplicated) return;
+    const nowMs = this.context.clock.monotonicMs();
+    const lagMaxMs = this.context.replicaLagTimeMaxMs();
+    for (const replica of this.partition.remoteReplicas) {
+      if (replica.isFetching(nowMs, lagMaxMs)) this.maybeExpandIsr(replica);
+    }
+  }
+
+  /** Proposes to add a follower that has reached the high watermark and the start of this leader epoch (R6). */
+  maybeExpandIsr(replica: Replica): void {
+    const { state } = this;
+    if (state.kind !== 'committed' || state.isr.includes(replica.brokerId)) return;
+    const { log, leaderEpochStartOffset } = this.partition;
+    if (log === undefined || leaderEpochStartOffset === undefined) return;
+    const end = replica.logEndOffset;
+    if (end < log.highWatermark || end < leaderEpochStartOffset || !this.isEligible(replica)) return;
+    const pending = pendingExpandState(state, replica.brokerId);
+    this.propose(pending, pending.maximalIsr);
+  }
+
+  /** Proposes to drop the members that have not been caught up for `replica.lag.time.max.ms`. */
+  maybeShrinkIsr(): void {
+    const { state } = this;
+    const { isLeader, log } = this.partition;
+    if (!isLeader || log === undefined || state.kind !== 'committed') return;
+    const { clock, localId } = this.context;
+    const nowMs = clock.monotonicMs();
+    const lagMaxMs = this.context.replicaLagTimeMaxMs();
+    const end = log.logEndOffset;
+    const isLagging = (brokerId: number): boolean =>
+      brokerId !== localId && this.partition.replica(brokerId)?.isCaughtUp(end, nowMs, lagMaxMs) !== true;
+    const isr = state.isr.filter(brokerId => !isLagging(brokerId));
+    if (isr.length === state.isr.length) return;
+    const late = state.isr.filter(isLagging).map(brokerId => {
+      const replica = this.partition.replica(brokerId);
+      return replica === undefined ? `broker ${brokerId} has not fetched` : lagOf(replica, end, nowMs);
+    });
+    this.propose(pendingShrinkState(state), isr, { late, 'replica.lag.time.max.ms': lagMaxMs });
+  }
+
+  private propose(pending: PartitionState, isr: readonly number[], reason: LogFields = {}): void {
+    const { topicPartition, topicId, leaderEpoch, log, name } = this.partition;
+    const isAccepted = this.context.alterPartitions.submit(
+      {
+        topicPartition,
+        topicId,
+        leaderEpoch,
+        partitionEpoch: pending.partitionEpoch,
+        isr: isr.map(brokerId => this.brokerState(brokerId)),
+      },
+      result => this.onAlterPartitionResult(pending, leaderEpoch, result),
+    );
+    if (!isAccepted) {
+      // A proposal from an earlier leader epoch is still unanswered.
+      this.context.checkIsrLater(this.partition);
+      return;
+    }
+    this.current = pending;
+    const message = pending.kind === 'pendingExpand' ? 'expanding an ISR' : 'shrinking an ISR';
+    logCause(this.context.logger, { type: 'topic', name: topicPartition.topic }, message, {
+      partition: name,
+      ...reason,
+      from: pending.isr,
+      to: isr,
+      highWatermark: log?.highWatermark,
+      logEndOffset: log?.logEndOffset,
+      partitionEpoch: pending.partitionEpoch,
+    });
+  }
+
+  private brokerState(brokerId: number): BrokerState {
+    const { localId } = this.context;
+    const brokerEpoch =
+      brokerId === localId
+        ? this.context.localBrokerEpoch()
+        : (this.partition.replica(brokerId)?.brokerEpoch ?? -1);
+    return { brokerId, brokerEpoch };
+  }
+
+  /**
+   * | answer                                               | state afterwards                                        |
+   * |------------------------------------------------------|---------------------------------------------------------|
+   * | NONE                                                 | committed, as the controller says                       |
+   * | INELIGIBLE_REPLICA, OPERATION_NOT_ATTEMPTED          | committed as before, and proposed again in a while      |
+   * | FENCED_LEADER_EPOCH, INVALID_UPDATE_VERSION, ...     | pending, until metadata tells what the controller knows |
+   */
+  private onAlterPartitionResult(
+    pending: PartitionState,
+    leaderEpoch: LeaderEpoch,
+    result: AlterPartitionResult,
+  ): void {
+    const { counts } = this.context.alterPartitions;
+    if (!('isr' in result)) counts.failures++;
+    else if (pending.kind === 'pendingExpand') counts.expands++;
+    else counts.shrinks++;
+    if (!this.partition.isLeader || leaderEpoch !== this.partition.leaderEpoch) return;
+    if ('isr' in result) {
+      const isNewer = result.leaderEpoch === leaderEpoch && result.partitionEpoch > this.state.partitionEpoch;
+      const isConfirmed = this.state === pending && result.partitionEpoch === pending.partitionEpoch;
+      if (!isNewer && !isConfirmed) return;
+      this.current = committedState(result.isr, result.partitionEpoch);
+      this.partition.onIsrCommitted();
+      return;
+    }
+    if (this.state !== pending) return;
+    const { errorCode } = result;
+    if (errorCode === Errors.INELIGIBLE_REPLICA || errorCode === Errors.OPERATION_NOT_ATTEMPTED) {
+      this.current = committedState(pending.isr, pending.partitionEpoch);
+      // Our metadata and the controller's may differ. Retry on a timer: fetches do not list an idle partition.
+      this.context.checkIsrLater(this.partition);
+      return;
+    }
+    this.context.logger.debug('a proposed ISR waits for new metadata', {
+      partition: this.partition.name,
+      error: errorName(errorCode),
+    });
+  }
+}
+
+/** Describes a follower's lag for a log message. */
+function lagOf(replica: Replica, leaderEndOffset: Offset, nowMs: number): string {
+  const { brokerId, logEndOffset } = replica;
+  if (logEndOffset === -1) return `broker ${brokerId} has not fetched from this leader`;
+  const lateMs = Math.round(nowMs - replica.lastCaughtUpMs(leaderEndOffset));
+  const since = Number.isFinite(lateMs) ? ` and was last in sync ${lateMs} ms ago` : '';
+  return `broker ${brokerId} is ${diff64(leaderEndOffset, logEndOffset)} records behind${since}`;
+}

@@ -1,0 +1,538 @@
+import { invariant } from '../../../common/base/assert.ts';
+import { add64, type LeaderEpoch, min64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import type { LogAppendInfo } from '../../log/append/log-append-info.ts';
+import type { LogOffsetsListener } from '../../log/unified-log.ts';
+import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
+import type { AppendOptions, UnifiedLog } from '../../log/unified-log.ts';
+import type { VerificationGuard } from '../../log/producers/verification-guard.ts';
+import {
+  LeaderRecoveryState,
+  type PartitionRegistration,
+} from '../../metadata/image/partition-registration.ts';
+import { mayUseReserve } from '../../metadata/topic-name.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { PartitionContext } from './partition-context.ts';
+import { PartitionIsr } from './partition-isr.ts';
+import type { PartitionState } from './partition-state.ts';
+import { type HighWatermarkCallback, PartitionWaits, type PartitionWatcher } from './partition-waits.ts';
+import { type LowWatermarkCallback, LowWatermarkWaits } from './low-watermark-waits.ts';
+import { type FollowerFetch, Replica } from './replica.ts';
+import { TopicTraffic } from '../topic-traffic.ts';
+
+/**
+ * A replica of a partition on this broker: its role as the controller decided it, its log, what a leader knows of its
+ * followers, and the waits for its high watermark.
+ *
+ * ```text
+ *            makeLeader(epoch)                     makeFollower(epoch)
+ *  offline ─────────────────────► leader ◄──────────────────────────────► follower
+ *     ▲                             │                                        │
+ *     └──── markOffline(error) ─────┴────────────────────────────────────────┘
+ *                   waits end with NOT_LEADER_OR_FOLLOWER or KAFKA_STORAGE_ERROR
+ * ```
+ *
+ * A leader that stays leader in a new epoch keeps its log, so waits for the high watermark go on (R4).
+ */
+export class Partition implements LogOffsetsListener {
+  readonly topicPartition: TopicPartition;
+  readonly topicId: Uuid;
+  /** Counts the traffic of all partitions of the topic. */
+  readonly traffic: TopicTraffic;
+  private readonly context: PartitionContext;
+  private current: PartitionRegistration;
+  private readonly isr: PartitionIsr;
+  private localLog: UnifiedLog | undefined;
+  private offlineError: KafkaError | undefined;
+  private readonly replicas = new Map<number, Replica>();
+  /** The log end offset when this leader epoch began; undefined where this broker does not lead. */
+  private epochStartOffset: Offset | undefined;
+  /** The first of the leader epochs in which this broker has led without a break. */
+  private firstLeaderEpoch: LeaderEpoch = 0;
+  /** The log end offset that the followers' lag was last measured against. */
+  private knownEndOffset: Offset = 0;
+  private readonly waits = new PartitionWaits();
+  private readonly lowWatermarkWaits = new LowWatermarkWaits();
+
+  constructor(
+    topicPartition: TopicPartition,
+    topicId: Uuid,
+    context: PartitionContext,
+    registration: PartitionRegistration,
+    traffic = new TopicTraffic(),
+  ) {
+    this.topicPartition = topicPartition;
+    this.topicId = topicId;
+    this.traffic = traffic;
+    this.context = context;
+    this.current = registration;
+    this.isr = new PartitionIsr(this, context, registration);
+  }
+
+  // State.
+
+  /** The latest registration from the controller. For the current ISR see {@link partitionState}. */
+  get registration(): PartitionRegistration {
+    return this.current;
+  }
+
+  get partitionState(): PartitionState {
+    return this.isr.state;
+  }
+
+  get leaderEpoch(): LeaderEpoch {
+    return this.current.leaderEpoch;
+  }
+
+  /** The broker id of the leader; -1 if there is none. */
+  get leaderId(): number {
+    return this.current.leader;
+  }
+
+  get isLeader(): boolean {
+    return this.epochStartOffset !== undefined;
+  }
+
+  get isOffline(): boolean {
+    return this.offlineError !== undefined;
+  }
+
+  /** Where this leader epoch began; undefined where this broker does not lead. */
+  get leaderEpochStartOffset(): Offset | undefined {
+    return this.epochStartOffset;
+  }
+
+  /** The log, if this replica has one that works. */
+  get log(): UnifiedLog | undefined {
+    return this.localLog;
+  }
+
+  /** The replicas on other brokers, if this broker is the leader. */
+  get remoteReplicas(): Iterable<Replica> {
+    return this.replicas.values();
+  }
+
+  replica(brokerId: number): Replica | undefined {
+    return this.replicas.get(brokerId);
+  }
+
+  get name(): string {
+    return topicPartitionKey(this.topicPartition);
+  }
+
+  /** `min.insync.replicas`, or all replicas where there are fewer. */
+  get effectiveMinIsr(): number {
+    return Math.min(this.localLog?.config.minInsyncReplicas ?? 1, this.current.replicas.length);
+  }
+
+  get isUnderMinIsr(): boolean {
+    return this.isr.state.isr.length < this.effectiveMinIsr;
+  }
+
+  /** A leader whose followers are not all in its ISR. */
+  get isUnderReplicated(): boolean {
+    return this.isLeader && this.isr.state.isr.length < this.current.replicas.length;
+  }
+
+  isInSync(brokerId: number): boolean {
+    return this.isr.state.isr.includes(brokerId);
+  }
+
+  /**
+   * The smallest log start offset of the replicas on live brokers; -1 while one of them is not known. A returning
+   * replica advances its own before it rejoins the ISR. Throws what {@link leaderLog} throws.
+   */
+  get lowWatermark(): Offset {
+    let low = this.leaderLog().logStartOffset;
+    for (const replica of this.replicas.values()) {
+      if (this.context.cluster().broker(replica.brokerId)?.fenced === false) {
+        low = min64(low, replica.logStartOffset);
+      }
+    }
+    return low;
+  }
+
+  /**
+   * The log of a leader. Throws NOT_LEADER_OR_FOLLOWER, or KAFKA_STORAGE_ERROR if its disk has failed. A request's
+   * `currentLeaderEpoch` is checked before the role, as in Apache Kafka: see {@link checkLeaderEpoch}.
+   */
+  leaderLog(currentLeaderEpoch: LeaderEpoch = -1): UnifiedLog {
+    const log = this.anyLog();
+    this.checkLeaderEpoch(currentLeaderEpoch);
+    if (!this.isLeader) {
+      throw new KafkaError(
+        Errors.NOT_LEADER_OR_FOLLOWER,
+        `broker ${this.context.localId} does not lead ${this.name}: the leader is ${this.current.leader}`,
+      );
+    }
+    return log;
+  }
+
+  /** The log, whatever the role. Throws NOT_LEADER_OR_FOLLOWER, or KAFKA_STORAGE_ERROR if its disk has failed. */
+  anyLog(): UnifiedLog {
+    if (this.offlineError !== undefined) throw this.offlineError;
+    if (this.localLog !== undefined) return this.localLog;
+    throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, `${this.name} has no log here yet`);
+  }
+
+  // Roles.
+
+  /**
+   * Becomes the leader in the epoch of `registration`, with `log` as its log. Metadata older than the controller's last
+   * AlterPartition answer is ignored.
+   */
+  makeLeader(registration: PartitionRegistration, log: UnifiedLog): void {
+    const { leaderEpoch, partitionEpoch } = registration;
+    this.checkEpoch(leaderEpoch);
+    const isNewLeader = !this.isLeader;
+    const isNewEpoch = isNewLeader || leaderEpoch !== this.current.leaderEpoch;
+    if (!isNewEpoch && partitionEpoch < this.isr.state.partitionEpoch) return;
+    const isSameState = !isNewEpoch && partitionEpoch === this.isr.state.partitionEpoch;
+    // If this broker missed an epoch, the followers may have truncated to another leader's log.
+    const knowsFollowers = !isNewLeader && leaderEpoch - this.current.leaderEpoch <= 1;
+    this.current = registration;
+    this.attach(log);
+    if (!isSameState) this.isr.adopt(registration);
+    this.updateReplicas(registration);
+    if (isNewEpoch) {
+      if (isNewLeader) {
+        this.noteLoss(log);
+        this.firstLeaderEpoch = leaderEpoch;
+        this.waits.onRole(() => this.movedError());
+      } else this.waits.onLeaderEpoch();
+      log.assignEpochStartOffset(leaderEpoch, log.stagedEndOffset);
+      this.epochStartOffset = log.stagedEndOffset;
+      this.knownEndOffset = log.logEndOffset;
+      const nowMs = this.context.clock.monotonicMs();
+      for (const replica of this.replicas.values()) {
+        replica.reset(nowMs, !knowsFollowers, registration.isr.includes(replica.brokerId), log.logEndOffset);
+      }
+    }
+    this.maybeIncrementHighWatermark();
+    this.noteExactHighWatermark(log);
+    this.checkLowWatermark();
+  }
+
+  /** Remembers a leader epoch that is new to the log, if its leader may lack committed records. */
+  private noteLoss(log: UnifiedLog): void {
+    const { leader, leaderEpoch, leaderRecoveryState } = this.current;
+    const mayLack =
+      leaderRecoveryState === LeaderRecoveryState.RECOVERING ||
+      (leader === this.context.localId && log.lacksCommittedRecords);
+    log.lacksCommittedRecords = false;
+    if (mayLack && leaderEpoch > (log.latestEpoch ?? -1)) log.noteLoss(leaderEpoch);
+  }
+
+  private noteExactHighWatermark(log: UnifiedLog): void {
+    const start = this.epochStartOffset;
+    if (start !== undefined && log.highWatermark >= start) log.isHighWatermarkExact = true;
+  }
+
+  /**
+   * Follows the leader of `registration`, if there is one. Returns whether the leader epoch is new; then the log may
+   * need truncating, and fetching restarts.
+   */
+  makeFollower(registration: PartitionRegistration, log: UnifiedLog): boolean {
+    const { leaderEpoch, partitionEpoch } = registration;
+    this.checkEpoch(leaderEpoch);
+    const isNewEpoch =
+      this.isLeader || this.localLog === undefined || leaderEpoch !== this.current.leaderEpoch;
+    if (!isNewEpoch && partitionEpoch < this.isr.state.partitionEpoch) return false;
+    this.current = registration;
+    this.isr.adopt(registration);
+    this.epochStartOffset = undefined;
+    this.replicas.clear();
+    if (registration.leader >= 0) {
+      log.isHighWatermarkExact = false;
+      this.noteLoss(log);
+    }
+    this.attach(log);
+    if (isNewEpoch) this.failWaits(() => this.movedError());
+    return isNewEpoch;
+  }
+
+  private checkEpoch(leaderEpoch: LeaderEpoch): void {
+    invariant(
+      leaderEpoch >= this.current.leaderEpoch,
+      'R2',
+      () => `${this.name}: leader epoch ${leaderEpoch} after ${this.current.leaderEpoch}`,
+    );
+  }
+
+  private attach(log: UnifiedLog): void {
+    this.localLog = log;
+    this.offlineError = undefined;
+    log.listener = this;
+  }
+
+  /** The replica is in another log directory now: `log` holds the same records as the one before it. */
+  replaceLog(log: UnifiedLog): void {
+    if (this.localLog !== undefined) this.localLog.listener = undefined;
+    this.localLog = log;
+    log.listener = this;
+  }
+
+  private updateReplicas({ replicas }: PartitionRegistration): void {
+    for (const brokerId of this.replicas.keys())
+      if (!replicas.includes(brokerId)) this.replicas.delete(brokerId);
+    for (const brokerId of replicas) {
+      if (brokerId !== this.context.localId && !this.replicas.has(brokerId)) {
+        this.replicas.set(brokerId, new Replica(brokerId));
+      }
+    }
+  }
+
+  /** Takes the partition offline after a disk failure. Pending appends are never acknowledged (S8). */
+  markOffline(error: KafkaError): void {
+    this.offlineError = error;
+    this.epochStartOffset = undefined;
+    this.failWaits(() => error);
+  }
+
+  /** The partition leaves this broker. */
+  close(): void {
+    this.epochStartOffset = undefined;
+    this.offlineError = undefined;
+    if (this.localLog !== undefined) this.localLog.listener = undefined;
+    this.localLog = undefined;
+    this.failWaits(() => new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, `${this.name} has left this broker`));
+  }
+
+  private movedError(): KafkaError {
+    return new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, `the leader of ${this.name} changed`);
+  }
+
+  /**
+   * Checks a client's current leader epoch; -1 skips the check. Throws FENCED_LEADER_EPOCH or UNKNOWN_LEADER_EPOCH
+   * (R7).
+   */
+  checkLeaderEpoch(epoch: LeaderEpoch): void {
+    const { leaderEpoch } = this.current;
+    if (epoch < 0 || epoch === leaderEpoch) return;
+    throw new KafkaError(
+      epoch < leaderEpoch ? Errors.FENCED_LEADER_EPOCH : Errors.UNKNOWN_LEADER_EPOCH,
+      `${this.name} is in leader epoch ${leaderEpoch}, the request says ${epoch}`,
+    );
+  }
+
+  // Appending.
+
+  /** See {@link UnifiedLog.maybeStartTransactionVerification}. Throws what {@link leaderLog} throws, too. */
+  maybeStartTransactionVerification(
+    producerId: ProducerId,
+    sequence: number,
+    producerEpoch: number,
+    supportsEpochBump: boolean,
+  ): VerificationGuard | undefined {
+    const log = this.leaderLog();
+    return log.maybeStartTransactionVerification(producerId, sequence, producerEpoch, supportsEpochBump);
+  }
+
+  /**
+   * The synchronous half of an append. With `acks` = -1 the ISR must have `min.insync.replicas` members.
+   * Throws the codes of `UnifiedLog.appendAsLeader`, NOT_LEADER_OR_FOLLOWER and NOT_ENOUGH_REPLICAS; and for records of
+   * a client KAFKA_STORAGE_ERROR where the log directory is short of space.
+   */
+  appendAsLeader(records: Buffer, acks: number, options: AppendOptions): LogAppendInfo {
+    const log = this.leaderLog();
+    if (acks === -1 && this.isUnderMinIsr) {
+      const { isr } = this.isr.state;
+      throw new KafkaError(
+        Errors.NOT_ENOUGH_REPLICAS,
+        `${this.name} has ${isr.length} replicas in sync (${isr.join(', ')}), ` +
+          `min.insync.replicas asks for ${this.effectiveMinIsr}`,
+      );
+    }
+    // Coordinators skip the space check: they write little, and groups depend on their writes.
+    if ((options.origin ?? 'client') === 'client' && !mayUseReserve(this.topicPartition.topic))
+      log.checkSpace();
+    return log.appendAsLeader(records, this.current.leaderEpoch, options);
+  }
+
+  /**
+   * Calls `callback` when the high watermark has come to `offset`, with NOT_ENOUGH_REPLICAS_AFTER_APPEND if the ISR has
+   * become too small by then; or with another error when this broker does not lead any more, or has not led all the
+   * time since `leaderEpoch`, in which the records were appended (R7).
+   */
+  awaitHighWatermark(offset: Offset, leaderEpoch: LeaderEpoch, callback: HighWatermarkCallback): void {
+    const log = this.localLog;
+    if (this.offlineError !== undefined) callback(this.offlineError);
+    else if (log === undefined || !this.isLeader || leaderEpoch < this.firstLeaderEpoch) {
+      callback(this.movedError());
+    } else if (log.highWatermark >= offset) callback(this.tooFewReplicas());
+    else this.waits.awaitHighWatermark(offset, callback);
+  }
+
+  private tooFewReplicas(): KafkaError | undefined {
+    if (this.isr.state.maximalIsr.length >= this.effectiveMinIsr) return undefined;
+    return new KafkaError(
+      Errors.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+      `${this.name} has fewer than ${this.effectiveMinIsr} replicas in sync since the records were appended`,
+    );
+  }
+
+  // Deleting.
+
+  /**
+   * Moves the log start offset up to `offset`, -1 for the high watermark; returns which offset that was. Throws
+   * POLICY_VIOLATION where `cleanup.policy` has no `delete`, OFFSET_OUT_OF_RANGE above the high watermark (S9) and
+   * below 0, and what {@link leaderLog} throws.
+   */
+  deleteRecordsOnLeader(offset: Offset): Offset {
+    const log = this.leaderLog();
+    const { cleanupPolicy, unreadableKeys } = log.config;
+    if (unreadableKeys.includes('cleanup.policy')) {
+      throw new KafkaError(Errors.POLICY_VIOLATION, `the cleanup.policy of ${this.name} cannot be read`);
+    }
+    if (cleanupPolicy.has('compact') && !cleanupPolicy.has('delete')) {
+      throw new KafkaError(
+        Errors.POLICY_VIOLATION,
+        `the cleanup.policy of ${this.name} does not delete records`,
+      );
+    }
+    const start = offset === -1 ? log.highWatermark : offset;
+    if (start < 0) throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, `${start} is no offset of ${this.name}`);
+    log.maybeIncrementLogStartOffset(start, 'DeleteRecords');
+    return start;
+  }
+
+  /**
+   * Calls `callback` when the low watermark has come to `offset`, or with an error when this broker does not lead any
+   * more. Returns a function that ends the wait.
+   */
+  awaitLowWatermark(offset: Offset, callback: LowWatermarkCallback): () => void {
+    return this.lowWatermarkWaits.add(offset, callback);
+  }
+
+  onLogStartOffsetIncremented(): void {
+    this.waits.onLogStart();
+    this.checkLowWatermark();
+  }
+
+  private checkLowWatermark(): void {
+    if (!this.isLeader || this.lowWatermarkWaits.isEmpty) return;
+    this.lowWatermarkWaits.onLowWatermark(this.lowWatermark);
+  }
+
+  private failWaits(makeError: () => KafkaError): void {
+    this.waits.onRole(makeError);
+    this.lowWatermarkWaits.failAll(makeError);
+  }
+
+  // Watching.
+
+  /** Registers a watcher. A follower watches the log end offset, a consumer the high watermark. */
+  watch(watcher: PartitionWatcher, isFollower: boolean): void {
+    this.waits.watch(watcher, isFollower);
+  }
+
+  unwatch(watcher: PartitionWatcher): void {
+    this.waits.unwatch(watcher);
+  }
+
+  /** Calls `listener` at each change of the high watermark, until it is removed. */
+  addHighWatermarkListener(listener: (offset: Offset) => void): void {
+    this.waits.addHighWatermarkListener(listener);
+  }
+
+  removeHighWatermarkListener(listener: (offset: Offset) => void): void {
+    this.waits.removeHighWatermarkListener(listener);
+  }
+
+  onLogEndOffsetAdvanced(log: UnifiedLog): void {
+    if (!this.isLeader) return;
+    for (const replica of this.replicas.values()) replica.onLeaderAppend(this.knownEndOffset);
+    this.knownEndOffset = log.logEndOffset;
+    this.maybeIncrementHighWatermark();
+    this.waits.onLogEnd();
+  }
+
+  onRemoteReadEnded(): void {
+    this.waits.onRemoteRead();
+  }
+
+  onHighWatermarkUpdated(log: UnifiedLog): void {
+    this.noteExactHighWatermark(log);
+    this.waits.onHighWatermark(log.highWatermark, () => this.tooFewReplicas());
+  }
+
+  // Followers.
+
+  /**
+   * Records a follower's fetch, which shows that it has all records below the fetch offset. This may expand the ISR and
+   * advance the high watermark. Throws NOT_LEADER_OR_FOLLOWER for a stale broker epoch (R10) or an unknown replica. An
+   * unknown replica that sends a leader epoch gets UNKNOWN_LEADER_EPOCH, since its metadata may be newer.
+   */
+  updateFollowerFetchState(brokerId: number, fetch: FollowerFetch): void {
+    const replica = this.replicas.get(brokerId);
+    if (replica === undefined) {
+      throw new KafkaError(
+        fetch.currentLeaderEpoch === -1 ? Errors.NOT_LEADER_OR_FOLLOWER : Errors.UNKNOWN_LEADER_EPOCH,
+        `broker ${brokerId} is no replica of ${this.name} in leader epoch ${this.current.leaderEpoch}`,
+      );
+    }
+    const registered = this.context.cluster().broker(brokerId)?.epoch;
+    if (fetch.brokerEpoch !== -1 && registered !== undefined && fetch.brokerEpoch < registered) {
+      throw new KafkaError(
+        Errors.NOT_LEADER_OR_FOLLOWER,
+        `broker ${brokerId} fetches with broker epoch ${fetch.brokerEpoch}, it is registered with ${registered}`,
+      );
+    }
+    const hasMoved = replica.logEndOffset !== fetch.fetchOffset;
+    const hasDeleted = replica.logStartOffset !== fetch.logStartOffset;
+    replica.update(fetch);
+    this.isr.maybeExpandIsr(replica);
+    if (hasMoved) this.maybeIncrementHighWatermark();
+    if (hasDeleted) this.checkLowWatermark();
+  }
+
+  /**
+   * The high watermark is the smallest log end offset of the maximal ISR (R3), and of the replicas that are about to
+   * join it. It does not advance while the ISR is smaller than `min.insync.replicas`: records on fewer replicas are not
+   * committed (KIP-966).
+   */
+  private maybeIncrementHighWatermark(): void {
+    const log = this.localLog;
+    if (log === undefined || !this.isLeader || this.isUnderMinIsr) return;
+    const end = log.logEndOffset;
+    let offset = end;
+    for (const replica of this.replicas.values()) {
+      if (replica.logEndOffset >= offset) continue;
+      if (this.isr.state.maximalIsr.includes(replica.brokerId) || this.isr.isJoining(replica, end)) {
+        offset = replica.logEndOffset;
+      }
+    }
+    if (offset > log.highWatermark) log.maybeIncrementHighWatermark(offset);
+  }
+
+  // The ISR.
+
+  /** Rechecks the ISR and the low watermark after brokers have registered, left or been fenced. */
+  onBrokersChanged(): void {
+    this.checkLowWatermark();
+    if (!this.isUnderReplicated) return;
+    this.maybeIncrementHighWatermark();
+    this.maybeExpandIsrs();
+  }
+
+  /** See {@link PartitionIsr.maybeExpandIsrs}. */
+  maybeExpandIsrs(): void {
+    this.isr.maybeExpandIsrs();
+  }
+
+  /** See {@link PartitionIsr.maybeShrinkIsr}. */
+  maybeShrinkIsr(): void {
+    this.isr.maybeShrinkIsr();
+  }
+
+  /** Called by {@link PartitionIsr} after an ISR change: the high watermark may advance, and more replicas may join. */
+  onIsrCommitted(): void {
+    this.maybeIncrementHighWatermark();
+    this.maybeExpandIsrs();
+  }
+}
+
+/** The high watermark that covers all of an append. */
+export function requiredOffset(info: LogAppendInfo): Offset {
+  return add64(info.lastOffset, 1);
+}

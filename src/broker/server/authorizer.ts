@@ -1,0 +1,190 @@
+import { addressBytes } from '../../common/base/text/ip-address.ts';
+import type { Logger } from '../../common/base/logger.ts';
+import { type MetricPage, metricLabels } from '../../common/base/metrics/metric-page.ts';
+import type { KafkaConfig } from '../../common/config/kafka-config.ts';
+import { principalsIn } from '../../common/config/keys/validators.ts';
+import type { MetadataDelta } from '../metadata/image/metadata-delta.ts';
+import type { MetadataPublisher } from '../metadata/loader/metadata-publisher.ts';
+import { ApiKeys } from '../../common/protocol/api-keys.ts';
+import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import { type Acl, AclResourceType, CLUSTER_NAME, describeAcl } from '../../common/security/acl/acl.ts';
+import type { AclClient } from '../../common/security/acl/acl-index.ts';
+import {
+  type AuthorizationRule,
+  isAllowing,
+  StandardAuthorizer,
+} from '../../common/security/acl/standard-authorizer.ts';
+import type { AdministrativeChange } from './broker/administrative-changes.ts';
+import { OPERATION_CODES } from './handlers/authorized-operations.ts';
+import type { Access, AclOperation, ResourceType } from './access.ts';
+import type { RequestContext } from './network/request-context.ts';
+
+/**
+ * Selects the decisions for the audit log: `denials` logs denials and allowed changes, `changes` only allowed changes,
+ * `nothing` neither.
+ */
+export type Audit = 'denials' | 'changes' | 'nothing';
+
+/** The most decisions of one request in the audit log. Changes made by the request are logged even above this limit. */
+const DECISIONS_LOGGED_MAX = 100;
+/** Longer resource names are truncated in the audit log. Clients choose the names, which can be 32 KiB long. */
+const NAME_LOGGED_MAX = 255;
+
+const RESOURCE_TYPES: Readonly<Record<ResourceType, number>> = {
+  Topic: AclResourceType.TOPIC,
+  Group: AclResourceType.GROUP,
+  Cluster: AclResourceType.CLUSTER,
+  TransactionalId: AclResourceType.TRANSACTIONAL_ID,
+  DelegationToken: AclResourceType.DELEGATION_TOKEN,
+  User: AclResourceType.USER,
+};
+
+/** Operations that are administrative changes. The audit log records them even when they are allowed. */
+const CHANGES: ReadonlySet<AclOperation> = new Set<AclOperation>([
+  'Create',
+  'Delete',
+  'Alter',
+  'AlterConfigs',
+  'CreateTokens',
+]);
+
+/** An {@link Access} as the protocol's numeric codes. */
+interface Right {
+  readonly operation: number;
+  readonly resourceType: number;
+  readonly isChange: boolean;
+}
+
+const RIGHTS: ReadonlyMap<Access, Right> = new Map(
+  (Object.keys(OPERATION_CODES) as AclOperation[]).flatMap(operation =>
+    (Object.keys(RESOURCE_TYPES) as ResourceType[]).map((type): [Access, Right] => [
+      `${operation} ${type}`,
+      {
+        operation: OPERATION_CODES[operation],
+        resourceType: RESOURCE_TYPES[type],
+        isChange: CHANGES.has(operation),
+      },
+    ]),
+  ),
+);
+
+const API_NAMES: ReadonlyMap<number, string> = new Map(
+  Object.entries(ApiKeys).map(([name, apiKey]) => [apiKey, name]),
+);
+
+/**
+ * The authorizer of a node, shared by its broker and its controller. It decides by the ACLs in the metadata and writes
+ * the audit log, under the logger name `authorizer`. Handlers ask it through their `Rights`.
+ */
+export class Authorizer implements MetadataPublisher {
+  readonly name = 'authorizer';
+  private readonly rules: StandardAuthorizer;
+  private readonly auditLogger: Logger;
+  /** The number of decisions in the audit log, for the requests that have any. */
+  private readonly loggedDecisions = new WeakMap<RequestContext, number>();
+  private readonly denials = new Map<Access, number>();
+  private isLoaded = false;
+
+  constructor(logger: Logger, config: KafkaConfig) {
+    this.auditLogger = logger.child('authorizer');
+    this.rules = new StandardAuthorizer({
+      superUsers: new Set(principalsIn(config.string('super.users'))),
+      allowEveryoneIfNoAclFound: config.boolean('allow.everyone.if.no.acl.found'),
+    });
+  }
+
+  onMetadataUpdate({ acls }: MetadataDelta): void {
+    for (const [id, acl] of acls?.changes ?? []) {
+      if (acl === undefined) this.rules.acls.delete(id);
+      else this.rules.acls.set(id, acl);
+    }
+    this.isLoaded = true;
+  }
+
+  /**
+   * Whether the client has the right on the named resource. For the cluster, `name` only tells the audit log what the
+   * right is needed for. Until the ACLs have been read, throws UNKNOWN_SERVER_ERROR for everybody but super users, as
+   * Kafka does.
+   */
+  authorize(context: RequestContext, access: Access, name: string, audit: Audit): boolean {
+    const { operation, resourceType, isChange } = RIGHTS.get(access)!;
+    const resourceName = resourceType === AclResourceType.CLUSTER ? CLUSTER_NAME : name;
+    const rule = this.rules.authorize(this.clientOf(context), operation, resourceType, resourceName);
+    const isAllowed = isAllowing(rule);
+    const isLogged = isAllowed ? isChange && audit !== 'nothing' : audit === 'denials';
+    if (isLogged && !isAllowed) this.denials.set(access, (this.denials.get(access) ?? 0) + 1);
+    if (isLogged) this.logDecision(context, access, name, rule);
+    return isAllowed;
+  }
+
+  /** Whether the client has the right on at least one resource of the type, existing or not. */
+  authorizeSome(context: RequestContext, access: Access): boolean {
+    const { operation, resourceType } = RIGHTS.get(access)!;
+    return this.rules.authorizeByResourceType(this.clientOf(context), operation, resourceType);
+  }
+
+  /** Writes a created or deleted ACL to the audit log. */
+  logAclChange({ principal, clientAddress }: RequestContext, change: 'created' | 'deleted', acl: Acl): void {
+    this.auditLogger.info(`an ACL was ${change}`, { principal, clientAddress, acl: describeAcl(acl) });
+  }
+
+  /** Writes a change that a request has made to the audit log. */
+  logChange(context: RequestContext, { type, name, message, fields }: AdministrativeChange): void {
+    this.auditLogger.info(message, { ...requestFields(context), [type]: name, ...fields });
+  }
+
+  /** Writes the number of denials, including denials that the audit log has left out. */
+  *writeMetrics(page: MetricPage): Iterable<void> {
+    page.open('odradek_authorization_denials_total', 'counter', 'Operations that the authorizer has denied.');
+    for (const [access, count] of this.denials) {
+      const [operation, resourceType] = access.split(' ') as [AclOperation, ResourceType];
+      page.add(count, metricLabels({ operation, resource_type: resourceType }));
+    }
+    yield;
+  }
+
+  private clientOf({ principal, clientAddress }: RequestContext): AclClient {
+    if (!this.isLoaded && !this.rules.isSuperUser(principal)) {
+      throw new KafkaError(
+        Errors.UNKNOWN_SERVER_ERROR,
+        'the ACLs have not been read yet: until then only super users are served',
+      );
+    }
+    return { principal, host: hostOf(clientAddress) };
+  }
+
+  private logDecision(context: RequestContext, access: Access, name: string, rule: AuthorizationRule): void {
+    const logged = this.loggedDecisions.get(context) ?? 0;
+    if (logged > DECISIONS_LOGGED_MAX) return;
+    this.loggedDecisions.set(context, logged + 1);
+    if (logged === DECISIONS_LOGGED_MAX) {
+      this.auditLogger.info('further decisions on this request are not logged', requestFields(context));
+      return;
+    }
+    const isCluster = RIGHTS.get(access)!.resourceType === AclResourceType.CLUSTER;
+    const shortName = name.length > NAME_LOGGED_MAX ? `${name.slice(0, NAME_LOGGED_MAX)}...` : name;
+    this.auditLogger.info(
+      isAllowing(rule) ? 'an administrative change was allowed' : 'an operation was denied',
+      {
+        ...requestFields(context),
+        access,
+        resource: isCluster ? CLUSTER_NAME : shortName,
+        ...(isCluster && name !== '' ? { target: shortName } : {}),
+        rule: typeof rule === 'string' ? rule : describeAcl(rule),
+      },
+    );
+  }
+}
+
+function requestFields({ principal, clientAddress, apiKey }: RequestContext) {
+  return { principal, clientAddress, api: API_NAMES.get(apiKey) };
+}
+
+/** The address in Java's notation, which ACLs use: IPv6 with all eight groups. */
+function hostOf(address: string): string {
+  if (!address.includes(':')) return address;
+  const bytes = addressBytes(address);
+  const groups: string[] = [];
+  for (let at = 0; at < bytes.length; at += 2) groups.push(bytes.readUInt16BE(at).toString(16));
+  return groups.join(':');
+}

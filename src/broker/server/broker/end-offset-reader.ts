@@ -1,0 +1,97 @@
+import type { EndOffset } from '../../coordinator/group/share/share-group-service.ts';
+import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
+import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../../common/protocol/messages/02-list-offsets.ts';
+import { CONSUMER } from '../../replication/fetch/fetch-params.ts';
+import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import type { LeaderChannel } from './leader-channel.ts';
+import { partitionsByTopic } from './partitions-by-topic.ts';
+
+const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
+const LATEST = -1;
+/** The first version that answers with one offset, not with the offsets of segments. */
+const ONE_OFFSET_MIN_VERSION = 1;
+
+/** Asks the leaders of partitions, on this broker and on others, for the offset that consumers can read up to. */
+export class EndOffsetReader {
+  private readonly channel: LeaderChannel;
+  private readonly replicaManager: ReplicaManager;
+
+  constructor(channel: LeaderChannel, replicaManager: ReplicaManager) {
+    this.channel = channel;
+    this.replicaManager = replicaManager;
+  }
+
+  /**
+   * Returns the end of each partition, or an error code, in the order of `partitions`. `onEnd` gets each of them as
+   * soon as its leader has answered.
+   */
+  async read(
+    partitions: readonly TopicPartition[],
+    onEnd?: (partition: TopicPartition, end: EndOffset) => void,
+  ): Promise<EndOffset[]> {
+    const byLeader = new Map<number, TopicPartition[]>();
+    for (const each of partitions) {
+      const leader = this.channel.leaderOf(each);
+      const others = byLeader.get(leader);
+      if (others === undefined) byLeader.set(leader, [each]);
+      else others.push(each);
+    }
+    const ends = new Map<TopicPartition, EndOffset>();
+    await Promise.all(
+      Array.from(byLeader, async ([leader, own]) => {
+        const found = await this.ask(leader, own).catch(error => own.map(() => failed(errorCodeOf(error))));
+        for (const [index, each] of own.entries()) {
+          ends.set(each, found[index]!);
+          onEnd?.(each, found[index]!);
+        }
+      }),
+    );
+    return partitions.map(each => ends.get(each)!);
+  }
+
+  close(): void {
+    this.channel.close();
+  }
+
+  private ask(leader: number, partitions: readonly TopicPartition[]): Promise<EndOffset[]> {
+    const topics = partitionsByTopic(partitions, (name, indexes) => ({
+      name,
+      partitions: indexes.map(partitionIndex => ({ partitionIndex, timestamp: LATEST })),
+    }));
+    return this.channel.send(leader, {
+      partitions,
+      api: LIST_OFFSETS,
+      minVersion: ONE_OFFSET_MIN_VERSION,
+      body: { replicaId: CONSUMER, topics },
+      ifLate: 'harmless',
+      read: answer => endsIn(answer, partitions),
+      here: () => partitions.map(each => this.readHere(each)),
+    });
+  }
+
+  private readHere(partition: TopicPartition): EndOffset {
+    try {
+      const { highWatermark } = this.replicaManager.partitionOrThrow(partition).leaderLog();
+      return { errorCode: Errors.NONE, offset: highWatermark };
+    } catch (error) {
+      return failed(errorCodeOf(error));
+    }
+  }
+}
+
+function failed(errorCode: number): EndOffset {
+  return { errorCode, offset: -1 };
+}
+
+function endsIn({ topics }: ListOffsetsResponse, asked: readonly TopicPartition[]): EndOffset[] {
+  const ends = new Map<string, EndOffset>();
+  for (const { name, partitions } of topics) {
+    for (const { partitionIndex, errorCode, offset } of partitions)
+      ends.set(topicPartitionKey({ topic: name, partition: partitionIndex }), { errorCode, offset });
+  }
+  return asked.map(each => ends.get(topicPartitionKey(each)) ?? failed(Errors.UNKNOWN_SERVER_ERROR));
+}

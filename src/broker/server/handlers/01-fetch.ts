@@ -1,0 +1,341 @@
+import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
+import { ByteWriter } from '../../../common/base/bytes/byte-writer.ts';
+import { codecOf } from '../../../common/protocol/codec.ts';
+import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
+import { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
+import { type Input, inVersions } from '../../../common/protocol/schema.ts';
+import {
+  CONSUMER,
+  type FetchParams,
+  type FetchPartition,
+  type FetchPartitionResult,
+} from '../../replication/fetch/fetch-params.ts';
+import {
+  FINAL_EPOCH,
+  INITIAL_EPOCH,
+  type FetchContext,
+  NO_SESSION,
+  type RequestedPartition,
+} from '../../replication/fetch/fetch-session.ts';
+import { releaseRead, type TargetRead } from '../../replication/fetch/fetch-target.ts';
+import type { FileRange } from '../../../common/runtime/runtime.ts';
+import type { BrokerServices } from '../broker-services.ts';
+import { type Answer, defineHandler } from './handler.ts';
+import type { RequestContext } from '../network/request-context.ts';
+import { leaderIdAndEpoch } from './partition-metadata.ts';
+import { behindUnreadable, hasOldFormat, inVersion } from './01-fetch-old-formats.ts';
+
+const READ_COMMITTED = 1;
+/** The size of the length field in front of a response. */
+const LENGTH_BYTES = 4;
+/** The replica id of tools that compare replicas. They read from any replica, up to the end of its log. */
+const DEBUGGING_CONSUMER = -2;
+const FIRST_VERSION_OF_RACKS = 11;
+const FIRST_VERSION_OF_TOPIC_IDS = 13;
+const FIRST_VERSION_OF_REPLICA_STATE = 15;
+const FIRST_VERSION_OF_CURRENT_LEADER = 12;
+
+/** The errors of partitions for which no log was read. */
+const WITHOUT_LOG: ReadonlySet<number> = new Set([
+  Errors.UNKNOWN_TOPIC_OR_PARTITION,
+  Errors.UNKNOWN_TOPIC_ID,
+  Errors.TOPIC_AUTHORIZATION_FAILED,
+]);
+
+/** The answer for one partition. */
+interface PartitionAnswer {
+  readonly wanted: FetchPartition;
+  readonly result: FetchPartitionResult;
+  readonly errorCode: number;
+  readonly records: readonly (Buffer | FileRange)[];
+}
+
+/**
+ * Fetch, v0 to v18.
+ *
+ * - v0 to v3: records in the old formats, converted down. v3: a limit for the whole answer.
+ * - v4: record batches v2, isolation levels. v5: the log start offset. v7: sessions (KIP-227).
+ * - v9: the leader epoch of the client. v10: zstd. v11: racks. v12: flexible, divergence by epochs.
+ * - v13: topics by id. v15: the fetching replica moves to a tagged field. v16: where leaders are. v17: directory ids.
+ * - v18: the high watermark that a follower knows.
+ */
+export const fetchHandler = defineHandler({
+  request: FetchRequest,
+  response: FetchResponse,
+  authorize: ['Read Topic', 'ClusterAction Cluster'],
+  isExempt: (context, request) => followerIdOf(context, request) !== CONSUMER,
+  handle(context, request, broker, rights) {
+    const isConsumer = followerIdOf(context, request) === CONSUMER;
+    if (!isConsumer && !rights.allows('ClusterAction Cluster')) return refusedFollower(request);
+    const mayRead = isConsumer ? rights.filter('Read Topic') : undefined;
+    if (!isConsumer || !hasOldFormat(context.apiVersion)) return serve(context, request, broker, mayRead);
+    return behindUnreadable(request, broker, mayRead).then(moved => serve(context, moved, broker, mayRead));
+  },
+  failure(request, errorCode, _message, context) {
+    if (context.apiVersion >= 7) return { errorCode };
+    return {
+      responses: request.topics.map(({ topic, partitions }) => ({
+        topic,
+        partitions: partitions.map(({ partition }) => ({
+          partitionIndex: partition,
+          errorCode,
+          highWatermark: -1,
+          records: null,
+        })),
+      })),
+    };
+  },
+});
+
+type FetchAnswer = Answer<Input<typeof FetchResponse>>;
+type MayRead = ((topic: string) => boolean) | undefined;
+
+/**
+ * The answer to a client that sends a replica id without the right ClusterAction. It gets no session, and its fetch
+ * offsets do not count as a follower's. An incremental fetch is told to start a new session, which then fails.
+ */
+function refusedFollower({ sessionEpoch, topics }: FetchRequest): FetchAnswer {
+  if (sessionEpoch > INITIAL_EPOCH) return { errorCode: Errors.FETCH_SESSION_ID_NOT_FOUND };
+  return {
+    responses: topics.map(({ topic, topicId, partitions }) => ({
+      topic,
+      topicId,
+      partitions: partitions.map(({ partition }) => ({
+        partitionIndex: partition,
+        errorCode: Errors.TOPIC_AUTHORIZATION_FAILED,
+        highWatermark: -1,
+        records: [],
+      })),
+    })),
+  };
+}
+
+function serve(
+  context: RequestContext,
+  request: FetchRequest,
+  broker: BrokerServices,
+  mayRead: MayRead,
+): FetchAnswer | Promise<FetchAnswer> {
+  const session = openSession(context, request, broker);
+  if (session.errorCode !== Errors.NONE) return { errorCode: session.errorCode };
+  const params = paramsOf(context, request, broker, mayRead);
+  return new Promise(resolve => {
+    const cancel = broker.replicaManager.fetch(params, session, reads => {
+      const throttleTimeMs = throttleOf(context, params, session, reads, broker);
+      if (throttleTimeMs > 0) {
+        reads.forEach(releaseRead);
+        resolve({ throttleTimeMs, sessionId: session.withhold() });
+        return;
+      }
+      const { sessionId, included } = session.finish(reads);
+      const answers = included.map(read => answerOf(context, read));
+      if (hasOldFormat(context.apiVersion))
+        broker.replicaManager.traffic.fetchConversions += answers.filter(
+          ({ records }) => records.length > 0,
+        ).length;
+      context.onSent?.(() => reads.forEach(releaseRead));
+      resolve(responseOf(context, sessionId, answers, broker));
+    });
+    if (cancel !== undefined) {
+      context.onClose(() => {
+        cancel();
+        resolve(undefined);
+      });
+    }
+  });
+}
+
+function openSession(context: RequestContext, request: FetchRequest, broker: BrokerServices): FetchContext {
+  const { topics } = broker.metadata();
+  const partitions: RequestedPartition[] = [];
+  for (const { topic, topicId, partitions: wanted } of request.topics) {
+    for (const {
+      partition,
+      currentLeaderEpoch,
+      fetchOffset,
+      lastFetchedEpoch,
+      logStartOffset,
+      partitionMaxBytes,
+    } of wanted) {
+      const maxBytes = partitionMaxBytes;
+      partitions.push({
+        topic,
+        topicId,
+        partition,
+        currentLeaderEpoch,
+        fetchOffset,
+        lastFetchedEpoch,
+        logStartOffset,
+        maxBytes,
+      });
+    }
+  }
+  const hasSessions = context.apiVersion >= 7;
+  return broker.replicaManager.fetchSessions.open(
+    {
+      sessionId: hasSessions ? request.sessionId : NO_SESSION,
+      sessionEpoch: hasSessions ? request.sessionEpoch : FINAL_EPOCH,
+      usesTopicIds: context.apiVersion >= FIRST_VERSION_OF_TOPIC_IDS,
+      replicaId: followerIdOf(context, request),
+      partitions,
+      forgotten: request.forgottenTopicsData.flatMap(({ topic, topicId, partitions: indexes }) =>
+        indexes.map(partition => ({ topic, topicId, partition })),
+      ),
+    },
+    { nameOf: id => topics.topicById(id)?.name },
+  );
+}
+
+function replicaIdOf({ apiVersion }: RequestContext, request: FetchRequest): number {
+  return apiVersion >= FIRST_VERSION_OF_REPLICA_STATE ? request.replicaState.replicaId : request.replicaId;
+}
+
+/** The id of the fetching replica, or {@link CONSUMER} for a client. */
+function followerIdOf(context: RequestContext, request: FetchRequest): number {
+  return Math.max(CONSUMER, replicaIdOf(context, request));
+}
+
+function paramsOf(
+  context: RequestContext,
+  request: FetchRequest,
+  broker: BrokerServices,
+  mayRead: MayRead,
+): FetchParams {
+  const replicaId = followerIdOf(context, request);
+  const maxBytes = Math.min(
+    request.maxBytes,
+    broker.config.int('fetch.max.bytes'),
+    // A response larger than the client's quota would be throttled on every attempt.
+    replicaId === CONSUMER ? Math.floor(broker.quotas.fetch.maxValueInWindow(context)) : request.maxBytes,
+  );
+  const isDebugging = replicaIdOf(context, request) === DEBUGGING_CONSUMER;
+  const canMove = isDebugging || context.apiVersion >= FIRST_VERSION_OF_RACKS;
+  return {
+    mayRead,
+    replicaId,
+    sendsFiles: context.sendsFiles === true && !hasOldFormat(context.apiVersion),
+    ignoresHighWatermark: replicaId !== CONSUMER && !broker.replicaManager.selectsByRack,
+    replicaEpoch:
+      context.apiVersion >= FIRST_VERSION_OF_REPLICA_STATE ? request.replicaState.replicaEpoch : -1,
+    clientRack: canMove ? request.rackId : undefined,
+    maxWaitMs: request.maxWaitMs,
+    minBytes: Math.min(request.minBytes, maxBytes),
+    maxBytes,
+    isolation: isDebugging
+      ? 'logEnd'
+      : request.isolationLevel === READ_COMMITTED
+        ? 'txnCommitted'
+        : 'highWatermark',
+  };
+}
+
+/**
+ * The throttle time in ms for which a consumer must wait instead of getting the records; 0 if it gets them. Withheld
+ * records do not count against the quota. Replication has its own quotas.
+ */
+function throttleOf(
+  context: RequestContext,
+  params: FetchParams,
+  session: FetchContext,
+  reads: readonly TargetRead[],
+  broker: BrokerServices,
+): number {
+  const quota = broker.quotas.fetch;
+  if (!quota.isEnabled || params.replicaId !== CONSUMER) return 0;
+  const size = sizeOf(context, session, reads, broker);
+  const throttleMs = quota.recordAndGetThrottleMs(context, size);
+  if (throttleMs > 0) quota.record(context, -size);
+  return throttleMs;
+}
+
+/**
+ * The response size in bytes before any conversion, as Apache Kafka counts it: the length prefix plus the body. The
+ * body is encoded without the records to measure it.
+ */
+function sizeOf(
+  context: RequestContext,
+  session: FetchContext,
+  reads: readonly TargetRead[],
+  broker: BrokerServices,
+): number {
+  const told = reads.filter(({ target, result }) => session.isFull || target.isNews(result));
+  const answers = told.map(({ target, result }) => {
+    return { wanted: target.wanted, result, errorCode: result.errorCode, records: [] };
+  });
+  const writer = new ByteWriter();
+  codecOf(FetchResponse, context.apiVersion).encode(writer, responseOf(context, NO_SESSION, answers, broker));
+  const isFlexible = inVersions(FetchResponse.flexible, context.apiVersion);
+  const ofRecords = told.map(({ result }) => {
+    const sizeInBytes = result.data?.sizeInBytes ?? 0;
+    // The encoded body already includes one byte for the length of the empty records field.
+    return sizeInBytes + (isFlexible ? uvarintBytes(sizeInBytes + 1) - 1 : 0);
+  });
+  return ofRecords.reduce((size, bytes) => size + bytes, LENGTH_BYTES + writer.size);
+}
+
+/** Returns the size of an unsigned varint, bytes. */
+function uvarintBytes(value: number): number {
+  let bytes = 1;
+  for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes++;
+  return bytes;
+}
+
+/** The records of one partition, in the format of the request's version. None has to be loaded any more. */
+function answerOf(context: RequestContext, { target, result }: TargetRead): PartitionAnswer {
+  const { wanted } = target;
+  const inFile = result.data?.inFile;
+  if (inFile !== undefined) return { wanted, result, errorCode: result.errorCode, records: [inFile] };
+  try {
+    const records = (result.data?.slices ?? []).map(slice => slice.load() as Buffer);
+    const inFormat = inVersion(context.apiVersion, records, wanted);
+    return { wanted, result, errorCode: result.errorCode, records: inFormat };
+  } catch (error) {
+    return unreadable(wanted, result, error);
+  }
+}
+
+function unreadable(wanted: FetchPartition, result: FetchPartitionResult, error: unknown): PartitionAnswer {
+  const errorCode = error instanceof MalformedError ? Errors.CORRUPT_MESSAGE : errorCodeOf(error);
+  return { wanted, result, errorCode, records: [] };
+}
+
+function responseOf(
+  context: RequestContext,
+  sessionId: number,
+  answers: readonly PartitionAnswer[],
+  broker: BrokerServices,
+): Input<typeof FetchResponse> {
+  type Topic = { topic: string; topicId: string; partitions: ReturnType<typeof partitionOf>[] };
+  const responses: Topic[] = [];
+  let current: Topic | undefined;
+  for (const answer of answers) {
+    const { topic, topicId } = answer.wanted;
+    if (current === undefined || current.topicId !== topicId || current.topic !== (topic ?? '')) {
+      current = { topic: topic ?? '', topicId, partitions: [] };
+      responses.push(current);
+    }
+    current.partitions.push(partitionOf(context, answer, broker));
+  }
+  return { sessionId, responses };
+}
+
+function partitionOf(context: RequestContext, answer: PartitionAnswer, broker: BrokerServices) {
+  const { wanted, result, errorCode, records } = answer;
+  // Like Kafka: an empty list if no log was read, null if aborted transactions were not requested.
+  const isWithoutLog = WITHOUT_LOG.has(errorCode);
+  const partition = {
+    partitionIndex: wanted.partition,
+    errorCode,
+    highWatermark: result.highWatermark,
+    lastStableOffset: result.lastStableOffset,
+    logStartOffset: result.logStartOffset,
+    abortedTransactions: result.abortedTransactions ?? (isWithoutLog ? [] : null),
+    preferredReadReplica: result.preferredReadReplica,
+    records,
+  };
+  if (result.divergingEpoch !== undefined) return { divergingEpoch: result.divergingEpoch, ...partition };
+  const isMoved = errorCode === Errors.NOT_LEADER_OR_FOLLOWER || errorCode === Errors.FENCED_LEADER_EPOCH;
+  if (!isMoved || context.apiVersion < FIRST_VERSION_OF_CURRENT_LEADER) return partition;
+  const registration = broker.metadata().topics.partition(wanted.topic ?? '', wanted.partition);
+  return { ...partition, currentLeader: leaderIdAndEpoch(registration) };
+}

@@ -1,0 +1,200 @@
+import type { LeaderEpoch, Offset, Timestamp } from '../../../common/base/int64.ts';
+import type { FetchIsolation } from '../../log/read/fetch-data-info.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
+import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../../common/protocol/messages/02-list-offsets.ts';
+import type { Partition } from '../../replication/partition/partition.ts';
+import type { BrokerServices } from '../broker-services.ts';
+import { defineHandler } from './handler.ts';
+import type { RequestContext } from '../network/request-context.ts';
+import { awaitRemoteLookup } from './02-list-offsets-in-tier.ts';
+
+const CONSUMER = -1;
+/** The replica id of tools that compare replicas. */
+const DEBUGGING_CONSUMER = -2;
+const LATEST = -1;
+const MAX_TIMESTAMP = -3;
+const FIRST_VERSION_OF_LEADER_EPOCHS = 4;
+const FIRST_VERSION_OF_OFFSET_NOT_AVAILABLE = 5;
+/** The first version of ListOffsets that knows each special timestamp. */
+const FIRST_VERSION_OF: ReadonlyMap<Timestamp, number> = new Map([
+  [LATEST, 0],
+  [-2, 0], // earliest
+  [MAX_TIMESTAMP, 7],
+  [-4, 8], // earliest on a local disk
+  [-5, 9], // latest in tiered storage
+  [-6, 11], // earliest not yet in tiered storage
+]);
+
+type RequestedPartition = ListOffsetsRequest['topics'][number]['partitions'][number];
+/** The most look-ups by time in one turn of the event loop. Each may take 0.2 ms. */
+const LOOKUPS_PER_TURN = 16;
+
+interface ListedOffset {
+  readonly errorCode: number;
+  readonly timestamp: Timestamp;
+  readonly offset: Offset;
+  readonly leaderEpoch: LeaderEpoch;
+  readonly oldStyleOffsets: Offset[];
+}
+
+interface ListedPartition extends ListedOffset {
+  readonly partitionIndex: number;
+}
+
+const NONE: ListedOffset = { errorCode: 0, timestamp: -1, offset: -1, leaderEpoch: -1, oldStyleOffsets: [] };
+
+/**
+ * ListOffsets, v0 to v11.
+ *
+ * - v0: the starts of segments before a timestamp. v1: one offset by timestamp. v2: isolation levels.
+ * - v4: leader epochs. v6: flexible. v7: the largest timestamp. v8: earliest local. v9: latest tiered. v10: a timeout.
+ * - v11: earliest not yet in tiered storage.
+ */
+export const listOffsetsHandler = defineHandler({
+  request: ListOffsetsRequest,
+  response: ListOffsetsResponse,
+  authorize: ['Describe Topic'],
+  async handle(context, request, broker, rights) {
+    const mayDescribe = rights.filter('Describe Topic');
+    const seen = new Set<string>();
+    const duplicates = new Set<string>();
+    for (const { name, partitions } of request.topics) {
+      for (const { partitionIndex } of partitions) {
+        const key = `${name}-${partitionIndex}`;
+        (seen.has(key) ? duplicates : seen).add(key);
+      }
+    }
+    const topics: { name: string; partitions: ListedPartition[] }[] = [];
+    const inTier: Promise<void>[] = [];
+    let lookups = 0;
+    for (const { name, partitions } of request.topics) {
+      if (mayDescribe?.(name) === false) {
+        topics.push({ name, partitions: partitions.map(forbidden) });
+        continue;
+      }
+      const listed: ListedPartition[] = [];
+      for (const wanted of partitions) {
+        const { partitionIndex, timestamp } = wanted;
+        if (duplicates.has(`${name}-${partitionIndex}`)) {
+          listed.push({ ...NONE, partitionIndex, errorCode: Errors.INVALID_REQUEST });
+          continue;
+        }
+        if (readsRecords(timestamp) && ++lookups % LOOKUPS_PER_TURN === 0)
+          await broker.runtime.turns.answers.next();
+        const found = listOne(context, request, name, wanted, broker);
+        if (!readsTier(timestamp, broker.replicaManager.partition(name, partitionIndex)?.log)) {
+          listed.push({ partitionIndex, ...(await found) });
+          continue;
+        }
+        // The look-ups in the tier run side by side, so that their timeouts do not add up.
+        const slot = listed.push({ ...NONE, partitionIndex }) - 1;
+        inTier.push(
+          found.then(offset => {
+            listed[slot] = { partitionIndex, ...offset };
+          }),
+        );
+      }
+      topics.push({ name, partitions: listed });
+    }
+    if (inTier.length > 0) await Promise.all(inTier);
+    return { topics };
+  },
+  failure: (request, errorCode) => ({
+    topics: request.topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
+    })),
+  }),
+});
+
+function forbidden({ partitionIndex }: RequestedPartition): ListedPartition {
+  return { ...NONE, partitionIndex, errorCode: Errors.TOPIC_AUTHORIZATION_FAILED };
+}
+
+/** Whether records must be read to find the offset. */
+function readsRecords(timestamp: Timestamp): boolean {
+  return timestamp >= 0 || timestamp === MAX_TIMESTAMP;
+}
+
+function readsTier(timestamp: Timestamp, log: UnifiedLog | undefined): boolean {
+  return readsRecords(timestamp) && log?.isTiered === true;
+}
+
+/** A follower, or a tool that compares replicas, asks for the end of the log itself. */
+function isolationOf({ replicaId, isolationLevel }: ListOffsetsRequest): FetchIsolation {
+  if (replicaId !== CONSUMER) return 'logEnd';
+  return isolationLevel === 1 ? 'txnCommitted' : 'highWatermark';
+}
+
+async function listOne(
+  context: RequestContext,
+  request: ListOffsetsRequest,
+  topic: string,
+  wanted: RequestedPartition,
+  broker: BrokerServices,
+): Promise<ListedOffset> {
+  try {
+    const { timestamp } = wanted;
+    const isolation = isolationOf(request);
+    if (timestamp < 0 && context.apiVersion < (FIRST_VERSION_OF.get(timestamp) ?? Number.POSITIVE_INFINITY)) {
+      throw new KafkaError(
+        Errors.UNSUPPORTED_VERSION,
+        `version ${context.apiVersion} has no timestamp ${timestamp}`,
+      );
+    }
+    const partition = broker.replicaManager.partitionOrThrow({ topic, partition: wanted.partitionIndex });
+    const log =
+      request.replicaId === DEBUGGING_CONSUMER
+        ? partition.anyLog()
+        : partition.leaderLog(wanted.currentLeaderEpoch);
+    partition.checkLeaderEpoch(wanted.currentLeaderEpoch);
+    if (context.apiVersion === 0) {
+      return { ...NONE, oldStyleOffsets: segmentStarts(log, timestamp, wanted.maxNumOffsets) };
+    }
+    if (timestamp === LATEST && isolation !== 'logEnd') checkOffsetsAreKnown(context, partition, log);
+    let lookup = log.fetchOffsetByTimestamp(timestamp, isolation);
+    if (readsTier(timestamp, log)) {
+      const timeoutMs =
+        request.timeoutMs > 0
+          ? request.timeoutMs
+          : broker.config.long('remote.list.offsets.request.timeout.ms');
+      lookup = awaitRemoteLookup(lookup, partition, broker.runtime.timers, timeoutMs);
+    }
+    const found = await lookup;
+    if (found === undefined) {
+      if (isolation !== 'logEnd') checkOffsetsAreKnown(context, partition, log);
+      return NONE;
+    }
+    const leaderEpoch = context.apiVersion >= FIRST_VERSION_OF_LEADER_EPOCHS ? found.leaderEpoch : -1;
+    return { ...NONE, timestamp: found.timestamp, offset: found.offset, leaderEpoch };
+  } catch (error) {
+    return { ...NONE, errorCode: errorCodeOf(error) };
+  }
+}
+
+/**
+ * A new leader does not know how far its predecessor had committed until its high watermark reaches the start of its
+ * epoch. Before that it could return a lower end offset than clients have already seen (KIP-207).
+ */
+function checkOffsetsAreKnown(context: RequestContext, partition: Partition, log: UnifiedLog): void {
+  const start = partition.leaderEpochStartOffset;
+  if (start === undefined || start <= log.highWatermark) return;
+  throw new KafkaError(
+    context.apiVersion >= FIRST_VERSION_OF_OFFSET_NOT_AVAILABLE
+      ? Errors.OFFSET_NOT_AVAILABLE
+      : Errors.LEADER_NOT_AVAILABLE,
+    'the leader is new and does not know yet what is committed',
+  );
+}
+
+/** The answer of v0: the start offsets of segments, newest first. The high watermark replaces offsets above it. */
+function segmentStarts(log: UnifiedLog, timestamp: Timestamp, maxCount: number): Offset[] {
+  const { highWatermark } = log;
+  const offsets = log.legacyFetchOffsetsBefore(timestamp, maxCount);
+  if (!offsets.some(offset => offset > highWatermark)) return offsets;
+  return [highWatermark, ...offsets.filter(offset => offset < highWatermark)];
+}

@@ -1,0 +1,169 @@
+import { type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
+import type { ClusterImage } from '../../metadata/image/cluster-image.ts';
+import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
+import { isInternalTopic, topicNameProblem } from '../../metadata/topic-name.ts';
+import type { TopicImage } from '../../metadata/image/topics-image.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
+import type { Input } from '../../../common/protocol/schema.ts';
+import type { BrokerServices } from '../broker-services.ts';
+import { defineHandler } from './handler.ts';
+import type { RequestContext } from '../network/request-context.ts';
+import { endpointForClient, PartitionDescriber } from './partition-metadata.ts';
+import type { Rights } from './rights.ts';
+
+type MetadataRights = Rights<'Describe Topic' | 'Create Topic' | 'Create Cluster' | 'Describe Cluster'>;
+type TopicResponse = NonNullable<Input<typeof MetadataResponse>['topics']>[number];
+
+/**
+ * Metadata, 0 to 13. v0 an empty list asks for all topics, and unreachable replicas are left out; v1 null asks for all
+ * topics; v4 whether topics may be created; v8 authorized operations; v10 topic ids in the response; v12 topic ids in
+ * the request; v13 a top-level error.
+ */
+export const metadata = defineHandler({
+  request: MetadataRequest,
+  response: MetadataResponse,
+  authorize: ['Describe Topic', 'Create Topic', 'Create Cluster', 'Describe Cluster'],
+  handle(context, request, broker, rights) {
+    const { apiVersion } = context;
+    checkTopics(request, apiVersion);
+    const image = broker.metadata();
+    const brokers = reachableBrokers(image.cluster, context, broker);
+    return {
+      brokers,
+      clusterId: broker.clusterId,
+      // Brokers forward requests for the controller, so the answer may name any of them as the controller.
+      controllerId: brokers.length === 0 ? -1 : brokers[broker.runtime.random.below(brokers.length)]!.nodeId,
+      topics: topicsOf(context, request, broker, image, rights),
+      ...(request.includeClusterAuthorizedOperations
+        ? { clusterAuthorizedOperations: clusterOperations(rights) }
+        : {}),
+    };
+  },
+  failure: (request, errorCode, _message, { apiVersion }) => ({
+    topics: (request.topics ?? []).map(({ name, topicId }) => ({
+      errorCode,
+      name: name ?? (apiVersion >= 12 ? null : ''),
+      topicId,
+    })),
+    errorCode,
+  }),
+});
+
+/** Versions 10 and 11 have a field for topic ids, which brokers support only from version 12 on. */
+function checkTopics({ topics }: MetadataRequest, apiVersion: number): void {
+  if (topics === null || apiVersion >= 12) return;
+  for (const { name, topicId } of topics) {
+    if (name === null || topicId !== ZERO_UUID) {
+      throw new KafkaError(
+        Errors.INVALID_REQUEST,
+        `version ${apiVersion} names topics, by id they come with version 12`,
+      );
+    }
+  }
+}
+
+function reachableBrokers(cluster: ClusterImage, context: RequestContext, services: BrokerServices) {
+  const nodes = [];
+  for (const broker of cluster.brokers.values()) {
+    const endpoint = endpointForClient(services, context, broker);
+    if (endpoint === undefined) continue;
+    nodes.push({ nodeId: broker.id, host: endpoint.host, port: endpoint.port, rack: broker.rack });
+  }
+  return nodes.sort((a, b) => a.nodeId - b.nodeId);
+}
+
+function topicsOf(
+  context: RequestContext,
+  request: MetadataRequest,
+  broker: BrokerServices,
+  image: MetadataImage,
+  rights: MetadataRights,
+): TopicResponse[] {
+  const { apiVersion, listenerName } = context;
+  const describer = new PartitionDescriber(image.cluster, listenerName, {
+    leaveOutUnreachable: apiVersion === 0,
+    tellMissingListener: apiVersion >= 6,
+  });
+  const describe = (topic: TopicImage): TopicResponse =>
+    withOperations(rights, request, describeTopic(topic, describer));
+  const wanted = request.topics;
+  const answers: TopicResponse[] = [];
+  if (wanted === null || (apiVersion === 0 && wanted.length === 0)) {
+    for (const topic of image.topics.topics()) {
+      if (rights.allowsQuietly('Describe Topic', topic.name)) answers.push(describe(topic));
+    }
+    return answers;
+  }
+
+  const ids = new Set<Uuid>();
+  for (const { topicId } of wanted) if (topicId !== ZERO_UUID) ids.add(topicId);
+  if (ids.size > 0) {
+    for (const topicId of ids) {
+      const topic = image.topics.topicById(topicId);
+      if (topic === undefined) answers.push({ errorCode: Errors.UNKNOWN_TOPIC_ID, name: null, topicId });
+      else if (rights.allows('Describe Topic', topic.name)) answers.push(describe(topic));
+      else answers.push({ errorCode: Errors.TOPIC_AUTHORIZATION_FAILED, name: null, topicId });
+    }
+    return answers;
+  }
+
+  const mayCreate = request.allowAutoTopicCreation && broker.config.boolean('auto.create.topics.enable');
+  const missing: string[] = [];
+  // Names are null only in entries with a topic id.
+  const names = new Set(wanted.map(topic => topic.name).filter(name => name !== null));
+  for (const name of names) {
+    if (!rights.allows('Describe Topic', name)) {
+      // The answer does not reveal whether the topic exists.
+      answers.push({ ...failed(name, Errors.TOPIC_AUTHORIZATION_FAILED), isInternal: false });
+      continue;
+    }
+    const topic = image.topics.topic(name);
+    if (topic !== undefined) answers.push(describe(topic));
+    else missing.push(name);
+  }
+  const created: string[] = [];
+  for (const name of missing) {
+    if (mayCreate && !rights.allowsQuietly('Create Cluster', name) && !rights.allows('Create Topic', name)) {
+      answers.push(failed(name, Errors.TOPIC_AUTHORIZATION_FAILED));
+      continue;
+    }
+    const isValid = topicNameProblem(name) === undefined;
+    const errorCode = isValid ? Errors.UNKNOWN_TOPIC_OR_PARTITION : Errors.INVALID_TOPIC_EXCEPTION;
+    answers.push(withOperations(rights, request, failed(name, errorCode)));
+    if (isValid) created.push(name);
+  }
+  if (mayCreate && created.length > 0) broker.autoCreateTopics(created, context);
+  return answers;
+}
+
+function clusterOperations(rights: MetadataRights): number {
+  return rights.allows('Describe Cluster') ? rights.operationsOn('Cluster') : 0;
+}
+
+function withOperations(
+  rights: MetadataRights,
+  { includeTopicAuthorizedOperations }: MetadataRequest,
+  topic: TopicResponse,
+): TopicResponse {
+  if (!includeTopicAuthorizedOperations) return topic;
+  return { ...topic, topicAuthorizedOperations: rights.operationsOn('Topic', topic.name!) };
+}
+
+function describeTopic(topic: TopicImage, describer: PartitionDescriber): TopicResponse {
+  return {
+    errorCode: Errors.NONE,
+    name: topic.name,
+    topicId: topic.id,
+    isInternal: isInternalTopic(topic.name),
+    partitions: topic.partitions.map((partition, partitionIndex) => ({
+      partitionIndex,
+      ...describer.describe(partition),
+    })),
+  };
+}
+
+/** The answer for a topic that cannot be described. Clients retry if the topic is being created. */
+function failed(name: string, errorCode: number): TopicResponse {
+  return { errorCode, name, topicId: ZERO_UUID, isInternal: isInternalTopic(name) };
+}

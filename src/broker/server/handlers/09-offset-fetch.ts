@@ -1,0 +1,148 @@
+import { ZERO_UUID } from '../../../common/base/uuid.ts';
+import type {
+  OffsetFetchGroup,
+  OffsetFetchGroupAnswer,
+} from '../../coordinator/group/offsets/offset-manager.ts';
+import { errorCodeOf, Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../../common/protocol/messages/09-offset-fetch.ts';
+import type { Input } from '../../../common/protocol/schema.ts';
+import type { BrokerServices } from '../broker-services.ts';
+import { defineHandler } from './handler.ts';
+import type { Rights } from './rights.ts';
+
+type Answer = Input<typeof OffsetFetchResponse>;
+
+/** The first version with an error code for the group. */
+const TOP_LEVEL_ERROR_MIN_VERSION = 2;
+/** The first version that can ask for several groups. */
+const GROUPS_MIN_VERSION = 8;
+/** The first version with topic ids in place of names. */
+const TOPIC_ID_MIN_VERSION = 10;
+const INVALID_OFFSET = -1;
+
+/**
+ * OffsetFetch, v0 to v10.
+ *
+ * - v0: offsets that went to ZooKeeper: refused, as by Apache Kafka 3.9 with KRaft.
+ * - v2: null topics ask for all, an error code for the group. v3: throttle time. v5: leader epochs. v6: flexible.
+ * - v7: stable offsets only, on demand. v8: several groups. v9: members of consumer groups (KIP-848).
+ * - v10: topics by id.
+ */
+export const offsetFetch = defineHandler({
+  request: OffsetFetchRequest,
+  response: OffsetFetchResponse,
+  authorize: ['Describe Group', 'Describe Topic'],
+  handle({ apiVersion }, request, broker, rights) {
+    if (apiVersion === 0) {
+      throw new KafkaError(Errors.UNSUPPORTED_VERSION, 'offsets of version 0 were kept in ZooKeeper');
+    }
+    const fetches = groupsOf(request, apiVersion).map(group =>
+      fetchGroup(group, request.requireStable, apiVersion, broker, rights),
+    );
+    return Promise.all(fetches).then(groups =>
+      apiVersion >= GROUPS_MIN_VERSION ? { groups } : singleAnswer(groups[0]!, request, apiVersion),
+    );
+  },
+  failure(request, errorCode, _message, { apiVersion }): Answer {
+    const groups = groupsOf(request, apiVersion).map(({ groupId }) => ({ groupId, errorCode }));
+    return apiVersion >= GROUPS_MIN_VERSION ? { groups } : singleAnswer(groups[0]!, request, apiVersion);
+  },
+});
+
+function groupsOf(request: OffsetFetchRequest, apiVersion: number): OffsetFetchGroup[] {
+  if (apiVersion >= GROUPS_MIN_VERSION) return request.groups;
+  const topics = request.topics?.map(topic => ({ ...topic, topicId: ZERO_UUID })) ?? null;
+  return [{ groupId: request.groupId, memberId: null, memberEpoch: -1, topics }];
+}
+
+/** Never rejects. An error is returned in the answer for the group. */
+async function fetchGroup(
+  group: OffsetFetchGroup,
+  requireStable: boolean,
+  apiVersion: number,
+  broker: BrokerServices,
+  rights: Rights<'Describe Group' | 'Describe Topic'>,
+): Promise<OffsetFetchGroupAnswer> {
+  const { groupId, topics } = group;
+  const byId = apiVersion >= TOPIC_ID_MIN_VERSION;
+  try {
+    rights.require('Describe Group', groupId);
+    const mayDescribe = rights.filter('Describe Topic');
+    if (topics !== null) {
+      return byId || mayDescribe !== undefined
+        ? await fetchSome(group, topics, requireStable, broker, byId, mayDescribe)
+        : await broker.groupCoordinator.fetchOffsets(group, requireStable);
+    }
+    const topicIdOf = byId ? (name: string) => broker.metadata().topics.topic(name)?.id : undefined;
+    const all = await broker.groupCoordinator.fetchOffsets({ ...group, topicIdOf }, requireStable);
+    const visible = all.topics?.filter(({ name }) => rights.allowsQuietly('Describe Topic', name)) ?? [];
+    return { ...all, topics: visible };
+  } catch (error) {
+    return { groupId, errorCode: errorCodeOf(error) };
+  }
+}
+
+/** Asks the coordinator only for topics that exist (if named by id) and that the client may describe. */
+async function fetchSome(
+  group: OffsetFetchGroup,
+  topics: NonNullable<OffsetFetchGroup['topics']>,
+  requireStable: boolean,
+  broker: BrokerServices,
+  byId: boolean,
+  mayDescribe: ((topic: string) => boolean) | undefined,
+): Promise<OffsetFetchGroupAnswer> {
+  const image = broker.metadata();
+  const resolved = topics.map(topic => {
+    const name = byId ? image.topics.topicById(topic.topicId)?.name : topic.name;
+    let refusal: number | undefined;
+    if (name === undefined) refusal = Errors.UNKNOWN_TOPIC_ID;
+    else if (mayDescribe?.(name) === false) refusal = Errors.TOPIC_AUTHORIZATION_FAILED;
+    return { topic: { ...topic, name: name ?? '' }, refusal };
+  });
+  const asked = resolved.filter(({ refusal }) => refusal === undefined).map(({ topic }) => topic);
+  const answer = await broker.groupCoordinator.fetchOffsets({ ...group, topics: asked }, requireStable);
+  let next = 0;
+  return {
+    ...answer,
+    topics: resolved.map(({ topic: { topicId, partitionIndexes }, refusal }, index) =>
+      refusal === undefined
+        ? answer.topics![next++]!
+        : {
+            name: topics[index]!.name,
+            topicId,
+            partitions: partitionIndexes.map(partition => failedPartition(partition, refusal)),
+          },
+    ),
+  };
+}
+
+/** The answer for versions before v8, which ask for one group. */
+function singleAnswer(
+  group: OffsetFetchGroupAnswer,
+  request: OffsetFetchRequest,
+  apiVersion: number,
+): Answer {
+  const errorCode = group.errorCode ?? Errors.NONE;
+  if (errorCode === Errors.NONE)
+    return { topics: (group.topics ?? []).map(({ name, partitions }) => ({ name, partitions })) };
+  if (apiVersion >= TOP_LEVEL_ERROR_MIN_VERSION) return { errorCode };
+  return {
+    topics: (request.topics ?? []).map(({ name, partitionIndexes }) => ({
+      name,
+      partitions: partitionIndexes.map(index => failedPartition(index, errorCode)),
+    })),
+  };
+}
+
+function failedPartition(partitionIndex: number, errorCode: number) {
+  return {
+    partitionIndex,
+    committedOffset: INVALID_OFFSET,
+    committedLeaderEpoch: -1,
+    metadata: '',
+    errorCode,
+  };
+}

@@ -1,0 +1,16 @@
+import { ListGroupsRequest, ListGroupsResponse } from '../../../common/protocol/messages/16-list-groups.ts';
+import { defineHandler } from './handler.ts';
+
+/** ListGroups, v0 to v5. v1 adds the throttle time, v3 is flexible, v4 has states and a filter by them, v5 types. */
+export const listGroups = defineHandler({
+  request: ListGroupsRequest,
+  response: ListGroupsResponse,
+  authorize: ['Describe Cluster', 'Describe Group'],
+  async handle(_context, request, broker, rights) {
+    await broker.groupCoordinator.confirmAll();
+    const answer = broker.groupCoordinator.listGroups(request.statesFilter, request.typesFilter);
+    if (rights.allowsQuietly('Describe Cluster')) return answer;
+    const groups = answer.groups?.filter(({ groupId }) => rights.allowsQuietly('Describe Group', groupId));
+    return { ...answer, groups: groups ?? [] };
+  },
+});

@@ -1,0 +1,47 @@
+import { filterProblem } from '../../controller/access/acl-control-manager.ts';
+import type { AccessControlEntry } from '../../metadata/image/acls-image.ts';
+import { Errors } from '../../../common/protocol/errors.ts';
+import {
+  DescribeAclsRequest,
+  DescribeAclsResponse,
+} from '../../../common/protocol/messages/29-describe-acls.ts';
+import { matchesAcl } from '../../../common/security/acl/acl-filter.ts';
+import { checkAuthorizer } from './check-authorizer.ts';
+import { defineNodeHandler } from './handler.ts';
+
+/**
+ * DescribeAcls, 0 to 3: the ACLs that match a filter, by resource. v0 knows literal ones only; v1 prefixed ones; v2 is
+ * flexible; v3 has resources of type USER.
+ */
+export const describeAcls = defineNodeHandler({
+  request: DescribeAclsRequest,
+  response: DescribeAclsResponse,
+  authorize: ['Describe Cluster'],
+  handle(_context, filter, node) {
+    checkAuthorizer(node);
+    const problem = filterProblem(filter);
+    if (problem !== undefined) throw problem;
+    const resources = new Map<string, AccessControlEntry[]>();
+    for (const acl of node.metadata().acls.acls.values()) {
+      if (!matchesAcl(filter, acl)) continue;
+      const key = `${acl.resourceType}:${acl.patternType}:${acl.resourceName}`;
+      const ofResource = resources.get(key);
+      if (ofResource === undefined) resources.set(key, [acl]);
+      else ofResource.push(acl);
+    }
+    return {
+      errorCode: Errors.NONE,
+      resources: Array.from(resources.values(), acls => {
+        const { resourceType, resourceName, patternType } = acls[0]!;
+        return {
+          resourceType,
+          resourceName,
+          patternType,
+          acls: acls.map(({ principal, host, operation, permissionType }) => {
+            return { principal, host, operation, permissionType };
+          }),
+        };
+      }),
+    };
+  },
+});

@@ -1,0 +1,18 @@
+import {
+  EndQuorumEpochRequest,
+  EndQuorumEpochResponse,
+} from '../../../common/protocol/messages/54-end-quorum-epoch.ts';
+import { defineControllerHandler } from './handler.ts';
+
+/**
+ * EndQuorumEpoch, 0 and 1: the leader resigns and names its preferred successors. v1 adds their directory ids and the
+ * leader's endpoints (KIP-853).
+ */
+export const endQuorumEpoch = defineControllerHandler({
+  request: EndQuorumEpochRequest,
+  response: EndQuorumEpochResponse,
+  authorize: ['ClusterAction Cluster'],
+  handle(context, request, { raft }) {
+    return raft.handleEndQuorumEpoch(request, context);
+  },
+});

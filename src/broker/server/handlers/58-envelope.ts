@@ -1,0 +1,149 @@
+import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
+import { addressText } from '../../../common/base/text/ip-address.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { EnvelopeRequest, EnvelopeResponse } from '../../../common/protocol/messages/58-envelope.ts';
+import type { ControllerServices } from '../controller-services.ts';
+import { defineControllerHandler } from './handler.ts';
+import type { Handler } from '../network/served-api.ts';
+import type { RequestContext } from '../network/request-context.ts';
+import type { HandlerTable } from '../network/handler-table.ts';
+import { deserializePrincipal, type ForwardedPrincipal } from '../kafka-principal.ts';
+import { isForAnotherController } from '../not-controller.ts';
+import {
+  apiKeyOf,
+  apiVersionOf,
+  decodeRequest,
+  encodeResponse,
+  isServedVersion,
+  UnanswerableRequestError,
+} from '../network/request-codec.ts';
+
+/**
+ * Envelope, 0 (KIP-590): a request that a broker passes on for a client, with the client's principal and address. It is
+ * served as if the client had sent it here, and its answer goes back in the envelope; a failure of the envelope itself,
+ * and NOT_CONTROLLER, are the envelope's own error codes, after which the broker may ask another controller.
+ *
+ * `forwardable` are the APIs that brokers pass on. Any other API in an envelope would run with a client's rights on a
+ * listener that clients cannot reach.
+ */
+export function envelopeHandler(forwardable: HandlerTable<ControllerServices>): Handler<ControllerServices> {
+  return defineControllerHandler({
+    request: EnvelopeRequest,
+    response: EnvelopeResponse,
+    authorize: ['ClusterAction Cluster'],
+    overlap: {
+      reason: 'a broker passes on one request of a client at a time, so these are of different clients',
+    },
+    async handle(context, { requestData, requestPrincipal, clientHostAddress }, controller) {
+      const principal = principalOf(requestPrincipal);
+      const clientAddress = clientAddressOf(clientHostAddress);
+      const handler = embeddedHandler(requestData, forwardable);
+      const { body, ...header } = decodeEmbedded(handler, requestData);
+      const embedded: RequestContext = {
+        ...header,
+        apiKey: handler.apiKey,
+        ...principal,
+        clientAddress,
+        localAddress: context.localAddress,
+        listenerName: context.listenerName,
+        listenerKind: context.listenerKind,
+        isEnveloped: true,
+        connectionId: context.connectionId,
+        receivedMs: context.receivedMs,
+        frame: requestData,
+        onClose: callback => context.onClose(callback),
+        onDisconnect: callback => context.onDisconnect(callback),
+        // The broker mutes its client by the throttle time of the answer. This connection serves other clients too.
+        throttle() {},
+      };
+      const answer = await answerOf(handler, embedded, body, controller);
+      const framed = encodeResponse(handler, header.apiVersion, header.correlationId, answer);
+      // The length field belongs to the frame and is not part of the enveloped response.
+      return { responseData: Buffer.concat(framed).subarray(4), errorCode: Errors.NONE };
+    },
+  });
+}
+
+function embeddedHandler(
+  requestData: Buffer,
+  forwardable: HandlerTable<ControllerServices>,
+): Handler<ControllerServices> {
+  let apiKey: number;
+  try {
+    apiKey = apiKeyOf(requestData);
+  } catch (error) {
+    throw unreadable(error);
+  }
+  const handler = forwardable.find(apiKey);
+  if (handler === undefined) {
+    throw new KafkaError(Errors.INVALID_REQUEST, `API key ${apiKey} is not one that brokers pass on`);
+  }
+  const apiVersion = apiVersionOf(requestData);
+  if (!isServedVersion(handler, apiVersion)) {
+    throw new KafkaError(
+      Errors.UNSUPPORTED_VERSION,
+      `version ${apiVersion} of ${handler.name} is not served by this controller`,
+    );
+  }
+  return handler;
+}
+
+function decodeEmbedded(handler: Handler<ControllerServices>, requestData: Buffer) {
+  try {
+    return decodeRequest(handler, requestData);
+  } catch (error) {
+    throw unreadable(error);
+  }
+}
+
+/** UNSUPPORTED_VERSION, as in Apache Kafka: INVALID_REQUEST is for faults of the envelope itself. */
+function unreadable(error: unknown): unknown {
+  if (!(error instanceof UnanswerableRequestError)) return error;
+  return new KafkaError(Errors.UNSUPPORTED_VERSION, `the request in the envelope: ${error.message}`);
+}
+
+function principalOf(bytes: Buffer | null): ForwardedPrincipal {
+  try {
+    if (bytes !== null) return deserializePrincipal(bytes);
+  } catch (error) {
+    if (!(error instanceof MalformedError) && !(error instanceof RangeError)) throw error;
+  }
+  throw new KafkaError(
+    Errors.PRINCIPAL_DESERIALIZATION_FAILURE,
+    'the principal in the envelope cannot be read',
+  );
+}
+
+function clientAddressOf(bytes: Buffer): string {
+  const address = addressText(bytes);
+  if (address === undefined) {
+    throw new KafkaError(Errors.INVALID_REQUEST, `an address of ${bytes.length} bytes is none`);
+  }
+  return address;
+}
+
+/** Returns the answer of the handler, or its answer for a failure. */
+async function answerOf(
+  handler: Handler<ControllerServices>,
+  context: RequestContext,
+  body: unknown,
+  controller: ControllerServices,
+): Promise<unknown> {
+  let answer: unknown;
+  try {
+    answer = await handler.handle(context, body, controller);
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error;
+    if (isForAnotherController(handler.apiKey, error)) throw notController();
+    answer = handler.failure(body, error.code, error.message, context);
+  }
+  if (answer === undefined) {
+    throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, `${handler.name} has no answer`);
+  }
+  if (isForAnotherController(handler.apiKey, answer)) throw notController();
+  return answer;
+}
+
+function notController(): KafkaError {
+  return new KafkaError(Errors.NOT_CONTROLLER, 'this node is not the active controller');
+}

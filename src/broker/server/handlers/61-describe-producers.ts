@@ -1,0 +1,92 @@
+import { topicNameProblem } from '../../metadata/topic-name.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import {
+  DescribeProducersRequest,
+  DescribeProducersResponse,
+} from '../../../common/protocol/messages/61-describe-producers.ts';
+import type { Input } from '../../../common/protocol/schema.ts';
+import type { BrokerServices } from '../broker-services.ts';
+import { defineHandler } from './handler.ts';
+import { authorizationError } from './rights.ts';
+
+type TopicResponse = NonNullable<Input<typeof DescribeProducersResponse>['topics']>[number];
+type PartitionResponse = NonNullable<TopicResponse['partitions']>[number];
+
+/**
+ * DescribeProducers, v0 (KIP-664): the producers that the log of a partition remembers, with their open transactions,
+ * so that an operator can find hanging transactions. Every replica answers, not only the leader.
+ */
+export const describeProducers = defineHandler({
+  request: DescribeProducersRequest,
+  response: DescribeProducersResponse,
+  authorize: ['Read Topic'],
+  handle({ principal }, { topics }, broker, rights) {
+    const mayRead = rights.filter('Read Topic');
+    return {
+      topics: Array.from(partitionsOf(topics), ([name, indexes]) => ({
+        name,
+        partitions: describeTopic(name, indexes, broker, topic =>
+          mayRead?.(topic) === false ? authorizationError('Read Topic', principal) : undefined,
+        ),
+      })),
+    };
+  },
+  failure: ({ topics }, errorCode, errorMessage) => ({
+    topics: Array.from(partitionsOf(topics), ([name, indexes]) => ({
+      name,
+      partitions: Array.from(indexes, partitionIndex => ({ partitionIndex, errorCode, errorMessage })),
+    })),
+  }),
+});
+
+/** Removes duplicate partitions, so that a short request cannot cause a very long answer. */
+function partitionsOf(topics: DescribeProducersRequest['topics']): Map<string, Set<number>> {
+  const partitions = new Map<string, Set<number>>();
+  for (const { name, partitionIndexes } of topics) {
+    const indexes = partitions.get(name) ?? new Set();
+    partitions.set(name, indexes);
+    for (const index of partitionIndexes) indexes.add(index);
+  }
+  return partitions;
+}
+
+function describeTopic(
+  topic: string,
+  indexes: Iterable<number>,
+  broker: BrokerServices,
+  refusalOf: (topic: string) => KafkaError | undefined,
+): PartitionResponse[] {
+  const problem = topicNameProblem(topic);
+  if (problem !== undefined) return refusals(indexes, Errors.INVALID_TOPIC_EXCEPTION, problem);
+  const refusal = refusalOf(topic);
+  if (refusal !== undefined) return refusals(indexes, refusal.code, refusal.message);
+  // As in Apache Kafka, only the errors of topics have a message.
+  if (broker.metadata().topics.topic(topic) === undefined)
+    return refusals(indexes, Errors.UNKNOWN_TOPIC_OR_PARTITION, `there is no topic '${topic}'`);
+  return Array.from(indexes, index => describe(topic, index, broker));
+}
+
+function refusals(indexes: Iterable<number>, errorCode: number, errorMessage: string): PartitionResponse[] {
+  return Array.from(indexes, partitionIndex => ({ partitionIndex, errorCode, errorMessage }));
+}
+
+function describe(topic: string, partitionIndex: number, broker: BrokerServices): PartitionResponse {
+  try {
+    const log = broker.replicaManager.partitionOrThrow({ topic, partition: partitionIndex }).anyLog();
+    return {
+      partitionIndex,
+      errorCode: Errors.NONE,
+      activeProducers: Array.from(log.activeProducers.values(), entry => ({
+        producerId: entry.producerId,
+        producerEpoch: entry.producerEpoch,
+        lastSequence: entry.lastSequence,
+        lastTimestamp: entry.lastTimestamp,
+        coordinatorEpoch: entry.coordinatorEpoch,
+        currentTxnStartOffset: entry.currentTxnFirstOffset ?? -1,
+      })),
+    };
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error;
+    return { partitionIndex, errorCode: error.code };
+  }
+}

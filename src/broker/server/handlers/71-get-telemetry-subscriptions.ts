@@ -1,0 +1,14 @@
+import {
+  GetTelemetrySubscriptionsRequest,
+  GetTelemetrySubscriptionsResponse,
+} from '../../../common/protocol/messages/71-get-telemetry-subscriptions.ts';
+import { defineHandler } from './handler.ts';
+
+/** GetTelemetrySubscriptions, v0 (KIP-714): tells a client which metrics to push, and how often. */
+export const getTelemetrySubscriptions = defineHandler({
+  request: GetTelemetrySubscriptionsRequest,
+  response: GetTelemetrySubscriptionsResponse,
+  authorize: [],
+  handle: (context, { clientInstanceId }, broker) =>
+    broker.clientTelemetry.subscriptionsOf(clientInstanceId, context),
+});

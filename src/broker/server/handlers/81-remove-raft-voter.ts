@@ -1,0 +1,15 @@
+import {
+  RemoveRaftVoterRequest,
+  RemoveRaftVoterResponse,
+} from '../../../common/protocol/messages/81-remove-raft-voter.ts';
+import { defineControllerHandler } from './handler.ts';
+
+/** RemoveRaftVoter, 0 (KIP-853). */
+export const removeRaftVoter = defineControllerHandler({
+  request: RemoveRaftVoterRequest,
+  response: RemoveRaftVoterResponse,
+  authorize: ['Alter Cluster'],
+  handle(_context, request, { membership }) {
+    return membership.removeRaftVoter(request);
+  },
+});

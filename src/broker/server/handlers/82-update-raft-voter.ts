@@ -1,0 +1,15 @@
+import {
+  UpdateRaftVoterRequest,
+  UpdateRaftVoterResponse,
+} from '../../../common/protocol/messages/82-update-raft-voter.ts';
+import { defineControllerHandler } from './handler.ts';
+
+/** UpdateRaftVoter, 0: a voter reports its endpoints and supported versions (KIP-853). */
+export const updateRaftVoter = defineControllerHandler({
+  request: UpdateRaftVoterRequest,
+  response: UpdateRaftVoterResponse,
+  authorize: ['ClusterAction Cluster'],
+  handle(_context, request, { membership }) {
+    return membership.updateRaftVoter(request);
+  },
+});

@@ -1,0 +1,21 @@
+import { SOFTWARE_NAME } from '../../../common/client/connection/client-connection.ts';
+import { failedAnswer } from '../../coordinator/share-state/share-state-apis.ts';
+import {
+  InitializeShareGroupStateRequest,
+  InitializeShareGroupStateResponse,
+} from '../../../common/protocol/messages/83-initialize-share-group-state.ts';
+import { defineHandler } from './handler.ts';
+
+/**
+ * InitializeShareGroupState, v0: creates or resets a share group's state for partitions (KIP-932).
+ *
+ * See {@link ShareCoordinator.initialize}.
+ */
+export const initializeShareGroupState = defineHandler({
+  request: InitializeShareGroupStateRequest,
+  response: InitializeShareGroupStateResponse,
+  authorize: ['ClusterAction Cluster'],
+  handle: ({ software }, request, broker) =>
+    broker.shareCoordinator.initialize(request, software?.name === SOFTWARE_NAME),
+  failure: (request, errorCode, message) => failedAnswer('initialize', request, errorCode, message),
+});

@@ -1,0 +1,29 @@
+import { Errors } from '../../../common/protocol/errors.ts';
+import {
+  AlterShareGroupOffsetsRequest,
+  AlterShareGroupOffsetsResponse,
+} from '../../../common/protocol/messages/91-alter-share-group-offsets.ts';
+import { defineHandler } from './handler.ts';
+import { requireShareGroups } from './share-groups.ts';
+
+/** AlterShareGroupOffsets, v0: sets the start offsets of an empty share group (KIP-932). */
+export const alterShareGroupOffsets = defineHandler({
+  request: AlterShareGroupOffsetsRequest,
+  response: AlterShareGroupOffsetsResponse,
+  authorize: ['Read Group', 'Read Topic'],
+  async handle(_context, request, broker, rights) {
+    requireShareGroups(broker);
+    rights.require('Read Group', request.groupId);
+    const mayRead = rights.filter('Read Topic');
+    const topics = request.topics.filter(({ topicName }) => mayRead?.(topicName) !== false);
+    const altered = await broker.groupCoordinator.shareGroups.alterOffsets({ ...request, topics });
+    const errorCode = Errors.TOPIC_AUTHORIZATION_FAILED;
+    const refused = request.topics
+      .filter(({ topicName }) => mayRead?.(topicName) === false)
+      .map(({ topicName, partitions }) => ({
+        topicName,
+        partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
+      }));
+    return { responses: [...altered, ...refused] };
+  },
+});

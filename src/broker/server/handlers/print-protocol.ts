@@ -1,0 +1,90 @@
+import { errorName } from '../../../common/protocol/errors.ts';
+import { MESSAGES } from '../../../common/protocol/messages/index.ts';
+import { lastStableVersion } from './handler.ts';
+import type { ServedApi } from '../network/served-api.ts';
+import { brokerHandlers, controllerHandlers } from './index.ts';
+
+/**
+ * `docs/reference/PROTOCOL.md`: every API of the protocol with its versions and whether this broker serves it, from the message
+ * definitions and the table of handlers.
+ */
+export function protocolDocument(
+  brokerApis: readonly ServedApi[] = brokerHandlers,
+  controllerApis: readonly ServedApi[] = controllerHandlers,
+): string {
+  const byKey = (apis: readonly ServedApi[]) => new Map(apis.map(api => [api.apiKey, api]));
+  const onBrokers = byKey(brokerApis);
+  const onControllers = byKey(controllerApis);
+  const known = new Map([...onControllers, ...onBrokers]);
+  const served = MESSAGES.filter(({ apiKey }) => isServed(known.get(apiKey)));
+  const rows = MESSAGES.map(({ apiKey, name, request }) => {
+    const handler = known.get(apiKey);
+    return [
+      String(apiKey),
+      name,
+      versions(request.minVersion, lastStableVersion(request)),
+      servedVersions(handler),
+      request.listeners.join(', '),
+      servedOn(onBrokers.get(apiKey), onControllers.get(apiKey)),
+      (handler?.authorize ?? []).join(', '),
+    ];
+  });
+  return [
+    '# The protocol',
+    '',
+    'Printed from the code by `npm run docs`; a test holds this page against it.',
+    `${served.length} of ${MESSAGES.length} APIs are served.`,
+    '',
+    'ApiVersions advertises an API in the versions that are served. An API that is *not yet* served is not advertised, and',
+    'answers UNSUPPORTED_VERSION at every version. Where *Served* has the name of an error, the API is advertised and',
+    'answers that error, as in Apache Kafka without these groups. *Defined* are the versions of Kafka 4.4 and those',
+    'that Kafka 4.0 dropped; a version that may still change is left out.',
+    '*Listeners* are the kinds of listeners that may serve the API; *Served on* are those that do so here. An API that',
+    'is *forwarded* is passed on by a broker to the active controller. *Rights* are all that some version of a request',
+    'may need, as an authorizer names them.',
+    '',
+    'Beside these, brokers serve `DescribeCauses` with the key 30000, which Apache Kafka does not have: `odradek why` reads',
+    'by it what a broker has decided of late, and why. ApiVersions names it only to clients that call themselves `odradek`,',
+    'since some others fail on a key that they do not know. It needs Describe on the topic, the group or the cluster.',
+    'Quotas, changes of the configuration and the clients that made a change need DescribeConfigs.',
+    "`DescribeTier`, with the key 30001, is listed in the same way. It tells the state of a broker's tiered storage and backup.",
+    'It needs Describe on a topic for its sizes, and Describe on the cluster for the name and the errors of the store.',
+    '',
+    'The lists of one request have at most `socket.request.max.entries` entries in all, 100,000 by default. A request with',
+    'more has no effect: its first 1,000 entries are answered INVALID_REQUEST, and the broker logs a warning. Requests that',
+    'only nodes send have no such limit. Long lists of topics, groups, ACLs, quotas and configurations are served in parts,',
+    'with other clients in between. Each part is a change of its own, and a read of more than 16 names answers a repeated',
+    'name once.',
+    '',
+    ...table(['Key', 'API', 'Defined', 'Served', 'Listeners', 'Served on', 'Rights'], rows),
+    '',
+  ].join('\n');
+}
+
+function isServed(api: ServedApi | undefined): api is ServedApi {
+  return api !== undefined && api.refusal === undefined;
+}
+
+function servedVersions(api: ServedApi | undefined): string {
+  if (api?.refusal?.isAdvertised) return errorName(api.refusal.errorCode);
+  return isServed(api) ? versions(api.minVersion, api.maxVersion) : 'not yet';
+}
+
+function servedOn(broker: ServedApi | undefined, controller: ServedApi | undefined): string {
+  const kinds = [];
+  if (isServed(broker)) kinds.push(broker.forwarded ? 'broker (forwarded)' : 'broker');
+  if (isServed(controller)) kinds.push('controller');
+  return kinds.join(', ');
+}
+
+function versions(min: number, max: number): string {
+  return min === max ? String(min) : `${min}-${max}`;
+}
+
+/** A Markdown table with columns that line up. */
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string[] {
+  const widths = head.map((title, column) => Math.max(title.length, ...rows.map(row => row[column]!.length)));
+  const line = (cells: readonly string[]): string =>
+    `| ${cells.map((cell, column) => cell.padEnd(widths[column]!)).join(' | ')} |`;
+  return [line(head), `|${widths.map(width => '-'.repeat(width + 2)).join('|')}|`, ...rows.map(line)];
+}

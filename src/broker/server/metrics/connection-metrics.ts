@@ -1,0 +1,94 @@
+import { type MetricPage, metricLabels } from '../../../common/base/metrics/metric-page.ts';
+import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
+import type { Clock } from '../../../common/runtime/runtime.ts';
+import type { ListenerCounts } from '../network/listener-counts.ts';
+import type { SocketServer } from '../network/socket-server.ts';
+import type { TlsStores } from '../network/tls-stores.ts';
+import { RecentRate } from './recent-rate.ts';
+
+const DAY_MS = 86_400_000;
+const CONNECTIONS_PER_TURN = 500;
+/** The most client software names to report. Clients choose the names. */
+const SOFTWARE_MAX = 200;
+
+const COUNTS: readonly [field: keyof ListenerCounts, name: string, help: string][] = [
+  ['created', 'connection_creation_total', 'Connections that were opened.'],
+  ['closed', 'connection_close_total', 'Connections that were closed.'],
+  ['successfulAuthentications', 'successful_authentication_total', 'Logins and TLS handshakes.'],
+  ['failedAuthentications', 'failed_authentication_total', 'Logins and TLS handshakes that failed.'],
+];
+
+/** Connections and logins by listener, and how long the certificates of this node are valid. */
+export function connectionMetrics(
+  clock: Clock,
+  servers: readonly SocketServer[],
+  tls: TlsStores,
+): MetricSource {
+  const startMs = clock.monotonicMs();
+  const rates = new Map<string, RecentRate>();
+  return function* write(page) {
+    const listeners = servers.flatMap(({ counts }) =>
+      Array.from(counts, ([listener, ofListener]) => ({
+        labels: metricLabels({ listener, networkProcessor: 0 }),
+        counts: ofListener,
+      })),
+    );
+    const prefix = 'kafka_server_socket_server_metrics';
+    page.open(`${prefix}_connection_count`, 'gauge', 'Open connections.');
+    for (const { labels, counts } of listeners) page.add(counts.connections, labels);
+    for (const [field, name, help] of COUNTS) {
+      page.open(`${prefix}_${name}`, 'counter', help);
+      for (const { labels, counts } of listeners) page.add(counts[field], labels);
+    }
+    for (const [field, name] of [
+      ['created', 'creation'],
+      ['closed', 'close'],
+    ] as const) {
+      page.open(`${prefix}_connection_${name}_rate`, 'gauge', `Connections that were ${field}, a second.`);
+      for (const { labels, counts } of listeners) {
+        if (!rates.has(name + labels)) rates.set(name + labels, new RecentRate(startMs));
+        page.add(rates.get(name + labels)!.of(counts[field], clock.monotonicMs()), labels);
+      }
+    }
+    page.open(
+      'kafka_network_acceptor_acceptorblockedpercent',
+      'counter',
+      'Time for which max.connection.creation.rate held back new connections, ns.',
+    );
+    for (const { labels, counts } of listeners) page.add(counts.blockedMs * 1e6, labels);
+    yield* writeOpenConnections(page, servers);
+    page.open('odradek_certificate_days_left', 'gauge', 'Days until a certificate of this node expires.');
+    for (const { listener, subject, expiresMs } of tls.certificates()) {
+      page.add((expiresMs - clock.wallMs()) / DAY_MS, metricLabels({ listener, subject }));
+    }
+  };
+}
+
+/** Writes the queue sizes of the open connections, and their client software. */
+function* writeOpenConnections(page: MetricPage, servers: readonly SocketServer[]): Iterable<void> {
+  const bySoftware = new Map<string, number>();
+  let requests = 0;
+  let answers = 0;
+  let seen = 0;
+  for (const connection of servers.flatMap(server => [...server.openConnections()])) {
+    if (connection.hasWaitingRequest) requests++;
+    answers += connection.waitingAnswers;
+    const { listenerName: listener, software } = connection;
+    const labelsOf = (name = 'unknown', version = 'unknown'): string =>
+      metricLabels({ client_software_name: name, client_software_version: version, listener });
+    let labels = labelsOf(software?.name, software?.version);
+    if (!bySoftware.has(labels) && bySoftware.size >= SOFTWARE_MAX) labels = labelsOf();
+    bySoftware.set(labels, (bySoftware.get(labels) ?? 0) + 1);
+    if (++seen % CONNECTIONS_PER_TURN === 0) yield;
+  }
+  const channel = 'kafka_network_requestchannel';
+  page.single(
+    `${channel}_requestqueuesize`,
+    'gauge',
+    'Connections whose next request cannot start yet.',
+    requests,
+  );
+  page.single(`${channel}_responsequeuesize`, 'gauge', 'Answers that wait for an earlier one.', answers);
+  page.open('kafka_server_socketservermetrics_connections', 'gauge', 'Open connections by client software.');
+  for (const [labels, count] of bySoftware) page.add(count, labels);
+}

@@ -1,0 +1,75 @@
+import { type MetricPage, metricLabels } from '../../../common/base/metrics/metric-page.ts';
+import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
+import type { LogManager } from '../../log/directories/log-manager.ts';
+import type { Runtime } from '../../../common/runtime/runtime.ts';
+
+/** How far back the free space is compared, and the shortest time between two samples of it. */
+const WINDOW_MS = 3_600_000;
+const SAMPLE_MS = 30_000;
+
+interface Sample {
+  readonly atMs: number;
+  readonly freeBytes: number;
+}
+
+/** The free space of a disk over the last hour. */
+export class FreeSpaceTrend {
+  private readonly samples: Sample[] = [];
+
+  /** Records the free space. `atMs` is on the monotonic clock. */
+  add(freeBytes: number, atMs: number): void {
+    const last = this.samples.at(-1);
+    if (last !== undefined && atMs - last.atMs < SAMPLE_MS) return;
+    this.samples.push({ atMs, freeBytes });
+    while (atMs - this.samples[0]!.atMs > WINDOW_MS) this.samples.shift();
+  }
+
+  /** Returns the seconds until the disk is full at the current rate; Infinity if the disk is not filling. */
+  secondsToFull(freeBytes: number, atMs: number): number {
+    const first = this.samples[0];
+    if (first === undefined || atMs <= first.atMs) return Number.POSITIVE_INFINITY;
+    const bytesPerMs = (first.freeBytes - freeBytes) / (atMs - first.atMs);
+    return bytesPerMs > 0 ? freeBytes / bytesPerMs / 1_000 : Number.POSITIVE_INFINITY;
+  }
+}
+
+/** The disks of a broker. */
+export function diskMetrics({ clock }: Runtime, logManager: LogManager): MetricSource {
+  const trends = new Map<string, FreeSpaceTrend>();
+  return function* write(page) {
+    const online = logManager.onlineLogDirs;
+    const rows = online.flatMap(logDir => {
+      let space: { totalBytes: number; usableBytes: number };
+      try {
+        space = logManager.environment.disk.spaceSync(logDir);
+      } catch {
+        // The log manager detects the error itself, and takes the directory offline.
+        return [];
+      }
+      const nowMs = clock.monotonicMs();
+      const trend = trends.get(logDir) ?? new FreeSpaceTrend();
+      trends.set(logDir, trend);
+      trend.add(space.usableBytes, nowMs);
+      const secondsToFull = trend.secondsToFull(space.usableBytes, nowMs);
+      return [{ labels: metricLabels({ logDirectory: logDir }), ...space, secondsToFull }];
+    });
+    yield;
+    const gauge = (name: string, help: string, value: (row: (typeof rows)[number]) => number): void => {
+      page.open(name, 'gauge', help);
+      for (const row of rows) page.add(value(row), row.labels);
+    };
+    gauge('odradek_log_directory_free_bytes', 'Free bytes of its disk.', row => row.usableBytes);
+    gauge('odradek_log_directory_total_bytes', 'All bytes of its disk.', row => row.totalBytes);
+    gauge(
+      'odradek_log_directory_seconds_to_full',
+      'Seconds until its disk is full if it fills as in the last hour; +Inf if it does not fill.',
+      row => row.secondsToFull,
+    );
+    writeOffline(page, logManager);
+  };
+}
+
+function writeOffline(page: MetricPage, logManager: LogManager): void {
+  const help = 'Log directories whose disk has failed.';
+  page.single('kafka_log_logmanager_offlinelogdirectorycount', 'gauge', help, logManager.offlineLogDirCount);
+}

@@ -1,0 +1,72 @@
+import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
+import { MetricsRegistry } from '../../../common/base/metrics/metrics-registry.ts';
+import type { HostAndPort } from '../../../common/config/listeners.ts';
+import type { Runtime } from '../../../common/runtime/runtime.ts';
+import type { Authorizer } from '../authorizer.ts';
+import type { SocketServer } from '../network/socket-server.ts';
+import type { TlsStores } from '../network/tls-stores.ts';
+import { connectionMetrics } from './connection-metrics.ts';
+import { MetricsListener } from './metrics-listener.ts';
+import { processMetrics } from './process-metrics.ts';
+import type { RequestMetrics } from './request-metrics.ts';
+
+const LOG_PERIOD_MS = 60_000;
+
+/** The metrics that broker and controller of one process share, and the listener that publishes them. */
+export class NodeMetrics {
+  readonly registry = new MetricsRegistry();
+  readonly requests: RequestMetrics;
+  private readonly listener: MetricsListener;
+  private readonly address: HostAndPort;
+  private readonly socketServers: SocketServer[] = [];
+  private authorizer: Authorizer | undefined;
+  private boundPort: number | undefined;
+
+  /** `requests` receives the requests of the node. `problems` returns the reasons why the node is not ready, if any. */
+  constructor(
+    runtime: Runtime,
+    logger: Logger,
+    address: HostAndPort,
+    tls: TlsStores,
+    requests: RequestMetrics,
+    problems: () => readonly string[],
+  ) {
+    this.address = address;
+    this.requests = requests;
+    const metricsLogger = logger.child('metrics');
+    const limited = new LimitedLogger(metricsLogger, () => runtime.clock.monotonicMs(), LOG_PERIOD_MS);
+    this.listener = new MetricsListener(runtime, metricsLogger, limited, this.registry, problems);
+    this.registry.add(processMetrics(runtime));
+    this.registry.add(page => this.requests.write(page));
+    this.registry.add(connectionMetrics(runtime.clock, this.socketServers, tls));
+    this.registry.add(page => this.authorizer?.writeMetrics(page) ?? []);
+  }
+
+  addSocketServer(server: SocketServer): void {
+    this.socketServers.push(server);
+  }
+
+  /** Broker and controller of a process have the same authorizer. */
+  setAuthorizer(authorizer: Authorizer | undefined): void {
+    this.authorizer = authorizer;
+  }
+
+  /** Opens the listener. Throws the error of the network. */
+  async listen(): Promise<void> {
+    try {
+      this.boundPort = await this.listener.listen(this.address);
+    } catch (error) {
+      // The error names the address but not the configuration key.
+      throw new Error(`metrics.listener: ${(error as Error).message}`, { cause: error });
+    }
+  }
+
+  /** The port in use; `undefined` before {@link listen}. */
+  get port(): number | undefined {
+    return this.boundPort;
+  }
+
+  close(): Promise<void> {
+    return this.listener.close();
+  }
+}

@@ -1,0 +1,369 @@
+import { memoryPool } from '../../../common/base/bytes/counted-memory.ts';
+import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
+import type { HostAndPort } from '../../../common/config/listeners.ts';
+import type { ListenOptions, Runtime, ServerSocket, Socket, Timer } from '../../../common/runtime/runtime.ts';
+import { Sleepers } from '../../../common/runtime/waits.ts';
+import { Connection, type ConnectionOptions } from './connection.ts';
+import { ConnectionAcceptor } from './connection-acceptor.ts';
+import { type ConnectionLimitOptions, ConnectionLimits, type ExceededLimit } from './connection-limits.ts';
+import { SURPLUS_MAX } from './descriptor-limit.ts';
+import { type ListenerCounts, newListenerCounts } from './listener-counts.ts';
+import type { ListenerKind } from './request-context.ts';
+import { ConnectionRates, NO_RATE_LIMITS } from '../quotas/connection-rates.ts';
+import { listeningHost } from './listening-host.ts';
+import type { RequestRouter } from './request-router.ts';
+import type { SaslListener } from './sasl-listener.ts';
+import { TlsHandshakes } from './tls-handshakes.ts';
+import { ANONYMOUS, type ListenerSecurity } from './tls-stores.ts';
+
+/** An address on which the server listens. */
+export interface Endpoint {
+  readonly listenerName: string;
+  readonly kind: ListenerKind;
+  /** Empty for all interfaces. */
+  readonly host: string;
+  /** 0 for any free port. */
+  readonly port: number;
+  /** Defined if clients must log in by SASL. */
+  readonly sasl?: SaslListener | undefined;
+  /** The TLS settings. Left out for a listener without TLS. */
+  readonly tls?: ListenerSecurity | undefined;
+}
+
+export interface SocketServerOptions extends ConnectionOptions, ConnectionLimitOptions {
+  /** `socket.listen.backlog.size`. */
+  readonly backlog: number;
+  /** Default: {@link SURPLUS_MAX}. */
+  readonly surplusMax?: number;
+  /** All listeners of the node, for {@link listeningHost}. */
+  readonly listeners?: readonly HostAndPort[];
+}
+
+/** An open endpoint. */
+interface Listener {
+  readonly endpoint: Endpoint;
+  readonly acceptor: ConnectionAcceptor;
+  readonly server: ServerSocket;
+}
+
+/** The interval at which the deadlines of connections are checked. */
+const SWEEP_MS = 1_000;
+const LOG_PERIOD_MS = 10_000;
+
+/**
+ * Accepts connections on its endpoints and enforces the connection limits.
+ *
+ * A connection above a limit is refused, except on listeners to which other nodes of the cluster connect: many clients
+ * must not keep nodes out. There it stays open until its first request:
+ *
+ * ```text
+ *                       ┌─ a node's ───► stays; the least important client connection closes in its stead
+ *  surplus ──request────┤
+ *     │                 └─ a client's ─► closes
+ *     └─ one of 64 others that came later takes its place
+ * ```
+ */
+export class SocketServer {
+  private readonly runtime: Runtime;
+  private readonly logger: Logger;
+  private readonly limitedLogger: LimitedLogger;
+  private readonly options: SocketServerOptions;
+  private readonly limits: ConnectionLimits;
+  private readonly rates: ConnectionRates;
+  private readonly connections = new Map<Connection, Socket>();
+  /** The connections above a limit, oldest first, with their listener. The limits do not count them. */
+  private readonly surplus = new Map<Socket, string>();
+  /** By listener name. */
+  private readonly countsByListener = new Map<string, ListenerCounts>();
+  /** By listener name. */
+  private readonly listeners = new Map<string, Listener>();
+  /** Maps each port of {@link listenToo} to the own port of its listener. */
+  private readonly ownPorts = new Map<number, number>();
+  private readonly handshakes: TlsHandshakes;
+  private sweepTimer: Timer | undefined;
+  private accepted = 0;
+  private serving = false;
+  private stopping = false;
+  /** The wait of {@link close} for the last connection. */
+  private readonly grace: Sleepers;
+
+  /** Without `rates` the rate of new connections is not limited. */
+  constructor(runtime: Runtime, logger: Logger, options: SocketServerOptions, rates?: ConnectionRates) {
+    this.runtime = runtime;
+    this.logger = logger.child('network');
+    this.limitedLogger = new LimitedLogger(this.logger, () => runtime.clock.monotonicMs(), LOG_PERIOD_MS);
+    this.options = options;
+    this.limits = new ConnectionLimits(options);
+    this.handshakes = new TlsHandshakes(runtime.timers, this.limitedLogger);
+    this.grace = new Sleepers(runtime.timers);
+    this.rates = rates ?? unlimitedRates(runtime, this.limitedLogger);
+  }
+
+  /** Sets new limits for new connections. */
+  setConnectionLimits(limits: ConnectionLimitOptions): void {
+    this.limits.limits = limits;
+  }
+
+  /** The connections by listener name. */
+  get counts(): ReadonlyMap<string, Readonly<ListenerCounts>> {
+    return this.countsByListener;
+  }
+
+  /** The open connections, for metrics. */
+  openConnections(): Iterable<Connection> {
+    return this.connections.keys();
+  }
+
+  /** Open connections. */
+  get connectionCount(): number {
+    return this.limits.count;
+  }
+
+  /**
+   * Opens `endpoint`, whose requests go to `router` once {@link serve} has been called. Returns the port in use. Throws
+   * the error of the network.
+   */
+  async listen(endpoint: Endpoint, router: RequestRouter): Promise<number> {
+    const { listenerName, host, sasl, tls } = endpoint;
+    const counts = newListenerCounts();
+    this.countsByListener.set(listenerName, counts);
+    const open = (socket: Socket, principal: string): void => {
+      const connection = this.open(socket, endpoint, router, counts, principal);
+      // The listener was removed during the handshake.
+      if (this.countsByListener.get(listenerName) !== counts) connection.destroy();
+    };
+    const dropped = (socket: Socket): void => this.uncount(socket, listenerName);
+    const acceptor = new ConnectionAcceptor(this.runtime.timers, this.rates, listenerName, {
+      blocked: ms => {
+        counts.blockedMs += ms;
+      },
+      open: socket => {
+        if (tls === undefined) {
+          open(socket, ANONYMOUS);
+          return;
+        }
+        this.handshakes.begin(socket, listenerName, tls, {
+          secured: principal => {
+            // A SASL login follows the handshake, and is counted instead.
+            if (sasl === undefined) counts.successfulAuthentications++;
+            open(socket, principal);
+          },
+          refused: () => {
+            counts.failedAuthentications++;
+          },
+          dropped: () => dropped(socket),
+        });
+      },
+      dropped,
+    });
+    let server: ServerSocket;
+    try {
+      server = await this.runtime.network.listen(this.optionsOf(endpoint), socket =>
+        this.accept(socket, listenerName, acceptor),
+      );
+    } catch (error) {
+      sasl?.close();
+      this.countsByListener.delete(listenerName);
+      throw error;
+    }
+    this.listeners.set(listenerName, { endpoint, acceptor, server });
+    this.sweepTimer ??= this.runtime.timers.after(SWEEP_MS, () => this.sweep());
+    this.logger.info('listening', { listener: listenerName, host, port: server.port });
+    return server.port;
+  }
+
+  /** Closes an open listener. Its connections close when their requests in flight are answered. */
+  async closeListener(listenerName: string): Promise<void> {
+    const { endpoint, acceptor, server } = this.listeners.get(listenerName)!;
+    this.listeners.delete(listenerName);
+    this.countsByListener.delete(listenerName);
+    const closed = server.close();
+    acceptor.close();
+    endpoint.sasl?.close();
+    for (const connection of [...this.connections.keys()]) {
+      if (connection.listenerName === listenerName) connection.shutdown();
+    }
+    await closed;
+    this.logger.info('a listener is closed', { listener: listenerName, port: server.port });
+  }
+
+  /**
+   * Opens another port for the listener of that name, which must be open. Other processes may have the same port: a
+   * connection to it is treated like a connection to the listener's own port. Throws as {@link listen}. The caller
+   * closes it.
+   */
+  async listenToo(listenerName: string, { host, port }: HostAndPort): Promise<ServerSocket> {
+    const { endpoint, acceptor, server } = this.listeners.get(listenerName)!;
+    this.ownPorts.set(port, server.port);
+    return this.runtime.network.listen(
+      { ...this.optionsOf({ ...endpoint, host, port }), isShared: true },
+      socket => this.accept(socket, listenerName, acceptor),
+    );
+  }
+
+  private optionsOf({ host, port, tls }: Endpoint): ListenOptions {
+    const { backlog, listeners } = this.options;
+    return {
+      host: listeningHost({ host, port }, listeners),
+      port,
+      backlog,
+      ...(tls === undefined ? {} : { tls: () => tls.settings() }),
+    };
+  }
+
+  /** Starts to serve requests, including requests on connections that were accepted earlier. */
+  serve(): void {
+    this.serving = true;
+    for (const connection of this.connections.keys()) connection.serve();
+  }
+
+  /**
+   * Takes no more connections and requests, lets requests in flight be answered for up to `graceMs`, then closes the
+   * remaining connections.
+   */
+  async stop(graceMs: number): Promise<void> {
+    this.stopping = true;
+    this.sweepTimer?.cancel();
+    const closed = [...this.listeners.values()].map(({ server }) => server.close());
+    for (const { acceptor } of this.listeners.values()) acceptor.close();
+    this.handshakes.close();
+    for (const { endpoint } of this.listeners.values()) endpoint.sasl?.close();
+    for (const connection of [...this.connections.keys()]) connection.shutdown();
+    if (this.connections.size > 0) await this.grace.sleep(graceMs);
+    for (const connection of [...this.connections.keys()]) connection.destroy();
+    await Promise.all(closed);
+  }
+
+  private accept(socket: Socket, listenerName: string, acceptor: ConnectionAcceptor): void {
+    const address = socket.remoteAddress;
+    const verdict = this.stopping ? 'stopping' : this.limits.admit(address, listenerName);
+    if (verdict !== 'admitted' && verdict !== 'stopping' && this.limits.isNodeListener(listenerName)) {
+      this.surplus.set(socket, listenerName);
+      if (this.surplus.size > (this.options.surplusMax ?? SURPLUS_MAX)) this.closeOldestSurplus();
+    } else if (verdict !== 'admitted') {
+      socket.setHandlers({ onData() {}, onDrain() {}, onClose() {} });
+      socket.destroy();
+      this.limitedLogger.warn(`refused ${verdict}`, 'a connection is refused', { reason: verdict, address });
+      return;
+    }
+    acceptor.accept(socket);
+  }
+
+  private open(
+    socket: Socket,
+    endpoint: Endpoint,
+    router: RequestRouter,
+    counts: ListenerCounts,
+    principal: string,
+  ): Connection {
+    const { listenerName, kind } = endpoint;
+    const address = socket.remoteAddress;
+    const { localAddress, localPort, remotePort } = socket;
+    const connectionId = `${localAddress}:${localPort}-${address}:${remotePort}-${this.accepted++}`;
+    const connection = new Connection(
+      this.runtime,
+      socket,
+      {
+        listenerName,
+        listenerKind: kind,
+        clientAddress: address,
+        clientPort: remotePort,
+        localAddress: { host: localAddress, port: this.ownPorts.get(localPort) ?? localPort },
+        connectionId,
+        principal,
+      },
+      {
+        router,
+        logger: this.limitedLogger,
+        options: this.options,
+        sasl: endpoint.sasl,
+        isServing: this.serving,
+        onClosed: closed => {
+          counts.connections--;
+          counts.closed++;
+          this.release(closed, socket);
+        },
+        onAuthenticated: isSuccessful => {
+          if (isSuccessful) counts.successfulAuthentications++;
+          else counts.failedAuthentications++;
+        },
+        onIdentified: identified => this.settleSurplus(identified, socket),
+      },
+    );
+    counts.connections++;
+    counts.created++;
+    this.connections.set(connection, socket);
+    return connection;
+  }
+
+  private release(connection: Connection, socket: Socket): void {
+    this.connections.delete(connection);
+    this.uncount(socket, connection.listenerName);
+    if (this.connections.size === 0) this.grace.wakeAll();
+  }
+
+  private uncount(socket: Socket, listenerName: string): void {
+    if (!this.surplus.delete(socket)) this.limits.release(socket.remoteAddress, listenerName);
+  }
+
+  private closeOldestSurplus(): void {
+    for (const [socket, listenerName] of this.surplus) {
+      // The connection counts until the system has closed it.
+      this.surplus.delete(socket);
+      this.limits.add(socket.remoteAddress, listenerName);
+      socket.destroy();
+      return;
+    }
+  }
+
+  /** Returns the limit for which a surplus connection has to close now that its peer is known. */
+  private settleSurplus(connection: Connection, socket: Socket): ExceededLimit | undefined {
+    if (!this.surplus.has(socket)) return undefined;
+    const { clientAddress, listenerName } = connection;
+    const isNode = connection.peerRole === 'node';
+    if (isNode) {
+      this.limits.add(clientAddress, listenerName);
+    } else {
+      const verdict = this.limits.admit(clientAddress, listenerName);
+      if (verdict !== 'admitted') return verdict;
+    }
+    this.surplus.delete(socket);
+    if (isNode && this.limits.isExceeded) this.closeLeastImportant();
+    return undefined;
+  }
+
+  /**
+   * Closes the client connection that was idle for longest, preferring connections that never sent a request of their
+   * own.
+   */
+  private closeLeastImportant(): void {
+    let least: Connection | undefined;
+    for (const [connection, socket] of this.connections) {
+      if (connection.peerRole === 'node' || this.surplus.has(socket)) continue;
+      if (least === undefined || isLessImportant(connection, least)) least = connection;
+    }
+    if (least === undefined) return;
+    const { connectionId } = least;
+    const message = 'a client connection is closed to make room for a node of the cluster';
+    this.limitedLogger.warn('room for nodes', message, { connectionId });
+    this.connections.delete(least);
+    least.destroy();
+  }
+
+  private sweep(): void {
+    const now = this.runtime.clock.monotonicMs();
+    memoryPool.trimSometimes(now);
+    for (const connection of this.connections.keys()) connection.checkDeadlines(now);
+    this.sweepTimer = this.runtime.timers.after(SWEEP_MS, () => this.sweep());
+  }
+}
+
+function isLessImportant(one: Connection, other: Connection): boolean {
+  const isUnknown = one.peerRole === 'unknown';
+  if (isUnknown !== (other.peerRole === 'unknown')) return isUnknown;
+  return one.activeMs < other.activeMs;
+}
+
+function unlimitedRates({ clock }: Runtime, logger: LimitedLogger): ConnectionRates {
+  return new ConnectionRates(clock, logger, { samples: 1, sampleMs: 1_000 }, NO_RATE_LIMITS);
+}

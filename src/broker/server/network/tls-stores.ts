@@ -1,0 +1,375 @@
+import { createHash } from 'node:crypto';
+import type { Logger } from '../../../common/base/logger.ts';
+import { isSensitiveBrokerKey } from '../../../common/config/keys/broker-keys.ts';
+import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { Runtime, Timer, TlsSettings } from '../../../common/runtime/runtime.ts';
+import { subjectName } from '../../../common/security/tls/distinguished-name.ts';
+import {
+  type ListenerTls,
+  type OwnCertificate,
+  tlsFilesOf,
+  tlsValuesOf,
+} from '../../../common/security/tls/listener-tls.ts';
+import { tlsInputOf, tlsListenersOf } from '../../../common/security/tls/node-listeners.ts';
+import { PrincipalMapping } from '../../../common/security/tls/principal-mapping.ts';
+import { READ_TLS_TASK, type ReadTls } from '../../../common/security/tls/read-tls-task.ts';
+import { ReferencedValues } from './referenced-values.ts';
+
+/** The principal of a client that has not authenticated. */
+export const ANONYMOUS = 'User:ANONYMOUS';
+
+const DAY_MS = 86_400_000;
+/** The time before the end of a certificate's validity in which the log warns of it once a day. */
+const EXPIRY_NOTICE_MS = 30 * DAY_MS;
+/** The interval at which the files are checked. A changed file is read when it has not changed since the last check. */
+const LOOK_MS = 5_000;
+
+/** The current TLS settings of one listener. */
+export interface ListenerSecurity {
+  settings(): TlsSettings;
+  /**
+   * Returns the principal of a client for its certificate, as `Type:name`, or `undefined` if no rule of
+   * `ssl.principal.mapping.rules` matches it. Where clients log in by SASL, the certificate gives no principal.
+   */
+  principalOf(certificate: Buffer | undefined): string | undefined;
+}
+
+interface Loaded {
+  readonly tls: ListenerTls;
+  readonly principals: PrincipalMapping;
+}
+
+/** The state of one listener with TLS. */
+interface Listener {
+  readonly name: string;
+  /** The stores in use; `undefined` if none could be read yet. */
+  loaded: Loaded | undefined;
+  /** The error of the last attempt to read the stores that failed. */
+  problem: unknown;
+  config: KafkaConfig;
+  values: ReadonlyMap<string, string>;
+  /** The versions of the files when they were last read. See `versionsOf`. */
+  readFiles: string;
+  /** The versions of the files at the last check. */
+  seenFiles: string;
+  noticedMs: number;
+}
+
+/**
+ * The keys and certificates of a node, for its own listeners and for the listeners of other nodes that it connects to.
+ * As in Kafka, a node uses its configuration of a listener in both directions.
+ *
+ * The stores are read again when a file or the configuration changes. New connections use the new certificates; open
+ * connections are not affected. If the new stores cannot be used, the error is logged and the previous ones stay in
+ * use.
+ */
+export class TlsStores {
+  private readonly runtime: Runtime;
+  private readonly logger: Logger;
+  private readonly referenced: ReferencedValues;
+  /** By listener name, in capitals. */
+  private readonly listeners = new Map<string, Listener>();
+  private timer: Timer | undefined;
+  /** Resolves when all changes so far have been read. They are read in sequence, so that the last one wins. */
+  private reading: Promise<void> = Promise.resolve();
+  private closed = false;
+
+  constructor(runtime: Runtime, logger: Logger) {
+    this.runtime = runtime;
+    this.logger = logger.child('tls');
+    this.referenced = new ReferencedValues(runtime.disk, this.logger);
+  }
+
+  /**
+   * Reads the stores of all listeners with TLS and begins to watch their files. Rejects with `KafkaError`
+   * INVALID_CONFIG if the stores of a controller listener cannot be used. Errors of other listeners are only logged,
+   * because the dynamic configuration may name other stores, and this node has not read it yet. See {@link open}.
+   */
+  async load(config: KafkaConfig): Promise<void> {
+    for (const name of tlsListenersOf(config)) this.add(config, name);
+    await this.reading;
+    for (const { name, loaded, problem } of this.listeners.values()) {
+      if (loaded === undefined && config.controllerListenerNames.includes(name)) throw problem;
+    }
+  }
+
+  private add(config: KafkaConfig, name: string): Listener {
+    const files = this.versionsOf(config, name);
+    const listener: Listener = {
+      name,
+      loaded: undefined,
+      problem: undefined,
+      config,
+      values: tlsValuesOf(config, name),
+      readFiles: files,
+      seenFiles: files,
+      noticedMs: Number.NEGATIVE_INFINITY,
+    };
+    this.listeners.set(name, listener);
+    this.reload(listener);
+    if (this.timer === undefined && !this.closed) this.lookLater();
+    return listener;
+  }
+
+  /** Stops watching the stores of a listener that was removed. */
+  remove(listenerName: string): void {
+    this.listeners.delete(listenerName);
+  }
+
+  /**
+   * Applies `config`, with its dynamic values, and returns the settings of one of its listeners with TLS, which may be
+   * new. Rejects with `KafkaError` INVALID_CONFIG if that listener has no usable store.
+   */
+  async open(config: KafkaConfig, listenerName: string): Promise<ListenerSecurity> {
+    const listener = this.listeners.get(listenerName) ?? this.add(config, listenerName);
+    await this.update(config);
+    if (listener.loaded === undefined) throw listener.problem;
+    return this.listener(listenerName)!;
+  }
+
+  /**
+   * Rejects with `KafkaError` INVALID_REQUEST if a store that `config` names cannot be used, or if its certificate
+   * changes the names that clients verify. Changes nothing.
+   */
+  async check(config: KafkaConfig): Promise<void> {
+    for (const name of tlsListenersOf(config)) {
+      const { values: current, loaded } = this.listeners.get(name) ?? {};
+      const values = tlsValuesOf(config, name);
+      if (current !== undefined && isSame(values, current)) continue;
+      try {
+        const { tls } = await this.read(config, name);
+        refuseOtherNames(values, loaded?.tls.certificate, tls.certificate);
+      } catch (error) {
+        if (!(error instanceof KafkaError)) throw error;
+        const key = quotableReferenceOf(config);
+        const message =
+          key === undefined
+            ? error.message
+            : `the listener ${name} cannot use these values. The reason may quote the reference in ${key}, and is not ` +
+              'shown: set that key without a reference to see it';
+        throw new KafkaError(Errors.INVALID_REQUEST, message);
+      }
+    }
+  }
+
+  /** Applies another configuration. Resolves when its stores have been read. */
+  update(config: KafkaConfig): Promise<void> {
+    for (const listener of this.listeners.values()) {
+      const values = tlsValuesOf(config, listener.name);
+      if (isSame(values, listener.values)) continue;
+      listener.config = config;
+      listener.values = values;
+      this.reload(listener);
+    }
+    return this.reading;
+  }
+
+  /** Stops checking the files. */
+  close(): void {
+    this.closed = true;
+    this.timer?.cancel();
+  }
+
+  /** Returns the TLS settings of a listener, or `undefined` if it has no TLS. */
+  listener(listenerName: string): ListenerSecurity | undefined {
+    const listener = this.listeners.get(listenerName);
+    if (listener === undefined) return undefined;
+    const loaded = (): Loaded => {
+      if (listener.loaded === undefined) throw listener.problem;
+      return listener.loaded;
+    };
+    return {
+      settings: () => loaded().tls.settings,
+      principalOf(certificate) {
+        if (certificate === undefined || listener.config.protocolOf(listenerName) !== 'SSL') return ANONYMOUS;
+        const name = loaded().principals.nameOf(subjectName(certificate));
+        return name === undefined ? undefined : `User:${name}`;
+      },
+    };
+  }
+
+  /** Returns the TLS settings for connections to a listener, or `undefined` if it has no TLS. */
+  client(listenerName: string | undefined): (() => TlsSettings) | undefined {
+    return listenerName === undefined ? undefined : this.listener(listenerName)?.settings;
+  }
+
+  private lookLater(): void {
+    this.timer = this.runtime.timers.after(LOOK_MS, () => {
+      for (const listener of this.listeners.values()) this.look(listener);
+      this.lookLater();
+    });
+  }
+
+  private look(listener: Listener): void {
+    this.noticeExpiry(listener);
+    const files = this.versionsOf(listener.config, listener.name);
+    const isSettled = files === listener.seenFiles;
+    listener.seenFiles = files;
+    // Files may be replaced one after the other. Wait until all of them are complete.
+    if (isSettled && files !== listener.readFiles) this.reload(listener);
+  }
+
+  private currentValuesOf(config: KafkaConfig, listenerName: string): Map<string, string> {
+    return tlsValuesOf(config, listenerName, key => this.referenced.text(config, key));
+  }
+
+  /** Returns a text that changes when a store of the listener changes, or a file that one of its values refers to. */
+  private versionsOf(config: KafkaConfig, listenerName: string): string {
+    const values = this.currentValuesOf(config, listenerName);
+    return tlsFilesOf(values)
+      .map(path => {
+        try {
+          const stat = this.runtime.disk.statSync(path);
+          return stat === undefined ? 'none' : `${stat.modifiedMs} ${stat.size}`;
+        } catch (error) {
+          return String(error);
+        }
+      })
+      .concat(
+        createHash('sha256')
+          .update([...values].join())
+          .digest('hex'),
+      )
+      .join();
+  }
+
+  private reload(listener: Listener): void {
+    this.reading = this.reading.then(async () => {
+      if (this.closed) return;
+      const { name, config, loaded: before } = listener;
+      listener.readFiles = this.versionsOf(config, name);
+      try {
+        listener.loaded = await this.read(config, name);
+      } catch (error) {
+        listener.problem = error;
+        const reason = error instanceof Error ? error.message : String(error);
+        const message =
+          before === undefined
+            ? 'keys and certificates cannot be used'
+            : 'new keys and certificates cannot be used: the previous ones stay in use';
+        this.logger.error(message, { listener: name, reason });
+        return;
+      }
+      const { certificate } = listener.loaded.tls;
+      if (before !== undefined) {
+        this.logger.info('new connections use new keys and certificates', {
+          listener: name,
+          certificate: certificate?.subject,
+          from: certificate?.origin,
+        });
+      }
+      listener.noticedMs = Number.NEGATIVE_INFINITY;
+      this.noticeExpiry(listener);
+    });
+  }
+
+  private async read(config: KafkaConfig, listenerName: string): Promise<Loaded> {
+    const { executor, network, clock } = this.runtime;
+    const values = this.currentValuesOf(config, listenerName);
+    const input = { ...tlsInputOf(config, listenerName, clock.wallMs()), values };
+    const read = (await executor.run(READ_TLS_TASK, input)) as ReadTls;
+    if ('problem' in read) throw new KafkaError(Errors.INVALID_CONFIG, read.problem);
+    const { tls } = read;
+    if (network.checkTls === undefined) {
+      throw new KafkaError(
+        Errors.INVALID_CONFIG,
+        `the listener ${listenerName} has TLS, which this network lacks`,
+      );
+    }
+    try {
+      await network.checkTls(tls.settings);
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error);
+      const from = tls.certificate === undefined ? 'its stores' : tls.certificate.origin;
+      throw new KafkaError(
+        Errors.INVALID_CONFIG,
+        `the listener ${listenerName} cannot use ${from}: ${reason}`,
+      );
+    }
+    for (const reason of tls.warnings) {
+      this.logger.warn('a TLS setting is ignored', { listener: listenerName, reason });
+    }
+    if (tls.certificate?.isForHost === false) {
+      this.logger.warn(
+        'a certificate is not for the host that its listener advertises: clients that check names refuse it',
+        { listener: listenerName, host: input.host, certificate: tls.certificate.subject },
+      );
+    }
+    const { clientAuthentication, trustedCertificates } = tls.settings;
+    if (input.isServer && clientAuthentication !== 'none' && trustedCertificates === undefined) {
+      this.logger.warn(
+        'a listener trusts client certificates of all public authorities: set ssl.truststore.location to trust only yours',
+        { listener: listenerName },
+      );
+    }
+    const rules = values.get('ssl.principal.mapping.rules') ?? 'DEFAULT';
+    return { tls, principals: new PrincipalMapping(rules) };
+  }
+
+  /** The certificates of this node, with the end of their validity, ms since the epoch. */
+  *certificates(): Iterable<{
+    readonly listener: string;
+    readonly subject: string;
+    readonly expiresMs: number;
+  }> {
+    for (const { name: listener, loaded } of this.listeners.values()) {
+      const certificate = loaded?.tls.certificate;
+      if (certificate === undefined) continue;
+      yield { listener, subject: certificate.subject, expiresMs: certificate.expiresMs };
+    }
+  }
+
+  private noticeExpiry(listener: Listener): void {
+    const certificate = listener.loaded?.tls.certificate;
+    const nowMs = this.runtime.clock.wallMs();
+    if (certificate === undefined || certificate.expiresMs - nowMs > EXPIRY_NOTICE_MS) return;
+    if (nowMs - listener.noticedMs < DAY_MS) return;
+    listener.noticedMs = nowMs;
+    const fields = {
+      listener: listener.name,
+      certificate: certificate.subject,
+      from: certificate.origin,
+      days: Math.floor((certificate.expiresMs - nowMs) / DAY_MS),
+    };
+    if (fields.days < 0) this.logger.error('a certificate has expired: clients refuse it', fields);
+    else this.logger.warn('a certificate expires soon: clients refuse it from then on', fields);
+  }
+}
+
+/**
+ * As in Apache Kafka, a certificate that is set while the node runs must have the names of the previous certificate:
+ * clients that check them would refuse it. A replaced file may have any names. Throws `KafkaError` INVALID_REQUEST.
+ */
+function refuseOtherNames(
+  values: ReadonlyMap<string, string>,
+  before: OwnCertificate | undefined,
+  after: OwnCertificate | undefined,
+): void {
+  if (before === undefined || after === undefined) return;
+  const refuse = (difference: string, key: string): never => {
+    const message = `the certificate of ${after.origin} ${difference}; with ${key}=true it may`;
+    throw new KafkaError(Errors.INVALID_REQUEST, message);
+  };
+  if (after.subject !== before.subject && values.get('ssl.allow.dn.changes') !== 'true') {
+    refuse(`is for ${after.subject}, and the one before for ${before.subject}`, 'ssl.allow.dn.changes');
+  }
+  const missing = before.alternativeNames.filter(name => !after.alternativeNames.includes(name));
+  if (missing.length > 0 && values.get('ssl.allow.san.changes') !== 'true') {
+    refuse(`lacks names of the one before: ${missing.join(', ')}`, 'ssl.allow.san.changes');
+  }
+}
+
+/** Returns a dynamic TLS key that has a reference and is not secret. Messages quote the values of such keys. */
+function quotableReferenceOf(config: KafkaConfig): string | undefined {
+  return [...config.names()].find(
+    key =>
+      key.includes('ssl.') &&
+      !isSensitiveBrokerKey(key) &&
+      config.unchecked.shownText(key) !== config.unchecked.text(key),
+  );
+}
+
+function isSame(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): boolean {
+  return a.size === b.size && [...a].every(([key, value]) => b.get(key) === value);
+}

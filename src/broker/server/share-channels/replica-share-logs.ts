@@ -1,0 +1,85 @@
+import type { LeaderEpoch, Offset, Timestamp } from '../../../common/base/int64.ts';
+import type { FetchDataInfo, FetchIsolation } from '../../log/read/fetch-data-info.ts';
+import type { Partition } from '../../replication/partition/partition.ts';
+import type { PartitionProgress, PartitionWatcher } from '../../replication/partition/partition-waits.ts';
+import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import type {
+  ShareLog,
+  ShareLogEvent,
+  ShareLogs,
+  ShareTopicPartition,
+} from '../../share-delivery/share-log.ts';
+
+/** Gives share groups the logs of the partitions that this broker leads. */
+export class ReplicaShareLogs implements ShareLogs {
+  private readonly replicaManager: ReplicaManager;
+
+  constructor(replicaManager: ReplicaManager) {
+    this.replicaManager = replicaManager;
+  }
+
+  open({ topic, partition: index }: ShareTopicPartition): ShareLog {
+    const partition = this.replicaManager.partitionOrThrow({ topic, partition: index });
+    partition.leaderLog();
+    return new ReplicaShareLog(partition);
+  }
+}
+
+class ReplicaShareLog implements ShareLog, PartitionWatcher {
+  private readonly partition: Partition;
+  private listener: ((event: ShareLogEvent) => void) | undefined;
+
+  constructor(partition: Partition) {
+    this.partition = partition;
+  }
+
+  get leaderEpoch(): LeaderEpoch | undefined {
+    const { partition } = this;
+    return partition.isLeader && !partition.isOffline ? partition.leaderEpoch : undefined;
+  }
+
+  get logStartOffset(): Offset {
+    return this.partition.leaderLog().logStartOffset;
+  }
+
+  get logEndOffset(): Offset {
+    return this.partition.leaderLog().logEndOffset;
+  }
+
+  get epochs(): ShareLog['epochs'] {
+    return this.partition.leaderLog().epochEntries;
+  }
+
+  get lossEpochs(): ShareLog['lossEpochs'] {
+    return this.partition.leaderLog().lossEpochs;
+  }
+
+  endOffset(isolation: FetchIsolation): Offset {
+    const log = this.partition.leaderLog();
+    if (isolation === 'logEnd') return log.logEndOffset;
+    return isolation === 'txnCommitted' ? log.lastStableOffset : log.highWatermark;
+  }
+
+  read(offset: Offset, maxBytes: number, isolation: FetchIsolation, minOneMessage: boolean): FetchDataInfo {
+    return this.partition.leaderLog().read(offset, maxBytes, isolation, minOneMessage);
+  }
+
+  async offsetForTimestamp(timestamp: Timestamp): Promise<Offset | undefined> {
+    return (await this.partition.leaderLog().fetchOffsetByTimestamp(timestamp))?.offset;
+  }
+
+  listen(listener: (event: ShareLogEvent) => void): void {
+    this.listener = listener;
+    this.partition.watch(this, false);
+  }
+
+  onPartitionProgress(progress: PartitionProgress): void {
+    if (progress === 'highWatermark') this.listener?.('records');
+    else if (progress === 'role') this.listener?.('role');
+  }
+
+  close(): void {
+    this.listener = undefined;
+    this.partition.unwatch(this);
+  }
+}

@@ -1,0 +1,53 @@
+import type { Logger } from '../../../common/base/logger.ts';
+import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
+import { InternalTopic } from '../../metadata/topic-name.ts';
+import type { Runtime } from '../../../common/runtime/runtime.ts';
+import type { OpenLeaderChannel } from '../broker/leader-channel.ts';
+import type { BrokerServices } from '../broker-services.ts';
+import { DefaultStatePersister } from './default-state-persister.ts';
+
+/** The longest time that one request to another broker takes, in ms. */
+const REQUEST_TIMEOUT_MS = 10_000;
+/** The largest answer of a share coordinator: of 1,000 partitions with thousands of state batches each. */
+const FRAME_MAX_BYTES = 0x1000_0000;
+
+/** Connects the two users of share state on a broker to the share coordinators. */
+export class ShareStateChannel {
+  readonly ofGroupCoordinator: ShareStatePersister;
+  readonly ofPartitionLeader: ShareStatePersister;
+  private readonly persister: DefaultStatePersister;
+
+  /** `broker` returns the services of the broker. It is not called before they exist. */
+  constructor(runtime: Runtime, logger: Logger, open: OpenLeaderChannel, broker: () => BrokerServices) {
+    const metadata = () => broker().metadata();
+    const channel = open('share-state-persister', {
+      timeoutMs: REQUEST_TIMEOUT_MS,
+      maxFrameBytes: FRAME_MAX_BYTES,
+    });
+    this.persister = new DefaultStatePersister(runtime, logger, {
+      channel,
+      statePartitionOf: key => {
+        const topic = InternalTopic.SHARE_GROUP_STATE;
+        const exists = metadata().topics.topic(topic) !== undefined;
+        if (!exists) broker().autoCreateTopics([topic]);
+        return { topic, partition: exists ? broker().shareCoordinator.partitionFor(key) : -1 };
+      },
+      hasPartition: (topicId, partition) => metadata().topics.partitionById(topicId, partition) !== undefined,
+      coordinator: () => broker().shareCoordinator,
+    });
+    this.ofGroupCoordinator = this.persister.onBehalfOf(groupId =>
+      channel.leadershipOf({
+        topic: InternalTopic.CONSUMER_OFFSETS,
+        partition: broker().groupCoordinator.partitionFor(groupId),
+      }),
+    );
+    this.ofPartitionLeader = this.persister.onBehalfOf((_, topicId, partition) => {
+      const topic = metadata().topics.topicById(topicId);
+      return topic && channel.leadershipOf({ topic: topic.name, partition });
+    });
+  }
+
+  close(): void {
+    this.persister.close();
+  }
+}

@@ -1,0 +1,216 @@
+import type { Offset } from '../../../common/base/int64.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import type { TopicPartition } from '../../log/topic-partition.ts';
+import { InternalTopic } from '../../metadata/topic-name.ts';
+import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
+import { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+} from '../../../common/protocol/messages/02-list-offsets.ts';
+import type { Leadership } from '../../../common/protocol/request-stamp.ts';
+import { CONSUMER, type FetchParams } from '../../replication/fetch/fetch-params.ts';
+import { FINAL_EPOCH, NO_SESSION } from '../../replication/fetch/fetch-session.ts';
+import { releaseRead, type TargetRead } from '../../replication/fetch/fetch-target.ts';
+import type {
+  CatalogChannel,
+  CatalogFetch,
+  FetchedRecords,
+  LedPartition,
+  ListedOffset,
+} from '../../tiered/catalog/catalog-channel.ts';
+import { appendToLeader } from '../broker/append-to-leader.ts';
+import type { LeaderChannel } from '../broker/leader-channel.ts';
+import type { BrokerServices } from '../broker-services.ts';
+import { createTopicsOnDemand } from '../controller-requests.ts';
+
+const TOPIC = InternalTopic.REMOTE_LOG_METADATA;
+const FETCH = { request: FetchRequest, response: FetchResponse };
+const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
+const TIMESTAMPS = { latest: -1, earliest: -2 } as const;
+/** The first version of ListOffsets in which a new leader answers OFFSET_NOT_AVAILABLE instead of too low an offset. */
+const LIST_OFFSETS_MIN_VERSION = 5;
+const FETCH_MAX_BYTES = 1024 * 1024;
+const PARTITION_MAX_BYTES = 256 * 1024;
+
+/** Reads and writes `__remote_log_metadata` at its leaders, as a consumer and a producer. */
+export class BrokerCatalogChannel implements CatalogChannel {
+  private readonly broker: BrokerServices;
+  /** For long polls only, which delay the requests behind them. */
+  private readonly polls: LeaderChannel;
+  private readonly requests: LeaderChannel;
+
+  constructor(broker: BrokerServices) {
+    this.broker = broker;
+    this.polls = broker.openLeaderChannel('tier-catalog-reader');
+    this.requests = broker.openLeaderChannel('tier-catalog');
+  }
+
+  async createTopic(): Promise<void> {
+    const { controllerChannel, config, metadata } = this.broker;
+    const brokerCount = metadata().cluster.brokers.size;
+    const errors = await createTopicsOnDemand(
+      controllerChannel,
+      [TOPIC],
+      config,
+      brokerCount,
+      this.requests.timeoutMs,
+    );
+    const error = errors.get(TOPIC);
+    if (error !== undefined) throw error;
+  }
+
+  fetch(request: CatalogFetch): Promise<FetchedRecords[]> {
+    const { leader, topicId, positions, maxWaitMs, signal } = request;
+    const topics = [{ topic: TOPIC, topicId, partitions: fetchPartitionsOf(request) }];
+    return this.polls.send(leader, {
+      partitions: positions.map(topicPartitionOf),
+      api: FETCH,
+      body: { maxWaitMs, minBytes: 1, maxBytes: FETCH_MAX_BYTES, topics },
+      ifLate: 'harmless',
+      poll: { maxWaitMs, signal },
+      read: recordsIn,
+      here: () => this.fetchHere(request),
+    });
+  }
+
+  listOffsets(
+    leader: number,
+    wanted: readonly LedPartition[],
+    end: 'earliest' | 'latest',
+  ): Promise<ListedOffset[]> {
+    const partitions = wanted.map(({ index, leaderEpoch }) => ({
+      partitionIndex: index,
+      currentLeaderEpoch: leaderEpoch,
+      timestamp: TIMESTAMPS[end],
+    }));
+    return this.requests.send(leader, {
+      partitions: wanted.map(topicPartitionOf),
+      api: LIST_OFFSETS,
+      minVersion: LIST_OFFSETS_MIN_VERSION,
+      body: { replicaId: CONSUMER, topics: [{ name: TOPIC, partitions }] },
+      ifLate: 'harmless',
+      read: ({ topics }) =>
+        topics
+          .flatMap(topic => topic.partitions)
+          .map(({ partitionIndex, errorCode, offset }) => ({ index: partitionIndex, errorCode, offset })),
+      here: () => wanted.map(each => this.offsetHere(each, end)),
+    });
+  }
+
+  append(
+    leader: number,
+    topicId: Uuid,
+    index: number,
+    batch: Buffer,
+    decidedIn?: Leadership,
+  ): Promise<Offset> {
+    const ifLate = { decidedIn: () => (decidedIn === undefined ? [] : [decidedIn]) };
+    const append = { leader, topic: TOPIC, topicId, partition: index, batch, ifLate };
+    return appendToLeader(this.requests, this.broker.replicaManager, append);
+  }
+
+  close(): void {
+    this.polls.close();
+    this.requests.close();
+  }
+
+  private fetchHere(request: CatalogFetch): Promise<FetchedRecords[]> {
+    const { replicaManager, metadata } = this.broker;
+    const { topicId, maxWaitMs, signal } = request;
+    const partitions = fetchPartitionsOf(request).map(each => ({
+      ...each,
+      topic: TOPIC,
+      topicId,
+      logStartOffset: -1,
+      maxBytes: each.partitionMaxBytes,
+    }));
+    const context = replicaManager.fetchSessions.open(
+      {
+        sessionId: NO_SESSION,
+        sessionEpoch: FINAL_EPOCH,
+        usesTopicIds: true,
+        replicaId: CONSUMER,
+        partitions,
+        forgotten: [],
+      },
+      { nameOf: id => metadata().topics.topicById(id)?.name },
+    );
+    const params: FetchParams = {
+      replicaId: CONSUMER,
+      replicaEpoch: -1,
+      maxWaitMs,
+      minBytes: 1,
+      maxBytes: FETCH_MAX_BYTES,
+      isolation: 'highWatermark',
+      clientRack: undefined,
+      ignoresHighWatermark: false,
+    };
+    return new Promise(resolve => {
+      const onAbort = (): void => {
+        cancel?.();
+        resolve([]);
+      };
+      signal.addEventListener('abort', onAbort);
+      const cancel = replicaManager.fetch(params, context, reads => {
+        signal.removeEventListener('abort', onAbort);
+        const answers = context.finish(reads).included.map(copyOf);
+        reads.forEach(releaseRead);
+        // A turn between two fetches keeps a reader of records in memory from holding the event loop.
+        this.broker.runtime.timers.soon(() => resolve(answers));
+      });
+    });
+  }
+
+  private offsetHere({ index, leaderEpoch }: LedPartition, end: 'earliest' | 'latest'): ListedOffset {
+    try {
+      const partition = this.broker.replicaManager.partitionOrThrow({ topic: TOPIC, partition: index });
+      const { logStartOffset, highWatermark } = partition.leaderLog();
+      partition.checkLeaderEpoch(leaderEpoch);
+      if (end === 'earliest') return { index, errorCode: Errors.NONE, offset: logStartOffset };
+      // A new leader does not know yet how far its predecessor had committed (KIP-207).
+      const isKnown = (partition.leaderEpochStartOffset ?? 0) <= highWatermark;
+      return { index, errorCode: isKnown ? Errors.NONE : Errors.OFFSET_NOT_AVAILABLE, offset: highWatermark };
+    } catch (error) {
+      return { index, errorCode: errorCodeOf(error), offset: -1 };
+    }
+  }
+}
+
+function topicPartitionOf({ index }: LedPartition): TopicPartition {
+  return { topic: TOPIC, partition: index };
+}
+
+function fetchPartitionsOf({ positions }: CatalogFetch) {
+  return positions.map(({ index, leaderEpoch, offset, lastEpoch }) => ({
+    partition: index,
+    currentLeaderEpoch: leaderEpoch,
+    fetchOffset: offset,
+    lastFetchedEpoch: lastEpoch,
+    partitionMaxBytes: PARTITION_MAX_BYTES,
+  }));
+}
+
+function recordsIn({ errorCode, responses }: FetchResponse): FetchedRecords[] {
+  if (errorCode !== Errors.NONE) throw new KafkaError(errorCode);
+  return responses.flatMap(({ partitions }) =>
+    partitions.map(each => ({
+      index: each.partitionIndex,
+      errorCode: each.errorCode,
+      logStartOffset: each.logStartOffset,
+      hasDiverged: each.divergingEpoch.endOffset >= 0,
+      records: each.records ?? Buffer.alloc(0),
+    })),
+  );
+}
+
+/** Copies the records, because the pool reuses their memory. */
+function copyOf({ target, result }: TargetRead): FetchedRecords {
+  return {
+    index: target.wanted.partition,
+    errorCode: result.errorCode,
+    logStartOffset: result.logStartOffset,
+    hasDiverged: result.divergingEpoch !== undefined,
+    records: Buffer.concat((result.data?.slices ?? []).map(slice => slice.load() as Buffer)),
+  };
+}

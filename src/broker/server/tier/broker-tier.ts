@@ -1,0 +1,207 @@
+import { backupRootOf } from '../../backup/format/backup-folder.ts';
+import { SegmentKeeper } from '../../backup/segments/segment-keeper.ts';
+import { SegmentOrigins } from '../../backup/segments/segment-origins.ts';
+import type { BackupStatus } from '../../backup/backup-status.ts';
+import { isStoreReadOnly } from '../../backup/store-read-only.ts';
+import type { TierConfig } from '../../../common/config/tier/tier-config.ts';
+import type { RemoteLog } from '../../log/remote-log.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
+import type { MetadataDelta } from '../../metadata/image/metadata-delta.ts';
+import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
+import type { MetadataPublisher } from '../../metadata/loader/metadata-publisher.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { TopicCatalog } from '../../tiered/catalog/topic-catalog.ts';
+import { openSegmentStore } from '../../tiered/layout/open-segment-store.ts';
+import type { SegmentStore } from '../../tiered/layout/segment-store.ts';
+import type { Lineage } from '../../tiered/lineage.ts';
+import { RemoteLogManager } from '../../tiered/manager/remote-log-manager.ts';
+import { StoreWatch } from '../../tiered/manager/store-watch.ts';
+import type { PartitionTierStatus, TierTotals, UnknownTopic } from '../../tiered/manager/tier-status.ts';
+import { OwnerRecords } from '../../tiered/owner/owner-records.ts';
+import type { StoreOwnership } from '../../tiered/owner/store-ownership.ts';
+import { RemoteReader } from '../../tiered/read/remote-reader.ts';
+import type { Permit } from '../../tiered/store/read-only-guard.ts';
+import { checkFolderOf } from '../../tiered/store/store-check.ts';
+import type { BrokerServices } from '../broker-services.ts';
+import { type BrokerBackup, createBackup } from './backup-of-broker.ts';
+import { createSegmentCatalog } from './catalog-of-broker.ts';
+import { createOwnership } from './ownership-of-broker.ts';
+import type { BrokerTier } from './tier-services.ts';
+
+export interface RunningTierOptions {
+  /** Whether the controller has answered within the broker's session. */
+  readonly hasSession: () => boolean;
+  readonly incarnationId: string;
+}
+
+/**
+ * Joins the parts of tiered storage for one broker. A broker without a tier never loads this module. The start of a
+ * broker does not wait for the store, and its stop only for a few seconds. A broker whose store fails is still ready:
+ * it serves its local records, and all brokers share the store, so none of them would serve better.
+ */
+export class RunningTier implements BrokerTier, MetadataPublisher {
+  readonly name = 'tier';
+  readonly store: SegmentStore;
+  readonly catalog: TopicCatalog;
+  readonly ownership: StoreOwnership;
+  readonly incarnationId: string;
+  private readonly services: BrokerServices;
+  private readonly reader: RemoteReader;
+  private readonly keeper: SegmentKeeper;
+  private readonly manager: RemoteLogManager;
+  private readonly storeWatch: StoreWatch;
+  private readonly backupWriter: BrokerBackup;
+
+  /** Does no I/O with the store or with other brokers. */
+  constructor(
+    services: BrokerServices,
+    tierConfig: TierConfig,
+    { hasSession, incarnationId }: RunningTierOptions,
+  ) {
+    const { runtime, logManager } = services;
+    const logger = services.logger.child('tier');
+    const config = () => services.config;
+    const isReadOnly = () => this.isReadOnly || this.ownership.isFenced;
+    const directory = services.config.metadataLogDir;
+    const catalog = createSegmentCatalog(services);
+    // The check of the store and the records of the owner hold no data, and need no permit.
+    const permit: Permit = async (change, key) => {
+      if (!key.startsWith(checkFolderOf(tierConfig.keyPrefix))) await this.ownership.permit(change);
+    };
+    const broker = { catalog, directory };
+    const store = openSegmentStore(runtime, tierConfig, {
+      isReadOnly: () => this.isReadOnly,
+      permit,
+      broker,
+    });
+    const records = new OwnerRecords(store.objects, tierConfig.keyPrefix);
+    this.ownership = createOwnership(services, { records, catalog, incarnationId, hasSession });
+    this.incarnationId = incarnationId;
+    this.services = services;
+    this.store = store;
+    this.catalog = catalog;
+    this.reader = new RemoteReader(runtime, logger, { store, config });
+    const shared = { runtime, logger, config, store, isReadOnly, brokerId: services.nodeId };
+    this.storeWatch = new StoreWatch({
+      ...shared,
+      clusterId: services.clusterId,
+      keyPrefix: tierConfig.keyPrefix,
+    });
+    this.keeper = new SegmentKeeper({
+      ...shared,
+      config: services.config,
+      clusterId: services.clusterId,
+      catalog,
+      keyPrefix: tierConfig.keyPrefix,
+      root: backupRootOf(tierConfig),
+      metadata: () => services.metadata(),
+    });
+    const origins = new SegmentOrigins({
+      clock: runtime.clock,
+      objects: store.objects,
+      keyPrefix: tierConfig.keyPrefix,
+      root: backupRootOf(tierConfig),
+      clusterId: services.clusterId,
+      metadata: () => services.metadata(),
+      pause: runtime.turns.background.pause,
+    });
+    this.manager = new RemoteLogManager({
+      ...shared,
+      store: this.keeper.store,
+      clusterId: services.clusterId,
+      directory,
+      catalog,
+      reader: this.reader,
+      replicas: services.replicaManager,
+      hasSession,
+      readOrigins: partition => origins.of(partition),
+      trustsCopies: () => this.ownership.trustsCopies,
+      cleanUp: log => logManager.cleanupTieredLog(log),
+    });
+    this.backupWriter = createBackup(services, this, tierConfig, hasSession);
+  }
+
+  get backup(): BackupStatus {
+    const { status } = this.backupWriter;
+    const { problem } = this.keeper;
+    return problem === undefined ? status : { ...status, warnings: [...status.warnings, problem] };
+  }
+
+  get totals(): TierTotals {
+    return this.manager.totals;
+  }
+
+  get readerStats(): RemoteReader['stats'] {
+    return this.reader.stats;
+  }
+
+  get storeProblem(): string | undefined {
+    return this.storeWatch.problem;
+  }
+
+  get isReadOnly(): boolean {
+    return isStoreReadOnly(this.services.metadata());
+  }
+
+  get unknownTopics(): readonly UnknownTopic[] {
+    return this.manager.unknownTopics;
+  }
+
+  /** Whether a take-over has given the store to this cluster. Rejects with `KafkaError`. */
+  isStoreClaimed(): Promise<boolean> {
+    return this.ownership.isClaimed().catch(() => {
+      throw new KafkaError(
+        Errors.KAFKA_STORAGE_ERROR,
+        'the broker cannot read its store: see odradek why tier',
+      );
+    });
+  }
+
+  statusOf(log: UnifiedLog): PartitionTierStatus | undefined {
+    return this.manager.statusOf(log);
+  }
+
+  lineageOf(log: UnifiedLog): Lineage | undefined {
+    return this.manager.remoteOf(log)?.soundLineage;
+  }
+
+  remoteOf(log: UnifiedLog): RemoteLog | undefined {
+    return this.manager.remoteOf(log);
+  }
+
+  /** Must run after the replica manager has taken its roles from the same delta. */
+  onMetadataUpdate(delta: MetadataDelta, image: MetadataImage): void {
+    this.catalog.onMetadataUpdate(delta, image);
+    this.manager.onMetadataUpdate(delta, image);
+    this.ownership.onMetadataUpdate();
+    this.storeWatch.onMetadataUpdate();
+    this.backupWriter.onMetadataUpdate();
+  }
+
+  /** Call it when the controller has unfenced the broker. */
+  start(): void {
+    this.catalog.start();
+    this.ownership.start();
+    this.storeWatch.start();
+    this.manager.start();
+    this.keeper.start();
+    this.backupWriter.start();
+  }
+
+  /** Call it before the controlled shutdown. */
+  beginStop(): void {
+    this.backupWriter.beginStop();
+  }
+
+  /** Call it when the broker takes no more records. It must have ended before the replica manager stops. */
+  async stop(): Promise<void> {
+    await this.backupWriter.stop();
+    this.manager.close();
+    this.keeper.close();
+    this.storeWatch.close();
+    this.reader.close();
+    this.ownership.close();
+    this.store.objects.close();
+    await this.catalog.close();
+  }
+}

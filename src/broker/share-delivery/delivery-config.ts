@@ -1,0 +1,81 @@
+import type { BrokerKeyName } from '../../common/config/keys/broker-keys.ts';
+import type { KafkaConfig } from '../../common/config/kafka-config.ts';
+import type { FetchIsolation } from '../log/read/fetch-data-info.ts';
+
+/** Where a share group starts in a new partition: `share.auto.offset.reset`. */
+export type OffsetReset =
+  | { readonly type: 'earliest' | 'latest' }
+  | { readonly type: 'by_duration'; readonly durationMs: number };
+
+/** The effective configuration with which partition leaders deliver records to one share group. */
+export interface ShareDeliveryConfig {
+  readonly recordLockDurationMs: number;
+  readonly deliveryCountLimit: number;
+  /** `share.partition.max.record.locks` */
+  readonly maxRecordLocks: number;
+  readonly offsetReset: OffsetReset;
+  readonly isolation: Extract<FetchIsolation, 'highWatermark' | 'txnCommitted'>;
+  readonly renewsLocks: boolean;
+  /** `share.key.order.enable`: the next record of a key waits for the one before it. */
+  readonly ordersKeys: boolean;
+  /** Empty if the group has none. */
+  readonly deadLetterTopic: string;
+  /** Whether dead letters have the key and value of their record. */
+  readonly copiesDeadLetters: boolean;
+}
+
+type IntKey = BrokerKeyName<'INT'>;
+
+/**
+ * Combines a group's `own` configuration with the broker's. As in Kafka, values are clamped to the broker's limits.
+ * `hasDeadLetters` is true if the cluster supports dead-letter topics.
+ */
+export function shareDeliveryConfig(
+  broker: Pick<KafkaConfig, 'int'>,
+  own: ReadonlyMap<string, string>,
+  hasDeadLetters: boolean,
+): ShareDeliveryConfig {
+  const bounded = (key: string, brokerKey: IntKey, minKey: IntKey, maxKey: IntKey): number => {
+    const value = own.get(key);
+    if (value === undefined) return broker.int(brokerKey);
+    return Math.min(Math.max(Number(value), broker.int(minKey)), broker.int(maxKey));
+  };
+  return {
+    recordLockDurationMs: bounded(
+      'share.record.lock.duration.ms',
+      'group.share.record.lock.duration.ms',
+      'group.share.min.record.lock.duration.ms',
+      'group.share.max.record.lock.duration.ms',
+    ),
+    deliveryCountLimit: bounded(
+      'share.delivery.count.limit',
+      'group.share.delivery.count.limit',
+      'group.share.min.delivery.count.limit',
+      'group.share.max.delivery.count.limit',
+    ),
+    maxRecordLocks: bounded(
+      'share.partition.max.record.locks',
+      'group.share.partition.max.record.locks',
+      'group.share.min.partition.max.record.locks',
+      'group.share.max.partition.max.record.locks',
+    ),
+    offsetReset: offsetResetOf(own.get('share.auto.offset.reset') ?? 'latest'),
+    isolation: own.get('share.isolation.level') === 'read_committed' ? 'txnCommitted' : 'highWatermark',
+    renewsLocks: own.get('share.renew.acknowledge.enable') !== 'false',
+    ordersKeys: own.get('share.key.order.enable') === 'true',
+    deadLetterTopic: hasDeadLetters ? (own.get('errors.deadletterqueue.topic.name') ?? '') : '',
+    copiesDeadLetters: own.get('errors.deadletterqueue.copy.record.enable') === 'true',
+  };
+}
+
+const DURATION = /^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:[.,]\d+)?)S)?)?$/i;
+
+/** The controller has checked the value. */
+function offsetResetOf(value: string): OffsetReset {
+  if (value === 'earliest' || value === 'latest') return { type: value };
+  const [, days, hours, minutes, seconds] = DURATION.exec(value.slice('by_duration:'.length)) ?? [];
+  const hoursInAll = Number(days ?? 0) * 24 + Number(hours ?? 0);
+  const secondsInAll =
+    (hoursInAll * 60 + Number(minutes ?? 0)) * 60 + Number((seconds ?? '0').replace(',', '.'));
+  return { type: 'by_duration', durationMs: Math.floor(secondsInAll * 1000) };
+}

@@ -1,0 +1,220 @@
+import type { Uuid } from '../../common/base/uuid.ts';
+import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
+import { startsTurn } from './partition-turns.ts';
+import {
+  type SharePartition,
+  type ShareRead,
+  type ShareReadLimits,
+  type ShareRecords,
+  STATE_REPLACED,
+} from './share-partition.ts';
+
+/** The parameters of a ShareFetch request that apply to all its partitions. */
+export interface ShareFetchParams {
+  readonly memberId: string;
+  /** The longest time to wait for `minBytes`, ms. */
+  readonly maxWaitMs: number;
+  readonly minBytes: number;
+  readonly maxBytes: number;
+  readonly maxRecords: number;
+  /** Whether `maxRecords` is a hard limit. Otherwise the batch that reaches it is acquired as a whole. */
+  readonly isStrict: boolean;
+  readonly batchSize: number;
+}
+
+/** A partition of a ShareFetch request. */
+export interface ShareFetchTarget {
+  readonly topicId: Uuid;
+  readonly partition: number;
+  /** Returns the share partition, or the reason why there is none. */
+  readonly open: () => SharePartition | KafkaError;
+}
+
+export interface ShareFetchResult extends Partial<ShareRecords> {
+  readonly topicId: Uuid;
+  readonly partition: number;
+  readonly error: KafkaError | undefined;
+}
+
+/** The reads that one pass over the partitions has planned. */
+interface Found {
+  readonly reads: {
+    readonly target: ShareFetchTarget;
+    readonly source: SharePartition;
+    readonly read: ShareRead;
+  }[];
+  readonly errors: ShareFetchResult[];
+  sizeInBytes: number;
+  /** Some records come from the tier. A wait would not add to them. */
+  isRemote: boolean;
+}
+
+/**
+ * One fetch by a member of a share group. If there are too few records, it waits until a partition has new or released
+ * ones. It checks its partitions at most once per turn of the event loop.
+ */
+export class ShareFetch {
+  private readonly runtime: Runtime;
+  private readonly params: ShareFetchParams;
+  /** The limits for each partition. */
+  private readonly limits: ShareReadLimits;
+  private readonly targets: readonly ShareFetchTarget[];
+  private readonly onComplete: (results: readonly ShareFetchResult[]) => void;
+  /** The opened share partition of each target, by index. */
+  private readonly sources: (SharePartition | KafkaError)[] = [];
+  private readonly stopWaiting: (() => void)[] = [];
+  private timer: Timer | undefined;
+  private isScheduled = false;
+  private isLooking = false;
+  private hasProgress = false;
+  private isExpired = false;
+  private isDone = false;
+  private readonly onRecords = (): void => this.lookSoon();
+
+  constructor(
+    runtime: Runtime,
+    params: ShareFetchParams,
+    targets: readonly ShareFetchTarget[],
+    onComplete: (results: readonly ShareFetchResult[]) => void,
+  ) {
+    this.runtime = runtime;
+    this.params = params;
+    const maxBytes = Math.max(1, Math.floor(params.maxBytes / Math.max(1, targets.length)));
+    this.limits = { maxBytes, minBytes: params.minBytes, maxRecords: params.maxRecords };
+    this.targets = targets;
+    this.onComplete = onComplete;
+    this.isExpired = params.maxWaitMs <= 0 || params.maxRecords <= 0 || targets.length === 0;
+  }
+
+  start(): void {
+    void this.look();
+  }
+
+  /** Answers at once without records: the session of the member has ended. */
+  finish(): void {
+    this.complete([]);
+  }
+
+  /** Ends the fetch without an answer: the client is gone. */
+  cancel(): void {
+    if (!this.isDone) this.end();
+  }
+
+  private end(): void {
+    this.isDone = true;
+    this.timer?.cancel();
+    for (const stop of this.stopWaiting.splice(0)) stop();
+  }
+
+  private complete(results: readonly ShareFetchResult[]): void {
+    if (this.isDone) return;
+    this.end();
+    this.onComplete(results);
+  }
+
+  /** Reads and acquires the available records, then answers or waits. */
+  private async look(): Promise<void> {
+    this.isLooking = true;
+    this.hasProgress = false;
+    const wasExpired = this.isExpired;
+    const found: Found = { reads: [], errors: [], sizeInBytes: 0, isRemote: false };
+    for (let index = 0; index < this.targets.length; index++) {
+      if (startsTurn(index)) await this.runtime.turns.answers.next();
+      if (this.isDone) return;
+      this.read(index, found);
+    }
+    const { reads, errors, sizeInBytes, isRemote } = found;
+    const isEnough = sizeInBytes > 0 && (sizeInBytes >= this.params.minBytes || wasExpired || isRemote);
+    const results = isEnough ? await this.acquireAll(reads, errors) : errors;
+    this.isLooking = false;
+    if (this.isDone) return;
+    if (results.length > 0 || wasExpired) {
+      this.complete(results);
+      return;
+    }
+    this.wait();
+    // Check again if records were skipped, or if new ones arrived during the read.
+    if (this.hasProgress || this.isExpired) this.lookSoon();
+  }
+
+  /** Plans a read of the target at `index`, and adds it to `found`. */
+  private read(index: number, found: Found): void {
+    const target = this.targets[index]!;
+    const source = this.sourceOf(index);
+    try {
+      if (source instanceof KafkaError) throw source;
+      const read = source.read(this.limits, found.sizeInBytes === 0);
+      if (read === undefined) return;
+      found.reads.push({ target, source, read });
+      found.sizeInBytes += read.data.sizeInBytes;
+      found.isRemote ||= read.data.isRemote === true;
+    } catch (error) {
+      found.errors.push(failed(target, error));
+    }
+  }
+
+  /** Opens a target's share partition on first use, and again after its offsets were reset. */
+  private sourceOf(index: number): SharePartition | KafkaError {
+    const known = this.sources[index];
+    if (known instanceof KafkaError || (known !== undefined && known.error !== STATE_REPLACED)) return known;
+    const source = (this.sources[index] = this.targets[index]!.open());
+    if (!(source instanceof KafkaError)) this.stopWaiting.push(source.awaitRecords(this.onRecords));
+    return source;
+  }
+
+  private async acquireAll(
+    reads: Found['reads'],
+    errors: readonly ShareFetchResult[],
+  ): Promise<readonly ShareFetchResult[]> {
+    const { memberId, maxRecords, isStrict, batchSize } = this.params;
+    const results = [...errors];
+    let left = maxRecords;
+    for (const [index, { target, source, read }] of reads.entries()) {
+      if (startsTurn(index)) await this.runtime.turns.answers.next();
+      if (left <= 0 || this.isDone) break;
+      const wanted = {
+        memberId,
+        maxRecords: left,
+        isStrict,
+        batchSize,
+        isOver: () => this.isDone,
+        waiter: this.onRecords,
+      };
+      try {
+        const records = await source.acquire(read, wanted);
+        if (records === undefined) this.hasProgress = true;
+        if (records === undefined || records.count === 0) continue;
+        left -= records.count;
+        results.push({ topicId: target.topicId, partition: target.partition, error: undefined, ...records });
+      } catch (error) {
+        if (error === STATE_REPLACED) this.hasProgress = true;
+        else results.push(failed(target, error));
+      }
+    }
+    return results;
+  }
+
+  private wait(): void {
+    this.timer ??= this.runtime.timers.after(this.params.maxWaitMs, () => {
+      this.isExpired = true;
+      if (!this.isLooking) void this.look();
+    });
+  }
+
+  private lookSoon(): void {
+    if (this.isLooking) this.hasProgress = true;
+    if (this.isScheduled || this.isLooking || this.isDone) return;
+    this.isScheduled = true;
+    this.runtime.timers.soon(() => {
+      this.isScheduled = false;
+      if (!this.isDone && !this.isLooking) void this.look();
+    });
+  }
+}
+
+function failed({ topicId, partition }: ShareFetchTarget, error: unknown): ShareFetchResult {
+  const reason =
+    error instanceof KafkaError ? error : new KafkaError(Errors.UNKNOWN_SERVER_ERROR, String(error));
+  return { topicId, partition, error: reason };
+}

@@ -1,0 +1,300 @@
+import type { Logger } from '../../../common/base/logger.ts';
+import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
+import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
+import { StoreError } from '../store/object-store.ts';
+import type { StoreChange } from '../store/read-only-guard.ts';
+import { holderOf, LEASE_MS, type Mark, type OwnerMarks, type OwnerRecords } from './owner-records.ts';
+import { TOKEN_INTERVAL_MAX_MS, TokenChain, tokenIntervalMs } from './token-chain.ts';
+
+/** The number of intervals for which a broker watches after a crash whether its previous process still runs. */
+const WAIT_AFTER_CRASH = 2;
+/** A broker with a new disk watches longer. One more token proves nothing there: it may be a late request. */
+const WAIT_OF_NEW_DISK = 3;
+/** Older tokens are removed. A list of a directory is not atomic, and must find a token while they change. */
+const KEPT_TOKENS = 3;
+
+export interface StoreOwnershipOptions {
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  readonly config: () => KafkaConfig;
+  readonly records: OwnerRecords;
+  /** The directory of the file with the broker's tokens. */
+  readonly directory: string;
+  readonly clusterId: string;
+  readonly brokerId: number;
+  readonly incarnationId: string;
+  /** Whether the cluster was restored and has not taken the store over. */
+  readonly isReadOnly: () => boolean;
+  readonly hasSession: () => boolean;
+  /** The topic id of the catalog. Without a catalog the cluster has nothing in the store. */
+  readonly catalogId: () => string | undefined;
+  /** The ids of the cluster's topics, and of the deleted topics that still have remote segments. */
+  readonly topicIds: () => Iterable<string>;
+  /** The incarnation with which a broker is registered in this cluster. */
+  readonly incarnationOf: (brokerId: number) => string | undefined;
+}
+
+/** A process that holds the chain of another broker, and that this cluster does not know. */
+interface Stranger {
+  readonly first: Mark;
+  readonly latest: Mark;
+  /** When `latest` was first seen, on the monotonic clock. */
+  readonly seenMs: number;
+}
+
+/**
+ * Decides whether a broker may change its store. It is fenced while the store names another owner:
+ *
+ * - The highest claim that shares a topic id with this cluster belongs to another cluster.
+ * - The highest token of this broker is unknown to its disk: a copy of the disk has gone on.
+ * - Another broker's tokens keep coming from a process that is not registered here: a copy of the cluster runs.
+ *
+ * Each look decides anew, so a take-over lifts the fence without a restart.
+ */
+export class StoreOwnership {
+  private readonly options: StoreOwnershipOptions;
+  private readonly tokens: TokenChain;
+  private marks: OwnerMarks = { claims: [], chains: new Map() };
+  private strangers = new Map<string, Stranger>();
+  /** The findings of the latest look, as sentences. */
+  private found: Partial<Record<'claim' | 'token' | 'stranger' | 'damage', string | undefined>> = {};
+  private hasOwnClaim = false;
+  /** The start of the latest look that has succeeded. The times are on the monotonic clock. */
+  private lookedMs = Number.NEGATIVE_INFINITY;
+  /** The end of the watch for another process; `undefined` until the tokens were read. */
+  private waitUntilMs: number | undefined;
+  /** Whether the watch has ended, and the broker has looked again after its first token. */
+  private isSettled = false;
+  private looking: Promise<void> | undefined;
+  private readonly waiting: (() => void)[] = [];
+  /** Set between two rounds. */
+  private timer: Timer | undefined;
+  private isIdle = false;
+  private isClosed = false;
+
+  constructor(options: StoreOwnershipOptions) {
+    this.options = options;
+    this.tokens = new TokenChain(
+      options.runtime.disk,
+      options.logger,
+      options.directory,
+      options.incarnationId,
+    );
+  }
+
+  /** Whether the store names another owner. */
+  get isFenced(): boolean {
+    return this.fence !== undefined;
+  }
+
+  /** Why the broker is fenced or cannot tell the owner, as a sentence without its full stop. */
+  get problem(): string | undefined {
+    return this.fence ?? this.found.damage;
+  }
+
+  /** Whether no other owner is known that could delete the remote copies of local segments. */
+  get trustsCopies(): boolean {
+    return this.isSettled && this.problem === undefined && !this.options.isReadOnly();
+  }
+
+  /** The name of this broker's tokens; `undefined` while the cluster has no catalog. */
+  get chain(): string | undefined {
+    const family = this.tokens.family ?? this.options.catalogId();
+    return family === undefined ? undefined : `${family}/${this.options.brokerId}`;
+  }
+
+  private get fence(): string | undefined {
+    return this.found.claim ?? this.found.token ?? this.found.stranger;
+  }
+
+  private get hasLease(): boolean {
+    return this.options.runtime.clock.monotonicMs() - this.lookedMs < LEASE_MS;
+  }
+
+  private get hasWork(): boolean {
+    return this.chain !== undefined && !this.options.isReadOnly();
+  }
+
+  start(): void {
+    void this.round();
+  }
+
+  onMetadataUpdate(): void {
+    if (this.isIdle && this.hasWork) void this.round();
+  }
+
+  /** Call it when the broker has made its last change of the store. */
+  close(): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.timer?.cancel();
+    if (this.isSettled) this.tokens.saveAsStopped();
+    for (const wake of this.waiting.splice(0)) wake();
+  }
+
+  /** Whether a take-over has given the store to this cluster. Rejects with `StoreError`. */
+  async isClaimed(): Promise<boolean> {
+    await this.renewLease();
+    return this.hasOwnClaim;
+  }
+
+  /** Resolves when the broker may make a change now. Rejects with `StoreError`. */
+  async permit(change: StoreChange): Promise<void> {
+    const refusal = (failure: 'denied' | 'unavailable', reason: string) =>
+      new StoreError(failure, `Cannot ${change} in ${this.options.records.objects.name}: ${reason}`);
+    for (;;) {
+      if (this.isClosed) throw refusal('unavailable', 'the broker is stopping');
+      try {
+        await this.renewLease();
+      } catch (error) {
+        // Copying needs no right to list.
+        const isDenied = error instanceof StoreError && error.failure === 'denied';
+        if (change === 'write' && isDenied && !this.isFenced) return;
+        throw error;
+      }
+      if (this.fence !== undefined) throw refusal('denied', this.fence);
+      if (this.isSettled || !this.hasWork) break;
+      if (!this.isClosed) await new Promise<void>(resolve => this.waiting.push(resolve));
+    }
+    if (change === 'write') return;
+    if (this.found.damage !== undefined) throw refusal('denied', this.found.damage);
+    if (!this.hasLease)
+      throw refusal('unavailable', `the store takes over ${LEASE_MS / 1000} s to name its owner`);
+  }
+
+  private async renewLease(): Promise<void> {
+    if (!this.hasLease) await this.look();
+    // A look that was already running may have begun too long ago to give a lease.
+    if (!this.hasLease) await this.look();
+  }
+
+  private async round(): Promise<void> {
+    const { runtime, config } = this.options;
+    this.isIdle = !this.hasWork;
+    if (this.isClosed || this.isIdle) return;
+    // StoreWatch reports a store that fails.
+    await this.lookAndAdvance().catch(() => {});
+    for (const wake of this.waiting.splice(0)) wake();
+    if (this.isClosed) return;
+    const leftMs = (this.waitUntilMs ?? 0) - runtime.clock.monotonicMs();
+    const delayMs = Math.min(tokenIntervalMs(config()), leftMs > 0 ? Math.ceil(leftMs) : Infinity);
+    this.timer = runtime.timers.after(delayMs, () => void this.round());
+  }
+
+  private async lookAndAdvance(): Promise<void> {
+    const mayAdvance = (): boolean =>
+      this.lookedMs >= this.waitUntilMs! && (this.found.claim ?? this.found.token) === undefined;
+    await this.lookAnew();
+    if (!mayAdvance() || (this.isFenced && !this.isSettled)) return;
+    // A process that the controller has replaced must not look alive. A full store must still allow deletions.
+    if (this.options.hasSession()) await this.advance().catch(() => {});
+    if (this.isSettled) return;
+    // If two copies of a disk start at once, at least one sees the other's token in this look.
+    await this.lookAnew();
+    this.isSettled = mayAdvance();
+  }
+
+  private async advance(): Promise<void> {
+    const { records } = this.options;
+    const chain = this.chain!;
+    const token = this.isClosed ? undefined : await this.tokens.next();
+    if (token === undefined || this.isClosed) return;
+    await records.putToken(chain, token);
+    const stored = this.marks.chains.get(chain) ?? [];
+    if (stored.length > 2 * KEPT_TOKENS) await records.removeTokens(chain, stored.slice(KEPT_TOKENS));
+  }
+
+  private async lookAnew(): Promise<void> {
+    await this.looking?.catch(() => {});
+    await this.look();
+  }
+
+  private look(): Promise<void> {
+    this.looking ??= this.read().finally(() => {
+      this.looking = undefined;
+    });
+    return this.looking;
+  }
+
+  private async read(): Promise<void> {
+    const { runtime, logger, records, clusterId, topicIds, isReadOnly } = this.options;
+    const startedMs = runtime.clock.monotonicMs();
+    const marks = await records.list();
+    const claim = await records.ruling(marks.claims, topicIds);
+    if (this.isClosed) throw new StoreError('unavailable', 'The broker is stopping');
+    const before = this.problem;
+    this.marks = marks;
+    this.hasOwnClaim = claim?.holder === holderOf(clusterId);
+    // A restored copy expects another owner. Its first look after the take-over judges the tokens.
+    if (isReadOnly()) return;
+    this.lookedMs = startedMs;
+    const other = this.hasOwnClaim ? undefined : claim;
+    this.found = {
+      claim: other?.topicIds && `the cluster ${other.holder} has taken the store over`,
+      damage:
+        other !== undefined && other.topicIds === undefined
+          ? `the owner of the store is not known, because ${records.placeOf(other)} is damaged`
+          : undefined,
+      ...(this.chain === undefined ? {} : this.judgeTokens(this.chain)),
+    };
+    const { problem } = this;
+    if (problem === before) return;
+    if (problem === undefined) logger.info('this broker owns its part of the store again');
+    else {
+      logger.error(
+        'this broker deletes nothing in the store and keeps its local segments; odradek why tier says what to do',
+        { reason: problem, isWriting: !this.isFenced },
+      );
+    }
+  }
+
+  private judgeTokens(chain: string): Pick<StoreOwnership['found'], 'token' | 'stranger'> {
+    const { runtime, config, incarnationId } = this.options;
+    const { tokens } = this;
+    const nowMs = runtime.clock.monotonicMs();
+    const isNewDisk = tokens.family === undefined;
+    tokens.family ??= this.options.catalogId();
+    this.noteStrangers(chain, nowMs);
+    const top = this.marks.chains.get(chain)?.[0];
+    const verdict = top && tokens.accept(top);
+    const after = (intervals: number): number => nowMs + intervals * tokenIntervalMs(config());
+    if (verdict === 'unknown' || (isNewDisk && this.strangers.size > 0)) {
+      this.waitUntilMs = after(WAIT_OF_NEW_DISK);
+      this.isSettled = false;
+      // A copy that finds the original running then stays fenced after its restart.
+      void tokens.save();
+    }
+    this.waitUntilMs ??=
+      top === undefined || tokens.wasStopped ? Number.NEGATIVE_INFINITY : after(WAIT_AFTER_CRASH);
+    // A take-over has written this token.
+    if (top?.holder === incarnationId && !this.isSettled) this.waitUntilMs = Number.NEGATIVE_INFINITY;
+    if (top?.holder === incarnationId && this.found.token !== undefined) void tokens.save();
+    const isAlive = ({ first, latest, seenMs }: Stranger): boolean =>
+      latest.number - first.number >= 2 && nowMs - seenMs < WAIT_OF_NEW_DISK * TOKEN_INTERVAL_MAX_MS;
+    return {
+      token:
+        verdict === 'foreign'
+          ? "another process has used the store with this broker's identity: one of the two disks is a copy, or an older state"
+          : undefined,
+      stranger: [...this.strangers.values()].some(isAlive)
+        ? 'a broker of a copy of this cluster uses the store'
+        : undefined,
+    };
+  }
+
+  private noteStrangers(ownChain: string, nowMs: number): void {
+    const { hasSession, incarnationOf } = this.options;
+    const strangers = new Map<string, Stranger>();
+    // Without a session the registrations may be old.
+    for (const [chain, [top]] of hasSession() ? this.marks.chains : []) {
+      const [family, brokerId] = chain.split('/');
+      if (family !== this.tokens.family || chain === ownChain) continue;
+      if (top!.holder === incarnationOf(Number(brokerId))) continue;
+      const known = this.strangers.get(chain);
+      const first = known?.first.holder === top!.holder ? known.first : top!;
+      const seenMs = known?.latest.number === top!.number ? known.seenMs : nowMs;
+      strangers.set(chain, { first, latest: top!, seenMs });
+    }
+    this.strangers = strangers;
+  }
+}

@@ -1,0 +1,105 @@
+import { add64, max64, type Offset, type Timestamp } from '../../../common/base/int64.ts';
+import type { AbortedTransaction } from '../../log/read/fetch-data-info.ts';
+import { firstRecord, type TimestampAndOffset } from '../../log/read/log-offset-lookup.ts';
+import { CorruptSnapshotError, ProducerSnapshotFile } from '../../log/producers/producer-snapshot-file.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
+import type { RemoteSegment } from '../remote-segment.ts';
+import { StoreError } from '../store/object-store.ts';
+import { abortedFrom, offsetBelowTimestamp } from './remote-indexes.ts';
+import { CHUNK_BYTES, type RemoteReader } from './remote-reader.ts';
+import { SegmentCursor } from './segment-cursor.ts';
+
+/** The first record of `segment` at or above `from` whose timestamp is >= `target`. */
+export async function firstInSegment(
+  reader: RemoteReader,
+  segment: RemoteSegment,
+  target: Timestamp,
+  from: Offset,
+): Promise<TimestampAndOffset | undefined> {
+  const times = await reader.index(segment, 'times');
+  const start = max64(
+    from,
+    times === undefined ? segment.startOffset : offsetBelowTimestamp(times, segment, target),
+  );
+  const cursor = await SegmentCursor.before(reader, segment, start);
+  for (
+    let read = await cursor.next(CHUNK_BYTES / 16);
+    read !== undefined;
+    read = await cursor.next(CHUNK_BYTES)
+  ) {
+    try {
+      for (const batch of read.batches) {
+        if (batch.maxTimestamp < target || batch.lastOffset < from) continue;
+        const found = firstRecord(batch, target, from);
+        if (found !== undefined) return found;
+      }
+    } finally {
+      read.memory.release();
+    }
+  }
+  return undefined;
+}
+
+/**
+ * The aborted transactions that overlap [`from`, `to`), where `from` is in the tier. Their markers may be in any later
+ * segment, remote or local. `segmentWith` rejects if the tier lacks an offset: markers may be missing with it. That
+ * does no harm if all transactions of the range have ended before that offset.
+ */
+export async function abortedTransactionsOf(
+  reader: RemoteReader,
+  log: Pick<UnifiedLog, 'localLogStartOffset' | 'readTransactionIndexes' | 'collectAbortedTxns'>,
+  segmentWith: (offset: Offset) => RemoteSegment | Promise<RemoteSegment>,
+  [from, to]: readonly [Offset, Offset],
+): Promise<AbortedTransaction[]> {
+  const found: AbortedTransaction[] = [];
+  // The local start can rise during each wait.
+  let last: RemoteSegment | undefined;
+  for (let next = from; ; ) {
+    if (next >= log.localLogStartOffset) {
+      const reading = log.readTransactionIndexes(next, to);
+      if (reading === undefined) {
+        const local = log.collectAbortedTxns(next, to);
+        return found.concat(local.map(({ producerId, firstOffset }) => ({ producerId, firstOffset })));
+      }
+      await reading;
+      continue;
+    }
+    let segment: RemoteSegment;
+    try {
+      const known = segmentWith(next);
+      segment = known instanceof Promise ? await known : known;
+    } catch (error) {
+      if (
+        error instanceof StoreError &&
+        last !== undefined &&
+        next >= to &&
+        (await hasEndedAll(reader, last, to))
+      )
+        return found;
+      throw error;
+    }
+    last = segment;
+    const index = segment.isTxnIndexEmpty ? undefined : await reader.index(segment, 'transactions');
+    for (const { producerId, firstOffset, lastStableOffset } of index === undefined
+      ? []
+      : abortedFrom(index, next)) {
+      if (firstOffset < to) found.push({ producerId, firstOffset });
+      if (lastStableOffset >= to) return found;
+    }
+    next = add64(segment.endOffset, 1);
+  }
+}
+
+/** Whether the producer snapshot of `segment` shows that no transaction from below `offset` is open at its end. */
+async function hasEndedAll(reader: RemoteReader, segment: RemoteSegment, offset: Offset): Promise<boolean> {
+  const snapshot = await reader.index(segment, 'producerSnapshot');
+  if (snapshot === undefined || snapshot.length === 0) return false;
+  try {
+    return ProducerSnapshotFile.parse(snapshot).every(
+      each => (each.currentTxnFirstOffset ?? offset) >= offset,
+    );
+  } catch (error) {
+    if (error instanceof CorruptSnapshotError) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,228 @@
+import { MemoryReference, memoryPool } from '../../../common/base/bytes/counted-memory.ts';
+import { add64 } from '../../../common/base/int64.ts';
+import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
+import { SampledRate } from '../../../common/base/metrics/sampled-rate.ts';
+import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { Runtime } from '../../../common/runtime/runtime.ts';
+import type { IndexKind, OpenSegment, SegmentStore } from '../layout/segment-store.ts';
+import type { RemoteSegment, TopicIdPartition } from '../remote-segment.ts';
+import { StoreError } from '../store/object-store.ts';
+import { DownloadCache } from './download-cache.ts';
+import { isPlausibleIndex } from './remote-indexes.ts';
+
+const MIB = 1024 * 1024;
+/** Records are downloaded in parts of this size: the default of `max.partition.fetch.bytes`. */
+export const CHUNK_BYTES = MIB;
+const CHUNKS_BYTES_MAX = 48 * MIB;
+/** The part of the chunks that may be prefetched, for all readers together. */
+const AHEAD_BYTES_MAX = 32 * MIB;
+const CHUNK_UNUSED_MS = 30_000;
+/** Apache Kafka keeps 1 GiB of indexes on disk. Here they are in memory. */
+const INDEXES_BYTES_MAX = 32 * MIB;
+const OPEN_SEGMENTS_MAX = 2_000;
+/** The memory that an entry of the cache takes beside its content. */
+const ENTRY_BYTES = 512;
+const LOG_PERIOD_MS = 60_000;
+
+export interface RemoteReaderOptions {
+  readonly store: SegmentStore;
+  readonly config: () => KafkaConfig;
+}
+
+export interface RemoteReadStats {
+  /** Reads of records by clients, and their bytes. */
+  readonly requests: number;
+  readonly bytes: number;
+  readonly errors: number;
+  readonly running: number;
+  readonly cacheBytes: number;
+  /** The latest failure, until a download has succeeded. */
+  readonly lastError: string | undefined;
+}
+
+/** Downloads and caches the records and indexes of remote segments for one broker. Methods reject with `StoreError`. */
+export class RemoteReader {
+  private readonly runtime: Runtime;
+  private readonly logger: LimitedLogger;
+  private readonly options: RemoteReaderOptions;
+  private readonly segments: DownloadCache<OpenSegment>;
+  private readonly indexes: DownloadCache<Buffer | undefined>;
+  private readonly chunks: DownloadCache<MemoryReference>;
+  private readonly rate: SampledRate;
+  private readonly counts = { requests: 0, bytes: 0, errors: 0, running: 0 };
+  private lastError: string | undefined;
+  private isClosed = false;
+
+  constructor(runtime: Runtime, logger: Logger, options: RemoteReaderOptions) {
+    const { config } = options;
+    const unusedMsMax = (): number => config().long('remote.log.index.file.cache.ttl.ms');
+    this.runtime = runtime;
+    this.logger = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), LOG_PERIOD_MS);
+    this.options = options;
+    this.segments = new DownloadCache(runtime, {
+      bytesMax: () => OPEN_SEGMENTS_MAX,
+      unusedMsMax,
+      sizeOf: () => 1,
+    });
+    this.indexes = new DownloadCache(runtime, {
+      bytesMax: () =>
+        Math.min(INDEXES_BYTES_MAX, config().long('remote.log.index.file.cache.total.size.bytes')),
+      unusedMsMax,
+      sizeOf: index => ENTRY_BYTES + (index?.length ?? 0),
+    });
+    this.chunks = new DownloadCache(runtime, {
+      bytesMax: () => CHUNKS_BYTES_MAX,
+      unusedMsMax: () => CHUNK_UNUSED_MS,
+      sizeOf: chunk => ENTRY_BYTES + chunk.bytes.length,
+      release: chunk => chunk.release(),
+    });
+    this.rate = new SampledRate(
+      {
+        samples: config().int('remote.log.manager.fetch.quota.window.num'),
+        sampleMs: config().int('remote.log.manager.fetch.quota.window.size.seconds') * 1_000,
+      },
+      'elapsed',
+    );
+  }
+
+  get stats(): RemoteReadStats {
+    return { ...this.counts, cacheBytes: this.chunks.bytes + this.indexes.bytes, lastError: this.lastError };
+  }
+
+  /** See `RemoteLog.mayRead`. */
+  get mayRead(): boolean {
+    const config = this.options.config();
+    if (this.counts.running >= config.int('remote.log.reader.max.pending.tasks')) return false;
+    const bound = config.long('remote.log.manager.fetch.max.bytes.per.second');
+    return this.rate.measure(this.runtime.clock.monotonicMs()) <= bound;
+  }
+
+  /** Counts the records that a client has got, also for the quota. */
+  countRead(bytes: number): void {
+    this.counts.requests++;
+    this.counts.bytes += bytes;
+    this.rate.record(bytes, this.runtime.clock.monotonicMs());
+  }
+
+  /** Runs one read of `partition`. Logs a `StoreError`, and turns it into KAFKA_STORAGE_ERROR. */
+  async run<Result>({ topic, partition }: TopicIdPartition, read: () => Promise<Result>): Promise<Result> {
+    this.counts.running++;
+    try {
+      return await read();
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      this.counts.errors++;
+      this.lastError = error.message;
+      // An absent store fails all partitions alike. Each damaged or missing object is worth a line of its own.
+      const isOfObject = error.failure === 'damaged' || error.failure === 'not-found';
+      const key = isOfObject ? `${error.failure} ${topic}-${partition}` : error.failure;
+      const fields = { topic, partition, reason: error.message };
+      if (!this.isClosed)
+        this.logger.warn(key, 'records cannot be read from the tier: clients retry', fields);
+      throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, error.message);
+    } finally {
+      this.counts.running--;
+    }
+  }
+
+  /** Returns `length` bytes of the records of a segment, which must lie within it. The caller releases them. */
+  async bytesOf(segment: RemoteSegment, position: number, length: number): Promise<MemoryReference> {
+    const first = Math.floor(position / CHUNK_BYTES);
+    const last = Math.floor((position + length - 1) / CHUNK_BYTES);
+    const part = (chunk: MemoryReference, slot: number): Buffer => {
+      const start = position - slot * CHUNK_BYTES;
+      return chunk.bytes.subarray(Math.max(0, start), start + length);
+    };
+    if (first === last)
+      return await this.useChunk(segment, first, chunk => new MemoryReference(part(chunk, first)));
+    // After a failure this memory is not released, because other chunks may still be copied into it.
+    const whole = memoryPool.take(length);
+    const copies = Array.from({ length: last - first + 1 }, (_, index) => {
+      const slot = first + index;
+      const at = Math.max(0, slot * CHUNK_BYTES - position);
+      return this.useChunk(segment, slot, chunk => part(chunk, slot).copy(whole.bytes, at));
+    });
+    await Promise.all(copies);
+    return whole;
+  }
+
+  /**
+   * Starts the downloads of up to `bytes` from `position` of the segment at `slot` of `chain` on, and goes on in the
+   * segments that follow it without an overlap.
+   */
+  readAhead(chain: readonly RemoteSegment[], slot: number, position: number, bytes: number): void {
+    let left = bytes;
+    let from = Math.floor(position / CHUNK_BYTES);
+    for (let next = slot; next < chain.length; next++) {
+      const segment = chain[next]!;
+      if (next > slot && segment.startOffset !== add64(chain[next - 1]!.endOffset, 1)) return;
+      for (let chunk = from; chunk * CHUNK_BYTES < segment.sizeInBytes; chunk++) {
+        if (left <= 0 || this.chunks.aheadBytes >= AHEAD_BYTES_MAX || this.isClosed) return;
+        this.chunks.prefetch(`${segment.id} ${chunk}`, CHUNK_BYTES, () => this.downloadChunk(segment, chunk));
+        // A small segment counts as a whole chunk, which limits the number of requests.
+        left -= CHUNK_BYTES;
+      }
+      from = 0;
+    }
+  }
+
+  /** An index of a segment; `undefined` if it was stored without one. */
+  index(segment: RemoteSegment, kind: IndexKind): Promise<Buffer | undefined> {
+    const download = async (): Promise<Buffer | undefined> => {
+      const index = await (await this.open(segment)).index(kind);
+      if (index === undefined || isPlausibleIndex(kind, index, segment)) return index;
+      throw await this.damaged(segment, `its index of ${kind} does not fit it`);
+    };
+    return this.indexes.use(`${segment.id} ${kind}`, download, index => index);
+  }
+
+  /**
+   * Returns the error that names a damaged segment, and forgets the segment, so that the next read downloads it again.
+   */
+  async damaged(segment: RemoteSegment, problem: string): Promise<StoreError> {
+    const { name } = await this.open(segment);
+    this.forget(segment);
+    const { startOffset, endOffset } = segment;
+    return new StoreError(
+      'damaged',
+      `${name}, with the offsets ${startOffset} to ${endOffset}, is damaged and is not served: ${problem}. ` +
+        `Put back a good copy of its objects, or let consumers continue at offset ${add64(endOffset, 1)}`,
+    );
+  }
+
+  forget({ id }: Pick<RemoteSegment, 'id'>): void {
+    for (const cache of [this.segments, this.indexes, this.chunks]) cache.forget(id);
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.forget({ id: '' });
+  }
+
+  private open(segment: RemoteSegment): Promise<OpenSegment> {
+    if (this.isClosed) return Promise.reject(new StoreError('unavailable', 'the broker is stopping'));
+    return this.segments.use(
+      segment.id,
+      () => this.options.store.open(segment),
+      open => open,
+    );
+  }
+
+  private useChunk<Result>(
+    segment: RemoteSegment,
+    slot: number,
+    take: (chunk: MemoryReference) => Result,
+  ): Promise<Result> {
+    return this.chunks.use(`${segment.id} ${slot}`, () => this.downloadChunk(segment, slot), take);
+  }
+
+  private async downloadChunk(segment: RemoteSegment, slot: number): Promise<MemoryReference> {
+    const open = await this.open(segment);
+    const position = slot * CHUNK_BYTES;
+    const chunk = memoryPool.take(Math.min(CHUNK_BYTES, segment.sizeInBytes - position));
+    await open.read(chunk.bytes, position);
+    this.lastError = undefined;
+    return chunk;
+  }
+}

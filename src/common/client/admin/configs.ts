@@ -1,0 +1,207 @@
+import { RESTORED_FROM_KEY, TAKE_OVER_VALUE } from '../../config/dynamic/dynamic-broker-keys.ts';
+import type { HostAndPort } from '../connection/network-client.ts';
+import { Errors } from '../../protocol/errors.ts';
+import {
+  DescribeConfigsRequest,
+  DescribeConfigsResponse,
+} from '../../protocol/messages/32-describe-configs.ts';
+import {
+  IncrementalAlterConfigsRequest,
+  IncrementalAlterConfigsResponse,
+} from '../../protocol/messages/44-incremental-alter-configs.ts';
+import {
+  ListConfigResourcesRequest,
+  ListConfigResourcesResponse,
+} from '../../protocol/messages/74-list-config-resources.ts';
+import type { Infer } from '../../protocol/schema.ts';
+import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.ts';
+
+/** The resource types of DescribeConfigs. */
+export const ConfigType = { topic: 2, broker: 4, brokerLogger: 8, clientMetrics: 16, group: 32 } as const;
+export type ConfigType = (typeof ConfigType)[keyof typeof ConfigType];
+
+export interface ConfigResource {
+  readonly type: ConfigType;
+  readonly name: string;
+}
+
+/** One key of a resource with its value. In a change, `null` resets the key to its default. */
+export interface ConfigSetting extends ConfigResource {
+  readonly key: string;
+  readonly value: string | null;
+}
+
+/** The config source of a default value. */
+const DEFAULT_SOURCE = 5;
+const SET = 0;
+const DELETE = 1;
+
+export type ConfigEntry = Infer<typeof DescribeConfigsResponse>['results'][number]['configs'][number];
+
+/** Whether the value is set anywhere: on the resource, as a cluster default, or in the broker's file. */
+export function isSet({ configSource }: ConfigEntry): boolean {
+  return configSource !== DEFAULT_SOURCE;
+}
+
+/** For each resource type, the config source of values that are set on the resource itself. */
+const OWN_SOURCES: Readonly<Record<ConfigType, number>> = {
+  [ConfigType.topic]: 1,
+  [ConfigType.broker]: 2,
+  [ConfigType.brokerLogger]: 6,
+  [ConfigType.clientMetrics]: 7,
+  [ConfigType.group]: 8,
+};
+const ALL_BROKERS_SOURCE = 3;
+
+/** Whether the value is set on the resource itself. The broker with the name '' stands for the cluster default. */
+export function isOwn(type: ConfigType, name: string, { configSource }: ConfigEntry): boolean {
+  const isOfAll = type === ConfigType.broker && name === '';
+  return configSource === (isOfAll ? ALL_BROKERS_SOURCE : OWN_SOURCES[type]);
+}
+
+/** The names of all resources of a type that have a configuration of their own. */
+export async function listConfigResources(client: ClusterClient, type: ConfigType): Promise<string[]> {
+  const { configResources } = await client.ask(
+    'list configurations',
+    { request: ListConfigResourcesRequest, response: ListConfigResourcesResponse },
+    // Version 0 lists only client metrics, and has no field for the type.
+    type === ConfigType.clientMetrics
+      ? version => (version >= 1 ? { resourceTypes: [type] } : {})
+      : { resourceTypes: [type] },
+    topLevel,
+  );
+  return configResources.map(({ resourceName }) => resourceName).sort();
+}
+
+interface DescribeOptions {
+  readonly from?: HostAndPort | undefined;
+  /** Default: all keys. */
+  readonly keys?: readonly string[];
+  readonly synonyms?: boolean;
+  readonly documentation?: boolean;
+  /** Leaves out a resource that is missing or denied, instead of rejecting. */
+  readonly skipsRefused?: boolean;
+}
+
+/** The configurations of resources of one type, by name. For a broker, `from` must be that broker's address. */
+export async function describeConfigs(
+  client: ClusterClient,
+  type: ConfigType,
+  names: readonly string[],
+  { from, keys, synonyms = false, documentation = false, skipsRefused = false }: DescribeOptions = {},
+): Promise<Map<string, readonly ConfigEntry[]>> {
+  if (names.length === 0) return new Map();
+  const { results } = await client.askAt(
+    from,
+    'describe configurations',
+    { request: DescribeConfigsRequest, response: DescribeConfigsResponse },
+    {
+      resources: names.map(resourceName => ({
+        resourceType: type,
+        resourceName,
+        configurationKeys: keys === undefined ? null : [...keys],
+      })),
+      includeSynonyms: synonyms,
+      includeDocumentation: documentation,
+    },
+    () => undefined,
+  );
+  const wanted = skipsRefused ? results.filter(({ errorCode }) => errorCode === Errors.NONE) : results;
+  for (const { resourceName, errorCode, errorMessage } of wanted) {
+    failOn(`describe the configuration of ${resourceName}`, { errorCode, errorMessage });
+  }
+  return new Map(wanted.map(({ resourceName, configs }) => [resourceName, configs]));
+}
+
+/** Returns the `keys` that are set on the resources themselves. For a broker, `from` must be its address. */
+export async function ownSettings(
+  client: ClusterClient,
+  resources: readonly ConfigResource[],
+  keys: readonly string[],
+  from?: HostAndPort,
+): Promise<ConfigSetting[]> {
+  const { results } = await client.askAt(
+    from,
+    `describe configurations of ${from === undefined ? 'topics' : `${from.host}:${from.port}`}`,
+    { request: DescribeConfigsRequest, response: DescribeConfigsResponse },
+    {
+      resources: resources.map(({ type, name }) => ({
+        resourceType: type,
+        resourceName: name,
+        configurationKeys: [...keys],
+      })),
+      includeSynonyms: false,
+      includeDocumentation: false,
+    },
+    () => undefined,
+  );
+  return results.flatMap(({ resourceType, resourceName: name, configs }) => {
+    const type = resourceType as ConfigType;
+    return configs
+      .filter(entry => isOwn(type, name, entry))
+      .map(({ name: key, value }) => ({ type, name, key, value }));
+  });
+}
+
+/** Changes keys of one resource. `null` resets a key to its default. */
+export function alterConfigs(
+  client: ClusterClient,
+  type: ConfigType,
+  name: string,
+  changes: ReadonlyMap<string, string | null>,
+  from?: HostAndPort,
+): Promise<void> {
+  return alterResources(client, [{ type, name, changes }], from);
+}
+
+/** Changes keys of many resources in one request. */
+export function applySettings(client: ClusterClient, settings: readonly ConfigSetting[]): Promise<void> {
+  const resources = new Map<string, ConfigResource & { changes: Map<string, string | null> }>();
+  for (const { type, name, key, value } of settings) {
+    const id = `${type} ${name}`;
+    const resource = resources.get(id) ?? { type, name, changes: new Map() };
+    resources.set(id, resource);
+    resource.changes.set(key, value);
+  }
+  return alterResources(client, [...resources.values()]);
+}
+
+/** The last step of a take-over. A broker refuses it unless the store names its cluster as the owner. */
+export async function endReadOnlyState(client: ClusterClient): Promise<void> {
+  const configs = [{ name: RESTORED_FROM_KEY, configOperation: DELETE, value: TAKE_OVER_VALUE }];
+  const { responses } = await client.ask(
+    'end the read-only state',
+    { request: IncrementalAlterConfigsRequest, response: IncrementalAlterConfigsResponse },
+    { resources: [{ resourceType: ConfigType.broker, resourceName: '', configs }], validateOnly: false },
+    () => undefined,
+  );
+  for (const response of responses) failOn('end the read-only state', response);
+}
+
+async function alterResources(
+  client: ClusterClient,
+  resources: readonly (ConfigResource & { readonly changes: ReadonlyMap<string, string | null> })[],
+  from?: HostAndPort,
+): Promise<void> {
+  const { responses } = await client.askAt(
+    from,
+    'change configurations',
+    { request: IncrementalAlterConfigsRequest, response: IncrementalAlterConfigsResponse },
+    {
+      resources: resources.map(({ type, name, changes }) => ({
+        resourceType: type,
+        resourceName: name,
+        configs: Array.from(changes, ([key, value]) => ({
+          name: key,
+          configOperation: value === null ? DELETE : SET,
+          value,
+        })),
+      })),
+      validateOnly: false,
+    },
+    () => undefined,
+  );
+  for (const { resourceName, errorCode, errorMessage } of responses) {
+    failOn(`change the configuration of ${resourceName}`, { errorCode, errorMessage });
+  }
+}

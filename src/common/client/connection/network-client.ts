@@ -1,0 +1,146 @@
+import type { MemoryReference } from '../../base/bytes/counted-memory.ts';
+import type { Logger } from '../../base/logger.ts';
+import { randomUuid, type Uuid } from '../../base/uuid.ts';
+import type { HostAndPort } from '../../config/listeners.ts';
+import { Errors, KafkaError } from '../../protocol/errors.ts';
+import { encodeStamp, type Leadership } from '../../protocol/request-stamp.ts';
+import type { Infer, Input, Message } from '../../protocol/schema.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import { ClientConnection, type ClientConnectionOptions, type VersionRange } from './client-connection.ts';
+
+export type { HostAndPort } from '../../config/listeners.ts';
+export { ConnectionRefusedError, type VersionRange } from './client-connection.ts';
+
+/** The request and the response of one API, from `src/common/protocol/messages/`. */
+export interface Api<Req extends Message, Res extends Message> {
+  readonly request: Req;
+  readonly response: Res;
+}
+
+export interface SendOptions {
+  /** The longest time from the call to the response, including the time to connect. */
+  readonly timeoutMs: number;
+  /** The lowest version that can express the request. Default: the API's first version. */
+  readonly minVersion?: number;
+  /** The highest version that the caller supports. Default: the last stable version. */
+  readonly maxVersion?: number;
+  /** Gets the frame of the answer before the answer resolves. The caller releases it when it has read the answer. */
+  readonly onFrame?: (frame: MemoryReference) => void;
+  /**
+   * Stamps a request of a node. The peer serves it only in these leader epochs, and never after a stamped request from
+   * a later connection of this client.
+   */
+  readonly leaderships?: readonly Leadership[] | undefined;
+}
+
+export type NetworkClientOptions = ClientConnectionOptions;
+
+/**
+ * Sends requests to nodes. It opens one connection to each address on first use, and asks for the peer's API versions
+ * once per connection. Requests are pipelined and answered in order, so a long poll delays the requests behind it: use
+ * a separate client for long polls.
+ *
+ * This class never retries. Only the caller knows whether a request is safe to repeat.
+ */
+export class NetworkClient {
+  private readonly runtime: Runtime;
+  private readonly logger: Logger;
+  private readonly options: NetworkClientOptions;
+  private readonly connections = new Map<string, ClientConnection>();
+  private connectionsOpened = 0;
+  /** The id of this client in its stamps. */
+  private sender: Uuid | undefined;
+  private closed = false;
+
+  constructor(runtime: Runtime, logger: Logger, options: NetworkClientOptions) {
+    this.runtime = runtime;
+    this.logger = logger;
+    this.options = options;
+  }
+
+  /**
+   * Sends at the highest version that both sides know. `body` may be a function of that version; what it throws
+   * rejects the promise. Rejects with `KafkaError`:
+   *
+   * - NETWORK_EXCEPTION: no connection, or it closed before the answer, which may or may not have taken effect.
+   *   {@link ConnectionRefusedError} if the peer's host refuses the connection.
+   * - REQUEST_TIMED_OUT: no answer in time. The connection is closed, so later requests on it fail too.
+   * - UNSUPPORTED_VERSION: the peer does not serve the API in any version that we support. Nothing was sent.
+   *
+   * Bytes and records of the answer are views of its own frame, which they keep alive.
+   */
+  send<Req extends Message, Res extends Message>(
+    to: HostAndPort,
+    api: Api<Req, Res>,
+    body: Input<Req> | ((version: number) => Input<Req>),
+    { timeoutMs, minVersion, maxVersion, onFrame, leaderships }: SendOptions,
+  ): Promise<Infer<Res>> {
+    return new Promise<Infer<Res>>((resolve, reject) => {
+      if (this.closed) {
+        reject(new KafkaError(Errors.NETWORK_EXCEPTION, 'this client is closed'));
+        return;
+      }
+      const { request, response } = api;
+      const lastStable = request.latestVersionUnstable ? request.maxVersion - 1 : request.maxVersion;
+      const connection = this.connection(to);
+      connection.send({
+        request,
+        response,
+        minVersion: Math.max(minVersion ?? 0, request.minVersion),
+        maxVersion: Math.min(maxVersion ?? lastStable, request.maxVersion),
+        body: typeof body === 'function' ? body : () => body,
+        deadlineMs: this.runtime.clock.monotonicMs() + timeoutMs,
+        onFrame,
+        stamp: leaderships && this.stampOf(connection, leaderships),
+        resolve: resolve as (answer: unknown) => void,
+        reject,
+      });
+    });
+  }
+
+  /** The versions that a node serves, by API key; `undefined` until a connection to the node is ready. */
+  versionsOf(to: HostAndPort): ReadonlyMap<number, VersionRange> | undefined {
+    return this.connections.get(addressKey(to))?.peerVersions;
+  }
+
+  /** Whether the node at an address is connected and does not check stamps: Apache Kafka, or an earlier release. */
+  ignoresStamps(to: HostAndPort): boolean {
+    return this.connections.get(addressKey(to))?.ignoresStamps ?? false;
+  }
+
+  /** Closes the connection to an address, if there is one. Its requests are rejected with NETWORK_EXCEPTION. */
+  disconnect(to: HostAndPort): void {
+    this.connections.get(addressKey(to))?.close(Errors.NETWORK_EXCEPTION, 'was disconnected by this node');
+  }
+
+  /** Closes all connections; later requests are rejected. */
+  close(): void {
+    this.closed = true;
+    for (const connection of [...this.connections.values()]) {
+      connection.close(Errors.NETWORK_EXCEPTION, 'was disconnected by this node, which closes its client');
+    }
+  }
+
+  private stampOf({ number }: ClientConnection, leaderships: readonly Leadership[]): Buffer {
+    this.sender ??= randomUuid(size => this.runtime.random.bytes(size));
+    return encodeStamp({ sender: this.sender, connection: number, leaderships });
+  }
+
+  private connection(to: HostAndPort): ClientConnection {
+    const key = addressKey(to);
+    let connection = this.connections.get(key);
+    if (connection === undefined) {
+      const number = this.connectionsOpened++;
+      connection = new ClientConnection(this.runtime, this.logger, to, number, this.options, gone => {
+        if (this.connections.get(key) === gone) this.connections.delete(key);
+      });
+      this.connections.set(key, connection);
+    }
+    return connection;
+  }
+}
+
+/** The key of an address in maps: `host:port`. */
+export function addressKey({ host, port }: HostAndPort): string {
+  return `${host}:${port}`;
+}

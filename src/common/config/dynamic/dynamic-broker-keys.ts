@@ -1,0 +1,119 @@
+import { INT64_MAX } from '../../base/int64.ts';
+import { BROKER_KEYS, OAUTHBEARER_KEYS, recognizeBrokerKey } from '../keys/broker-keys.ts';
+import { boolean, type KeyDefinition, long, string } from '../keys/key-definition.ts';
+import { atLeast } from '../keys/validators.ts';
+
+/** The cluster-wide key that names the backup from which a cluster was restored. Taking the store over removes it. */
+export const RESTORED_FROM_KEY = 'backup.restored.from';
+
+/** The value with which a take-over deletes {@link RESTORED_FROM_KEY}. Other tools send no value with a deletion. */
+export const TAKE_OVER_VALUE = 'take-over';
+
+/** The cluster-wide key that names the same backup, and stays after the take-over. */
+export const REPLACES_KEY = 'backup.replaces';
+
+/** The cluster-wide key with which a restore pauses retention. */
+export const RETENTION_PAUSED_KEY = 'backup.retention.paused';
+
+/** Whether a value of `backup.retention.paused` is set and not `false`. */
+export function pausesRetention(value: string | null | undefined): boolean {
+  return (value ?? 'false').trim().toLowerCase() !== 'false';
+}
+
+/** The keys that a restore sets to protect data. A legacy AlterConfigs that omits one of them does not remove it. */
+export const KEPT_BY_LEGACY_ALTER: ReadonlySet<string> = new Set([
+  RESTORED_FROM_KEY,
+  REPLACES_KEY,
+  RETENTION_PAUSED_KEY,
+]);
+
+const RATE = { check: atLeast(0) };
+
+/** Dynamic-only broker keys, which no file may set. */
+export const DYNAMIC_BROKER_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
+  [
+    long(
+      'leader.replication.throttled.rate',
+      INT64_MAX,
+      'MEDIUM',
+      'Bytes/s that a leader sends to throttled replicas at most.',
+      RATE,
+    ),
+    long(
+      'follower.replication.throttled.rate',
+      INT64_MAX,
+      'MEDIUM',
+      'Bytes/s that a follower fetches for throttled replicas at most.',
+      RATE,
+    ),
+    long(
+      'replica.alter.log.dirs.io.max.bytes.per.second',
+      INT64_MAX,
+      'MEDIUM',
+      'Bytes/s that replicas moving between directories copy at most.',
+      RATE,
+    ),
+    string(
+      RESTORED_FROM_KEY,
+      null,
+      'MEDIUM',
+      'Set by odradek cluster restore. While it is set, the cluster writes and deletes nothing in the store; odradek ' +
+        'cluster take-over removes it, and nothing else does.',
+    ),
+    string(
+      REPLACES_KEY,
+      null,
+      'MEDIUM',
+      'Set by odradek cluster restore: the backup from which the cluster was restored. After the take-over its restore ' +
+        'points age, and the brokers remove it in the end.',
+    ),
+    boolean(
+      RETENTION_PAUSED_KEY,
+      false,
+      'MEDIUM',
+      'Set by odradek cluster restore. While it is true, neither records nor group offsets expire; odradek cluster ' +
+        'resume-retention removes it.',
+    ),
+  ].map(key => [key.name, { ...key, updateMode: 'cluster-wide' }]),
+);
+
+/** The definition of the broker key `name`, static or dynamic-only. */
+export function brokerKey(name: string): KeyDefinition | undefined {
+  return BROKER_KEYS.get(name) ?? DYNAMIC_BROKER_KEYS.get(name);
+}
+
+/** The keys that define a broker's listeners. They must be parsed together. */
+export const LISTENER_SET_KEYS: readonly string[] = ['listeners', 'listener.security.protocol.map'];
+
+/** Keys that are dynamic in Kafka, but that this broker reads only at startup. */
+export const READ_AT_START: ReadonlySet<string> = new Set([
+  'sasl.login.refresh.buffer.seconds',
+  'sasl.login.refresh.min.period.seconds',
+  'sasl.login.refresh.window.factor',
+  'sasl.login.refresh.window.jitter',
+  'sasl.mechanism.inter.broker.protocol',
+]);
+
+/**
+ * The definition of the dynamic key `name`, which may have a listener prefix; `undefined` if it is static or unknown.
+ */
+export function runningBrokerKey(name: string): KeyDefinition | undefined {
+  const key = brokerKey(name);
+  if (key !== undefined) {
+    const isDynamic = key.updateMode !== 'read-only' && key.status.kind !== 'refused';
+    return isDynamic && !READ_AT_START.has(name) ? key : undefined;
+  }
+  const recognized = recognizeBrokerKey(name);
+  if (recognized.kind !== 'listener' || OAUTHBEARER_KEYS.has(recognized.definition.name)) return undefined;
+  return recognized.definition;
+}
+
+/**
+ * Whether a dynamic value of the key is only stored and shown: the key belongs to a feature that this version lacks, or
+ * to a plug-in of tiered storage, whose keys count only in the node's file.
+ */
+export function isKeyWithoutEffect(name: string): boolean {
+  if (/^(rsm|rlmm)\.config\../.test(name)) return true;
+  const recognized = recognizeBrokerKey(name);
+  return recognized.kind === 'other' && recognized.status.kind === 'no-effect';
+}

@@ -1,0 +1,179 @@
+import { randomBytes } from 'node:crypto';
+import * as fs from 'node:fs';
+import { type DiskError, type DiskLock, LockedError } from '../../runtime.ts';
+import { removeFileSync } from './remove-files.ts';
+import { KERNEL_LOCKERS, type KernelLocker, listedLock } from './kernel-lock.ts';
+import {
+  type Claim,
+  formatClaim,
+  hadKernelLock,
+  holderOfClaim,
+  isInContainer,
+  ownClaim,
+  readClaim,
+} from './lock-claim.ts';
+
+/*
+ * The lock of a directory has two parts. The kernel's lock on the file keeps out Apache Kafka and the nodes of other
+ * containers. The claim in the file names the holder, and keeps out the processes that cannot take the kernel's lock:
+ * earlier versions, and nodes on other systems than Linux.
+ *
+ * A dead process's claim is taken over, never removed: the successor links its claim to `<lock>.<token of the dead
+ * claim>`, which only one process can do. It then checks that the lock still holds the dead claim, and puts its own
+ * there. So if two processes find the same dead claim, one wins and the other finds the lock held.
+ */
+
+const ATTEMPTS_MAX = 100;
+/** A holder writes its claim just after it has taken the kernel's lock. A refusal waits so long for its name. */
+const NAME_WAITS_MAX = 20;
+const NAME_WAIT_MS = 10;
+
+/** Takes the lock or throws {@link LockedError}. */
+export function takeLock(path: string, lockers: readonly KernelLocker[] = KERNEL_LOCKERS): DiskLock {
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    const mayBeOfApacheKafka = attempt === 0 && readClaim(path)?.pid === 0;
+    const file = lockFile(path, lockers);
+    // Apache Kafka writes no claim, and only the kernel's lock shows that it runs in another container.
+    if (file === 'unavailable' && mayBeOfApacheKafka && isInContainer())
+      throw new LockedError(path, undefined, true);
+    if (file === 'held') {
+      const pid = visibleHolder(path);
+      if (pid !== undefined || attempt >= NAME_WAITS_MAX) throw new LockedError(path, pid);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, NAME_WAIT_MS);
+      continue;
+    }
+    const fd = file === 'unavailable' ? undefined : file;
+    let lock: DiskLock | undefined;
+    try {
+      const own = ownClaim(fd !== undefined);
+      if (tryClaim(path, own, fd)) lock = new HeldLock(path, own.token, fd);
+    } finally {
+      if (lock === undefined && fd !== undefined) fs.closeSync(fd);
+    }
+    if (lock !== undefined) return lock;
+  }
+  throw new LockedError(path, undefined);
+}
+
+class HeldLock implements DiskLock {
+  private readonly path: string;
+  private readonly token: string;
+  /** The descriptor with the kernel's lock, until the release. */
+  private fd: number | undefined;
+
+  constructor(path: string, token: string, fd: number | undefined) {
+    this.path = path;
+    this.token = token;
+    this.fd = fd;
+  }
+
+  release(): void {
+    const { fd } = this;
+    this.fd = undefined;
+    try {
+      // The file goes first: after the close it may be the lock of another process.
+      if (readClaim(this.path)?.token === this.token) removeFileSync(this.path);
+    } finally {
+      if (fd !== undefined) fs.closeSync(fd);
+    }
+  }
+}
+
+/** Creates the file if it is missing, and takes the kernel's lock. Returns the descriptor that has the lock. */
+function lockFile(path: string, lockers: readonly KernelLocker[]): number | 'held' | 'unavailable' {
+  if (lockers.length > 0) {
+    const fd = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o644);
+    let outcome: ReturnType<KernelLocker> = 'unavailable';
+    try {
+      for (const locker of lockers) if (outcome === 'unavailable') outcome = locker(fd);
+    } finally {
+      if (outcome !== 'taken') fs.closeSync(fd);
+    }
+    if (outcome !== 'unavailable') return outcome === 'taken' ? fd : outcome;
+  }
+  return listedLock(path) === undefined ? 'unavailable' : 'held';
+}
+
+/** The id that the holder of the kernel's lock has in this PID namespace. */
+function visibleHolder(path: string): number | undefined {
+  const claim = readClaim(path);
+  const holder = listedLock(path)?.pid ?? (claim && holderOfClaim(claim));
+  return typeof holder === 'number' ? holder : undefined;
+}
+
+/** Puts `own` into the file. `false` if the lock changed meanwhile; throws {@link LockedError} if it is held. */
+function tryClaim(path: string, own: Claim, fd: number | undefined): boolean {
+  const draft = `${path}.${randomBytes(8).toString('hex')}.tmp`;
+  try {
+    fs.writeFileSync(draft, formatClaim(own), { flag: 'wx', mode: 0o644 });
+    return (fd === undefined && tryLink(draft, path)) || trySucceed(path, draft, fd);
+  } finally {
+    removeFileSync(draft);
+  }
+}
+
+/** Takes over from a dead claim, or from a file without a claim. */
+function trySucceed(path: string, draft: string, fd: number | undefined): boolean {
+  const refuseUnlessDead = (claim: Claim, file: string): void => {
+    const holder = fd !== undefined && hadKernelLock(claim) ? 'ended' : holderOfClaim(claim);
+    if (holder === 'unknown') throw new LockedError(file, undefined, true);
+    if (holder !== 'ended') throw new LockedError(path, holder);
+  };
+  const dead = readClaim(path);
+  if (dead === undefined) return false;
+  refuseUnlessDead(dead, path);
+
+  // A successor may have died between its two takeover steps. Then its claim is the one to take over.
+  const steps = [`${path}.${dead.token}`];
+  while (!tryLink(draft, steps.at(-1)!)) {
+    const successor = readClaim(steps.at(-1)!);
+    if (successor === undefined) return false;
+    refuseUnlessDead(successor, steps.at(-1)!);
+    steps.push(`${path}.${successor.token}`);
+  }
+  let isTaken = false;
+  try {
+    isTaken = readClaim(path)?.token === dead.token && replaceClaim(path, draft, fd);
+  } finally {
+    for (const step of isTaken ? steps : [steps.at(-1)!]) removeFileSync(step);
+  }
+  return isTaken;
+}
+
+/** `false` if the file that `fd` has locked is no longer at `path`: its last holder removed it after the open. */
+function replaceClaim(path: string, draft: string, fd: number | undefined): boolean {
+  if (fd === undefined) {
+    fs.renameSync(draft, path);
+    return true;
+  }
+  const named = fs.statSync(path, { bigint: true, throwIfNoEntry: false });
+  if (named?.ino !== fs.fstatSync(fd, { bigint: true }).ino) return false;
+  // The kernel's lock belongs to this file, so the claim is written in place.
+  const claim = fs.readFileSync(draft);
+  fs.writeSync(fd, claim, 0, claim.length, 0);
+  fs.ftruncateSync(fd, claim.length);
+  return true;
+}
+
+function tryLink(from: string, to: string): boolean {
+  try {
+    fs.linkSync(from, to);
+    return true;
+  } catch (error) {
+    const { code } = error as DiskError;
+    if (code === 'EEXIST') return false;
+    if (code !== 'EPERM' && code !== 'ENOTSUP' && code !== 'ENOSYS') throw error;
+    return tryCopy(from, to);
+  }
+}
+
+/** The fallback for file systems without hard links. Also exclusive, but a reader may see the file still empty. */
+function tryCopy(from: string, to: string): boolean {
+  try {
+    fs.copyFileSync(from, to, fs.constants.COPYFILE_EXCL);
+    return true;
+  } catch (error) {
+    if ((error as DiskError).code === 'EEXIST') return false;
+    throw error;
+  }
+}

@@ -1,0 +1,230 @@
+import { spawnSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import type {
+  Disk,
+  DiskEntry,
+  DiskError,
+  DiskFile,
+  DiskLock,
+  DiskSpace,
+  DiskStat,
+  OpenMode,
+} from '../../runtime.ts';
+import { takeLock } from './node-disk-lock.ts';
+import { FileIdentities } from './file-identities.ts';
+import { removeFileSync, removeTreeSync } from './remove-files.ts';
+import { NodeDiskFile } from './node-disk-file.ts';
+import { pageCache } from './page-cache.ts';
+import { spareDescriptors } from './spare-descriptors.ts';
+
+const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL } = fs.constants;
+
+const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
+  read: O_RDONLY,
+  write: O_RDWR | O_CREAT,
+  create: O_RDWR | O_CREAT | O_EXCL,
+  'create-private': O_RDWR | O_CREAT | O_EXCL,
+  existing: O_RDWR,
+};
+
+/** The number of threads that libuv has for files, DNS and cryptography, unless UV_THREADPOOL_SIZE says another. */
+const POOL_THREADS = 4;
+const POOL_THREADS_MAX = 1024;
+
+/** The file system of the machine. */
+export class NodeDisk implements Disk {
+  readonly parallelOperations = poolThreads(process.env.UV_THREADPOOL_SIZE);
+  private readonly identities = new FileIdentities();
+
+  openSync(path: string, mode: OpenMode): DiskFile {
+    const fd = spareDescriptors.openSync(() => openNow(path, mode));
+    return new NodeDiskFile(path, fd, this.identities.ofSync(fd));
+  }
+
+  async open(path: string, mode: OpenMode): Promise<DiskFile> {
+    const fd = await openDescriptor(path, mode);
+    return new NodeDiskFile(path, fd, await this.identities.of(fd));
+  }
+
+  lacksDescriptors(): boolean {
+    return !spareDescriptors.refill();
+  }
+
+  alignedBuffer(size: number): Buffer {
+    return pageCache.alignedBuffer(size);
+  }
+
+  readFileSync(path: string): Buffer {
+    return spareDescriptors.during(() => fs.readFileSync(path));
+  }
+
+  replaceFileSync(path: string, content: Uint8Array): void {
+    const temporary = `${path}.tmp`;
+    const fd = spareDescriptors.openSync(() => fs.openSync(temporary, 'w', 0o644));
+    try {
+      let done = 0;
+      while (done < content.length) done += fs.writeSync(fd, content, done, content.length - done, done);
+      fs.fsyncSync(fd);
+    } finally {
+      fs.closeSync(fd);
+    }
+    fs.renameSync(temporary, path);
+    this.syncDirectorySync(dirname(path));
+  }
+
+  statSync(path: string): DiskStat | undefined {
+    const stat = fs.statSync(path, { throwIfNoEntry: false });
+    return stat && statOf(stat);
+  }
+
+  stat(path: string): Promise<DiskStat | undefined> {
+    return fs.promises.stat(path).then(statOf, (error: DiskError) => {
+      if (error.code !== 'ENOENT') throw error;
+      return undefined;
+    });
+  }
+
+  readDirectorySync(path: string): DiskEntry[] {
+    return this.entriesOf(
+      path,
+      spareDescriptors.during(() => fs.readdirSync(path, { withFileTypes: true })),
+    );
+  }
+
+  async readDirectory(path: string): Promise<DiskEntry[]> {
+    return this.entriesOf(path, await fs.promises.readdir(path, { withFileTypes: true }));
+  }
+
+  private entriesOf(path: string, entries: readonly fs.Dirent[]): DiskEntry[] {
+    return entries.map(entry => ({
+      name: entry.name,
+      isDirectory: entry.isSymbolicLink()
+        ? (this.statSync(join(path, entry.name))?.isDirectory ?? false)
+        : entry.isDirectory(),
+    }));
+  }
+
+  makeDirectorySync(path: string): void {
+    if (this.makeOneDirectory(path)) return;
+    this.makeDirectorySync(dirname(path));
+    if (this.makeOneDirectory(path)) return;
+    throw Object.assign(new Error(`ENOENT: no directory can be made at '${path}'`), {
+      code: 'ENOENT',
+      syscall: 'mkdir',
+      path,
+    });
+  }
+
+  /**
+   * Creates one directory. Returns whether it exists now; `false` if its parent is missing. (With `recursive`, Node
+   * retries forever where mkdir fails with ENOENT, as in /proc.)
+   */
+  private makeOneDirectory(path: string): boolean {
+    try {
+      fs.mkdirSync(path);
+      return true;
+    } catch (error) {
+      if ((error as { code?: string }).code === 'ENOENT') return false;
+      if (fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) return true;
+      throw error;
+    }
+  }
+
+  makeDirectory(path: string): Promise<void> {
+    return fs.promises.mkdir(path);
+  }
+
+  renameSync(from: string, to: string): void {
+    fs.renameSync(from, to);
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    return fs.promises.rename(from, to);
+  }
+
+  removeFileSync(path: string): void {
+    removeFileSync(path);
+  }
+
+  removeTreeSync(path: string): void {
+    spareDescriptors.during(() => removeTreeSync(path));
+  }
+
+  removeTree(path: string): Promise<void> {
+    const remove = () => fs.promises.rm(path, { force: true, recursive: true });
+    return spareDescriptors.open(remove, () => this.removeTreeSync(path));
+  }
+
+  syncFileSystems(paths: readonly string[]): boolean {
+    return spawnSync('sync', ['-f', ...paths], { stdio: 'ignore' }).status === 0;
+  }
+
+  removeEmptyDirectory(path: string): Promise<void> {
+    return fs.promises.rmdir(path);
+  }
+
+  syncDirectorySync(path: string): void {
+    // Windows has no handle of a directory that could be synced.
+    if (process.platform === 'win32') return;
+    const directory = new NodeDiskFile(
+      path,
+      spareDescriptors.openSync(() => openNow(path, 'read')),
+    );
+    try {
+      directory.syncSync();
+    } finally {
+      directory.closeSync();
+    }
+  }
+
+  async syncDirectory(path: string): Promise<void> {
+    if (process.platform === 'win32') return;
+    const directory = new NodeDiskFile(path, await openDescriptor(path, 'read'));
+    try {
+      await directory.sync();
+    } finally {
+      await directory.close();
+    }
+  }
+
+  spaceSync(path: string): DiskSpace {
+    return spaceOf(fs.statfsSync(path));
+  }
+
+  async space(path: string): Promise<DiskSpace> {
+    return spaceOf(await fs.promises.statfs(path));
+  }
+
+  lockSync(path: string): DiskLock {
+    return takeLock(path);
+  }
+}
+
+function openDescriptor(path: string, mode: OpenMode): Promise<number> {
+  const open = () => promisify(fs.open)(path, OPEN_FLAGS[mode], permissionsOf(mode));
+  return spareDescriptors.open(open, () => openNow(path, mode));
+}
+
+function openNow(path: string, mode: OpenMode): number {
+  return fs.openSync(path, OPEN_FLAGS[mode], permissionsOf(mode));
+}
+
+function permissionsOf(mode: OpenMode): number {
+  return mode === 'create-private' ? 0o600 : 0o644;
+}
+
+function statOf(stat: fs.Stats): DiskStat {
+  return { isDirectory: stat.isDirectory(), size: stat.size, modifiedMs: Math.floor(stat.mtimeMs) };
+}
+
+function spaceOf({ blocks, bavail, bsize }: fs.StatsFs): DiskSpace {
+  return { totalBytes: blocks * bsize, usableBytes: bavail * bsize };
+}
+
+/** The size of libuv's thread pool under a value of `UV_THREADPOOL_SIZE`. */
+export function poolThreads(setting: string | undefined): number {
+  const threads = Number.parseInt(setting ?? '', 10);
+  return threads > 0 ? Math.min(threads, POOL_THREADS_MAX) : POOL_THREADS;
+}

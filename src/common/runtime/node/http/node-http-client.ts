@@ -1,0 +1,201 @@
+import * as http from 'node:http';
+import * as https from 'node:https';
+import { checkServerIdentity } from 'node:tls';
+import type { HttpAnswer, HttpClient, HttpRequest, TlsSettings } from '../../runtime.ts';
+import { freeBuffer } from './free-buffer.ts';
+import { contextOptions } from '../network/node-tls.ts';
+import { askProxy, TunnelAgent, type TunnelOptions } from './proxy-tunnel.ts';
+import { StallTimer } from './stall-timer.ts';
+import { TransferTurns, TURN_BYTES } from './transfer-turns.ts';
+
+/** Servers close idle connections after 5 s or more. */
+const IDLE_MS = 4000;
+const TIMEOUT_MAX_MS = 0x7fff_ffff;
+
+/** HTTP over `node:http` and `node:https`. Idle connections do not keep the process alive. */
+export class NodeHttpClient implements HttpClient {
+  private readonly plain = new http.Agent({ keepAlive: true, timeout: IDLE_MS });
+  private readonly secure = new https.Agent({ keepAlive: true, timeout: IDLE_MS });
+  private readonly tunnels = new TunnelAgent({ keepAlive: true, timeout: IDLE_MS });
+  private readonly turns = new TransferTurns();
+
+  async ask(question: HttpRequest): Promise<HttpAnswer> {
+    const { timeoutMs, stallMs = Infinity, unseenMs = 0, signal } = question;
+    signal?.throwIfAborted();
+    const body = typeof question.body === 'string' ? Buffer.from(question.body) : question.body;
+    const failed = question.proxy && new AbortController();
+    const request = this.open(question, body?.length, failed?.signal);
+    let giveUp = (_error: Error): void => {};
+    const onAbort = (): void => giveUp(new Error('the request was cancelled'));
+    const timer = setTimeout(
+      () => giveUp(new Error(`ETIMEDOUT: no whole answer within ${timeoutMs} ms`)),
+      Math.min(timeoutMs, TIMEOUT_MAX_MS),
+    );
+    const stall = new StallTimer(stallMs, ms =>
+      giveUp(new Error(`ETIMEDOUT: no byte has moved for ${Math.round(ms)} ms`)),
+    );
+    signal?.addEventListener('abort', onAbort);
+    const receiver = new BodyReceiver(question, this.turns, stall);
+    try {
+      const answer = await new Promise<HttpAnswer>((resolve, reject) => {
+        giveUp = reject;
+        request.on('error', reject);
+        request.on('socket', socket => {
+          const onOpen = (): void => stall.restart(stallMs + unseenMs);
+          if (socket.connecting) socket.once('connect', onOpen);
+          else onOpen();
+        });
+        request.on('response', response => {
+          stall.restart(stallMs);
+          receiver.receive(response).then(resolve, reject);
+        });
+        send(request, body, this.turns, stall);
+      });
+      // A server may answer before it has the whole body. The socket must not read the caller's memory any longer.
+      if (body !== undefined && !request.writableFinished) request.destroy();
+      return answer;
+    } catch (error) {
+      request.destroy();
+      failed?.abort();
+      throw error;
+    } finally {
+      receiver.stop();
+      stall.stop();
+      clearTimeout(timer);
+      signal?.removeEventListener('abort', onAbort);
+    }
+  }
+
+  private open(
+    question: HttpRequest,
+    bodyBytes: number | undefined,
+    failed: AbortSignal | undefined,
+  ): http.ClientRequest {
+    const { url, method, tls, keepsAlive, proxy } = question;
+    const headers =
+      bodyBytes === undefined ? question.headers : { ...question.headers, 'content-length': bodyBytes };
+    // An agent cannot tell connections with a checked server name from others.
+    const isPooled = keepsAlive && tls?.checksServerName !== false;
+    const optionsFor = (hop: string): https.RequestOptions =>
+      hop.startsWith('https:')
+        ? { method, headers, agent: isPooled ? this.secure : false, ...tlsOptions(tls) }
+        : { method, headers, agent: keepsAlive ? this.plain : false };
+    if (proxy === undefined) return (url.startsWith('https:') ? https : http).request(url, optionsFor(url));
+    if (!url.startsWith('https:')) return askProxy(proxy, url, new URL(url).host, optionsFor(proxy.url));
+    const tunnel: TunnelOptions['tunnel'] = { proxy, options: { ...tlsOptions(tls), signal: failed } };
+    const options = { ...optionsFor(url), agent: isPooled ? this.tunnels : new TunnelAgent(), tunnel };
+    return https.request(url, options);
+  }
+}
+
+/** Writes a large body in slices: TLS encrypts all bytes of a write at once. */
+function send(
+  request: http.ClientRequest,
+  body: Uint8Array | undefined,
+  turns: TransferTurns,
+  stall: StallTimer,
+): void {
+  if (body === undefined || body.length <= TURN_BYTES) {
+    request.end(body);
+    return;
+  }
+  turns.wait(bytes => {
+    if (request.destroyed) return;
+    const size = Math.min(bytes, body.length - 1);
+    request.write(body.subarray(0, size), error => {
+      if (error || request.destroyed) return;
+      stall.restart();
+      send(request, body.subarray(size), turns, stall);
+    });
+  });
+}
+
+/** Collects the body of one answer. After {@link stop} it no longer writes to the request's target. */
+class BodyReceiver {
+  private readonly question: HttpRequest;
+  private readonly turns: TransferTurns;
+  private readonly stall: StallTimer;
+  /** The bytes that may still arrive before the download waits for its next turn. */
+  private allowedBytes = TURN_BYTES / 2;
+  /** The reads of the socket that the parser has seen. Chunks that wait in the response may be views of them. */
+  private readonly reads: Buffer[] = [];
+  private isStopped = false;
+  private onStop = (): void => {};
+
+  constructor(question: HttpRequest, turns: TransferTurns, stall: StallTimer) {
+    this.stall = stall;
+    this.question = question;
+    this.turns = turns;
+  }
+
+  receive(response: http.IncomingMessage): Promise<HttpAnswer> {
+    const status = response.statusCode ?? 0;
+    const target = status >= 200 && status < 300 ? this.question.target : undefined;
+    const maxBytes = target?.length ?? this.question.maxBytes;
+    const chunks: Buffer[] = [];
+    let size = 0;
+    if (target !== undefined) this.collectReads(response);
+    return new Promise((resolve, reject) => {
+      response.on('error', reject);
+      response.on('data', (chunk: Buffer) => {
+        if (this.isStopped) return;
+        this.stall.restart();
+        const position = size;
+        size += chunk.length;
+        if (size > maxBytes) {
+          this.stop();
+          reject(
+            Object.assign(new Error(`the answer has more than ${maxBytes} bytes`), { code: 'EMSGSIZE' }),
+          );
+          return;
+        }
+        this.pace(response, chunk.length);
+        if (target === undefined) chunks.push(chunk);
+        else {
+          target.set(chunk, position);
+          freeBuffer(chunk);
+          if (response.readableLength === 0) for (const read of this.reads.splice(0)) freeBuffer(read);
+        }
+      });
+      response.on('end', () => {
+        const headers = new Map(
+          Object.entries(response.headers).map(([name, value]) => [name, String(value)]),
+        );
+        const body = target?.subarray(0, size) ?? Buffer.concat(chunks);
+        resolve({ status, location: response.headers.location, headers, body });
+      });
+    });
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.onStop();
+  }
+
+  private pace(response: http.IncomingMessage, bytes: number): void {
+    this.allowedBytes -= bytes;
+    if (this.allowedBytes > 0 || response.complete) return;
+    response.pause();
+    this.turns.wait(allowed => {
+      this.allowedBytes = allowed;
+      response.resume();
+    });
+  }
+
+  private collectReads(response: http.IncomingMessage): void {
+    const { socket } = response;
+    const onData = (read: Buffer): void => {
+      if (!response.complete) this.reads.push(read);
+    };
+    socket.on('data', onData);
+    this.onStop = () => socket.off('data', onData);
+  }
+}
+
+function tlsOptions(tls: TlsSettings | undefined): https.RequestOptions {
+  if (tls === undefined) return {};
+  return {
+    ...contextOptions(tls),
+    checkServerIdentity: tls.checksServerName ? checkServerIdentity : () => undefined,
+  };
+}

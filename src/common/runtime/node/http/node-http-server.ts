@@ -1,0 +1,122 @@
+import { once } from 'node:events';
+import * as http from 'node:http';
+import type { Socket } from 'node:net';
+import type { HttpAddress, HttpLimits, HttpServer, ServerSocket } from '../../runtime.ts';
+
+/** How often Node looks for requests that are past their time limit. */
+const CHECK_INTERVAL_MS = 2_000;
+
+type Answer = Parameters<HttpServer['listen']>[2];
+
+export class NodeHttpServer implements HttpServer {
+  async listen({ host, port, tls }: HttpAddress, limits: HttpLimits, answer: Answer): Promise<ServerSocket> {
+    const options = {
+      maxHeaderSize: limits.headersMaxBytes,
+      headersTimeout: limits.headersMs,
+      requestTimeout: limits.requestMs,
+      connectionsCheckingInterval: CHECK_INTERVAL_MS,
+    };
+    const server =
+      tls === undefined
+        ? http.createServer(options)
+        : (await import('node:https')).createServer({
+            ...options,
+            ...(await import('../network/node-tls.ts')).contextOptions(tls),
+            handshakeTimeout: limits.headersMs,
+          });
+    server.maxConnections = limits.connectionsMax;
+    // `closeAllConnections` does not know the connections that are in their handshake.
+    const sockets = new Set<Socket>();
+    server.on('connection', (socket: Socket) => {
+      sockets.add(socket);
+      socket.once('close', () => sockets.delete(socket));
+    });
+    server.on('request', (request, response) => {
+      serve(request, response, limits.stallMs, answer).catch(() => response.destroy());
+    });
+    server.listen({ host, port });
+    await once(server, 'listening');
+    // An accept error (EMFILE) does not stop the server.
+    server.on('error', () => {});
+    return {
+      port: (server.address() as { port: number }).port,
+      close: () =>
+        new Promise(resolve => {
+          server.close(() => resolve());
+          for (const socket of sockets) socket.destroy();
+        }),
+    };
+  }
+}
+
+async function serve(
+  request: http.IncomingMessage,
+  response: http.ServerResponse,
+  stallMs: number,
+  answer: Answer,
+): Promise<void> {
+  const { socket } = request;
+  const ended = new AbortController();
+  const { signal } = ended;
+  const end = (): void => {
+    socket.off('close', end);
+    ended.abort();
+  };
+  response.once('close', end);
+  // A pipelined response that still waits for its turn gets no `close` of its own.
+  socket.setMaxListeners(0).once('close', end);
+  const { status, headers, body } = await answer({
+    method: request.method ?? 'GET',
+    target: request.url ?? '/',
+    remoteAddress: socket.remoteAddress ?? '',
+    signal,
+    header: name => request.headers[name]?.toString(),
+    body: maxBytes => readBody(request, maxBytes),
+  });
+  if (typeof body === 'string' || Buffer.isBuffer(body)) {
+    const length = status === 304 ? {} : { 'content-length': Buffer.byteLength(body) };
+    response.writeHead(status, { ...headers, ...length });
+    response.end(body);
+  } else if (request.method === 'HEAD') {
+    response.writeHead(status, headers).end();
+  } else {
+    response.writeHead(status, headers).flushHeaders();
+    for await (const part of body) {
+      if (signal.aborted) return;
+      if (!response.write(part)) await taken(response, 'drain', signal, stallMs);
+    }
+    response.end();
+  }
+  if (!response.writableFinished) await taken(response, 'finish', signal, stallMs);
+}
+
+/** Waits until the client has taken the buffered bytes. Rejects if it goes away or stalls. */
+async function taken(
+  response: http.ServerResponse,
+  event: string,
+  signal: AbortSignal,
+  stallMs: number,
+): Promise<void> {
+  const timer = setTimeout(() => response.destroy(), stallMs);
+  try {
+    await once(response, event, { signal });
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** The rest of a body that is too large is read and dropped, so that the client gets the answer. */
+function readBody(request: http.IncomingMessage, maxBytes: number): Promise<Buffer | undefined> {
+  return new Promise(resolve => {
+    const chunks: Buffer[] = [];
+    let size = 0;
+    request.on('data', (chunk: Buffer) => {
+      size += chunk.length;
+      if (size <= maxBytes) chunks.push(chunk);
+      else resolve(undefined);
+    });
+    request.once('end', () => resolve(Buffer.concat(chunks)));
+    request.once('close', () => resolve(undefined));
+    if (request.destroyed) resolve(undefined);
+  });
+}

@@ -1,0 +1,61 @@
+import type {
+  Clock,
+  Disk,
+  Executor,
+  HttpClient,
+  HttpServer,
+  Network,
+  ProcessStats,
+  Random,
+  Runtime,
+  Timers,
+} from '../runtime.ts';
+import { TurnBudget } from '../turn-budget.ts';
+import { NodeClock, NodeTimers } from './node-clock.ts';
+import { NodeDisk } from './disk/node-disk.ts';
+import { NodeExecutor } from './workers/node-executor.ts';
+import type { TaskLocation } from './workers/worker-task.ts';
+import { NodeNetwork } from './network/node-network.ts';
+import { NodeProcessStats } from './node-process-stats.ts';
+import { NodeRandom } from './node-random.ts';
+import { pageCache } from './disk/page-cache.ts';
+
+export interface NodeRuntimeOptions {
+  /** The tasks that {@link Executor.run} knows. */
+  readonly tasks?: ReadonlyMap<string, TaskLocation>;
+  /** Called when a connection cannot be accepted (EMFILE). Calls may come in floods. */
+  readonly onAcceptError?: (error: Error) => void;
+}
+
+/** The {@link Runtime} of a real Node process. */
+export class NodeRuntime implements Runtime {
+  readonly clock: Clock = new NodeClock();
+  readonly timers: Timers = new NodeTimers();
+  readonly turns = new TurnBudget(this);
+  readonly random: Random = new NodeRandom();
+  readonly disk: Disk = new NodeDisk();
+  readonly pageCache: Runtime['pageCache'] = pageCache;
+  readonly network: Network;
+  readonly executor: Executor;
+  /** Loaded on first use: only nodes with an identity provider or a bucket need it. */
+  readonly http: HttpClient = {
+    ask: async request => {
+      this.httpClient ??= import('./http/node-http-client.ts').then(
+        ({ NodeHttpClient }) => new NodeHttpClient(),
+      );
+      return (await this.httpClient).ask(request);
+    },
+  };
+  /** Loaded on first use: only the console and nodes that publish metrics need it. */
+  readonly httpServer: HttpServer = {
+    listen: async (...args) =>
+      new (await import('./http/node-http-server.ts')).NodeHttpServer().listen(...args),
+  };
+  readonly process: ProcessStats = new NodeProcessStats();
+  private httpClient: Promise<HttpClient> | undefined;
+
+  constructor(options: NodeRuntimeOptions = {}) {
+    this.network = new NodeNetwork(options.onAcceptError);
+    this.executor = new NodeExecutor(options.tasks ?? new Map());
+  }
+}

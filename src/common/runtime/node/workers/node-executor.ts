@@ -1,0 +1,51 @@
+import { availableParallelism } from 'node:os';
+import type { Executor } from '../../runtime.ts';
+import { WorkerPool } from './worker-pool.ts';
+import { runHere, type TaskLocation } from './worker-task.ts';
+
+/** One event loop cannot receive and write batches faster than four workers check them. */
+const URGENT_WORKERS_MAX = 4;
+/** An urgent worker needs this many tasks to stay busy while the event loop handles a turn. */
+const TASKS_PER_URGENT_WORKER = 3;
+
+/**
+ * Runs tasks in two pools of worker threads: one for urgent tasks, and one for all others, which may take seconds. The
+ * tasks are fixed when the executor is made: a name can never become the path of a module.
+ *
+ * Run from TypeScript sources (tests), where a worker of Node 20 could not load them, tasks run in this thread.
+ */
+export class NodeExecutor implements Executor {
+  readonly parallelTasks: number;
+  readonly threadsMax: number;
+  private readonly tasks: ReadonlyMap<string, TaskLocation>;
+  private readonly background: WorkerPool;
+  private readonly urgent: WorkerPool;
+  private readonly runsHere = import.meta.url.endsWith('.ts');
+  private closed = false;
+
+  /** `workersMax` limits the workers for tasks that are not urgent. */
+  constructor(
+    tasks: ReadonlyMap<string, TaskLocation>,
+    workersMax: number = Math.max(1, availableParallelism() - 1),
+  ) {
+    this.tasks = tasks;
+    this.background = new WorkerPool(workersMax, 'background');
+    const urgentWorkers = Math.min(URGENT_WORKERS_MAX, availableParallelism() - 1);
+    this.urgent = new WorkerPool(Math.max(1, urgentWorkers), 'urgent', TASKS_PER_URGENT_WORKER);
+    this.threadsMax = workersMax + Math.max(1, urgentWorkers);
+    this.parallelTasks = urgentWorkers * TASKS_PER_URGENT_WORKER;
+  }
+
+  run(task: string, input: unknown): Promise<unknown> {
+    const location = this.tasks.get(task);
+    if (location === undefined) return Promise.reject(new Error(`no task '${task}' is registered`));
+    if (this.closed) return Promise.reject(new Error('the executor is closed'));
+    if (this.runsHere) return runHere(location, input);
+    return (location.isUrgent === true ? this.urgent : this.background).run(location, input);
+  }
+
+  async close(): Promise<void> {
+    this.closed = true;
+    await Promise.all([this.background.close(), this.urgent.close()]);
+  }
+}

@@ -1,0 +1,116 @@
+import { deleteGroup } from '../../../common/client/admin/groups.ts';
+import {
+  parseResetTarget,
+  planReset,
+  RESET_TARGETS,
+  resettableOffsets,
+} from '../../../common/client/admin/reset-offsets.ts';
+import { describeTopics } from '../../../common/client/admin/topics.ts';
+import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
+import type { Position } from '../../../common/client/cluster/list-offsets.ts';
+import { comparePartitions } from '../../../common/client/cluster/topic-partition.ts';
+import { partitionsNamed } from '../../findings/partition-name.ts';
+import { keyOf } from '../views/group-lag.ts';
+import { describeAnyGroup } from '../views/groups.ts';
+import { wrong } from '../input.ts';
+import { counted, ifGiven, ProblemError } from '../problem.ts';
+import type { ChangeOf } from '../requests.ts';
+import type { UserSession } from '../user-session.ts';
+import { checkUnchanged, type Plan } from './plan.ts';
+
+/** The offsets that are applied are those of the preview, even if `end` has moved since. */
+export async function planOffsetReset(
+  { client, suggest }: UserSession,
+  request: ChangeOf<'reset-offsets'>,
+): Promise<Plan> {
+  const { group, to } = request;
+  const target = parseResetTarget(to);
+  if (target === undefined) throw wrong('to', RESET_TARGETS);
+  const words = request.topics?.map(({ topic, partitions }) =>
+    partitions ? `${topic}:${partitions.join(',')}` : topic,
+  );
+  const { present, set } = await resettableOffsets(client, group);
+  const named = words === undefined ? [...present.values()] : await partitionsNamed(client, words);
+  const partitions = [...new Map(named.map(each => [keyOf(each), each])).values()];
+  if (partitions.length === 0) {
+    throw new ProblemError(
+      'bad-request',
+      `Group ${group} has read nothing.`,
+      'Name the topics that it is to read.',
+    );
+  }
+  const topics = [...new Set(partitions.map(({ topic }) => topic))];
+  const before = `${await topicIdsOf(client, topics)} ${offsetsText(present)}`;
+  const positions = (await planReset(client, async () => present, partitions, target)).sort(
+    comparePartitions,
+  );
+  const moves = positions.map(
+    each => Number(each.offset) - Number(present.get(keyOf(each))?.offset ?? each.offset),
+  );
+  const skipped = moves.reduce((sum, move) => sum + Math.max(0, move), 0);
+  const repeated = moves.reduce((sum, move) => sum + Math.max(0, -move), 0);
+  const members = (await ifGiven(describeAnyGroup(client, group)))?.described.members.length ?? 0;
+  return {
+    summary: `Sets the offsets of group ${group} in ${counted(positions.length, 'partition')}.`,
+    warnings: [
+      ...membersWarning(members),
+      ...(skipped > 0 ? [`The group will skip up to ${counted(skipped, 'record')}.`] : []),
+      ...(repeated > 0 ? [`The group will read up to ${counted(repeated, 'record')} again.`] : []),
+    ],
+    changes: positions.map(each => ({
+      subject: keyOf(each),
+      from: present.get(keyOf(each))?.offset.toString() ?? null,
+      to: String(each.offset),
+    })),
+    command: suggest('odradek group reset', [group], { to, topic: words, execute: true }),
+    async apply() {
+      const now = await resettableOffsets(client, group);
+      checkUnchanged(
+        `Group ${group}`,
+        before,
+        `${await topicIdsOf(client, topics)} ${offsetsText(now.present)}`,
+      );
+      await set(client, group, positions);
+      return `Reset group ${group}.`;
+    },
+  };
+}
+
+export async function planGroupDeletion({ client, suggest }: UserSession, group: string): Promise<Plan> {
+  const { described } = await describeAnyGroup(client, group);
+  const { present } = await resettableOffsets(client, group);
+  return {
+    summary: `Deletes group ${group} with its offsets in ${counted(present.size, 'partition')}.`,
+    warnings: [
+      ...membersWarning(described.members.length),
+      'A consumer that joins the group later starts as if the group were new.',
+    ],
+    changes: [...present.values()]
+      .sort(comparePartitions)
+      .map(each => ({ subject: keyOf(each), from: String(each.offset), to: null })),
+    command: suggest('odradek group delete', [group]),
+    async apply() {
+      const now = await resettableOffsets(client, group);
+      checkUnchanged(`Group ${group}`, offsetsText(present), offsetsText(now.present));
+      await deleteGroup(client, group);
+      return `Deleted group ${group}.`;
+    },
+  };
+}
+
+function membersWarning(members: number): string[] {
+  if (members === 0) return [];
+  return [
+    `The group has ${counted(members, 'member')}. The cluster refuses this change until its consumers have stopped.`,
+  ];
+}
+
+async function topicIdsOf(client: ClusterClient, topics: readonly string[]): Promise<string> {
+  return (await describeTopics(client, topics)).map(({ id }) => id).join();
+}
+
+function offsetsText(offsets: ReadonlyMap<string, Position>): string {
+  return Array.from(offsets, ([key, { offset }]) => `${key}=${offset}`)
+    .sort()
+    .join();
+}

@@ -1,0 +1,169 @@
+import { add64 } from '../../../common/base/int64.ts';
+import type { ReadRecord } from '../../../common/client/consumer/fetched-records.ts';
+import { RecordProducer, type RoutedRecord } from '../../../common/client/producer/record-producer.ts';
+import { KafkaError } from '../../../common/protocol/errors.ts';
+import type { RecordInput } from '../../../common/record/record.ts';
+import { readRecord } from '../../search/search.ts';
+import type { InputBytes, Produce, RecordPlace, Resend } from '../api.ts';
+import { topicNamed } from '../views/topics.ts';
+import { wrong } from '../input.ts';
+import { ifGiven, ProblemError, problemOf } from '../problem.ts';
+import { type Origin, originOf, SHARE_PREFIX } from '../records/dead-letters.ts';
+import { recordAt } from '../records/find-records.ts';
+import type { UserSession } from '../user-session.ts';
+
+const RESEND_MAX_BYTES = 64 * 1024 * 1024;
+const RETRY_TIMEOUT_MS = 10_000;
+
+interface Outgoing extends Omit<RoutedRecord, 'timestamp'> {
+  readonly topic: string;
+}
+
+export function produceRecords(
+  session: UserSession,
+  { topic, records }: Produce,
+): Promise<{ written: RecordPlace[] }> {
+  return write(
+    session,
+    records.map(({ partition, key = null, value, headers = [] }) => ({
+      topic,
+      partition,
+      key: bytesOf(key),
+      value: bytesOf(value),
+      headers: headers.map(header => ({ key: header.key, value: bytesOf(header.value) })),
+    })),
+  );
+}
+
+function bytesOf(input: InputBytes): Buffer | null {
+  if (input === null) return null;
+  return typeof input === 'string' ? Buffer.from(input) : Buffer.from(input.base64, 'base64');
+}
+
+/** All records are read before the first is written. The bytes never pass through the browser. */
+export async function resendRecords(
+  session: UserSession,
+  { topic, records, to }: Resend,
+): Promise<{ written: RecordPlace[] }> {
+  const outgoing: Outgoing[] = [];
+  let bytes = 0;
+  for (const place of records) {
+    const { record } = await recordAt(session, { topic, ...place });
+    const next =
+      to === 'origin'
+        ? await returned(session, record)
+        : { ...contentOf(record), ...(to ?? { topic, partition: record.partition }) };
+    for (const part of [next.key, next.value, ...(next.headers ?? []).map(({ value }) => value)])
+      bytes += part?.length ?? 0;
+    if (bytes > RESEND_MAX_BYTES) throw wrong('records', `at most ${RESEND_MAX_BYTES} bytes together`);
+    outgoing.push(next);
+  }
+  return await write(session, outgoing);
+}
+
+/** Copies the bytes, which would otherwise keep the memory of their whole fetch. */
+function contentOf({ key, value, headers }: ReadRecord) {
+  const copy = (bytes: Buffer | null): Buffer | null => bytes && Buffer.from(bytes);
+  return {
+    key: copy(key),
+    value: copy(value),
+    headers: headers.map(each => ({ key: each.key, value: copy(each.value) })),
+  };
+}
+
+/** The record that has become a dead letter, addressed to its origin. */
+async function returned(session: UserSession, letter: ReadRecord): Promise<Outgoing> {
+  const name = `The record at offset ${letter.offset} of partition ${letter.partition}`;
+  const origin = originOf(letter);
+  if (origin === undefined) {
+    throw new ProblemError(
+      'bad-request',
+      `${name} has no header that names its origin.`,
+      'Name the topic to send it to.',
+    );
+  }
+  const { topic, partition, prefix } = origin;
+  const original = prefix === SHARE_PREFIX ? await originalOf(session, letter, origin) : undefined;
+  if (original !== undefined) return { ...contentOf(original), topic, partition };
+  if (prefix === SHARE_PREFIX && !hasCopy(letter)) {
+    throw new ProblemError(
+      'not-found',
+      `${name} holds no copy, and its original in ${topic} cannot be read.`,
+      'With errors.deadletterqueue.copy.record.enable=true on the group, later dead letters hold the key and the value.',
+    );
+  }
+  const content = contentOf(letter);
+  return {
+    ...content,
+    headers: content.headers.filter(({ key }) => !key.startsWith(prefix)),
+    topic,
+    partition,
+  };
+}
+
+/** Reads the original of a share group's dead letter, which alone has the headers. A newer topic may have its name. */
+async function originalOf(
+  session: UserSession,
+  letter: ReadRecord,
+  { topic, partition, offset }: Origin,
+): Promise<ReadRecord | undefined> {
+  if (partition === undefined || offset === undefined) return undefined;
+  const record = (
+    await ifGiven(readRecord(session.client, session.settings.decoders, { topic, partition, offset }))
+  )?.record;
+  if (record === undefined) return undefined;
+  const isSame = (a: Buffer | null, b: Buffer | null): boolean =>
+    a === null || b === null ? a === b : a.equals(b);
+  const isOriginal = hasCopy(letter)
+    ? isSame(record.key, letter.key) && isSame(record.value, letter.value)
+    : record.timestamp <= letter.timestamp;
+  return isOriginal ? record : undefined;
+}
+
+function hasCopy({ key, value }: ReadRecord): boolean {
+  return key !== null || value !== null;
+}
+
+/** Resolves to the places of the new records, in the order of `records`. */
+async function write(
+  session: UserSession,
+  records: readonly Outgoing[],
+): Promise<{ written: RecordPlace[] }> {
+  const { client } = session;
+  const topics = new Set(records.map(({ topic }) => topic));
+  // A producer would create a missing topic, and a misspelt name must not do that.
+  for (const name of topics) {
+    const { length } = (await topicNamed(session, name)).partitions;
+    if (records.some(({ topic, partition = 0 }) => topic === name && partition >= length)) {
+      throw wrong('partition', `from 0 to ${length - 1} for topic ${name}`);
+    }
+  }
+  const timestamp = client.runtime.clock.wallMs();
+  const stamped = records.map(record => ({ ...record, timestamp }));
+  const places = new Map<RecordInput, RecordPlace>();
+  for (const topic of topics) {
+    const producer = new RecordProducer(client, topic, { timeoutMs: RETRY_TIMEOUT_MS });
+    const batches = await producer
+      .send(stamped.filter(record => record.topic === topic))
+      .catch((error: unknown) => {
+        if (!(error instanceof KafkaError) || records.length === 1) throw error;
+        const { code, message } = problemOf(error);
+        if (code === 'denied' && places.size === 0) throw error;
+        throw new ProblemError(
+          code,
+          message,
+          'Some records may have been written. Look at the topic before you send them again.',
+        );
+      });
+    for (const { partition, firstOffset, records: own } of batches) {
+      for (const [index, record] of own.entries()) {
+        places.set(record, {
+          topic,
+          partition,
+          offset: String(firstOffset < 0 ? -1 : add64(firstOffset, index)),
+        });
+      }
+    }
+  }
+  return { written: stamped.map(record => places.get(record)!) };
+}

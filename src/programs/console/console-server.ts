@@ -1,0 +1,310 @@
+import { ToolError } from '../../common/base/tool-error.ts';
+import { VERSION } from '../../common/base/version.ts';
+import { formatHostAndPort } from '../../common/config/listeners.ts';
+import type {
+  HttpLimits,
+  HttpResponse,
+  IncomingRequest,
+  ServerSocket,
+} from '../../common/runtime/runtime.ts';
+import type { Problem, Session } from './api.ts';
+import type { ConsoleSettings } from './console-settings.ts';
+import { parseJson, wrong } from './input.ts';
+import { PageFiles } from './page-files.ts';
+import { ProblemError, problemOf, STATUS_OF } from './problem.ts';
+import { isLoopback, RequestGuard, SECURITY_HEADERS } from './request-guard.ts';
+import type { Entrance, Route } from './route.ts';
+import { ROUTES } from './routes.ts';
+import { Sessions } from './sessions.ts';
+import type { UserSession } from './user-session.ts';
+
+/** A browser opens six connections, and sends the cookies of all ports of the host. */
+const HTTP_LIMITS: HttpLimits = {
+  connectionsMax: 1_024,
+  headersMaxBytes: 64 * 1024,
+  headersMs: 10_000,
+  requestMs: 30_000,
+  stallMs: 60_000,
+};
+const BODY_MAX_BYTES = 8 * 1024 * 1024;
+const PUBLIC_BODY_MAX_BYTES = 16 * 1024;
+/** The requests of one session that may run at a time, and the searches and downloads among them. */
+const REQUESTS_MAX = 64;
+const STREAMS_MAX = 8;
+/** A browser's tabs share six connections. Six streams would make all other requests wait, even a logout. */
+const BROWSER_STREAMS_MAX = 5;
+const ALL_STREAMS_MAX = 32;
+/** Anybody on the machine can ask for a link, and must not be able to flood the terminal. */
+const LINK_PAUSE_MS = 2_000;
+
+const JSON_TYPE = { 'content-type': 'application/json' };
+const ROUTE_TABLE = new Map(Object.entries(ROUTES) as [string, Route<unknown, unknown>][]);
+
+/**
+ * Serves the page and the JSON API. A request passes these checks in order: its Host, its Origin, its session,
+ * `readOnly`, the limits of the session, and the types of its fields. The brokers' ACLs decide the rest.
+ */
+export class ConsoleServer {
+  private readonly settings: ConsoleSettings;
+  private readonly guard: RequestGuard;
+  private readonly page: PageFiles;
+  private readonly sessions: Sessions;
+  private socket: ServerSocket | undefined;
+  private streams = 0;
+  private linkShownMs = Number.NEGATIVE_INFINITY;
+
+  private constructor(settings: ConsoleSettings) {
+    this.settings = settings;
+    this.guard = new RequestGuard(settings.listen);
+    this.page = new PageFiles(settings.runtime.disk);
+    this.sessions = new Sessions(settings);
+  }
+
+  /** Asks no broker, so it also starts before the cluster. Rejects with `ToolError`, or the error of the network. */
+  static async start(settings: ConsoleSettings): Promise<ConsoleServer> {
+    const { runtime, listen, mechanisms } = settings;
+    if (runtime.httpServer === undefined) throw new Error('this runtime has no HTTP server');
+    if (!isLoopback(listen.host) && (mechanisms.length === 0 || listen.tls === undefined)) {
+      throw new ToolError(
+        `--host ${listen.host}: other machines can reach this address, so it needs --login, --tls-certificate and ` +
+          '--tls-key. For a cluster without logins, leave --host out and use a tunnel (ssh -L)',
+      );
+    }
+    const server = new ConsoleServer(settings);
+    try {
+      server.socket = await runtime.httpServer.listen(listen, HTTP_LIMITS, request => server.answer(request));
+    } catch (error) {
+      await server.close();
+      throw error;
+    }
+    return server;
+  }
+
+  /** The address to open in a browser. Without logins it has a token, and changes when that token has been used. */
+  get link(): string {
+    const { host, tls } = this.settings.listen;
+    const { token } = this.sessions;
+    const address = formatHostAndPort({ host, port: this.socket!.port });
+    return `${tls === undefined ? 'http' : 'https'}://${address}/${token === undefined ? '' : `#token=${token}`}`;
+  }
+
+  async close(): Promise<void> {
+    this.sessions.close();
+    await this.socket?.close();
+  }
+
+  private async answer(request: IncomingRequest): Promise<HttpResponse> {
+    const response = await this.dispatch(request).catch((error: unknown): HttpResponse => {
+      const problem = this.problemOf(error);
+      return {
+        status: STATUS_OF[problem.code],
+        headers: JSON_TYPE,
+        body: JSON.stringify({ error: problem }),
+      };
+    });
+    return { ...response, headers: { ...SECURITY_HEADERS, ...response.headers } };
+  }
+
+  private async dispatch(request: IncomingRequest): Promise<HttpResponse> {
+    this.guard.checkHost(request);
+    const { method, target } = request;
+    const [path = ''] = target.split('?', 1);
+    const isPage = !path.startsWith('/api/') && (method === 'GET' || method === 'HEAD');
+    if (isPage) return await this.page.answer(request, path);
+    this.guard.checkOrigin(request);
+    const route = ROUTE_TABLE.get(`${method} ${path}`);
+    if (route === undefined) {
+      throw new ProblemError(
+        'not-found',
+        'The API has no such method and path.',
+        'docs/operators/CONSOLE.md lists the routes.',
+      );
+    }
+    const session = this.sessions.find(this.secretOf(request));
+    if (route.access === 'public') {
+      const headers: Record<string, string> = { ...JSON_TYPE };
+      const input = route.read(await inputOf(request, PUBLIC_BODY_MAX_BYTES), '');
+      const body = JSON.stringify(await route.json(this.entrance(request, session, headers), input));
+      return { status: 200, headers, body };
+    }
+    if (session === undefined) throw noSession();
+    if (route.access === 'change' && this.settings.readOnly) {
+      throw new ProblemError(
+        'read-only',
+        'This console changes nothing.',
+        'It was started with --read-only.',
+      );
+    }
+    if (session.load.requests >= REQUESTS_MAX) throw tooMany('requests');
+    session.load.requests++;
+    try {
+      return await this.run(route, request, session);
+    } catch (error) {
+      throw session.isClosed ? noSession() : error;
+    } finally {
+      session.load.requests--;
+    }
+  }
+
+  private async run(
+    route: Exclude<Route<unknown, unknown>, { access: 'public' }>,
+    request: IncomingRequest,
+    session: UserSession,
+  ): Promise<HttpResponse> {
+    const input = route.read(await inputOf(request, BODY_MAX_BYTES), '');
+    if ('json' in route) {
+      try {
+        return { status: 200, headers: JSON_TYPE, body: JSON.stringify(await route.json(session, input)) };
+      } finally {
+        // A change that has failed may have been made in part.
+        if (route.access === 'change') await session.afterChange();
+      }
+    }
+    const call = { session, signal: request.signal };
+    this.countStream(session, request);
+    if ('lines' in route) {
+      const body = this.jsonLines(await started(route.lines(call, input)), session);
+      return { status: 200, headers: { 'content-type': 'application/x-ndjson' }, body };
+    }
+    const { fileName, contentType, body } = await route.download(call, input);
+    const headers = {
+      'content-type': contentType,
+      'content-disposition': `attachment; filename="${fileName}"`,
+    };
+    return { status: 200, headers, body: Buffer.isBuffer(body) ? body : await started(body) };
+  }
+
+  private countStream({ load }: UserSession, request: IncomingRequest): void {
+    const { signal } = request;
+    const streamsMax = request.header('sec-fetch-site') === undefined ? STREAMS_MAX : BROWSER_STREAMS_MAX;
+    if (load.streams >= streamsMax || this.streams >= ALL_STREAMS_MAX) throw tooMany('searches');
+    const count = (change: number): void => {
+      load.streams += change;
+      this.streams += change;
+    };
+    if (signal.aborted) return;
+    count(1);
+    signal.addEventListener('abort', () => count(-1), { once: true });
+  }
+
+  private async *jsonLines(lines: AsyncIterable<unknown>, session: UserSession): AsyncGenerator<string> {
+    try {
+      for await (const line of lines) {
+        if (session.isClosed) throw noSession();
+        yield `${JSON.stringify(line)}\n`;
+      }
+    } catch (error) {
+      yield `${JSON.stringify({ type: 'error', error: this.problemOf(session.isClosed ? noSession() : error) })}\n`;
+    }
+  }
+
+  /** `headers` are those of the response, and get the cookie. */
+  private entrance(
+    request: IncomingRequest,
+    present: UserSession | undefined,
+    headers: Record<string, string>,
+  ): Entrance {
+    const { listen, runtime } = this.settings;
+    const setCookie = (value: string): void => {
+      const flags = `Path=/; HttpOnly; SameSite=Strict${listen.tls === undefined ? '' : '; Secure'}`;
+      headers['set-cookie'] = `${this.cookieName}=${value}; ${flags}${value === '' ? '; Max-Age=0' : ''}`;
+    };
+    return {
+      describeSession: () => this.describe(present),
+      logIn: async login => {
+        const { secret, session } = await this.sessions.logIn(login, request.remoteAddress);
+        present?.close();
+        setCookie(secret);
+        return this.describe(session);
+      },
+      logOut: () => {
+        present?.close();
+        setCookie('');
+      },
+      showNewLink: () => {
+        if (this.sessions.token === undefined) throw wrong('A login', 'a user and a password');
+        const nowMs = runtime.clock.monotonicMs();
+        if (nowMs - this.linkShownMs < LINK_PAUSE_MS) {
+          throw new ProblemError(
+            'too-many',
+            'A link has just been printed.',
+            'Use it, or ask again in a moment.',
+          );
+        }
+        this.linkShownMs = nowMs;
+        this.settings.showLink(this.link);
+      },
+    };
+  }
+
+  private describe(session: UserSession | undefined): Session {
+    const { mechanisms, readOnly, bootstrap, decoders } = this.settings;
+    const active = session && {
+      user: session.user,
+      bootstrap: bootstrap.map(formatHostAndPort).join(','),
+      version: VERSION,
+      formats: [...decoders.formats],
+    };
+    const login = mechanisms.length === 0 ? 'token' : 'password';
+    return { login, mechanisms: [...mechanisms], readOnly, active: active ?? null };
+  }
+
+  /** Browsers share cookies among the ports of a host. Other hosts cannot set a cookie with the prefix `__Host-`. */
+  private get cookieName(): string {
+    return `${this.settings.listen.tls === undefined ? '' : '__Host-'}odradek-${this.socket!.port}`;
+  }
+
+  private secretOf(request: IncomingRequest): string | undefined {
+    const start = `${this.cookieName}=`;
+    const cookies = request
+      .header('cookie')
+      ?.split(';')
+      .map(each => each.trim());
+    return cookies?.find(each => each.startsWith(start))?.slice(start.length);
+  }
+
+  private problemOf(error: unknown): Problem {
+    const problem = problemOf(error);
+    if (problem.code === 'internal') this.settings.reportError(error);
+    return problem;
+  }
+}
+
+/** The query of a GET, or the body of a POST. A form of another site cannot send the content type of JSON. */
+async function inputOf(request: IncomingRequest, maxBytes: number): Promise<unknown> {
+  if (request.method === 'GET') {
+    return Object.fromEntries(new URLSearchParams(request.target.replace(/^[^?]*/, '')));
+  }
+  if (!/^application\/json\s*(;|$)/i.test(request.header('content-type') ?? '')) {
+    throw wrong('The Content-Type', 'application/json');
+  }
+  const body = await request.body(maxBytes);
+  if (body === undefined) throw wrong('The body', `at most ${maxBytes} bytes long`);
+  return body.length === 0 ? {} : parseJson(body.toString(), 'The body');
+}
+
+/** Waits for the first item, so that an early failure gets a status of its own. */
+async function started<T>(items: AsyncGenerator<T>): Promise<AsyncIterable<T>> {
+  const first = await items.next();
+  return (async function* () {
+    try {
+      if (first.done === true) return;
+      yield first.value;
+      yield* items;
+    } finally {
+      await items.return(undefined);
+    }
+  })();
+}
+
+function noSession(): ProblemError {
+  return new ProblemError('no-session', 'You have no session, or it has ended.', 'Log in again.');
+}
+
+function tooMany(what: string): ProblemError {
+  return new ProblemError(
+    'too-many',
+    `Too many ${what} are running.`,
+    'Close some tabs, or try again later.',
+  );
+}

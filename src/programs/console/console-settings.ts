@@ -1,0 +1,26 @@
+import type { ConnectionSecurity } from '../../common/client/connection/connection-security.ts';
+import type { HostAndPort } from '../../common/client/connection/network-client.ts';
+import type { Decoders } from '../decoding/decoders.ts';
+import type { HttpAddress, Runtime } from '../../common/runtime/runtime.ts';
+
+/** The mechanisms that take a user and a password. The first is the default. */
+export const PASSWORD_MECHANISMS: readonly string[] = ['SCRAM-SHA-512', 'SCRAM-SHA-256', 'PLAIN'];
+
+/** Everything that the operator decides. No request of a browser can change any of it. */
+export interface ConsoleSettings {
+  readonly runtime: Runtime;
+  readonly listen: HttpAddress;
+  readonly bootstrap: readonly HostAndPort[];
+  /** With `mechanisms`, each session replaces `sasl` by the login of its user. */
+  readonly security: ConnectionSecurity;
+  /** The SASL mechanisms by which users log in. Empty: a link with a token opens a session. */
+  readonly mechanisms: readonly string[];
+  readonly readOnly: boolean;
+  readonly decoders: Decoders;
+  /** The file of client settings that the shown commands name, unless users log in. */
+  readonly commandConfig?: string | undefined;
+  /** Shows the operator a link that a browser has asked for. */
+  showLink(link: string): void;
+  /** Reports a defect of the program. */
+  reportError(error: unknown): void;
+}

@@ -1,0 +1,165 @@
+import { silentLogger } from '../../common/base/logger.ts';
+import { awaitPropagation } from '../../common/client/admin/metadata-propagation.ts';
+import { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
+import type { ConnectionSecurity } from '../../common/client/connection/connection-security.ts';
+import type { HostAndPort } from '../../common/client/connection/network-client.ts';
+import { type AskOnConnection, SaslLogin } from '../../common/client/connection/sasl-login.ts';
+import type { SaslCredentials } from '../../common/config/login/sasl-config.ts';
+import { formatHostAndPort } from '../../common/config/listeners.ts';
+import { type Suggest, suggestFor } from '../findings/suggest.ts';
+import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import type { Runtime } from '../../common/runtime/runtime.ts';
+import type { Done, History } from './api.ts';
+import { BrokerWatch } from './broker-watch.ts';
+import type { ConsoleSettings } from './console-settings.ts';
+import { ExpiringMap } from './expiring-map.ts';
+import { SessionClient } from './session-client.ts';
+
+/** A person waits for a page, so a cluster that does not answer is reported soon. */
+const RETRY_TIMEOUT_MS = 5_000;
+/** The requests of one page share the cluster's answers for this long. */
+const CACHE_MS = 1_000;
+const CACHE_MAX = 32;
+const PREVIEWS_MAX = 16;
+const HISTORIES_MAX = 16;
+/** The file that the shown commands name where users log in: each user has a file with the own login. */
+const OWN_PROPERTIES = 'client.properties';
+
+/** The samples of one subject of `/api/history`. */
+export interface Series {
+  readonly history: History;
+  /** The offsets at the newest sample, by partition. */
+  readonly offsets: ReadonlyMap<string, number>;
+  readonly sampledMs: number;
+}
+
+/**
+ * One login. It has connections and caches of its own, so every answer to it has passed the brokers' ACLs for its user.
+ */
+export class UserSession {
+  readonly settings: ConsoleSettings;
+  /** `null` for a session that a token has opened. */
+  readonly user: string | null;
+  readonly client: ClusterClient;
+  readonly suggest: Suggest;
+  /** The share groups for which a request for offsets is overdue, and still running. */
+  readonly lateGroups = new Set<string>();
+  /** The changes that were previewed, by the id of their preview. */
+  readonly previews: ExpiringMap<() => Promise<Done>>;
+  readonly histories: ExpiringMap<Series>;
+  readonly startedMs: number;
+  usedMs: number;
+  /** The number of requests that are being answered, and of streams among them. */
+  readonly load = { requests: 0, streams: 0 };
+  /** Set if a broker has refused the login, which ends the session. */
+  refusal: KafkaError | undefined;
+  private readonly security: ConnectionSecurity;
+  private readonly probeClient: ClusterClient;
+  private readonly watch: BrokerWatch;
+  private readonly cache: ExpiringMap<Promise<unknown>>;
+  private readonly streamClients = new Set<ClusterClient>();
+
+  constructor(settings: ConsoleSettings, credentials: SaslCredentials | undefined) {
+    const { runtime, bootstrap, security } = settings;
+    this.settings = settings;
+    this.suggest = suggestFor({
+      bootstrapServer: bootstrap.map(formatHostAndPort).join(','),
+      commandConfig: settings.mechanisms.length > 0 ? OWN_PROPERTIES : settings.commandConfig,
+    });
+    this.user = credentials?.user ?? null;
+    const sasl =
+      credentials === undefined
+        ? security.sasl
+        : new WatchedLogin(runtime, credentials, refusal => {
+            this.refusal = refusal;
+            this.close();
+          });
+    this.security = { ...security, sasl };
+    this.probeClient = new ClusterClient(runtime, silentLogger, bootstrap, this.security);
+    this.watch = new BrokerWatch(this.probeClient);
+    this.client = new SessionClient(runtime, bootstrap, this.security, this.watch, {
+      retryTimeoutMs: RETRY_TIMEOUT_MS,
+    });
+    this.cache = new ExpiringMap(runtime.clock, CACHE_MAX);
+    this.previews = new ExpiringMap(runtime.clock, PREVIEWS_MAX);
+    this.histories = new ExpiringMap(runtime.clock, HISTORIES_MAX);
+    this.startedMs = runtime.clock.monotonicMs();
+    this.usedMs = this.startedMs;
+  }
+
+  get isClosed(): boolean {
+    return this.client.isClosed;
+  }
+
+  /** Shares one run of `load` among the callers that come while it runs, or within `lifetimeMs` after it. */
+  cached<T>(key: string, load: () => Promise<T>, lifetimeMs = CACHE_MS): Promise<T> {
+    const known = this.cache.get(key);
+    if (known !== undefined) return known as Promise<T>;
+    const loading = load();
+    this.cache.set(key, loading, Number.POSITIVE_INFINITY);
+    const keepFor = (ms: number): void => {
+      if (this.cache.get(key) === loading) this.cache.set(key, loading, ms);
+    };
+    loading.then(
+      () => keepFor(lifetimeMs),
+      () => keepFor(0),
+    );
+    return loading;
+  }
+
+  /** Makes the next answers show a change that this session has made. */
+  async afterChange(): Promise<void> {
+    await awaitPropagation(this.client);
+    this.cache.clear();
+  }
+
+  /**
+   * Opens connections for a search, whose large fetches would delay the other requests on a shared connection. They
+   * close when `signal` is aborted, or the session ends.
+   */
+  streamClient(signal: AbortSignal): ClusterClient {
+    const client = new SessionClient(
+      this.settings.runtime,
+      this.client.knownAddresses,
+      this.security,
+      this.watch,
+    );
+    const close = (): void => {
+      client.close();
+      this.streamClients.delete(client);
+    };
+    this.streamClients.add(client);
+    if (signal.aborted || this.isClosed) close();
+    else signal.addEventListener('abort', close, { once: true });
+    return client;
+  }
+
+  sweep(): void {
+    for (const map of [this.cache, this.previews, this.histories]) map.sweep();
+  }
+
+  close(): void {
+    for (const client of [this.client, this.probeClient, ...this.streamClients]) client.close();
+  }
+}
+
+/** Reports a refused login. The client alone would take it for a network error, and send the password again. */
+class WatchedLogin extends SaslLogin {
+  private readonly onRefused: (refusal: KafkaError) => void;
+
+  constructor(runtime: Runtime, credentials: SaslCredentials, onRefused: (refusal: KafkaError) => void) {
+    super(runtime, silentLogger, credentials);
+    this.onRefused = onRefused;
+  }
+
+  override async logIn(to: HostAndPort, ask: AskOnConnection): Promise<number> {
+    try {
+      return await super.logIn(to, ask);
+    } catch (error) {
+      if (error instanceof KafkaError && !UNANSWERED.has(error.code)) this.onRefused(error);
+      throw error;
+    }
+  }
+}
+
+const UNANSWERED: ReadonlySet<number> = new Set([Errors.NETWORK_EXCEPTION, Errors.REQUEST_TIMED_OUT]);

@@ -1,0 +1,237 @@
+import {
+  type DescribedMember,
+  describeClassicGroup,
+  describeConsumerGroup,
+  isOfOtherType,
+} from '../../../common/client/admin/groups.ts';
+import { describeShareGroup } from '../../../common/client/admin/share-groups.ts';
+import { describeStreamsGroup } from '../../../common/client/admin/streams-groups.ts';
+import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
+import { byTopic, comparePartitions } from '../../../common/client/cluster/topic-partition.ts';
+import { KafkaError } from '../../../common/protocol/errors.ts';
+import type { Group, GroupKind, GroupPartitionRow, GroupRow, MemberRow, Page, Routes } from '../api.ts';
+import { counted, orRefusal, problemOf } from '../problem.ts';
+import type { UserSession } from '../user-session.ts';
+import { groupsOf, type KnownGroup, keyOf, lagMeter, type Progress, progressOf } from './group-lag.ts';
+import { sumOfKnown } from './inventory.ts';
+import { longOf, pageOf } from './paging.ts';
+import { topicNamed } from './topics.ts';
+
+const TOPICS_IN_ROW = 10;
+/** Finding the groups of a topic reads the offsets of all groups, so the result is kept for longer. */
+const READERS_CACHE_MS = 5_000;
+
+interface Described {
+  readonly state: string;
+  readonly assignor?: string;
+  readonly epoch?: number;
+  readonly members: readonly (Omit<DescribedMember, 'instanceId'> & {
+    readonly instanceId?: string | null;
+  })[];
+}
+
+/** Classic is last, because its API exists on every broker and gives the plainest error for a missing group. */
+const DESCRIBERS: Readonly<Record<GroupKind, (client: ClusterClient, id: string) => Promise<Described>>> = {
+  consumer: describeConsumerGroup,
+  share: describeShareGroup,
+  streams: describeStreamsGroup,
+  classic: describeClassicGroup,
+};
+
+/** Only the groups of the page are described. */
+export async function groupPage(
+  session: UserSession,
+  request: Routes['GET /api/groups']['request'],
+): Promise<Page<GroupRow>> {
+  const wantedState = request.state?.toLowerCase();
+  const groups = (await groupsOf(session))
+    .filter(({ kind }) => kind === (request.kind ?? kind))
+    .filter(({ state }) => wantedState === undefined || state.toLowerCase() === wantedState);
+  const { rows, total } = pageOf(groups, request, ({ id }) => id, {
+    id: ({ id }) => id,
+    kind: ({ kind }) => kind,
+    state: ({ state }) => state,
+  });
+  return { rows: await groupRows(session, rows), total };
+}
+
+export async function topicGroupPage(
+  session: UserSession,
+  request: Routes['GET /api/topic-groups']['request'],
+): Promise<Page<GroupRow>> {
+  await topicNamed(session, request.topic);
+  const { rows, total } = pageOf(await readersOf(session, request.topic), request, ({ id }) => id, {
+    id: ({ id }) => id,
+  });
+  return { rows: await groupRows(session, rows, request.topic), total };
+}
+
+/** The groups that have offsets in a topic. */
+export function readersOf(session: UserSession, topic: string): Promise<KnownGroup[]> {
+  const find = async (): Promise<KnownGroup[]> => {
+    const groups = await groupsOf(session);
+    const progress = await progressOf(session, groups, topic);
+    return groups.filter(({ id }) => known(progress.get(id)).length > 0);
+  };
+  return session.cached(`readers ${topic}`, find, READERS_CACHE_MS);
+}
+
+async function groupRows(
+  session: UserSession,
+  groups: readonly KnownGroup[],
+  topic?: string,
+): Promise<GroupRow[]> {
+  const { client } = session;
+  const [descriptions, progress] = await Promise.all([
+    Promise.all(groups.map(({ id, kind }) => orRefusal(DESCRIBERS[kind](client, id)))),
+    progressOf(session, groups, topic),
+  ]);
+  const measure = await lagMeter(session, [...progress.values()].flatMap(known));
+  return groups.map((group, index) => {
+    const [described, own] = [descriptions[index]!, progress.get(group.id)];
+    const failure = [described, own].find(each => each instanceof KafkaError);
+    const row = rowOf(
+      group,
+      described instanceof KafkaError ? undefined : described,
+      known(own).map(measure),
+    );
+    return failure === undefined ? row : { ...row, problem: problemOf(failure).message };
+  });
+}
+
+function rowOf(
+  { id, kind, state }: KnownGroup,
+  described: Described | undefined,
+  progress: readonly Progress[],
+): GroupRow {
+  const assigned = described?.members.flatMap(({ partitions }) => partitions) ?? [];
+  const topics = [...new Set([...progress, ...assigned].map(({ topic }) => topic))].sort();
+  const unknown = progress.filter(({ offset, lag }) => offset !== undefined && lag === undefined).length;
+  return {
+    id,
+    kind,
+    state: described?.state ?? state,
+    members: described?.members.length ?? null,
+    topics: topics.slice(0, TOPICS_IN_ROW),
+    topicCount: topics.length,
+    lag: longOf(sumOfKnown(progress.map(({ lag }) => lag))),
+    problem:
+      unknown === 0
+        ? null
+        : `The lag leaves out ${counted(unknown, 'partition')} for which no leader answers.`,
+  };
+}
+
+/** A group of any kind, with each partition that is assigned or has an offset. Rejects if there is no such group. */
+export function groupNamed(session: UserSession, id: string) {
+  return session.cached(`group ${id}`, async () => {
+    const { kind, described } = await describeAnyGroup(session.client, id);
+    const group: KnownGroup = { id, kind, state: described.state };
+    const committed = (await progressOf(session, [group])).get(id)!;
+    if (committed instanceof KafkaError) throw committed;
+    const assigned = described.members.flatMap(({ partitions }) =>
+      partitions.map(each => ({ ...each, offset: undefined })),
+    );
+    const all = [
+      ...new Map<string, Progress>([...assigned, ...committed].map(each => [keyOf(each), each])).values(),
+    ];
+    return { group, described, progress: all.map(await lagMeter(session, all)).sort(comparePartitions) };
+  });
+}
+
+export async function describeAnyGroup(
+  client: ClusterClient,
+  id: string,
+): Promise<{ kind: GroupKind; described: Described }> {
+  let missing: unknown;
+  for (const kind of Object.keys(DESCRIBERS) as GroupKind[]) {
+    try {
+      return { kind, described: await DESCRIBERS[kind](client, id) };
+    } catch (error) {
+      if (!isOfOtherType(error)) throw error;
+      missing = error;
+    }
+  }
+  throw missing;
+}
+
+export async function groupDetails(session: UserSession, request: { group: string }): Promise<Group> {
+  const { group, described, progress } = await groupNamed(session, request.group);
+  return {
+    ...rowOf(group, described, progress),
+    assignor: described.assignor || null,
+    epoch: described.epoch ?? null,
+    lagByTopic: Array.from(byTopic(progress), ([topic, own]) => ({
+      topic,
+      partitions: own.length,
+      lag: longOf(sumOfKnown(own.map(({ lag }) => lag))),
+    })),
+  };
+}
+
+export async function groupPartitionPage(
+  session: UserSession,
+  request: Routes['GET /api/group-partitions']['request'],
+): Promise<Page<GroupPartitionRow>> {
+  const { described, progress } = await groupNamed(session, request.group);
+  const readers = new Map<string, GroupPartitionRow['member']>();
+  for (const { memberId, clientId, host, partitions } of described.members) {
+    // Several members of a share group may read one partition, which then shows none.
+    for (const key of partitions.map(keyOf)) {
+      readers.set(key, readers.has(key) ? null : { memberId, clientId, host: addressOf(host) });
+    }
+  }
+  const { rows, total } = pageOf([...progress.entries()], request, ([, each]) => keyOf(each), {
+    partition: ([index]) => index,
+    lag: ([, { lag }]) => lag ?? -1,
+  });
+  return {
+    total,
+    rows: rows.map(([, each]) => ({
+      topic: each.topic,
+      partition: each.partition,
+      committed: longOf(each.offset),
+      endOffset: longOf(each.end),
+      lag: longOf(each.lag),
+      member: readers.get(keyOf(each)) ?? null,
+    })),
+  };
+}
+
+export async function memberPage(
+  session: UserSession,
+  request: Routes['GET /api/group-members']['request'],
+): Promise<Page<MemberRow>> {
+  const { described } = await groupNamed(session, request.group);
+  const { rows, total } = pageOf(
+    described.members,
+    request,
+    each => `${each.clientId} ${each.memberId} ${each.host}`,
+    {
+      clientId: ({ clientId, memberId }) => `${clientId} ${memberId}`,
+    },
+  );
+  return {
+    total,
+    rows: rows.map(({ memberId, instanceId = null, clientId, host, partitions }) => ({
+      memberId,
+      instanceId,
+      clientId,
+      host: addressOf(host),
+      assignment: Array.from(byTopic(partitions.toSorted(comparePartitions)), ([topic, own]) => ({
+        topic,
+        partitions: own.map(({ partition }) => partition),
+      })),
+    })),
+  };
+}
+
+/** The offsets of a group, or none if they could not be read. */
+export function known(progress: Progress[] | KafkaError | undefined): Progress[] {
+  return progress === undefined || progress instanceof KafkaError ? [] : progress;
+}
+
+/** Brokers write a client's address as Java does, with a slash in front. */
+function addressOf(host: string): string {
+  return host.replace(/^\//, '');
+}

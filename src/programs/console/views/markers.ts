@@ -1,0 +1,122 @@
+import { diff64, type Offset } from '../../../common/base/int64.ts';
+import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
+import type { Position } from '../../../common/client/cluster/list-offsets.ts';
+import { TopicLeaders } from '../../../common/client/cluster/topic-leaders.ts';
+import { byTopic, partitionKey } from '../../../common/client/cluster/topic-partition.ts';
+import type { HostAndPort } from '../../../common/client/connection/network-client.ts';
+import { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
+import {
+  HEADER_SIZE_UP_TO_MAGIC,
+  MAGIC_POSITION,
+  MAGIC_V2,
+  RecordBatch,
+} from '../../../common/record/record-batch.ts';
+import { ifGiven } from '../problem.ts';
+
+/** Markers are looked for only in a lag up to this size. In a larger one they hide nothing that matters. */
+const LAG_MAX = 1_000;
+/** The most bytes from one leader in one round. A marker has 78. */
+const ANSWER_BYTES = 1024 * 1024;
+const PARTITION_MIN_BYTES = 1024;
+/** A fetch names a partition once, so groups at different offsets of a partition may need further rounds. */
+const ROUNDS = 3;
+const LAST_VERSION_WITH_NAMES = 12;
+
+/** The offsets from `offset` up to `end`, which a group has not read. */
+export interface Unread extends Position {
+  readonly end: Offset;
+}
+
+/**
+ * Finds the transaction markers in short ranges, from the headers of their batches. A marker has an offset but is never
+ * given to a consumer, so a group that has read everything would seem to lag. Resolves to the offsets of the markers,
+ * by {@link partitionKey}. It finds none in a topic that the user may not read.
+ */
+export async function findMarkers(
+  client: ClusterClient,
+  ranges: readonly Unread[],
+): Promise<Map<string, Set<Offset>>> {
+  const markers = new Map<string, Set<Offset>>();
+  let open = ranges
+    .filter(range => lengthOf(range) > 0 && lengthOf(range) <= LAG_MAX)
+    .sort((a, b) => lengthOf(a) - lengthOf(b));
+  const leaders = new TopicLeaders(client, [...new Set(open.map(({ topic }) => topic))]);
+  await ifGiven(leaders.refresh());
+  for (let round = 1; round <= ROUNDS && open.length > 0; round++) {
+    // The longest range of a partition may cover all others. If it does not, the shortest ones matter most.
+    const chosen = new Map<string, Unread>();
+    for (const range of open) if (round === 1 || !chosen.has(keyOf(range))) chosen.set(keyOf(range), range);
+    const answers = await Promise.all(
+      leaders.group([...chosen.values()]).groups.map(({ leader, items }) => fetchOnce(client, leader, items)),
+    );
+    const reached = new Map<string, Offset>();
+    for (const [key, bytes] of answers.flat()) {
+      for (const batch of batchesOf(bytes)) {
+        reached.set(key, batch.nextOffset);
+        if (batch.isControlBatch)
+          markers.set(key, (markers.get(key) ?? new Set<Offset>()).add(batch.baseOffset));
+      }
+    }
+    open = open.filter(range => {
+      const from = chosen.get(keyOf(range))!.offset;
+      const isCovered = range.offset >= from && (reached.get(keyOf(range)) ?? -1) >= range.end;
+      return range.offset !== from && !isCovered;
+    });
+  }
+  return markers;
+}
+
+async function fetchOnce(
+  client: ClusterClient,
+  leader: HostAndPort,
+  ranges: readonly Unread[],
+): Promise<[string, Buffer][]> {
+  const partitionMaxBytes = Math.max(PARTITION_MIN_BYTES, Math.floor(ANSWER_BYTES / ranges.length));
+  const answer = await ifGiven(
+    client.send(
+      'look for transaction markers',
+      leader,
+      { request: FetchRequest, response: FetchResponse },
+      {
+        maxWaitMs: 0,
+        minBytes: 0,
+        maxBytes: ANSWER_BYTES,
+        isolationLevel: 0,
+        topics: Array.from(byTopic(ranges), ([topic, own]) => ({
+          topic,
+          partitions: own.map(({ partition, offset }) => ({
+            partition,
+            fetchOffset: offset,
+            partitionMaxBytes,
+          })),
+        })),
+        forgottenTopicsData: [],
+      },
+      { minVersion: 4, maxVersion: LAST_VERSION_WITH_NAMES },
+    ),
+  );
+  return (answer?.responses ?? []).flatMap(({ topic, partitions }) =>
+    partitions.flatMap(({ partitionIndex, records }): [string, Buffer][] =>
+      records === null ? [] : [[partitionKey(topic, partitionIndex), records]],
+    ),
+  );
+}
+
+/** Ends at a batch that is cut off, or of a format from before transactions. */
+function* batchesOf(bytes: Buffer): Generator<RecordBatch> {
+  for (let position = 0; bytes.length - position >= HEADER_SIZE_UP_TO_MAGIC; ) {
+    const batch =
+      bytes.readInt8(position + MAGIC_POSITION) === MAGIC_V2 ? RecordBatch.at(bytes, position) : undefined;
+    if (batch === undefined) return;
+    yield batch;
+    position = batch.end;
+  }
+}
+
+function lengthOf({ offset, end }: Unread): number {
+  return diff64(end, offset);
+}
+
+function keyOf({ topic, partition }: Unread): string {
+  return partitionKey(topic, partition);
+}

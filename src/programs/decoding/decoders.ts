@@ -1,0 +1,69 @@
+import { ToolError } from '../../common/base/tool-error.ts';
+import { nearest } from '../../common/config/edit-distance.ts';
+import type { DecodedParts, FormatChoice } from './decoded.ts';
+import { type Format, formatsOf } from './formats.ts';
+import { PartDecoder, type RecordBytes } from './part-decoder.ts';
+import type { FileSchemas } from './schema-files.ts';
+import { SchemaLookup } from './schema-lookup.ts';
+import type { SchemaRegistry } from './schema-registry.ts';
+
+export interface DecoderSources {
+  readonly registry?: SchemaRegistry | undefined;
+  readonly files?: FileSchemas | undefined;
+  /** The formats of topics that are not read as `auto`. */
+  readonly topics?: ReadonlyMap<string, FormatChoice> | undefined;
+}
+
+/** Decodes the records of one topic for one reader. */
+export interface RecordDecoder {
+  readonly key: PartDecoder;
+  readonly value: PartDecoder;
+  decode(record: RecordBytes): Promise<DecodedParts>;
+}
+
+/** The formats and schemas that a process knows. It caches only schemas, so all readers may share it. */
+export class Decoders {
+  /** The names that a {@link FormatChoice} may have. */
+  readonly formats: readonly string[];
+  private readonly sources: DecoderSources;
+  private readonly byName: ReadonlyMap<string, Format>;
+
+  /** Throws `ToolError` if a topic has a format that does not exist. */
+  constructor(sources: DecoderSources = {}) {
+    this.sources = sources;
+    this.byName = formatsOf(sources.files);
+    this.formats = ['auto', ...this.byName.keys()];
+    for (const topic of sources.topics?.keys() ?? []) this.forTopic(topic);
+  }
+
+  get hasRegistry(): boolean {
+    return this.sources.registry !== undefined;
+  }
+
+  /** Throws `ToolError` for a format that does not exist. */
+  forTopic(topic: string, choice: FormatChoice = {}): RecordDecoder {
+    const { registry, topics } = this.sources;
+    const lookup = registry && new SchemaLookup(registry);
+    const decoderOf = (part: 'key' | 'value'): PartDecoder => {
+      const name = choice[`${part}Format`] ?? topics?.get(topic)?.[`${part}Format`] ?? 'auto';
+      if (!this.formats.includes(name)) throw this.unknownFormat(topic, part, name);
+      return new PartDecoder(topic, part, name, this.byName.get(name), lookup);
+    };
+    const [key, value] = [decoderOf('key'), decoderOf('value')];
+    return {
+      key,
+      value,
+      decode: async record => ({ key: await key.decode(record), value: await value.decode(record) }),
+    };
+  }
+
+  private unknownFormat(topic: string, part: string, name: string): ToolError {
+    const meant = nearest(name, this.formats);
+    const listed = `${this.formats.slice(0, 30).join(', ')}${this.formats.length > 30 ? ', ...' : ''}`;
+    return new ToolError(
+      `The ${part}s of ${topic} cannot be read as ${name}: there is no such format.` +
+        `${meant === undefined ? '' : ` Did you mean ${meant}?`}\n` +
+        `The formats are ${listed}. Schema files add avro:NAME and protobuf:NAME, and auto uses the schema registry.`,
+    );
+  }
+}

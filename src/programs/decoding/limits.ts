@@ -1,0 +1,40 @@
+import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
+
+/** The largest key or value that is parsed as JSON, Avro or Protobuf. Larger ones can be read as text or hex. */
+export const PARSED_BYTES_MAX = 8 * 1024 * 1024;
+/** The deepest nesting of a value or a schema. */
+export const DEPTH_MAX = 100;
+/** The longest text of one schema. */
+export const SCHEMA_BYTES_MAX = 1024 * 1024;
+
+/** A few bytes can stand for millions of values with long names, so the output has limits of its own. */
+const VALUES_MAX = 500_000;
+const CHARACTERS_MAX = 32 * 1024 * 1024;
+
+export function checkDepth(depth: number): void {
+  if (depth > DEPTH_MAX) throw new MalformedError(`it is nested more than ${DEPTH_MAX} levels deep`);
+}
+
+export function checkParsedSize(bytes: number): void {
+  if (bytes > PARSED_BYTES_MAX) throw new MalformedError(`it has more than ${PARSED_BYTES_MAX} bytes`);
+}
+
+/** Limits the JSON that one key or value is decoded to. Its methods throw `MalformedError`. */
+export class OutputLimit {
+  private values = 0;
+  private characters = 0;
+
+  countValue(weight = 1): void {
+    this.values += weight;
+    if (this.values > VALUES_MAX) throw new MalformedError(`it has more than ${VALUES_MAX} values`);
+  }
+
+  /** Counts text that comes from the schema, and returns it. */
+  counted(text: string): string {
+    this.characters += text.length;
+    if (this.characters > CHARACTERS_MAX) {
+      throw new MalformedError(`its JSON would have more than ${CHARACTERS_MAX} characters`);
+    }
+    return text;
+  }
+}

@@ -1,0 +1,217 @@
+import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
+import { checkDepth, checkParsedSize, DEPTH_MAX, OutputLimit } from './limits.ts';
+import { plainTextOf } from './plain-text.ts';
+import { type WireField, WireReader, WireType } from './protobuf-wire.ts';
+import { base64Json, dateTimeText, doubleJson, floatJson } from './scalar-json.ts';
+
+export interface ProtobufMessage {
+  /** The full name, as `shop.Order`. */
+  readonly name: string;
+  /** By number, in the order of the schema. */
+  readonly fields: ReadonlyMap<number, ProtobufField>;
+  /** The message is the key and the value of one entry of a map. */
+  readonly isMapEntry: boolean;
+}
+
+export interface ProtobufField {
+  /** The name as JSON, and a colon. */
+  readonly label: string;
+  /** The name of a scalar type, a message, or the JSON strings of an enum by number. */
+  readonly type: string | ProtobufMessage | Map<number, string>;
+  readonly isRepeated: boolean;
+  /** False if a missing field stands for the zero of its type. */
+  readonly hasPresence: boolean;
+  readonly oneof: string | undefined;
+}
+
+type WireValue = WireField['value'];
+
+interface Scalar {
+  readonly wireType: number;
+  readonly zero: string;
+  json(value: WireValue): string;
+}
+
+function varint(json: (value: number | bigint) => unknown, zero = '0'): Scalar {
+  return { wireType: WireType.VARINT, zero, json: value => String(json(value as number | bigint)) };
+}
+
+function ofBytes(wireType: number, json: (bytes: Buffer) => unknown, zero = '0'): Scalar {
+  return { wireType, zero, json: value => String(json(value as Buffer)) };
+}
+
+function int32Of(value: number | bigint): number {
+  return typeof value === 'number' ? value | 0 : Number(BigInt.asIntN(32, value));
+}
+
+const SCALARS = new Map<string, Scalar>([
+  ['bool', varint(value => Number(value) !== 0, 'false')],
+  ['int32', varint(int32Of)],
+  ['uint32', varint(value => int32Of(value) >>> 0)],
+  ['sint32', varint(value => (int32Of(value) >>> 1) ^ -(int32Of(value) & 1))],
+  ['int64', varint(value => (typeof value === 'number' ? value : BigInt.asIntN(64, value)))],
+  ['uint64', varint(value => value)],
+  ['sint64', varint(value => (BigInt(value) >> 1n) ^ -(BigInt(value) & 1n))],
+  ['fixed32', ofBytes(WireType.FIXED32, bytes => bytes.readUInt32LE())],
+  ['sfixed32', ofBytes(WireType.FIXED32, bytes => bytes.readInt32LE())],
+  ['float', ofBytes(WireType.FIXED32, bytes => floatJson(bytes.readFloatLE()))],
+  ['fixed64', ofBytes(WireType.FIXED64, bytes => bytes.readBigUInt64LE())],
+  ['sfixed64', ofBytes(WireType.FIXED64, bytes => bytes.readBigInt64LE())],
+  ['double', ofBytes(WireType.FIXED64, bytes => doubleJson(bytes.readDoubleLE()))],
+  ['string', ofBytes(WireType.BYTES, bytes => JSON.stringify(bytes.toString()), '""')],
+  ['bytes', ofBytes(WireType.BYTES, base64Json, '""')],
+]);
+
+const LINE_FEED = 0x0a;
+const WRAPPER = /^google\.protobuf\.(Double|Float|U?Int(32|64)|Bool|String|Bytes)Value$/;
+const NO_SCHEMA: ProtobufMessage = { name: '', fields: new Map(), isMapEntry: false };
+
+/**
+ * Decodes a Protobuf message to JSON. Fields have the names of the schema, and fields that it lacks have their
+ * numbers as names. Without `message`, all fields have numbers. Throws `MalformedError`.
+ */
+export function protobufJson(message: ProtobufMessage | undefined, bytes: Buffer): string {
+  checkParsedSize(bytes.length);
+  return new ProtobufPrinter().message(message ?? NO_SCHEMA, bytes, 0);
+}
+
+class ProtobufPrinter {
+  private readonly limit = new OutputLimit();
+
+  message(message: ProtobufMessage, bytes: Buffer, depth: number): string {
+    return this.object(message, new WireReader(bytes).fields(this.limit), depth);
+  }
+
+  private object(message: ProtobufMessage, wire: readonly WireField[], depth: number): string {
+    checkDepth(depth);
+    const { known, unknown } = sorted(message, wire);
+    const special = message.name.startsWith('google.protobuf.') ? this.wellKnown(message, known) : undefined;
+    if (special !== undefined) return special;
+    let members = '';
+    for (const [number, field] of message.fields) {
+      const found = known.get(number);
+      if (found === undefined && field.hasPresence) continue;
+      this.limit.countValue();
+      members += `${members === '' ? '' : ','}${this.limit.counted(field.label)}${this.field(field, found ?? [], depth)}`;
+    }
+    for (const [number, found] of unknown) {
+      const values = found.map(each => this.guess(each, depth));
+      members += `${members === '' ? '' : ','}"${number}":${values.length === 1 ? values[0] : `[${values.join(',')}]`}`;
+    }
+    return `{${members}}`;
+  }
+
+  private field({ type, isRepeated }: ProtobufField, found: readonly WireField[], depth: number): string {
+    if (typeof type === 'string' || type instanceof Map) {
+      const scalar = scalarOf(type);
+      if (isRepeated) return `[${found.flatMap(each => this.unpacked(scalar, each)).join(',')}]`;
+      return this.limit.counted(found.length === 0 ? scalar.zero : scalar.json(found.at(-1)!.value));
+    }
+    const parts = found.map(({ value }) => value as Buffer);
+    // The parts of a message that comes more than once are merged. Joining their bytes would copy them at each level.
+    if (!isRepeated)
+      return this.object(
+        type,
+        parts.flatMap(part => new WireReader(part).fields(this.limit)),
+        depth + 1,
+      );
+    if (!type.isMapEntry) return `[${parts.map(part => this.message(type, part, depth + 1)).join(',')}]`;
+    const entries = new Map(parts.map(part => this.entry(type, part, depth)));
+    return `{${Array.from(entries, ([key, value]) => `${key}:${value}`).join(',')}}`;
+  }
+
+  private entry(type: ProtobufMessage, bytes: Buffer, depth: number): [string, string] {
+    const { known } = sorted(type, new WireReader(bytes).fields(this.limit));
+    const key = this.field(type.fields.get(1)!, known.get(1) ?? [], depth);
+    return [
+      key.startsWith('"') ? key : `"${key}"`,
+      this.field(type.fields.get(2)!, known.get(2) ?? [], depth),
+    ];
+  }
+
+  private unpacked(scalar: Scalar, { wireType, value }: WireField): string[] {
+    if (wireType === scalar.wireType) return [this.limit.counted(scalar.json(value))];
+    const values: string[] = [];
+    for (const reader = new WireReader(value as Buffer); reader.remaining > 0; ) {
+      this.limit.countValue();
+      values.push(this.limit.counted(scalar.json(reader.value(scalar.wireType))));
+    }
+    return values;
+  }
+
+  /** A timestamp is shown as a time, and a wrapper as its value. */
+  private wellKnown(message: ProtobufMessage, known: ReadonlyMap<number, WireField[]>): string | undefined {
+    const scalarAt = (number: number): string | undefined => {
+      const field = message.fields.get(number);
+      const isScalar = typeof field?.type === 'string' && !field.isRepeated;
+      return isScalar ? this.field(field, known.get(number) ?? [], 0) : undefined;
+    };
+    if (WRAPPER.test(message.name)) return scalarAt(1);
+    if (message.name !== 'google.protobuf.Timestamp') return undefined;
+    const [seconds = '', nanos = ''] = [scalarAt(1), scalarAt(2)];
+    if (!/^-?\d+$/.test(seconds) || !/^\d{1,9}$/.test(nanos)) return undefined;
+    const time = dateTimeText(BigInt(seconds) * 1_000_000_000n + BigInt(nanos), 9);
+    return time && `"${time.replace(/(000){1,2}$/, '')}Z"`;
+  }
+
+  /** A field without a schema: bytes are shown as text, else as a message, else in base64. */
+  private guess({ wireType, value }: WireField, depth: number): string {
+    if (wireType === WireType.VARINT) return SCALARS.get('int64')!.json(value);
+    if (wireType === WireType.FIXED32) return SCALARS.get('fixed32')!.json(value);
+    if (wireType === WireType.FIXED64) return SCALARS.get('fixed64')!.json(value);
+    const bytes = value as Buffer;
+    // A message that starts with a string in field 1 starts with a line feed, and may look like text.
+    const text = wireType === WireType.BYTES ? plainTextOf(bytes) : undefined;
+    if (text !== undefined && bytes[0] !== LINE_FEED) return JSON.stringify(text);
+    const wire = depth < DEPTH_MAX ? this.fieldsIfAny(bytes) : undefined;
+    if (wire !== undefined) return this.object(NO_SCHEMA, wire, depth + 1);
+    return text === undefined ? base64Json(bytes) : JSON.stringify(text);
+  }
+
+  private fieldsIfAny(bytes: Buffer): WireField[] | undefined {
+    try {
+      return new WireReader(bytes).fields(this.limit);
+    } catch (error) {
+      if (!(error instanceof MalformedError)) throw error;
+      // An error costs as much time as many values. If the limit was the cause, this throws again.
+      this.limit.countValue(20);
+      return undefined;
+    }
+  }
+}
+
+function scalarOf(type: string | Map<number, string>): Scalar {
+  if (typeof type === 'string') return SCALARS.get(type)!;
+  return varint(value => type.get(int32Of(value)) ?? int32Of(value), type.get(0));
+}
+
+/** Groups the fields by number. A field whose wire type does not fit the schema is unknown, as in Protobuf itself. */
+function sorted(
+  message: ProtobufMessage,
+  wire: readonly WireField[],
+): Record<'known' | 'unknown', Map<number, WireField[]>> {
+  const known = new Map<number, WireField[]>();
+  const unknown = new Map<number, WireField[]>();
+  let chosen: Map<string, number> | undefined;
+  for (const each of wire) {
+    const field = message.fields.get(each.number);
+    const group = field !== undefined && fits(field, each.wireType) ? known : unknown;
+    if (group === known && field!.oneof !== undefined) {
+      chosen ??= new Map();
+      const earlier = chosen.get(field!.oneof);
+      if (earlier !== undefined && earlier !== each.number) known.delete(earlier);
+      chosen.set(field!.oneof, each.number);
+    }
+    const others = group.get(each.number);
+    if (others === undefined) group.set(each.number, [each]);
+    else others.push(each);
+  }
+  return { known, unknown };
+}
+
+function fits({ type, isRepeated }: ProtobufField, wireType: number): boolean {
+  if (isRepeated && wireType === WireType.BYTES) return true;
+  if (typeof type === 'string') return wireType === SCALARS.get(type)!.wireType;
+  if (type instanceof Map) return wireType === WireType.VARINT;
+  return wireType === WireType.BYTES || wireType === WireType.GROUP;
+}

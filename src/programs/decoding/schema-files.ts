@@ -1,0 +1,97 @@
+import { extname, join } from 'node:path';
+import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
+import { ToolError } from '../../common/base/tool-error.ts';
+import { decodeText } from '../../common/config/properties/text-encoding.ts';
+import type { Disk } from '../../common/runtime/runtime.ts';
+import { type AvroType, parseAvroSchema, UnknownAvroName } from './avro-schema.ts';
+import { SCHEMA_BYTES_MAX } from './limits.ts';
+import type { ProtobufMessage } from './protobuf-json.ts';
+import { type DeclaredMessage, type ProtoSource, parseProtobufSchemas } from './protobuf-schema.ts';
+
+const EXTENSIONS = ['.avsc', '.proto'];
+const FOLDER_DEPTH_MAX = 20;
+
+/** The types of schema files, by their full names. */
+export interface FileSchemas {
+  readonly avro: ReadonlyMap<string, AvroType>;
+  readonly protobuf: ReadonlyMap<string, ProtobufMessage>;
+}
+
+/** Reads `.avsc` and `.proto` files, and all such files below folders. Paths are absolute. Throws `ToolError`. */
+export function readSchemaFiles(disk: Disk, paths: readonly string[]): FileSchemas {
+  const files = [...new Set(paths.flatMap(path => onDisk(path, () => filesAt(disk, path))))];
+  const sources = (extension: string): ProtoSource[] =>
+    files
+      .filter(path => extname(path) === extension)
+      .map(path => ({ name: path, text: onDisk(path, () => readSchema(disk, path)) }));
+  return { avro: avroTypes(sources('.avsc')), protobuf: protobufMessages(sources('.proto')) };
+}
+
+function onDisk<T>(path: string, run: () => T): T {
+  try {
+    return run();
+  } catch (error) {
+    throw new ToolError(`${path}: ${(error as Error).message}`);
+  }
+}
+
+function filesAt(disk: Disk, path: string): string[] {
+  const stat = disk.statSync(path);
+  if (stat === undefined) throw new Error('there is no such file or folder');
+  const files = (stat.isDirectory ? filesBelow(disk, path, 0) : [path]).filter(each =>
+    EXTENSIONS.includes(extname(each)),
+  );
+  if (files.length === 0) throw new Error('it must be an .avsc or .proto file, or a folder with such files');
+  return files;
+}
+
+function filesBelow(disk: Disk, folder: string, depth: number): string[] {
+  if (depth > FOLDER_DEPTH_MAX) return [];
+  return disk
+    .readDirectorySync(folder)
+    .filter(({ name }) => !name.startsWith('.'))
+    .flatMap(({ name, isDirectory }) =>
+      isDirectory ? filesBelow(disk, join(folder, name), depth + 1) : [join(folder, name)],
+    )
+    .sort();
+}
+
+function readSchema(disk: Disk, path: string): string {
+  if ((disk.statSync(path)?.size ?? 0) > SCHEMA_BYTES_MAX) throw new Error('a schema may have 1 MiB at most');
+  return decodeText(disk.readFileSync(path)).text;
+}
+
+/** The files may come in any order: a file that needs a type of a later file is parsed again after it. */
+function avroTypes(sources: readonly ProtoSource[]): Map<string, AvroType> {
+  let named = new Map<string, AvroType>();
+  for (let open = sources; open.length > 0; ) {
+    const waiting: ProtoSource[] = [];
+    for (const source of open) {
+      try {
+        const extended = new Map(named);
+        parseAvroSchema(source.text, extended);
+        named = extended;
+      } catch (error) {
+        if (!(error instanceof MalformedError)) throw error;
+        if (!(error instanceof UnknownAvroName) || waiting.push(source) === open.length) {
+          throw new ToolError(`${source.name}: ${error.message}`);
+        }
+      }
+    }
+    open = waiting;
+  }
+  return named;
+}
+
+function protobufMessages(sources: readonly ProtoSource[]): Map<string, ProtobufMessage> {
+  if (sources.length === 0) return new Map();
+  const all = ({ message, nested }: DeclaredMessage): ProtobufMessage[] => [message, ...nested.flatMap(all)];
+  try {
+    const messages = parseProtobufSchemas(sources).flat().flatMap(all);
+    return new Map(messages.map(message => [message.name, message]));
+  } catch (error) {
+    if (!(error instanceof MalformedError)) throw error;
+    const advice = error.message.startsWith('no such') ? '. Name the imported .proto files too' : '';
+    throw new ToolError(`${error.message}${advice}`);
+  }
+}

@@ -1,0 +1,261 @@
+import { silentLogger } from '../../../common/base/logger.ts';
+import { SOFTWARE } from '../../../common/client/connection/client-connection.ts';
+import {
+  type HostAndPort,
+  NetworkClient,
+  type VersionRange,
+} from '../../../common/client/connection/network-client.ts';
+import type { ConnectionSecurity } from '../../../common/client/connection/connection-security.ts';
+import { ApiKeys } from '../../../common/protocol/api-keys.ts';
+import { Errors } from '../../../common/protocol/errors.ts';
+import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
+import {
+  SaslHandshakeRequest,
+  SaslHandshakeResponse,
+} from '../../../common/protocol/messages/17-sasl-handshake.ts';
+import {
+  ApiVersionsRequest,
+  ApiVersionsResponse,
+} from '../../../common/protocol/messages/18-api-versions.ts';
+import type { Runtime, TlsSettings } from '../../../common/runtime/runtime.ts';
+import { type Finding, messageOf } from './finding.ts';
+
+const TIMEOUT_MS = 5_000;
+const MAX_FRAME_BYTES = 100 * 1024 * 1024;
+
+const API_VERSIONS = { request: ApiVersionsRequest, response: ApiVersionsResponse };
+
+/** TLS settings for probing whether a listener uses TLS at all. */
+const ANY_TLS: TlsSettings = {
+  privateKey: undefined,
+  certificateChain: undefined,
+  trustedCertificates: undefined,
+  minVersion: 'TLSv1.2',
+  maxVersion: 'TLSv1.3',
+  cipherSuites: undefined,
+  clientAuthentication: 'none',
+  checksServerName: false,
+};
+
+export interface Examination {
+  readonly findings: readonly Finding[];
+  /** The API versions at the address; `undefined` if a client cannot use the address. */
+  readonly versions: ReadonlyMap<number, VersionRange> | undefined;
+}
+
+/** Runs the steps by which a client connects to an address, and stops at the first step that fails. */
+export async function examine(
+  runtime: Runtime,
+  address: HostAndPort,
+  security: ConnectionSecurity,
+): Promise<Examination> {
+  const findings: Finding[] = [];
+  const target = `${address.host}:${address.port}`;
+  const steps = [checkName, checkReachable, checkTls, checkProtocol, checkLogin];
+  for (const step of steps) {
+    const finding = await step(runtime, address, security);
+    if (finding === undefined) continue;
+    findings.push({ ...finding, target });
+    if (finding.result === 'failed') return { findings, versions: undefined };
+  }
+  return { findings, versions: await versionsOf(runtime, address, security) };
+}
+
+type Step = (
+  runtime: Runtime,
+  address: HostAndPort,
+  security: ConnectionSecurity,
+) => Promise<Omit<Finding, 'target'> | undefined>;
+
+const checkName: Step = async ({ network }, { host }) => {
+  if (network.lookUp === undefined) return undefined;
+  try {
+    const addresses = await network.lookUp(host);
+    const detail =
+      addresses.length === 1 && addresses[0] === host ? 'is an IP address' : `is ${addresses.join(', ')}`;
+    return { check: 'name', result: 'ok', detail };
+  } catch (error) {
+    return {
+      check: 'name',
+      result: 'failed',
+      detail: messageOf(error),
+      advice:
+        `This machine does not know the name ${host}. Correct it, add it to the DNS or to /etc/hosts; if a broker advertises ` +
+        'it, set its advertised.listeners to a name that clients know.',
+    };
+  }
+};
+
+/** Advice for a connection that cannot be opened, by the system's error code. */
+const NETWORK_ADVICE: ReadonlyMap<unknown, string> = new Map([
+  [
+    'ECONNREFUSED',
+    'The machine answers that nobody listens there: is the broker running, and is the port right?',
+  ],
+  ['ETIMEDOUT', 'Nothing answers: a firewall drops the packets, or the address leads nowhere from here.'],
+  ['EHOSTUNREACH', 'There is no way to this address from here: is it one of an inner network?'],
+  ['ENETUNREACH', 'There is no way to this address from here: is it one of an inner network?'],
+]);
+
+const checkReachable: Step = async ({ network, clock }, { host, port }) => {
+  const begunMs = clock.monotonicMs();
+  try {
+    const socket = await network.connect({ host, port, timeoutMs: TIMEOUT_MS });
+    socket.setHandlers({ onData() {}, onDrain() {}, onClose() {} });
+    socket.destroy();
+    const detail = `accepts connections after ${Math.round(clock.monotonicMs() - begunMs)} ms`;
+    return { check: 'reachable', result: 'ok', detail };
+  } catch (error) {
+    const advice = NETWORK_ADVICE.get((error as { readonly code?: unknown }).code);
+    return { check: 'reachable', result: 'failed', detail: messageOf(error), advice };
+  }
+};
+
+const checkTls: Step = async ({ network }, { host, port }, { tls }) => {
+  if (tls === undefined) return undefined;
+  try {
+    const socket = await network.connect({ host, port, timeoutMs: TIMEOUT_MS, tls });
+    socket.setHandlers({ onData() {}, onDrain() {}, onClose() {} });
+    socket.destroy();
+    return { check: 'tls', result: 'ok', detail: 'the certificate is trusted, and is for this name' };
+  } catch (error) {
+    const detail = messageOf(error);
+    return { check: 'tls', result: 'failed', detail, advice: tlsAdvice(detail, host) };
+  }
+};
+
+function tlsAdvice(problem: string, host: string): string {
+  if (/altnames/.test(problem)) {
+    return `Connect by a name that the certificate is for, or issue one for ${host} (subjectAltName).`;
+  }
+  if (/has expired|not yet valid/.test(problem))
+    return 'Renew the certificate of the broker, or correct the clock of this machine.';
+  if (/self[- ]signed|unable to (verify|get)/.test(problem)) {
+    return 'Set ssl.truststore.location to the certificate of the authority that has issued that of the broker.';
+  }
+  if (/alert (certificate|unknown ca|bad certificate)|certificate required/.test(problem)) {
+    return 'The broker wants a certificate from clients that it trusts: set ssl.keystore.location.';
+  }
+  return 'If the listener has no TLS, set security.protocol to PLAINTEXT or SASL_PLAINTEXT.';
+}
+
+/** ApiVersions is answered before a login. */
+const checkProtocol: Step = async (runtime, address, { tls }) => {
+  try {
+    const apis = await versionsOf(runtime, address, { tls });
+    if (apis.has(ApiKeys.METADATA))
+      return { check: 'protocol', result: 'ok', detail: "speaks Kafka's protocol" };
+    return {
+      check: 'protocol',
+      result: 'failed',
+      detail: 'is the listener of a controller, which serves no clients',
+      advice: "Use the port of a broker's listener, not of one in controller.listener.names.",
+    };
+  } catch (error) {
+    const detail = messageOf(error);
+    if (tls === undefined && (await speaksTls(runtime, address))) {
+      return {
+        check: 'protocol',
+        result: 'failed',
+        detail: 'the listener uses TLS, and this client does not',
+        advice:
+          'Give a file with security.protocol=SSL (or SASL_SSL) and ssl.truststore.location: --command-config FILE.',
+      };
+    }
+    // With TLS 1.3 a listener refuses a client without a certificate only after the handshake.
+    const advice = /alert/.test(detail)
+      ? tlsAdvice(detail, address.host)
+      : "What listens there does not speak Kafka's protocol, or is not ready yet.";
+    return { check: 'protocol', result: 'failed', detail, advice };
+  }
+};
+
+async function speaksTls({ network }: Runtime, { host, port }: HostAndPort): Promise<boolean> {
+  try {
+    const socket = await network.connect({ host, port, timeoutMs: TIMEOUT_MS, tls: ANY_TLS });
+    socket.setHandlers({ onData() {}, onDrain() {}, onClose() {} });
+    socket.destroy();
+    return true;
+  } catch (error) {
+    // An untrusted certificate still shows that the listener uses TLS.
+    return /certificate/.test(messageOf(error));
+  }
+}
+
+const checkLogin: Step = async (runtime, address, security) => {
+  const { tls, sasl } = security;
+  const metadata = { request: MetadataRequest, response: MetadataResponse };
+  try {
+    await asking(runtime, security, client =>
+      client.send(address, metadata, { topics: [] }, { timeoutMs: TIMEOUT_MS, minVersion: 1 }),
+    );
+    return sasl === undefined
+      ? undefined
+      : { check: 'login', result: 'ok', detail: 'the broker accepts the login' };
+  } catch (error) {
+    const mechanisms = sasl === undefined ? await mechanismsOf(runtime, address, tls) : undefined;
+    if (mechanisms === undefined) {
+      const advice =
+        sasl === undefined
+          ? undefined
+          : 'Check sasl.mechanism, the user and the password in sasl.jaas.config. The log of the broker says more.';
+      return { check: 'login', result: 'failed', detail: messageOf(error), advice };
+    }
+    const protocol = tls === undefined ? 'SASL_PLAINTEXT' : 'SASL_SSL';
+    return {
+      check: 'login',
+      result: 'failed',
+      detail: 'the listener asks for a login, and this client has none',
+      advice:
+        `Give a file with security.protocol=${protocol}, sasl.mechanism (${mechanisms.join(' or ')}) and sasl.jaas.config: ` +
+        '--command-config FILE.',
+    };
+  }
+};
+
+/** The mechanisms by which clients log in; `undefined` if the listener asks for no login. */
+async function mechanismsOf(
+  runtime: Runtime,
+  address: HostAndPort,
+  tls: TlsSettings | undefined,
+): Promise<readonly string[] | undefined> {
+  const handshake = { request: SaslHandshakeRequest, response: SaslHandshakeResponse };
+  try {
+    const answer = await asking(runtime, { tls }, client =>
+      client.send(address, handshake, { mechanism: 'none' }, { timeoutMs: TIMEOUT_MS, minVersion: 1 }),
+    );
+    return answer.errorCode === Errors.UNSUPPORTED_SASL_MECHANISM ? answer.mechanisms : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+async function versionsOf(
+  runtime: Runtime,
+  address: HostAndPort,
+  security: ConnectionSecurity,
+): Promise<ReadonlyMap<number, VersionRange>> {
+  const { apiKeys } = await asking(runtime, security, client =>
+    client.send(address, API_VERSIONS, SOFTWARE, { timeoutMs: TIMEOUT_MS }),
+  );
+  return new Map(apiKeys.map(({ apiKey, ...range }) => [apiKey, range]));
+}
+
+async function asking<T>(
+  runtime: Runtime,
+  { tls, sasl }: ConnectionSecurity,
+  ask: (client: NetworkClient) => Promise<T>,
+): Promise<T> {
+  const client = new NetworkClient(runtime, silentLogger, {
+    clientId: 'odradek-doctor',
+    connectTimeoutMs: TIMEOUT_MS,
+    maxFrameBytes: MAX_FRAME_BYTES,
+    tls: tls && (() => tls),
+    sasl,
+  });
+  try {
+    return await ask(client);
+  } finally {
+    client.close();
+  }
+}

@@ -1,0 +1,97 @@
+import { type BrokerConfigEntry, describeBrokerConfig } from '../../../common/client/admin/broker-config.ts';
+import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
+import { describeCluster } from '../../../common/client/cluster/cluster-nodes.ts';
+import { isSensitiveBrokerKey } from '../../../common/config/keys/broker-keys.ts';
+import { type ConfigReport, inspectKafkaConfig } from '../../../common/config/loader/config-loader.ts';
+import { hasReference } from '../../../common/config/properties/config-references.ts';
+import type { ClusterSurvey } from './cluster-survey.ts';
+import { type MigrationFinding, orUnknown } from './finding.ts';
+
+/** The keys that name Java classes. */
+const PLUG_IN_KEY = /\.class(es|\.name)?$|^security\.providers$/;
+
+/** Checks the configuration of each broker of Apache Kafka. Equal findings of several brokers become one. */
+export async function brokerFindings(
+  client: ClusterClient,
+  survey: ClusterSurvey,
+): Promise<MigrationFinding[]> {
+  const { brokers } = await describeCluster(client);
+  const merged = new Map<string, { finding: MigrationFinding; ids: number[] }>();
+  for (const { id, software } of survey.nodes.filter(({ broker }) => broker !== null)) {
+    const broker = brokers.find(each => each.id === id);
+    const findings = await orUnknown('', async () => {
+      if (software === null || broker === undefined) {
+        return [{ result: 'unknown', subject: '', detail: 'no answer, so the configuration is not checked' }];
+      }
+      if (software.product === 'odradek')
+        return [{ result: 'ok', subject: '', detail: 'moved to Odradek already' }];
+      return configFindings(await describeBrokerConfig(client, broker));
+    });
+    for (const finding of findings) {
+      merged.set(finding.detail, { finding, ids: [...(merged.get(finding.detail)?.ids ?? []), id] });
+    }
+  }
+  return Array.from(merged.values(), ({ finding, ids }) => ({
+    ...finding,
+    subject: `${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')}`,
+  }));
+}
+
+/** Judges the values that a broker describes, with the code that reads a file at the start. Leaves `subject` empty. */
+export function configFindings(entries: readonly BrokerConfigEntry[]): MigrationFinding[] {
+  const values = entries.flatMap(({ name, layers: [layer] }): [string, string][] =>
+    layer?.value == null || layer.source === 'default' || hasReference(layer.value)
+      ? []
+      : [[name, layer.value]],
+  );
+  const first = inspect(values);
+  // Keys are checked against each other only when each is valid, so a plug-in would hide a listener with Kerberos.
+  const isRefusedPlugIn = (name: string): boolean =>
+    PLUG_IN_KEY.test(name) && first.problems.some(({ key }) => key === name);
+  const second = inspect(values.filter(([name]) => !isRefusedPlugIn(name)));
+  // A broker does not describe its secrets, so they seem to be missing here.
+  const problems = [...first.problems, ...second.problems].filter(
+    ({ key }) => key === '' || values.some(([name]) => name === key) || !isSecret(key),
+  );
+  const details = new Map(problems.map(({ key, message }) => [`${key} ${message}`.trim(), key]));
+  const findings = Array.from(details, ([detail, key]): MigrationFinding => {
+    return { result: 'blocker', subject: '', detail, names: [key], advice: adviceFor(key, detail) };
+  });
+  if (values.some(([name, text]) => name === 'zookeeper.metadata.migration.enable' && /^true$/i.test(text))) {
+    const detail = 'the migration from ZooKeeper is not finalized (zookeeper.metadata.migration.enable=true)';
+    findings.push({ result: 'blocker', subject: '', detail, advice: 'Finalize it with Apache Kafka.' });
+  }
+  if (findings.length === 0) {
+    findings.push({
+      result: 'ok',
+      subject: '',
+      detail: 'Odradek accepts all values that are visible from outside',
+    });
+  }
+  const ignored = first.warnings
+    .filter(({ message }) => message.startsWith('has no effect'))
+    .map(({ key }) => key);
+  if (ignored.length > 0) {
+    const detail = `these keys will have no effect: ${ignored.sort().join(', ')}`;
+    findings.push({ result: 'warning', subject: '', detail, names: ignored });
+  }
+  return findings;
+}
+
+/** Returns the advice for a key that keeps a node from starting. `detail` is the message of the refusal. */
+export function adviceFor(key: string, detail: string): string {
+  if (detail.includes('GSSAPI')) {
+    return 'Kerberos: move its clients and nodes to SCRAM, OAUTHBEARER or client certificates, then remove GSSAPI.';
+  }
+  return PLUG_IN_KEY.test(key)
+    ? `Java plug-in: replace ${key} with a built-in feature while Apache Kafka still runs (docs/operators/MIGRATION.md lists them).`
+    : `Change ${key === '' ? 'the configuration' : key} as its message says.`;
+}
+
+function inspect(overrides: readonly [string, string][]): ConfigReport {
+  return inspectKafkaConfig({ file: undefined, overrides, workingDirectory: '/', hostName: 'localhost' });
+}
+
+function isSecret(key: string): boolean {
+  return key.endsWith('sasl.jaas.config') || isSensitiveBrokerKey(key);
+}

@@ -1,0 +1,77 @@
+import type { SubjectType } from '../../../common/base/logger.ts';
+import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
+import {
+  DescribeCausesRequest,
+  DescribeCausesResponse,
+} from '../../../common/protocol/messages/30000-describe-causes.ts';
+import { type ClusterClient, topLevel } from '../../../common/client/cluster/cluster-client.ts';
+
+/** A decision of a broker, and why it was taken. */
+export interface ToldCause {
+  /** Ms since the epoch, by the clock of the broker. */
+  readonly timestamp: number;
+  readonly broker: number;
+  /** The name of the topic, group, user, client id or broker that the decision concerns. */
+  readonly subject: string;
+  readonly message: string;
+  readonly details: Readonly<Record<string, string>>;
+}
+
+/** The journal of one broker. */
+export interface Journal {
+  readonly broker: number;
+  /** The start of the journal, in ms since the epoch. `undefined` if there is a {@link problem}. */
+  readonly since: number | undefined;
+  /** Why the broker's journal could not be read. */
+  readonly problem?: string;
+}
+
+export interface History {
+  /** The causes of all brokers, the oldest first. */
+  readonly causes: readonly ToldCause[];
+  readonly journals: readonly Journal[];
+}
+
+const API = { request: DescribeCausesRequest, response: DescribeCausesResponse };
+
+/**
+ * Asks every broker for the causes of subject `name`, or of all subjects of the type. Rejects if the client is not
+ * authorized.
+ */
+export async function historyOf(client: ClusterClient, type: SubjectType, name?: string): Promise<History> {
+  const body = { subjectType: type, subjectName: name ?? null };
+  const brokers = await client.brokers();
+  const answers = await Promise.all(
+    Array.from(brokers, async ([broker, address]): Promise<History> => {
+      try {
+        const answer = await client.askAt(address, 'read the causes', API, body, topLevel);
+        return {
+          journals: [{ broker, since: Number(answer.sinceTimestamp) }],
+          causes: answer.causes.map(({ subjectName, timestamp, message, details }) => ({
+            timestamp: Number(timestamp),
+            broker,
+            subject: subjectName,
+            message,
+            details: Object.fromEntries(details.map(each => [each.name, each.value])),
+          })),
+        };
+      } catch (error) {
+        if (!(error instanceof KafkaError) || error.code === authorizationError(type)) throw error;
+        const problem =
+          error.code === Errors.UNSUPPORTED_VERSION
+            ? 'keeps no journal: it is Apache Kafka, or an older version'
+            : `does not answer: ${errorName(error.code)}`;
+        return { causes: [], journals: [{ broker, since: undefined, problem }] };
+      }
+    }),
+  );
+  return {
+    causes: answers.flatMap(({ causes }) => causes).sort((a, b) => a.timestamp - b.timestamp),
+    journals: answers.flatMap(({ journals }) => journals).sort((a, b) => a.broker - b.broker),
+  };
+}
+
+function authorizationError(type: SubjectType): number {
+  if (type === 'topic') return Errors.TOPIC_AUTHORIZATION_FAILED;
+  return type === 'group' ? Errors.GROUP_AUTHORIZATION_FAILED : Errors.CLUSTER_AUTHORIZATION_FAILED;
+}

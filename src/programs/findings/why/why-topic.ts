@@ -1,0 +1,107 @@
+import { KafkaError } from '../../../common/protocol/errors.ts';
+import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
+import {
+  describeTopics,
+  type TopicPartitionState,
+  type TopicState,
+} from '../../../common/client/admin/topics.ts';
+import type { NamedPartition } from '../partition-name.ts';
+import type { Suggest } from '../suggest.ts';
+import { timeText } from '../../../common/base/text/time-text.ts';
+import { historyOf, type ToldCause } from './causes.ts';
+import { distinct, type Explanation } from './explanation.ts';
+
+/** Explains who has created, changed or deleted a topic, when, and by which request. */
+export async function whyTopic(client: ClusterClient, name: string): Promise<Explanation> {
+  const { causes, journals } = await historyOf(client, 'topic', name);
+  const exists = await describeTopics(client, [name]).then(
+    () => true,
+    (error: unknown) => {
+      if (!(error instanceof KafkaError)) throw error;
+      return false;
+    },
+  );
+  const isChange = ({ message }: ToldCause): boolean => !/ISR/.test(message);
+  const last = causes.findLast(({ message }) => /was (created|deleted)/.test(message));
+  const answers = [exists ? `Topic ${name} exists.` : `There is no topic ${name}, or you may not see it.`];
+  if (last !== undefined) {
+    const { principal, clientAddress = 'an unknown address', clientId, request } = last.details;
+    const by = `${principal} at ${clientAddress}${clientId === undefined ? '' : ` (client ${clientId})`}`;
+    const who =
+      principal === undefined
+        ? 'To see the client, you need DescribeConfigs on the topic'
+        : `The client was ${by}`;
+    const how = request === undefined ? '' : ` by ${request}`;
+    answers.push(`At ${timeText(last.timestamp)}: ${last.message}${how}. ${who}.`);
+  }
+  const advice = /on demand/.test(last?.message ?? '')
+    ? ['auto.create.topics.enable=false in the configuration of the brokers ends the creation on demand.']
+    : [];
+  return { answers, advice, history: { causes: causes.filter(isChange), journals } };
+}
+
+/** Why replicas are not in sync. */
+export async function whyIsr(
+  client: ClusterClient,
+  { topic, partition }: NamedPartition,
+  suggest: Suggest,
+): Promise<Explanation> {
+  const [state] = await describeTopics(client, [topic]);
+  const { causes, journals } = await historyOf(client, 'topic', topic);
+  const running = await client.brokers();
+  const partitions = state!.partitions.filter(
+    each => partition === undefined || each.partition === partition,
+  );
+  const lagging = partitions.filter(({ isr, replicas }) => isr.length < replicas.length);
+  const ofPartition = causes.filter(
+    ({ message, details }) =>
+      /ISR/.test(message) && (partition === undefined || details['partition'] === `${topic}-${partition}`),
+  );
+  const missing = [...new Set(lagging.flatMap(missingOf))].sort((a, b) => a - b);
+  const down = missing.filter(id => !running.has(id));
+  const slow = missing.filter(id => running.has(id));
+  const canMove = state!.partitions.every(
+    ({ leader, replicas }) => leader >= 0 && replicas.length <= running.size,
+  );
+  return {
+    answers: answersOf(state!, partitions, lagging, running),
+    advice: distinct([
+      down.length > 0 ? `Start broker ${down.join(', ')}.` : undefined,
+      ...(canMove ? down : []).map(
+        id =>
+          `If broker ${id} is gone for good, move its replicas: ${suggest('odradek cluster decommission', [id])}`,
+      ),
+      slow.length > 0
+        ? `Broker ${slow.join(', ')} runs and is behind: look at its disks and its network, and whether replication is throttled.`
+        : undefined,
+    ]),
+    history: { causes: ofPartition, journals },
+  };
+}
+
+function answersOf(
+  { name }: TopicState,
+  partitions: readonly TopicPartitionState[],
+  lagging: readonly TopicPartitionState[],
+  running: ReadonlyMap<number, unknown>,
+): string[] {
+  if (partitions.length === 0) return [`Topic ${name} has no such partition.`];
+  if (lagging.length === 0) {
+    return [
+      partitions.length === 1
+        ? 'All replicas are in sync.'
+        : `All replicas of ${partitions.length} partitions are in sync.`,
+    ];
+  }
+  return lagging.map(each => {
+    const missing = missingOf(each).map(
+      id => `broker ${id} (${running.has(id) ? 'is behind' : 'does not run'})`,
+    );
+    const leader = each.leader < 0 ? ', and has no leader' : '';
+    return `${name}-${each.partition} lacks ${missing.join(' and ')}${leader}.`;
+  });
+}
+
+function missingOf({ replicas, isr }: TopicPartitionState): number[] {
+  return replicas.filter(id => !isr.includes(id));
+}

@@ -1,0 +1,44 @@
+import { join } from 'node:path';
+import { ToolError } from '../../common/base/tool-error.ts';
+import { LOCK_FILE } from '../../broker/log/log-file-names.ts';
+import { LockedError } from '../../common/runtime/runtime.ts';
+import type { NodeContext } from './node-context.ts';
+
+/** Returns the id of the process that has locked one of `directories`, or an empty list if none has. */
+export function holders(context: NodeContext, directories: readonly string[]): number[] {
+  for (const directory of directories) {
+    const pid = holderOf(context, join(directory, LOCK_FILE));
+    if (pid !== undefined) return [pid];
+  }
+  return [];
+}
+
+/**
+ * Returns the id of the process that holds a lock file. Throws {@link ToolError} if the holder has no id here: it must
+ * not count as stopped, and the id from its own container would name another process.
+ */
+export function holderOf(context: NodeContext, path: string): number | undefined {
+  const refusal = refusalOf(context, path);
+  if (refusal === undefined || refusal.holderPid !== undefined) return refusal?.holderPid;
+  if (refusal.isInDoubt) throw new ToolError(refusal.message);
+  throw new ToolError(
+    `${path}: the directory is in use by a process of another container or machine; run this command there`,
+  );
+}
+
+/** Whether a process has or may have locked `directory`, in any container. */
+export function isInUse(context: NodeContext, directory: string): boolean {
+  return refusalOf(context, join(directory, LOCK_FILE)) !== undefined;
+}
+
+function refusalOf({ runtime: { disk } }: NodeContext, path: string): LockedError | undefined {
+  if (disk.statSync(path) === undefined) return undefined;
+  try {
+    disk.lockSync(path).release();
+    return undefined;
+  } catch (error) {
+    if (error instanceof LockedError) return error;
+    // For example, the user may not write there: it is not known whether a process runs.
+    throw error;
+  }
+}

@@ -1,0 +1,32 @@
+import { resolve } from 'node:path';
+import { ToolError } from '../../common/base/tool-error.ts';
+import { decodeText } from '../../common/config/properties/text-encoding.ts';
+import type { Runtime } from '../../common/runtime/runtime.ts';
+
+/** The machine on which nodes are made and run, and the output for progress and warnings. */
+export interface NodeContext {
+  readonly runtime: Runtime;
+  /** The absolute path against which relative paths are resolved. */
+  readonly workingDirectory: string;
+  readonly hostName: string;
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  /** Reports one line of progress or of the result. */
+  print(line: string): void;
+  /** Reports one line of a warning or an error. */
+  complain(line: string): void;
+}
+
+/** Reads a text file that the user has named: in UTF-8, UTF-16 or Latin-1, without its byte-order mark. */
+export function readTextFile(context: NodeContext, path: string): string {
+  return decodeText(readFile(context, path)).text;
+}
+
+/** Reads a file that the user has named. */
+export function readFile(context: NodeContext, path: string): Buffer {
+  try {
+    return context.runtime.disk.readFileSync(resolve(context.workingDirectory, path));
+  } catch (error) {
+    const { code, message } = error as { code?: string; message: string };
+    throw new ToolError(code === 'ENOENT' ? `${path}: there is no such file` : `${path}: ${message}`);
+  }
+}

@@ -1,0 +1,75 @@
+import { join } from 'node:path';
+import { parsePropertiesFile } from '../../../common/config/properties/properties-file.ts';
+import { saslCredentialsOf } from '../../../common/config/login/sasl-config.ts';
+import { clusterFormatArguments, FORMAT_ARGUMENTS_FILE } from '../format/format-arguments.ts';
+import { loadConfig } from '../configuration-files.ts';
+import { readTextFile, type NodeContext } from '../node-context.ts';
+import { ToolError } from '../../../common/base/tool-error.ts';
+import { securedConfiguration, whyNotSecurable } from './secured-configuration.ts';
+import { SecuredDirectory } from './secured-directory.ts';
+import { AUTHORITY_FILE, writeNewFiles } from './secured-files.ts';
+import { checkedConfiguration, hostsOf } from './security-init.ts';
+
+const AUTO_JOIN = 'controller.quorum.auto.join.enable';
+
+/** Makes the certificate and the configuration of one more node. Throws {@link ToolError}. */
+export function addNode(context: NodeContext, source: string, directory: string): void {
+  const secured = new SecuredDirectory(context, directory);
+  const { config } = loadConfig(context, source);
+  const text = readTextFile(context, source);
+  const file = parsePropertiesFile(source, Buffer.from(text));
+  const problem = whyNotSecurable(file, config);
+  if (problem !== undefined) throw new ToolError(`${source}: ${problem}`);
+  const nodes = secured.nodes();
+  const sameId = nodes.find(({ id }) => id === config.nodeId);
+  if (sameId !== undefined) {
+    throw new ToolError(`${source}: ${sameId.configuration} is already of node ${config.nodeId}`);
+  }
+  const other = nodes.find(node => node.config.processRoles.has('broker'));
+  const nodeLogin = other && saslCredentialsOf(other.config, other.config.interBrokerListenerName);
+  if (other === undefined || nodeLogin === undefined) {
+    throw new ToolError(`${directory}: no broker in it says how brokers log in to each other`);
+  }
+
+  const name = `node-${config.nodeId}`;
+  const hosts = hostsOf(config);
+  const keyStore = join(directory, `${name}.pem`);
+  const configuration = join(directory, `${name}.properties`);
+  // In a dynamic quorum, a new controller adds itself to the voters.
+  const isNewVoter = config.processRoles.has('controller') && config.quorumVoters.length === 0;
+  const joins = isNewVoter && !config.isSet(AUTO_JOIN) ? `${AUTO_JOIN}=true\n` : '';
+  const content = `${securedConfiguration(text, file, config, {
+    ...{ keyStore, trustStore: join(directory, AUTHORITY_FILE), nodeLogin, adminUser: 'admin' },
+    logDirectory: undefined,
+    superUsers: other.config.optionalString('super.users') ?? undefined,
+  })}${joins}`;
+  const checked = checkedConfiguration(context, source, content);
+  const names = ({ interBrokerListenerName, controllerListenerNames }: typeof checked): string =>
+    `inter.broker.listener.name=${interBrokerListenerName} and controller.listener.names=${controllerListenerNames[0]}`;
+  if (names(checked) !== names(other.config)) {
+    throw new ToolError(
+      `${source}: it would have ${names(checked)}, but the other nodes have ${names(other.config)}: use the same names`,
+    );
+  }
+  writeNewFiles(context, directory, [
+    secured.keyStoreFor(keyStore, hosts),
+    { path: configuration, content, isPrivate: true },
+  ]);
+
+  const clusterId = clusterFormatArguments(context, directory)?.clusterId;
+  const options = [
+    ...(isNewVoter ? ['--no-initial-controllers'] : []),
+    ...(clusterId === undefined ? ['--cluster-id CLUSTER-ID'] : []),
+  ];
+  const lines = [
+    `Made for node ${config.nodeId}:`,
+    `  ${keyStore}: its private key, with a certificate for ${hosts.join(', ')}`,
+    `  ${configuration}: its configuration`,
+    '',
+    `Next, on its machine, with these two files, ${AUTHORITY_FILE} and ${FORMAT_ARGUMENTS_FILE} in ${directory}:`,
+    `  bin/kafka-storage.sh format ${[...options, `-c ${configuration}`].join(' ')} @${join(directory, FORMAT_ARGUMENTS_FILE)}`,
+    `  bin/kafka-server-start.sh ${configuration}`,
+  ];
+  if (isNewVoter) lines.push('', 'It joins the voters of the metadata quorum by itself.');
+  for (const line of lines) context.print(line);
+}

@@ -1,0 +1,80 @@
+import type { Offset } from '../../common/base/int64.ts';
+import type { ReadRecord } from '../../common/client/consumer/fetched-records.ts';
+import type { DecodedParts } from '../decoding/decoded.ts';
+
+/** A search gives one `start`, then hits and progress, then one `end`. */
+export type SearchEvent = SearchStart | SearchHit | SearchProgress | SearchEnd;
+
+export interface SearchStart {
+  readonly type: 'start';
+  readonly partitions: number;
+  /** The offsets to read. Markers and compacted records have offsets too, so there may be fewer records. */
+  readonly totalOffsets: number;
+  /** How many of them are only in remote storage. */
+  readonly remoteOffsets: number;
+  /** The cursor with which a query that `follows` begins exactly where the partitions end now. */
+  readonly followCursor: string;
+}
+
+export interface SearchHit extends DecodedParts {
+  readonly type: 'hit';
+  /** The record with its original bytes. */
+  readonly record: ReadRecord;
+}
+
+export interface SearchCounts {
+  readonly totalOffsets: number;
+  readonly readOffsets: number;
+  /** The bytes that were fetched. */
+  readonly readBytes: number;
+  readonly hits: number;
+  /** Records that may be hits, but could not be decoded or checked. They make a search incomplete. */
+  readonly undecodable: number;
+  /** Records to which the expression does not apply, such as records without its field. They are no hits. */
+  readonly inapplicable: number;
+  readonly elapsedMs: number;
+}
+
+/** Comes about four times a second. */
+export interface SearchProgress extends SearchCounts {
+  readonly type: 'progress';
+  /** Continues after the hits that came before this event. */
+  readonly cursor: string;
+}
+
+/** Offsets of a partition that a search has not read. */
+export interface UnreadRange {
+  readonly partition: number;
+  /** Inclusive. */
+  readonly fromOffset: Offset;
+  /** Inclusive; -1 if the offsets of the partition could not be looked up, so that none of it was read. */
+  readonly toOffset: Offset;
+  readonly reason: string;
+}
+
+export interface RecordProblem {
+  readonly partition: number;
+  readonly offset: Offset;
+  readonly reason: string;
+}
+
+export interface SearchEnd extends SearchCounts {
+  readonly type: 'end';
+  /**
+   * - `complete`: every record was checked.
+   * - `stopped`: the limit was reached or the search was cancelled, and records are left.
+   * - `incomplete`: the search went as far as it could, but has `unread` ranges, `undecodable` records or
+   *   earlier gaps.
+   */
+  readonly outcome: 'complete' | 'stopped' | 'incomplete';
+  /** The ranges that could not be read. A stopped search may have some too. */
+  readonly unread: readonly UnreadRange[];
+  /** The search was resumed, and an earlier part has passed records that it could not read or check. */
+  readonly hasEarlierGaps: boolean;
+  /** With `onlyCommitted`: the offsets from the first open transaction of each partition on, which are not searched. */
+  readonly unstableOffsets: number;
+  readonly firstUndecodable: RecordProblem | undefined;
+  readonly firstInapplicable: RecordProblem | undefined;
+  /** Continues with the records that are left; `undefined` if another attempt would find nothing more. */
+  readonly cursor: string | undefined;
+}

@@ -1,0 +1,143 @@
+import { silentLogger } from '../../../common/base/logger.ts';
+import {
+  ConnectionRefusedError,
+  type HostAndPort,
+} from '../../../common/client/connection/network-client.ts';
+import {
+  DEFAULT_BOOTSTRAP_SERVER,
+  parseBootstrapServers,
+} from '../../../common/client/connection/bootstrap-servers.ts';
+import type { ConnectionSecurity } from '../../../common/client/connection/connection-security.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { warnOfNoEffect } from './no-effect.ts';
+import { plainLine } from './plain-text.ts';
+import { type ToolContext, ToolError } from './tool-context.ts';
+import { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
+
+/** The options of commands that ask a cluster. */
+export const ADMIN_OPTIONS = {
+  'bootstrap-server': {
+    alias: 'b',
+    type: 'string',
+    default: DEFAULT_BOOTSTRAP_SERVER,
+    describe: 'Brokers to ask, host:port with commas between',
+  },
+  'command-config': {
+    type: 'string',
+    describe: "Properties file of Kafka's clients: security.protocol, ssl.*, sasl.*",
+  },
+} as const;
+
+/** Options of commands that look at a cluster. */
+export const READ_OPTIONS = {
+  ...ADMIN_OPTIONS,
+  json: { type: 'boolean', default: false, describe: 'Print JSON' },
+} as const;
+
+/** The values of {@link ADMIN_OPTIONS}. */
+export interface AdminArguments {
+  readonly bootstrapServer: string;
+  readonly commandConfig: string | undefined;
+  /** Whether `bootstrapServer` names controllers instead of brokers. */
+  readonly asksControllers?: boolean;
+  /** Client properties that override the file. */
+  readonly properties?: ReadonlyMap<string, string>;
+  /** The properties that the tool reads itself. Others get a warning, unless the connection uses them. */
+  readonly usedProperties?: readonly string[];
+}
+
+/** Where to connect, and how. */
+export interface ClusterAddress {
+  readonly bootstrap: readonly HostAndPort[];
+  readonly security: ConnectionSecurity;
+}
+
+/** Throws {@link ToolError} if an address or the file is wrong. */
+export async function clusterAddress(
+  context: ToolContext,
+  { bootstrapServer, commandConfig, properties = new Map(), usedProperties = [] }: AdminArguments,
+): Promise<ClusterAddress> {
+  const parsed = parseBootstrapServers(bootstrapServer);
+  if (!parsed.ok) throw new ToolError(`--bootstrap-server: ${parsed.problem}`);
+  const bootstrap = parsed.value;
+  if (commandConfig === undefined && properties.size === 0) return { bootstrap, security: {} };
+  const { connectionSecurity, readClientProperties, unusedByConnections } = await import(
+    './command-config.ts'
+  );
+  const fromFile = commandConfig === undefined ? [] : readClientProperties(context, commandConfig);
+  const all = new Map([...fromFile, ...properties]);
+  const security = connectionSecurity(context, commandConfig ?? 'the properties', all);
+  warnOfNoEffect(
+    context,
+    unusedByConnections(all, security).filter(key => !usedProperties.includes(key)),
+  );
+  return { bootstrap, security };
+}
+
+/**
+ * Runs `run` with a client of a cluster, waits until the brokers know what it has changed, and closes the client. Rejects
+ * with `KafkaError` if the cluster refuses.
+ */
+export async function withClient<T>(
+  context: ToolContext,
+  args: AdminArguments,
+  run: (client: ClusterClient) => Promise<T>,
+): Promise<T> {
+  const { bootstrap, security } = await clusterAddress(context, args);
+  const { asksControllers = false } = args;
+  const client = new ClusterClient(context.runtime, silentLogger, bootstrap, security, { asksControllers });
+  try {
+    // Most requests need the active controller, so find it first.
+    if (asksControllers)
+      await (await import('../../../common/client/cluster/cluster-nodes.ts')).describeCluster(client);
+    const result = await run(client);
+    // Import lazily: commands that only read do not need this module.
+    if (client.hasChangedMetadata)
+      await (await import('../../../common/client/admin/metadata-propagation.ts')).awaitPropagation(client);
+    return result;
+  } finally {
+    client.close();
+  }
+}
+
+/** Like {@link withClient}, but turns a `KafkaError` into a {@link ToolError} with advice. */
+export async function withCluster<T>(
+  context: ToolContext,
+  args: AdminArguments,
+  run: (client: ClusterClient) => Promise<T>,
+): Promise<T> {
+  try {
+    return await withClient(context, args, run);
+  } catch (error) {
+    throw error instanceof KafkaError ? toolErrorOf(error) : error;
+  }
+}
+
+/** Advice for errors that have a usual cause. */
+const ADVICE: ReadonlyMap<number, string> = new Map([
+  [Errors.UNKNOWN_TOPIC_OR_PARTITION, "'odradek topic list' shows the topics that there are."],
+  [
+    Errors.TOPIC_AUTHORIZATION_FAILED,
+    "'odradek acl why' says which rule denies it, and what would allow it.",
+  ],
+  [
+    Errors.GROUP_AUTHORIZATION_FAILED,
+    "'odradek acl why' says which rule denies it, and what would allow it.",
+  ],
+  [
+    Errors.CLUSTER_AUTHORIZATION_FAILED,
+    "'odradek acl why' says which rule denies it, and what would allow it.",
+  ],
+  [Errors.TOPIC_ALREADY_EXISTS, 'Choose another name, or leave it as it is with --if-not-exists.'],
+]);
+
+/** Turns the error of a request into a message with advice. */
+export function toolErrorOf(error: KafkaError): ToolError {
+  const advice =
+    error instanceof ConnectionRefusedError
+      ? "No broker listens there. Start one ('npm start' or 'odradek server start'), or name another with --bootstrap-server."
+      : ADVICE.get(error.code);
+  // The message may quote names that clients chose.
+  const message = plainLine(error.message);
+  return new ToolError(advice === undefined ? message : `${message}\n${advice}`);
+}

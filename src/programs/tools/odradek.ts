@@ -1,0 +1,89 @@
+import { createRequire } from 'node:module';
+import { hostname } from 'node:os';
+import { fileURLToPath } from 'node:url';
+import { NodeRuntime } from '../../common/runtime/node/node-runtime.ts';
+import { StandardOutput } from '../../common/runtime/node/standard-output.ts';
+import { isSystemError } from '../../common/runtime/system-error.ts';
+import { runQuickly } from './odradek/nouns.ts';
+import { complainLines } from './frame/plain-text.ts';
+import { processStreams } from './frame/process-streams.ts';
+import { type ToolContext, ToolError } from './frame/tool-context.ts';
+
+/* The entry of the `odradek` command. Every command loads the modules that this file imports statically. */
+
+const output = new StandardOutput();
+
+const context: ToolContext = {
+  runtime: new NodeRuntime(),
+  workingDirectory: process.cwd(),
+  hostName: hostname(),
+  environment: process.env,
+  terminal: process.stdout.isTTY === true,
+  programPath: programPath(),
+  print: line => void output.write(`${line}\n`),
+  complain: line => process.stderr.write(`${line}\n`),
+  streams: processStreams(output),
+};
+
+/** Ends the process when all output is written. A command whose result could not be printed has failed. */
+const exit = (exitCode: number): void => {
+  process.exitCode = exitCode;
+  void output.write('').then(() => {
+    const { failure } = output;
+    if (failure !== undefined && !runsNodes(process.argv.slice(2))) {
+      process.exitCode = exitCode || 1;
+      // A reader such as `head` closes its pipe on purpose.
+      if (failure.code !== 'EPIPE')
+        context.complain(`cannot write to the standard output: ${failure.message}`);
+    }
+    process.stderr.write('', () => process.exit());
+  });
+};
+
+/**
+ * The path by which this command was called, with its links unresolved: after an upgrade has changed a link on the way,
+ * nodes start with the new version.
+ */
+function programPath(): string {
+  const called = process.argv[1] ?? '';
+  return /\bodradek(\.m?js)?$/.test(called) ? called : fileURLToPath(import.meta.url);
+}
+
+/** Whether the arguments are empty, or only options for starting a local broker. */
+function startsHere([first]: readonly string[]): boolean {
+  return first === undefined || /^(-[pd]|--(port|data-dir|memory|no-console))\b/.test(first);
+}
+
+/** Whether the command runs nodes or the web page. Its output is then a log, and not its result. */
+function runsNodes(args: readonly string[]): boolean {
+  return (
+    startsHere(args) ||
+    args[0] === 'console' ||
+    /^(server|cluster|host) start$/.test(args.slice(0, 2).join(' '))
+  );
+}
+
+async function run(args: readonly string[]): Promise<void> {
+  if (args[0]?.startsWith('kafka-') === true) {
+    const { runNamedTool } = await import('./kafka/tools.ts');
+    return exit(await runNamedTool(context, args));
+  }
+  if (startsHere(args)) {
+    const { runHere } = await import('./odradek/server/start-here.ts');
+    return await runHere(context, args, exit);
+  }
+  const outcome = await runQuickly(context, args, exit);
+  if (outcome === 'running') return;
+  if (outcome !== undefined) return exit(outcome);
+  const { runOdradek } = await import('./odradek/odradek-command.ts');
+  // yargs would take the version of the package in whose folder the program runs.
+  const { version } = createRequire(import.meta.url)('../../../package.json') as { version: string };
+  await runOdradek(args, version, context, exit);
+}
+
+/** Resolves when the command has ended or the server has started. */
+export const done = run(process.argv.slice(2)).catch((error: unknown) => {
+  const isAnswer = error instanceof ToolError || isSystemError(error);
+  complainLines(context, isAnswer ? (error as Error).message : ((error as Error).stack ?? String(error)));
+  exit(1);
+});

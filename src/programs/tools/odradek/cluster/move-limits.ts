@@ -1,0 +1,26 @@
+import { ToolError } from '../../frame/tool-context.ts';
+import type { MoveLimits } from '../../../../common/client/reassignment/reassignment-executor.ts';
+
+export const MOVE_OPTIONS = {
+  throttle: {
+    type: 'number',
+    default: 50_000_000,
+    describe: 'Bytes a second that a broker sends and receives for it at most; 0 for no limit',
+  },
+  concurrency: {
+    type: 'number',
+    default: 20,
+    describe: 'Partitions that move at a time',
+  },
+} as const;
+
+/** Throws {@link ToolError}. */
+export function checkLimits({ throttle, concurrency }: MoveLimits): true {
+  if (!Number.isSafeInteger(throttle) || throttle < 0) {
+    throw new ToolError('--throttle: it must be a whole number of bytes a second, or 0 for no limit');
+  }
+  if (!Number.isSafeInteger(concurrency) || concurrency < 1) {
+    throw new ToolError('--concurrency: it must be a whole number from 1 on');
+  }
+  return true;
+}

@@ -1,0 +1,85 @@
+import { bytesText } from '../../../../common/base/text/bytes-text.ts';
+import { textTable } from '../../frame/text-table.ts';
+import type { ToolContext } from '../../frame/tool-context.ts';
+import { isSilent } from '../../../../common/client/admin/quorum-health.ts';
+import type { PartitionDescription } from '../../../../common/client/admin/topics.ts';
+import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
+import { partitionKey } from '../../../../common/client/cluster/topic-partition.ts';
+import { clusterStatus } from '../../../../common/client/admin/cluster-status.ts';
+
+/** The most partitions that are listed one by one. */
+const LISTED_MAX = 20;
+
+/** `odradek cluster status` */
+export async function printStatus(context: ToolContext, client: ClusterClient, json: boolean): Promise<void> {
+  const { clusterId, quorum, partitions, hostRisks, ...status } = await clusterStatus(client);
+  const brokers = status.brokers.map(each => ({
+    id: each.id,
+    address: `${each.host}:${each.port}`,
+    rack: each.rack,
+    state: each.fenced ? 'not running' : 'running',
+    leaders: each.leaders,
+    preferred: each.preferred,
+    replicas: each.replicas,
+    bytes: each.bytes,
+    version: each.version,
+  }));
+  const controllers = quorum.voters.map(({ id, lag, silentMs }) => ({
+    id,
+    role: id === quorum.leaderId ? 'leader' : 'follower',
+    state: isSilent({ silentMs }) ? `silent for ${Math.round(silentMs / 1000)} s` : 'running',
+    lag,
+  }));
+  if (json) {
+    context.print(JSON.stringify({ clusterId, brokers, controllers, partitions, hostRisks }, null, 2));
+    return;
+  }
+  context.print(`Cluster ${clusterId}`);
+  context.print('');
+  const print = (lines: readonly string[]): void => {
+    for (const line of lines) context.print(line);
+  };
+  print(
+    textTable(
+      ['broker', 'address', 'rack', 'state', 'leaders', 'preferred', 'replicas', 'size', 'version'],
+      brokers.map(each => [
+        String(each.id),
+        each.address,
+        each.rack ?? '',
+        each.state,
+        each.leaders,
+        each.preferred,
+        each.replicas,
+        bytesText(each.bytes),
+        each.version ?? '',
+      ]),
+    ),
+  );
+  context.print('');
+  print(
+    textTable(
+      ['controller', 'role', 'state', 'records behind'],
+      controllers.map(({ id, role, state, lag }) => [String(id), role, state, lag]),
+    ),
+  );
+  context.print('');
+  const { total, offline, underReplicated, reassigning } = partitions;
+  context.print(
+    `${total} partitions: ${offline.length} without a leader, ${underReplicated.length} with ` +
+      `replicas that are not in sync, ${reassigning.length} being moved`,
+  );
+  for (const each of underReplicated.slice(0, LISTED_MAX)) context.print(`  ${lineOf(each)}`);
+  if (underReplicated.length > LISTED_MAX) context.print(`  and ${underReplicated.length - LISTED_MAX} more`);
+  for (const { host, partitions } of hostRisks) {
+    context.print(
+      `If host ${host} fails, ${partitions.length} partitions have fewer replicas than min.insync.replicas ` +
+        `(${partitions[0]}${partitions.length > 1 ? ', ...' : ''}): see 'odradek cluster rebalance'`,
+    );
+  }
+}
+
+function lineOf({ topic, partition, leader, replicas, isr }: PartitionDescription): string {
+  const leads = leader < 0 ? 'no leader' : `leader ${leader}`;
+  const missing = replicas.filter(id => !isr.includes(id));
+  return `${partitionKey(topic, partition)}: ${leads}, not in sync: ${missing.join(', ')}`;
+}

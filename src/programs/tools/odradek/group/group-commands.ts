@@ -1,0 +1,189 @@
+import type { Int64 } from '../../../../common/base/int64.ts';
+import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
+import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
+import { type Command, command } from '../../frame/command.ts';
+import { heading, printJson, printTable } from '../../frame/output.ts';
+import { partitionNamed, partitionsNamed } from '../../../findings/partition-name.ts';
+import { ToolError } from '../../frame/tool-context.ts';
+import { partitionKey } from '../../../../common/client/cluster/topic-partition.ts';
+import {
+  deleteGroup,
+  describeGroup,
+  groupPositions,
+  listGroups,
+} from '../../../../common/client/admin/groups.ts';
+import {
+  parseResetTarget,
+  planReset,
+  RESET_TARGETS,
+  resettableOffsets,
+} from '../../../../common/client/admin/reset-offsets.ts';
+import { findShareGroup, sharePositions } from '../../../../common/client/admin/share-groups.ts';
+
+const GROUPS = { groups: { type: 'string', array: true, demandOption: true, describe: 'Ids' } } as const;
+
+const list = command({
+  usage: 'list',
+  summary: 'show the groups and their states',
+  options: READ_OPTIONS,
+  async run(context, args) {
+    const groups = await withCluster(context, args, listGroups);
+    if (args.json) printJson(context, groups);
+    else if (groups.length === 0) context.print('There are no groups.');
+    else {
+      printTable(
+        context,
+        ['group', 'type', 'protocol', 'state'],
+        groups.map(({ id, type, protocolType, state }) => [
+          id,
+          type.toLowerCase(),
+          protocolType,
+          state.toLowerCase(),
+        ]),
+      );
+    }
+    return 0;
+  },
+});
+
+const describe = command({
+  usage: 'describe <groups..>',
+  summary: 'show how far groups are behind, and who reads what',
+  positionals: GROUPS,
+  options: READ_OPTIONS,
+  async run(context, args) {
+    const described = await withCluster(context, args, client =>
+      Promise.all(
+        args.groups.map(async id => {
+          const { group, partitions } = await groupAndPositions(client, id);
+          return { ...group, lag: totalLag(partitions.map(({ lag }) => lag)), partitions };
+        }),
+      ),
+    );
+    if (args.json) {
+      const members = described.map(group => ({
+        ...group,
+        partitions: group.partitions.map(({ member, ...each }) => ({ ...each, memberId: member?.memberId })),
+      }));
+      printJson(context, members);
+      return 0;
+    }
+    for (const [index, { id, state, members, lag, partitions }] of described.entries()) {
+      if (index > 0) context.print('');
+      const count = members.length === 1 ? '1 member' : `${members.length} members`;
+      context.print(heading(context, `${id}: ${state.toLowerCase()}, ${count}, ${lag} records behind`));
+      printTable(
+        context,
+        ['topic', 'partition', 'committed', 'end', 'lag', 'client', 'host'],
+        partitions.map(each => [
+          each.topic,
+          each.partition,
+          String(each.offset ?? '-'),
+          String(each.end ?? '-'),
+          String(each.lag ?? '-'),
+          each.member?.clientId ?? '-',
+          each.member?.host ?? '-',
+        ]),
+      );
+    }
+    return 0;
+  },
+});
+
+/** A group of any type. Rejects with GROUP_ID_NOT_FOUND if it does not exist. */
+async function groupAndPositions(client: ClusterClient, id: string) {
+  const shareGroup = await findShareGroup(client, id);
+  if (shareGroup !== undefined)
+    return { group: shareGroup, partitions: await sharePositions(client, shareGroup) };
+  const group = await describeGroup(client, id);
+  return { group, partitions: await groupPositions(client, group) };
+}
+
+function totalLag(lags: readonly (Int64 | undefined)[]): number {
+  return lags.reduce<number>((sum, lag) => sum + Number(lag ?? 0), 0);
+}
+
+const reset = command({
+  usage: 'reset <group>',
+  summary: 'change where a group without members goes on; shows the plan unless --execute is given',
+  positionals: { group: { type: 'string', demandOption: true, describe: 'The id' } },
+  options: {
+    ...READ_OPTIONS,
+    to: {
+      type: 'string',
+      demandOption: true,
+      describe:
+        'beginning (earliest), end (latest), an offset, a time as 2026-01-31T08:00Z, or +N or -N records from where it is (--to=-N)',
+    },
+    topic: {
+      alias: 't',
+      type: 'string',
+      array: true,
+      nargs: 1,
+      default: [] as string[],
+      describe: 'topic, topic-0 or topic:0,1; any number of times. Default: all that the group has read',
+    },
+    execute: { type: 'boolean', default: false, describe: 'Do it' },
+  },
+  async run(context, args) {
+    const { group } = args;
+    const target = parseResetTarget(args.to);
+    if (target === undefined) throw new ToolError(`--to ${args.to}: it must be ${RESET_TARGETS}`);
+    const plan = await withCluster(context, args, async client => {
+      const { present, set } = await resettableOffsets(client, group);
+      const partitions =
+        args.topic.length === 0
+          ? [...present.values()]
+          : await partitionsNamed(client, await withColons(client, args.topic));
+      if (partitions.length === 0) {
+        throw new ToolError(`group ${group} has read nothing: name topics with --topic`);
+      }
+      const positions = await planReset(client, async () => present, partitions, target);
+      if (args.execute) await set(client, group, positions);
+      return positions.map(each => ({
+        ...each,
+        from: present.get(partitionKey(each.topic, each.partition))?.offset,
+      }));
+    });
+    if (args.json) {
+      printJson(context, plan);
+      return 0;
+    }
+    printTable(
+      context,
+      ['topic', 'partition', 'from', 'to'],
+      plan.map(each => [each.topic, each.partition, String(each.from ?? '-'), String(each.offset)]),
+    );
+    context.print(args.execute ? `Reset ${group}` : 'Nothing has been changed: --execute does it.');
+    return 0;
+  },
+});
+
+/** Rewrites `topic-0` and `topic/0` as `topic:0`. */
+function withColons(client: ClusterClient, words: readonly string[]): Promise<string[]> {
+  return Promise.all(
+    words.map(async word => {
+      if (word.includes(':')) return word;
+      const { topic, partition } = await partitionNamed(client, word);
+      return partition === undefined ? topic : `${topic}:${partition}`;
+    }),
+  );
+}
+
+const remove = command({
+  usage: 'delete <groups..>',
+  summary: 'delete groups without members, and what they have committed',
+  positionals: GROUPS,
+  options: ADMIN_OPTIONS,
+  async run(context, args) {
+    await withCluster(context, args, async client => {
+      for (const id of args.groups) {
+        await deleteGroup(client, id);
+        context.print(`Deleted ${id}`);
+      }
+    });
+    return 0;
+  },
+});
+
+export const GROUP_COMMANDS: readonly Command[] = [list, describe, reset, remove];

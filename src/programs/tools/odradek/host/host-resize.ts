@@ -1,0 +1,82 @@
+import { GROWTH_DELAY_MS } from '../../../../broker/controller/topics/internal-topics.ts';
+import { sleep } from '../../../../common/runtime/waits.ts';
+import { decommission } from '../cluster/decommission.ts';
+import { progressPrinter } from '../cluster/progress-line.ts';
+import type { MoveLimits } from '../../../../common/client/reassignment/reassignment-executor.ts';
+import { lowerReplicationFactors } from '../../../../common/client/reassignment/decommission.ts';
+import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
+import { describeCluster } from '../../../../common/client/cluster/cluster-nodes.ts';
+import { rebalance } from '../cluster/rebalance.ts';
+import { withPlanAdvice } from '../cluster/plan-advice.ts';
+import type { NodeSupervisor } from '../../../nodes/node-supervisor.ts';
+import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
+import type { ToolContext } from '../../frame/tool-context.ts';
+import { withCluster } from '../../frame/with-cluster.ts';
+import { addressesOf } from '../../../nodes/host/host-nodes.ts';
+import { type HostAccess, isInSync, waitFor } from './broker-waits.ts';
+
+export interface HostSize {
+  /** The brokers that the host is to have; they have been started. */
+  readonly nodes: readonly SupervisedNode[];
+  /** Further brokers that have run on it before. */
+  readonly surplus: readonly SupervisedNode[];
+}
+
+/**
+ * Makes the cluster fit the number of brokers of a host, while clients are served. Surplus brokers that are still
+ * registered are started, emptied, unregistered and stopped; if there are none, partitions are spread over all brokers.
+ * The cluster itself holds all progress, so that a second run goes on after an interruption.
+ */
+export function resizeHost(
+  context: ToolContext,
+  supervisor: NodeSupervisor,
+  { nodes, surplus }: HostSize,
+  { commandConfig, timeout, throttle, concurrency }: HostAccess & MoveLimits,
+): Promise<void> {
+  const limits = { throttle, concurrency };
+  return withCluster(context, { bootstrapServer: addressesOf(nodes), commandConfig }, async client => {
+    let leaving = surplus;
+    await waitFor(context, timeout, 'no broker answers', async () => {
+      const { brokers } = await describeCluster(client);
+      leaving = surplus.filter(({ config }) => brokers.some(({ id }) => id === config.nodeId));
+      return true;
+    });
+    for (const node of leaving) supervisor.start(node);
+    for (const node of [...nodes, ...leaving]) {
+      await waitFor(context, timeout, `broker ${node.config.nodeId} is not in sync`, () =>
+        isInSync(client, node),
+      );
+    }
+    // Internal topics gain replicas on brokers that have just joined. Wait for that, so that it does not disturb the
+    // plan.
+    await sleep(context.runtime.timers, GROWTH_DELAY_MS + 1_000);
+    if (leaving.length === 0) return rebalance(context, client, { execute: true, json: false, ...limits });
+    const ids = leaving.map(({ config }) => config.nodeId);
+    await dropReplicas(context, client, ids, limits);
+    for (const id of ids.toReversed()) {
+      const stop = () => supervisor.retire(id);
+      await decommission(context, client, id, { removeVoter: false, avoided: ids, stop, ...limits });
+    }
+  });
+}
+
+/** A partition cannot have more replicas than there will be brokers. */
+async function dropReplicas(
+  context: ToolContext,
+  client: ClusterClient,
+  leaving: readonly number[],
+  limits: MoveLimits,
+): Promise<void> {
+  await withPlanAdvice(
+    lowerReplicationFactors(client, leaving, {
+      ...limits,
+      onPlanned(plan, factorMax) {
+        const topics = [...new Set(plan.map(({ topic }) => topic))].join(', ');
+        context.print(
+          `Lowering the replication factor to ${factorMax}, the number of brokers that stay: ${topics}`,
+        );
+      },
+      onProgress: progressPrinter(context),
+    }),
+  );
+}

@@ -1,0 +1,92 @@
+import { sub64 } from '../../../../common/base/int64.ts';
+import {
+  addVoter,
+  describeQuorum,
+  type QuorumReplica,
+  removeVoter,
+} from '../../../../common/client/admin/quorum.ts';
+import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
+import { type Command, command } from '../../frame/command.ts';
+import { heading, printJson, printTable } from '../../frame/output.ts';
+import { ToolError } from '../../frame/tool-context.ts';
+import { NODE_OPTIONS, recover, save } from './recovery-commands.ts';
+
+const describe = command({
+  usage: 'describe',
+  summary: 'show who leads the metadata quorum, and how far each node is',
+  options: READ_OPTIONS,
+  async run(context, args) {
+    const quorum = await withCluster(context, args, describeQuorum);
+    const { leaderId, leaderEpoch, highWatermark, voters, observers, listeners } = quorum;
+    const leader = voters.find(({ replicaId }) => replicaId === leaderId);
+    const lineOf = (role: string, replica: QuorumReplica) => {
+      const { replicaId, replicaDirectoryId, logEndOffset, lastFetchTimestamp } = replica;
+      const isKnown = leader !== undefined && lastFetchTimestamp >= 0 && leader.lastFetchTimestamp >= 0;
+      return {
+        id: replicaId,
+        directoryId: replicaDirectoryId,
+        role,
+        endOffset: logEndOffset,
+        lag: leader === undefined ? null : sub64(leader.logEndOffset, logEndOffset),
+        // Measured by the leader's clock. The leader's own last fetch time is always the present.
+        silentMs: isKnown ? Math.max(0, Number(sub64(leader.lastFetchTimestamp, lastFetchTimestamp))) : null,
+        addresses: (listeners.get(replicaId) ?? []).map(({ host, port }) => `${host}:${port}`),
+      };
+    };
+    const nodes = [
+      ...voters.map(voter => lineOf(voter === leader ? 'leader' : 'voter', voter)),
+      ...observers.map(observer => lineOf('observer', observer)),
+    ];
+    if (args.json) {
+      printJson(context, { leaderId, leaderEpoch, highWatermark, nodes });
+      return 0;
+    }
+    context.print(heading(context, `Epoch ${leaderEpoch}, ${highWatermark} records are committed`));
+    printTable(
+      context,
+      ['node', 'role', 'behind', 'silent', 'address'],
+      nodes.map(({ id, role, lag, silentMs, addresses }) => [
+        ...[id, role, lag === null ? '-' : Number(lag), silentMs === null ? '-' : `${silentMs} ms`],
+        addresses.join(', '),
+      ]),
+    );
+    return 0;
+  },
+});
+
+const add = command({
+  usage: 'add',
+  summary: 'make the running controller of this machine a voter',
+  options: { ...ADMIN_OPTIONS, ...NODE_OPTIONS },
+  async run(context, args) {
+    const { loadConfig } = await import('../../../nodes/configuration-files.ts');
+    const { readIdentity } = await import('../../../nodes/recovery/saved-node.ts');
+    const { config } = loadConfig(context, args.config, args.override);
+    const { nodeId, directoryId, endpoints } = readIdentity(context.runtime.disk, config);
+    if (endpoints.length === 0)
+      throw new ToolError(`node ${nodeId} is no controller: see process.roles in ${args.config}`);
+    const voter = { voterId: nodeId, voterDirectoryId: directoryId, listeners: [...endpoints] };
+    await withCluster(context, args, client => addVoter(client, voter));
+    context.print(`Added ${nodeId} to the voters`);
+    return 0;
+  },
+});
+
+const remove = command({
+  usage: 'remove <id>',
+  summary: 'take a controller out of the voters',
+  positionals: { id: { type: 'number', demandOption: true, describe: 'Its node id' } },
+  options: ADMIN_OPTIONS,
+  async run(context, args) {
+    await withCluster(context, args, async client => {
+      const { voters } = await describeQuorum(client);
+      const voter = voters.find(({ replicaId }) => replicaId === args.id);
+      if (voter === undefined) throw new ToolError(`node ${args.id} is no voter`);
+      await removeVoter(client, args.id, voter.replicaDirectoryId);
+    });
+    context.print(`Removed ${args.id} from the voters`);
+    return 0;
+  },
+});
+
+export const QUORUM_COMMANDS: readonly Command[] = [describe, add, remove, save, recover];

@@ -1,0 +1,124 @@
+import { prepareCodecs } from '../../../../common/compression/codecs.ts';
+import { compressionTypeOf } from '../../../../common/compression/compression-type.ts';
+import { utf16MarkOf } from '../../../../common/config/properties/text-encoding.ts';
+import { ADMIN_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
+import { command } from '../../frame/command.ts';
+import { keyValues } from '../../frame/key-values.ts';
+import type { ToolContext } from '../../frame/tool-context.ts';
+import { asUtf8, linesOf } from '../../frame/input-lines.ts';
+import { streamsOf } from '../../frame/process-streams.ts';
+import { recordOfJson, recordOfLine } from './record-lines.ts';
+import { RecordProducer, type RoutedRecord } from '../../../../common/client/producer/record-producer.ts';
+
+const UTF16_WARNING =
+  'Warning: the input looks like UTF-16, and its bytes are written as they are. To write text, convert it with: iconv -f UTF-16 -t UTF-8';
+
+export const produceCommand = command({
+  usage: 'produce <topic> [values..]',
+  summary: 'write records to a topic: the values, or the lines of the standard input',
+  positionals: {
+    topic: { type: 'string', demandOption: true, describe: 'The topic' },
+    values: {
+      type: 'string',
+      array: true,
+      describe: 'One record each; without them, one for each line of the input',
+    },
+  },
+  options: {
+    ...ADMIN_OPTIONS,
+    key: { alias: 'k', type: 'string', describe: 'The key of all records' },
+    'key-separator': { alias: 'K', type: 'string', describe: 'Ends the key at the beginning of each line' },
+    header: {
+      alias: 'H',
+      type: 'string',
+      array: true,
+      nargs: 1,
+      default: [] as string[],
+      describe: 'key=value for all records; any number of times',
+    },
+    partition: { alias: 'p', type: 'number', describe: 'Default: that of the key, or one after the other' },
+    compression: {
+      alias: 'z',
+      type: 'string',
+      default: 'none',
+      choices: ['none', 'gzip', 'snappy', 'lz4', 'zstd'],
+      describe: 'How batches are compressed',
+    },
+    json: { type: 'boolean', default: false, describe: "Lines are JSON, as those of 'consume --json'" },
+  },
+  async run(context, args) {
+    const { clock } = context.runtime;
+    const headers = Array.from(keyValues('--header', args.header), ([key, value]) => ({
+      key,
+      value: Buffer.from(value),
+    }));
+    let lineNumber = 0;
+    const recordsOf = (line: Buffer): RoutedRecord[] => {
+      if (++lineNumber === 1 && utf16MarkOf(line) !== undefined) context.complain(UTF16_WARNING);
+      if (args.json && line.length === 0) return [];
+      const record: RoutedRecord = args.json
+        ? recordOfJson(line, lineNumber, clock.wallMs())
+        : recordOfLine(line, args.keySeparator, clock.wallMs());
+      return [
+        {
+          ...record,
+          key: record.key ?? (args.key === undefined ? null : Buffer.from(args.key)),
+          headers: [...(record.headers ?? []), ...headers],
+        },
+      ];
+    };
+    await prepareCodecs();
+    await withCluster(context, args, async client => {
+      const compression = compressionTypeOf(args.compression)!;
+      const producer = new RecordProducer(client, args.topic, { compression });
+      const route = router(context, args.topic, args.partition);
+      for await (const lines of inputOf(context, args.values ?? [], args.json)) {
+        const records: RoutedRecord[] = [];
+        try {
+          for (const line of lines) records.push(...recordsOf(line));
+        } finally {
+          // Send the lines that precede the wrong one.
+          if (records.length > 0) {
+            const count = await producer.partitionCount();
+            await producer.send(records.map(record => ({ ...record, partition: route(record, count) })));
+          }
+        }
+      }
+    });
+    return 0;
+  },
+});
+
+function inputOf(
+  context: ToolContext,
+  values: readonly string[],
+  isJson: boolean,
+): Iterable<Buffer[]> | AsyncIterable<Buffer[]> {
+  if (values.length > 0) return [values.map(value => Buffer.from(value))];
+  const { input, isTyped } = streamsOf(context);
+  if (isTyped) context.complain('Each line is a record; Ctrl-D ends.');
+  return linesOf(isJson ? asUtf8(input) : input);
+}
+
+/**
+ * Chooses the partition of a record in a topic with `count` partitions; `undefined` leaves the choice to the producer.
+ * Records from a partition that the topic lacks keep their order: by their key, or without a key in one partition.
+ */
+function router(
+  context: ToolContext,
+  topic: string,
+  chosen: number | undefined,
+): (record: RoutedRecord, count: number) => number | undefined {
+  let hasWarned = false;
+  return ({ key, partition }, count) => {
+    if (chosen !== undefined || partition === undefined || partition < count) return chosen ?? partition;
+    if (!hasWarned) {
+      context.complain(
+        `Warning: ${topic} has ${count} partition${count === 1 ? '' : 's'}, and the input names partition ${partition}. ` +
+          'Such records go to the partitions that exist. To keep the numbers, create the topic with enough partitions first.',
+      );
+    }
+    hasWarned = true;
+    return key === null ? partition % count : undefined;
+  };
+}

@@ -1,0 +1,25 @@
+import type { LoggerLevel } from '../../../../common/base/logging-controller.ts';
+
+/* The log options of the commands that start nodes. */
+
+/** The values of `--log-level`, each with the level that the root logger begins with. */
+export const LOG_LEVELS: ReadonlyMap<string, LoggerLevel> = new Map([
+  ['debug', 'DEBUG'],
+  ['info', 'INFO'],
+  ['warn', 'WARN'],
+  ['error', 'ERROR'],
+  ['silent', 'OFF'],
+]);
+
+export const LOG_LEVEL_OPTION = {
+  type: 'string',
+  choices: [...LOG_LEVELS.keys()],
+  default: 'info',
+  describe: 'The least that is logged, until it is changed in the running node',
+} as const;
+
+export const LOG_FORMAT_OPTION = {
+  type: 'string',
+  choices: ['text', 'json'],
+  describe: 'Lines for people, or one JSON object a line',
+} as const;

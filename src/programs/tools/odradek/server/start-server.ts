@@ -1,0 +1,192 @@
+import { memoryPool } from '../../../../common/base/bytes/counted-memory.ts';
+import { LimitedLogger, type LogFields, type Logger } from '../../../../common/base/logger.ts';
+import { LoggingController } from '../../../../common/base/logging-controller.ts';
+import { randomUuid } from '../../../../common/base/uuid.ts';
+import { formatConfigMessage } from '../../../../common/config/config-message.ts';
+import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
+import {
+  MetaPropertiesError,
+  readMetaProperties,
+} from '../../../../broker/log/directories/meta-properties.ts';
+import { KafkaError } from '../../../../common/protocol/errors.ts';
+import { NodeRuntime, type NodeRuntimeOptions } from '../../../../common/runtime/node/node-runtime.ts';
+import { createPinoLogger } from '../../../../common/runtime/node/pino-logger.ts';
+import { spareDescriptors } from '../../../../common/runtime/node/disk/spare-descriptors.ts';
+import { LockedError } from '../../../../common/runtime/runtime.ts';
+import type { KafkaRaftServer } from '../../../../broker/server/kafka-raft-server.ts';
+import { SPARE_DESCRIPTORS } from '../../../../broker/server/network/descriptor-limit.ts';
+import type { Exit } from '../../frame/command.ts';
+import { LOG_LEVELS } from './log-options.ts';
+import { type LogFormat, SUPERVISED_VARIABLE, type SupervisedNode } from '../../../nodes/supervised-node.ts';
+import { loadPolicies } from '../../../nodes/policy-loader.ts';
+import { inUseError, notFormattedError } from '../../../nodes/format/storage-errors.ts';
+import { directoriesOf, formatStorage, refuseUnownedData } from '../../../nodes/format/storage-formatter.ts';
+import { metadataDirectoryOf } from '../../../nodes/host/host-plan.ts';
+import type { loadConfig } from '../../../nodes/configuration-files.ts';
+import { hasColors, type ToolContext, ToolError } from '../../frame/tool-context.ts';
+
+export interface StartOptions {
+  readonly formatIfNew: boolean;
+  /** A key of {@link LOG_LEVELS}. */
+  readonly logLevel: string;
+  readonly logFormat: LogFormat;
+  /** Where the configuration comes from, if it is a file. */
+  readonly file?: Omit<SupervisedNode, 'config'>;
+}
+
+/** Starts a node, which then ends the process by itself. Resolves to whether it runs. */
+export async function startServer(
+  context: ToolContext,
+  { config, warnings }: ReturnType<typeof loadConfig>,
+  options: StartOptions,
+  done: Exit,
+): Promise<boolean> {
+  // Set by tests of this project.
+  if (context.environment['ODRADEK_OVERWRITE_FREED_MEMORY'] === '1') memoryPool.overwritesFreed = true;
+  const logging = new LoggingController(
+    createPinoLogger({ terminal: options.logFormat === 'text', colors: hasColors(context) }),
+    LOG_LEVELS.get(options.logLevel)!,
+  );
+  const logger = logging.root;
+  for (const warning of warnings) logger.warn(formatConfigMessage(warning));
+  let isStopping = (): boolean => false;
+  try {
+    const policies = await loadPolicies(context.runtime, logger, config, context.workingDirectory);
+    await prepareStorage(context, config, logger, options);
+    const isSupervised = context.environment[SUPERVISED_VARIABLE] === '1';
+    if (!isSupervised && options.file !== undefined)
+      await warnOfHost(context, logger, { ...options.file, config });
+    // Other commands need not load the server.
+    const { KafkaRaftServer } = await import('../../../../broker/server/kafka-raft-server.ts');
+    const { WORKER_TASKS } = await import('../../../../broker/server/worker-tasks.ts');
+    const { requestSpans } = await import('../../../../broker/server/metrics/request-spans.ts');
+    const server = new KafkaRaftServer(serverRuntime(logger, WORKER_TASKS), config, logger, {
+      logging,
+      policies,
+      spans: await requestSpans(context.runtime.clock, logger, config.nodeId),
+    });
+    isStopping = stopOnSignals(server, logger, isSupervised, done);
+    process.on('uncaughtException', error => {
+      logger.error('an unexpected error', { error });
+      done(1);
+    });
+    await server.start();
+    server.failed.then(() => server.stop()).then(() => done(1));
+    return true;
+  } catch (error) {
+    // A stop aborts a start in progress, and reports its own result.
+    if (!isStopping()) throw startFailure(error);
+    return false;
+  }
+}
+
+const ACCEPT_LOG_PERIOD_MS = 10_000;
+
+/** The server's runtime. It logs connections that cannot be accepted, as when no descriptors are left. */
+function serverRuntime(logger: Logger, tasks: NonNullable<NodeRuntimeOptions['tasks']>): NodeRuntime {
+  spareDescriptors.keep(SPARE_DESCRIPTORS);
+  const runtime: NodeRuntime = new NodeRuntime({
+    tasks,
+    onAcceptError: error =>
+      limited.warn('accept', 'a connection could not be taken', { error: error.message }),
+  });
+  const limited = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), ACCEPT_LOG_PERIOD_MS);
+  return runtime;
+}
+
+/** Formats new storage if `formatIfNew` is set. Otherwise it throws an error that explains how to format. */
+async function prepareStorage(
+  context: ToolContext,
+  config: KafkaConfig,
+  logger: Logger,
+  { formatIfNew, file }: StartOptions,
+): Promise<void> {
+  const directories = directoriesOf(config);
+  if (directories.some(directory => readMetaProperties(context.runtime.disk, directory) !== undefined))
+    return;
+  refuseUnownedData(context.runtime, config, directories, false);
+  if (file !== undefined) {
+    const { refuseLostDirectories, refuseSecondCluster } = await import(
+      '../../../nodes/format/format-guard.ts'
+    );
+    refuseLostDirectories(context, [{ ...file, config }]);
+    refuseSecondCluster(context, [{ ...file, config }]);
+  }
+  if (!formatIfNew) throw notFormattedError(config);
+  const clusterId = randomUuid(size => context.runtime.random.bytes(size));
+  formatStorage(context.runtime, config, {
+    clusterId,
+    initialVoters: { kind: config.quorumVoters.length > 0 ? 'fixed' : 'standalone' },
+    ignoreFormatted: true,
+  });
+  logger.info('formatted new storage', { directories, clusterId });
+}
+
+/** Warns if this is the first broker of a host, and replicas of the others stay offline. */
+async function warnOfHost(context: ToolContext, logger: Logger, first: SupervisedNode): Promise<void> {
+  if (!first.config.processRoles.has('broker')) return;
+  if (context.runtime.disk.statSync(metadataDirectoryOf(first.config, 1)) === undefined) return;
+  const { formattedNodes, hasReplicas } = await import('../../../nodes/host/host-nodes.ts');
+  const { isInUse } = await import('../../../nodes/lock-holders.ts');
+  const brokers = formattedNodes(context, { config: first.path, override: first.overrides })
+    .filter(node => node.config.nodeId !== first.config.nodeId)
+    .filter(node => hasReplicas(context, node) && !isInUse(context, node.config.metadataLogDir))
+    .map(({ config }) => config.nodeId);
+  if (brokers.length === 0) return;
+  logger.warn('other brokers of this host are not started, and their replicas are offline', {
+    brokers,
+    advice: `to move the replicas here, run once: odradek host start -c ${first.path} --brokers 1 --resize`,
+  });
+}
+
+/** Failures with a cause outside the program get a message without a stack. */
+function startFailure(error: unknown): unknown {
+  if (error instanceof LockedError) return inUseError(error);
+  if (error instanceof MetaPropertiesError || error instanceof KafkaError)
+    return new ToolError(error.message);
+  const { code, message } = error as { code?: unknown; message: string };
+  // The message of a system error already names the operation and the path or address.
+  if (typeof code === 'string' && /^E[A-Z0-9]+$/.test(code)) return new ToolError(message);
+  return error;
+}
+
+/**
+ * The first signal stops cleanly; a second one ends the process at once. The end of the supervisor stops cleanly too.
+ * Returns a function that tells whether the server is stopping.
+ */
+function stopOnSignals(
+  server: KafkaRaftServer,
+  logger: Logger,
+  isSupervised: boolean,
+  done: Exit,
+): () => boolean {
+  let stopping = false;
+  let isSignalled = false;
+  const stop = (cause: LogFields): void => {
+    if (stopping) return;
+    stopping = true;
+    logger.info('stopping', cause);
+    server.stop().then(
+      () => done(0),
+      (error: unknown) => {
+        logger.error('the stop failed', { error });
+        done(1);
+      },
+    );
+  };
+  const onSignal = (signal: NodeJS.Signals): void => {
+    if (isSignalled) {
+      logger.warn('ended in the middle of the stop', { signal });
+      done(1);
+    }
+    isSignalled = true;
+    stop({ signal });
+  };
+  process.on('SIGTERM', onSignal);
+  process.on('SIGINT', onSignal);
+  if (isSupervised) {
+    const onEnd = (): void => stop({ reason: 'the supervisor has ended' });
+    process.stdin.on('end', onEnd).on('error', onEnd).resume();
+  }
+  return () => stopping;
+}

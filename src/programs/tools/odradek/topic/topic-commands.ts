@@ -1,0 +1,268 @@
+import { InternalTopic } from '../../../../broker/metadata/topic-name.ts';
+import { Errors, KafkaError } from '../../../../common/protocol/errors.ts';
+import { alterConfigs, ConfigType, describeConfigs, isSet } from '../../../../common/client/admin/configs.ts';
+import {
+  createPartitions,
+  createTopics,
+  deleteTopics,
+  describeTopics,
+  listTopics,
+  type TopicPartitionState,
+  type TopicState,
+} from '../../../../common/client/admin/topics.ts';
+import { describeTopicTier } from '../../../../common/client/admin/tier.ts';
+import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
+import { type Command, command } from '../../frame/command.ts';
+import { heading, printJson, printTable } from '../../frame/output.ts';
+import { ToolError } from '../../frame/tool-context.ts';
+import { keyValues, OVERRIDE_OPTION } from '../../frame/key-values.ts';
+import { checkLimits, MOVE_OPTIONS } from '../cluster/move-limits.ts';
+import { printTier } from './print-tier.ts';
+
+const TOPICS = { topics: { type: 'string', array: true, demandOption: true, describe: 'Names' } } as const;
+
+const CONFIG_OPTION = {
+  type: 'string',
+  array: true,
+  nargs: 1,
+  default: [] as string[],
+  describe: 'key=value of its configuration; any number of times',
+} as const;
+
+const list = command({
+  usage: 'list',
+  summary: 'show the topics, their partitions and replicas, and what is wrong with them',
+  options: {
+    ...READ_OPTIONS,
+    internal: { type: 'boolean', default: false, describe: "Show the cluster's own topics too" },
+  },
+  async run(context, args) {
+    const all = await withCluster(context, args, listTopics);
+    // Brokers do not flag the catalog of the tier as internal.
+    const isOwn = ({ name, isInternal }: TopicState) =>
+      isInternal || name === InternalTopic.REMOTE_LOG_METADATA;
+    const topics = all.filter(topic => args.internal || !isOwn(topic));
+    const lines = topics.map(({ name, id, isInternal, partitions }) => ({
+      name,
+      id,
+      isInternal,
+      partitions: partitions.length,
+      replicationFactor: partitions[0]?.replicas.length ?? 0,
+      withoutLeader: partitions.filter(({ leader }) => leader < 0).length,
+      underReplicated: partitions.filter(({ isr, replicas }) => isr.length < replicas.length).length,
+    }));
+    if (args.json) {
+      printJson(context, lines);
+    } else if (lines.length === 0) {
+      context.print("There are no topics. 'odradek topic create NAME' makes one.");
+    } else {
+      printTable(
+        context,
+        ['topic', 'partitions', 'replicas', 'state'],
+        lines.map(each => [each.name, each.partitions, each.replicationFactor, stateOf(each)]),
+      );
+    }
+    return 0;
+  },
+});
+
+function stateOf(topic: { readonly withoutLeader: number; readonly underReplicated: number }): string {
+  if (topic.withoutLeader > 0) return `${topic.withoutLeader} without a leader`;
+  return topic.underReplicated > 0 ? `${topic.underReplicated} not in sync` : 'ok';
+}
+
+const describe = command({
+  usage: 'describe <topics..>',
+  summary:
+    'show the partitions of topics, their part in tiered storage, and what is set in their configurations',
+  positionals: TOPICS,
+  options: READ_OPTIONS,
+  async run(context, args) {
+    const described = await withCluster(context, args, async client => {
+      const topics = await describeTopics(client, args.topics);
+      const entries = await describeConfigs(client, ConfigType.topic, args.topics);
+      return Promise.all(
+        topics.map(async topic => {
+          const own = (entries.get(topic.name) ?? []).filter(isSet);
+          const configs = Object.fromEntries(own.map(({ name, value }) => [name, value]));
+          const isTiered = configs['remote.storage.enable']?.trim().toLowerCase() === 'true';
+          return { ...topic, configs, tier: isTiered ? await describeTopicTier(client, topic) : undefined };
+        }),
+      );
+    });
+    if (args.json) {
+      printJson(context, described);
+      return 0;
+    }
+    for (const [index, topic] of described.entries()) {
+      if (index > 0) context.print('');
+      context.print(heading(context, `${topic.name} (id ${topic.id})`));
+      for (const [name, value] of Object.entries(topic.configs)) context.print(`${name}=${value}`);
+      printTable(
+        context,
+        ['partition', 'leader', 'replicas', 'in sync', 'state'],
+        topic.partitions.map(each => [
+          each.partition,
+          each.leader < 0 ? 'none' : each.leader,
+          each.replicas.join(','),
+          each.isr.join(','),
+          partitionState(each),
+        ]),
+      );
+      if (topic.tier !== undefined) printTier(context, topic.name, topic.tier);
+    }
+    return 0;
+  },
+});
+
+function partitionState({ leader, replicas, isr, elr }: TopicPartitionState): string {
+  const missing = replicas.filter(id => !isr.includes(id)).join(', ');
+  if (leader < 0) {
+    const complete = (elr ?? []).join(', ');
+    return complete === '' ? 'no leader' : `no leader: start broker ${complete}`;
+  }
+  return missing === '' ? 'ok' : `not in sync: ${missing}`;
+}
+
+const create = command({
+  usage: 'create <topics..>',
+  summary: 'create topics',
+  positionals: TOPICS,
+  options: {
+    ...ADMIN_OPTIONS,
+    partitions: { alias: 'p', type: 'number', describe: "Default: the cluster's num.partitions" },
+    replicas: { alias: 'r', type: 'number', describe: "Default: the cluster's default.replication.factor" },
+    config: { ...CONFIG_OPTION, alias: 'c' },
+    'if-not-exists': { type: 'boolean', default: false, describe: 'Leave topics alone that are there' },
+  },
+  async run(context, args) {
+    const { partitions, replicas: replicationFactor } = args;
+    checkCount('--partitions', partitions);
+    checkCount('--replicas', replicationFactor);
+    const configs = keyValues('--config', args.config);
+    await withCluster(context, args, async client => {
+      for (const name of args.topics) {
+        try {
+          await createTopics(client, [{ name, partitions, replicationFactor, configs }]);
+          context.print(`Created ${name}`);
+        } catch (error) {
+          const isThere = error instanceof KafkaError && error.code === Errors.TOPIC_ALREADY_EXISTS;
+          if (!isThere || !args.ifNotExists) throw error;
+          context.print(`${name} is there already`);
+        }
+      }
+    });
+    return 0;
+  },
+});
+
+function checkCount(option: string, count: number | undefined): void {
+  if (count === undefined || (Number.isInteger(count) && count > 0 && count <= 0x7fff_ffff)) return;
+  throw new ToolError(`${option}: it must be a whole number from 1 on`);
+}
+
+const alter = command({
+  usage: 'alter <topics..>',
+  summary: 'give topics more partitions, another replication factor or another configuration',
+  positionals: TOPICS,
+  options: {
+    ...ADMIN_OPTIONS,
+    partitions: { alias: 'p', type: 'number', describe: 'How many there will be; never fewer than now' },
+    replicas: {
+      alias: 'r',
+      type: 'number',
+      describe: 'The new replication factor; waits until the replicas are copied',
+    },
+    ...MOVE_OPTIONS,
+    config: { ...CONFIG_OPTION, alias: 'c' },
+    'delete-config': {
+      type: 'string',
+      array: true,
+      nargs: 1,
+      default: [] as string[],
+      describe: 'A key that goes back to its default; any number of times',
+    },
+  },
+  async run(context, args) {
+    const { partitions, replicas } = args;
+    checkCount('--partitions', partitions);
+    checkCount('--replicas', replicas);
+    checkLimits(args);
+    const changes = new Map<string, string | null>(keyValues('--config', args.config));
+    for (const key of args.deleteConfig) changes.set(key, null);
+    if (partitions === undefined && replicas === undefined && changes.size === 0) {
+      throw new ToolError('nothing to change: give --partitions, --replicas, --config or --delete-config');
+    }
+    await withCluster(context, args, async client => {
+      for (const name of args.topics) {
+        if (changes.size > 0) await alterConfigs(client, ConfigType.topic, name, changes);
+        if (partitions !== undefined) await createPartitions(client, [{ name, count: partitions }]);
+        if (changes.size > 0 || partitions !== undefined) context.print(`Changed ${name}`);
+      }
+      if (replicas === undefined) return;
+      const { alterReplicas } = await import('./alter-replicas.ts');
+      await alterReplicas(context, client, args.topics, replicas, args);
+    });
+    return 0;
+  },
+});
+
+const remove = command({
+  usage: 'delete <topics..>',
+  summary: 'delete topics and all that is in them',
+  positionals: TOPICS,
+  options: {
+    ...ADMIN_OPTIONS,
+    'if-exists': { type: 'boolean', default: false, describe: 'It is no error if a topic is not there' },
+  },
+  async run(context, args) {
+    await withCluster(context, args, async client => {
+      for (const name of args.topics) {
+        try {
+          await deleteTopics(client, [name]);
+          context.print(`Deleted ${name}`);
+        } catch (error) {
+          const isGone = error instanceof KafkaError && error.code === Errors.UNKNOWN_TOPIC_OR_PARTITION;
+          if (!isGone || !args.ifExists) throw error;
+          context.print(`There is no ${name}`);
+        }
+      }
+    });
+    return 0;
+  },
+});
+
+const restore = command({
+  usage: 'restore <topic> <file>',
+  summary: 'bring a topic back from the backup into the running cluster',
+  positionals: {
+    topic: { type: 'string', demandOption: true, describe: 'Its name in the backup' },
+    file: {
+      type: 'string',
+      demandOption: true,
+      describe: "A broker's configuration, for the store and the key",
+    },
+  },
+  options: {
+    ...READ_OPTIONS,
+    as: { type: 'string', describe: 'The name of the new topic. Default: its own' },
+    until: {
+      type: 'string',
+      describe: 'Its state at this time: 2026-01-31T08:00:30Z. Default: its last state',
+    },
+    from: { type: 'string', describe: "The name of the backup. Default: the cluster's own" },
+    replicas: { alias: 'r', type: 'number', describe: 'Default: as many as it had' },
+    'skip-damaged': {
+      type: 'boolean',
+      default: false,
+      describe: 'Go on without the records that the store lacks',
+    },
+    override: OVERRIDE_OPTION,
+  },
+  async run(context, args) {
+    checkCount('--replicas', args.replicas);
+    return await (await import('./restore-topic.ts')).restoreOneTopic(context, args);
+  },
+});
+
+export const TOPIC_COMMANDS: readonly Command[] = [list, describe, create, alter, remove, restore];

@@ -1,0 +1,121 @@
+import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
+import { READ_OPTIONS, type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
+import { type Command, command } from '../../frame/command.ts';
+import { partitionNamed } from '../../../findings/partition-name.ts';
+import { suggestFor } from '../../../findings/suggest.ts';
+import type { Suggest } from '../../../findings/suggest.ts';
+import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import type { Explanation } from '../../../findings/why/explanation.ts';
+import { printExplanation } from './print-explanation.ts';
+import { whyConfig } from '../../../findings/why/why-config.ts';
+import { whyGroup } from '../../../findings/why/why-group.ts';
+import { whyLag } from '../../../findings/why/why-lag.ts';
+import { whyLso } from '../../../findings/why/why-lso.ts';
+import { whyThrottled } from '../../../findings/why/why-throttled.ts';
+import { whyTier } from '../../../findings/why/why-tier.ts';
+import { whyIsr, whyTopic } from '../../../findings/why/why-topic.ts';
+
+async function explain(
+  context: ToolContext,
+  args: AdminArguments & { readonly json: boolean },
+  find: (client: ClusterClient, suggest: Suggest) => Promise<Explanation>,
+): Promise<number> {
+  printExplanation(
+    context,
+    args.json,
+    await withCluster(context, args, client => find(client, suggestFor(args))),
+  );
+  return 0;
+}
+
+const GROUP = { group: { type: 'string', demandOption: true, describe: 'Id' } } as const;
+
+const group = command({
+  usage: 'group <group>',
+  summary: 'who has joined and left a group, for which reason, and which assignments changed',
+  positionals: GROUP,
+  options: READ_OPTIONS,
+  run: (context, args) => explain(context, args, client => whyGroup(client, args.group)),
+});
+
+const lag = command({
+  usage: 'lag <group>',
+  summary: 'why a group is behind, for each partition',
+  positionals: GROUP,
+  options: {
+    ...READ_OPTIONS,
+    watch: { type: 'number', default: 2, describe: 'Seconds for which the offsets are watched' },
+  },
+  run(context, args) {
+    if (!(args.watch >= 0.1 && args.watch <= 3_600))
+      throw new ToolError('--watch: it must be from 0.1 to 3600 seconds');
+    return explain(context, args, (client, suggest) =>
+      whyLag(client, args.group, args.watch * 1000, suggest),
+    );
+  },
+});
+
+const lso = command({
+  usage: 'lso <partition>',
+  summary: 'which open transaction hides records from consumers of committed ones, and how to end it',
+  positionals: {
+    partition: { type: 'string', demandOption: true, describe: 'TOPIC/PARTITION or TOPIC-PARTITION' },
+  },
+  options: READ_OPTIONS,
+  run: (context, args) =>
+    explain(context, args, async (client, suggest) =>
+      whyLso(client, { partition: 0, ...(await partitionNamed(client, args.partition)) }, suggest),
+    ),
+});
+
+const isr = command({
+  usage: 'isr <partition>',
+  summary: 'which replicas are not in sync, and how late they were',
+  positionals: {
+    partition: { type: 'string', demandOption: true, describe: 'TOPIC, TOPIC/PARTITION or TOPIC-PARTITION' },
+  },
+  options: READ_OPTIONS,
+  run: (context, args) =>
+    explain(context, args, async (client, suggest) =>
+      whyIsr(client, await partitionNamed(client, args.partition), suggest),
+    ),
+});
+
+const throttled = command({
+  usage: 'throttled [client]',
+  summary: 'which clients are held back by a quota',
+  positionals: { client: { type: 'string', describe: 'User or client id; all if left out' } },
+  options: READ_OPTIONS,
+  run: (context, args) =>
+    explain(context, args, (client, suggest) => whyThrottled(client, args.client, suggest)),
+});
+
+const topic = command({
+  usage: 'topic <topic>',
+  summary: 'who has created, changed or deleted a topic, when, and by which request',
+  positionals: { topic: { type: 'string', demandOption: true, describe: 'Name' } },
+  options: READ_OPTIONS,
+  run: (context, args) => explain(context, args, client => whyTopic(client, args.topic)),
+});
+
+const config = command({
+  usage: 'config <key>',
+  summary: 'where the value of a configuration key comes from, and who has changed it',
+  positionals: { key: { type: 'string', demandOption: true, describe: 'Name of the key' } },
+  options: {
+    ...READ_OPTIONS,
+    topic: { type: 'string', alias: 't', describe: 'A topic; left out: the brokers' },
+  },
+  run: (context, args) =>
+    explain(context, args, (client, suggest) => whyConfig(client, args.key, args.topic, suggest)),
+});
+
+const tier = command({
+  usage: 'tier [topic]',
+  summary: 'what keeps tiered storage or the backup from working, and how much is in the store',
+  positionals: { topic: { type: 'string', describe: 'Name; all topics if left out' } },
+  options: READ_OPTIONS,
+  run: (context, args) => explain(context, args, (client, suggest) => whyTier(client, args.topic, suggest)),
+});
+
+export const WHY_COMMANDS: readonly Command[] = [group, lag, lso, isr, throttled, topic, config, tier];

@@ -1,0 +1,59 @@
+import { expect, test } from 'vitest';
+import { LogWriter } from '../../../../../src/broker/log/append/log-writer.ts';
+import type { Timers } from '../../../../../src/common/runtime/runtime.ts';
+
+/** A writer whose turns of the event loop end when the test says so. */
+function manualWriter() {
+  const due: (() => void)[] = [];
+  const writer = new LogWriter({ soon: callback => void due.push(callback) } as Timers);
+  const events: string[] = [];
+  const append = (name: string) => () => writer.schedule({ write: () => void events.push(name) });
+  const endTurn = (): void => {
+    for (const callback of due.splice(0)) callback();
+  };
+  return { writer, events, append, endTurn, due };
+}
+
+test('what is appended before the writes is written in the same turn', () => {
+  const { writer, events, append, endTurn, due } = manualWriter();
+  writer.beforeWrites(append('coordinator'));
+  append('producer')();
+  endTurn();
+  expect(events).toEqual(['producer', 'coordinator']);
+  expect(due).toEqual([]);
+});
+
+test('an append that asks for another one does not hold up the writes', () => {
+  const { writer, events, append, endTurn } = manualWriter();
+  writer.beforeWrites(() => {
+    append('first')();
+    writer.beforeWrites(append('second'));
+  });
+  endTurn();
+  expect(events).toEqual(['first']);
+  endTurn();
+  expect(events).toEqual(['first', 'second']);
+});
+
+test('an append that throws loses no other', () => {
+  const { writer, events, append, endTurn } = manualWriter();
+  writer.beforeWrites(append('before'));
+  writer.beforeWrites(() => {
+    throw new Error('broken');
+  });
+  writer.beforeWrites(append('after'));
+  expect(endTurn).toThrow('broken');
+  endTurn();
+  expect(events).toEqual(['before', 'after']);
+});
+
+test('very many logs are written in several turns, in their order', () => {
+  const { events, append, endTurn } = manualWriter();
+  const names = Array.from({ length: 300 }, (_, index) => `log ${index}`);
+  for (const name of names) append(name)();
+  endTurn();
+  expect(events).toEqual(names.slice(0, 250));
+  append('later')();
+  endTurn();
+  expect(events).toEqual([...names, 'later']);
+});

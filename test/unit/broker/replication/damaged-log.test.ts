@@ -1,0 +1,77 @@
+import { describe, expect, it } from 'vitest';
+import { Errors } from '../../../../src/common/protocol/errors.ts';
+import { batchesOf } from '../../../../src/common/record/record-batch.ts';
+import { batch, TestCluster, TOPIC_ID } from './replication-fixture.ts';
+
+const FIRST_SEGMENT = '/data/t-0/00000000000000000000.log';
+
+/**
+ * Two partitions of nine records, three in a segment, led by broker 1 and followed by broker 2. Broker 1 has started
+ * anew with `change` made to the first segment of partition 0; broker 2 has nothing and cannot reach it.
+ */
+async function damagedCluster(change: (content: Buffer, batchBytes: number) => Buffer): Promise<TestCluster> {
+  const batchBytes = batch().length;
+  const cluster = new TestCluster([1, 2], { logConfig: { segmentBytes: 3 * batchBytes } });
+  cluster.isLinked = () => false;
+  await cluster.start({ replicas: [1, 2], isr: [1] }, { replicas: [1, 2], isr: [1] });
+  for (let i = 0; i < 9; i++) {
+    for (const partition of [0, 1]) cluster.broker(1).append(batch(), -1, partition);
+    await cluster.clock.settle();
+  }
+  const { disk } = cluster.broker(1);
+  await cluster.broker(1).logManager.shutdown(1);
+  await cluster.broker(1).crash();
+  disk.setContent(FIRST_SEGMENT, change(Buffer.from(disk.contentOf(FIRST_SEGMENT)), batchBytes));
+  await cluster.broker(1).start();
+  await cluster.publish();
+  return cluster;
+}
+
+/** The offsets that a consumer without a session gets of both partitions by one fetch, or the error code. */
+async function fetched(cluster: TestCluster, from: readonly number[]): Promise<(number[] | number)[]> {
+  const partitions = from.map((fetchOffset, partition) => ({
+    partition,
+    fetchOffset,
+    partitionMaxBytes: 100_000,
+  }));
+  const answer = await cluster.broker(1).fetch({
+    maxWaitMs: 0,
+    minBytes: 1,
+    maxBytes: 1_000_000,
+    sessionEpoch: -1,
+    topics: [{ topicId: TOPIC_ID, partitions }],
+  });
+  return answer!.responses[0]!.partitions.map(({ errorCode, records }) =>
+    errorCode === Errors.NONE ? Array.from(batchesOf(records!), each => Number(each.baseOffset)) : errorCode,
+  );
+}
+
+describe('a damaged log on a leader', () => {
+  it('holds up neither consumers nor followers, of other partitions nor of its own, by a stray byte', async () => {
+    const cluster = await damagedCluster(content => Buffer.concat([content, Buffer.alloc(1)]));
+    expect(await fetched(cluster, [3, 0])).toEqual([
+      [3, 4, 5],
+      [0, 1, 2],
+    ]);
+    cluster.isLinked = () => true;
+    await cluster.run(2000);
+    expect([0, 1].map(index => cluster.broker(2).partition(index).log!.logEndOffset)).toEqual([9, 9]);
+    expect(cluster.partitions.map(({ isr }) => isr)).toEqual([
+      [1, 2],
+      [1, 2],
+    ]);
+  });
+
+  it('gives consumers and followers what stands before the damage, and all of other partitions', async () => {
+    const cluster = await damagedCluster((content, batchBytes) => content.fill(0, 2 * batchBytes));
+    expect(await fetched(cluster, [0, 0])).toEqual([
+      [0, 1],
+      [0, 1, 2],
+    ]);
+    expect(await fetched(cluster, [2, 3])).toEqual([Errors.CORRUPT_MESSAGE, [3, 4, 5]]);
+    cluster.isLinked = () => true;
+    await cluster.run(2000);
+    expect([0, 1].map(index => cluster.broker(2).partition(index).log!.logEndOffset)).toEqual([2, 9]);
+    expect(cluster.partitions.map(({ isr }) => isr)).toEqual([[1], [1, 2]]);
+  });
+});

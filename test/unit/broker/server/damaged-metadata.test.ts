@@ -1,0 +1,124 @@
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, describe, expect, test } from 'vitest';
+import {
+  BOOTSTRAP_CHECKPOINT,
+  defaultBootstrapRecords,
+} from '../../../../src/broker/metadata/records/bootstrap-metadata.ts';
+import { encodeMetadataRecord } from '../../../../src/broker/metadata/records/metadata-record-serde.ts';
+import {
+  bufferSnapshot,
+  encodeSnapshot,
+  readSnapshotHeader,
+} from '../../../../src/broker/raft/storage/snapshot-file.ts';
+import type { Disk, Runtime } from '../../../../src/common/runtime/runtime.ts';
+import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
+import { TestBroker } from '../../../support/test-broker.ts';
+import { TestCluster } from '../../../support/test-cluster.ts';
+
+const FIRST_SNAPSHOT = '__cluster_metadata-0/00000000000000000000-0000000000.checkpoint';
+
+const open: (() => Promise<unknown>)[] = [];
+
+afterEach(async () => {
+  for (const close of open.splice(0).reverse()) await close();
+});
+
+function damage(path: string): void {
+  const bytes = readFileSync(path);
+  bytes.fill(0xff, bytes.length >> 1);
+  writeFileSync(path, bytes);
+}
+
+describe('a controller with damaged files', () => {
+  test('names a damaged first snapshot that it needs, and the remedy', async () => {
+    const cluster = await TestCluster.create({ roles: ['broker,controller'] });
+    open.push(() => cluster.close());
+    const path = join(cluster.node(1).directory, FIRST_SNAPSHOT);
+    damage(path);
+    const started = cluster.node(1).server.start();
+    await expect(started).rejects.toThrow(`${path} is damaged`);
+    await expect(started).rejects.toThrow('format it as before');
+  });
+
+  test('starts without a damaged snapshot whose records are in its log', { timeout: 60_000 }, async () => {
+    const properties = { 'metadata.log.max.record.bytes.between.snapshots': '1' };
+    const broker = await TestBroker.start({ properties });
+    open.push(() => broker.close());
+    const folder = join(broker.directory, '__cluster_metadata-0');
+    const snapshots = () => readdirSync(folder).filter(name => name.endsWith('.checkpoint'));
+    await expect.poll(snapshots).not.toEqual([]);
+    await broker.stop();
+    for (const name of snapshots()) damage(join(folder, name));
+    await broker.restart();
+    expect(readdirSync(folder).some(name => name.endsWith('.damaged'))).toBe(true);
+  });
+});
+
+describe('storage that was formatted before Kafka 4.4', () => {
+  /** As formatting left it then: the feature levels beside the metadata log, only the voters in its first snapshot. */
+  async function formattedBefore(): Promise<{ cluster: TestCluster; bootstrap: string }> {
+    const cluster = await TestCluster.create({ roles: ['broker,controller'] });
+    open.push(() => cluster.close());
+    const { directory } = cluster.node(1);
+    const bytes = readFileSync(join(directory, FIRST_SNAPSHOT));
+    const header = readSnapshotHeader(bufferSnapshot(bytes));
+    writeFileSync(
+      join(directory, FIRST_SNAPSHOT),
+      encodeSnapshot(0, header, [], () => 5),
+    );
+    const bootstrap = join(directory, BOOTSTRAP_CHECKPOINT);
+    const levels = { lastContainedLogTimestamp: 0, kraftVersion: 0, voters: undefined };
+    const records = defaultBootstrapRecords(30).map(encodeMetadataRecord);
+    writeFileSync(
+      bootstrap,
+      encodeSnapshot(0, levels, [records], () => 5),
+    );
+    return { cluster, bootstrap };
+  }
+
+  test('begins a cluster at the levels that it names, and needs them only then', async () => {
+    const { cluster, bootstrap } = await formattedBefore();
+    const node = cluster.node(1);
+    await node.server.start();
+    expect(node.server.metadata()?.features.metadataVersion).toBe(30);
+    damage(bootstrap);
+    await node.restart();
+    expect(node.server.metadata()?.features.metadataVersion).toBe(30);
+  });
+
+  test('names a damaged bootstrap.checkpoint that is needed, and the remedy', async () => {
+    const { cluster, bootstrap } = await formattedBefore();
+    damage(bootstrap);
+    const started = cluster.node(1).server.start();
+    await expect(started).rejects.toThrow(`${bootstrap} is damaged`);
+    await expect(started).rejects.toThrow('copy the file from another controller, or remove it');
+  });
+});
+
+test('a start on a full disk says which directories are full and what to do', async () => {
+  const real = new NodeRuntime();
+  let isFull = false;
+  const disk = new Proxy(real.disk, {
+    get(target, name) {
+      const value: unknown = Reflect.get(target, name);
+      if (name === 'replaceFileSync' && isFull) {
+        return () => {
+          throw Object.assign(new Error('ENOSPC: no space left on device, write'), { code: 'ENOSPC' });
+        };
+      }
+      return typeof value === 'function' ? value.bind(target) : value;
+    },
+  }) as Disk;
+  const runtime: Runtime = new Proxy(real, {
+    get: (target, name) => (name === 'disk' ? disk : Reflect.get(target, name)),
+  });
+  const broker = await TestBroker.start({ runtime });
+  open.push(() => broker.close());
+  await broker.stop();
+  isFull = true;
+  await expect(broker.restart()).rejects.toThrow(
+    new RegExp(`a disk is full.*${broker.directory} \\(\\d+ bytes are free\\).*Free 10 MB there`),
+  );
+  isFull = false;
+});

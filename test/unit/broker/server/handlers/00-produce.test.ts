@@ -1,0 +1,114 @@
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
+import { Errors } from '../../../../../src/common/protocol/errors.ts';
+import { ProduceRequest, ProduceResponse } from '../../../../../src/common/protocol/messages/00-produce.ts';
+import {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from '../../../../../src/common/protocol/messages/19-create-topics.ts';
+import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
+import { produceHandler } from '../../../../../src/broker/server/handlers/00-produce.ts';
+import { batchOf } from '../../log/log-fixture.ts';
+import { TestBroker } from '../../../../support/test-broker.ts';
+import { framed, requestFrame, responseBody } from '../fake-network.ts';
+import { RawClient } from '../raw-client.ts';
+
+const INTERNAL_TOPICS = ['__consumer_offsets', '__transaction_state', '__share_group_state'];
+const FIRST_VERSION_BY_ID = 13;
+
+describe('Produce of a batch that compresses well', () => {
+  test('is accepted, and answered before the requests behind it on the connection', async () => {
+    const broker = await TestBroker.start();
+    const client = await RawClient.connect(broker.port);
+    const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
+    await client.ask([CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5000 });
+    await vi.waitFor(() =>
+      expect(broker.services.replicaManager.partition('orders', 0)?.isLeader).toBe(true),
+    );
+    const builder = new RecordBatchBuilder({ compression: CompressionType.ZSTD });
+    const value = Buffer.alloc(1024 * 1024);
+    for (let i = 0; i < 18; i++) builder.append({ timestamp: Date.now(), key: null, value });
+    const large = builder.build();
+    expect(large.length).toBeLessThan(76_000);
+    const frameOf = (records: Buffer, correlationId: number) => {
+      const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];
+      return requestFrame(ProduceRequest, 9, { acks: -1, timeoutMs: 5_000, topicData }, correlationId);
+    };
+    client.send(frameOf(batchOf({}), 1), frameOf(large, 2), frameOf(batchOf({}), 3));
+    const offsets: unknown[] = [];
+    for (let i = 0; i < 3; i++) {
+      const answer = responseBody(ProduceResponse, 9, framed((await client.receive())!));
+      const { errorCode, baseOffset } = answer.responses[0]!.partitionResponses[0]!;
+      offsets.push([errorCode, baseOffset]);
+    }
+    expect(offsets).toEqual([
+      [0, 0],
+      [0, 1],
+      [0, 19],
+    ]);
+    client.close();
+    await broker.close();
+  });
+});
+
+describe('Produce to an internal topic', () => {
+  let broker: TestBroker;
+  let client: RawClient;
+
+  beforeAll(async () => {
+    broker = await TestBroker.start();
+    client = await RawClient.connect(broker.port);
+  });
+
+  afterAll(async () => {
+    client?.close();
+    await broker?.close();
+  });
+
+  async function produce(topic: string, version: number, clientId: string, transactionalId?: string) {
+    const records = batchOf(
+      transactionalId === undefined
+        ? {}
+        : { producerId: 1, producerEpoch: 0, baseSequence: 0, isTransactional: true },
+    );
+    const topicId = broker.services.metadata().topics.topic(topic)?.id;
+    const named = version >= FIRST_VERSION_BY_ID ? { topicId: topicId! } : { name: topic };
+    const body = {
+      transactionalId: transactionalId ?? null,
+      acks: -1,
+      timeoutMs: 5_000,
+      topicData: [{ ...named, partitionData: [{ index: 0, records }] }],
+    };
+    const answer = await client.ask([ProduceRequest, ProduceResponse], version, body, clientId);
+    return answer!.responses[0]!.partitionResponses[0]!;
+  }
+
+  test('is UNKNOWN_TOPIC_OR_PARTITION while the topic does not exist', async () => {
+    for (const topic of INTERNAL_TOPICS) {
+      expect((await produce(topic, 9, 'app')).errorCode).toBe(Errors.UNKNOWN_TOPIC_OR_PARTITION);
+    }
+  });
+
+  test('is INVALID_TOPIC_EXCEPTION for clients and writes nothing, but allowed to the client __admin_client', async () => {
+    const topics = [...INTERNAL_TOPICS, '__consumer_offsets_copy'].map(name => ({
+      name,
+      numPartitions: 1,
+      replicationFactor: 1,
+    }));
+    await client.ask([CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5000 });
+    const { replicaManager } = broker.services;
+    for (const { name } of topics) {
+      await vi.waitFor(() => expect(replicaManager.partition(name, 0)?.isLeader).toBe(true));
+    }
+    for (const topic of INTERNAL_TOPICS) {
+      for (let version = 3; version <= produceHandler.maxVersion; version++) {
+        const refused = await produce(topic, version, 'app');
+        expect(refused.errorCode, `${topic}, version ${version}`).toBe(Errors.INVALID_TOPIC_EXCEPTION);
+      }
+      expect((await produce(topic, 11, 'app', 'pay')).errorCode).toBe(Errors.INVALID_TOPIC_EXCEPTION);
+      expect(replicaManager.partition(topic, 0)!.log!.stagedEndOffset).toBe(0);
+    }
+    expect((await produce('__share_group_state', 13, '__admin_client')).errorCode).toBe(Errors.NONE);
+    expect((await produce('__consumer_offsets_copy', 13, 'app')).errorCode).toBe(Errors.NONE);
+  });
+});

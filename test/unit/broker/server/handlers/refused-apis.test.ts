@@ -1,0 +1,70 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Errors, errorName } from '../../../../../src/common/protocol/errors.ts';
+import {
+  ApiVersionsRequest,
+  ApiVersionsResponse,
+} from '../../../../../src/common/protocol/messages/18-api-versions.ts';
+import { MESSAGES } from '../../../../../src/common/protocol/messages/index.ts';
+import type { Input, Message } from '../../../../../src/common/protocol/schema.ts';
+import type { ListenerKind } from '../../../../../src/broker/server/network/request-context.ts';
+import { brokerHandlers, controllerHandlers } from '../../../../../src/broker/server/handlers/index.ts';
+import { TestBroker } from '../../../../support/test-broker.ts';
+import { askOnce, RawClient } from '../raw-client.ts';
+import { errorCodes, sampleRequest } from '../sample-request.ts';
+
+const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
+const KINDS = ['broker', 'controller'] as const;
+const handlersOf = (kind: ListenerKind) => (kind === 'broker' ? brokerHandlers : controllerHandlers);
+
+let broker: TestBroker;
+const portOf = (kind: ListenerKind) => (kind === 'broker' ? broker.port : broker.controllerPort);
+
+beforeAll(async () => {
+  broker = await TestBroker.start();
+});
+
+afterAll(async () => {
+  await broker?.close();
+});
+
+describe('an API that is not served', () => {
+  const refused = KINDS.flatMap(kind =>
+    handlersOf(kind)
+      .filter(handler => handler.refusal !== undefined)
+      .map(handler => [handler.name, kind, errorName(handler.refusal!.errorCode), handler] as const),
+  );
+
+  test.each(refused)(
+    '%s on a %s listener is answered with %s at each version',
+    async (_name, kind, _error, { request, response, minVersion, maxVersion, refusal }) => {
+      const client = await RawClient.connect(portOf(kind));
+      for (let version = minVersion; version <= maxVersion; version++) {
+        const body = sampleRequest(request, version, TOPIC_ID) as Input<Message>;
+        const answer = await client.ask([request, response], version, body);
+        const codes = errorCodes(answer);
+        expect(codes.length, `version ${version}`).toBeGreaterThan(0);
+        expect(new Set(codes)).toEqual(new Set([refusal!.errorCode]));
+      }
+      client.close();
+    },
+  );
+
+  test.each(KINDS)('leaves no API of the protocol on a %s listener without an answer', kind => {
+    const answered = handlersOf(kind).map(({ apiKey }) => apiKey);
+    const expected = MESSAGES.filter(({ request }) => request.listeners.includes(kind));
+    expect(answered.toSorted((a, b) => a - b)).toEqual(expected.map(({ apiKey }) => apiKey));
+  });
+
+  test.each(KINDS)('is advertised on a %s listener only where Apache Kafka refuses it too', async kind => {
+    const messages = [ApiVersionsRequest, ApiVersionsResponse] as const;
+    const { apiKeys } = await askOnce(portOf(kind), messages, 5, {
+      clientSoftwareName: 'test',
+      clientSoftwareVersion: '1',
+    });
+    const advertised = new Set(apiKeys.map(({ apiKey }) => apiKey));
+    for (const { apiKey, name, refusal } of handlersOf(kind)) {
+      if (refusal === undefined) continue;
+      expect(advertised.has(apiKey), name).toBe(refusal.errorCode !== Errors.UNSUPPORTED_VERSION);
+    }
+  });
+});

@@ -1,0 +1,221 @@
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { type Cluster, createCluster, type Node } from '../../../../src/cluster/create-cluster.ts';
+import { Errors, errorName } from '../../../../src/common/protocol/errors.ts';
+import { MetadataRequest, MetadataResponse } from '../../../../src/common/protocol/messages/03-metadata.ts';
+import {
+  OffsetCommitRequest,
+  OffsetCommitResponse,
+} from '../../../../src/common/protocol/messages/08-offset-commit.ts';
+import {
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../../../src/common/protocol/messages/09-offset-fetch.ts';
+import {
+  FindCoordinatorRequest,
+  FindCoordinatorResponse,
+} from '../../../../src/common/protocol/messages/10-find-coordinator.ts';
+import {
+  DescribeGroupsRequest,
+  DescribeGroupsResponse,
+} from '../../../../src/common/protocol/messages/15-describe-groups.ts';
+import {
+  ListGroupsRequest,
+  ListGroupsResponse,
+} from '../../../../src/common/protocol/messages/16-list-groups.ts';
+import {
+  InitProducerIdRequest,
+  InitProducerIdResponse,
+} from '../../../../src/common/protocol/messages/22-init-producer-id.ts';
+import {
+  AddOffsetsToTxnRequest,
+  AddOffsetsToTxnResponse,
+} from '../../../../src/common/protocol/messages/25-add-offsets-to-txn.ts';
+import { EndTxnRequest, EndTxnResponse } from '../../../../src/common/protocol/messages/26-end-txn.ts';
+import {
+  OffsetDeleteRequest,
+  OffsetDeleteResponse,
+} from '../../../../src/common/protocol/messages/47-offset-delete.ts';
+import {
+  DescribeTransactionsRequest,
+  DescribeTransactionsResponse,
+} from '../../../../src/common/protocol/messages/65-describe-transactions.ts';
+import {
+  ListTransactionsRequest,
+  ListTransactionsResponse,
+} from '../../../../src/common/protocol/messages/66-list-transactions.ts';
+import {
+  ConsumerGroupDescribeRequest,
+  ConsumerGroupDescribeResponse,
+} from '../../../../src/common/protocol/messages/69-consumer-group-describe.ts';
+import { askOnce } from './raw-client.ts';
+
+const OFFSETS = '__consumer_offsets';
+const PATIENCE = { timeout: 20_000, interval: 50 };
+
+let cluster: Cluster;
+
+afterEach(() => cluster.close());
+
+/** Starts three brokers and a controller, and commits offset 1. Returns the coordinator, then the other brokers. */
+async function start(): Promise<[Node, Node, Node]> {
+  const properties = {
+    'offsets.topic.num.partitions': 1,
+    'transaction.state.log.num.partitions': 1,
+    'min.insync.replicas': 2,
+    'offsets.commit.timeout.ms': 500,
+    'broker.heartbeat.interval.ms': 200,
+    'broker.session.timeout.ms': 2000,
+    'replica.fetch.wait.max.ms': 50,
+  };
+  cluster = await createCluster({ brokers: 3, controllers: 1, topics: { t: 1 }, properties });
+  await findCoordinator(0);
+  await cluster.inSync();
+  const leader = await cluster.leaderOf(OFFSETS);
+  await vi.waitFor(async () => expect(await commit(leader, 1)).toBe('NONE'), PATIENCE);
+  const [second, third] = cluster.brokers.filter(node => node !== leader);
+  return [leader, second!, third!];
+}
+
+function findCoordinator(keyType: number): Promise<void> {
+  return vi.waitFor(async () => {
+    const api = [FindCoordinatorRequest, FindCoordinatorResponse] as const;
+    expect((await askOnce(cluster.brokers[0]!.port, api, 1, { key: 'g', keyType })).errorCode).toBe(0);
+  }, PATIENCE);
+}
+
+async function commit({ port }: Node, committedOffset: number): Promise<string> {
+  const topics = [{ name: 't', partitions: [{ partitionIndex: 0, committedOffset }] }];
+  const answer = await askOnce(port, [OffsetCommitRequest, OffsetCommitResponse], 7, {
+    groupId: 'g',
+    topics,
+  });
+  return errorName(answer.topics[0]!.partitions[0]!.errorCode);
+}
+
+async function offset({ port }: Node, requireStable = false): Promise<unknown> {
+  const body = { groupId: 'g', topics: [{ name: 't', partitionIndexes: [0] }], requireStable };
+  const { errorCode, topics } = await askOnce(port, [OffsetFetchRequest, OffsetFetchResponse], 7, body);
+  return errorCode === Errors.NONE ? topics[0]!.partitions[0]!.committedOffset : errorName(errorCode);
+}
+
+function untilIsr({ port }: Node, size: number): Promise<void> {
+  return vi.waitFor(async () => {
+    const { topics } = await askOnce(port, [MetadataRequest, MetadataResponse], 4, {
+      topics: [{ name: OFFSETS }],
+    });
+    expect(topics[0]!.partitions[0]!.isrNodes).toHaveLength(size);
+  }, PATIENCE);
+}
+
+function cutOff(node: Node): void {
+  cluster.partition(node, [...cluster.controllers, ...cluster.brokers.filter(other => other !== node)]);
+}
+
+describe('a coordinator that is cut off', () => {
+  it('answers no read about groups from its old state', async () => {
+    const [old, ...others] = await start();
+    cutOff(old);
+    await vi.waitFor(
+      async () => expect(await Promise.all(others.map(node => commit(node, 2)))).toContain('NONE'),
+      PATIENCE,
+    );
+    const { port } = old;
+    const answers = await Promise.all([
+      offset(old),
+      offset(old, true),
+      askOnce(port, [ListGroupsRequest, ListGroupsResponse], 4, {}).then(({ errorCode }) =>
+        errorName(errorCode),
+      ),
+      ...[
+        askOnce(port, [DescribeGroupsRequest, DescribeGroupsResponse], 5, { groups: ['g'] }),
+        askOnce(port, [ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse], 0, { groupIds: ['g'] }),
+      ].map(async answer => errorName((await answer).groups[0]!.errorCode)),
+    ]);
+    expect(answers).toEqual(answers.map(() => 'COORDINATOR_NOT_AVAILABLE'));
+  });
+
+  it('answers no read about transactions', async () => {
+    await start();
+    await findCoordinator(1);
+    const old = await cluster.leaderOf('__transaction_state');
+    const codes = async () => {
+      const [listed, described] = await Promise.all([
+        askOnce(old.port, [ListTransactionsRequest, ListTransactionsResponse], 0, {}),
+        askOnce(old.port, [DescribeTransactionsRequest, DescribeTransactionsResponse], 0, {
+          transactionalIds: ['x'],
+        }),
+      ]);
+      return [listed.errorCode, described.transactionStates[0]!.errorCode].map(errorName);
+    };
+    await vi.waitFor(
+      async () => expect(await codes()).toEqual(['NONE', 'TRANSACTIONAL_ID_NOT_FOUND']),
+      PATIENCE,
+    );
+    cutOff(old);
+    expect(await codes()).toEqual(['COORDINATOR_NOT_AVAILABLE', 'COORDINATOR_NOT_AVAILABLE']);
+  });
+
+  it('does not take the end of a later transaction for a repeated one, nor say that an offset is deleted', async () => {
+    await start();
+    await findCoordinator(1);
+    const [groups, transactions] = [
+      await cluster.leaderOf(OFFSETS),
+      await cluster.leaderOf('__transaction_state'),
+    ];
+    const { port } = transactions;
+    const transactionalId = 'x';
+    const { producerId, producerEpoch } = await vi.waitFor(async () => {
+      const body = { transactionalId, transactionTimeoutMs: 60_000 };
+      const answer = await askOnce(port, [InitProducerIdRequest, InitProducerIdResponse], 1, body);
+      expect(answer.errorCode).toBe(Errors.NONE);
+      return answer;
+    }, PATIENCE);
+    const producer = { transactionalId, producerId, producerEpoch };
+    await askOnce(port, [AddOffsetsToTxnRequest, AddOffsetsToTxnResponse], 1, { ...producer, groupId: 'g' });
+    const end = async () =>
+      errorName(
+        (await askOnce(port, [EndTxnRequest, EndTxnResponse], 1, { ...producer, committed: true })).errorCode,
+      );
+    const deleteOffset = async () => {
+      const body = { groupId: 'g', topics: [{ name: 't', partitions: [{ partitionIndex: 7 }] }] };
+      return errorName(
+        (await askOnce(groups.port, [OffsetDeleteRequest, OffsetDeleteResponse], 0, body)).errorCode,
+      );
+    };
+    expect(await end()).toBe('NONE');
+    await vi.waitFor(
+      async () => expect([await end(), await deleteOffset()]).toEqual(['NONE', 'NONE']),
+      PATIENCE,
+    );
+    for (const node of new Set([groups, transactions])) cutOff(node);
+    const answers = await Promise.all([end(), deleteOffset()]);
+    expect(answers).toEqual(['COORDINATOR_NOT_AVAILABLE', 'COORDINATOR_NOT_AVAILABLE']);
+  });
+
+  it('from the controller alone answers, because its followers confirm it', async () => {
+    const [leader] = await start();
+    await cluster.controllers[0]!.kill();
+    expect([await offset(leader), await offset(leader, true)]).toEqual([1, 1]);
+  });
+});
+
+describe('a coordinator below min.insync.replicas', () => {
+  it('shows the acknowledged commit after a clean restart, and neither commit after a crash', async () => {
+    const [leader, second, third] = await start();
+    await third.stop();
+    await untilIsr(leader, 2);
+    cutOff(second);
+    expect(await commit(leader, 2)).toBe('COORDINATOR_NOT_AVAILABLE');
+    await untilIsr(leader, 1);
+    expect(await offset(leader)).toBe(1);
+    for (let restarts = 0; restarts < 2; restarts++) {
+      await leader.stop();
+      await leader.restart();
+      await vi.waitFor(async () => expect(await offset(leader)).toBeTypeOf('number'), PATIENCE);
+      expect(await offset(leader)).toBe(1);
+    }
+    await leader.kill();
+    await leader.restart();
+    expect(await offset(leader)).toBeTypeOf('string');
+  });
+});

@@ -1,0 +1,16 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import { loadPortableZstd } from '../../../../src/common/compression/zstd.ts';
+
+test('the portable codec keeps working when another broker of the process loads it too', async () => {
+  // Larger than the first memory of the WebAssembly module, which has to grow.
+  const input = Buffer.alloc(24 * 1024 * 1024, 'abc');
+  const first = await loadPortableZstd();
+  const compressed = first.compress(input);
+  const second = await loadPortableZstd();
+  // A second instance of the module would be ready by now.
+  await sleep(100);
+  for (const codec of [first, second]) {
+    expect(codec.decompress(compressed, input.length).equals(input)).toBe(true);
+  }
+});

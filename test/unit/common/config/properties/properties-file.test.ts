@@ -1,0 +1,79 @@
+import { expect, test } from 'vitest';
+import { parsePropertiesFile } from '../../../../../src/common/config/properties/properties-file.ts';
+
+function parse(text: string): unknown[] {
+  return parsePropertiesFile('f', Buffer.from(text, 'latin1')).entries.map(({ key, value, line }) => [
+    line,
+    key,
+    value,
+  ]);
+}
+
+test('a properties file has comments, three separators, continued lines and escapes, and its lines are counted', () => {
+  const text = [
+    '# comment',
+    '! comment too = 1',
+    '',
+    'a=b',
+    'c : d',
+    'e f',
+    'g=1,\\',
+    '   2,\\',
+    '   3',
+    '  h\\:i\\=\\ j = \\u0041\\t\\n\\\\ ',
+    'k',
+    'l=',
+    'm=a=b:c # no comment',
+  ].join('\n');
+  expect(parse(text)).toEqual([
+    [4, 'a', 'b'],
+    [5, 'c', 'd'],
+    [6, 'e', 'f'],
+    [7, 'g', '1,2,3'],
+    [10, 'h:i= j', 'A\t\n\\ '],
+    [11, 'k', ''],
+    [12, 'l', ''],
+    [13, 'm', 'a=b:c # no comment'],
+  ]);
+});
+
+test('lines of a properties file may end as on Windows', () => {
+  expect(parse('a=1\r\n\r\nb=2\rc=3\n')).toEqual([
+    [1, 'a', '1'],
+    [3, 'b', '2'],
+    [4, 'c', '3'],
+  ]);
+});
+
+test('a properties file that is not in UTF-8 is read as Latin-1, with a warning', () => {
+  const { entries, warnings } = parsePropertiesFile('f', Buffer.from('a=1\r\nname=M\u00fcller\n', 'latin1'));
+  expect(entries[1]).toEqual({ key: 'name', value: 'M\u00fcller', line: 2 });
+  expect(warnings).toEqual([
+    { line: 2, key: '', message: 'the file is not in UTF-8 here, and is read as Latin-1' },
+  ]);
+});
+
+test('a properties file is read right in UTF-8 and UTF-16, with a byte-order mark or without', () => {
+  const text = '# a comment\nname=M\u00fcller\n';
+  const utf16le = Buffer.from(text, 'utf16le');
+  const marked = Buffer.from(`\ufeff${text}`, 'utf16le');
+  for (const bytes of [
+    Buffer.from(text),
+    Buffer.from(`\ufeff${text}`),
+    utf16le,
+    Buffer.from(utf16le).swap16(),
+    marked,
+    Buffer.from(marked).swap16(),
+  ]) {
+    const { entries, problems, warnings } = parsePropertiesFile('f', bytes);
+    expect(entries).toEqual([{ key: 'name', value: 'M\u00fcller', line: 2 }]);
+    expect([...problems, ...warnings]).toEqual([]);
+  }
+});
+
+test('keys like __proto__ are keys like others', () => {
+  expect(parse('__proto__=1\nconstructor=2\n')).toEqual([
+    [1, '__proto__', '1'],
+    [2, 'constructor', '2'],
+  ]);
+});

@@ -1,0 +1,133 @@
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { type Cluster, createCluster } from '../../../../src/cluster/create-cluster.ts';
+import { ConsoleClient } from '../../../support/console-client.ts';
+import { startTestConsole } from '../../../support/test-console.ts';
+import { searched } from './console-fixture.ts';
+import { DATA_PROPERTIES, describeData } from './data-suite.ts';
+
+describe('with one broker', () => {
+  let cluster: Cluster;
+
+  beforeAll(async () => {
+    cluster = await createCluster({
+      brokers: 1,
+      tiered: true,
+      properties: {
+        ...DATA_PROPERTIES,
+        'log.retention.check.interval.ms': 100,
+        'log.initial.task.delay.ms': 0,
+      },
+    });
+  });
+  afterAll(() => cluster.close());
+
+  describeData(() => cluster.bootstrapServers, true);
+
+  test('ACLs are absent with the reason if the cluster has no authorizer', async () => {
+    const served = await startTestConsole({ bootstrap: cluster.bootstrapServers });
+    onTestFinished(() => served.close());
+    const api = await ConsoleClient.open(served.link());
+    expect(await api.problem('GET /api/acls', {})).toMatchObject({
+      code: 'unsupported',
+      advice: expect.stringContaining('authorizer.class.name'),
+    });
+  });
+
+  test('a tiered topic shows its remote part, and its records come from there', async () => {
+    const served = await startTestConsole({ bootstrap: cluster.bootstrapServers });
+    onTestFinished(() => served.close());
+    const api = await ConsoleClient.open(served.link());
+    const topic = 'tiered';
+    const settings = {
+      'remote.storage.enable': 'true',
+      'segment.bytes': '1048576',
+      'local.retention.ms': '1',
+    };
+    const configs = Object.entries(settings).map(([name, value]) => ({ name, value }));
+    await api.call('POST /api/create-topic', { topic, configs });
+    for (const letter of 'ab')
+      await api.call('POST /api/produce', { topic, records: [{ value: letter.repeat(600_000) }] });
+    await expect
+      .poll(async () => Number((await api.call('GET /api/topic', { topic })).tier?.remoteOnlyRecords))
+      .toBeGreaterThan(0);
+    const { tiered, tier } = await api.call('GET /api/topic', { topic });
+    expect(tiered).toBe(true);
+    expect(tier!.remoteBytes).toBeGreaterThan(600_000);
+    const [partition] = (await api.call('GET /api/topic-partitions', { topic })).rows;
+    expect(Number(partition!.localStartOffset)).toBeGreaterThan(Number(partition!.startOffset));
+    const { records, end } = await searched(api, { topic, text: 'aaa' });
+    expect(records).toMatchObject([{ offset: '0' }]);
+    expect(end.remote).toBeGreaterThan(0);
+    const copies = await searched(api, { topic: '__remote_log_metadata', text: '"tiered"' });
+    expect(copies.records[0]?.value).toMatchObject({ format: 'kafka', problem: null });
+    const catalog = { filter: '__remote_log_metadata' };
+    expect((await api.call('GET /api/topics', catalog)).rows).toEqual([]);
+    expect((await api.call('GET /api/topics', { ...catalog, internal: true })).rows).toHaveLength(1);
+  });
+
+  test('streams are limited, free their place when they are closed, and end with their session', async () => {
+    const served = await startTestConsole({ bootstrap: cluster.bootstrapServers });
+    onTestFinished(() => served.close());
+    const api = await ConsoleClient.open(served.link());
+    const topic = 'watched';
+    await api.call('POST /api/create-topic', { topic });
+    const streams = Array.from({ length: 8 }, () => api.lines('POST /api/live', { topic }));
+    for (const stream of streams) expect((await stream.next()).value).toEqual({ type: 'waiting' });
+    expect(await api.problem('POST /api/search', { topic })).toMatchObject({ status: 429 });
+    await streams.pop()!.return(undefined);
+    await expect.poll(async () => (await api.send('POST /api/search', { topic })).status).toBe(200);
+    // A browser gets fewer streams, because its other requests need one of its six connections.
+    const fromBrowser = async () =>
+      (await api.send('POST /api/search', { topic }, { 'sec-fetch-site': 'same-origin' })).status;
+    for (const stream of streams.splice(5)) await stream.return(undefined);
+    expect(await fromBrowser()).toBe(429);
+    await streams.pop()!.return(undefined);
+    await expect.poll(fromBrowser).toBe(200);
+    await api.call('POST /api/logout', {});
+    for (const stream of streams) {
+      let last: unknown;
+      for await (const line of stream) last = line;
+      expect(last).toMatchObject({ type: 'error', error: { code: 'no-session' } });
+    }
+  });
+});
+
+test('the console of a cluster shows what is wrong when a broker and the controller have died, and ends with the cluster', async () => {
+  const topics = { copied: { replicationFactor: 2 }, single: { partitions: 2, replicationFactor: 1 } };
+  const cluster = await createCluster({ brokers: 2, controllers: 1, topics, console: true });
+  onTestFinished(() => cluster.close());
+  const link = cluster.consoleUrl!;
+  const api = await ConsoleClient.open(link);
+  expect(cluster.consoleUrl).not.toBe(link);
+  await cluster.brokers[1]!.kill();
+  await expect
+    .poll(
+      async () =>
+        (await api.call('GET /api/cluster', {})).troubles.filter(({ message }) => !/% free/.test(message)),
+      { interval: 200 },
+    )
+    .toMatchObject([
+      { severity: 'error', message: 'Broker 2 does not run.' },
+      { severity: 'error', message: 'Topic single has 1 partition without a leader.' },
+      { severity: 'warning', why: { question: 'isr', topic: 'copied' } },
+    ]);
+  expect((await api.call('GET /api/why', { question: 'isr', topic: 'copied' })).advice).toContain(
+    'Start broker 2.',
+  );
+  expect((await api.call('GET /api/topics', { sort: 'health' })).rows).toMatchObject([
+    { name: 'single', health: 'offline', records: null },
+    { name: 'copied', health: 'under-replicated', records: '0' },
+  ]);
+  await cluster.controllers[0]!.kill();
+  await expect
+    .poll(() => api.call('GET /api/cluster', {}), { interval: 200 })
+    .toMatchObject({
+      topics: 2,
+      quorum: { absent: expect.any(String) },
+      troubles: expect.arrayContaining([
+        expect.objectContaining({ message: 'No active controller answers.' }),
+      ]),
+    });
+  await cluster.close();
+  await expect(api.call('GET /api/session', {})).rejects.toThrow('ECONNREFUSED');
+});

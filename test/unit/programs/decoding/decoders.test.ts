@@ -1,0 +1,229 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { afterAll, afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { decodersOf } from '../../../../src/programs/decoding/decoder-settings.ts';
+import { Decoders } from '../../../../src/programs/decoding/decoders.ts';
+import { encodeKey, encodeValue } from '../../../../src/common/protocol/coordinator-record-codec.ts';
+import { OffsetCommitKey, OffsetCommitValue } from '../../../../src/common/protocol/records/group-records.ts';
+import type { RecordHeader } from '../../../../src/common/record/record.ts';
+import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
+import { CertificateAuthority } from '../../../support/certificate-authority.ts';
+import { framed, SchemaRegistryMock } from '../../../support/schema-registry-mock.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'odradek-decoders-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+const hex = (text: string): Buffer => Buffer.from(text, 'hex');
+const load = (properties: Record<string, string>): Promise<Decoders> =>
+  decodersOf(new NodeRuntime(), new Map(Object.entries(properties)), { name: 'test', directory });
+const read = (decoders: Decoders, value: Buffer | null, valueFormat?: string, headers: RecordHeader[] = []) =>
+  decoders.forTopic('t', { valueFormat }).value.decode({ key: null, value, headers });
+
+test.each([
+  ['auto', null, 'null', 'null'],
+  ['auto', Buffer.from(''), 'text', '""'],
+  ['auto', Buffer.from('grüß\n'), 'text', '"grüß\\n"'],
+  ['auto', Buffer.from('{"id":9223372036854775807}'), 'json', '{"id":9223372036854775807}'],
+  ['auto', Buffer.from('{"id":'), 'text', '"{\\"id\\":"'],
+  ['auto', hex('00000001'), 'hex', '"00000001"'],
+  ['json', Buffer.from('1.50'), 'json', '1.50'],
+  ['hex', Buffer.from('a'), 'hex', '"61"'],
+  ['int16', hex('fffe'), 'int16', '-2'],
+  ['int32', hex('00000100'), 'int32', '256'],
+  ['int64', hex('8000000000000000'), 'int64', '-9223372036854775808'],
+  ['float', hex('3dcccccd'), 'float', '0.1'],
+  ['double', hex('3ff8000000000000'), 'double', '1.5'],
+  ['uuid', Buffer.alloc(16, 1), 'uuid', '"01010101-0101-0101-0101-010101010101"'],
+  ['protobuf', framed(7, hex('000801')), 'protobuf', '{"1":1}'],
+])('%s reads bytes (%#)', async (name, bytes, format, json) => {
+  expect(await read(new Decoders(), bytes, name)).toEqual({ format, json });
+});
+
+test('bytes that do not fit the format are shown as they are, with the reason', async () => {
+  expect(await read(new Decoders(), Buffer.from('abc'), 'int64')).toEqual({
+    format: 'text',
+    json: '"abc"',
+    problem: 'the value cannot be read as int64: it has 3 bytes, not 8',
+  });
+});
+
+test('any bytes give one line of JSON, in every format and in the topics of Kafka', async () => {
+  const decoders = new Decoders();
+  const all = [
+    ...decoders.formats.map(valueFormat => decoders.forTopic('t', { valueFormat })),
+    ...['__consumer_offsets', '__transaction_state', '__share_group_state', '__remote_log_metadata'].map(
+      topic => decoders.forTopic(topic),
+    ),
+  ];
+  const bytes = fc
+    .array(fc.oneof(fc.nat(3), fc.nat(255)), { maxLength: 30, size: 'max' })
+    .map(each => Buffer.from(each));
+  await fc.assert(
+    fc.asyncProperty(bytes, bytes, async (key, value) => {
+      for (const decoder of all) {
+        for (const { json } of Object.values(await decoder.decode({ key, value }))) {
+          JSON.parse(json);
+          if (json.includes('\n')) throw new Error('two lines');
+        }
+      }
+    }),
+  );
+});
+
+test('a committed offset is decoded with all its digits', async () => {
+  const { key, value } = await new Decoders().forTopic('__consumer_offsets').decode({
+    key: encodeKey(OffsetCommitKey, { group: 'g', topic: 't', partition: 2 }),
+    value: encodeValue(OffsetCommitValue, 3, {
+      offset: 2n ** 63n - 1n,
+      leaderEpoch: 1,
+      metadata: '',
+      commitTimestamp: 5,
+    }),
+  });
+  expect(key.json).toBe('{"type":"OffsetCommitKey","data":{"group":"g","topic":"t","partition":2}}');
+  expect(value).toMatchObject({
+    format: 'kafka',
+    json: expect.stringContaining('"offset":9223372036854775807,'),
+  });
+});
+
+const MONEY = '{"type":"record","name":"shop.Money","fields":[{"name":"cents","type":"long"}]}';
+const ORDER =
+  '{"type":"record","name":"Order","namespace":"shop","fields":[{"name":"price","type":"Money"}]}';
+const MONEY_PROTO = 'syntax = "proto3"; package shop; message Money { int64 cents = 1; }';
+const ORDER_PROTO = `syntax = "proto3"; package shop; import "money.proto";
+  message First { int32 a = 1; } message Order { enum E { Z = 0; } message Line { Money price = 1; } }`;
+
+describe('schema files', () => {
+  mkdirSync(join(directory, 'schemas/deep'), { recursive: true });
+  writeFileSync(join(directory, 'schemas/a.avsc'), Buffer.from(`\ufeff${ORDER}`, 'utf16le'));
+  writeFileSync(join(directory, 'schemas/deep/money.avsc'), `\ufeff${MONEY}\r\n`);
+  writeFileSync(join(directory, 'schemas/a.proto'), `\ufeff${ORDER_PROTO.replace('\n', '\r\n')}`);
+  writeFileSync(join(directory, 'schemas/deep/money.proto'), MONEY_PROTO);
+
+  test('may come in any order and encoding, and a topic may have its format in the settings', async () => {
+    const decoders = await load({ 'schema.files': 'schemas', 'topic.t.value.format': 'avro:shop.Order' });
+    const order = { format: 'avro', json: '{"price":{"cents":3}}', schema: 'shop.Order' };
+    expect(await read(decoders, hex('06'))).toEqual(order);
+    expect(await read(decoders, framed(9, hex('06')))).toEqual(order);
+    expect((await read(decoders, hex('0a020803'), 'protobuf:shop.Order.Line')).json).toBe(order.json);
+  });
+
+  test.each([
+    [{ 'schema.files': 'schemas/a.avsc' }, /a\.avsc: there is no type Money/],
+    [{ 'schema.files': 'schemas/a.proto' }, /Money.*Name the imported \.proto files too/],
+    [{ 'schema.files': 'none.proto' }, /none\.proto: there is no such file/],
+    [{ 'schema.file': 'schemas' }, /Did you mean schema\.files\?/],
+    [
+      { 'schema.files': 'schemas', 'topic.a.b.key.format': 'avro:shop.Ordr' },
+      /keys of a\.b.*Did you mean avro:shop\.Order\?/,
+    ],
+    [{ 'schema.registry.url': 'user:secret@localhost' }, /^(?!.*secret).*must be a URL/],
+  ])('wrong settings are explained: %j', async (properties, message) => {
+    await expect(load(properties)).rejects.toThrow(message);
+  });
+});
+
+describe('a schema registry', () => {
+  let registry: SchemaRegistryMock;
+  let decoders: Decoders;
+  beforeEach(async () => {
+    registry = await SchemaRegistryMock.start();
+    decoders = await load({ 'schema.registry.url': registry.url });
+  });
+  afterEach(() => registry.close());
+
+  test('is asked once for an Avro schema and its references', async () => {
+    registry.register('a/b', { schema: MONEY });
+    const { id } = registry.register('o', {
+      schema: ORDER,
+      references: [{ name: 'shop.Money', subject: 'a/b', version: 1 }],
+    });
+    for (let time = 0; time < 2; time++) {
+      expect(await read(decoders, framed(id, hex('06')))).toEqual({
+        format: 'avro',
+        json: '{"price":{"cents":3}}',
+        schema: 'shop.Order (id 2)',
+      });
+    }
+    expect(registry.requests).toEqual(['/schemas/ids/2', '/subjects/a%2Fb/versions/1']);
+  });
+
+  test('gives the Protobuf message at a path, with the id before the value or in a header', async () => {
+    registry.register('money', { schema: MONEY_PROTO, schemaType: 'PROTOBUF' });
+    const references = [{ name: 'money.proto', subject: 'money', version: 1 }];
+    const { id, guid } = registry.register('o', { schema: ORDER_PROTO, schemaType: 'PROTOBUF', references });
+    expect((await read(decoders, framed(id, hex('000801')))).json).toBe('{"a":1}');
+    expect((await read(decoders, framed(id, hex('0402000a020803')))).json).toBe('{"price":{"cents":3}}');
+    expect((await read(decoders, framed(id, hex('0208')))).problem).toContain('no message at 4');
+    const header = { key: '__value_schema_id', value: hex(`01${guid.replaceAll('-', '')}040200`) };
+    expect(await read(decoders, hex('0a020803'), 'auto', [header])).toMatchObject({
+      schema: `shop.Order.Line (id ${guid})`,
+    });
+  });
+
+  test('frames JSON, and leaves other bytes alone', async () => {
+    const { id } = registry.register('j', { schema: '{}', schemaType: 'JSON' });
+    expect(await read(decoders, framed(id, Buffer.from('{"a":1}')))).toEqual({
+      format: 'json',
+      json: '{"a":1}',
+      schema: 'id 1',
+    });
+    expect(await read(decoders, hex('000000000000002a'))).toEqual({
+      format: 'hex',
+      json: '"000000000000002a"',
+    });
+  });
+
+  test('is not asked again by one reader for a schema that it lacks, but by the next reader', async () => {
+    const reader = decoders.forTopic('t').value;
+    const record = { key: null, value: framed(1, hex('06')) };
+    expect((await reader.decode(record)).problem).toMatch(
+      /schema id 1: the schema registry does not have it/,
+    );
+    registry.register('m', { schema: MONEY });
+    expect((await reader.decode(record)).format).toBe('hex');
+    expect((await read(decoders, record.value)).json).toBe('{"cents":3}');
+  });
+
+  test('whose references form a circle is not asked for ever', async () => {
+    const { id } = registry.register('a', {
+      schema: MONEY,
+      references: [{ name: 'a', subject: 'a', version: 1 }],
+    });
+    expect((await read(decoders, framed(id, hex('06')))).json).toBe('{"cents":3}');
+    expect(registry.requests).toHaveLength(2);
+  });
+
+  test('is reached over TLS with a login, after another address has failed', async () => {
+    const authority = new CertificateAuthority();
+    const secure = await SchemaRegistryMock.start(
+      authority.issue({ subject: [['CN', 'r']], hosts: ['127.0.0.1'] }),
+    );
+    writeFileSync(join(directory, 'ca.pem'), authority.certificate);
+    registry.failsWith = 503;
+    secure.userInfo = 'ann:p@ss';
+    const value = framed(secure.register('m', { schema: MONEY }).id, hex('06'));
+    const url = { 'schema.registry.url': `${registry.url}, ${secure.url}/` };
+    const trust = {
+      'schema.registry.ssl.truststore.location': 'ca.pem',
+      'schema.registry.ssl.truststore.type': 'PEM',
+    };
+    const login = { 'basic.auth.user.info': 'ann:p@ss' };
+    const inUrl = { 'schema.registry.url': secure.url.replace('//', '//ann:p%40ss@') };
+    try {
+      expect((await read(await load({ ...url, ...trust, ...login }), value)).json).toBe('{"cents":3}');
+      expect((await read(await load({ ...inUrl, ...trust }), value)).json).toBe('{"cents":3}');
+      expect((await read(await load({ ...url, ...trust }), value)).problem).toMatch(
+        /401.*check basic\.auth\.user\.info/,
+      );
+      expect((await read(await load(inUrl), value)).problem).toMatch(
+        /^(?!.*ann).*gave no answer.*certificate/,
+      );
+    } finally {
+      await secure.close();
+    }
+  });
+});

@@ -1,0 +1,164 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
+import type { Runtime } from '../../../../../src/common/runtime/runtime.ts';
+import type { Finding } from '../../../../../src/programs/findings/doctor/finding.ts';
+import { CertificateAuthority } from '../../../../support/certificate-authority.ts';
+import { freePort } from '../../../../support/free-ports.ts';
+import { TestBroker } from '../../../../support/test-broker.ts';
+import { runTool } from '../../../../support/tool-runner.ts';
+
+/* `odradek doctor` at a broker of this process that has a listener of each kind. */
+
+const LOGIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
+const authority = new CertificateAuthority();
+
+let directory: string;
+let broker: TestBroker;
+
+beforeAll(async () => {
+  directory = mkdtempSync(join(tmpdir(), 'odradek-doctor-'));
+  const own = authority.issue({ subject: [['CN', 'broker']], hosts: ['127.0.0.1'] });
+  const listeners = ['PLAINTEXT', 'USERS', 'SSL'].map(name => `${name}://127.0.0.1:0`).join(',');
+  broker = await TestBroker.start({
+    properties: {
+      listeners: `${listeners},CONTROLLER://127.0.0.1:0`,
+      'advertised.listeners': listeners,
+      'listener.security.protocol.map':
+        'PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT',
+      'sasl.enabled.mechanisms': 'PLAIN',
+      'listener.name.users.plain.sasl.jaas.config': `${LOGIN} user_alice="secret";`,
+      'ssl.keystore.certificate.chain': own.certificate,
+      'ssl.keystore.key': own.privateKey,
+      'ssl.keystore.type': 'PEM',
+    },
+  });
+});
+
+afterAll(async () => {
+  await broker?.close();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+interface Diagnosis {
+  readonly ok: boolean;
+  readonly findings: readonly Finding[];
+}
+
+async function doctor(
+  port: number,
+  settings?: string,
+  runtime: Runtime = new NodeRuntime(),
+): Promise<Diagnosis> {
+  const file = join(directory, 'client.properties');
+  if (settings !== undefined) writeFileSync(file, settings);
+  const words = [
+    'doctor',
+    `127.0.0.1:${port}`,
+    '--json',
+    ...(settings === undefined ? [] : ['--command-config', file]),
+  ];
+  const { exitCode, stdout } = await runTool(words, { runtime });
+  const diagnosis = JSON.parse(stdout) as Diagnosis;
+  expect(exitCode).toBe(diagnosis.ok ? 0 : 1);
+  return diagnosis;
+}
+
+/** The only finding that is not good. */
+function problemOf({ findings }: Diagnosis): Finding | undefined {
+  const problems = findings.filter(({ result }) => result !== 'ok');
+  expect(problems.length).toBeLessThan(2);
+  return problems[0];
+}
+
+describe('odradek doctor', () => {
+  test('finds nothing wrong where all is well', async () => {
+    const { ok, findings } = await doctor(broker.port);
+    expect(ok).toBe(true);
+    expect(findings.map(({ check }) => check)).toEqual([
+      ...['name', 'reachable', 'protocol', 'advertised', 'versions', 'clock'],
+    ]);
+    const { stdout } = await runTool(['doctor', broker.bootstrap]);
+    expect(stdout).toMatch(/^check +of +result +detail\n/);
+    expect(stdout).toContain('A client with these settings can use the cluster.');
+  });
+
+  test('says that nobody listens', async () => {
+    const problem = problemOf(await doctor(await freePort()));
+    expect(problem).toMatchObject({
+      check: 'reachable',
+      advice: expect.stringContaining('is the broker running'),
+    });
+  });
+
+  test('says that a name is not known', async () => {
+    const node = new NodeRuntime();
+    const lookUp = (): Promise<never> => Promise.reject(new Error('ENOTFOUND'));
+    const network = Object.assign(Object.create(node.network) as typeof node.network, { lookUp });
+    const runtime = { ...node, network };
+    expect(problemOf(await doctor(broker.port, undefined, runtime))).toMatchObject({
+      check: 'name',
+      advice: expect.stringContaining('advertised.listeners'),
+    });
+  });
+
+  test('says that the listener wants a login, and by which mechanism', async () => {
+    const port = broker.portOf('USERS');
+    expect(problemOf(await doctor(port))?.advice).toMatch(
+      /security\.protocol=SASL_PLAINTEXT, sasl\.mechanism \(PLAIN\)/,
+    );
+    const login = (password: string): string =>
+      `security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=${LOGIN} username="alice" password="${password}";\n`;
+    expect(problemOf(await doctor(port, login('wrong')))).toMatchObject({
+      check: 'login',
+      detail: expect.stringContaining('Invalid username or password'),
+    });
+    expect((await doctor(port, login('secret'))).ok).toBe(true);
+  });
+
+  test('says that the listener has TLS, and what the client needs to trust it', async () => {
+    const port = broker.portOf('SSL');
+    expect(problemOf(await doctor(port))).toMatchObject({
+      detail: 'the listener uses TLS, and this client does not',
+    });
+    expect(problemOf(await doctor(port, 'security.protocol=SSL\n'))).toMatchObject({
+      check: 'tls',
+      advice: expect.stringContaining('ssl.truststore.location'),
+    });
+    const trust = join(directory, 'authority.pem');
+    writeFileSync(trust, authority.certificate);
+    expect((await doctor(port, `security.protocol=SSL\nssl.truststore.location=${trust}\n`)).ok).toBe(true);
+    expect(
+      problemOf(await doctor(broker.port, `security.protocol=SSL\nssl.truststore.location=${trust}\n`)),
+    ).toMatchObject({
+      check: 'tls',
+      advice: expect.stringContaining('set security.protocol to PLAINTEXT'),
+    });
+  });
+
+  test('says that the clocks differ', async () => {
+    const node = new NodeRuntime();
+    const clock = {
+      ...node.clock,
+      wallMs: () => node.clock.wallMs() - 600_000,
+      monotonicMs: () => node.clock.monotonicMs(),
+    };
+    expect(problemOf(await doctor(broker.port, undefined, { ...node, clock }))).toMatchObject({
+      check: 'clock',
+      result: 'warning',
+      detail: 'the clock of broker 1 is 10 min ahead of that of this machine',
+    });
+  });
+
+  test('says which advertised address cannot be reached', async () => {
+    const nobody = `127.0.0.1:${await freePort()}`;
+    const lost = await TestBroker.start({ properties: { 'advertised.listeners': `PLAINTEXT://${nobody}` } });
+    try {
+      expect(problemOf(await doctor(lost.port))).toMatchObject({ check: 'reachable', target: nobody });
+    } finally {
+      await lost.close();
+    }
+  });
+});

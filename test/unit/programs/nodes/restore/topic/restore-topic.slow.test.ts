@@ -1,0 +1,260 @@
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { Kafka, logLevel, Partitioners } from 'kafkajs';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { BackupFolder } from '../../../../../../src/broker/backup/format/backup-folder.ts';
+import { ConfigType, describeConfigs, isOwn } from '../../../../../../src/common/client/admin/configs.ts';
+import { deleteRecords } from '../../../../../../src/common/client/admin/delete-records.ts';
+import { listTopics } from '../../../../../../src/common/client/admin/topics.ts';
+import type { ClusterClient } from '../../../../../../src/common/client/cluster/cluster-client.ts';
+import {
+  commitOffsets,
+  committedOffsets,
+} from '../../../../../../src/common/client/cluster/group-offsets.ts';
+import { RecordProducer } from '../../../../../../src/common/client/producer/record-producer.ts';
+import { backupNameOf } from '../../../../../../src/programs/nodes/restore/rehearsal/live-backup.ts';
+import { NodeRuntime } from '../../../../../../src/common/runtime/node/node-runtime.ts';
+import { DirectoryStore } from '../../../../../../src/broker/tiered/store/directory-store.ts';
+import { atBroker, snippetWith } from '../../../../../support/document-snippets.ts';
+import {
+  awaitBackup,
+  BACKUP_KEY,
+  filesIn,
+  manifestsIn,
+  RestoreSite,
+  readCommitted,
+} from '../../../../../support/restore-site.ts';
+
+const site = new RestoreSite();
+const store = join(site.root, 'store');
+const objects = new DirectoryStore(new NodeRuntime(), store);
+const DAY_MS = 86_400_000;
+let address: string;
+let client: ClusterClient;
+
+const run = (line: string) => site.run(`odradek ${line} -b ${address}`);
+const restore = (topic: string, options = '') => run(`topic restore ${topic} server.properties ${options}`);
+
+async function succeed(line: string): Promise<string> {
+  const { exitCode, stdout, stderr } = await run(line);
+  expect(exitCode, stdout + stderr).toBe(0);
+  return stdout;
+}
+
+function send(
+  topic: string,
+  keys: readonly string[],
+  { partition = 0, timestamp = Date.now(), bytes = 1 } = {},
+) {
+  const headers = [{ key: 'from', value: Buffer.from(topic) }];
+  return new RecordProducer(client, topic).send(
+    keys.map(key => ({
+      partition,
+      key: Buffer.from(key),
+      value: Buffer.alloc(bytes, key),
+      timestamp,
+      headers,
+    })),
+  );
+}
+
+/** All that a consumer gets, but the offsets. */
+async function contentOf(topic: string) {
+  const records = (await readCommitted(client, topic)).sort((a, b) => a.partition - b.partition);
+  return records.map(({ partition, key, value, timestamp, headers }) => ({
+    partition,
+    key: String(key),
+    value: value?.toString('latin1'),
+    timestamp,
+    headers: headers.map(each => `${each.key}=${each.value}`),
+  }));
+}
+
+const keysIn = async (topic: string) => (await contentOf(topic)).map(({ key }) => key);
+
+async function settingsOf(topic: string): Promise<Record<string, string | null>> {
+  const entries = (await describeConfigs(client, ConfigType.topic, [topic])).get(topic)!;
+  const own = entries.filter(entry => isOwn(ConfigType.topic, topic, entry));
+  return Object.fromEntries(own.map(({ name, value }) => [name, value]));
+}
+
+async function remove(topic: string): Promise<void> {
+  const nowMs = Date.now();
+  await awaitBackup(store, [1]);
+  // A round leaves a new partition out if the store is slow to list.
+  const folder = new BackupFolder(objects, 'odradek/backup/', await backupNameOf(client));
+  const { id, partitions } = (await listTopics(client)).find(({ name }) => name === topic)!;
+  const entries = async () =>
+    [...(await folder.survey()).entries.values()].filter(({ topicId }) => topicId === id);
+  await expect
+    .poll(async () => (await entries()).filter(({ capturedMs }) => capturedMs > nowMs).length)
+    .toBe(partitions.length);
+  await succeed(`topic delete ${topic}`);
+  await awaitBackup(store, [1]);
+}
+
+const kafka = () =>
+  new Kafka({ brokers: [address], logLevel: logLevel.NOTHING, retry: { initialRetryTime: 50, retries: 20 } });
+
+async function transaction(transactionalId: string, key: string, end?: 'commit' | 'abort'): Promise<void> {
+  const producer = kafka().producer({ transactionalId, createPartitioner: Partitioners.DefaultPartitioner });
+  await producer.connect();
+  const open = await producer.transaction();
+  await open.send({ topic: 'orders', messages: [{ partition: 0, key, value: key }] });
+  if (end !== undefined) await open[end]();
+  await producer.disconnect();
+}
+
+beforeAll(async () => {
+  mkdirSync(store);
+  address = await site.configure(['server.properties'], 'data', [
+    'remote.log.storage.system.enable=true',
+    `remote.log.storage.url=${store}`,
+    `backup.key=${BACKUP_KEY}`,
+    'backup.exclude.topics=cache',
+    'log.retention.check.interval.ms=100',
+    'log.initial.task.delay.ms=0',
+  ]);
+  site.format('server.properties');
+  await site.start('server.properties');
+  client = site.connect(address);
+});
+
+afterAll(() => site.close());
+
+test('a deleted topic comes back with its committed records, its settings and the places of its groups', async () => {
+  await succeed('topic create orders -p 2 -c retention.ms=999999999 -c min.compaction.lag.ms=5');
+  const original = await settingsOf('orders');
+  await send('orders', ['deleted', 'a', 'b'], { timestamp: Date.now() - DAY_MS });
+  await deleteRecords(client, [{ topic: 'orders', partition: 0, offset: 1 }]);
+  await transaction('one', 'aborted', 'abort');
+  await transaction('one', 'c', 'commit');
+  await send('orders', ['x', 'y'], { partition: 1 });
+  await send('orders', ['d']);
+  await expect.poll(() => keysIn('orders')).toEqual(['a', 'b', 'c', 'd', 'x', 'y']);
+  const before = await contentOf('orders');
+  await transaction('two', 'open');
+  const places = [
+    { topic: 'orders', partition: 0, offset: 3, metadata: 'note' },
+    { topic: 'orders', partition: 1, offset: 2 },
+  ];
+  await commitOffsets(client, 'billing', places);
+  await remove('orders');
+
+  const { exitCode, stdout, stderr } = await site.run(
+    atBroker(snippetWith('topic restore orders server.properties -b'), address),
+  );
+  expect(exitCode, stdout + stderr).toBe(0);
+  expect(await contentOf('orders')).toEqual(before);
+  expect([...(await committedOffsets(client, 'billing')).values()]).toMatchObject([
+    { partition: 0, offset: 2, metadata: 'note' },
+    { partition: 1, offset: 2 },
+  ]);
+  expect(stdout).toMatch(/0 +4 +new, from 0\n *1 +2 +as before/);
+  expect(await settingsOf('orders')).toEqual({ ...original, 'retention.ms': '-1', 'retention.bytes': '-1' });
+  await succeed(/odradek (topic alter .*)/.exec(stdout)![1]!);
+  expect(await settingsOf('orders')).toEqual(original);
+});
+
+test('an earlier state comes back beside the topic, and no group is touched', async () => {
+  await succeed('topic create prices -c cleanup.policy=compact -c message.timestamp.type=LogAppendTime');
+  await send('prices', ['a', 'b'], { timestamp: 5 });
+  await commitOffsets(client, 'shop', [{ topic: 'prices', partition: 0, offset: 1 }]);
+  const before = await contentOf('prices');
+  await awaitBackup(store, [1]);
+  const until = new Date().toISOString();
+  await send('prices', ['wrong']);
+  await awaitBackup(store, [1]);
+
+  expect((await restore('prices')).stderr).toContain('the cluster has a topic prices');
+  const result = JSON.parse(
+    await succeed(`topic restore prices server.properties --as old --until ${until} --json`),
+  );
+  expect(await contentOf('old')).toEqual(before);
+  expect(await settingsOf('old')).toMatchObject(await settingsOf('prices'));
+  expect(result.positions).toEqual([
+    { group: 'shop', partition: 0, oldOffset: 1, offset: 1, isCommitted: false },
+  ]);
+  expect([...(await committedOffsets(client, 'shop')).keys()]).toEqual(['prices-0']);
+});
+
+test('a topic that was created again is not taken for the deleted one', async () => {
+  await succeed('topic create twice');
+  await send('twice', ['first']);
+  await remove('twice');
+  await succeed('topic create twice');
+  await remove('twice');
+
+  const { exitCode, stderr } = await restore('twice');
+  expect(exitCode).toBe(1);
+  const choices = stderr.match(/--until=\S+/g)!;
+  expect(choices).toHaveLength(2);
+  await succeed(`topic restore twice server.properties ${choices[1]}`);
+  expect(await keysIn('twice')).toEqual(['first']);
+});
+
+test('a group with members is named, with the command that sets its offset', async () => {
+  await succeed('topic create jobs');
+  await send('jobs', ['a', 'b']);
+  await commitOffsets(client, 'busy', [{ topic: 'jobs', partition: 0, offset: 1 }]);
+  await remove('jobs');
+  const consumer = kafka().consumer({ groupId: 'busy', maxWaitTimeInMs: 50 });
+  await consumer.subscribe({ topic: 'old' });
+  await consumer.run({ eachMessage: async () => {} });
+  const { exitCode, stdout } = await restore('jobs');
+  await consumer.disconnect();
+  expect(exitCode).toBe(1);
+  expect(stdout).toMatch(/busy +0 +1 +1 +no: the group has members/);
+  const advice = /odradek (group reset .*)/.exec(stdout)![1]!;
+  await succeed(advice.replace('GROUP', 'busy').replace('PARTITION', '0').replace('NEW_OFFSET', '1'));
+  expect((await committedOffsets(client, 'busy')).get('jobs-0')?.offset).toBe(1);
+});
+
+test('a deleted tiered topic comes back from its remote segments, and a damaged one is named', async () => {
+  const tiered = '-c remote.storage.enable=true -c segment.bytes=1048576 -c local.retention.bytes=1';
+  await succeed(`topic create clicks ${tiered}`);
+  for (const key of ['a', 'b', 'c', 'd']) await send('clicks', [key], { bytes: 600_000 });
+  const before = await contentOf('clicks');
+  const logsIn = (directory: string) => filesIn(directory).filter(path => /\/clicks-.*\.log$/.test(path));
+  await expect.poll(() => logsIn(join(site.root, 'data')).length).toBe(1);
+  const [, second] = logsIn(store);
+  await remove('clicks');
+  await succeed('topic restore clicks server.properties --as whole');
+  expect(await contentOf('whole')).toEqual(before);
+
+  writeFileSync(second!, readFileSync(second!).fill(0, 1_000, 1_001));
+  const failed = await restore('clicks', '--as part');
+  expect(failed.exitCode).toBe(1);
+  expect(failed.stderr).toMatch(
+    /offsets 1 to 1 of clicks-0.*--skip-damaged.*\nThe topic part is not complete/,
+  );
+  await succeed('topic delete part');
+  const { lost } = JSON.parse(
+    await succeed('topic restore clicks server.properties --as part --skip-damaged --json'),
+  );
+  expect(lost).toEqual([{ partition: 'clicks-0', firstOffset: 1, lastOffset: 1, reason: 'damaged' }]);
+  expect(await keysIn('part')).toEqual(['a', 'c', 'd']);
+});
+
+test('nothing is created for a topic that the backup does not have whole', async () => {
+  await succeed('topic create cache');
+  await send('cache', ['a']);
+  await remove('cache');
+  expect((await restore('cache')).stderr).toContain('the backup lacks a part of cache');
+  expect((await restore('typo')).stderr).toContain('no topic typo was found');
+  expect((await restore('__consumer_offsets', '--as offsets')).stderr).toContain('belongs to the brokers');
+  const names = (await listTopics(client)).map(({ name }) => name);
+  expect(names.filter(name => ['cache', 'typo', 'offsets'].includes(name))).toEqual([]);
+});
+
+test('a topic that only the backup before the loss of the catalog has is found by the advice', async () => {
+  await succeed('topic create early');
+  await send('early', ['a']);
+  await remove('early');
+  await succeed('topic delete __remote_log_metadata');
+  const backups = () => new Set(manifestsIn(store).map(({ path }) => dirname(path))).size;
+  await expect.poll(backups).toBe(2);
+  const { stderr } = await restore('early');
+  await succeed(`topic restore early server.properties ${/--from=\S+/.exec(stderr)![0]}`);
+  expect(await keysIn('early')).toEqual(['a']);
+});

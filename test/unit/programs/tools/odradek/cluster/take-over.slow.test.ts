@@ -1,0 +1,31 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { freePorts } from '../../../../../support/free-ports.ts';
+import { BACKUP_KEY, RestoreSite } from '../../../../../support/restore-site.ts';
+
+test('a broker that does not answer stops a take-over, and --force goes on with a warning', async () => {
+  const site = new RestoreSite();
+  onTestFinished(() => site.close());
+  mkdirSync(join(site.root, 'store'));
+  const [closed] = await freePorts(1);
+  const address = await site.configure(['server.properties'], 'data', [
+    'remote.log.storage.system.enable=true',
+    `remote.log.storage.url=${join(site.root, 'store')}`,
+    `backup.key=${BACKUP_KEY}`,
+    `advertised.listeners=PLAINTEXT://127.0.0.1:${closed}`,
+  ]);
+  site.format('server.properties');
+  await site.start('server.properties');
+  const line = `odradek cluster take-over server.properties -b ${address}`;
+
+  expect(await site.run(line)).toMatchObject({
+    exitCode: 1,
+    stdout: '',
+    stderr: expect.stringMatching(/broker 1 does not answer.*--force/),
+  });
+  expect(await site.run(`${line} --force`)).toMatchObject({
+    exitCode: 0,
+    stderr: expect.stringMatching(/Warning: broker 1 does not answer/),
+  });
+});

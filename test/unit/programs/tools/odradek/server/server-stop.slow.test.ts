@@ -1,0 +1,144 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { copyFileSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { NodeRuntime } from '../../../../../../src/common/runtime/node/node-runtime.ts';
+import { runOdradek } from '../../../../../../src/programs/tools/odradek/odradek-command.ts';
+import type { ToolContext } from '../../../../../../src/programs/tools/frame/tool-context.ts';
+import { projectRoot } from '../../../../../support/project.ts';
+import { runCommand } from '../../../../../support/run-command.ts';
+
+/*
+ * Other nodes may run on the machine of this test. The command runs in this process, on a disk whose /proc lists only
+ * the processes that the test has started, so that it can stop no others.
+ */
+
+let root: string;
+let servers: ChildProcess[];
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'odradek-stop-'));
+  servers = [];
+});
+
+afterEach(() => {
+  for (const server of servers) server.kill('SIGKILL');
+  rmSync(root, { recursive: true });
+});
+
+/** A process that looks like a server started with this configuration and does nothing. */
+async function pretend(
+  name: string,
+  nodeId: number,
+  roles: string,
+  ...more: string[]
+): Promise<ChildProcess> {
+  const controller = roles.includes('controller');
+  const lines = [
+    `node.id=${nodeId}`,
+    `process.roles=${roles}`,
+    `listeners=${roles.includes('broker') ? 'PLAINTEXT://:9092' : ''}${roles.includes(',') ? ',' : ''}${controller ? 'C://:9093' : ''}`,
+    'controller.listener.names=C',
+    'controller.quorum.bootstrap.servers=localhost:9093',
+  ];
+  writeFileSync(join(root, name), lines.join('\n'));
+  const program = 'console.log("runs"); setInterval(() => {}, 1000)';
+  const args = ['-e', program, '--', 'odradek', 'server', 'start', ...more, name];
+  const child = spawn(process.execPath, args, { cwd: root, stdio: ['ignore', 'pipe', 'inherit'] });
+  servers.push(child);
+  await new Promise(resolve => child.stdout!.once('data', resolve));
+  return child;
+}
+
+/** Runs `odradek server stop`, and gives its exit code or error with the node ids of the servers that it has ended. */
+async function stop(...args: string[]): Promise<{ result: unknown; ended: number[] }> {
+  const real = new NodeRuntime();
+  const disk = Object.create(real.disk, {
+    readDirectorySync: {
+      value: (path: string) =>
+        path === '/proc'
+          ? servers.map(({ pid }) => ({ name: String(pid), isDirectory: true }))
+          : real.disk.readDirectorySync(path),
+    },
+  });
+  const context: ToolContext = {
+    runtime: Object.create(real, { disk: { value: disk } }),
+    workingDirectory: root,
+    hostName: 'localhost',
+    environment: {},
+    terminal: false,
+    print: () => {},
+    complain: () => {},
+  };
+  let result: unknown;
+  try {
+    await runOdradek(['server', 'stop', ...args], '0', context, exitCode => {
+      result = exitCode;
+    });
+  } catch (error) {
+    result = (error as Error).message;
+  }
+  const ended = servers.flatMap((server, index) => (server.signalCode === null ? [] : [index + 1]));
+  return { result, ended };
+}
+
+describe.runIf(existsSync('/proc/self/cmdline'))('odradek server stop', () => {
+  test('stops nothing when an argument is wrong, and all nodes without any', async () => {
+    await pretend('a.properties', 1, 'broker,controller');
+    const wrong: [string[], string][] = [
+      [[''], 'the name of the configuration or directory is empty'],
+      [['--', 'a.properties'], 'Unknown argument'],
+      [['a.properties', 'b.properties'], 'Unknown'],
+      [['--no-all'], 'say which node'],
+      [['--node-id'], 'Not enough arguments'],
+      [['--node-id='], '--node-id: it must be a number'],
+      [['--process-role'], 'Not enough arguments'],
+      [['--timeout'], 'Not enough arguments'],
+      [['--timeout='], '--timeout: it must be a number of seconds'],
+      [['--signal'], 'Not enough arguments'],
+      [['--config'], 'Not enough arguments'],
+      [['--config', 'none.properties'], 'none.properties: there is no such file'],
+      [['-'], ''],
+      [['none.properties'], 'none.properties: there is no such file'],
+      [['--al'], 'Unknown argument'],
+      [['--all', '--tiemout', '5'], 'Unknown argument'],
+      [['--all', 'a.properties'], 'give either a configuration or directory, or --all'],
+      [['--all', '--timeout', 'x'], '--timeout: it must be a number of seconds'],
+      [['--all', '--signal', 'TREM'], '--signal TREM: there is no such signal'],
+      [['--node-id', 'x'], '--node-id: it must be a number'],
+    ];
+    for (const [args, message] of wrong) {
+      const { result, ended } = await stop(...args);
+      expect(result, args.join(' ')).toContain(message);
+      expect(ended, args.join(' ')).toEqual([]);
+    }
+    // The directory of no node.
+    expect(await stop('.')).toEqual({ result: 1, ended: [] });
+    await pretend('b.properties', 2, 'broker');
+    expect(await stop()).toEqual({ result: 0, ended: [1, 2] });
+  });
+
+  test('stops all nodes with --all, and those of an id or of roles', async () => {
+    await pretend('a.properties', 1, 'broker,controller');
+    await pretend('b.properties', 2, 'broker', '--log-level', 'warn', '--format-if-new');
+    await pretend('c.properties', 3, 'controller');
+    await pretend('d.properties', 9, 'broker,controller', '--override', 'node.id=4');
+    expect(await stop('--process-role=broker')).toEqual({ result: 0, ended: [2] });
+    expect(await stop('--node-id=4', '--process-role=controller')).toEqual({ result: 0, ended: [2, 4] });
+    expect(await stop('--node-id=9')).toEqual({ result: 1, ended: [2, 4] });
+    expect(await stop('--all', '--signal', 'INT')).toEqual({ result: 0, ended: [1, 2, 3, 4] });
+  });
+});
+
+test('kafka-server-stop.sh stops all nodes without an argument, as that of Apache Kafka does', async () => {
+  // A copy beside a program that only prints its arguments.
+  copyFileSync(join(projectRoot, 'bin/kafka-server-stop.sh'), join(root, 'stop.sh'));
+  writeFileSync(join(root, 'odradek.mjs'), '#!/bin/sh\necho "$@"\n', { mode: 0o755 });
+  const stopScript = async (args: string[], env = {}): Promise<string> =>
+    (await runCommand('sh', [join(root, 'stop.sh'), ...args], { env: { ...process.env, ...env } })).stdout;
+  expect(await stopScript([])).toBe('server stop --signal TERM --all\n');
+  expect(await stopScript([], { SIGNAL: 'KILL' })).toBe('server stop --signal KILL --all\n');
+  expect(await stopScript(['--node-id=3'])).toBe('server stop --signal TERM --node-id=3\n');
+  expect(await stopScript(['a.properties'])).toBe('server stop --signal TERM a.properties\n');
+});
