@@ -11,8 +11,9 @@ import {
   memberMessageOf,
   topicsRefused,
 } from '../../../../../src/broker/server/handlers/group-descriptions.ts';
-import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 
+const runtime = new NodeRuntime();
 const members = [
   { memberId: 'a', memberEpoch: 3 },
   { memberId: 'b', rackId: 'west' },
@@ -37,7 +38,7 @@ test.each<Message>([ConsumerGroupDescribeResponse, ShareGroupDescribeResponse, S
         includeAuthorizedOperations: false,
       };
       const answer = await describeAuthorizedGroups<{ groupId: string; members?: typeof members }>(
-        new ManualRuntime(),
+        runtime,
         version,
         request,
         rights as never,
