@@ -15,6 +15,7 @@ import {
 } from '../../../../src/broker/metadata/records/metadata-record.ts';
 import { AivenLayout } from '../../../../src/broker/tiered/layout/aiven-layout.ts';
 import { type RemoteSegment, SegmentState } from '../../../../src/broker/tiered/remote-segment.ts';
+import { TurnBudget } from '../../../../src/common/runtime/turn-budget.ts';
 import { brokerConfig } from '../../../support/broker-config.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 import { MemoryCatalog } from '../../../support/memory-catalog.ts';
@@ -37,9 +38,11 @@ export class World {
   readonly segments = new AivenLayout(this.store, '', 1024);
   private readonly manual = new ManualRuntime();
   jumpMs = 0;
+  private readonly timers = { ...this.manual.timers, soon: (work: () => void) => queueMicrotask(work) };
   readonly runtime = {
     ...this.manual,
-    timers: { ...this.manual.timers, soon: queueMicrotask },
+    timers: this.timers,
+    turns: new TurnBudget({ clock: this.manual.clock, timers: this.timers }),
     clock: { ...this.manual.clock, wallMs: () => this.manual.clock.wallMs() + this.jumpMs },
   };
 
