@@ -170,16 +170,17 @@ function topicValue(
   return parsed.ok ? parsed.value : Number(topicDefaultText(broker, key));
 }
 
+const TOPIC_ROWS = Object.entries(TOPIC_TABLE);
+
 /**
  * The configuration of a log: `overrides` are the topic's own values, the broker gives the rest. The broker's value
  * also replaces one that cannot be read, but then no record is deleted: see {@link LogConfig.unreadableKeys}.
  */
 export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, string>): LogConfig {
-  const entries = Object.entries(TOPIC_TABLE).map(([field, { name }]) => [
-    field,
-    topicValue(broker, overrides, name),
-  ]);
-  const values: TopicValues = Object.fromEntries(entries);
+  // Appends read this object. Object.fromEntries gives all of them one hidden class in V8; a loop of stores does not.
+  const values = Object.fromEntries(
+    TOPIC_ROWS.map(([field, { name }]) => [field, topicValue(broker, overrides, name)]),
+  ) as TopicValues;
   const unreadableKeys = [...unreadableTopicKeys(broker, overrides).keys()];
   const keepsAll =
     unreadableKeys.length > 0 || (values.remoteStorageEnable && tierConfigOf(broker) === undefined);
@@ -192,6 +193,5 @@ export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, 
     durability: broker.string('log.durability'),
     unreadableKeys,
   } satisfies Partial<Record<keyof LogConfig, unknown>>;
-  // Appends read this object. Object.fromEntries gives all of them one hidden class in V8; a loop of stores does not.
-  return Object.fromEntries([...entries, ...Object.entries(derived)]);
+  return Object.assign(values, derived) as LogConfig;
 }

@@ -151,7 +151,8 @@ describe('the keys of the broker', () => {
 
 describe('the keys of topics', () => {
   test('are those of Apache Kafka, with its types and defaults', () => {
-    const ours = new Map([...TOPIC_KEYS.values()].map(key => [key.name, [key.type, defaultOf(key)]]));
+    const shared = [...TOPIC_KEYS.values()].filter(({ name }) => !OWN_KEYS.includes(name));
+    const ours = new Map(shared.map(key => [key.name, [key.type, defaultOf(key)]]));
     const theirs = new Map(
       [...reference('topic-configs.tsv')].map(([name, [type, text]]) => [name, cells(type!, text!)]),
     );
