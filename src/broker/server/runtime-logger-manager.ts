@@ -7,7 +7,7 @@ import {
 } from '../../common/base/logging-controller.ts';
 import { type DescribedConfig, ConfigSourceCode } from '../controller/configs/config-describer.ts';
 import { ConfigOperation } from '../controller/configs/configuration-control-manager.ts';
-import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import { Errors, invalidRequest, KafkaError } from '../../common/protocol/errors.ts';
 import type { IncrementalAlterConfigsRequest } from '../../common/protocol/messages/44-incremental-alter-configs.ts';
 
 type AlteredResource = IncrementalAlterConfigsRequest['resources'][number];
@@ -108,8 +108,4 @@ function checkAlterations(configs: AlteredResource['configs']): void {
       throw invalidRequest(`${name} cannot be set to null: delete it instead`);
     }
   }
-}
-
-function invalidRequest(text: string): KafkaError {
-  return new KafkaError(Errors.INVALID_REQUEST, text);
 }

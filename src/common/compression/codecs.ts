@@ -7,19 +7,6 @@ import { withScratch } from './scratch.ts';
 import { loadNativeSnappy, portableSnappy } from './snappy.ts';
 import { loadCompiledZstd, loadPortableZstd, nativeZstd } from './zstd.ts';
 
-/** The levels that a codec knows, as Kafka's `compression.<codec>.level` counts them. */
-export interface CompressionLevels {
-  readonly min: number;
-  readonly max: number;
-  readonly default: number;
-}
-
-export const COMPRESSION_LEVELS: ReadonlyMap<CompressionType, CompressionLevels> = new Map([
-  [CompressionType.GZIP, { min: 1, max: 9, default: -1 }],
-  [CompressionType.LZ4, { min: 1, max: 17, default: 9 }],
-  [CompressionType.ZSTD, { min: -131072, max: 22, default: 3 }],
-]);
-
 /** Messages of the format v0 compute the LZ4 frame header checksum differently. */
 const MAGIC_V0 = 0;
 

@@ -1,19 +1,8 @@
 import { gunzipSync, gzipSync, inflateRawSync, type Zlib } from 'node:zlib';
 import { crc32 } from '../base/bytes/crc32c.ts';
-import { requiredModule } from '../base/optional-module.ts';
-import {
-  type CheckingCodec,
-  type CodecImplementation,
-  corrupt,
-  lazy,
-  OutputBuffer,
-  tooLarge,
-  zlibLimit,
-} from './codec.ts';
+import { type CheckingCodec, corrupt, lazy, tooLarge, zlibLimit } from './codec.ts';
 import { ReusedInflater } from './reused-inflater.ts';
 
-/** Deflate expands at most 1,032 times, so a slice of this size inflates to at most 258 KiB. */
-const PORTABLE_SLICE_BYTES = 256;
 const MAGIC_AND_METHOD = 0x1f8b08;
 const IS_TEXT = 0x01;
 const HAS_EXTRA = 0x04;
@@ -100,43 +89,4 @@ export const nativeGzip: CheckingCodec = {
 
   decompressCommon: (input, maxOutputBytes, scratch) =>
     inflateInto(scratch, input, maxOutputBytes) ?? inflateOnlyMember(input, maxOutputBytes),
-};
-
-/** Loaded at its first use: it builds tables for some milliseconds. */
-const fflate = () => requiredModule<typeof import('fflate')>('fflate');
-
-/** RFC 1952, through fflate, which leaves the check of the trailers to us. */
-export const portableGzip: CodecImplementation = {
-  compress(input, level) {
-    const output = fflate().gzipSync(
-      input,
-      level === undefined || level < 0 ? {} : { level: level as 0 | 9 },
-    );
-    return Buffer.from(output.buffer, output.byteOffset, output.byteLength);
-  },
-
-  decompress(input, maxOutputBytes) {
-    if (input.length < SMALLEST_GZIP_BYTES) throw corrupt('gzip', `${input.length} bytes are no gzip member`);
-    const output = new OutputBuffer('gzip', input.length * 3, maxOutputBytes);
-    let memberStart = 0;
-    const checkTrailer = (end: number): void => {
-      const member = output.buffer.subarray(memberStart, output.size);
-      const trailer = end - TRAILER_BYTES;
-      if (input.readUInt32LE(trailer) !== crc32(member)) throw corrupt('gzip', 'incorrect data check');
-      if (input.readUInt32LE(trailer + 4) !== member.length) throw corrupt('gzip', 'incorrect length check');
-      memberStart = output.size;
-    };
-    const gunzip = new (fflate().Gunzip)(chunk => output.append(chunk));
-    gunzip.onmember = checkTrailer;
-    try {
-      for (let at = 0; at < input.length; at += PORTABLE_SLICE_BYTES) {
-        const end = Math.min(input.length, at + PORTABLE_SLICE_BYTES);
-        gunzip.push(input.subarray(at, end), end === input.length);
-      }
-      checkTrailer(input.length);
-    } catch (error) {
-      throw corrupt('gzip', error);
-    }
-    return output.result();
-  },
 };

@@ -206,6 +206,10 @@ export class KafkaError extends Error {
   }
 }
 
+export function invalidRequest(message: string): KafkaError {
+  return new KafkaError(Errors.INVALID_REQUEST, message);
+}
+
 /** The protocol's code for whatever was thrown. */
 export function errorCodeOf(error: unknown): number {
   return error instanceof KafkaError ? error.code : Errors.UNKNOWN_SERVER_ERROR;

@@ -36,10 +36,6 @@ export class Decoders {
     for (const topic of sources.topics?.keys() ?? []) this.forTopic(topic);
   }
 
-  get hasRegistry(): boolean {
-    return this.sources.registry !== undefined;
-  }
-
   /** Throws `ToolError` for a format that does not exist. */
   forTopic(topic: string, choice: FormatChoice = {}): RecordDecoder {
     const { registry, topics } = this.sources;

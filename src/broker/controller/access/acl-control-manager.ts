@@ -3,7 +3,7 @@ import type { AccessControlEntry, AclsImage } from '../../metadata/image/acls-im
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/records/metadata-record.ts';
 import { metadataVersionSupports } from '../../metadata/metadata-version.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, invalidRequest, KafkaError } from '../../../common/protocol/errors.ts';
 import type { Random } from '../../../common/runtime/runtime.ts';
 import {
   type Acl,
@@ -118,33 +118,34 @@ function matchesOf(acls: AclsImage, filters: readonly AclFilter[]): AccessContro
 }
 
 function tooManyMatches(): KafkaError {
-  return invalid(`a request may delete ${MAX_RECORDS} ACLs: narrow its filters`);
+  return invalidRequest(`a request may delete ${MAX_RECORDS} ACLs: narrow its filters`);
 }
 
 function problemOf(acl: Acl, takesRanges: boolean): KafkaError | undefined {
   const { resourceType, resourceName, patternType, principal, host, operation, permissionType } = acl;
   if (!isOneOf(AclResourceType, resourceType) || resourceType === AclResourceType.ANY) {
-    return invalid(`an ACL cannot be for resource type ${nameIn(AclResourceType, resourceType)}`);
+    return invalidRequest(`an ACL cannot be for resource type ${nameIn(AclResourceType, resourceType)}`);
   }
-  if (resourceName === '') return invalid('the resource has no name');
+  if (resourceName === '') return invalidRequest('the resource has no name');
   if (resourceType === AclResourceType.CLUSTER && resourceName !== CLUSTER_NAME) {
-    return invalid(`the cluster is called ${CLUSTER_NAME}, as a resource of ACLs`);
+    return invalidRequest(`the cluster is called ${CLUSTER_NAME}, as a resource of ACLs`);
   }
   if (patternType !== PatternType.LITERAL && patternType !== PatternType.PREFIXED) {
-    return invalid(`an ACL cannot have the pattern type ${nameIn(PatternType, patternType)}`);
+    return invalidRequest(`an ACL cannot have the pattern type ${nameIn(PatternType, patternType)}`);
   }
   if (!isOneOf(AclOperationCode, operation) || operation === AclOperationCode.ANY) {
-    return invalid(`an ACL cannot be for operation ${nameIn(AclOperationCode, operation)}`);
+    return invalidRequest(`an ACL cannot be for operation ${nameIn(AclOperationCode, operation)}`);
   }
   if (permissionType !== AclPermission.ALLOW && permissionType !== AclPermission.DENY) {
-    return invalid(`an ACL allows or denies: ${nameIn(AclPermission, permissionType)} is neither`);
+    return invalidRequest(`an ACL allows or denies: ${nameIn(AclPermission, permissionType)} is neither`);
   }
-  if (!principal.includes(':')) return invalid(`'${principal}' is no principal: write it as User:name`);
+  if (!principal.includes(':'))
+    return invalidRequest(`'${principal}' is no principal: write it as User:name`);
   return hostProblem(host, takesRanges);
 }
 
 function hostProblem(host: string, takesRanges: boolean): KafkaError | undefined {
-  if (host === '') return invalid('the host is empty: * stands for all');
+  if (host === '') return invalidRequest('the host is empty: * stands for all');
   if (!host.includes('/')) return undefined;
   if (!takesRanges) {
     const text = 'a range of addresses as the host of an ACL needs metadata.version 32 (4.4-IV1) or later';
@@ -155,7 +156,7 @@ function hostProblem(host: string, takesRanges: boolean): KafkaError | undefined
     return undefined;
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    return invalid(error.message);
+    return invalidRequest(error.message);
   }
 }
 
@@ -168,13 +169,11 @@ export function filterProblem(filter: AclFilter): KafkaError | undefined {
     isOneOf(AclOperationCode, operation) &&
     isOneOf(AclPermission, permissionType);
   if (isKnown) return undefined;
-  return invalid('the filter has a resource type, pattern type, operation or permission that there is not');
+  return invalidRequest(
+    'the filter has a resource type, pattern type, operation or permission that there is not',
+  );
 }
 
 function isOneOf(table: Readonly<Record<string, number>>, code: number): boolean {
   return Object.values(table).includes(code);
-}
-
-function invalid(text: string): KafkaError {
-  return new KafkaError(Errors.INVALID_REQUEST, text);
 }

@@ -13,7 +13,7 @@ import {
 } from '../../metadata/image/client-quotas-image.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/records/metadata-record.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, invalidRequest, KafkaError } from '../../../common/protocol/errors.ts';
 import type {
   AlterClientQuotasRequest,
   AlterClientQuotasResponse,
@@ -45,7 +45,7 @@ export class ClientQuotaControlManager {
       const key = clientQuotaKey(entity);
       let error: KafkaError | undefined;
       try {
-        if (results.has(key)) throw invalid('an entity may be in a request only once');
+        if (results.has(key)) throw invalidRequest('an entity may be in a request only once');
         records.push(...changesOf(image, entity, entry));
       } catch (refusal) {
         if (!(refusal instanceof KafkaError)) throw refusal;
@@ -74,7 +74,7 @@ function entityOf({ entity }: AlterEntry): ClientQuotaEntity {
 function changesOf(image: MetadataImage, entity: ClientQuotaEntity, { ops }: AlterEntry): MetadataRecord[] {
   const wanted = new Map<string, number | undefined>();
   for (const { key, value, remove } of ops) {
-    if (wanted.has(key)) throw invalid(`quota ${key} is in the request twice`);
+    if (wanted.has(key)) throw invalidRequest(`quota ${key} is in the request twice`);
     wanted.set(key, remove ? undefined : value);
   }
   const keys = keysOf(entity);
@@ -85,9 +85,9 @@ function changesOf(image: MetadataImage, entity: ClientQuotaEntity, { ops }: Alt
     const type = keys.get(key);
     // A removal may name a quota key that this version does not know.
     if (value !== undefined) {
-      if (type === undefined) throw invalid(`there is no quota ${key} for ${describe(entity)}`);
+      if (type === undefined) throw invalidRequest(`there is no quota ${key} for ${describe(entity)}`);
       const problem = quotaValueProblem(type, value);
-      if (problem !== undefined) throw invalid(`the value of quota ${key} ${problem}`);
+      if (problem !== undefined) throw invalidRequest(`the value of quota ${key} ${problem}`);
     }
     records.push(
       metadataRecord('ClientQuotaRecord', {
@@ -103,16 +103,16 @@ function changesOf(image: MetadataImage, entity: ClientQuotaEntity, { ops }: Alt
 
 /** The keys that quotas of an entity of this kind may have. */
 function keysOf(entity: ClientQuotaEntity): typeof IP_QUOTA_KEYS {
-  if (entity.length === 0) throw invalid('the entity is empty');
+  if (entity.length === 0) throw invalidRequest('the entity is empty');
   for (const { entityType, entityName } of entity) {
     if (!Object.values<string>(QuotaEntityType).includes(entityType)) {
-      throw invalid(`there is no entity type '${entityType}'`);
+      throw invalidRequest(`there is no entity type '${entityType}'`);
     }
-    if (entityName === '') throw invalid(`the name of the ${entityType} is empty`);
+    if (entityName === '') throw invalidRequest(`the name of the ${entityType} is empty`);
   }
   const ip = entity.find(part => part.entityType === QuotaEntityType.IP);
   if (ip === undefined) return USER_AND_CLIENT_QUOTA_KEYS;
-  if (entity.length > 1) throw invalid('an IP address goes with neither a user nor a client id');
+  if (entity.length > 1) throw invalidRequest('an IP address goes with neither a user nor a client id');
   checkAddress(ip);
   return IP_QUOTA_KEYS;
 }
@@ -124,14 +124,10 @@ function checkAddress({ entityName }: ClientQuotaEntityPart): void {
     addressBytes(entityName);
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    throw invalid(error.message);
+    throw invalidRequest(error.message);
   }
 }
 
 function describe(entity: ClientQuotaEntity): string {
   return entity.map(part => `${part.entityType} ${part.entityName ?? '<default>'}`).join(', ');
-}
-
-function invalid(text: string): KafkaError {
-  return new KafkaError(Errors.INVALID_REQUEST, text);
 }

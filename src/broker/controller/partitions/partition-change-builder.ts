@@ -1,3 +1,4 @@
+import { sameList } from '../../../common/base/collections/lists.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import {
   type MetadataRecordData,
@@ -303,8 +304,4 @@ const NOWHERE: ReadonlyMap<number, Uuid> = new Map();
 
 function containsAll(list: readonly number[], part: readonly number[]): boolean {
   return list === part || part.every(id => list.includes(id));
-}
-
-function sameList<T>(a: readonly T[], b: readonly T[]): boolean {
-  return a === b || (a.length === b.length && a.every((value, i) => value === b[i]));
 }

@@ -1,3 +1,4 @@
+import { groupBy } from '../../../common/base/collections/lists.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { DirectoryId } from '../../metadata/directory-id.ts';
 import type { BrokerRegistration } from '../../metadata/image/broker-registration.ts';
@@ -96,14 +97,9 @@ export class ReplicaPlacer {
   }
 
   private ring(places: Place[]): Ring {
-    const byHost = new Map<string | undefined, Place[]>();
-    for (const place of this.shuffle(places.sort((a, b) => a.id - b.id))) {
-      // A broker with an unknown host counts as being alone on its host.
-      const host = place.host ?? `broker ${place.id}`;
-      const onHost = byHost.get(host);
-      if (onHost === undefined) byHost.set(host, [place]);
-      else onHost.push(place);
-    }
+    const shuffled = this.shuffle(places.sort((a, b) => a.id - b.id));
+    // A broker with an unknown host counts as being alone on its host.
+    const byHost = groupBy(shuffled, ({ host, id }) => host ?? `broker ${id}`);
     // Interleave the hosts, so that neighbouring brokers are on different hosts where possible.
     const hosts = [...byHost.values()].sort((a, b) => b.length - a.length);
     const rounds = Array.from({ length: hosts[0]?.length ?? 0 }, (_, round) =>

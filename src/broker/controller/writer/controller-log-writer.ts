@@ -305,7 +305,7 @@ function isUncleanElection(record: MetadataRecord): record is MetadataRecordOf<'
   );
 }
 
-function notController(): KafkaError {
+export function notController(): KafkaError {
   return new KafkaError(Errors.NOT_CONTROLLER, 'this node is not the active controller');
 }
 

@@ -19,17 +19,6 @@ export interface ShareCoordinatorConfig {
   readonly appendLingerMs: number;
 }
 
-/** Kafka's defaults. */
-export const DEFAULT_SHARE_COORDINATOR_CONFIG: ShareCoordinatorConfig = {
-  topicPartitions: 50,
-  topicCompression: 0,
-  updatesPerSnapshot: 500,
-  pruneIntervalMs: 5 * 60 * 1000,
-  coldSnapshotIntervalMs: 5 * 60 * 1000,
-  writeTimeoutMs: 5000,
-  appendLingerMs: -1,
-};
-
 /** The coordinator's part of a broker configuration. */
 export function shareCoordinatorConfigOf(config: KafkaConfig): ShareCoordinatorConfig {
   return {

@@ -18,17 +18,6 @@ export interface TransactionCoordinatorConfig {
   readonly writeTimeoutMs: number;
 }
 
-/** Kafka's defaults. */
-export const DEFAULT_TRANSACTION_COORDINATOR_CONFIG: TransactionCoordinatorConfig = {
-  topicPartitions: 50,
-  maxTimeoutMs: 15 * 60 * 1000,
-  idExpirationMs: 7 * 24 * 60 * 60 * 1000,
-  abortTimedOutIntervalMs: 10_000,
-  removeExpiredIntervalMs: 60 * 60 * 1000,
-  twoPhaseCommitEnabled: false,
-  writeTimeoutMs: 30_000,
-};
-
 /** The coordinator's part of a broker configuration. */
 export function transactionCoordinatorConfigOf(config: KafkaConfig): TransactionCoordinatorConfig {
   return {

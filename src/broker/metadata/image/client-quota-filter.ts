@@ -1,5 +1,5 @@
 import { QuotaEntityType } from '../../../common/config/keys/quota-keys.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, invalidRequest, KafkaError } from '../../../common/protocol/errors.ts';
 import type { DescribeClientQuotasRequest } from '../../../common/protocol/messages/48-describe-client-quotas.ts';
 import type { ClientQuotaEntity, ClientQuotaImage, ClientQuotasImage } from './client-quotas-image.ts';
 
@@ -30,15 +30,15 @@ export class ClientQuotaFilter {
   constructor({ components, strict }: DescribeClientQuotasRequest) {
     const wanted = new Map<string, Wanted>();
     for (const { entityType, matchType, match } of components) {
-      if (entityType === '') throw invalid('the type of an entity is empty');
-      if (wanted.has(entityType)) throw invalid(`entity type '${entityType}' is in the filter twice`);
+      if (entityType === '') throw invalidRequest('the type of an entity is empty');
+      if (wanted.has(entityType)) throw invalidRequest(`entity type '${entityType}' is in the filter twice`);
       if (!ENTITY_TYPES.includes(entityType)) {
         throw new KafkaError(Errors.UNSUPPORTED_VERSION, `there is no entity type '${entityType}'`);
       }
       wanted.set(entityType, wantedName(entityType, matchType, match));
     }
     if (wanted.has(QuotaEntityType.IP) && wanted.size > 1) {
-      throw invalid('quotas of IP addresses are asked for alone, without users and client ids');
+      throw invalidRequest('quotas of IP addresses are asked for alone, without users and client ids');
     }
     this.wanted = wanted;
     this.strict = strict;
@@ -64,18 +64,14 @@ export class ClientQuotaFilter {
 function wantedName(entityType: string, matchType: number, match: string | null): Wanted {
   switch (matchType) {
     case QuotaMatchType.EXACT:
-      if (match === null) throw invalid(`the name of the ${entityType} to match is missing`);
+      if (match === null) throw invalidRequest(`the name of the ${entityType} to match is missing`);
       return match;
     case QuotaMatchType.DEFAULT:
     case QuotaMatchType.SPECIFIED:
       if (match !== null)
-        throw invalid(`a name is given for the ${entityType}, which is not matched by name`);
+        throw invalidRequest(`a name is given for the ${entityType}, which is not matched by name`);
       return matchType === QuotaMatchType.DEFAULT ? null : undefined;
     default:
-      throw invalid(`there is no match type ${matchType}`);
+      throw invalidRequest(`there is no match type ${matchType}`);
   }
-}
-
-function invalid(text: string): KafkaError {
-  return new KafkaError(Errors.INVALID_REQUEST, text);
 }

@@ -1,3 +1,4 @@
+import { groupBy } from '../../../common/base/collections/lists.ts';
 import { PersistentMap } from '../../../common/base/collections/persistent-map.ts';
 import { type MetadataRecord, type MetadataRecordData, metadataRecord } from '../records/metadata-record.ts';
 import { metadataVersionSupports } from '../metadata-version.ts';
@@ -21,13 +22,7 @@ export class ScramImage {
 
   /** The credentials of each user, one for a mechanism. */
   byUser(): ReadonlyMap<string, readonly ScramCredential[]> {
-    const users = new Map<string, ScramCredential[]>();
-    for (const credential of this.credentials.values()) {
-      const ofUser = users.get(credential.name);
-      if (ofUser === undefined) users.set(credential.name, [credential]);
-      else ofUser.push(credential);
-    }
-    return users;
+    return groupBy(this.credentials.values(), ({ name }) => name);
   }
 
   *records(metadataVersion: number): Iterable<MetadataRecord> {

@@ -1,3 +1,4 @@
+import { groupBy } from '../../../common/base/collections/lists.ts';
 import type { EndOffset } from '../../coordinator/group/share/share-group-service.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
 import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
@@ -33,13 +34,7 @@ export class EndOffsetReader {
     partitions: readonly TopicPartition[],
     onEnd?: (partition: TopicPartition, end: EndOffset) => void,
   ): Promise<EndOffset[]> {
-    const byLeader = new Map<number, TopicPartition[]>();
-    for (const each of partitions) {
-      const leader = this.channel.leaderOf(each);
-      const others = byLeader.get(leader);
-      if (others === undefined) byLeader.set(leader, [each]);
-      else others.push(each);
-    }
+    const byLeader = groupBy(partitions, each => this.channel.leaderOf(each));
     const ends = new Map<TopicPartition, EndOffset>();
     await Promise.all(
       Array.from(byLeader, async ([leader, own]) => {

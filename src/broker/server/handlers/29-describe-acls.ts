@@ -1,5 +1,5 @@
+import { groupBy } from '../../../common/base/collections/lists.ts';
 import { filterProblem } from '../../controller/access/acl-control-manager.ts';
-import type { AccessControlEntry } from '../../metadata/image/acls-image.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
 import {
   DescribeAclsRequest,
@@ -21,14 +21,8 @@ export const describeAcls = defineNodeHandler({
     checkAuthorizer(node);
     const problem = filterProblem(filter);
     if (problem !== undefined) throw problem;
-    const resources = new Map<string, AccessControlEntry[]>();
-    for (const acl of node.metadata().acls.acls.values()) {
-      if (!matchesAcl(filter, acl)) continue;
-      const key = `${acl.resourceType}:${acl.patternType}:${acl.resourceName}`;
-      const ofResource = resources.get(key);
-      if (ofResource === undefined) resources.set(key, [acl]);
-      else ofResource.push(acl);
-    }
+    const matching = [...node.metadata().acls.acls.values()].filter(acl => matchesAcl(filter, acl));
+    const resources = groupBy(matching, acl => `${acl.resourceType}:${acl.patternType}:${acl.resourceName}`);
     return {
       errorCode: Errors.NONE,
       resources: Array.from(resources.values(), acls => {

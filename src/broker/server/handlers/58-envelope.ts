@@ -1,5 +1,6 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { addressText } from '../../../common/base/text/ip-address.ts';
+import { notController } from '../../controller/writer/controller-log-writer.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { EnvelopeRequest, EnvelopeResponse } from '../../../common/protocol/messages/58-envelope.ts';
 import type { ControllerServices } from '../controller-services.ts';
@@ -142,8 +143,4 @@ async function answerOf(
   }
   if (isForAnotherController(handler.apiKey, answer)) throw notController();
   return answer;
-}
-
-function notController(): KafkaError {
-  return new KafkaError(Errors.NOT_CONTROLLER, 'this node is not the active controller');
 }

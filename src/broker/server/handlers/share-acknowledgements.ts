@@ -1,3 +1,4 @@
+import { groupBy } from '../../../common/base/collections/lists.ts';
 import type { Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
@@ -103,12 +104,7 @@ export function byTopic<Result extends { readonly topicId: Uuid }, Answer>(
   results: readonly Result[],
   answerOf: (result: Result) => Answer,
 ): { topicId: Uuid; partitions: Answer[] }[] {
-  const topics = new Map<Uuid, Answer[]>();
-  for (const result of results) {
-    const partitions = topics.get(result.topicId);
-    if (partitions === undefined) topics.set(result.topicId, [answerOf(result)]);
-    else partitions.push(answerOf(result));
-  }
+  const topics = groupBy(results, ({ topicId }) => topicId, answerOf);
   return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions }));
 }
 

@@ -1,7 +1,7 @@
 import type { LimitedLogger } from '../../../common/base/logger.ts';
 import { METADATA_TOPIC_ID, type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, invalidRequest, KafkaError } from '../../../common/protocol/errors.ts';
 import type { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
 import type { VoteRequest, VoteResponse } from '../../../common/protocol/messages/52-vote.ts';
 import type {
@@ -123,7 +123,7 @@ export class QuorumRequests {
       each => each.partitionIndex,
     );
     if (partition.replicaId < 0 || partition.replicaEpoch < 0)
-      throw invalid('no candidate has such an id or epoch');
+      throw invalidRequest('no candidate has such an id or epoch');
     const { message } = await this.ask<Extract<RaftResponse, { type: 'voteResponse' }>>(
       {
         type: 'vote',
@@ -193,7 +193,7 @@ export class QuorumRequests {
       each => each.partitionIndex,
     );
     if (partition.leaderId < 0 || partition.leaderEpoch < 0) {
-      throw invalid('no leader has such an id or epoch');
+      throw invalidRequest('no leader has such an id or epoch');
     }
     return partition;
   }
@@ -226,7 +226,7 @@ export class QuorumRequests {
     const { fetchOffset, lastFetchedEpoch, currentLeaderEpoch, replicaDirectoryId, highWatermark } =
       partition;
     if (fetchOffset < 0 || lastFetchedEpoch < 0 || currentLeaderEpoch < 0 || request.maxWaitMs < 0) {
-      throw invalid('offset, epochs and wait of a fetch from the metadata log must not be negative');
+      throw invalidRequest('offset, epochs and wait of a fetch from the metadata log must not be negative');
     }
     const id = apiVersion < 15 ? request.replicaId : request.replicaState.replicaId;
     this.checkReplica(id, replicaDirectoryId, context);
@@ -281,7 +281,7 @@ export class QuorumRequests {
       each => each.partition,
     );
     const { currentLeaderEpoch, snapshotId, position, replicaDirectoryId } = partition;
-    if (typeof position !== 'number' || position < 0) throw invalid('no snapshot has such a position');
+    if (typeof position !== 'number' || position < 0) throw invalidRequest('no snapshot has such a position');
     this.checkReplica(request.replicaId, replicaDirectoryId, context);
     const { message } = await this.ask<Extract<RaftResponse, { type: 'fetchSnapshotResponse' }>>(
       {
@@ -328,7 +328,7 @@ export class QuorumRequests {
         { id, clientAddress },
       );
     }
-    throw invalid(`node id ${id} is taken: it is that of the node which was asked`);
+    throw invalidRequest(`node id ${id} is taken: it is that of the node which was asked`);
   }
 }
 
@@ -351,17 +351,13 @@ function metadataPartition<Partition, Topic extends { readonly partitions: reado
   const partition = topic?.partitions[0];
   const isOne = others.length === 0 && topic?.partitions.length === 1;
   if (!isOne || partition === undefined || nameOf(topic) !== METADATA_TOPIC || indexOf(partition) !== 0) {
-    throw invalid(`controllers have one partition, ${METADATA_TOPIC}-0`);
+    throw invalidRequest(`controllers have one partition, ${METADATA_TOPIC}-0`);
   }
   return partition;
 }
 
 function leaderFields(message: RaftResponse) {
   return { errorCode: message.error, leaderId: message.leaderId ?? -1, leaderEpoch: message.epoch };
-}
-
-function invalid(message: string): KafkaError {
-  return new KafkaError(Errors.INVALID_REQUEST, message);
 }
 
 function stopping(): KafkaError {

@@ -1,5 +1,6 @@
 import { compare64, max64, type Offset, parseInt64 } from '../../../common/base/int64.ts';
 import { DELETED_SUFFIX } from '../../log/log-file-names.ts';
+import { DiskBytes } from '../../log/segment/disk-bytes.ts';
 import type { OffsetAndEpoch } from '../../raft/raft-client.ts';
 import type { RawSnapshotReader, RawSnapshotWriter } from '../../raft/storage/replicated-log.ts';
 import { snapshotProblem } from '../../raft/storage/snapshot-file.ts';
@@ -212,11 +213,5 @@ class FileSnapshotReader implements RawSnapshotReader {
 /** Reads `length` bytes, or fewer at the end of the file. */
 function readUpTo(file: DiskFile, position: number, length: number): Buffer {
   const bytes = Buffer.alloc(Math.max(0, length));
-  let filled = 0;
-  while (filled < bytes.length) {
-    const count = file.readSync(bytes, filled, bytes.length - filled, position + filled);
-    if (count === 0) break;
-    filled += count;
-  }
-  return bytes.subarray(0, filled);
+  return bytes.subarray(0, DiskBytes.readUpTo(file, bytes, bytes.length, position));
 }

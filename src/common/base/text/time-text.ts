@@ -1,4 +1,4 @@
-import { dateOf } from './calendar.ts';
+import { dateOf, daysSinceEpoch } from './calendar.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -27,16 +27,6 @@ function offsetMs(zone: string | undefined): number {
 function daysIn(year: number, month: number): number {
   if (month === 2) return year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0) ? 29 : 28;
   return [4, 6, 9, 11].includes(month) ? 30 : 31;
-}
-
-/** In the Gregorian calendar. Years are counted from March on, so that a leap day comes last. */
-function daysSinceEpoch(year: number, month: number, day: number): number {
-  const shifted = month <= 2 ? year - 1 : year;
-  const era = Math.floor(shifted / 400);
-  const yearOfEra = shifted - era * 400;
-  const dayOfYear = Math.floor((153 * ((month + 9) % 12) + 2) / 5) + day - 1;
-  const dayOfEra = yearOfEra * 365 + Math.floor(yearOfEra / 4) - Math.floor(yearOfEra / 100) + dayOfYear;
-  return era * 146_097 + dayOfEra - 719_468;
 }
 
 /** Parses a duration as Java prints it, `P1DT2H30M5.5S`, to milliseconds; `undefined` for anything else. */

@@ -1,3 +1,5 @@
+import { groupBy } from '../../base/collections/lists.ts';
+
 export interface TopicPartition {
   readonly topic: string;
   readonly partition: number;
@@ -16,11 +18,5 @@ export function comparePartitions(a: TopicPartition, b: TopicPartition): number 
 
 /** Groups items by topic, as most requests list their partitions. */
 export function byTopic<T extends TopicPartition>(items: readonly T[]): Map<string, T[]> {
-  const topics = new Map<string, T[]>();
-  for (const item of items) {
-    const others = topics.get(item.topic);
-    if (others === undefined) topics.set(item.topic, [item]);
-    else others.push(item);
-  }
-  return topics;
+  return groupBy(items, item => item.topic);
 }

@@ -1,3 +1,4 @@
+import { groupBy } from '../../base/collections/lists.ts';
 import type { Offset } from '../../base/int64.ts';
 import type { CompressionType } from '../../compression/compression-type.ts';
 import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
@@ -96,15 +97,11 @@ export class RecordProducer {
   /** Writes records and resolves to their offsets. Rejects with `KafkaError`; some records may be written then. */
   async send(records: readonly RoutedRecord[]): Promise<WrittenBatch[]> {
     if (this.identity === undefined) await this.start();
-    const partitions = new Map<number, RecordInput[]>();
     const count = this.leaders.partitions.length;
-    for (const record of records) {
-      const { key, partition } = record;
-      const own = partition ?? (key === null ? this.turn % count : partitionForKey(key, count));
-      const others = partitions.get(own);
-      if (others === undefined) partitions.set(own, [record]);
-      else others.push(record);
-    }
+    const partitions = groupBy(
+      records,
+      ({ key, partition }) => partition ?? (key === null ? this.turn % count : partitionForKey(key, count)),
+    );
     this.turn++;
     await this.options.transaction?.include([...partitions.keys()]);
     const written = await Promise.all(

@@ -1,3 +1,4 @@
+import { daysSinceEpoch } from '../../base/text/calendar.ts';
 import { DerTag, DerValue } from './der.ts';
 
 /** The field `version` of a certificate, which certificates of version 1 leave out. */
@@ -62,12 +63,4 @@ function timeMs({ tag, content }: DerValue): number {
     Number(full.slice(at, at + (index === 0 ? 4 : 2))),
   ) as [number, number, number, number, number, number];
   return daysSinceEpoch(year, month, day) * DAY_MS + ((hour * 60 + minute) * 60 + second) * 1_000;
-}
-
-/** In the Gregorian calendar, with years that begin in March: a leap day is then the last of its year. */
-function daysSinceEpoch(year: number, month: number, day: number): number {
-  const marchYear = month > 2 ? year : year - 1;
-  const dayOfYear = Math.floor((153 * ((month + 9) % 12) + 2) / 5) + day - 1;
-  const leapDays = Math.floor(marchYear / 4) - Math.floor(marchYear / 100) + Math.floor(marchYear / 400);
-  return marchYear * 365 + leapDays + dayOfYear - 719_468;
 }

@@ -4,6 +4,7 @@ import { randomUuid } from '../../../common/base/uuid.ts';
 import { ConfigError, loadKafkaConfig } from '../../../common/config/loader/config-loader.ts';
 import { formatConfigMessage } from '../../../common/config/config-message.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
+import { formatHostAndPort } from '../../../common/config/listeners.ts';
 import {
   type PropertiesFile,
   parsePropertiesFile,
@@ -193,16 +194,14 @@ export function initSecurity(context: NodeContext, options: SecurityOptions): Se
 
 /** The address that a broker advertises to clients first. */
 function clientAddress({ advertisedListeners }: KafkaConfig): string[] {
-  return advertisedListeners.slice(0, 1).map(addressOf);
+  return advertisedListeners.slice(0, 1).map(formatHostAndPort);
 }
 
 function controllerAddress(config: KafkaConfig): string {
   const name = config.controllerListenerNames[0];
-  return addressOf(config.advertisedControllerListeners.find(({ listenerName }) => listenerName === name)!);
-}
-
-function addressOf({ host, port }: { readonly host: string; readonly port: number }): string {
-  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
+  return formatHostAndPort(
+    config.advertisedControllerListeners.find(({ listenerName }) => listenerName === name)!,
+  );
 }
 
 function readSources(context: NodeContext, { sources }: SecurityOptions): Source[] {

@@ -18,7 +18,11 @@ import {
 import { listTopics } from '../../../common/client/admin/topics.ts';
 import { withClient } from '../frame/with-cluster.ts';
 import { printLines } from '../frame/output.ts';
-import { partitionKey, type TopicPartition } from '../../../common/client/cluster/topic-partition.ts';
+import {
+  comparePartitions,
+  partitionKey,
+  type TopicPartition,
+} from '../../../common/client/cluster/topic-partition.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
 import { NODE_OPTIONS, nodeConnectionOf } from './common/common-options.ts';
 import { joinedLines } from './common/java-text.ts';
@@ -27,7 +31,6 @@ import { ArgumentError, type ParsedOptions, UsageError } from './common/option-p
 import { readList, stringField } from './partitions-file.ts';
 import {
   checkPlan,
-  comparePartitions,
   type PartitionPlan,
   readReassignment,
   type ReassignmentPlan,

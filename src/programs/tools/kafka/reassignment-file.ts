@@ -1,4 +1,8 @@
-import { partitionKey, type TopicPartition } from '../../../common/client/cluster/topic-partition.ts';
+import {
+  comparePartitions,
+  partitionKey,
+  type TopicPartition,
+} from '../../../common/client/cluster/topic-partition.ts';
 import type { ToolContext } from '../frame/tool-context.ts';
 import { ArgumentError } from './common/option-parser.ts';
 import { duplicatesIn, readPartitions } from './partitions-file.ts';
@@ -53,10 +57,6 @@ export function readReassignment(context: ToolContext, path: string): Reassignme
 
 function isListOf(value: unknown, isItem: (item: unknown) => boolean): value is unknown[] {
   return Array.isArray(value) && value.every(isItem);
-}
-
-export function comparePartitions(a: TopicPartition, b: TopicPartition): number {
-  return a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1;
 }
 
 function compareMoves(a: ReplicaMove, b: ReplicaMove): number {

@@ -3,17 +3,9 @@ import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
 import type { CodecImplementation } from '../../../../src/common/compression/codec.ts';
-import {
-  COMPRESSION_LEVELS,
-  compress,
-  decompress,
-  prepareCodecs,
-} from '../../../../src/common/compression/codecs.ts';
-import {
-  type CompressionType,
-  compressionTypeOf,
-} from '../../../../src/common/compression/compression-type.ts';
-import { nativeGzip, portableGzip } from '../../../../src/common/compression/gzip.ts';
+import { compress, decompress, prepareCodecs } from '../../../../src/common/compression/codecs.ts';
+import { CompressionType, compressionTypeOf } from '../../../../src/common/compression/compression-type.ts';
+import { nativeGzip } from '../../../../src/common/compression/gzip.ts';
 import {
   loadCompiledLz4Blocks,
   loadPrebuiltLz4Blocks,
@@ -22,8 +14,16 @@ import {
 import { lz4With } from '../../../../src/common/compression/lz4-frame.ts';
 import { loadNativeSnappy, portableSnappy } from '../../../../src/common/compression/snappy.ts';
 import { loadCompiledZstd, loadPortableZstd, nativeZstd } from '../../../../src/common/compression/zstd.ts';
+import { portableGzip } from './portable-gzip.ts';
 
 const LIMIT = 4 * 1024 * 1024;
+
+/** The levels that a codec knows, as Kafka's `compression.<codec>.level` counts them. */
+const COMPRESSION_LEVELS = new Map([
+  [CompressionType.GZIP, { min: 1, max: 9, default: -1 }],
+  [CompressionType.LZ4, { min: 1, max: 17, default: 9 }],
+  [CompressionType.ZSTD, { min: -131072, max: 22, default: 3 }],
+]);
 
 /** All implementations of each codec that this machine has; the portable one comes first. */
 const implementations = new Map<string, Map<string, CodecImplementation>>();

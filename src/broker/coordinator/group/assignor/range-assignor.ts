@@ -1,3 +1,4 @@
+import { compareText } from '../../../../common/base/collections/lists.ts';
 import type { Uuid } from '../../../../common/base/uuid.ts';
 import type { Steps } from '../../runtime/coordinator-shard.ts';
 import type { Assignment } from './assignment.ts';
@@ -40,14 +41,8 @@ export function* assignRanges(input: AssignorInput): Steps<ReadonlyMap<string, A
 }
 
 function compareMembers(a: AssignorMember, b: AssignorMember): number {
-  if (a.instanceId !== null && b.instanceId !== null) return compare(a.instanceId, b.instanceId);
+  if (a.instanceId !== null && b.instanceId !== null) return compareText(a.instanceId, b.instanceId);
   if (a.instanceId !== null) return -1;
   if (b.instanceId !== null) return 1;
-  return compare(a.memberId, b.memberId);
-}
-
-/** By UTF-16 units, as Java compares strings. */
-function compare(a: string, b: string): number {
-  if (a === b) return 0;
-  return a < b ? -1 : 1;
+  return compareText(a.memberId, b.memberId);
 }

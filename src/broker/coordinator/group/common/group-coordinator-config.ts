@@ -27,25 +27,9 @@ export interface GroupCoordinatorConfig {
   readonly maxSessionTimeoutMs: number;
   /** `group.max.size`, in members. */
   readonly groupMaxSize: number;
-  /** How long a new member's first JoinGroup may wait. */
+  /** How long a new member's first JoinGroup may wait. Kafka has no key for it. */
   readonly newMemberJoinTimeoutMs: number;
 }
-
-/** Kafka's defaults. */
-export const DEFAULT_GROUP_COORDINATOR_CONFIG: GroupCoordinatorConfig = {
-  offsetsTopicPartitions: 50,
-  offsetsTopicCompression: 0,
-  offsetMetadataMaxBytes: 4096,
-  offsetsRetentionMs: 7 * 24 * 60 * 60 * 1000,
-  offsetsRetentionCheckIntervalMs: 10 * 60 * 1000,
-  offsetCommitTimeoutMs: 5000,
-  appendLingerMs: -1,
-  initialRebalanceDelayMs: 3000,
-  minSessionTimeoutMs: 6000,
-  maxSessionTimeoutMs: 30 * 60 * 1000,
-  groupMaxSize: 0x7fff_ffff,
-  newMemberJoinTimeoutMs: 5 * 60 * 1000,
-};
 
 /** The coordinator's part of a broker configuration. */
 export function groupCoordinatorConfigOf(config: KafkaConfig): GroupCoordinatorConfig {
@@ -61,6 +45,6 @@ export function groupCoordinatorConfigOf(config: KafkaConfig): GroupCoordinatorC
     minSessionTimeoutMs: config.int('group.min.session.timeout.ms'),
     maxSessionTimeoutMs: config.int('group.max.session.timeout.ms'),
     groupMaxSize: config.int('group.max.size'),
-    newMemberJoinTimeoutMs: DEFAULT_GROUP_COORDINATOR_CONFIG.newMemberJoinTimeoutMs,
+    newMemberJoinTimeoutMs: 5 * 60 * 1000,
   };
 }

@@ -1,10 +1,5 @@
 import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
-import {
-  DEFAULT_GROUP_TIMINGS,
-  type ModernGroupConfig,
-  perConfiguration,
-  readTiming,
-} from '../modern/modern-group-config.ts';
+import { type ModernGroupConfig, perConfiguration, readTiming } from '../modern/modern-group-config.ts';
 import { CONSUMER_ASSIGNORS } from './consumer-target-assignment.ts';
 
 /** `group.consumer.migration.policy`: which groups may change their protocol while they have members. */
@@ -20,15 +15,6 @@ export interface ConsumerGroupConfig extends ModernGroupConfig {
   readonly patternRefreshIntervalMs: number;
 }
 
-/** Kafka's defaults. */
-export const DEFAULT_CONSUMER_GROUP_CONFIG: ConsumerGroupConfig = {
-  assignors: ['uniform', 'range'],
-  migrationPolicy: 'bidirectional',
-  maxSize: 0x7fff_ffff,
-  ...DEFAULT_GROUP_TIMINGS,
-  patternRefreshIntervalMs: 600_000,
-};
-
 /**
  * Returns a function that gives the current values. The keys are read again only after the configuration has changed.
  */
@@ -40,7 +26,7 @@ function consumerGroupConfigOf(config: KafkaConfig): ConsumerGroupConfig {
   // Ignore the names of Java classes: only the built-in assignors exist.
   const assignors = config.list('group.consumer.assignors').filter(name => CONSUMER_ASSIGNORS.has(name));
   return {
-    assignors: assignors.length === 0 ? DEFAULT_CONSUMER_GROUP_CONFIG.assignors : assignors,
+    assignors: assignors.length === 0 ? ['uniform', 'range'] : assignors,
     migrationPolicy: config.string('group.consumer.migration.policy').toLowerCase() as MigrationPolicy,
     maxSize: config.int('group.consumer.max.size'),
     sessionTimeoutMs: readTiming(

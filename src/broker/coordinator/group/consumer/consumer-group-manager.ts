@@ -1,3 +1,4 @@
+import { sameList } from '../../../../common/base/collections/lists.ts';
 import type { Offset } from '../../../../common/base/int64.ts';
 import { randomUuidString } from '../../../../common/base/uuid.ts';
 import type { MetadataImage } from '../../../metadata/image/metadata-image.ts';
@@ -33,7 +34,6 @@ import { namedMember } from '../modern/member-identity.ts';
 import { Membership } from '../modern/membership.ts';
 import { LEFT, LEFT_FOR_A_WHILE, MemberState } from '../modern/modern-member.ts';
 import { memberTombstones, targetRecord } from '../modern/modern-records.ts';
-import { sameStrings } from '../modern/subscriptions.ts';
 import { topicIdsOf } from '../modern/target-assignment.ts';
 import type { GroupRecord } from '../records/group-records.ts';
 import { ConsumerGroup, patternTombstone, type ResolvedPattern } from './consumer-group.ts';
@@ -249,7 +249,7 @@ export class ConsumerGroupManager {
     const { former, member, owned } = subscriber;
     const { groupId, before } = edit;
     const { assignors } = this.surroundings.config();
-    const namesDiffer = !sameStrings(former.subscribedTopics, member.subscribedTopics);
+    const namesDiffer = !sameList(former.subscribedTopics, member.subscribedTopics);
     const patternDiffers = former.subscribedPattern !== member.subscribedPattern;
     if (
       patternDiffers &&
@@ -370,7 +370,7 @@ export class ConsumerGroupManager {
     let isChanged = false;
     for (const [regularExpression, { topics, version, timestampMs }] of resolved) {
       if (!group.subscriptions.patterns.has(regularExpression)) continue;
-      isChanged ||= !sameStrings(group.resolvedPattern(regularExpression)?.topics ?? [], topics);
+      isChanged ||= !sameList(group.resolvedPattern(regularExpression)?.topics ?? [], topics);
       edit.write({
         type: 'consumer-pattern',
         key: { groupId, regularExpression },

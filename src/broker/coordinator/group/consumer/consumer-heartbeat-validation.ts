@@ -1,6 +1,6 @@
-import { Errors, KafkaError } from '../../../../common/protocol/errors.ts';
+import { Errors, invalidRequest, KafkaError } from '../../../../common/protocol/errors.ts';
 import type { ConsumerGroupHeartbeatRequest } from '../../../../common/protocol/messages/68-consumer-group-heartbeat.ts';
-import { invalidRequest, refuseEmpty, refuseEmptyIds } from '../modern/heartbeat-validation.ts';
+import { refuseEmpty, refuseEmptyIds } from '../modern/heartbeat-validation.ts';
 import { LEFT, LEFT_FOR_A_WHILE } from '../modern/modern-member.ts';
 
 /** From ConsumerGroupHeartbeat v1 on, the client generates its member id. */

@@ -1,10 +1,10 @@
+import { sameList } from '../../../../common/base/collections/lists.ts';
 import type {
   ConsumerGroupCurrentMemberAssignmentValue,
   ConsumerGroupMemberMetadataValue,
 } from '../../../../common/protocol/records/group-records.ts';
 import { type AssignmentWithEpochs, NO_PARTITIONS, sameWithEpochs } from '../assignor/assignment.ts';
 import { MemberState, memberStateOf } from '../modern/modern-member.ts';
-import { sameStrings } from '../modern/subscriptions.ts';
 import type { ConsumerGroupRecord } from '../records/group-records.ts';
 
 /** The extra fields of a classic-protocol member in a consumer group. */
@@ -67,7 +67,7 @@ export function sameMetadata(a: ConsumerMember, b: ConsumerMember): boolean {
     a.subscribedPattern === b.subscribedPattern &&
     a.rebalanceTimeoutMs === b.rebalanceTimeoutMs &&
     a.serverAssignor === b.serverAssignor &&
-    sameStrings(a.subscribedTopics, b.subscribedTopics) &&
+    sameList(a.subscribedTopics, b.subscribedTopics) &&
     sameClassic(a.classic, b.classic)
   );
 }
@@ -127,7 +127,7 @@ export function withMetadata(
     rackId: value.rackId,
     clientId: value.clientId,
     clientHost: value.clientHost,
-    subscribedTopics: sameStrings(topics, member.subscribedTopics) ? member.subscribedTopics : topics,
+    subscribedTopics: sameList(topics, member.subscribedTopics) ? member.subscribedTopics : topics,
     subscribedPattern: value.subscribedTopicRegex ?? '',
     rebalanceTimeoutMs: value.rebalanceTimeoutMs,
     serverAssignor: value.serverAssignor,

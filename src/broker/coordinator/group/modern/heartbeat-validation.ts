@@ -1,12 +1,8 @@
-import { Errors, KafkaError } from '../../../../common/protocol/errors.ts';
+import { invalidRequest } from '../../../../common/protocol/errors.ts';
 
 /** Throws `INVALID_REQUEST` for a blank string. Null is allowed. */
 export function refuseEmpty(value: string | null, name: string): void {
   if (value?.trim() === '') throw invalidRequest(`${name} can't be empty.`);
-}
-
-export function invalidRequest(message: string): KafkaError {
-  return new KafkaError(Errors.INVALID_REQUEST, message);
 }
 
 /** Throws `INVALID_REQUEST` if the group id, instance id or rack id of a heartbeat is blank. */

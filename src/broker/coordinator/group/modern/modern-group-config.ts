@@ -18,13 +18,6 @@ export interface ModernGroupConfig {
   readonly assignmentIntervalMs: GroupTiming;
 }
 
-/** Kafka's defaults, which are the same for all three types. */
-export const DEFAULT_GROUP_TIMINGS: Omit<ModernGroupConfig, 'maxSize'> = {
-  sessionTimeoutMs: { value: 45_000, min: 45_000, max: 60_000 },
-  heartbeatIntervalMs: { value: 5_000, min: 5_000, max: 15_000 },
-  assignmentIntervalMs: { value: 1_000, min: 0, max: 15_000 },
-};
-
 /** The group keys that override the broker's timings, without their prefix `<type>.`. */
 export const GROUP_TIMING_KEYS = {
   sessionTimeoutMs: 'session.timeout.ms',

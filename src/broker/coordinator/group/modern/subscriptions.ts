@@ -1,3 +1,4 @@
+import { sameList } from '../../../../common/base/collections/lists.ts';
 import { type MapDraft, PersistentMap } from '../../../../common/base/collections/persistent-map.ts';
 import type { TopicImage, TopicsImage } from '../../../metadata/image/topics-image.ts';
 import { javaHashCode } from '../../runtime/coordinator-partition.ts';
@@ -91,7 +92,7 @@ export class Subscriptions {
   /** Returns the array that members with these topics share, so that a group holds each list once. */
   shared(topics: readonly string[]): readonly string[] {
     return (
-      this.fields.lists.get(hashOf(topics))?.find(list => sameStrings(list.topics, topics))?.topics ?? topics
+      this.fields.lists.get(hashOf(topics))?.find(list => sameList(list.topics, topics))?.topics ?? topics
     );
   }
 
@@ -117,7 +118,7 @@ export class Subscriptions {
     const { lists, patterns } = this.fields;
     const hash = hashOf(subscribedTopics);
     const former = lists.get(hash) ?? [];
-    const known = former.find(list => sameStrings(list.topics, subscribedTopics));
+    const known = former.find(list => sameList(list.topics, subscribedTopics));
     const topics = known?.topics ?? subscribedTopics;
     const members = (known?.members ?? 0) + change;
     const present = former.filter(list => list !== known);
@@ -147,8 +148,4 @@ function count(counts: MapDraft<string, number>, key: string, change: 1 | -1): v
   const next = (counts.get(key) ?? 0) + change;
   if (next === 0) counts.delete(key);
   else counts.set(key, next);
-}
-
-export function sameStrings(a: readonly string[], b: readonly string[]): boolean {
-  return a === b || (a.length === b.length && a.every((text, i) => text === b[i]));
 }

@@ -1,23 +1,11 @@
 import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
-import {
-  DEFAULT_GROUP_TIMINGS,
-  type ModernGroupConfig,
-  perConfiguration,
-  readTiming,
-} from '../modern/modern-group-config.ts';
+import { type ModernGroupConfig, perConfiguration, readTiming } from '../modern/modern-group-config.ts';
 
 /** The broker keys `group.share.*` that concern membership. */
 export interface ShareGroupConfig extends ModernGroupConfig {
   /** How long the initialization of partitions may take before it is started again. */
   readonly initializeRetryIntervalMs: number;
 }
-
-/** Kafka's defaults. */
-export const DEFAULT_SHARE_GROUP_CONFIG: ShareGroupConfig = {
-  maxSize: 200,
-  ...DEFAULT_GROUP_TIMINGS,
-  initializeRetryIntervalMs: 30_000,
-};
 
 /**
  * Returns a function that gives the current values. The keys are read again only after the configuration has changed.

@@ -1,3 +1,4 @@
+import { sameList } from '../../../../common/base/collections/lists.ts';
 import type { Uuid } from '../../../../common/base/uuid.ts';
 import type { MetadataImage } from '../../../metadata/image/metadata-image.ts';
 import { Errors } from '../../../../common/protocol/errors.ts';
@@ -26,7 +27,6 @@ import { fenceMember, knownMember } from '../modern/member-identity.ts';
 import { Membership } from '../modern/membership.ts';
 import { LEFT } from '../modern/modern-member.ts';
 import { memberTombstones, targetRecord } from '../modern/modern-records.ts';
-import { sameStrings } from '../modern/subscriptions.ts';
 import { topicIdsOf } from '../modern/target-assignment.ts';
 import type { GroupRecord } from '../records/group-records.ts';
 import { ShareGroup } from './share-group.ts';
@@ -133,7 +133,7 @@ export class ShareGroupManager {
     yield* this.epochs.raise(
       edit,
       this.surroundings.metadata(),
-      !sameStrings(former.subscribedTopics, member.subscribedTopics) || this.hasNewPartitions(before),
+      !sameList(former.subscribedTopics, member.subscribedTopics) || this.hasNewPartitions(before),
     );
     yield* this.assign(edit);
     const next = this.reconcile(edit, memberId);

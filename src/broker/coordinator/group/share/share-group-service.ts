@@ -2,7 +2,7 @@ import { type Int64, min64, type Offset, sub64 } from '../../../../common/base/i
 import type { Logger } from '../../../../common/base/logger.ts';
 import { type Uuid, ZERO_UUID } from '../../../../common/base/uuid.ts';
 import type { MetadataImage } from '../../../metadata/image/metadata-image.ts';
-import { errorCodeOf, Errors, KafkaError } from '../../../../common/protocol/errors.ts';
+import { errorCodeOf, Errors, invalidRequest, KafkaError } from '../../../../common/protocol/errors.ts';
 import type { ShareGroupHeartbeatRequest } from '../../../../common/protocol/messages/76-share-group-heartbeat.ts';
 import type { InitializeShareGroupStateRequest } from '../../../../common/protocol/messages/83-initialize-share-group-state.ts';
 import type { ReadShareGroupStateSummaryResponse } from '../../../../common/protocol/messages/87-read-share-group-state-summary.ts';
@@ -16,7 +16,7 @@ import type { Input } from '../../../../common/protocol/schema.ts';
 import type { OperationOutcome } from '../../runtime/coordinator-shard.ts';
 import type { ShareStatePersister } from '../../share-state/share-state-persister.ts';
 import type { GroupRequestContext } from '../common/group-request-context.ts';
-import { invalidRequest, refuseEmpty, refuseEmptyIds } from '../modern/heartbeat-validation.ts';
+import { refuseEmpty, refuseEmptyIds } from '../modern/heartbeat-validation.ts';
 import { LEFT } from '../modern/modern-member.ts';
 import type { GroupRecord } from '../records/group-records.ts';
 import type { ShareGroup } from './share-group.ts';

@@ -1,3 +1,4 @@
+import { sameList } from '../../../../common/base/collections/lists.ts';
 import type {
   ShareGroupCurrentMemberAssignmentValue,
   ShareGroupMemberMetadataValue,
@@ -10,7 +11,6 @@ import {
   topicPartitionsOf,
 } from '../assignor/assignment.ts';
 import { MemberState } from '../modern/modern-member.ts';
-import { sameStrings } from '../modern/subscriptions.ts';
 import type { ShareGroupRecord } from '../records/share-group-records.ts';
 
 /** A member of a `ShareGroup`. Immutable. */
@@ -46,7 +46,7 @@ export function sameShareMetadata(a: ShareMember, b: ShareMember): boolean {
     a.rackId === b.rackId &&
     a.clientId === b.clientId &&
     a.clientHost === b.clientHost &&
-    sameStrings(a.subscribedTopics, b.subscribedTopics)
+    sameList(a.subscribedTopics, b.subscribedTopics)
   );
 }
 
@@ -74,7 +74,7 @@ export function shareMemberRecord(groupId: string, member: ShareMember): ShareGr
 export function withShareMetadata(member: ShareMember, value: ShareGroupMemberMetadataValue): ShareMember {
   const { rackId, clientId, clientHost } = value;
   const topics = [...new Set(value.subscribedTopicNames)].sort();
-  const subscribedTopics = sameStrings(topics, member.subscribedTopics) ? member.subscribedTopics : topics;
+  const subscribedTopics = sameList(topics, member.subscribedTopics) ? member.subscribedTopics : topics;
   return { ...member, rackId, clientId, clientHost, subscribedTopics };
 }
 

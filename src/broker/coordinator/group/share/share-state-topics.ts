@@ -78,11 +78,6 @@ export class ShareStateTopics {
     return this.initializing.size === 0 && this.initialized.size === 0 && this.deleting.size === 0;
   }
 
-  /** The initialized partitions. */
-  get assignable(): Assignment {
-    return new Map(Array.from(this.initialized, ([topicId, { partitions }]) => [topicId, partitions]));
-  }
-
   /** The initialized partitions, and those that may have been initialized. */
   get all(): StateTopics {
     return joined(this.initialized, this.initializing);

@@ -1,3 +1,4 @@
+import { compareText } from '../../../../common/base/collections/lists.ts';
 import type { Int64 } from '../../../../common/base/int64.ts';
 import { javaHashCode } from '../../runtime/coordinator-partition.ts';
 import type { Steps } from '../../runtime/coordinator-shard.ts';
@@ -349,8 +350,4 @@ function byPartition(a: Task, b: Task): number {
 
 function bySubtopology(a: Task, b: Task): number {
   return compareText(a.subtopologyId, b.subtopologyId) || a.partition - b.partition;
-}
-
-function compareText(a: string, b: string): number {
-  return a === b ? 0 : a < b ? -1 : 1;
 }

@@ -1,6 +1,5 @@
 import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
 import {
-  DEFAULT_GROUP_TIMINGS,
   type GroupTiming,
   type ModernGroupConfig,
   perConfiguration,
@@ -27,19 +26,6 @@ export interface StreamsGroupConfig extends ModernGroupConfig {
 }
 
 const INT_MAX = 0x7fff_ffff;
-
-/** Kafka's defaults. */
-export const DEFAULT_STREAMS_GROUP_CONFIG: StreamsGroupConfig = {
-  maxSize: INT_MAX,
-  ...DEFAULT_GROUP_TIMINGS,
-  initialRebalanceDelayMs: { value: 3_000, min: 0, max: INT_MAX },
-  standbyReplicas: { value: 0, min: 0, max: 2 },
-  warmupReplicas: { value: 0, min: 0, max: 20 },
-  acceptableRecoveryLag: { value: 10_000, min: 0, max: INT_MAX },
-  taskOffsetIntervalMs: { value: 60_000, min: 15_000, max: INT_MAX },
-  rackAwareTags: [],
-  keepsDescriptions: false,
-};
 
 /**
  * Returns a function that gives the current values. The keys are read again only after the configuration has changed.

@@ -1,5 +1,6 @@
+import { invalidRequest } from '../../../../common/protocol/errors.ts';
 import type { StreamsGroupHeartbeatRequest } from '../../../../common/protocol/messages/88-streams-group-heartbeat.ts';
-import { invalidRequest, refuseEmpty, refuseEmptyIds } from '../modern/heartbeat-validation.ts';
+import { refuseEmpty, refuseEmptyIds } from '../modern/heartbeat-validation.ts';
 import { LEFT_FOR_A_WHILE } from '../modern/modern-member.ts';
 import { invalidTopology } from './topology-record.ts';
 

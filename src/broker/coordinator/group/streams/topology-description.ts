@@ -1,6 +1,6 @@
-import { Errors, KafkaError } from '../../../../common/protocol/errors.ts';
+import { Errors, invalidRequest, KafkaError } from '../../../../common/protocol/errors.ts';
 import type { StreamsGroupTopologyDescriptionUpdateRequest } from '../../../../common/protocol/messages/93-streams-group-topology-description-update.ts';
-import { invalidRequest, refuseEmpty } from '../modern/heartbeat-validation.ts';
+import { refuseEmpty } from '../modern/heartbeat-validation.ts';
 
 export type TopologyDescription = StreamsGroupTopologyDescriptionUpdateRequest['topologyDescription'];
 type DescriptionNode = TopologyDescription['subtopologies'][number]['nodes'][number];

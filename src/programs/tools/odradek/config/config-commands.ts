@@ -1,3 +1,4 @@
+import { compareText } from '../../../../common/base/collections/lists.ts';
 import type { HostAndPort } from '../../../../common/client/connection/network-client.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { describeCluster, nodeAddress } from '../../../../common/client/cluster/cluster-nodes.ts';
@@ -88,7 +89,7 @@ const show = command({
         for (const config of configs)
           if (args.all || isOwn(type, own, config)) entries.push({ name, config });
       }
-      return entries.sort((a, b) => compare(a.name, b.name) || compare(a.config.name, b.config.name));
+      return entries.sort((a, b) => compareText(a.name, b.name) || compareText(a.config.name, b.config.name));
     });
     const lines = shown.map(({ name, config }) => ({
       name,
@@ -109,10 +110,6 @@ const show = command({
     return 0;
   },
 });
-
-function compare(a: string, b: string): number {
-  return a === b ? 0 : a < b ? -1 : 1;
-}
 
 async function namesOf(client: ClusterClient, kind: string): Promise<string[]> {
   const type = typeNamed(kind);

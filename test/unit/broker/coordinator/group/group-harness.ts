@@ -1,21 +1,9 @@
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { ZERO_UUID } from '../../../../../src/common/base/uuid.ts';
-import {
-  DEFAULT_GROUP_COORDINATOR_CONFIG,
-  type GroupCoordinatorConfig,
-} from '../../../../../src/broker/coordinator/group/common/group-coordinator-config.ts';
-import {
-  type ConsumerGroupConfig,
-  DEFAULT_CONSUMER_GROUP_CONFIG,
-} from '../../../../../src/broker/coordinator/group/consumer/consumer-group-config.ts';
-import {
-  DEFAULT_SHARE_GROUP_CONFIG,
-  type ShareGroupConfig,
-} from '../../../../../src/broker/coordinator/group/share/share-group-config.ts';
-import {
-  DEFAULT_STREAMS_GROUP_CONFIG,
-  type StreamsGroupConfig,
-} from '../../../../../src/broker/coordinator/group/streams/streams-group-config.ts';
+import type { GroupCoordinatorConfig } from '../../../../../src/broker/coordinator/group/common/group-coordinator-config.ts';
+import type { ConsumerGroupConfig } from '../../../../../src/broker/coordinator/group/consumer/consumer-group-config.ts';
+import type { ShareGroupConfig } from '../../../../../src/broker/coordinator/group/share/share-group-config.ts';
+import type { StreamsGroupConfig } from '../../../../../src/broker/coordinator/group/streams/streams-group-config.ts';
 import { MetadataImage } from '../../../../../src/broker/metadata/image/metadata-image.ts';
 import { GroupCoordinator } from '../../../../../src/broker/coordinator/group-coordinator.ts';
 import { KafkaError, errorName } from '../../../../../src/common/protocol/errors.ts';
@@ -28,6 +16,12 @@ import type { SyncGroupResponse } from '../../../../../src/common/protocol/messa
 import type { TxnOffsetCommitRequest } from '../../../../../src/common/protocol/messages/28-txn-offset-commit.ts';
 import type { TransactionMarker } from '../../../../../src/common/record/transaction-marker.ts';
 import { deserializeGroupRecord } from '../../../../../src/broker/coordinator/group/records/group-records.ts';
+import {
+  DEFAULT_CONSUMER_GROUP_CONFIG,
+  DEFAULT_GROUP_COORDINATOR_CONFIG,
+  DEFAULT_SHARE_GROUP_CONFIG,
+  DEFAULT_STREAMS_GROUP_CONFIG,
+} from '../../../../support/coordinator-configs.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { MemorySharePersister } from '../../../../support/memory-share-persister.ts';
 import { MemoryPartitions } from '../memory-partition.ts';

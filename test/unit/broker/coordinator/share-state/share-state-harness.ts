@@ -1,8 +1,5 @@
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
-import {
-  DEFAULT_SHARE_COORDINATOR_CONFIG,
-  type ShareCoordinatorConfig,
-} from '../../../../../src/broker/coordinator/share-state/share-coordinator-config.ts';
+import type { ShareCoordinatorConfig } from '../../../../../src/broker/coordinator/share-state/share-coordinator-config.ts';
 import {
   type ShareRecord,
   shareRecordSerde,
@@ -15,6 +12,7 @@ import type {
 import { ShareCoordinator } from '../../../../../src/broker/coordinator/share-coordinator.ts';
 import type { MetadataImage } from '../../../../../src/broker/metadata/image/metadata-image.ts';
 import { errorName } from '../../../../../src/common/protocol/errors.ts';
+import { DEFAULT_SHARE_COORDINATOR_CONFIG } from '../../../../support/coordinator-configs.ts';
 import { broker, partition, topic } from '../../server/handlers/cluster-image.ts';
 import { imageOf } from '../../server/handlers/handler-harness.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';

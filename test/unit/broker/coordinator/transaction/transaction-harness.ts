@@ -1,10 +1,7 @@
 import type { LeaderEpoch, ProducerId } from '../../../../../src/common/base/int64.ts';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { ProducerIdManager } from '../../../../../src/broker/coordinator/transaction/producer-id-manager.ts';
-import {
-  DEFAULT_TRANSACTION_COORDINATOR_CONFIG,
-  type TransactionCoordinatorConfig,
-} from '../../../../../src/broker/coordinator/transaction/transaction-coordinator-config.ts';
+import type { TransactionCoordinatorConfig } from '../../../../../src/broker/coordinator/transaction/transaction-coordinator-config.ts';
 import type { ProducerAnswer } from '../../../../../src/broker/coordinator/transaction/transaction-manager.ts';
 import type {
   MarkerOutcome,
@@ -18,6 +15,7 @@ import { TRANSACTION_STATE_NAMES } from '../../../../../src/broker/coordinator/t
 import { TransactionCoordinator } from '../../../../../src/broker/coordinator/transaction-coordinator.ts';
 import { errorName } from '../../../../../src/common/protocol/errors.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
+import { DEFAULT_TRANSACTION_COORDINATOR_CONFIG } from '../../../../support/coordinator-configs.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { MemoryPartitions } from '../memory-partition.ts';
 
