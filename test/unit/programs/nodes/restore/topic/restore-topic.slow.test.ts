@@ -12,6 +12,7 @@ import {
   committedOffsets,
 } from '../../../../../../src/common/client/cluster/group-offsets.ts';
 import { RecordProducer } from '../../../../../../src/common/client/producer/record-producer.ts';
+import { CLOCK_SKEW_MS } from '../../../../../../src/programs/nodes/restore/cut/transaction-cut.ts';
 import { backupNameOf } from '../../../../../../src/programs/nodes/restore/rehearsal/live-backup.ts';
 import { NodeRuntime } from '../../../../../../src/common/runtime/node/node-runtime.ts';
 import { DirectoryStore } from '../../../../../../src/broker/tiered/store/directory-store.ts';
@@ -78,7 +79,8 @@ async function settingsOf(topic: string): Promise<Record<string, string | null>>
   return Object.fromEntries(own.map(({ name, value }) => [name, value]));
 }
 
-async function remove(topic: string): Promise<void> {
+/** Waits until the backup has the present state of a topic. */
+async function backUp(topic: string): Promise<void> {
   const nowMs = Date.now();
   await awaitBackup(store, [1]);
   // A round leaves a new partition out if the store is slow to list.
@@ -89,6 +91,10 @@ async function remove(topic: string): Promise<void> {
   await expect
     .poll(async () => (await entries()).filter(({ capturedMs }) => capturedMs > nowMs).length)
     .toBe(partitions.length);
+}
+
+async function remove(topic: string): Promise<void> {
+  await backUp(topic);
   await succeed(`topic delete ${topic}`);
   await awaitBackup(store, [1]);
 }
@@ -127,6 +133,9 @@ test('a deleted topic comes back with its committed records, its settings and th
   const original = await settingsOf('orders');
   await send('orders', ['deleted', 'a', 'b'], { timestamp: Date.now() - DAY_MS });
   await deleteRecords(client, [{ topic: 'orders', partition: 0, offset: 1 }]);
+  // A restore from several rounds brings back what was deleted just before the oldest of them.
+  await client.pause(CLOCK_SKEW_MS);
+  await awaitBackup(store, [1]);
   await transaction('one', 'aborted', 'abort');
   await transaction('one', 'c', 'commit');
   await send('orders', ['x', 'y'], { partition: 1 });
@@ -161,7 +170,7 @@ test('an earlier state comes back beside the topic, and no group is touched', as
   await send('prices', ['a', 'b'], { timestamp: 5 });
   await commitOffsets(client, 'shop', [{ topic: 'prices', partition: 0, offset: 1 }]);
   const before = await contentOf('prices');
-  await awaitBackup(store, [1]);
+  await backUp('prices');
   const until = new Date().toISOString();
   await send('prices', ['wrong']);
   await awaitBackup(store, [1]);
