@@ -1,3 +1,4 @@
+import type { ObjectStore, StoredObject } from '../../../../broker/tiered/store/object-store.ts';
 import { formatTime } from '../../../../common/base/text/time-text.ts';
 import { ToolError } from '../../../../common/base/tool-error.ts';
 import type { Uuid } from '../../../../common/base/uuid.ts';
@@ -31,7 +32,8 @@ export async function readSourceWith(
       `the backup had no topic ${topic} at ${formatTime(source.newestMs)}. Without --until its last state is looked for`,
     );
   }
-  const readAt = (untilMs: number) => readSource(store, { ...choice, from: name, untilMs });
+  const readAt = (untilMs: number, from = store) => readSource(from, { ...choice, from: name, untilMs });
+  const listedOnce = withKeptLists(store);
   const earlier = (await source.folder.listManifests())
     .map(({ capturedMs }) => capturedMs!)
     .filter(timeMs => timeMs < source.newestMs);
@@ -39,7 +41,7 @@ export async function readSourceWith(
   const lives = await firstPlaces(times.length, async index => {
     onProgress(index, times.length);
     try {
-      const state = index === 0 ? source : await readAt(times[index]!);
+      const state = index === 0 ? source : await readAt(times[index]!, listedOnce);
       const objects = state.survey.manifests.map(({ metadataObject }) => metadataObject);
       return { topicId: idIn(state), metadata: objects.sort().join() };
     } catch (error) {
@@ -62,6 +64,17 @@ export async function readSourceWith(
   }
   const [index] = lives.values();
   return index === 0 ? source : await readAt(times[index!]!);
+}
+
+/** Lists each prefix only once. Earlier states get no new objects, and a search looks at up to hundreds of them. */
+export function withKeptLists(store: BackupStore): BackupStore {
+  const lists = new Map<string, Promise<StoredObject[]>>();
+  const list = async (prefix: string): Promise<StoredObject[]> => {
+    if (!lists.has(prefix)) lists.set(prefix, store.segments.objects.list(prefix));
+    return [...(await lists.get(prefix)!)];
+  };
+  const objects: ObjectStore = Object.create(store.segments.objects, { list: { value: list } });
+  return { ...store, segments: Object.create(store.segments, { objects: { value: objects } }) };
 }
 
 /** One time of a history. */

@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest';
-import { firstPlaces } from '../../../../../../src/programs/nodes/restore/topic/topic-history.ts';
+import { AivenLayout } from '../../../../../../src/broker/tiered/layout/aiven-layout.ts';
+import {
+  withKeptLists,
+  firstPlaces,
+} from '../../../../../../src/programs/nodes/restore/topic/topic-history.ts';
+import { MemoryStore } from '../../../../../support/memory-store.ts';
 
 /** `runs` has a topic id, or none, and the number of backups with it. Resolves with the places and the looks. */
 async function search(runs: readonly [string | undefined, number][], isBusy = false) {
@@ -41,4 +46,14 @@ test('metadata that changes all the time costs a bounded number of looks', async
   );
   expect(places).toEqual({ a: 100, b: 50_101 });
   expect(looks).toBeLessThan(260);
+});
+
+test('the looks of a search list each prefix of the store once', async () => {
+  const bucket = new MemoryStore();
+  bucket.objects.set('a/1', Buffer.from('one')).set('b/2', Buffer.from('two'));
+  const { objects } = withKeptLists({ segments: new AivenLayout(bucket, '', 1024) } as never).segments;
+  const keys = async (prefix: string) => (await objects.list(prefix)).map(({ key }) => key);
+  expect([await keys('a/'), await keys('b/'), await keys('a/')]).toEqual([['a/1'], ['b/2'], ['a/1']]);
+  expect(bucket.requests).toHaveLength(2);
+  expect(String(await objects.get('b/2', 10))).toBe('two');
 });
