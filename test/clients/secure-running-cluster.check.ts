@@ -17,6 +17,7 @@ import { type CommandResult, runCommand } from '../support/run-command.ts';
 
 const IDS = [1, 2, 3] as const;
 const TOPIC = 'events';
+const PORT_OFFSET = 2_000;
 const DIRECTORY_IDS = ['AAAAAAAAQACAAAAAAAAAAQ', 'AAAAAAAAQACAAAAAAAAAAg', 'AAAAAAAAQACAAAAAAAAAAw'];
 
 interface Step {
@@ -125,7 +126,7 @@ test.each(QUORUMS)(
     timeout: 300_000,
   },
   async ({ key, writeVoters, formatArguments }) => {
-    const ports = await freePorts(6);
+    const ports = await freePorts(6, PORT_OFFSET);
     const controllers = IDS.map(id => `localhost:${ports[id + 2]}`);
     const file = (id: number): string => `nodes/server-${id}.properties`;
     for (const id of IDS) {
@@ -151,7 +152,15 @@ test.each(QUORUMS)(
     const sent: string[] = [];
     let producer = produce(plaintext, sent);
 
-    const made = await run('odradek.mjs', 'security', 'init', 'nodes', '--port-offset', '20000', '--json');
+    const made = await run(
+      'odradek.mjs',
+      'security',
+      'init',
+      'nodes',
+      '--port-offset',
+      `${PORT_OFFSET}`,
+      '--json',
+    );
     const { clients, next } = JSON.parse(made.stdout) as { clients: { kafkajs: KafkaConfig }; next: Step[] };
     const restart = async ({ commands }: Step): Promise<void> => {
       for (const [index, command] of commands.entries()) {

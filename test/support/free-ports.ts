@@ -11,18 +11,22 @@ const [FIRST_PORT, END_PORT] = [10_000, 32_000];
 /** What this process was given: a port stays free only until somebody listens there. */
 const given = new Set<number>();
 
-/** TCP ports of 127.0.0.1 that were free a moment ago, none of which this process has been given before. */
-export async function freePorts(count: number): Promise<number[]> {
+/**
+ * TCP ports of 127.0.0.1 that were free a moment ago, none of which this process has been given before. The same holds
+ * for the port that lies `offset` above each.
+ */
+export async function freePorts(count: number, offset = 0): Promise<number[]> {
   const ports: number[] = [];
   const servers: Server[] = [];
   while (ports.length < count) {
-    const port = randomInt(FIRST_PORT, END_PORT);
-    if (given.has(port)) continue;
-    const server = await listen(port);
-    if (server === undefined) continue;
-    given.add(port);
+    const port = randomInt(FIRST_PORT, END_PORT - offset);
+    const wanted = [...new Set([port, port + offset])];
+    if (wanted.some(each => given.has(each))) continue;
+    const bound = (await Promise.all(wanted.map(listen))).filter(server => server !== undefined);
+    servers.push(...bound);
+    if (bound.length < wanted.length) continue;
+    for (const each of wanted) given.add(each);
     ports.push(port);
-    servers.push(server);
   }
   await Promise.all(servers.map(server => new Promise(resolve => server.close(resolve))));
   return ports;
