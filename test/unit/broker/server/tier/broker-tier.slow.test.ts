@@ -203,11 +203,14 @@ describe('a cluster with a tier', () => {
     for (const topic of ['fresh', 'lost']) await cluster.write(topic, ['new']);
     const problemOf = (topic: string) => async () => (await cluster.tierOf(topic)).problem ?? '';
     await expect.poll(problemOf('fresh')).toContain('Mount its disk. If the store is lost');
-    expect([readdirSync(directory), await cluster.offsetAt('fresh', -4)]).toEqual([[], 0]);
+    // A check of the store or a token that was being written when the disk went away may have got there.
+    const written = readdirSync(directory, { recursive: true, encoding: 'utf8' });
+    expect(written.filter(path => /fresh-|lost-|mounted/.test(path))).toEqual([]);
+    expect(await cluster.offsetAt('fresh', -4)).toBe(0);
 
     rmSync(`${directory}.away`, { recursive: true });
     const marker = /create the empty file (.*)\.$/.exec(await problemOf('fresh')())![1]!;
-    mkdirSync(dirname(marker));
+    mkdirSync(dirname(marker), { recursive: true });
     writeFileSync(marker, '');
     await cluster.untilRemote('fresh');
     await cluster.untilRemote('lost');
