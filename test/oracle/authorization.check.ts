@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { errorName } from '../../src/common/protocol/errors.ts';
 import {
   DescribeAclsRequest,
@@ -339,6 +339,12 @@ test('ACLs that Apache Kafka has written are read by our broker on its directory
   };
   const { apacheKafka } = pair;
   await change(apacheKafka, 'by-apache-kafka');
+  // Apache Kafka answers a change before its broker has applied it. So the list is known when a later change shows.
+  const last = { ...randomAcls(SEED, ['last'])[0]!, principal: 'User:last' };
+  const admin = await connectAs(apacheKafka.ports, SUPER_USER);
+  await admin.send(CreateAclsRequest, CreateAclsResponse, 3, { creations: [last] });
+  admin.close();
+  await vi.waitUntil(async () => `${await listOf(apacheKafka)}`.includes(last.principal), 30_000);
   const written = await listOf(apacheKafka);
   expect(written.filter(line => line.includes('by-apache-kafka')).length).toBeGreaterThan(1);
   await apacheKafka.process.stop();
