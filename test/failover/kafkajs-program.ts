@@ -1,3 +1,4 @@
+import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Consumer, Kafka, logLevel, type Producer } from 'kafkajs';
 
@@ -24,6 +25,18 @@ const SESSION_MS = 6_000;
  * commits to the old coordinator for ever. So a consumer that cannot commit for this long joins the group anew.
  */
 const STUCK_COMMIT_MS = 15_000;
+
+/*
+ * A consumer that is stopped while kafkajs makes new fetchers, because a broker has come or gone, leaves those running.
+ * They get no batches and ask again at once, so this process never gets back to its event loop. An error ends them.
+ */
+const require = createRequire(import.meta.url);
+const runner = require('kafkajs/src/consumer/runner').prototype;
+const { KafkaJSError } = require('kafkajs/src/errors');
+const fetchOfRunner = runner.fetch;
+runner.fetch = function (this: { running: boolean }, nodeId: number) {
+  return this.running ? fetchOfRunner.call(this, nodeId) : Promise.reject(new KafkaJSError('it is stopped'));
+};
 
 /**
  * What the Java, Go and Python programs named `traffic` do, with kafkajs and in this process: a producer of numbers, a
@@ -149,9 +162,6 @@ export class KafkajsProgram {
       await this.commit();
     }
     await this.commit();
-    // A consumer that is told to stop while kafkajs makes new fetchers, because a broker has come back, spins for ever:
-    // by then it has seen them all.
-    await sleep(2 * METADATA_MAX_AGE_MS);
     await this.consumer.disconnect();
   }
 
