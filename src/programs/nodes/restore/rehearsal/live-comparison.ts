@@ -1,5 +1,5 @@
 import { entryKey, realEntry } from '../../../../broker/backup/format/backup-format.ts';
-import { diff64 } from '../../../../common/base/int64.ts';
+import { diff64, type Offset } from '../../../../common/base/int64.ts';
 import { mapLimited } from '../../../../common/base/slots.ts';
 import { listTopics } from '../../../../common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
@@ -22,6 +22,9 @@ import type { RestoreSource } from '../source/restore-source.ts';
 const FETCHES_AT_ONCE = 8;
 /** The time for the upload of a new partition, beyond two intervals. */
 const UPLOAD_MS = 5_000;
+/** A quota or a slow tier leaves a fetch without records. It is repeated until no batch has come for this long. */
+const PATIENCE_MS = 10_000;
+const RETRY_MS = 200;
 
 export interface LiveComparison {
   /** The partitions whose offsets were compared. */
@@ -62,6 +65,18 @@ export async function compareWithLive(
   const leaders = new TopicLeaders(client, [...new Set(compared.map(({ partition }) => partition.topic))]);
   await leaders.refresh();
 
+  const { clock } = client.runtime;
+  let lastBatchMs = clock.monotonicMs();
+  const liveBatch = async ({ partition }: PartitionPlan, offset: Offset) => {
+    const leader = leaders.leaderOf(partition);
+    if (!leader) return leaders.noLeaderError(partition);
+    for (; ; await client.pause(RETRY_MS)) {
+      const batch = await fetchBatch(client, leader, partition, offset);
+      if (batch !== undefined) lastBatchMs = clock.monotonicMs();
+      if (batch !== undefined || clock.monotonicMs() - lastBatchMs > PATIENCE_MS) return batch;
+    }
+  };
+
   let offsetsBehind = 0;
   let comparedBatches = 0;
   const differences = await mapLimited(compared, FETCHES_AT_ONCE, async plan => {
@@ -76,14 +91,13 @@ export async function compareWithLive(
       return `${name} begins at ${start.offset} in the cluster, but only at ${logStartOffset} in the backup`;
     const sample = samples.get(name);
     if (sample === undefined) return undefined;
-    const leader = leaders.leaderOf(partition);
-    const batch = leader
-      ? await fetchBatch(client, leader, partition, sample.offset)
-      : leaders.noLeaderError(partition);
+    const batch = await liveBatch(plan, sample.offset);
+    if (batch === undefined)
+      return `${name} cannot be compared: no records have come for offset ${sample.offset}. Check the user's quota and the tier`;
     if (batch instanceof KafkaError && batch.code !== Errors.OFFSET_OUT_OF_RANGE)
       return `${name} cannot be compared: ${batch.message}`;
     // The batch may have expired since.
-    if (batch === undefined || batch instanceof KafkaError) return undefined;
+    if (batch instanceof KafkaError) return undefined;
     if (batch.crc === sample.crc) comparedBatches++;
     // The cleaner may have removed records from the live batch since.
     else if (!source.image.configs.topic(partition.topic).get('cleanup.policy')?.includes('compact'))

@@ -130,6 +130,17 @@ test('a partition that the user may not read fails the rehearsal', async () => {
   });
 });
 
+test('a partition whose fetches bring no records fails the rehearsal', async () => {
+  const quota = `odradek kafka-configs --alter --entity-type clients --entity-default --bootstrap-server ${address}`;
+  expect((await site.run(`${quota} --add-config consumer_byte_rate=50000`)).exitCode).toBe(0);
+  const report = await reportOf();
+  expect((await site.run(`${quota} --delete-config consumer_byte_rate`)).exitCode).toBe(0);
+  expect(report.isGood).toBe(false);
+  expect(report.live.differences).toContainEqual(
+    expect.stringMatching(/^events-0 cannot be compared: no records have come/),
+  );
+});
+
 test('a topic that does not come into the backup fails the rehearsal', async () => {
   await createTopics(client, [{ name: 'newer' }]);
   expect(await reportOf()).toMatchObject({
