@@ -33,7 +33,14 @@ export async function readSourceWith(
     );
   }
   const readAt = (untilMs: number, from = store) => readSource(from, { ...choice, from: name, untilMs });
-  const listedOnce = withKeptLists(store);
+  let listedOnce = withKeptLists(store);
+  const lookAt = (untilMs: number) =>
+    readAt(untilMs, listedOnce).catch(error => {
+      if (!(error instanceof ToolError)) throw error;
+      // A sweep may have removed an object since it was listed.
+      listedOnce = withKeptLists(store);
+      return readAt(untilMs, listedOnce);
+    });
   const earlier = (await source.folder.listManifests())
     .map(({ capturedMs }) => capturedMs!)
     .filter(timeMs => timeMs < source.newestMs);
@@ -41,7 +48,7 @@ export async function readSourceWith(
   const lives = await firstPlaces(times.length, async index => {
     onProgress(index, times.length);
     try {
-      const state = index === 0 ? source : await readAt(times[index]!, listedOnce);
+      const state = index === 0 ? source : await lookAt(times[index]!);
       const objects = state.survey.manifests.map(({ metadataObject }) => metadataObject);
       return { topicId: idIn(state), metadata: objects.sort().join() };
     } catch (error) {
