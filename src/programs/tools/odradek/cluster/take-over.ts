@@ -77,7 +77,11 @@ export async function takeOver(context: ToolContext, args: StoreArguments): Prom
     await withBackupStore(context.runtime, configured, claimIn, { isWritable: true });
     if (name !== undefined) await endReadOnlyState(client);
     await awaitOwnership(context, client, new Set(silent.map(({ broker }) => broker)));
-    context.print('The cluster now copies to the store, deletes there, and makes a backup of its own.');
+    context.print(
+      silent.length === 0
+        ? 'The cluster now copies to the store, deletes there, and makes a backup of its own.'
+        : `The store is taken over, but these brokers have not confirmed it: ${silent.map(({ broker }) => broker).join(', ')}.`,
+    );
   });
   return 0;
 }

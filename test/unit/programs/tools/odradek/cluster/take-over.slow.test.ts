@@ -26,6 +26,7 @@ test('a broker that does not answer stops a take-over, and --force goes on with 
   });
   expect(await site.run(`${line} --force`)).toMatchObject({
     exitCode: 0,
+    stdout: 'The store is taken over, but these brokers have not confirmed it: 1.\n',
     stderr: expect.stringMatching(/Warning: broker 1 does not answer/),
   });
 });
