@@ -28,6 +28,9 @@ export interface CutLog extends RetainedLog {
   onLogStartOffsetIncremented(): void;
 }
 
+/** What has set a log start offset. A follower does not know its leader's cause, nor a process that of an earlier one. */
+export type StartCause = 'request' | 'tier-retention' | 'other';
+
 /**
  * Truncates one log, moves its log start offset, deletes old segments, and replaces segments by compacted ones. Updates
  * producer state, leader epochs and checkpoints accordingly.
@@ -36,7 +39,8 @@ export class LogCutter {
   /** When this process has last raised the log start offset, on the wall clock. */
   startMovedMs: number | undefined;
   /** Why the log start offset was last moved. */
-  startMovedBy = 'an earlier process';
+  private startMovedBy = 'an earlier process';
+  startCause: StartCause = 'other';
   private readonly environment: LogEnvironment;
   private readonly log: CutLog;
   private readonly local: LocalLog;
@@ -185,7 +189,7 @@ export class LogCutter {
   // Log start offset and retention.
 
   /** See `UnifiedLog.maybeIncrementLogStartOffset`. */
-  maybeIncrementLogStartOffset(offset: Offset, reason: string): boolean {
+  maybeIncrementLogStartOffset(offset: Offset, reason: string, cause: StartCause = 'other'): boolean {
     const { log, offsets } = this;
     this.local.checkOnline();
     if (offset > offsets.highWatermark) {
@@ -198,6 +202,7 @@ export class LogCutter {
     log.leaderEpochCache.truncateFromStart(offset);
     offsets.incrementLogStartOffset(offset);
     this.startMovedBy = reason;
+    this.startCause = cause;
     this.startMovedMs = this.environment.runtime.clock.wallMs();
     this.environment.logger.debug('log start offset moved', { log: log.directory, offset, reason });
     log.onLogStartOffsetIncremented();

@@ -14,7 +14,7 @@ import type { EpochEntry, LeaderEpochFileCache, OffsetAndEpoch } from './leader-
 import { LocalLog, type LocalLogOwner } from './local-log.ts';
 import type { LogAppendInfo } from './append/log-append-info.ts';
 import { type AppendOptions, LogAppender } from './append/log-appender.ts';
-import { LogCutter } from './log-cutter.ts';
+import { LogCutter, type StartCause } from './log-cutter.ts';
 import type { LogDirectoryState, LogEnvironment } from './log-environment.ts';
 import type { LoadedLog } from './log-loader.ts';
 import { ListOffsetsTimestamp, type TimestampAndOffset } from './read/log-offset-lookup.ts';
@@ -161,9 +161,8 @@ export class UnifiedLog implements LocalLogOwner {
     return this.cutter.startMovedMs;
   }
 
-  /** Whether a request to this replica has set `logStartOffset`, and not retention. */
-  get isStartRequested(): boolean {
-    return this.cutter.startMovedBy === 'DeleteRecords';
+  get startCause(): StartCause {
+    return this.cutter.startCause;
   }
 
   /** The offset after the last written record; with `log.durability=fsync`, after the last synced one. */
@@ -437,8 +436,8 @@ export class UnifiedLog implements LocalLogOwner {
    * served; {@link deleteOldSegments} removes their segments. Returns whether it changed. Throws OFFSET_OUT_OF_RANGE
    * above the high watermark (S9).
    */
-  maybeIncrementLogStartOffset(offset: Offset, reason: string): boolean {
-    return this.cutter.maybeIncrementLogStartOffset(offset, reason);
+  maybeIncrementLogStartOffset(offset: Offset, reason: string, cause?: StartCause): boolean {
+    return this.cutter.maybeIncrementLogStartOffset(offset, reason, cause);
   }
 
   /**

@@ -102,7 +102,7 @@ export class CleanerHolds implements CleanerGuard {
         offset,
         movedMs,
         epochs: [...log.epochEntries],
-        isDeleted: log.isStartRequested || (offset > firstOffset && !log.isTiered),
+        isDeleted: offset > 0 && mayBeDeleted(log),
         isNew,
       };
       const backedUpStart = last?.start.offset ?? (isNew ? 0 : offset);
@@ -177,4 +177,10 @@ function mayBeTurnedBack(log: UnifiedLog): boolean {
   const isOfCoordinator =
     topic === InternalTopic.CONSUMER_OFFSETS || topic === InternalTopic.TRANSACTION_STATE;
   return isOfCoordinator || hasTransactions(log);
+}
+
+/** Whether DeleteRecords may have set the start of the log. */
+function mayBeDeleted({ isTiered, startCause, logStartOffset, segments }: UnifiedLog): boolean {
+  if (isTiered) return startCause !== 'tier-retention';
+  return startCause === 'request' || logStartOffset > segments.first!.baseOffset;
 }

@@ -17,7 +17,10 @@ export interface CapturedStart {
   readonly epochs: PartitionEntry['epochs'];
   /** When it has last moved, on the wall clock; `undefined` if that was before this process. */
   readonly movedMs: number | undefined;
-  /** Whether DeleteRecords has set it. Retention removes the segments below the start at once. */
+  /**
+   * Whether DeleteRecords may have set it. Retention removes the segments of an untiered log at once. Of a tiered log,
+   * only the leader that has applied retention can tell.
+   */
   readonly isDeleted: boolean;
   /** Whether the log still has its first segment, and the broker's last round has succeeded without it. */
   readonly isNew: boolean;

@@ -392,7 +392,7 @@ export class Partition implements LogOffsetsListener {
     }
     const start = offset === -1 ? log.highWatermark : offset;
     if (start < 0) throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, `${start} is no offset of ${this.name}`);
-    log.maybeIncrementLogStartOffset(start, 'DeleteRecords');
+    log.maybeIncrementLogStartOffset(start, 'DeleteRecords', 'request');
     return start;
   }
 

@@ -74,7 +74,7 @@ export class SegmentExpirer {
     if (offset < due && offset <= log.logStartOffset) return;
     const value = limit === 'retention.ms' ? log.config.retentionMs : log.config.retentionBytes;
     const fields = { partition: name, from: log.logStartOffset, to: offset, setting: `${limit}=${value}` };
-    log.maybeIncrementLogStartOffset(offset, limit);
+    log.maybeIncrementLogStartOffset(offset, limit, 'tier-retention');
     const subject = { type: 'topic', name: log.topicPartition.topic } as const;
     logCause(this.context.logger, subject, 'retention has moved the start of a tiered log', fields);
   }

@@ -101,7 +101,7 @@ describe('a complete backup', () => {
     const read = replica.log.read.bind(replica.log);
     replica.log.read = (...args) => {
       const result = read(...args);
-      replica.log.maybeIncrementLogStartOffset(2, 'DeleteRecords');
+      replica.log.maybeIncrementLogStartOffset(2, 'DeleteRecords', 'request');
       return result;
     };
     site.start(1, [replica]);
@@ -114,7 +114,7 @@ describe('a complete backup', () => {
     Object.defineProperty(log, 'isTiered', { value: true });
     const holds = new CleanerHolds(site.runtime.clock, 30_000);
     holds.beginRound([log]);
-    log.maybeIncrementLogStartOffset(2, 'DeleteRecords');
+    log.maybeIncrementLogStartOffset(2, 'DeleteRecords', 'request');
     const copier = new PartitionCopier({
       level: 0,
       capturedMs: 1,

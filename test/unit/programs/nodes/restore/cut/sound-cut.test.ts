@@ -187,28 +187,32 @@ describe('records that DeleteRecords has removed', () => {
   });
 
   test.each([
-    {
-      reason: 'DeleteRecords',
-      lost: [{ partition: 'orders-0', firstOffset: 0, lastOffset: 0, reason: 'deleted' }],
+    { cause: 'request', isNamed: true },
+    { cause: 'other', isNamed: true },
+    { cause: 'tier-retention', isNamed: false },
+  ] as const)(
+    'are named if the log is tiered, unless they are known to have expired: $cause',
+    async ({ cause, isNamed }) => {
+      const lost = isNamed
+        ? [{ partition: 'orders-0', firstOffset: 0, lastOffset: 0, reason: 'deleted' }]
+        : [];
+      const site = await backedUpLog({ cleanupPolicy: new Set(['delete']) });
+      site.write(['a', 'a']);
+      site.start();
+      await site.pass(5);
+      vi.spyOn(site.log, 'isTiered', 'get').mockReturnValue(true);
+      const oldestMs = site.runtime.clock.wallMs();
+      await site.pass(10);
+      site.write(['b', 'b']);
+      site.log.maybeIncrementLogStartOffset(1, 'a test', cause);
+      await site.pass(20);
+      const { report } = await restore(site, { oldestMs });
+      expect([startOf(report), report.lost]).toEqual([1, lost]);
+      const withRemotePart = await restore(site, { oldestMs, change: { baseOffset: 2, pieces: [] } });
+      expect(withRemotePart.report.lost.filter(each => each.reason === 'deleted')).toHaveLength(lost.length);
+      expect((await restore(site, { oldestMs: oldestMs + 13_000 })).report.lost).toEqual([]);
     },
-    { reason: 'retention.ms', lost: [] },
-  ])('are named if the log is tiered, unlike expired ones: $reason', async ({ reason, lost }) => {
-    const site = await backedUpLog({ cleanupPolicy: new Set(['delete']) });
-    site.write(['a', 'a']);
-    site.start();
-    await site.pass(5);
-    vi.spyOn(site.log, 'isTiered', 'get').mockReturnValue(true);
-    const oldestMs = site.runtime.clock.wallMs();
-    await site.pass(10);
-    site.write(['b', 'b']);
-    site.log.maybeIncrementLogStartOffset(1, reason);
-    await site.pass(20);
-    const { report } = await restore(site, { oldestMs });
-    expect([startOf(report), report.lost]).toEqual([1, lost]);
-    const withRemotePart = await restore(site, { oldestMs, change: { baseOffset: 2, pieces: [] } });
-    expect(withRemotePart.report.lost.filter(each => each.reason === 'deleted')).toHaveLength(lost.length);
-    expect((await restore(site, { oldestMs: oldestMs + 13_000 })).report.lost).toEqual([]);
-  });
+  );
 
   test('during a round are in its entry: the reason for their deletion may lie beyond its end', async () => {
     const site = await backedUpLog({ cleanupPolicy: new Set(['delete']) });
