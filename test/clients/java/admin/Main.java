@@ -35,6 +35,7 @@ import org.apache.kafka.common.config.ConfigResource;
  */
 public final class Main {
   private static String prefix;
+  private static int marks;
 
   public static void main(String[] args) throws Exception {
     prefix = args[1];
@@ -67,10 +68,12 @@ public final class Main {
         List.of(new NewTopic(prefix + "-v", 1, (short) 1).configs(Map.of("retention.ms", "soon")))).all().get());
     print("validate only", () -> admin.createTopics(List.of(new NewTopic(prefix + "-ghost", 1, (short) 1)),
         new CreateTopicsOptions().validateOnly(true)).all().get());
+    awaitChanges(admin);
     print("ghost is listed", () -> admin.listTopics().names().get().contains(prefix + "-ghost"));
     print("partitions of plain", () -> describe(admin, plain.name()).partitions().size());
     print("partitions of assigned", () -> describe(admin, assigned.name()).partitions().size());
     print("grow plain", () -> admin.createPartitions(Map.of(plain.name(), NewPartitions.increaseTo(5))).all().get());
+    awaitChanges(admin);
     print("partitions of plain", () -> describe(admin, plain.name()).partitions().size());
     print("shrink plain", () -> admin.createPartitions(Map.of(plain.name(), NewPartitions.increaseTo(1))).all().get());
     print("grow the unknown",
@@ -222,6 +225,7 @@ public final class Main {
     print("delete the unknown", () -> admin.deleteTopics(List.of(prefix + "-none")).all().get());
     print("delete an unknown id",
         () -> admin.deleteTopics(TopicCollection.ofTopicIds(List.of(new Uuid(5, 7)))).all().get());
+    awaitChanges(admin);
     print("topics left", () -> admin.listTopics().names().get().stream().filter(n -> n.startsWith(prefix)).count());
   }
 
@@ -248,9 +252,17 @@ public final class Main {
   }
 
   private static void alter(Admin admin, ConfigResource resource, String name, ConfigEntry entry,
-      AlterConfigOp.OpType type) {
+      AlterConfigOp.OpType type) throws Exception {
     Collection<AlterConfigOp> ops = List.of(new AlterConfigOp(entry, type));
     print(name, () -> admin.incrementalAlterConfigs(Map.of(resource, ops)).all().get());
+    awaitChanges(admin);
+  }
+
+  /** A controller in another process answers before the broker knows a change. The broker learns changes in their order. */
+  private static void awaitChanges(Admin admin) throws Exception {
+    String mark = "mark-" + marks++ + "-" + prefix;
+    admin.createTopics(List.of(new NewTopic(mark, 1, (short) 1))).all().get();
+    while (!admin.listTopics().names().get().contains(mark)) Thread.sleep(10);
   }
 
   private static void print(String name, Object value) {

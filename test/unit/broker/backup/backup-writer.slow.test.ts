@@ -80,6 +80,8 @@ test('a transaction that one broker has not backed up is aborted everywhere, wit
     createPartitioner: Partitioners.DefaultPartitioner,
   });
   await producer.connect();
+  // kafkajs gives up if it reaches the group's coordinator before the new offsets topic does.
+  await committedOffsets(client, 'readers');
   const commit = async (offset: string): Promise<void> => {
     const open = await producer.transaction();
     await open.send({

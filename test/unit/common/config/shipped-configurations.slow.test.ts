@@ -92,9 +92,9 @@ async function start(files: readonly string[]): Promise<string[]> {
 }
 
 /**
- * Returns false on COORDINATOR_NOT_AVAILABLE, and rejects on any other error. That code is the answer while the transaction
- * coordinator does not know the new `__consumer_offsets` yet. Clients must retry it; kafkajs does not, because its list of
- * retriable errors spells the name differently from its table of codes.
+ * Returns false on COORDINATOR_NOT_AVAILABLE and NOT_COORDINATOR, and rejects on any other error. These are the answers while
+ * the coordinator of the transaction, or of the group, does not know the new `__consumer_offsets` yet. Clients must retry them;
+ * kafkajs does not, because its list of retriable errors spells their names differently from its table of codes.
  */
 async function sendOffsets(
   transaction: Transaction,
@@ -104,7 +104,8 @@ async function sendOffsets(
     await transaction.sendOffsets(offsets);
     return true;
   } catch (error) {
-    if ((error as { code?: unknown }).code !== Errors.COORDINATOR_NOT_AVAILABLE) throw error;
+    const { code } = error as { code?: unknown };
+    if (code !== Errors.COORDINATOR_NOT_AVAILABLE && code !== Errors.NOT_COORDINATOR) throw error;
     return false;
   }
 }
