@@ -17,7 +17,7 @@ import { replaySnapshot, replayUpdate, type SharePartitionState } from './share-
 import type { ShareRecord } from './share-records.ts';
 import { sharePartitionKey } from './share-state-apis.ts';
 import { ShareStateUpkeep } from './share-state-upkeep.ts';
-import { combineStateBatches, NO_START_OFFSET, type StateBatch } from './state-batches.ts';
+import { combineStateBatches, firstUnfinished, NO_START_OFFSET, type StateBatch } from './state-batches.ts';
 
 /** A partition's entry in an answer, without its number: an error, or fields of its state. */
 export interface StateAnswer {
@@ -195,8 +195,9 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareRecord> {
     const starts: SharePartitionStart[] = [];
     for (const { key, value } of this.states.values(committedOffset)) {
       const { groupId, topicId, partition } = key;
-      const { startOffset } = value;
-      if (startOffset !== NO_START_OFFSET) starts.push({ groupId, topicId, partition, startOffset });
+      if (value.startOffset === NO_START_OFFSET) continue;
+      const startOffset = firstUnfinished(value.stateBatches, value.startOffset);
+      starts.push({ groupId, topicId, partition, startOffset });
     }
     return starts;
   }

@@ -13,6 +13,18 @@ export interface StateBatch {
 /** `startOffset` of a state whose partition has not been read by its group yet. */
 export const NO_START_OFFSET = -1;
 
+const [ACKNOWLEDGED, ARCHIVED] = [2, 4];
+
+/** The stored start offset lags behind: a leader writes its new one only with its next state. */
+export function firstUnfinished(batches: readonly StateBatch[], startOffset: Offset): Offset {
+  let offset = startOffset;
+  for (const { firstOffset, lastOffset, deliveryState } of combineStateBatches(batches, startOffset)) {
+    if (firstOffset > offset || (deliveryState !== ACKNOWLEDGED && deliveryState !== ARCHIVED)) break;
+    offset = add64(lastOffset, 1);
+  }
+  return offset;
+}
+
 /**
  * Merges batches into an ascending list without overlaps, and joins equal neighbours. Where batches overlap, the
  * highest delivery count wins, and then the highest delivery state. Records below `startOffset` are left out, unless it

@@ -92,6 +92,23 @@ test('the backlog of a share group begins where the group is', async () => {
   const labels = '{sharegroup="workers",topic="events"}';
   expect(samples.get(`odradek_sharegroup_backlog${labels}`)).toBe(2);
   expect(samples.get(`odradek_sharegroup_backlog_seconds${labels}`)).toBeGreaterThanOrEqual(0);
+
+  const backlogAfterAccepting = async (offset: number) => {
+    const stateBatches = [{ firstOffset: offset, lastOffset: offset, deliveryState: 2, deliveryCount: 1 }];
+    const state = {
+      partition: 0,
+      stateEpoch: 1,
+      leaderEpoch: 0,
+      startOffset: 1,
+      deliveryCompleteCount: 1,
+      stateBatches,
+    };
+    const request = { groupId: 'workers', topics: [{ topicId, partitions: [state] }] };
+    await shareStatePersister.read(request);
+    await shareStatePersister.write(request);
+    return (await scrape(broker.metricsPort)).get(`odradek_sharegroup_backlog${labels}`);
+  };
+  expect([await backlogAfterAccepting(2), await backlogAfterAccepting(1)]).toEqual([2, 0]);
 });
 
 test('health has paths of its own, and nothing can be sent', async () => {
