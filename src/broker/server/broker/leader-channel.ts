@@ -7,13 +7,14 @@ import type { Leadership } from '../../../common/protocol/request-stamp.ts';
 import type { Infer, Input, Message } from '../../../common/protocol/schema.ts';
 import { brokerEndPoint } from '../../replication/replication-options.ts';
 import type { Timers } from '../../../common/runtime/runtime.ts';
+import type { ChannelPurpose } from './channel-purposes.ts';
 
 /** How often an unanswered request is compared with the metadata, in ms. */
 const LEADER_CHECK_MS = 500;
 
 /** Opens a channel with its own connections, so that a slow request of one purpose delays no other purpose. */
 export type OpenLeaderChannel = (
-  purpose: string,
+  purpose: ChannelPurpose,
   limits?: { readonly timeoutMs?: number; readonly maxFrameBytes?: number },
 ) => LeaderChannel;
 

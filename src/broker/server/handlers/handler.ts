@@ -13,6 +13,7 @@ import type { RequestContext } from '../network/request-context.ts';
 import type { NodeServices } from '../node-services.ts';
 import { type Rights, rightsOf } from './rights.ts';
 import { changesOf, isAdministrative } from '../broker/administrative-changes.ts';
+import { isOfChannel } from '../broker/channel-purposes.ts';
 import type { Access } from '../access.ts';
 import type { Handler, Overlap } from '../network/served-api.ts';
 
@@ -35,7 +36,7 @@ export interface HandlerDefinition<
   readonly overlap?: Overlap<Infer<Request>>;
   /**
    * Whether a request is internal cluster traffic, which request-time quotas do not count. Default: true if the API
-   * needs ClusterAction and no other right, else false.
+   * needs ClusterAction and no other right, else false. The requests of a broker's channels always are.
    */
   isExempt?(context: RequestContext, request: Infer<Request>): boolean;
   /**
@@ -146,7 +147,7 @@ function makeHandler<
     overlap: definition.overlap,
     isExempt(context, body, { authorizer }) {
       const isClaimed = definition.isExempt?.(context, body as Infer<Request>) ?? isClusterAction;
-      return isClaimed && mayActForCluster(context, authorizer);
+      return (isClaimed || isOfChannel(context.clientId)) && mayActForCluster(context, authorizer);
     },
     authorize,
     forwarded: false,

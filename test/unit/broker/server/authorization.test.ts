@@ -74,6 +74,16 @@ describe('a user who may write to one topic', () => {
     expect([isNode('User:alice'), isNode('User:ANONYMOUS')]).toEqual([false, true]);
   });
 
+  test("does not count as a node by the client id of a broker's channel, unlike a broker", () => {
+    const isNode = (principal: string, clientId: string): boolean => {
+      const context = { principal, clientId, clientAddress: '127.0.0.1', apiVersion: 12 } as RequestContext;
+      return fetchHandler.isExempt(context, { replicaId: -1 }, broker.services);
+    };
+    expect(isNode('User:alice', 'broker-2-tier-catalog')).toBe(false);
+    expect(isNode('User:ANONYMOUS', 'broker-2-tier-catalog')).toBe(true);
+    expect(isNode('User:ANONYMOUS', 'broker-2-orders')).toBe(false);
+  });
+
   test('sees no other, and may create and delete none', async () => {
     const admin = kafka.admin();
     await admin.connect();
