@@ -160,12 +160,19 @@ export class LogTier {
     const { upTo, cause, mustRoll } = excess();
     if (mustRoll) log.roll();
     const isOver = (): boolean => log.life !== life || upTo <= log.segments.first!.baseOffset;
+    // A power loss can undo the later deletions, so each of these offsets may become the local start.
+    const starts = log.segments.all
+      .slice(1)
+      .map(({ baseOffset }) => baseOffset)
+      .filter(offset => offset <= upTo);
     const steps = [
       () => (log.checkpointedStartOffset === undefined ? this.persistLogStartOffset() : undefined),
       () => local.flush(upTo),
       () => local.persistBesideSegments(),
-      () => snapshotAt(environment, log, upTo),
-      () => syncSnapshot(environment, log, upTo),
+      ...starts.flatMap(offset => [
+        () => snapshotAt(environment, log, offset),
+        () => syncSnapshot(environment, log, offset),
+      ]),
     ];
     for (const step of steps) {
       if (isOver()) return 0;

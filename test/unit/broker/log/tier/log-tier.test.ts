@@ -93,6 +93,19 @@ describe('local retention', () => {
     expect(manager.describeLogDirs()[0]!.logs[0]!.sizeInBytes).toBe(2 * tier.segments[0]!.copy.sizeInBytes);
   });
 
+  it('keeps the producers of remote segments if a power loss undoes a part of a deletion', async () => {
+    const localStarts = new Set<unknown>();
+    for (let share = 0; share < 40; share++) {
+      const { runtime, tier } = await tiered({}, segment => ({ producerId: segment, baseSequence: 0 }));
+      runtime.die();
+      runtime.disk.crash(() => share / 40);
+      const { log } = await open(tier, {}, runtime.disk);
+      localStarts.add(log.localLogStartOffset);
+      expect([...log.activeProducers.keys()], `${share}`).toEqual(expect.arrayContaining([0, 1, 2]));
+    }
+    expect([...localStarts]).toEqual(expect.arrayContaining([2, 4]));
+  });
+
   it('follows a copy at once, but not before the broker has registered', async () => {
     const { log, manager, tier } = await filled();
     await tier.copy(log);
