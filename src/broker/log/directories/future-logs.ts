@@ -4,7 +4,8 @@ import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { deleteDirectoryName, futureDirectoryName, logDirectoryName } from '../log-file-names.ts';
-import { loadLog } from '../log-loader.ts';
+import { isNoRoom } from '../disk/log-dir-space.ts';
+import { type LoadedLog, loadLog } from '../log-loader.ts';
 import type { LogRegistry } from './log-registry.ts';
 import { writeTopicId } from './partition-metadata-file.ts';
 import type { TopicPartition } from '../topic-partition.ts';
@@ -86,7 +87,7 @@ export class FutureLogs {
 
   /** Creates an empty future log for `current` in `logDir`. Throws KAFKA_STORAGE_ERROR. */
   create(current: UnifiedLog, logDir: string): UnifiedLog {
-    const { topicPartition, topicId, config } = current;
+    const { topicPartition } = current;
     const directory = this.directories.place(logDir);
     const { disk } = this.environment;
     if (this.directories.hasDirectory(`${logDir}/${logDirectoryName(topicPartition)}`)) {
@@ -96,22 +97,31 @@ export class FutureLogs {
     return directory.state.onDiskWithRoom(() => {
       disk.makeDirectorySync(path);
       directory.state.names.onChanged();
-      if (topicId !== undefined) writeTopicId(disk, path, topicId);
-      const loaded = loadLog(this.environment, {
-        directory: path,
-        topicPartition,
-        isFuture: true,
-        config,
-        hadCleanShutdown: true,
-        recoveryPoint: 0,
-        logStartOffset: 0,
-        isNew: true,
-        topicId,
-      });
-      const log = new UnifiedLog(this.environment, directory.state, loaded);
-      this.registry.add(log);
-      directory.partitions++;
-      return log;
+      try {
+        const log = new UnifiedLog(this.environment, directory.state, this.loadEmpty(path, current));
+        this.registry.add(log);
+        directory.partitions++;
+        return log;
+      } catch (error) {
+        // The next start would take the directory for a move, and a second attempt would add another one.
+        if (isNoRoom(error)) disk.removeTreeSync(path);
+        throw error;
+      }
+    });
+  }
+
+  private loadEmpty(path: string, { topicPartition, topicId, config }: UnifiedLog): LoadedLog {
+    if (topicId !== undefined) writeTopicId(this.environment.disk, path, topicId);
+    return loadLog(this.environment, {
+      directory: path,
+      topicPartition,
+      isFuture: true,
+      config,
+      hadCleanShutdown: true,
+      recoveryPoint: 0,
+      logStartOffset: 0,
+      isNew: true,
+      topicId,
     });
   }
 

@@ -64,6 +64,13 @@ describe('a log that moves to another log directory', () => {
     expect([checkpoint('/other'), checkpoint('/data')]).toEqual(['0\n1\norders 0 4\n', '0\n0\n']);
   });
 
+  it('leaves no directory if the disk has no room for its first file', async () => {
+    const { runtime, manager, log } = await filled();
+    runtime.disk.fault = operation => (operation === 'write' ? { code: 'ENOSPC' } : undefined);
+    expect(() => manager.futures.create(log, '/other')).toThrow('is full');
+    expect(runtime.disk.readDirectorySync('/other').filter(({ isDirectory }) => isDirectory)).toEqual([]);
+  });
+
   it('has on disk all that its recovery point says (S6)', async () => {
     const { runtime, manager, log } = await filled();
     const future = manager.futures.create(log, '/other');
