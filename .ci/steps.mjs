@@ -29,7 +29,10 @@ const CORE = [
 ];
 const BROKER = [...CORE, ...common('security'), ...broker('share-delivery', 'tiered', 'backup')];
 /** The programs around the broker. */
-const PROGRAMS = [...programs('nodes', 'findings', 'decoding', 'search', 'console', 'tools'), 'src/cluster/'];
+const PROGRAMS = [
+  ...programs('nodes', 'findings', 'decoding', 'search', 'console', 'local-cluster', 'tools'),
+  'src/cluster/',
+];
 const PRODUCT = [...BROKER, ...PROGRAMS, 'bin/', 'config/'];
 /** Checks with real programs share the helpers of these folders. */
 const DRIVERS = tests('clients', 'oracle', 'failover');
@@ -231,6 +234,7 @@ const FULL = [
     limitMinutes: 25,
     concerns: [
       ...common('base', 'runtime', 'compression', 'security'),
+      ...programs('local-cluster'),
       'src/cluster/',
       'src/broker/server/network/',
       'bin/',

@@ -26,6 +26,7 @@ const RANKS: readonly (readonly string[])[] = [
   ['broker/server'],
   ['programs/nodes'],
   ['programs/console'],
+  ['programs/local-cluster'],
   ['programs/tools', 'cluster'],
 ];
 

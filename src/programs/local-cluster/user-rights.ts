@@ -6,8 +6,8 @@ import {
   CLUSTER_NAME,
   PatternType,
   WILDCARD,
-} from '../common/security/acl/acl.ts';
-import { OPERATION_CODES } from '../broker/server/handlers/authorized-operations.ts';
+} from '../../common/security/acl/acl.ts';
+import { OPERATION_CODES } from '../../broker/server/handlers/authorized-operations.ts';
 import type { Rights, UserOptions } from './cluster.ts';
 import { checkOneOf, checkOptions, shown } from './option-check.ts';
 

@@ -1,8 +1,8 @@
-import type { Logger } from '../common/base/logger.ts';
-import type { Errors } from '../common/protocol/errors.ts';
-import type { AclOperation } from '../broker/server/access.ts';
-import type { KafkajsSettings } from '../programs/nodes/security/client-settings.ts';
-import type { LoginMechanism } from '../programs/nodes/security/secured-configuration.ts';
+import type { Logger } from '../../common/base/logger.ts';
+import type { Errors } from '../../common/protocol/errors.ts';
+import type { AclOperation } from '../../broker/server/access.ts';
+import type { KafkajsSettings } from '../nodes/security/client-settings.ts';
+import type { LoginMechanism } from '../nodes/security/secured-configuration.ts';
 
 /* The public types of a cluster that runs in this process. */
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { FaultNetwork } from '../../../src/cluster/fault-network.ts';
-import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
-import type { Socket } from '../../../src/common/runtime/runtime.ts';
+import { FaultNetwork } from '../../../../src/programs/local-cluster/fault-network.ts';
+import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
+import type { Socket } from '../../../../src/common/runtime/runtime.ts';
 
 const HOST = '127.0.0.1';
 const runtime = new NodeRuntime();

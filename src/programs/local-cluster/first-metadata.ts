@@ -1,6 +1,6 @@
-import type { QuorumController } from '../broker/controller/quorum-controller.ts';
-import { Errors, errorName } from '../common/protocol/errors.ts';
-import type { CreateTopicsRequest } from '../common/protocol/messages/19-create-topics.ts';
+import type { QuorumController } from '../../broker/controller/quorum-controller.ts';
+import { Errors, errorName } from '../../common/protocol/errors.ts';
+import type { CreateTopicsRequest } from '../../common/protocol/messages/19-create-topics.ts';
 import type { ClusterOptions, TopicOptions } from './cluster.ts';
 import type { ClusterSecurity } from './cluster-security.ts';
 import { checkOptions, shown } from './option-check.ts';

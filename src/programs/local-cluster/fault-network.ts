@@ -8,8 +8,8 @@ import type {
   SocketHandlers,
   TlsPeer,
   TlsSettings,
-} from '../common/runtime/runtime.ts';
-import { sleep } from '../common/runtime/waits.ts';
+} from '../../common/runtime/runtime.ts';
+import { sleep } from '../../common/runtime/waits.ts';
 
 /** The length of the accept queue of each port. */
 const BACKLOG = 511;

@@ -1,4 +1,4 @@
-import type { LogFields, Logger } from '../common/base/logger.ts';
+import type { LogFields, Logger } from '../../common/base/logger.ts';
 import type {
   Clock,
   ConnectOptions,
@@ -23,11 +23,11 @@ import type {
   Timers,
   TlsPeer,
   TlsSettings,
-} from '../common/runtime/runtime.ts';
-import { TurnBudget } from '../common/runtime/turn-budget.ts';
-import { nextTurn } from '../common/runtime/waits.ts';
-import type { ListenerTlsInput } from '../common/security/tls/listener-tls.ts';
-import { READ_TLS_TASK, readTlsInWorker } from '../common/security/tls/read-tls-task.ts';
+} from '../../common/runtime/runtime.ts';
+import { TurnBudget } from '../../common/runtime/turn-budget.ts';
+import { nextTurn } from '../../common/runtime/waits.ts';
+import type { ListenerTlsInput } from '../../common/security/tls/listener-tls.ts';
+import { READ_TLS_TASK, readTlsInWorker } from '../../common/security/tls/read-tls-task.ts';
 
 /**
  * The runtime of one run of a node. It simulates `kill -9` inside a process that keeps running.

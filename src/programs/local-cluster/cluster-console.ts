@@ -1,10 +1,10 @@
-import type { Logger } from '../common/base/logger.ts';
-import { parseConnectionSecurity } from '../common/client/connection/connection-security.ts';
-import type { HostAndPort } from '../common/config/listeners.ts';
-import { ConsoleServer } from '../programs/console/console-server.ts';
-import { PASSWORD_MECHANISMS } from '../programs/console/console-settings.ts';
-import { Decoders } from '../programs/decoding/decoders.ts';
-import type { Runtime } from '../common/runtime/runtime.ts';
+import type { Logger } from '../../common/base/logger.ts';
+import { parseConnectionSecurity } from '../../common/client/connection/connection-security.ts';
+import type { HostAndPort } from '../../common/config/listeners.ts';
+import { ConsoleServer } from '../console/console-server.ts';
+import { PASSWORD_MECHANISMS } from '../console/console-settings.ts';
+import { Decoders } from '../decoding/decoders.ts';
+import type { Runtime } from '../../common/runtime/runtime.ts';
 import { HOST } from './node-plan.ts';
 
 /** Starts the console of a cluster in this process, at a free port. With `ca`, the cluster's users log in. */

@@ -1,6 +1,6 @@
-import { ApiKeys } from '../common/protocol/api-keys.ts';
-import { Errors } from '../common/protocol/errors.ts';
-import type { RequestContext } from '../broker/server/network/request-context.ts';
+import { ApiKeys } from '../../common/protocol/api-keys.ts';
+import { Errors } from '../../common/protocol/errors.ts';
+import type { RequestContext } from '../../broker/server/network/request-context.ts';
 import type { ErrorName, FailNextOptions } from './cluster.ts';
 
 interface Rule {

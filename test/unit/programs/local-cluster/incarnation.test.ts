@@ -2,10 +2,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { MemoryLogger } from '../../../src/common/base/logger.ts';
-import { Incarnation } from '../../../src/cluster/incarnation.ts';
-import { NodeRuntime } from '../../../src/common/runtime/node/node-runtime.ts';
-import { LockedError } from '../../../src/common/runtime/runtime.ts';
+import { MemoryLogger } from '../../../../src/common/base/logger.ts';
+import { Incarnation } from '../../../../src/programs/local-cluster/incarnation.ts';
+import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
+import { LockedError } from '../../../../src/common/runtime/runtime.ts';
 
 const runtime = new NodeRuntime();
 let directory: string;

@@ -1,24 +1,20 @@
-import type { AlterUserScramCredentialsRequest } from '../common/protocol/messages/51-alter-user-scram-credentials.ts';
-import type { Acl } from '../common/security/acl/acl.ts';
+import type { AlterUserScramCredentialsRequest } from '../../common/protocol/messages/51-alter-user-scram-credentials.ts';
+import type { Acl } from '../../common/security/acl/acl.ts';
 import {
   SALT_SEED_BYTES,
   SCRAM_ITERATIONS_MIN,
   saltedPassword,
   scramMechanism,
   scramText,
-} from '../common/security/sasl/scram-credential.ts';
-import { createAuthority, issueCertificate } from '../common/security/tls/certificate-authority.ts';
+} from '../../common/security/sasl/scram-credential.ts';
+import { createAuthority, issueCertificate } from '../../common/security/tls/certificate-authority.ts';
 import {
   type ClientAccess,
   javaSettings,
   kafkajsSettings,
   librdkafkaSettings,
-} from '../programs/nodes/security/client-settings.ts';
-import {
-  type Login,
-  loginEntry,
-  type LoginMechanism,
-} from '../programs/nodes/security/secured-configuration.ts';
+} from '../nodes/security/client-settings.ts';
+import { type Login, loginEntry, type LoginMechanism } from '../nodes/security/secured-configuration.ts';
 import type { ClientSettings, ClusterOptions, SecurityOptions, UserOptions } from './cluster.ts';
 import { clientListener, HOST } from './node-plan.ts';
 import { checkOneOf, checkOptions, shown } from './option-check.ts';
