@@ -27,6 +27,7 @@ import type {
 } from './group/consumer/consumer-group-manager.ts';
 import type { DescribedConsumerGroup } from './group/consumer/describe-consumer-group.ts';
 import { validateHeartbeat } from './group/consumer/consumer-heartbeat-validation.ts';
+import type { ForcedChange } from './group/forced-changes.ts';
 import type { GroupCoordinatorConfig } from './group/common/group-coordinator-config.ts';
 import type { GroupRequestContext } from './group/common/group-request-context.ts';
 import {
@@ -301,6 +302,11 @@ export class GroupCoordinator {
     const endpoints = result.answer.partitionsByUserEndpoint;
     if (endpoints) await this.largeAnswers.admit(entriesOf(endpoints));
     return result;
+  }
+
+  /** Forces a change on a group, for a test. Resolves with the ids of the affected members: see `forceChange`. */
+  force(groupId: string, change: ForcedChange): Promise<string[]> {
+    return this.write(groupId, shard => shard.force(groupId, change));
   }
 
   // Groups

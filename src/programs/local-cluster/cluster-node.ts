@@ -4,12 +4,14 @@ import type { MetadataImage } from '../../broker/metadata/image/metadata-image.t
 import type { Policies } from '../../broker/controller/policies.ts';
 import type { QuorumController } from '../../broker/controller/quorum-controller.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
-import type { RequestContext } from '../../broker/server/network/request-context.ts';
+import type { ForcedChange } from '../../broker/coordinator/group/forced-changes.ts';
+import type { RequestInterceptor } from '../../broker/server/network/request-router.ts';
 import { KafkaRaftServer } from '../../broker/server/kafka-raft-server.ts';
 import { requestSpans } from '../../broker/server/metrics/request-spans.ts';
 import type { NodeState } from './cluster.ts';
 import type { FaultNetwork } from './fault-network.ts';
 import { Incarnation } from './incarnation.ts';
+import { checkDelay } from './option-check.ts';
 
 export interface NodeSettings {
   readonly config: KafkaConfig;
@@ -24,8 +26,7 @@ export interface NodeSurroundings {
   readonly runtime: Runtime;
   readonly network: FaultNetwork;
   readonly logger: Logger;
-  /** Returns the error code with which a request is to fail, or `undefined` if it is to be handled. */
-  intercept(nodeId: number, context: RequestContext): number | undefined;
+  readonly interceptRequest: RequestInterceptor;
   /** Resolves when the cluster has unfenced the node, so that it can lead partitions. */
   whenKnown(node: ClusterNode): Promise<void>;
   /** The policy modules that the node's configuration names. */
@@ -48,7 +49,7 @@ export class ClusterNode {
   private readonly surroundings: NodeSurroundings;
   private life: { readonly incarnation: Incarnation; readonly server: KafkaRaftServer } | undefined;
   private current: NodeState = 'stopped';
-  private onKilled: (() => void) | undefined;
+  private readonly onKilled = new Set<() => void>();
   /** Runs the starts and stops one after the other. */
   private queue: Promise<void> = Promise.resolve();
 
@@ -108,8 +109,9 @@ export class ClusterNode {
     this.life = undefined;
     this.current = 'killed';
     const ended = life.incarnation.kill();
-    // A start or stop in progress can no longer finish, so reject it.
-    this.onKilled?.();
+    // Work in progress can no longer finish, so reject it.
+    for (const reject of this.onKilled) reject();
+    this.onKilled.clear();
     return this.enqueue(() => ended);
   }
 
@@ -121,6 +123,19 @@ export class ClusterNode {
     });
   }
 
+  slowDown(ms: number): void {
+    checkDelay('slowDown', ms);
+    if (!this.isBroker) throw new RangeError(`slowDown: node ${this.id} is no broker, and has no clients`);
+    this.surroundings.network.delayPort(this.port, ms);
+  }
+
+  /** Forces a change on a group. Rejects if the node is down or does not coordinate the group. */
+  async force(groupId: string, change: ForcedChange): Promise<string[]> {
+    const coordinator = this.life?.server.services?.groupCoordinator;
+    if (coordinator === undefined) throw new Error(`node ${this.id} is down`);
+    return this.unlessKilled(coordinator.force(groupId, change));
+  }
+
   private enqueue(change: () => Promise<void>): Promise<void> {
     const done = this.queue.then(change);
     this.queue = done.catch(() => {});
@@ -128,10 +143,10 @@ export class ClusterNode {
   }
 
   private async begin(): Promise<void> {
-    const { runtime, network, logger, intercept, whenKnown, policies } = this.surroundings;
+    const { runtime, network, logger, interceptRequest, whenKnown, policies } = this.surroundings;
     const incarnation = new Incarnation(this.id, runtime, network.viewOf(this.id), logger);
     const server = new KafkaRaftServer(incarnation, this.config, incarnation.logger, {
-      interceptRequest: context => intercept(this.id, context),
+      interceptRequest,
       policies,
       spans: await requestSpans(runtime.clock, incarnation.logger, this.id),
     });
@@ -169,14 +184,11 @@ export class ClusterNode {
   }
 
   /** Settles like `work`, but rejects if the node is killed first. */
-  private async unlessKilled(work: Promise<void>): Promise<void> {
-    const killed = new Promise<void>((_, reject) => {
-      this.onKilled = () => reject(new Error(`node ${this.id} was killed`));
+  private unlessKilled<T>(work: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const onKilled = (): void => reject(new Error(`node ${this.id} was killed`));
+      this.onKilled.add(onKilled);
+      void work.then(resolve, reject).finally(() => this.onKilled.delete(onKilled));
     });
-    try {
-      await Promise.race([work, killed]);
-    } finally {
-      this.onKilled = undefined;
-    }
   }
 }

@@ -18,6 +18,7 @@ export type NodeState = 'starting' | 'running' | 'stopped' | 'killed';
 /** The name of an error in Kafka's protocol, such as `NOT_LEADER_OR_FOLLOWER`. */
 export type ErrorName = keyof typeof Errors;
 
+/** The requests that {@link Cluster.failNext} or {@link Cluster.loseNextAnswer} strikes. */
 export interface FailNextOptions {
   /** How many requests fail. Default: 1. */
   readonly times?: number;
@@ -147,6 +148,11 @@ export interface Node {
   stop(): Promise<void>;
   /** Stops the node if it runs, and starts it again on the same directory and ports. Resolves when it serves. */
   restart(): Promise<void>;
+  /**
+   * The broker's answers reach clients `ms` later, also after a restart; 0 ends that. The other nodes notice nothing,
+   * so the broker keeps its partitions and groups.
+   */
+  slowDown(ms: number): void;
 }
 
 /** A whole cluster in this process, on real TCP ports of the loopback interface. */
@@ -195,6 +201,22 @@ export interface Cluster {
    * Requests between nodes are not touched.
    */
   failNext(api: string | number, error: ErrorName | number, options?: FailNextOptions): void;
+  /**
+   * The next request of an API (`'Produce'`) that a client sends is executed, but its connection closes in place of the
+   * answer. The client cannot know whether the request took effect.
+   */
+  loseNextAnswer(api: string | number, options?: FailNextOptions): void;
+  /**
+   * Starts a rebalance of a classic or consumer group. The members learn of it with their next heartbeats. Waits until
+   * the group has members, and a classic group is stable.
+   */
+  rebalance(group: string): Promise<void>;
+  /**
+   * Removes members from a classic or consumer group as if their sessions had expired, and resolves with their member
+   * ids. `member` is a client id, an instance id or a member id; the default is all members. Waits like
+   * {@link rebalance}, until there is such a member.
+   */
+  expireSession(group: string, member?: string): Promise<string[]>;
   /** Ends all nodes and frees ports and files; a temporary directory is removed. */
   close(): Promise<void>;
 }

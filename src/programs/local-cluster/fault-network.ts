@@ -34,6 +34,8 @@ interface Reservation {
   readonly hasTls: boolean;
   /** The settings of TLS for a new connection, once the node listens. */
   tls: (() => TlsSettings) | undefined;
+  /** The further delay of the bytes that the node sends on the connections to this port. */
+  delayMs: number;
 }
 
 interface ReserveOptions {
@@ -84,6 +86,7 @@ export class FaultNetwork {
         accept: undefined,
         hasTls,
         tls: undefined,
+        delayMs: 0,
       };
       try {
         await this.bind(reservation, port);
@@ -144,6 +147,12 @@ export class FaultNetwork {
     this.delayMs = ms;
   }
 
+  /** Delays the answers of the listener at a reserved port by `ms`, on top of {@link delay}. */
+  delayPort(port: number, ms: number): void {
+    const reservation = this.reservations.get(port);
+    if (reservation !== undefined) reservation.delayMs = ms;
+  }
+
   isCut(from: number, to: number | undefined): boolean {
     return to !== undefined && this.cuts.has(`${from}>${to}`);
   }
@@ -167,7 +176,8 @@ export class FaultNetwork {
       throw new Error(`port ${options.port} is not one of those that the cluster keeps for node ${nodeId}`);
     }
     const accept = (socket: Socket): void => {
-      onConnection(this.track(socket, nodeId, () => this.openedBy.get(socket.remotePort)));
+      const to = (): number | undefined => this.openedBy.get(socket.remotePort);
+      onConnection(this.track(socket, nodeId, to, { ownDelayMs: () => reservation.delayMs }));
     };
     reservation.accept = accept;
     reservation.tls = options.tls;
@@ -186,25 +196,18 @@ export class FaultNetwork {
     const socket = await this.runtime.network.connect(options);
     const port = socket.localPort;
     this.openedBy.set(port, from);
-    return this.track(
-      socket,
-      from,
-      () => to,
-      () => {
-        this.openedBy.delete(port);
-      },
-    );
+    return this.track(socket, from, () => to, { onGone: () => this.openedBy.delete(port) });
   }
 
   private track(
     socket: Socket,
     from: number,
     to: () => number | undefined,
-    onGone: () => void = () => {},
+    { onGone = () => {}, ownDelayMs = () => 0 }: { onGone?: () => void; ownDelayMs?: () => number },
   ): FaultSocket {
     const link: Link = {
       isCut: () => this.isCut(from, to()),
-      delayMs: () => this.delayMs,
+      delayMs: () => this.delayMs + ownDelayMs(),
       onGone: () => {
         this.sockets.delete(faulty);
         onGone();

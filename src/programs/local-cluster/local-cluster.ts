@@ -6,6 +6,10 @@ import { loadKafkaConfig } from '../../common/config/loader/config-loader.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import type { ConsoleServer } from '../console/console-server.ts';
 import { readMetaProperties } from '../../broker/log/directories/meta-properties.ts';
+import type { ForcedChange } from '../../broker/coordinator/group/forced-changes.ts';
+import { coordinatorPartitionOf } from '../../broker/coordinator/runtime/coordinator-partition.ts';
+import { InternalTopic } from '../../broker/metadata/topic-name.ts';
+import type { RequestFault } from '../../broker/server/network/request-router.ts';
 import type { MetadataImage } from '../../broker/metadata/image/metadata-image.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import { NodeRuntime } from '../../common/runtime/node/node-runtime.ts';
@@ -17,7 +21,6 @@ import { formatStorage } from '../nodes/format/storage-formatter.ts';
 import type { ClientSettings, Cluster, ClusterOptions, ErrorName, FailNextOptions, Node } from './cluster.ts';
 import { ClusterNode } from './cluster-node.ts';
 import { type ClusterSecurity, securityOf } from './cluster-security.ts';
-import { FailingRequests } from './failing-requests.ts';
 import { FaultNetwork } from './fault-network.ts';
 import { firstTopics, writeFirstMetadata } from './first-metadata.ts';
 import {
@@ -29,6 +32,8 @@ import {
   planNodes,
   propertiesOf,
 } from './node-plan.ts';
+import { checkDelay, checkOptions, shown } from './option-check.ts';
+import { errorCodeNamed, RequestFaults } from './request-faults.ts';
 
 /** How long to wait for the cluster to reach a state, such as having an active controller. */
 const PATIENCE_MS = 30_000;
@@ -36,19 +41,29 @@ const POLL_MS = 5;
 /** How long to wait for a new topic to appear in a broker's metadata. */
 const APPEARANCE_MS = 1_000;
 
+/** A request of a client, just before a broker handles it. */
+export interface ClientRequest {
+  readonly broker: number;
+  /** The name of the API, such as `Produce`. */
+  readonly api: string;
+  readonly body: unknown;
+}
+
 /** The cluster of `createCluster` and `odradek dev`. */
 export class LocalCluster implements Cluster {
   readonly clusterId: string;
   readonly tierDirectory: string | undefined;
   /** The directory of all files of the cluster. */
   readonly directory: string;
+  /** Sees each request of a client. A `failNext` or `loseNextAnswer` in this call applies to that request. */
+  onRequest: ((request: ClientRequest) => void) | undefined;
   private readonly options: ClusterOptions;
   private readonly plan: readonly PlannedNode[];
   private readonly topics: ReturnType<typeof firstTopics>;
   private readonly runtime: Runtime = new NodeRuntime({ tasks: WORKER_TASKS });
   private readonly logger: Logger;
   private readonly network: FaultNetwork;
-  private readonly failing = new FailingRequests();
+  private readonly requestFaults = new RequestFaults();
   private readonly isTemporary: boolean;
   private readonly security: ClusterSecurity | undefined;
   private nodes: readonly ClusterNode[] = [];
@@ -173,10 +188,11 @@ export class LocalCluster implements Cluster {
         runtime: this.runtime,
         network: this.network,
         logger: this.logger,
-        intercept: (id, context) =>
-          context.listenerName === clientListener(security !== undefined)
-            ? this.failing.take(id, context)
-            : undefined,
+        interceptRequest: ({ listenerName, apiKey }, api, body) => {
+          if (listenerName !== clientListener(security !== undefined)) return undefined;
+          this.onRequest?.({ broker: node.id, api, body });
+          return this.requestFaults.take(node.id, apiKey);
+        },
         whenKnown: each => this.whenKnown(each),
         policies,
       });
@@ -265,12 +281,60 @@ export class LocalCluster implements Cluster {
   }
 
   delay(ms: number): void {
-    if (!(ms >= 0)) throw new RangeError(`delay: ${ms}: it is a number of milliseconds`);
+    checkDelay('delay', ms);
     this.network.delay(ms);
   }
 
   failNext(api: string | number, error: ErrorName | number, options?: FailNextOptions): void {
-    this.failing.add(api, error, options);
+    this.addFault('failNext', api, errorCodeNamed(error), options);
+  }
+
+  loseNextAnswer(api: string | number, options?: FailNextOptions): void {
+    this.addFault('loseNextAnswer', api, 'lose-answer', options);
+  }
+
+  private addFault(
+    owner: string,
+    api: string | number,
+    fault: RequestFault,
+    options: FailNextOptions = {},
+  ): void {
+    checkOptions(owner, options, ['times', 'broker']);
+    const { broker } = options;
+    if (broker !== undefined && !this.brokers.some(({ id }) => id === broker)) {
+      throw new RangeError(`${owner}: there is no broker ${shown(broker)} in this cluster`);
+    }
+    this.requestFaults.add(api, fault, options);
+  }
+
+  async rebalance(group: string): Promise<void> {
+    await this.force(group, { type: 'rebalance' }, 'members');
+  }
+
+  expireSession(group: string, member?: string): Promise<string[]> {
+    return this.force(
+      group,
+      { type: 'expiry', member },
+      member === undefined ? 'members' : `member '${member}'`,
+    );
+  }
+
+  /** Repeats a change until it has affected members, and resolves with their ids. */
+  private force(group: string, change: ForcedChange, members: string): Promise<string[]> {
+    return this.eventually(`group '${group}' is rebalancing or has no ${members}`, async () => {
+      const partitions = this.newestMetadata()?.topics.topic(InternalTopic.CONSUMER_OFFSETS)?.partitions;
+      const leader = partitions?.[coordinatorPartitionOf(group, partitions.length)]?.leader;
+      try {
+        const ids = await this.brokers.find(({ id }) => id === leader)?.force(group, change);
+        return ids?.length === 0 ? undefined : ids;
+      } catch (error) {
+        if (error instanceof KafkaError && error.code === Errors.GROUP_ID_NOT_FOUND) {
+          throw new RangeError(`group '${group}' is neither a classic group nor a consumer group`);
+        }
+        // The coordinator is down, moves or loads.
+        return undefined;
+      }
+    });
   }
 
   close(): Promise<void> {
@@ -329,14 +393,14 @@ export class LocalCluster implements Cluster {
   /** Polls `look` until it returns a value. Rejects with `problem` after the timeout. */
   private async eventually<T>(
     problem: string,
-    look: () => T | undefined,
+    look: () => T | undefined | Promise<T | undefined>,
     patienceMs = PATIENCE_MS,
     advice = '',
   ): Promise<T> {
     const { clock, timers } = this.runtime;
     const deadline = clock.monotonicMs() + patienceMs;
     for (;;) {
-      const found = look();
+      const found = await look();
       if (found !== undefined) return found;
       if (this.closing !== undefined) throw new Error(`${problem}: the cluster is closed`);
       if (clock.monotonicMs() > deadline) throw new Error(`${problem} after ${patienceMs / 1000} s${advice}`);

@@ -18,6 +18,11 @@ export function checkOneOf(owner: string, value: unknown, known: readonly string
   throw new RangeError(`${owner}: ${shown(value)}: it is one of ${listed(known)}`);
 }
 
+/** Throws RangeError unless `ms` is a delay. */
+export function checkDelay(owner: string, ms: number): void {
+  if (!(ms >= 0)) throw new RangeError(`${owner}: ${ms}: it is a number of milliseconds`);
+}
+
 /** Formats a value for an error message. */
 export function shown(value: unknown): string {
   return typeof value === 'string' ? `'${value}'` : (JSON.stringify(value) ?? String(value));

@@ -35,6 +35,7 @@ import {
   type ConsumerRequestContext,
 } from './consumer/consumer-group-manager.ts';
 import { describeConsumerGroup, type DescribedConsumerGroup } from './consumer/describe-consumer-group.ts';
+import { type ForcedChange, forceChange } from './forced-changes.ts';
 import {
   type CommittedOffset,
   type DeletedTopic,
@@ -158,6 +159,11 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
     request: StreamsGroupHeartbeatRequest,
   ): Outcome<StreamsHeartbeatResult> {
     return this.streams.heartbeat(context, request);
+  }
+
+  force(groupId: string, change: ForcedChange): Outcome<string[]> {
+    const { groups, classic, consumer } = this;
+    return forceChange({ groups, classic, consumer }, groupId, change);
   }
 
   // Groups

@@ -57,10 +57,17 @@ export interface RoutedRequest {
 export type Outcome = readonly (Buffer | FileRange)[] | 'none' | 'close';
 
 /**
- * Called before each request is handled. If it returns an error code, the request fails with it and has no effect.
- * `createCluster` uses it for `failNext`.
+ * An error code: the request fails with it and has no effect. `lose-answer`: the request is executed, and its connection
+ * closes in place of the answer.
  */
-export type RequestInterceptor = (context: RequestContext, api: string) => number | undefined;
+export type RequestFault = number | 'lose-answer';
+
+/** Called before each request is handled. `createCluster` injects its faults with it. */
+export type RequestInterceptor = (
+  context: RequestContext,
+  api: string,
+  body: unknown,
+) => RequestFault | undefined;
 
 /** The decision on a stamped request. `onEnded` is called when the request has its outcome. */
 export type Admission =
@@ -198,8 +205,14 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
 
   private serve(request: RoutedRequest): Outcome | Promise<Outcome> {
     const { handler, context, body } = request;
-    const intercepted = this.intercept?.(context, handler.name);
-    if (intercepted !== undefined) return this.failed(request, new KafkaError(intercepted));
+    const fault = this.intercept?.(context, handler.name, body);
+    if (fault === undefined) return this.execute(request);
+    if (fault !== 'lose-answer') return this.failed(request, new KafkaError(fault));
+    return Promise.resolve(this.execute(request)).then(outcome => (outcome === 'none' ? 'none' : 'close'));
+  }
+
+  private execute(request: RoutedRequest): Outcome | Promise<Outcome> {
+    const { handler, context, body } = request;
     const quota = context.isMeasured ? this.requestQuota : undefined;
     const begunMs = quota?.nowMs() ?? 0;
     const { metrics } = this;

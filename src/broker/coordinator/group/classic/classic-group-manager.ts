@@ -49,10 +49,10 @@ const SKIP_ASSIGNMENT_MIN_VERSION = 9;
  * has the records to write.
  */
 export class ClassicGroupManager {
+  readonly rebalancer: ClassicRebalancer;
   private readonly context: CoordinatorShardContext<GroupRecord>;
   private readonly config: GroupCoordinatorConfig;
   private readonly groups: ClassicGroups;
-  private readonly rebalancer: ClassicRebalancer;
   private readonly topics: TopicRebalancer;
 
   constructor(

@@ -68,11 +68,19 @@ export class ClassicRebalancer {
     }
     const member = group.member(memberId);
     if (member === undefined || member.hasSatisfiedHeartbeat) return emptyResult();
-    logGroupCause(this.context.logger, groupId, 'a group member has not sent heartbeats and is removed', {
-      ...memberFields(member),
-      'session.timeout.ms': member.sessionTimeoutMs,
-    });
-    group.remove(memberId);
+    return this.expire(group, [member]);
+  }
+
+  /** Removes members whose sessions are over. The other members rebalance. */
+  expire(group: ClassicGroup, members: readonly ClassicGroupMember[]): Result {
+    const { groupId } = group;
+    for (const member of members) {
+      logGroupCause(this.context.logger, groupId, 'a group member has not sent heartbeats and is removed', {
+        ...memberFields(member),
+        'session.timeout.ms': member.sessionTimeoutMs,
+      });
+      group.remove(member.memberId);
+    }
     return group.isInState('Stable', 'CompletingRebalance')
       ? this.maybePrepareRebalanceOrCompleteJoin(group)
       : this.completeJoinIfAllJoined(group);

@@ -48,7 +48,7 @@ import {
 import { dynamicMember, staticMember } from './consumer-member-identity.ts';
 import { CONSUMER_ASSIGNORS, memberTargetRecords, preferredAssignor } from './consumer-target-assignment.ts';
 import { downgradeRecords, isDowngradeDue, upgradedGroup } from './group-migration.ts';
-import { reconcile } from './member-reconciler.ts';
+import { reconcile, type ReconcileInput } from './member-reconciler.ts';
 import { resolvePatterns, topicPattern } from './topic-patterns.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
@@ -106,6 +106,8 @@ export class ConsumerGroupManager {
   private readonly epochs = new GroupEpochs();
   /** The groups whose patterns are being resolved. */
   private readonly resolving = new Set<string>();
+  /** By group, the epoch that members reach only after they have revoked all partitions. See {@link revokeAll}. */
+  private readonly revokingEpochs = new Map<string, number>();
   private isActive = true;
 
   constructor(
@@ -324,17 +326,41 @@ export class ConsumerGroupManager {
     const { group, groupId } = edit;
     const isReconciled = member.state === MemberState.STABLE && member.memberEpoch === group.assignmentEpoch;
     if (isReconciled && !hasSubscriptionChanged) return member;
-    const next = reconcile(group, member, {
+    const input = {
       targetEpoch: group.assignmentEpoch,
       target: group.target(member.memberId) ?? NO_ASSIGNMENT,
       hasSubscriptionChanged,
       subscribedTopicIds: topicIdsOf(group.topicsOf(member), this.surroundings.metadata().topics),
       owned,
-    });
+    };
+    const next = this.forcedRevocation(group, member, input) ?? reconcile(group, member, input);
     if (sameProgress(member, next)) return member;
     edit.write(progressRecord(groupId, next));
     this.watchRevocation(groupId, next);
     return next;
+  }
+
+  /**
+   * Starts a rebalance in which each member revokes all of its partitions before it gets its target. For tests: the
+   * assignors are sticky, so members would not notice a new epoch alone. The next coordinator knows only the epoch.
+   */
+  *revokeAll(group: ConsumerGroup): Steps<Result> {
+    const edit = new GroupEdit(group);
+    yield* this.raiseEpoch(edit, true);
+    this.revokingEpochs.set(group.groupId, edit.group.epoch);
+    return { records: edit.records, response: undefined };
+  }
+
+  /** The member's next step if {@link revokeAll} still takes partitions from it. */
+  private forcedRevocation(
+    group: ConsumerGroup,
+    member: ConsumerMember,
+    input: ReconcileInput,
+  ): ConsumerMember | undefined {
+    const epoch = this.revokingEpochs.get(group.groupId);
+    if (epoch === undefined || member.memberEpoch >= epoch || input.targetEpoch < epoch) return undefined;
+    const next = reconcile(group, member, { ...input, target: NO_ASSIGNMENT });
+    return next.state === MemberState.UNREVOKED ? next : undefined;
   }
 
   // Patterns
