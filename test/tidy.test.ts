@@ -47,7 +47,13 @@ const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['reassignment', 'perf'],
   ],
   'src/programs/findings': [[OWN_FILES], ['doctor', 'migration', 'why']],
-  'src/programs/nodes': [[OWN_FILES], ['host'], ['format'], ['security', 'recovery'], ['restore']],
+  'src/programs/nodes': [
+    [OWN_FILES],
+    ['host'],
+    ['format'],
+    ['security', 'recovery', 'container'],
+    ['restore'],
+  ],
   'src/programs/tools': [['frame'], ['odradek', 'kafka', 'docs'], [OWN_FILES]],
   'src/programs/tools/kafka': [['common'], ['dump'], ['metadata-shell'], [OWN_FILES]],
 };

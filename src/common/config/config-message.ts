@@ -20,7 +20,7 @@ export function formatSource(source: ConfigSource): string {
     case 'file':
       return `${source.file}:${source.line}`;
     case 'override':
-      return '--override';
+      return source.origin ?? '--override';
     case 'dynamic-broker':
       return 'set for this broker';
     case 'dynamic-default':

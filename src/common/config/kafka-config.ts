@@ -23,8 +23,8 @@ import {
 export type ConfigSource =
   | { readonly kind: 'default' }
   | { readonly kind: 'file'; readonly file: string; readonly line: number }
-  /** `--override key=value` on the command line. */
-  | { readonly kind: 'override' }
+  /** `--override key=value` on the command line or, with `origin`, a variable or a default of a container. */
+  | { readonly kind: 'override'; readonly origin?: string }
   /** A dynamic value: per broker, or cluster-wide. */
   | { readonly kind: 'dynamic-broker' }
   | { readonly kind: 'dynamic-default' };

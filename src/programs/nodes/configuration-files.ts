@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 import { type ConfigInput, ConfigError, loadKafkaConfig } from '../../common/config/loader/config-loader.ts';
 import { type ConfigMessage, formatConfigMessage } from '../../common/config/config-message.ts';
-import type { KafkaConfig } from '../../common/config/kafka-config.ts';
+import type { ConfigSurroundings, KafkaConfig } from '../../common/config/kafka-config.ts';
 import { parsePropertiesFile, type PropertiesFile } from '../../common/config/properties/properties-file.ts';
 import { readFile, type NodeContext } from './node-context.ts';
 import type { SupervisedNode } from './supervised-node.ts';
@@ -17,6 +17,13 @@ export function configInput(context: NodeContext, path: string, overrides: reado
   return {
     file: readPropertiesFile(context, path),
     overrides: overrides.map(parseOverride),
+    ...surroundingsOf(context),
+  };
+}
+
+/** The facts about this machine that the configuration loader needs. */
+export function surroundingsOf(context: NodeContext): ConfigSurroundings {
+  return {
     workingDirectory: context.workingDirectory,
     hostName: context.hostName,
     machine: {
@@ -27,7 +34,8 @@ export function configInput(context: NodeContext, path: string, overrides: reado
   };
 }
 
-function parseOverride(text: string): [string, string] {
+/** Splits `key=value`. Throws {@link ToolError}. */
+export function parseOverride(text: string): [string, string] {
   const equals = text.indexOf('=');
   if (equals <= 0) throw new ToolError(`--override ${text}: it must be key=value`);
   return [text.slice(0, equals).trim(), text.slice(equals + 1)];

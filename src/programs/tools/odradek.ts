@@ -59,7 +59,7 @@ function runsNodes(args: readonly string[]): boolean {
   return (
     startsHere(args) ||
     args[0] === 'console' ||
-    /^(server|cluster|host) start$/.test(args.slice(0, 2).join(' '))
+    /^(server|container|cluster|host) start$/.test(args.slice(0, 2).join(' '))
   );
 }
 

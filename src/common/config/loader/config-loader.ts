@@ -34,11 +34,14 @@ import { unreadListenerKeys } from './unread-listener-keys.ts';
 import { valueHabit } from './value-habits.ts';
 import { linesForZookeeperFile } from './zookeeper-file.ts';
 
+/** A value that counts more than the file. `origin` names it in messages, if it is not from the command line. */
+export type Override = readonly [key: string, value: string, origin?: string | undefined];
+
 /** The inputs of a node's configuration: its file and the command-line overrides. */
 export interface ConfigInput extends ConfigSurroundings {
   readonly file: PropertiesFile | undefined;
   /** In the order of the command line; the last one of a key counts. */
-  readonly overrides: readonly (readonly [key: string, value: string])[];
+  readonly overrides: readonly Override[];
   /** Resolves the references in values. Without it they stay unresolved. */
   readonly machine?: ConfigMachine;
 }
@@ -189,8 +192,10 @@ function gather(
       given.set(key, { text: value.trim(), source });
     }
   }
-  for (const [key, value] of input.overrides)
-    given.set(key, { text: value.trim(), source: { kind: 'override' } });
+  for (const [key, value, origin] of input.overrides) {
+    const source: ConfigSource = origin === undefined ? { kind: 'override' } : { kind: 'override', origin };
+    given.set(key, { text: value.trim(), source });
+  }
   return given;
 }
 
@@ -290,7 +295,8 @@ function judgeOther(
     const meant = misspeltKeyOf(name);
     const nearest = meant ?? recognized.nearest;
     const hint = nearest === undefined ? '' : `; the nearest known one is ${nearest}`;
-    if (meant === undefined)
+    // A compose file with a misspelt variable has started Apache Kafka, and must start this node too.
+    if (meant === undefined || (source.kind === 'override' && source.origin !== undefined))
       warnings.push({ key: name, source, message: `has no effect: it is not a known key${hint}` });
     else problems.push({ key: name, source, message: `is not a known key${hint}` });
   } else if (recognized.kind === 'other') {

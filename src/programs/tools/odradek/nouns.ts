@@ -22,6 +22,14 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
     },
   ],
   [
+    'container',
+    {
+      summary: 'run a node from KAFKA_* variables, as the entry of the image does',
+      printsVerbatim: true,
+      load: async context => (await import('./container/container-commands.ts')).containerCommands(context),
+    },
+  ],
+  [
     'cluster',
     {
       summary: 'start, look at and even out a cluster',

@@ -32,6 +32,27 @@ export interface StartOptions {
   readonly logFormat: LogFormat;
   /** Where the configuration comes from, if it is a file. */
   readonly file?: Omit<SupervisedNode, 'config'>;
+  /** Replaces the checks and the formatting of empty storage. */
+  readonly prepareStorage?: () => Promise<void>;
+}
+
+export function createLogging(
+  context: ToolContext,
+  { logLevel, logFormat }: Pick<StartOptions, 'logLevel' | 'logFormat'>,
+): LoggingController {
+  return new LoggingController(
+    createPinoLogger({ terminal: logFormat === 'text', colors: hasColors(context) }),
+    LOG_LEVELS.get(logLevel)!,
+  );
+}
+
+/**
+ * Calls `end` at SIGTERM and SIGINT, until the returned function is called. Process 1 of a container ignores a signal
+ * for which it has no handler.
+ */
+export function endOnSignals(end: () => void): () => void {
+  process.on('SIGTERM', end).on('SIGINT', end);
+  return () => void process.off('SIGTERM', end).off('SIGINT', end);
 }
 
 /** Starts a node, which then ends the process by itself. Resolves to whether it runs. */
@@ -43,16 +64,14 @@ export async function startServer(
 ): Promise<boolean> {
   // Set by tests of this project.
   if (context.environment['ODRADEK_OVERWRITE_FREED_MEMORY'] === '1') memoryPool.overwritesFreed = true;
-  const logging = new LoggingController(
-    createPinoLogger({ terminal: options.logFormat === 'text', colors: hasColors(context) }),
-    LOG_LEVELS.get(options.logLevel)!,
-  );
+  const logging = createLogging(context, options);
   const logger = logging.root;
   for (const warning of warnings) logger.warn(formatConfigMessage(warning));
   let isStopping = (): boolean => false;
+  const releaseSignals = endOnSignals(() => done(0));
   try {
     const policies = await loadPolicies(context.runtime, logger, config, context.workingDirectory);
-    await prepareStorage(context, config, logger, options);
+    await (options.prepareStorage?.() ?? prepareStorage(context, config, logger, options));
     const isSupervised = context.environment[SUPERVISED_VARIABLE] === '1';
     if (!isSupervised && options.file !== undefined)
       await warnOfHost(context, logger, { ...options.file, config });
@@ -66,6 +85,7 @@ export async function startServer(
       spans: await requestSpans(context.runtime.clock, logger, config.nodeId),
     });
     isStopping = stopOnSignals(server, logger, isSupervised, done);
+    releaseSignals();
     process.on('uncaughtException', error => {
       logger.error('an unexpected error', { error });
       done(1);
@@ -140,7 +160,7 @@ async function warnOfHost(context: ToolContext, logger: Logger, first: Supervise
 }
 
 /** Failures with a cause outside the program get a message without a stack. */
-function startFailure(error: unknown): unknown {
+export function startFailure(error: unknown): unknown {
   if (error instanceof LockedError) return inUseError(error);
   if (error instanceof MetaPropertiesError || error instanceof KafkaError)
     return new ToolError(error.message);

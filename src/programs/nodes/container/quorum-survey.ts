@@ -1,0 +1,185 @@
+import { InternalTopic } from '../../../broker/metadata/topic-name.ts';
+import { TlsStores } from '../../../broker/server/network/tls-stores.ts';
+import { FETCH_MIN_VERSION } from '../../../broker/server/quorum/raft-network-messages.ts';
+import { Backoff } from '../../../common/base/backoff.ts';
+import { LimitedLogger, type Logger, silentLogger } from '../../../common/base/logger.ts';
+import { METADATA_TOPIC_ID } from '../../../common/base/uuid.ts';
+import { NetworkClient } from '../../../common/client/connection/network-client.ts';
+import { SaslLogin } from '../../../common/client/connection/sasl-login.ts';
+import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
+import { formatHostAndPort, type HostAndPort } from '../../../common/config/listeners.ts';
+import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
+import { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
+import {
+  DescribeQuorumRequest,
+  DescribeQuorumResponse,
+} from '../../../common/protocol/messages/55-describe-quorum.ts';
+import {
+  DescribeClusterRequest,
+  DescribeClusterResponse,
+} from '../../../common/protocol/messages/60-describe-cluster.ts';
+import type { Runtime } from '../../../common/runtime/runtime.ts';
+import { sleep } from '../../../common/runtime/waits.ts';
+import { announceEmptyVoter, askEmptyVoter } from './empty-voter.ts';
+
+/** The state of one controller, as a controller with an empty volume sees it. */
+export type PeerState = { readonly address: string } & (
+  | { readonly kind: 'self' | 'empty' }
+  | { readonly kind: 'silent'; readonly problem: string }
+  /**
+   * - `unused`: it has never seen an election.
+   * - `used`: it has, but its metadata may be old.
+   * - `leader`: it leads, and the asking node has never been a part of its quorum.
+   * - `witness`: it knows the asking node as a controller, or its metadata version keeps no list of them.
+   */
+  | { readonly kind: 'unused' | 'used' | 'leader' | 'witness'; readonly clusterId: string }
+);
+
+export interface Verdict {
+  /**
+   * - `alone`: every address is this node's own.
+   * - `new-quorum`: all others have answered, and none has a history.
+   * - `newcomer`: the quorum runs, and this node has never been a part of it.
+   * - `known`: this node has run in the quorum before.
+   */
+  readonly kind: 'alone' | 'new-quorum' | 'newcomer' | 'known';
+  readonly peers: readonly PeerState[];
+}
+
+const TIMEOUT_MS = 2_000;
+const MAX_FRAME_BYTES = 16 * 1024 * 1024;
+const PAUSE = new Backoff(50, 500);
+const QUIET_MS = 2_000;
+const LOG_PERIOD_MS = 10_000;
+const CONTROLLER_ENDPOINTS = 2;
+const METADATA_TOPIC = InternalTopic.CLUSTER_METADATA;
+
+/** Returns `undefined` while the answers do not decide. A controller that is silent may be the only one with the data. */
+export function verdictOf(peers: readonly PeerState[]): Verdict['kind'] | undefined {
+  const kinds = peers.map(({ kind }) => kind).filter(kind => kind !== 'self');
+  if (kinds.length === 0) return 'alone';
+  if (kinds.includes('witness')) return 'known';
+  if (kinds.includes('leader')) return 'newcomer';
+  return kinds.every(kind => kind === 'empty' || kind === 'unused') ? 'new-quorum' : undefined;
+}
+
+/**
+ * Asks the controllers at `addresses` whether the controller of `config`, whose volume is empty, has run with them before.
+ * It asks until their answers decide, and logs what it waits for. It neither votes nor changes anything.
+ * With `isOnce` it asks one time, and resolves to `undefined` if that does not decide.
+ */
+export async function surveyQuorum(
+  runtime: Runtime,
+  logger: Logger,
+  config: KafkaConfig,
+  addresses: readonly HostAndPort[],
+  isOnce = false,
+): Promise<Verdict | undefined> {
+  const listenerName = config.controllerListenerNames[0]!;
+  const own = config.controllerListeners.find(each => each.listenerName === listenerName)!;
+  const announcement = await announceEmptyVoter(runtime, own);
+  const tls = new TlsStores(runtime, silentLogger);
+  let client: NetworkClient | undefined;
+  try {
+    if (config.protocolOf(listenerName)?.endsWith('SSL')) await tls.load(config);
+    const network = new NetworkClient(runtime, silentLogger, {
+      clientId: `node-${config.nodeId}-format`,
+      connectTimeoutMs: TIMEOUT_MS,
+      maxFrameBytes: MAX_FRAME_BYTES,
+      tls: tls.client(listenerName),
+      sasl: SaslLogin.at(runtime, silentLogger, config, listenerName),
+    });
+    client = network;
+    const stateOf = async (to: HostAndPort): Promise<PeerState> => {
+      const address = formatHostAndPort(to);
+      try {
+        return { address, ...(await askController(network, to, config.nodeId)) };
+      } catch (error) {
+        if (!(error instanceof KafkaError)) throw error;
+        const token = await askEmptyVoter(runtime, to);
+        if (token === undefined) return { address, kind: 'silent', problem: error.message };
+        return { address, kind: token === announcement.token ? 'self' : 'empty' };
+      }
+    };
+    const now = (): number => runtime.clock.monotonicMs();
+    const limited = new LimitedLogger(logger, now, LOG_PERIOD_MS);
+    const startMs = now();
+    let before: Verdict['kind'] | undefined;
+    for (let round = 0; ; round++) {
+      const peers = await Promise.all(addresses.map(stateOf));
+      const kind = verdictOf(peers);
+      // A new leader answers from an old snapshot for a moment, so its word must hold twice.
+      if (kind !== undefined && (kind !== 'newcomer' || before === kind || isOnce)) return { kind, peers };
+      if (isOnce) return undefined;
+      before = kind;
+      if (kind === undefined && now() - startMs >= QUIET_MS) {
+        limited.warn(
+          'survey',
+          'the volume is empty, and is formatted only when the other controllers show that this one is new',
+          {
+            waitsFor: peers.flatMap(obstacleOf),
+            advice:
+              'Start all controllers. To begin a new cluster without some of them, start once with ODRADEK_FORMAT=always',
+          },
+        );
+      }
+      await sleep(runtime.timers, PAUSE.delayMs(round));
+    }
+  } finally {
+    client?.close();
+    tls.close();
+    await announcement.close();
+  }
+}
+
+function obstacleOf(peer: PeerState): string[] {
+  if (peer.kind === 'silent') return [`${peer.address} does not answer: ${peer.problem}`];
+  return peer.kind === 'used' ? [`${peer.address} has run before, and does not lead`] : [];
+}
+
+/** Rejects with `KafkaError` if no running controller answers. */
+async function askController(
+  client: NetworkClient,
+  to: HostAndPort,
+  nodeId: number,
+): Promise<{ kind: 'unused' | 'used' | 'leader' | 'witness'; clusterId: string }> {
+  const options = { timeoutMs: TIMEOUT_MS };
+  // Only a Fetch tells the epoch of a controller that does not lead. Without a replica id, no leader counts it.
+  const partitions = [{ partition: 0, currentLeaderEpoch: 0, fetchOffset: 0, lastFetchedEpoch: 0 }];
+  const fetched = await client.send(
+    to,
+    { request: FetchRequest, response: FetchResponse },
+    { maxWaitMs: 0, topics: [{ topic: METADATA_TOPIC, topicId: METADATA_TOPIC_ID, partitions }] },
+    { ...options, minVersion: FETCH_MIN_VERSION },
+  );
+  const epoch = fetched.responses[0]?.partitions[0]?.currentLeader.leaderEpoch ?? -1;
+  if (epoch < 0)
+    throw new KafkaError(Errors.INVALID_REQUEST, `it tells no epoch (${errorName(fetched.errorCode)})`);
+  const quorum = await client.send(
+    to,
+    { request: DescribeQuorumRequest, response: DescribeQuorumResponse },
+    { topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }] },
+    options,
+  );
+  const {
+    errorCode,
+    clusterId,
+    brokers: registered,
+  } = await client.send(
+    to,
+    { request: DescribeClusterRequest, response: DescribeClusterResponse },
+    { endpointType: CONTROLLER_ENDPOINTS },
+    { ...options, minVersion: 1 },
+  );
+  if (epoch === 0) return { kind: 'unused', clusterId };
+  const led = quorum.topics[0]?.partitions.find(
+    each => each.errorCode === Errors.NONE && each.highWatermark > 0,
+  );
+  const hasFetched = led?.currentVoters.some(each => each.replicaId === nodeId && each.logEndOffset > 0);
+  if (hasFetched || registered.some(each => each.brokerId === nodeId)) return { kind: 'witness', clusterId };
+  if (led === undefined) return { kind: 'used', clusterId };
+  if (errorCode === Errors.UNSUPPORTED_VERSION) return { kind: 'witness', clusterId };
+  if (errorCode !== Errors.NONE)
+    throw new KafkaError(errorCode, `it lists no controllers (${errorName(errorCode)})`);
+  return { kind: registered.some(each => each.brokerId === led.leaderId) ? 'leader' : 'used', clusterId };
+}

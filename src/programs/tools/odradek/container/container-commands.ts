@@ -1,0 +1,126 @@
+import type { Logger } from '../../../../common/base/logger.ts';
+import { formatConfigMessage } from '../../../../common/config/config-message.ts';
+import { NodeRuntime } from '../../../../common/runtime/node/node-runtime.ts';
+import {
+  type ContainerSetup,
+  propertiesTextOf,
+  readContainerSetup,
+} from '../../../nodes/container/container-setup.ts';
+import { prepareVolume } from '../../../nodes/container/container-volume.ts';
+import { type Command, command } from '../../frame/command.ts';
+import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
+import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { LOG_FORMAT_OPTION, LOG_LEVEL_OPTION } from '../server/log-options.ts';
+import { createLogging, endOnSignals, startFailure, startServer } from '../server/start-server.ts';
+
+const OVERRIDE = {
+  ...OVERRIDE_OPTION,
+  describe: 'key=value that counts more than variables and files',
+} as const;
+
+/** The lines of Apache Kafka's log that Testcontainers and start scripts wait for. */
+function readyLines(nodeId: number): string[] {
+  return [
+    `[BrokerLifecycleManager id=${nodeId}] Transitioning from RECOVERY to RUNNING`,
+    `[KafkaRaftServer nodeId=${nodeId}] Kafka Server started`,
+    `[KafkaServer id=${nodeId}] started`,
+  ];
+}
+
+/** Adds advice to the error of a volume that another user has written. */
+function explained(error: unknown): unknown {
+  if (!(error instanceof Error) || !/\bEACCES\b/.test(error.message)) return error;
+  return new ToolError(
+    `${error.message}\nThe container runs as user ${process.getuid?.()}. Run it as the owner of that path ` +
+      `(user: "1001" for a volume of Bitnami's image), or give the path to this user with chown`,
+  );
+}
+
+/** Runs `prepareVolume` with workers, which read the key stores of a controller listener with TLS. */
+async function prepare(context: ToolContext, logger: Logger, setup: ContainerSetup): Promise<void> {
+  const { WORKER_TASKS } = await import('../../../../broker/server/worker-tasks.ts');
+  const runtime = new NodeRuntime({ tasks: WORKER_TASKS });
+  try {
+    await prepareVolume({ ...context, runtime }, logger, setup);
+  } finally {
+    await runtime.executor.close();
+  }
+}
+
+function startCommand(terminal: boolean): Command {
+  return command({
+    usage: 'start',
+    summary:
+      'start the node that KAFKA_* variables and mounted files describe; format its volume if it is new',
+    options: {
+      config: { alias: 'c', type: 'string', describe: 'A configuration file, in place of a mounted one' },
+      override: OVERRIDE,
+      'log-level': { ...LOG_LEVEL_OPTION, default: undefined },
+      'log-format': { ...LOG_FORMAT_OPTION, default: terminal ? 'text' : 'json' },
+    },
+    async run(context, { config: path, override, logLevel, logFormat }, exit) {
+      try {
+        const setup = readContainerSetup(context, override, path);
+        // Variables without effect and the signal of the start are logged at every level.
+        const logger = createLogging(context, { logLevel: 'info', logFormat }).root;
+        for (const warning of setup.warnings) logger.warn(formatConfigMessage(warning));
+        const { config } = setup;
+        const options = {
+          formatIfNew: false,
+          logLevel: logLevel ?? setup.logLevel ?? 'info',
+          logFormat,
+          prepareStorage: () => prepare(context, logger, setup),
+        };
+        if (await startServer(context, { config, warnings: [] }, options, exit))
+          logger.info('ready', { asApacheKafka: readyLines(config.nodeId) });
+        return 'running';
+      } catch (error) {
+        throw explained(error);
+      }
+    },
+  });
+}
+
+const format = command({
+  usage: 'format',
+  summary: 'format the volume as start does, and end',
+  options: { override: OVERRIDE },
+  async run(context, { override }, exit) {
+    endOnSignals(() => exit(1));
+    const logger = createLogging(context, {
+      logLevel: 'info',
+      logFormat: context.terminal ? 'text' : 'json',
+    }).root;
+    try {
+      await prepare(context, logger, readContainerSetup(context, override));
+    } catch (error) {
+      throw explained(startFailure(error));
+    }
+    return 0;
+  },
+});
+
+const configure = command({
+  usage: 'configure <file>',
+  summary: 'write the configuration that start would use into a file that only this user can read',
+  positionals: { file: { type: 'string', demandOption: true, describe: 'The file, which is replaced' } },
+  options: { override: OVERRIDE },
+  async run(context, { file: path, override }) {
+    const { disk } = context.runtime;
+    const text = propertiesTextOf(readContainerSetup(context, override));
+    // An existing file may be readable by others.
+    disk.removeFileSync(path);
+    const file = disk.openSync(path, 'create-private');
+    try {
+      file.writeSync([Buffer.from(text)], 0);
+    } finally {
+      file.closeSync();
+    }
+    return 0;
+  },
+});
+
+/** `odradek container start|format|configure`: the entry of the image. */
+export function containerCommands({ terminal }: ToolContext): readonly Command[] {
+  return [startCommand(terminal), format, configure];
+}
