@@ -6,7 +6,7 @@ const LINTERS = join(root, '.tools', 'linters');
 
 /**
  * Lints all code: TypeScript and JavaScript by `npm run lint`, then the shell scripts and the Python, Go and Java
- * programs of the tests. The versions of the linters are in `linters/`.
+ * programs of the tests and the examples. The versions of the linters are in `linters/`.
  *
  * @param {import('./steps.mjs').Run} run
  */
@@ -24,10 +24,11 @@ export async function lint(run) {
     '--select',
     'E4,E9,F',
     ...filesIn('test', '.py'),
+    ...filesIn('docs', '.py'),
   ]);
 
   // gofmt names the files that it would change, and exits with 0 all the same.
-  await run('sh', ['-c', 'files=$(gofmt -e -l test) && echo "$files" && test -z "$files"']);
+  await run('sh', ['-c', 'files=$(gofmt -e -l test docs) && echo "$files" && test -z "$files"']);
 
   const jars = join(LINTERS, 'java');
   await run('mvn', [
@@ -45,7 +46,7 @@ export async function lint(run) {
     '-c',
     '.ci/linters/checkstyle.xml',
   ];
-  await run('java', [...checkstyle, ...filesIn('test', '.java')]);
+  await run('java', [...checkstyle, ...filesIn('test', '.java'), ...filesIn('docs', '.java')]);
 }
 
 function filesIn(folder, extension) {

@@ -195,6 +195,12 @@ export async function fetchPythonClients(age: 'newest' | 'older'): Promise<strin
   return pythonEnvironment(folder, ['--no-compile', '--no-deps', '-r', requirements], `-${digest}`);
 }
 
+/** A Python environment with pytest and confluent-kafka. Returns its interpreter. */
+export function fetchPytest(): Promise<string> {
+  const packages = ['pytest==8.3.4', `confluent-kafka==${CONFLUENT_KAFKA_VERSION}`];
+  return pythonEnvironment(join(toolsDirectory, 'pytest'), packages, `-${packages.join('-')}`);
+}
+
 /** A Python environment with what pip is asked to install. Returns its interpreter. */
 async function pythonEnvironment(folder: string, install: string[], edition: string): Promise<string> {
   const interpreter = join(folder, 'bin/python');

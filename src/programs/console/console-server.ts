@@ -1,15 +1,11 @@
 import { ToolError } from '../../common/base/tool-error.ts';
 import { VERSION } from '../../common/base/version.ts';
 import { formatHostAndPort } from '../../common/config/listeners.ts';
-import type {
-  HttpLimits,
-  HttpResponse,
-  IncomingRequest,
-  ServerSocket,
-} from '../../common/runtime/runtime.ts';
+import type { HttpResponse, IncomingRequest, ServerSocket } from '../../common/runtime/runtime.ts';
 import type { Problem, Session } from './api.ts';
 import type { ConsoleSettings } from './console-settings.ts';
-import { parseJson, wrong } from './input.ts';
+import { HTTP_LIMITS, inputOf, JSON_TYPE } from './http-requests.ts';
+import { wrong } from './input.ts';
 import { PageFiles } from './page-files.ts';
 import { ProblemError, problemOf, STATUS_OF } from './problem.ts';
 import { isLoopback, RequestGuard, SECURITY_HEADERS } from './request-guard.ts';
@@ -18,14 +14,6 @@ import { ROUTES } from './routes.ts';
 import { Sessions } from './sessions.ts';
 import type { UserSession } from './user-session.ts';
 
-/** A browser opens six connections, and sends the cookies of all ports of the host. */
-const HTTP_LIMITS: HttpLimits = {
-  connectionsMax: 1_024,
-  headersMaxBytes: 64 * 1024,
-  headersMs: 10_000,
-  requestMs: 30_000,
-  stallMs: 60_000,
-};
 const BODY_MAX_BYTES = 8 * 1024 * 1024;
 const PUBLIC_BODY_MAX_BYTES = 16 * 1024;
 /** The requests of one session that may run at a time, and the searches and downloads among them. */
@@ -37,7 +25,6 @@ const ALL_STREAMS_MAX = 32;
 /** Anybody on the machine can ask for a link, and must not be able to flood the terminal. */
 const LINK_PAUSE_MS = 2_000;
 
-const JSON_TYPE = { 'content-type': 'application/json' };
 const ROUTE_TABLE = new Map(Object.entries(ROUTES) as [string, Route<unknown, unknown>][]);
 
 /**
@@ -268,19 +255,6 @@ export class ConsoleServer {
     if (problem.code === 'internal') this.settings.reportError(error);
     return problem;
   }
-}
-
-/** The query of a GET, or the body of a POST. A form of another site cannot send the content type of JSON. */
-async function inputOf(request: IncomingRequest, maxBytes: number): Promise<unknown> {
-  if (request.method === 'GET') {
-    return Object.fromEntries(new URLSearchParams(request.target.replace(/^[^?]*/, '')));
-  }
-  if (!/^application\/json\s*(;|$)/i.test(request.header('content-type') ?? '')) {
-    throw wrong('The Content-Type', 'application/json');
-  }
-  const body = await request.body(maxBytes);
-  if (body === undefined) throw wrong('The body', `at most ${maxBytes} bytes long`);
-  return body.length === 0 ? {} : parseJson(body.toString(), 'The body');
 }
 
 /** Waits for the first item, so that an early failure gets a status of its own. */

@@ -30,10 +30,11 @@ async function valuesUpTo(topic: string, last: string, onlyCommitted: boolean): 
   return values;
 }
 
-test('the index lists every example, and this file runs it', () => {
+test('the index lists every example, and this file or the check of odradek dev runs it', () => {
   const programs = readdirSync(cwd).filter(name => name !== 'README.md');
-  for (const file of [join(cwd, 'README.md'), import.meta.filename]) {
-    const text = readFileSync(file, 'utf8');
+  const tests = [import.meta.filename, join(projectRoot, 'test/clients/dev.check.ts')];
+  for (const files of [[join(cwd, 'README.md')], tests]) {
+    const text = files.map(file => readFileSync(file, 'utf8')).join();
     expect(programs.filter(name => !text.includes(name))).toEqual([]);
   }
 });

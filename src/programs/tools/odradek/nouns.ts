@@ -173,6 +173,14 @@ export const VERBS: ReadonlyMap<string, Verb> = new Map([
     },
   ],
   [
+    'dev',
+    {
+      usage: 'dev [command..]',
+      summary: 'run a cluster for tests, which keeps nothing; or run the command after -- against one',
+      load: async () => (await import('./dev/dev-command.ts')).devCommand,
+    },
+  ],
+  [
     'doctor',
     {
       usage: 'doctor [server]',
