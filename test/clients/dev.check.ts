@@ -1,6 +1,6 @@
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { createCluster } from '../../src/cluster/create-cluster.ts';
 import { fetchPytest } from '../support/client-tools.ts';
@@ -95,6 +95,17 @@ describe.each([
     const run = startWithDev([...prefix, ...(await command())], { cwd, env, timeoutMs: 280_000 });
     expect(await run.result).toMatchObject({ exitCode: 0, stdout: expect.stringContaining(passed) });
     await run.expectNothingLeft();
+  });
+});
+
+test('the command of the README runs pytest with faults', async () => {
+  const cwd = join(project, 'pytest');
+  cpSync(join(EXAMPLES, 'pytest'), cwd, { recursive: true });
+  const PATH = `${dirname(await fetchPytest())}${delimiter}${env.PATH}`;
+  const run = startWithDev(['sh', '-ec', snippetWith('-- pytest')], { cwd, env: { ...env, PATH } });
+  expect(await run.result).toMatchObject({
+    exitCode: 0,
+    stderr: expect.stringContaining('odradek: fault 1 at'),
   });
 });
 
