@@ -163,6 +163,21 @@ const FULL = [
     ...checks({ paths: ['test/migration/'], env: { QUICK: '1' } }),
   },
   {
+    name: 'container',
+    summary: "the image's entry in namespaces: compose files, Testcontainers' scripts, volumes and the chart",
+    limitMinutes: 15,
+    concerns: [
+      ...CORE,
+      ...programs('nodes', 'tools'),
+      ...tests('container'),
+      'bin/',
+      'config/',
+      'docs/operators/CONTAINERS.md',
+      'README.md',
+    ],
+    ...checks({ paths: ['test/container/'] }),
+  },
+  {
     name: 'upgrade',
     summary: 'a cluster of each of the first two releases, upgraded under traffic',
     limitMinutes: 10,

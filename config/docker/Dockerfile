@@ -2,13 +2,13 @@
 #
 #   docker build -f config/docker/Dockerfile -t odradek:0.1.0 .
 #
-# The first start formats an empty volume, unless the configuration names other controllers.
+# It takes the variables, files and paths of Apache Kafka's image: see docs/operators/CONTAINERS.md. Without any, it is
+# a single node, and the first start formats an empty volume.
 #
 #   docker run -d --name odradek -p 9092:9092 -v odradek:/var/lib/odradek --stop-timeout 120 \
 #     --memory 2g --ulimit nofile=100000:100000 --log-opt max-size=50m --log-opt max-file=5 odradek:0.1.0
 #
-# An empty volume may also be a disk that is not mounted. To refuse it at later starts, put this after the image's name:
-# server start /etc/odradek/server.properties
+# An empty volume may also be a disk that is not mounted. To refuse it at later starts, add -e ODRADEK_FORMAT=never.
 #
 # The commands are in it too: docker exec odradek odradek topic list
 
@@ -23,10 +23,14 @@ RUN npm ci --no-audit --no-fund \
  && rm -r src package-lock.json tsconfig.json
 
 FROM node:24-slim
+# Many health checks of compose files call `nc -z`.
+RUN apt-get update && apt-get install -y --no-install-recommends netcat-openbsd && rm -r /var/lib/apt/lists/*
 COPY --from=build /build /opt/odradek
+# The entry compares the two files, to see whether another one is mounted over the first.
 COPY config/docker/server.properties /etc/odradek/server.properties
-RUN ln -s /opt/odradek/bin/odradek.mjs /usr/local/bin/odradek \
- && install -d -o node -g node /var/lib/odradek
+COPY config/docker/server.properties /opt/odradek/config/docker/server.properties
+COPY config/docker/scripts /opt/odradek/config/docker/scripts
+RUN bash /opt/odradek/config/docker/scripts/install
 
 # ADVERTISED_HOST is the host that clients are told to connect to. The thread pool for file operations needs three
 # threads for each log directory and four more.
@@ -40,7 +44,7 @@ VOLUME /var/lib/odradek
 EXPOSE 9092 9404
 
 HEALTHCHECK --interval=10s --timeout=5s --start-period=1h \
-  CMD ["node", "-e", "fetch('http://localhost:9404/readyz').then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"]
+  CMD ["odradek-ready"]
 
-ENTRYPOINT ["node", "--initial-old-space-size=128", "--max-semi-space-size=8", "/opt/odradek/bin/odradek.mjs"]
-CMD ["server", "start", "/etc/odradek/server.properties", "--format-if-new"]
+ENTRYPOINT ["odradek-entry"]
+CMD ["container", "start"]

@@ -21,10 +21,10 @@ secrets: []
 # The voters of the metadata quorum, an odd number up to 9. It cannot change later: each node's file names all of them.
 controllers:
   replicas: 3
-  # Whether a controller formats its volume if that is empty. Default: only until the first `helm upgrade`. Controllers
-  # on empty volumes would begin the cluster anew, without its topics. Set it to true to replace one lost volume while
-  # the other controllers run, and to false afterwards. Tools that use `helm template` always install: set false there
-  # when the cluster runs.
+  # Whether a controller formats its volume if that is empty. Default: only until the first `helm upgrade`, and only if
+  # the other controllers answer and do not know it. If all of them have empty volumes, they begin the cluster anew,
+  # without its topics. Set it to true to replace one lost volume while the other controllers run, and to false
+  # afterwards. Tools that use `helm template` always install: set false there when the cluster runs.
   format: null
   storage: 5Gi
   storageClass: ""

@@ -5,27 +5,16 @@ import { inspectKafkaConfig } from '../../src/common/config/loader/config-loader
 import { parsePropertiesFile } from '../../src/common/config/properties/properties-file.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { fetchPrometheus } from '../support/client-tools.ts';
-import { preparedFolder } from '../support/prepared-folder.ts';
-import { projectRoot, toolsDirectory } from '../support/project.ts';
+import { fetchHelm } from '../support/helm.ts';
+import { projectRoot } from '../support/project.ts';
 import { runCommand } from '../support/run-command.ts';
 
 /* The Helm chart as Helm renders it, and the alerts as Prometheus evaluates them. Neither program contacts a server. */
 
-const HELM_VERSION = '4.2.0';
 const CHART = join(projectRoot, 'config/helm');
 const folder = temporaryFolder('service-files');
 
 afterAll(() => folder.remove());
-
-async function fetchHelm(): Promise<string> {
-  const installed = await preparedFolder(join(toolsDirectory, 'helm', HELM_VERSION), async path => {
-    const packages = ['-c', 'conda-forge', `kubernetes-helm=${HELM_VERSION}`];
-    await runCommand('micromamba', ['create', '-q', '-y', '-p', join(path, 'env'), ...packages], {
-      timeoutMs: 300_000,
-    });
-  });
-  return join(installed, 'env/bin/helm');
-}
 
 async function render(...args: string[]): Promise<string> {
   return (await runCommand(await fetchHelm(), ['template', 'kafka', CHART, ...args])).stdout;
@@ -87,7 +76,7 @@ describe('the Helm chart', () => {
     const formatting = async (...args: string[]): Promise<string[]> =>
       (await render(...args))
         .split('\n---\n')
-        .filter(document => document.includes('--ignore-formatted'))
+        .filter(document => document.includes('initContainers'))
         .map(document => /^ {2}name: (.*)$/m.exec(document)![1]!)
         .sort();
     const both = ['kafka-broker', 'kafka-controller'];

@@ -95,20 +95,26 @@ spec:
           imagePullPolicy: {{ $.Values.image.pullPolicy }}
           args:
             {{- if eq $step "format" }}
-            - storage
+            # A controller asks the other controllers first, and does not format if they know it.
+            - container
             - format
-            - --ignore-formatted
-            - --cluster-id={{ include "odradek.clusterId" $ }}
-            - --config=/etc/odradek/server.properties
             {{- else }}
             - server
             - start
             - /etc/odradek/server.properties
+            {{- end }}
             {{- range $key, $value := $config }}
             - {{ printf "--override=%s=%s" $key $value | quote }}
             {{- end }}
-            {{- end }}
           env:
+            {{- if eq $step "format" }}
+            - name: CLUSTER_ID
+              value: {{ include "odradek.clusterId" $ | quote }}
+            {{- if and (eq $role "controller") (eq (toString $nodes.format) "true") }}
+            - name: ODRADEK_FORMAT
+              value: always
+            {{- end }}
+            {{- end }}
             - name: POD_INDEX
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } }
             - name: POD_NAME

@@ -56,9 +56,10 @@ export interface ContainerSetup {
 }
 
 /**
- * Reads the configuration of a container. The strongest source comes first: `overrides` (`key=value`), variables, the
- * file at `path` or a mounted one, the image's defaults. It writes nothing. Throws
- * one {@link ToolError} that lists all problems.
+ * Reads the configuration of a container. The strongest source comes first: `overrides` (`key=value`), variables, a
+ * mounted file, the image's defaults. `path` names a file of {@link propertiesTextOf}, which replaces the mounted one.
+ * It counts more than the variables, because it has their values with later additions. Throws one {@link ToolError}
+ * that lists all problems.
  */
 export function readContainerSetup(
   context: NodeContext,
@@ -74,7 +75,10 @@ export function readContainerSetup(
   const logLevel = logLevelOf(variables);
   if (context.environment['KAFKA_OPTS']?.includes('-Djava.security.auth.login.config='))
     variables.take('KAFKA_OPTS');
-  for (const [key, { name, value }] of variables.takeKeys(settings.file)) settings.set(key, value, name);
+  for (const [key, { name, value }] of variables.takeKeys(settings.file)) {
+    const written = path === undefined ? undefined : settings.get(key);
+    settings.set(key, written ?? value, name);
+  }
   for (const [key, value] of overrides.map(parseOverride)) settings.set(key, value, undefined);
 
   // A file in the place of the image's own is complete, and means the same as with `odradek server start`.

@@ -91,15 +91,21 @@ export function applyBitnamiUsers(
 ): FirstUser[] {
   const listeners = settings.listenersWith(/^SASL_/);
   // A separate controller has no listener for clients, but its storage holds the first users of SCRAM.
-  if (listeners.length === 0 && settings.get('process.roles') !== 'controller') return [];
+  const isController = settings.get('process.roles') === 'controller';
+  if (listeners.length === 0 && !isController) return [];
+  const hasSasl = (listener = ''): boolean => listeners.includes(listener.toUpperCase());
   const loginOf = (prefix: string, defaultName: string): Login[] => {
     const password = secretOf(context, variables, `${prefix}_PASSWORD`);
     if (password === undefined) return [];
     return [{ name: secretOf(context, variables, `${prefix}_USER`) ?? defaultName, password }];
   };
+  const interBroker =
+    settings.get('inter.broker.listener.name') ?? settings.get('security.inter.broker.protocol');
   const clients = clientsOf(context, variables);
-  const broker = loginOf('KAFKA_INTER_BROKER', 'user');
-  const controller = loginOf('KAFKA_CONTROLLER', 'controller_user');
+  const broker = isController || hasSasl(interBroker) ? loginOf('KAFKA_INTER_BROKER', 'user') : [];
+  const controller = hasSasl(settings.controllerListenerName)
+    ? loginOf('KAFKA_CONTROLLER', 'controller_user')
+    : [];
   if (clients.length + broker.length + controller.length === 0) return [];
   settings.setIfMissing('sasl.enabled.mechanisms', 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512');
   const enabled = settings.list('sasl.enabled.mechanisms');
@@ -114,8 +120,6 @@ export function applyBitnamiUsers(
       settings.setIfMissing(key, jaasEntry(mechanism, own[0], users), 'KAFKA_*_PASSWORD');
     }
   };
-  const interBroker =
-    settings.get('inter.broker.listener.name') ?? settings.get('security.inter.broker.protocol');
   for (const listener of listeners) {
     if (listener !== settings.controllerListenerName) {
       configure(listener, enabled, listener === interBroker?.toUpperCase() ? broker : [], clients);

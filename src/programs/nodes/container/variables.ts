@@ -1,5 +1,5 @@
 import type { ConfigMessage } from '../../../common/config/config-message.ts';
-import { recognizeBrokerKey } from '../../../common/config/keys/broker-keys.ts';
+import { BROKER_KEYS } from '../../../common/config/keys/broker-keys.ts';
 import {
   type PropertiesFile,
   parsePropertiesFile,
@@ -98,10 +98,11 @@ export class Variables {
     const isBitnami = (name: string): number => Number(name.startsWith('KAFKA_CFG_'));
     for (const name of [...this.unread].sort((a, b) => isBitnami(a) - isBitnami(b))) {
       const key = keyOfVariable(name);
+      const isKnown = BROKER_KEYS.has(key);
       const isReferenced = texts.some(text => text?.includes(`:${name}}`));
-      if (isReferenced && recognizeBrokerKey(key).kind !== 'known') this.unread.delete(name);
-      if (!this.unread.has(name) || NO_KEYS.some(([pattern]) => pattern.test(name))) continue;
+      if (!isKnown && !isReferenced && NO_KEYS.some(([pattern]) => pattern.test(name))) continue;
       this.unread.delete(name);
+      if (!isKnown && isReferenced && !key.startsWith('listener.name.')) continue;
       const value = unescaped(this.environment[name] ?? '');
       const stronger = keys.get(key);
       if (value === '' && UNSET_IF_EMPTY.has(key)) continue;

@@ -85,7 +85,8 @@ test('the image is made of files that are there and that the build may see', () 
     expect(existsSync(join(projectRoot, path)), path).toBe(true);
     expect(ignored).toContain(`!${path}\n`);
   }
-  expect(found(/\/opt\/odradek\/(bin\/[\w.-]+)/g, dockerfile)).toEqual([bin['odradek'], bin['odradek']]);
+  const scripts = textOf('config/docker/scripts/entry') + textOf('config/docker/scripts/install');
+  expect(found(/\/opt\/odradek\/(bin\/[\w-]+\.mjs)/g, scripts)).toEqual([bin['odradek'], bin['odradek']]);
 });
 
 test(

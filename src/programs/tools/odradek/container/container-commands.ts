@@ -53,7 +53,11 @@ function startCommand(terminal: boolean): Command {
     summary:
       'start the node that KAFKA_* variables and mounted files describe; format its volume if it is new',
     options: {
-      config: { alias: 'c', type: 'string', describe: 'A configuration file, in place of a mounted one' },
+      config: {
+        alias: 'c',
+        type: 'string',
+        describe: 'A file from configure; it counts more than variables',
+      },
       override: OVERRIDE,
       'log-level': { ...LOG_LEVEL_OPTION, default: undefined },
       'log-format': { ...LOG_FORMAT_OPTION, default: terminal ? 'text' : 'json' },

@@ -104,7 +104,7 @@ describe('a new node', () => {
 
   test('is not formatted by the commands of the service files', async () => {
     const commands = [
-      /^# (server start .*)$/m.exec(textOf('docker/Dockerfile'))![1]!,
+      'server start server.properties',
       ...['systemd/odradek.service', 'systemd/host.conf'].map(
         path => /^ExecStart=.*bin\/odradek (.*)$/m.exec(textOf(path))![1]!,
       ),
@@ -117,8 +117,8 @@ describe('a new node', () => {
   });
 });
 
-describe('the command of the image', () => {
-  /** A folder with the image's configuration and an empty volume, and the image's entry point with its arguments. */
+describe("--format-if-new with the image's configuration", () => {
+  /** A folder with the image's configuration and an empty volume, and the command that starts it. */
   async function container(): Promise<{ folder: HostFolder; command: string }> {
     const folder = await HostFolder.create();
     const configuration = textOf('docker/server.properties')
@@ -129,12 +129,7 @@ describe('the command of the image', () => {
       .replace('/var/lib/odradek', 'volume');
     writeFileSync(join(folder.path, 'server.properties'), configuration);
     await folder.run('mkdir -p volume/lost+found');
-    const command = Array.from(textOf('docker/Dockerfile').matchAll(/^(?:ENTRYPOINT|CMD) (.*)$/gm))
-      .flatMap(([, words]) => JSON.parse(words!) as string[])
-      .join(' ')
-      .replace('/opt/odradek', projectRoot)
-      .replace('/etc/odradek/', '');
-    return { folder, command };
+    return { folder, command: SERVER };
   }
 
   test('starts on an empty volume, keeps its cluster, and never formats over data', async () => {

@@ -1,0 +1,248 @@
+import { readdirSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, describe, expect, test } from 'vitest';
+import { apacheKafka } from '../support/apache-kafka.ts';
+import { fetchHelm } from '../support/helm.ts';
+import { projectRoot } from '../support/project.ts';
+import { builtRelease, RELEASES } from '../support/released-odradek.ts';
+import { runCommand, startCommand } from '../support/run-command.ts';
+import { Image } from './image.ts';
+import { type Container, Machine, parseYaml, type Service } from './machine.ts';
+
+/* The image on volumes that are empty, lost, or written by another image. */
+
+const image = await Image.build();
+afterAll(() => image.remove());
+
+const CLIENT = 'localhost:9092';
+const PORTS = ['9092:9092'];
+
+async function stopAll(containers: Readonly<Record<string, Container>>): Promise<void> {
+  const all = Object.values(containers);
+  expect(await Promise.all(all.map(each => each.stop()))).toEqual(all.map(() => 0));
+}
+
+async function allReady<Containers extends Record<string, Container>>(
+  starting: Promise<Containers>,
+): Promise<Containers> {
+  const containers = await starting;
+  for (const each of Object.values(containers)) await each.logs(/"msg":"started"/);
+  return containers;
+}
+
+async function refusalOf(container: Container): Promise<string> {
+  expect(await container.ended(), container.log).toBe(1);
+  return container.log;
+}
+
+describe.concurrent('a single node', () => {
+  test('opens the volume of an earlier release, and runs the commands of its image', async context => {
+    const machine = await Machine.create(image, context);
+    const kafka = { ports: PORTS, volumes: ['data:/var/lib/odradek'] };
+    const start = ['server', 'start', '/etc/odradek/server.properties'];
+    const release = await builtRelease(RELEASES.at(-1)!.commit);
+    const earlier = {
+      ...kafka,
+      volumes: [...kafka.volumes, `${release}:/opt/earlier:ro`],
+      entrypoint: ['node', '/opt/earlier/bin/odradek.mjs'],
+    };
+    const services: Service[] = [
+      { ...earlier, command: [...start, '--format-if-new'] },
+      kafka,
+      { ...kafka, command: start, environment: { KAFKA_NUM_PARTITIONS: 2 } },
+    ];
+    for (const [index, service] of services.entries()) {
+      const running = await allReady(machine.up({ kafka: service }));
+      await machine.produce(CLIENT, `${index}`);
+      if (index === 2) {
+        expect(await machine.consume(CLIENT)).toBe('0\n1\n2\n');
+        expect((await running.kafka.exec(['odradek', 'topic', 'list'])).stdout).toContain('orders');
+        expect(running.kafka.log).toMatch(/takes no keys from these variables.* KAFKA_NUM_PARTITIONS\n/);
+      }
+      await stopAll(running);
+    }
+    const { tool } = await machine.up({ tool: { command: ['storage', 'random-uuid'] } });
+    expect([await tool.ended(), tool.log]).toEqual([0, expect.stringMatching(/^\S{22}\n$/)]);
+  });
+
+  test("opens the volume that Apache Kafka has written with its image's defaults", async context => {
+    const machine = await Machine.create(image, context);
+    const volume = machine.volume('data');
+    const settings = [
+      'process.roles=broker,controller',
+      'node.id=1',
+      'controller.quorum.voters=1@localhost:9093',
+      'listeners=PLAINTEXT://:9092,CONTROLLER://:9093',
+      'advertised.listeners=PLAINTEXT://localhost:9092',
+      'controller.listener.names=CONTROLLER',
+      `log.dirs=${volume}`,
+    ];
+    machine.write({ 'apache.properties': settings.join('\n') });
+    const path = join(machine.folder, 'apache.properties');
+    const launch = await apacheKafka();
+    await launch.format(path, '5L6g3nShT-eMCtK--X86sw', []);
+    const { file, args } = launch.command(path);
+    const apache = startCommand(...machine.command(file, args), {
+      allowedExitCodes: [143],
+      timeoutMs: 250_000,
+    });
+    try {
+      await machine.kcat(CLIENT, ['-L', '-m', '200'], { timeoutMs: 210_000 });
+      await machine.produce(CLIENT, 'of Apache Kafka');
+    } finally {
+      apache.child.kill('SIGTERM');
+      await apache.result;
+    }
+
+    const kafka = { ports: PORTS, volumes: ['data:/tmp/kraft-combined-logs'] };
+    expect(await refusalOf((await machine.up({ kafka })).kafka)).toMatch(/EACCES[\s\S]*chown/);
+    await runCommand('chown', ['-R', '1000:1000', volume]);
+    await allReady(machine.up({ kafka }));
+    await machine.produce(CLIENT, 'of Odradek');
+    expect(await machine.consume(CLIENT)).toBe('of Apache Kafka\nof Odradek\n');
+  });
+
+  test('keeps its records after a kill, and formats neither over data nor against ODRADEK_FORMAT', async context => {
+    const machine = await Machine.create(image, context);
+    const kafka = { ports: PORTS, volumes: ['data:/var/lib/kafka'] };
+    const never = { ...kafka, environment: { ODRADEK_FORMAT: 'never' } };
+    expect(await refusalOf((await machine.up({ kafka: never })).kafka)).toContain('mount its volume');
+    const first = await allReady(machine.up({ kafka }));
+    await machine.produce(CLIENT, 'kept');
+    await first.kafka.kill();
+    const second = await allReady(machine.up({ kafka: never }));
+    expect(await machine.consume(CLIENT)).toBe('kept\n');
+    await stopAll(second);
+    rmSync(join(machine.volume('data'), 'data/meta.properties'));
+    expect(await refusalOf((await machine.up({ kafka })).kafka)).toContain('meta.properties is missing');
+  });
+});
+
+describe.concurrent('three voters', () => {
+  function voter(id: number, more: object = {}): Service {
+    return {
+      hostname: `kafka-${id}`,
+      ports: [`909${id}:909${id}`],
+      volumes: [`data-${id}:/var/lib/odradek`],
+      environment: {
+        KAFKA_NODE_ID: id,
+        KAFKA_PROCESS_ROLES: 'broker,controller',
+        KAFKA_LISTENERS: `INSIDE://:9000,CONTROLLER://:9001,PLAINTEXT://:909${id}`,
+        KAFKA_ADVERTISED_LISTENERS: `INSIDE://kafka-${id}:9000,PLAINTEXT://localhost:909${id}`,
+        KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'INSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT',
+        KAFKA_INTER_BROKER_LISTENER_NAME: 'INSIDE',
+        KAFKA_CONTROLLER_LISTENER_NAMES: 'CONTROLLER',
+        KAFKA_CONTROLLER_QUORUM_VOTERS: '1@kafka-1:9001,2@kafka-2:9001,3@kafka-3:9001',
+        KAFKA_DEFAULT_REPLICATION_FACTOR: 3,
+        ...more,
+      },
+    };
+  }
+  const [a, b, c] = [voter(1), voter(2), voter(3)];
+
+  test('begin no new cluster when two have lost their volumes, and replace one when they are told to', async context => {
+    const machine = await Machine.create(image, context);
+    const first = await allReady(machine.up({ a, b, c }));
+    await machine.produce(CLIENT, 'kept');
+    await stopAll(first);
+
+    renameSync(machine.volume('data-2'), machine.volume('unmounted'));
+    rmSync(machine.volume('data-3'), { recursive: true });
+    const waiting = await machine.up({ b, c });
+    for (const each of Object.values(waiting)) await each.logs(/kafka-1:9001 does not answer/);
+    await machine.up({ a });
+    await waiting.b.logs(/kafka-1:9001 has run before/);
+    expect(await waiting.b.stop()).toBe(0);
+    expect(readdirSync(machine.volume('data-2'))).toEqual([]);
+
+    renameSync(machine.volume('unmounted'), machine.volume('data-2'));
+    await allReady(machine.up({ b }));
+    expect(await refusalOf(waiting.c)).toMatch(/knows node 3[\s\S]*ODRADEK_FORMAT=always/);
+    expect(readdirSync(machine.volume('data-3'))).toEqual([]);
+    const replaced = await allReady(machine.up({ c: voter(3, { ODRADEK_FORMAT: 'always' }) }));
+    await replaced.c.healthy();
+    expect(await machine.consume('localhost:9093')).toBe('kept\n');
+  });
+
+  test('take in a voter that comes late, unless it has another cluster id', async context => {
+    const machine = await Machine.create(image, context);
+    await machine.connect({ a, b, c });
+    const always = { ODRADEK_FORMAT: 'always' };
+    await allReady(machine.up({ a: voter(1, always), b: voter(2, always) }));
+    const stranger = await machine.up({ c: voter(3, { CLUSTER_ID: 'MkU3OEVBNTcwNTJENDM2Qk' }) });
+    expect(await refusalOf(stranger.c)).toContain('same CLUSTER_ID');
+    await allReady(machine.up({ c }));
+    await machine.produce('localhost:9093', 'first');
+    expect(await machine.consume(CLIENT)).toBe('first\n');
+  });
+});
+
+describe('the Helm chart', () => {
+  interface PodContainer {
+    readonly args: string[];
+    readonly env: { name: string; value?: string }[];
+  }
+  interface Resource {
+    readonly kind: string;
+    readonly metadata: { name: string };
+    readonly spec: {
+      replicas: number;
+      template: { spec: { initContainers: [PodContainer]; containers: [PodContainer] } };
+    };
+  }
+
+  /** The first and the main container of each pod, by the pod's address. */
+  async function pods(...flags: string[]): Promise<Record<'format' | 'node', Record<string, Service>>> {
+    const chart = join(projectRoot, 'config/helm');
+    const sets = ['brokers.replicas=1', 'config.default.replication.factor=1'].map(each => `--set=${each}`);
+    const { stdout } = await runCommand(await fetchHelm(), ['template', 'k', chart, ...sets, ...flags]);
+    const result = { format: {}, node: {} } as Record<'format' | 'node', Record<string, Service>>;
+    for (const { kind, metadata, spec } of await parseYaml<Resource>(stdout)) {
+      for (let index = 0; kind === 'StatefulSet' && index < spec.replicas; index++) {
+        const pod = `${metadata.name}-${index}`;
+        const serviceOf = ({ args, env }: PodContainer): Service => ({
+          command: args,
+          read_only: true,
+          environment: env.map(
+            ({ name, value }) => `${name}=${value ?? (name === 'POD_NAME' ? pod : index)}`,
+          ),
+          volumes: [
+            `${pod}:/var/lib/odradek`,
+            `${chart}/files/${metadata.name.slice(2)}.properties:/etc/odradek/server.properties:ro`,
+          ],
+        });
+        const address = `${pod}.${metadata.name}.default.svc`;
+        result.format[address] = serviceOf(spec.template.spec.initContainers[0]);
+        result.node[address] = serviceOf(spec.template.spec.containers[0]);
+      }
+    }
+    return result;
+  }
+
+  test('begins a cluster, and formats the empty volume of a known controller only when it is told to', async context => {
+    const machine = await Machine.create(image, context);
+    const { format, node } = await pods();
+    await machine.connect(node);
+    const runPod = async (name: string, first = format[name]!): Promise<Container> => {
+      const init = (await machine.up({ [name]: first }))[name]!;
+      expect(await init.ended(), init.log).toBe(0);
+      return await (await machine.up({ [name]: node[name]! }))[name]!.logs(/"msg":"started"/);
+    };
+    const names = Object.keys(node);
+    const running = await Promise.all(names.map(name => runPod(name)));
+    const broker = running[names.findIndex(name => name.includes('broker'))]!;
+    await broker.exec(['kcat', '-b', CLIENT, '-P', '-t', 'orders'], { input: 'kept\n' });
+
+    const lost = 'k-controller-2.k-controller.default.svc';
+    await running[names.indexOf(lost)]!.stop();
+    rmSync(machine.volume('k-controller-2'), { recursive: true });
+    const refused = await machine.up({ [lost]: format[lost]! });
+    expect(await refusalOf(refused[lost]!)).toMatch(/knows node 1002[\s\S]*controllers\.format=true/);
+    expect(readdirSync(machine.volume('k-controller-2'))).toEqual([]);
+    const told = await pods('--is-upgrade', '--set=controllers.format=true');
+    await (await runPod(lost, told.format[lost])).healthy();
+    expect((await broker.exec(['kcat', '-b', CLIENT, '-C', '-t', 'orders', '-e', '-q'])).stdout).toBe(
+      'kept\n',
+    );
+  });
+});
