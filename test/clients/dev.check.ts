@@ -2,7 +2,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } fr
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { createCluster } from '../../src/cluster/create-cluster.ts';
+import { LocalCluster } from '../../src/programs/local-cluster/local-cluster.ts';
 import { fetchPytest } from '../support/client-tools.ts';
 import { ODRADEK, PARENT, startWithDev } from '../support/dev-process.ts';
 import { snippetWith } from '../support/document-snippets.ts';
@@ -122,8 +122,8 @@ test('the requests of the manual are answered', async () => {
   expect(exitCode).toBe(0);
 });
 
-test('Java consumers of both protocols revoke their partitions in a rebalance, and lose them with their session', async () => {
-  const cluster = await createCluster({
+test('Java consumers of both protocols lose their partitions with their session, and revoke them in a rebalance', async () => {
+  const cluster = new LocalCluster({
     brokers: 1,
     topics: { orders: 1 },
     properties: {
@@ -131,6 +131,7 @@ test('Java consumers of both protocols revoke their partitions in a rebalance, a
       'group.consumer.heartbeat.interval.ms': 200,
     },
   });
+  await cluster.start();
   const members = new GroupMembers(cluster.bootstrapServers);
   onTestFinished(async () => {
     await members.dispose();
@@ -142,10 +143,14 @@ test('Java consumers of both protocols revoke their partitions in a rebalance, a
       members.events.filter(([, , member]) => member === protocol).map(([, event]) => event);
     java.join(protocol, protocol, 'orders');
     await expect.poll(events).toEqual(['assigned']);
-    await cluster.rebalance('billing');
-    await expect.poll(events).toEqual(['assigned', 'revoked', 'assigned']);
+    // The consumer would fail if its session expired while it still asks for its offsets.
+    await new Promise<void>(resolve => {
+      cluster.onRequest = ({ api }) => api === 'Fetch' && resolve();
+    });
     await cluster.expireSession('billing');
-    await expect.poll(events).toEqual(['assigned', 'revoked', 'assigned', 'lost', 'assigned']);
+    await expect.poll(events).toEqual(['assigned', 'lost', 'assigned']);
+    await cluster.rebalance('billing');
+    await expect.poll(events).toEqual(['assigned', 'lost', 'assigned', 'revoked', 'assigned']);
     await java.leave(protocol);
   }
 });

@@ -15,7 +15,9 @@ const DECKS: ReadonlyMap<string, readonly Fault[]> = new Map<string, readonly Fa
   ['Fetch', ['lost answer', { error: 'NOT_LEADER_OR_FOLLOWER' }, 'slow broker', 'crash']],
   ['OffsetCommit', ['lost answer', { error: 'NOT_COORDINATOR' }, 'rebalance', 'expired session']],
   ['Heartbeat', ['rebalance', 'expired session']],
-  ['ConsumerGroupHeartbeat', ['rebalance', 'expired session']],
+  // This heartbeat also acknowledges an assignment. Java's consumer fails if its session ends before it has
+  // fetched its offsets, and a real session does not expire so soon after a heartbeat.
+  ['ConsumerGroupHeartbeat', ['rebalance']],
   ['EndTxn', ['lost answer', { error: 'NOT_COORDINATOR' }]],
 ]);
 
