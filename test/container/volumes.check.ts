@@ -81,7 +81,7 @@ describe.concurrent('a single node', () => {
     const path = join(machine.folder, 'apache.properties');
     const launch = await apacheKafka();
     await launch.format(path, '5L6g3nShT-eMCtK--X86sw', []);
-    const { file, args } = launch.command(path);
+    const { file, args } = launch.command(path, machine.folder);
     const apache = startCommand(...machine.command(file, args), {
       allowedExitCodes: [143],
       timeoutMs: 250_000,
