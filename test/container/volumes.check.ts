@@ -144,7 +144,9 @@ describe.concurrent('three voters', () => {
     const machine = await Machine.create(image, context);
     const first = await allReady(machine.up({ a, b, c }));
     await machine.produce(CLIENT, 'kept');
-    await stopAll(first);
+    // The last broker to stop is the only replica in sync, so its volume must not be the lost one.
+    await stopAll({ c: first.c });
+    await stopAll({ a: first.a, b: first.b });
 
     renameSync(machine.volume('data-2'), machine.volume('unmounted'));
     rmSync(machine.volume('data-3'), { recursive: true });
