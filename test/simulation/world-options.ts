@@ -179,6 +179,9 @@ export function drawOptions(random: SimRandom): WorldOptions {
   // A reader could not tell a damaged batch from one that was rewritten on its way.
   const isRewritten = theme === 'rewrittenLog';
   if (isRewritten) faults.delete('rot');
+  // A follower that gets one small batch with each fetch is slower than the commits of a crowd, and never catches up.
+  if (theme === 'crowd' && Number(properties.get('replica.fetch.max.bytes')) < 1_000)
+    properties.set('replica.fetch.max.bytes', '1000');
   const nodeProperties = drawNodeProperties(random, nodes, properties);
   const descriptorLimit = theme === 'crowd' || random.chance(0.1) ? random.between(320, 512) : undefined;
   return {
