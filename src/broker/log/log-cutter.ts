@@ -133,7 +133,11 @@ export class LogCutter {
 
   /** Removes the state that came from appends at or above `offset`, because they were not written. */
   forgetFrom(offset: Offset): void {
-    this.log.leaderEpochCache.truncateFromEnd(offset);
+    const { leaderEpochCache } = this.log;
+    // Without any epoch, a leader would refuse the consumers that wait at the end of its empty log.
+    const keepsFirst =
+      leaderEpochCache.earliest?.startOffset === offset && leaderEpochCache.entries.length === 1;
+    if (!keepsFirst) leaderEpochCache.truncateFromEnd(offset);
     this.rebuildProducerState(offset);
   }
 

@@ -198,6 +198,17 @@ describe('a disk that is filled to the end', () => {
     await closeManager({ runtime, manager });
   });
 
+  it('leaves an empty log the epoch of its leader', async () => {
+    const { log, runtime } = await openLog();
+    log.assignEpochStartOffset(3, 0);
+    runtime.disk.fault = operation => (operation === 'write' ? { code: 'ENOSPC' } : undefined);
+    let code = 0;
+    log.appendAsLeader(batchOf(), 3).onWritten(error => (code = error?.code ?? 0));
+    await runtime.settle();
+    expect(code).toBe(Errors.KAFKA_STORAGE_ERROR);
+    expect(log.endOffsetForEpoch(3)).toEqual({ leaderEpoch: 3, offset: 0 });
+  });
+
   it('is not what an fsync that fails is: that one loses the directory (S8)', async () => {
     const opened = await openLog({ durability: 'fsync' });
     const { log, runtime, manager } = opened;
