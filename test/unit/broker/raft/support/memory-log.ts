@@ -158,6 +158,14 @@ export class MemoryLog implements ReplicatedLog {
     return false;
   }
 
+  isOutOfRoom(): boolean {
+    return false;
+  }
+
+  checkRoom(): boolean {
+    return true;
+  }
+
   async close(): Promise<void> {
     this.closed = true;
   }
