@@ -51,7 +51,6 @@ const WITH_SEPARATE_CONTROLLER = [
 const GATE_SIMULATION_SEEDS = 15;
 const FULL_SIMULATION_SEEDS = 35;
 const TIERED_SIMULATION_SEEDS = 100;
-const REPLACEMENT_SEEDS = 15;
 const GATE_BACKUP_SEEDS = 4;
 const FULL_BACKUP_SEEDS = 60;
 
@@ -224,13 +223,10 @@ const FULL = [
   },
   {
     name: 'more-simulation',
-    summary: `${FULL_SIMULATION_SEEDS} more seeds of the simulator, and ${REPLACEMENT_SEEDS} with automatic replacement`,
+    summary: `${FULL_SIMULATION_SEEDS} more seeds of the simulator`,
     limitMinutes: 20,
     concerns: [...BROKER, ...tests('simulation')],
-    run: async (run, seed) => {
-      await simulate(run, seed + GATE_SIMULATION_SEEDS, FULL_SIMULATION_SEEDS);
-      await simulate(run, seed, REPLACEMENT_SEEDS, '--replacement');
-    },
+    run: (run, seed) => simulate(run, seed + GATE_SIMULATION_SEEDS, FULL_SIMULATION_SEEDS),
   },
   {
     name: 'every-byte',
@@ -241,19 +237,10 @@ const FULL = [
       run('npx', [...VITEST, 'test/unit/broker/log/log-recovery.'], { env: { ODRADEK_EVERY_BYTE: '1' } }),
   },
   {
-    name: 'installs',
-    summary: 'the executable, Yarn 1, a git URL without scripts, fake timers, Bun and Deno',
-    limitMinutes: 20,
-    concerns: [...PROGRAMS, ...common('runtime'), 'bin/', 'config/', ...tests('released')],
-    ...checks({
-      paths: ['git-url', 'release', 'test-runners'].map(name => `test/released/${name}.check.ts`),
-    }),
-  },
-  {
     name: 'no-compiler',
     summary: 'npm ci and the codecs on a machine without a compiler',
     limitMinutes: 10,
-    concerns: [...common('compression'), 'bin/', 'config/codecs/'],
+    concerns: [...common('compression'), 'bin/'],
     run: installWithoutCompiler,
   },
   {
@@ -322,7 +309,6 @@ async function installWithoutCompiler(run) {
   const folder = mkdtempSync(join(tmpdir(), 'odradek-no-compiler-'));
   try {
     const generated = ['node_modules', 'dist', 'data', '.git', '.tools', '.bench', '.simulation', '.soak'];
-    generated.push('release', 'config/codecs/node_modules');
     cpSync(root, folder, {
       recursive: true,
       filter: path => !generated.some(name => path === join(root, name)),
@@ -333,7 +319,7 @@ async function installWithoutCompiler(run) {
       const candidates = process.env.PATH.split(delimiter).map(path => join(path, name));
       symlinkSync(candidates.find(existsSync), join(bin, name));
     }
-    const options = { cwd: folder, env: { PATH: bin } };
+    const options = { cwd: folder, env: { PATH: bin, npm_config_build_from_source: 'zstd-napi' } };
     await run('npm', ['ci', '--no-audit', '--no-fund'], options);
     await run('npx', [...VITEST, 'test/unit/common/compression/'], options);
   } finally {

@@ -9,7 +9,6 @@ import type { ControllerResult } from './controller-result.ts';
 import { CrashedBrokerDetector } from './cluster/crashed-broker-detector.ts';
 import type { DelegationTokenControlManager } from './access/delegation-token-control-manager.ts';
 import type { ElectionControlManager, ElectionRound } from './partitions/election-control-manager.ts';
-import type { ReplicaReplacer } from './replacement/replica-replacer.ts';
 
 /** How many times per session timeout the controller checks for expired sessions. */
 const SESSION_CHECKS = 32;
@@ -21,7 +20,6 @@ export interface ControllerManagers {
   readonly brokerStates: BrokerStateControlManager;
   readonly elections: ElectionControlManager;
   readonly tokens: DelegationTokenControlManager;
-  readonly replacer: ReplicaReplacer;
 }
 
 /** The periodic background tasks of the active controller. */
@@ -35,7 +33,6 @@ export class ControllerTasks {
   private readonly brokerStates: BrokerStateControlManager;
   private readonly elections: ElectionControlManager;
   private readonly tokens: DelegationTokenControlManager;
-  private readonly replacer: ReplicaReplacer;
   private readonly timers: Timer[] = [];
   /** The next step of fencing a broker is scheduled. */
   private isFencing = false;
@@ -57,7 +54,6 @@ export class ControllerTasks {
     this.brokerStates = managers.brokerStates;
     this.elections = managers.elections;
     this.tokens = managers.tokens;
-    this.replacer = managers.replacer;
   }
 
   /** Starts the tasks when this node becomes the active controller. */
@@ -82,7 +78,6 @@ export class ControllerTasks {
     }
     this.every(config.long('unclean.leader.election.interval.ms'), () => this.electLeaderless());
     this.electLeaderless();
-    this.every(config.int('broker.heartbeat.interval.ms'), () => this.replaceReplicas());
     if (this.tokens.isEnabled) {
       this.every(config.long('delegation.token.expiry.check.interval.ms'), () => this.removeExpiredTokens());
     }
@@ -90,13 +85,6 @@ export class ControllerTasks {
 
   stop(): void {
     for (const timer of this.timers.splice(0)) timer.cancel();
-    this.replacer.reset();
-  }
-
-  private replaceReplicas(): void {
-    this.writer.unasked('replaceReplicas', ({ image }) =>
-      this.replacer.run(image, records => this.writer.append(records, true)),
-    );
   }
 
   private detectCrashes(): void {

@@ -2,7 +2,6 @@ import type { Offset } from '../../common/base/int64.ts';
 import type { Logger } from '../../common/base/logger.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
-import type { DamageSink } from './damage/damage-watch.ts';
 import type { DirectoryLane } from './disk/directory-lane.ts';
 import { DirectoryNames } from './disk/directory-names.ts';
 import { isNoRoom, type LogDirSpace } from './disk/log-dir-space.ts';
@@ -43,8 +42,6 @@ export interface LogEnvironment extends SegmentEnvironment {
   readonly retentionHolds?: Pick<RetentionHolds, 'allowedUpTo'>;
   /** `undefined` if the broker has no tiered storage. */
   readonly tier?: TierEnvironment | undefined;
-  /** `undefined` for the metadata log, whose damage is not registered. */
-  readonly damage?: DamageSink | undefined;
   /** Whether reads from disk verify the checksum of each batch. They always check the framing. */
   readonly verifyChecksumsOnRead: boolean;
 }

@@ -46,8 +46,7 @@ const exit = (exitCode: number): void => {
  */
 function programPath(): string {
   const called = process.argv[1] ?? '';
-  const isCommand = called === process.execPath || /\bodradek(\.m?js)?$/.test(called);
-  return isCommand ? called : fileURLToPath(import.meta.url);
+  return /\bodradek(\.m?js)?$/.test(called) ? called : fileURLToPath(import.meta.url);
 }
 
 /** Whether the arguments are empty, or only options for starting a local broker. */

@@ -26,8 +26,8 @@ import { type ControlledPartition, PartitionChanges } from './partition-changes.
 
 /** How often the cluster is looked at, virtual ms. */
 const PERIOD_MS = 20;
-/** Tiered and replacement seeds must be cheap, and the plain ones cover these invariants. */
-const CHEAP_PERIOD_MS = 200;
+/** Tiered seeds must be cheap, and the plain ones cover these invariants. */
+const TIERED_PERIOD_MS = 200;
 
 /** Of a log, when its leader's claims were looked at last. */
 interface LookedAt {
@@ -69,6 +69,7 @@ export class Probe {
   private quorumLeader = { id: -1, epoch: -1 };
   private readonly metadataEnds = new Map<number, Offset>();
   private readonly logEnds = new Map<number, Offset>();
+  private readonly lagged = new Set<string>();
   private readonly leaders = new Map<PartitionKey, { node: number; epoch: number; isrSize: number }>();
 
   constructor(world: WorldView, history: History) {
@@ -88,11 +89,13 @@ export class Probe {
         this.forgetEnds(node.id);
       this.look();
     });
-    const { isTiered, isReplacing } = world.options;
-    world.onPeriod(isTiered === true || isReplacing === true ? CHEAP_PERIOD_MS : PERIOD_MS, () =>
-      this.look(),
-    );
+    world.onPeriod(world.options.isTiered === true ? TIERED_PERIOD_MS : PERIOD_MS, () => this.look());
     world.onTick(process => this.tick(process));
+  }
+
+  /** Whether the controller has ever seen a replica out of the ISR of its partition. */
+  hasLagged(partition: PartitionKey, node: number): boolean {
+    return this.lagged.has(`${partition} ${node}`);
   }
 
   private forgetEnds(node: number): void {
@@ -125,6 +128,8 @@ export class Probe {
     const partitions = controlledPartitions(image);
     const epochOf = (id: number): Int64 | undefined => image.cluster.broker(id)?.epoch;
     for (const after of partitions) {
+      for (const id of after.replicas)
+        if (!after.isr.includes(id)) this.lagged.add(`${after.partition} ${id}`);
       const before = this.newest?.partitions.get(after.partition);
       if (before === undefined || before.partitionEpoch === after.partitionEpoch) continue;
       this.proposals.check(before, after, epochOf, this.world.nowMs, findings);

@@ -11,17 +11,15 @@ import {
   BrokerRegistrationResponse,
 } from '../../../common/protocol/messages/62-broker-registration.ts';
 import {
-  type HealthAdvice,
-  type HealthReport,
-  HeartbeatWithAdvice,
-  HeartbeatWithReport,
-} from '../../../common/protocol/broker-health.ts';
+  BrokerHeartbeatRequest,
+  BrokerHeartbeatResponse,
+} from '../../../common/protocol/messages/63-broker-heartbeat.ts';
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
 import { PredecessorSession } from './predecessor-session.ts';
 
 const BROKER_REGISTRATION = { request: BrokerRegistrationRequest, response: BrokerRegistrationResponse };
-const BROKER_HEARTBEAT = { request: HeartbeatWithReport, response: HeartbeatWithAdvice };
+const BROKER_HEARTBEAT = { request: BrokerHeartbeatRequest, response: BrokerHeartbeatResponse };
 
 export interface BrokerLifecycleOptions {
   readonly brokerId: number;
@@ -32,10 +30,6 @@ export interface BrokerLifecycleOptions {
   readonly cordonedDirectories: () => readonly Uuid[];
   /** Whether the active controller supports cordoned directories in heartbeats. */
   readonly isCordoningKnown: () => boolean;
-  /** Gives the report for each heartbeat, and takes the advice in each answer. */
-  readonly health?: { report(): HealthReport | null; onAdvice(advice: HealthAdvice | null): void };
-  /** Returns the free space of the fullest log directory that takes new replicas, in %. Left out: it is not told. */
-  readonly freePercent?: () => number;
   /** `broker.heartbeat.interval.ms`. */
   readonly heartbeatIntervalMs: number;
   /** `broker.session.timeout.ms`: the controller fences a broker that sends no heartbeat for this long. */
@@ -181,11 +175,6 @@ export class BrokerLifecycleManager implements MetadataPublisher {
     if ([...told].sort().join() !== [...this.options.cordonedDirectories()].sort().join()) this.heartbeat();
   }
 
-  /** Sends a heartbeat now, unless one is in flight. */
-  onHealthChanged(): void {
-    if (this.state === 'RUNNING') this.heartbeat();
-  }
-
   /** The cordoned directories for a heartbeat; null if there are none and the controller has none either. */
   private cordonedToTell(): Uuid[] | null {
     const cordoned = [...this.options.cordonedDirectories()];
@@ -221,7 +210,6 @@ export class BrokerLifecycleManager implements MetadataPublisher {
 
   close(): void {
     this.state = 'STOPPED';
-    this.options.health?.onAdvice(null);
     this.timer?.cancel();
     this.amendmentTimer?.cancel();
     this.onRunning?.reject(
@@ -418,7 +406,6 @@ export class BrokerLifecycleManager implements MetadataPublisher {
         'not, start it again: it registers anew and catches up with the replicas that are still assigned to it';
     this.logger.error(text, { epoch: this.epoch });
     this.state = 'EXPELLED';
-    this.options.health?.onAdvice(null);
     this.timer?.cancel();
     const code = isReplaced ? Errors.STALE_BROKER_EPOCH : Errors.BROKER_ID_NOT_REGISTERED;
     this.fail(new KafkaError(code, text));
@@ -440,17 +427,14 @@ export class BrokerLifecycleManager implements MetadataPublisher {
       wantShutDown,
       offlineLogDirs: [...this.offlineDirectories],
       cordonedLogDirs: this.cordonedToTell(),
-      freePercent: this.options.freePercent?.() ?? -1,
-      health: this.options.health?.report() ?? null,
     };
     this.channel.send(BROKER_HEARTBEAT, request, { timeoutMs: this.options.sessionTimeoutMs }).then(
-      ({ errorCode, shouldShutDown, advice }) => {
+      ({ errorCode, shouldShutDown }) => {
         this.heartbeatInFlight = false;
         this.answeredMs = this.runtime.clock.monotonicMs();
         // Do not act on an error yet, even if the registration seems to be gone: that change may never be committed.
         if (errorCode !== Errors.NONE)
           this.heartbeatFailed(`the controller answered ${errorName(errorCode)}`);
-        else if (this.beats) this.options.health?.onAdvice(advice);
         if (wantShutDown && shouldShutDown && errorCode === Errors.NONE) this.onStopped?.();
         else this.scheduleHeartbeat(wantShutDown);
       },

@@ -1,17 +1,16 @@
 import type { Clock, Timer, Timers } from '../runtime.ts';
 import { coreWaits } from './core-waits.ts';
-import { clearTimeout, monotonicMs, setImmediate, setTimeout, type Timeout, wallMs } from './real-time.ts';
 
 /** `setTimeout` treats a longer delay as 1 ms. */
 const TIMEOUT_MAX_MS = 0x7fff_ffff;
 
 export class NodeClock implements Clock {
   wallMs(): number {
-    return wallMs();
+    return Date.now();
   }
 
   monotonicMs(): number {
-    return monotonicMs();
+    return performance.now();
   }
 
   coreWaitMs(): number {
@@ -22,21 +21,21 @@ export class NodeClock implements Clock {
 class NodeTimer implements Timer {
   private readonly dueMs: number;
   private readonly callback: () => void;
-  private handle: Timeout;
+  private handle: NodeJS.Timeout;
 
   constructor(delayMs: number, callback: () => void) {
-    this.dueMs = monotonicMs() + delayMs;
+    this.dueMs = performance.now() + delayMs;
     this.callback = callback;
     this.handle = this.arm(delayMs);
   }
 
-  private arm(delayMs: number): Timeout {
+  private arm(delayMs: number): NodeJS.Timeout {
     return setTimeout(this.fire, Math.min(Math.max(0, Math.ceil(delayMs)), TIMEOUT_MAX_MS));
   }
 
   // Node's timers count whole milliseconds and may fire a little early. In that case, wait for the remainder.
   private readonly fire = (): void => {
-    const leftMs = this.dueMs - monotonicMs();
+    const leftMs = this.dueMs - performance.now();
     if (leftMs > 0) this.handle = this.arm(leftMs);
     else this.callback();
   };

@@ -343,7 +343,8 @@ describe('LogCleaner', () => {
     expect(opened.log.cleanerCheckpoint).toBe(0);
     const errors = logger.entries.filter(({ level }) => level === 'error');
     expect(errors).toHaveLength(1);
-    expect(errors[0]!.fields).toMatchObject({ healing: 'damage', foundBy: 'cleaner', kind: 'checksum' });
+    expect(errors[0]!.name).toBe('cleaner');
+    expect(JSON.stringify(errors)).toMatch(/orders-0.*is damaged at .*wrong checksum/);
     expect(other.cleanerCheckpoint).toBeGreaterThan(0);
     expect(opened.log.isOffline).toBe(false);
   });

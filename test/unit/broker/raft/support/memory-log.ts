@@ -158,14 +158,6 @@ export class MemoryLog implements ReplicatedLog {
     return false;
   }
 
-  isOutOfRoom(): boolean {
-    return false;
-  }
-
-  checkRoom(): boolean {
-    return true;
-  }
-
   async close(): Promise<void> {
     this.closed = true;
   }
