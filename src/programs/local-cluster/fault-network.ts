@@ -59,8 +59,8 @@ export class FaultNetwork {
   private readonly runtime: Runtime;
   private readonly host: string;
   private readonly reservations = new Map<number, Reservation>();
-  /** The node that opened each open connection, by the connection's local port. */
-  private readonly openedBy = new Map<number, number>();
+  /** The node that opened each open connection, by its ports as `from>to`. Connections to different ports share local ones. */
+  private readonly openedBy = new Map<string, number>();
   /** Pairs of nodes as `from>to`. */
   private readonly cuts = new Set<string>();
   private readonly sockets = new Set<FaultSocket>();
@@ -176,7 +176,8 @@ export class FaultNetwork {
       throw new Error(`port ${options.port} is not one of those that the cluster keeps for node ${nodeId}`);
     }
     const accept = (socket: Socket): void => {
-      const to = (): number | undefined => this.openedBy.get(socket.remotePort);
+      const ports = `${socket.remotePort}>${options.port}`;
+      const to = (): number | undefined => this.openedBy.get(ports);
       onConnection(this.track(socket, nodeId, to, { ownDelayMs: () => reservation.delayMs }));
     };
     reservation.accept = accept;
@@ -194,9 +195,9 @@ export class FaultNetwork {
     if (this.delayMs > 0) await sleep(this.runtime.timers, this.delayMs);
     if (this.isCut(from, to)) await this.healed(from, to, options);
     const socket = await this.runtime.network.connect(options);
-    const port = socket.localPort;
-    this.openedBy.set(port, from);
-    return this.track(socket, from, () => to, { onGone: () => this.openedBy.delete(port) });
+    const ports = `${socket.localPort}>${options.port}`;
+    this.openedBy.set(ports, from);
+    return this.track(socket, from, () => to, { onGone: () => this.openedBy.delete(ports) });
   }
 
   private track(

@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { connect as connectTcp } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { FaultNetwork } from '../../../../src/programs/local-cluster/fault-network.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
@@ -116,6 +118,28 @@ describe('the network between nodes', () => {
     expect(client.socket.bufferedBytes).toBe(2);
     network.heal();
     await until(() => accepted[0]!.text === 'abc' && client.text === 'to 1');
+  });
+
+  test('does not take a client for a parted node whose connection elsewhere has the same local port', async () => {
+    const accepted = await listen();
+    const elsewhere = await network.reserve(3);
+    await network.viewOf(3).listen({ host: HOST, port: elsewhere, backlog: 10 }, socket => new Peer(socket));
+    const ofNode = new Peer(
+      await network.viewOf(1).connect({ host: HOST, port: elsewhere, timeoutMs: 1000 }),
+    );
+    network.partition(1, 2);
+    // The system gives one local port to connections with different ends. A test can only ask for it on another address.
+    const client = connectTcp({
+      host: HOST,
+      port,
+      localAddress: '127.0.0.2',
+      localPort: ofNode.socket.localPort,
+    });
+    await until(() => accepted.length === 1);
+    accepted[0]!.say('answer');
+    expect(accepted[0]!.socket.bufferedBytes).toBe(0);
+    expect(String(await once(client, 'data'))).toBe('answer');
+    client.destroy();
   });
 
   test('does not let one side of a partition notice that the other has gone', async () => {
