@@ -28,19 +28,26 @@ export interface CutLog extends RetainedLog {
   onLogStartOffsetIncremented(): void;
 }
 
-/** What has set a log start offset. A follower does not know its leader's cause, nor a process that of an earlier one. */
+/** Why a log start offset moves. `'other'` includes the causes that are unknown, as on a follower. */
 export type StartCause = 'request' | 'tier-retention' | 'other';
+
+/** The latest rise of a log start offset in this process. */
+export interface StartMove {
+  /** On the wall clock. */
+  readonly atMs: number;
+  readonly cause: StartCause;
+  /** The cause in words, for the log. */
+  readonly reason: string;
+  /** The highest start that a DeleteRecords request has set, in this move or an earlier one; 0 if none has. */
+  readonly requestedOffset: Offset;
+}
 
 /**
  * Truncates one log, moves its log start offset, deletes old segments, and replaces segments by compacted ones. Updates
  * producer state, leader epochs and checkpoints accordingly.
  */
 export class LogCutter {
-  /** When this process has last raised the log start offset, on the wall clock. */
-  startMovedMs: number | undefined;
-  /** Why the log start offset was last moved. */
-  private startMovedBy = 'an earlier process';
-  startCause: StartCause = 'other';
+  startMove: StartMove | undefined;
   private readonly environment: LogEnvironment;
   private readonly log: CutLog;
   private readonly local: LocalLog;
@@ -134,7 +141,8 @@ export class LogCutter {
   /** Removes the state that came from appends at or above `offset`, because they were not written. */
   forgetFrom(offset: Offset): void {
     const { leaderEpochCache } = this.log;
-    // Without any epoch, a leader would refuse the consumers that wait at the end of its empty log.
+    // Without any epoch, a leader would refuse the consumers that wait at the end of its empty log. On a follower, the
+    // next append replaces an epoch without records.
     const keepsFirst =
       leaderEpochCache.earliest?.startOffset === offset && leaderEpochCache.entries.length === 1;
     if (!keepsFirst) leaderEpochCache.truncateFromEnd(offset);
@@ -205,9 +213,8 @@ export class LogCutter {
     if (offset <= offsets.logStartOffset) return false;
     log.leaderEpochCache.truncateFromStart(offset);
     offsets.incrementLogStartOffset(offset);
-    this.startMovedBy = reason;
-    this.startCause = cause;
-    this.startMovedMs = this.environment.runtime.clock.wallMs();
+    const requestedOffset = cause === 'request' ? offset : (this.startMove?.requestedOffset ?? 0);
+    this.startMove = { atMs: this.environment.runtime.clock.wallMs(), cause, reason, requestedOffset };
     this.environment.logger.debug('log start offset moved', { log: log.directory, offset, reason });
     log.onLogStartOffsetIncremented();
     return true;
@@ -276,7 +283,7 @@ export class LogCutter {
         return { reason: 'the log is too large', setting: `${limit}=${config.retentionBytes}` };
       case 'logStartOffset':
         return {
-          reason: `they are below the log start offset ${logStartOffset} (moved by: ${this.startMovedBy})`,
+          reason: `they are below the log start offset ${logStartOffset} (moved by: ${this.startMove?.reason ?? 'an earlier process'})`,
         };
     }
   }

@@ -14,7 +14,7 @@ import type { EpochEntry, LeaderEpochFileCache, OffsetAndEpoch } from './leader-
 import { LocalLog, type LocalLogOwner } from './local-log.ts';
 import type { LogAppendInfo } from './append/log-append-info.ts';
 import { type AppendOptions, LogAppender } from './append/log-appender.ts';
-import { LogCutter, type StartCause } from './log-cutter.ts';
+import { LogCutter, type StartCause, type StartMove } from './log-cutter.ts';
 import type { LogDirectoryState, LogEnvironment } from './log-environment.ts';
 import type { LoadedLog } from './log-loader.ts';
 import { ListOffsetsTimestamp, type TimestampAndOffset } from './read/log-offset-lookup.ts';
@@ -156,13 +156,8 @@ export class UnifiedLog implements LocalLogOwner {
     return this.offsets.localLogStartOffset;
   }
 
-  /** When this process has last raised `logStartOffset`, on the wall clock. */
-  get startMovedMs(): number | undefined {
-    return this.cutter.startMovedMs;
-  }
-
-  get startCause(): StartCause {
-    return this.cutter.startCause;
+  get startMove(): StartMove | undefined {
+    return this.cutter.startMove;
   }
 
   /** The offset after the last written record; with `log.durability=fsync`, after the last synced one. */

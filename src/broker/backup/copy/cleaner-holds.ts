@@ -89,7 +89,7 @@ export class CleanerHolds implements CleanerGuard {
   beginRound(logs: Iterable<UnifiedLog>): void {
     const captures = new WeakMap<UnifiedLog, Capture>();
     for (const log of logs) {
-      const { life, highWatermark, logStartOffset: offset, startMovedMs: movedMs } = log;
+      const { life, highWatermark, logStartOffset: offset, startMove } = log;
       const last = this.captureOf(log);
       const isCompacted = allowsCompaction(log.config);
       // A log that becomes compacted during the round is not cleaned before its end.
@@ -100,7 +100,8 @@ export class CleanerHolds implements CleanerGuard {
       const isNew = firstOffset === 0 && last === undefined && !this.hasLapsed;
       const start = {
         offset,
-        movedMs,
+        movedMs: startMove?.atMs,
+        requestedOffset: startMove?.requestedOffset ?? 0,
         epochs: [...log.epochEntries],
         isDeleted: offset > 0 && mayBeDeleted(log),
         isNew,
@@ -179,8 +180,8 @@ function mayBeTurnedBack(log: UnifiedLog): boolean {
   return isOfCoordinator || hasTransactions(log);
 }
 
-/** Whether DeleteRecords may have set the start of the log. */
-function mayBeDeleted({ isTiered, startCause, logStartOffset, segments }: UnifiedLog): boolean {
-  if (isTiered) return startCause !== 'tier-retention';
-  return startCause === 'request' || logStartOffset > segments.first!.baseOffset;
+/** Whether a DeleteRecords request may have set the start of the log, even if this process has not served one. */
+function mayBeDeleted({ isTiered, startMove, logStartOffset, segments }: UnifiedLog): boolean {
+  if (isTiered) return startMove?.cause !== 'tier-retention';
+  return logStartOffset > segments.first!.baseOffset;
 }

@@ -17,6 +17,8 @@ export interface CapturedStart {
   readonly epochs: PartitionEntry['epochs'];
   /** When it has last moved, on the wall clock; `undefined` if that was before this process. */
   readonly movedMs: number | undefined;
+  /** The highest start that DeleteRecords has set in this process. Retention may have moved the start further. */
+  readonly requestedOffset: Offset;
   /**
    * Whether DeleteRecords may have set it. Retention removes the segments of an untiered log at once. Of a tiered log,
    * only the leader that has applied retention can tell.
@@ -43,7 +45,8 @@ export function startsOf(
   );
   const before = previous?.logStartOffset ?? (start.isNew ? 0 : start.offset);
   const untilMs = Math.min(start.movedMs ?? capturedMs, capturedMs);
-  if (start.isDeleted && before < start.offset && capturedMs - untilMs < RECENT_MS)
+  const isDeleted = start.isDeleted || start.requestedOffset > before;
+  if (isDeleted && before < start.offset && capturedMs - untilMs < RECENT_MS)
     earlierStarts.push({ offset: before, untilMs });
   const keptFrom = earlierStarts[0]?.offset ?? baseOffset;
   return { earlierStarts, baseOffset, keptFrom, readableFrom: max64(keptFrom, firstOffset) };

@@ -187,28 +187,33 @@ describe('records that DeleteRecords has removed', () => {
   });
 
   test.each([
-    { cause: 'request', isNamed: true },
-    { cause: 'other', isNamed: true },
-    { cause: 'tier-retention', isNamed: false },
+    { causes: ['request'], isNamed: true },
+    { causes: ['other'], isNamed: true },
+    { causes: ['tier-retention'], isNamed: false },
+    { causes: ['request', 'tier-retention'], isNamed: true },
   ] as const)(
-    'are named if the log is tiered, unless they are known to have expired: $cause',
-    async ({ cause, isNamed }) => {
+    'are named if the log is tiered, unless they are known to have expired: $causes',
+    async ({ causes, isNamed }) => {
       const lost = isNamed
-        ? [{ partition: 'orders-0', firstOffset: 0, lastOffset: 0, reason: 'deleted' }]
+        ? [{ partition: 'orders-0', firstOffset: 0, lastOffset: causes.length - 1, reason: 'deleted' }]
         : [];
       const site = await backedUpLog({ cleanupPolicy: new Set(['delete']) });
-      site.write(['a', 'a']);
+      for (const cause of causes) site.write(['a', cause]);
       site.start();
       await site.pass(5);
       vi.spyOn(site.log, 'isTiered', 'get').mockReturnValue(true);
       const oldestMs = site.runtime.clock.wallMs();
       await site.pass(10);
       site.write(['b', 'b']);
-      site.log.maybeIncrementLogStartOffset(1, 'a test', cause);
+      for (const [at, cause] of causes.entries())
+        site.log.maybeIncrementLogStartOffset(at + 1, 'a test', cause);
       await site.pass(20);
       const { report } = await restore(site, { oldestMs });
-      expect([startOf(report), report.lost]).toEqual([1, lost]);
-      const withRemotePart = await restore(site, { oldestMs, change: { baseOffset: 2, pieces: [] } });
+      expect([startOf(report), report.lost]).toEqual([causes.length, lost]);
+      const withRemotePart = await restore(site, {
+        oldestMs,
+        change: { baseOffset: causes.length + 1, pieces: [] },
+      });
       expect(withRemotePart.report.lost.filter(each => each.reason === 'deleted')).toHaveLength(lost.length);
       expect((await restore(site, { oldestMs: oldestMs + 13_000 })).report.lost).toEqual([]);
     },
