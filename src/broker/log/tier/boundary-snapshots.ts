@@ -58,7 +58,7 @@ export async function snapshotAt(
   return content;
 }
 
-/** Makes the snapshot at `offset` and its name durable. Rejects with a `DiskError`. */
+/** Makes the content of the snapshot at `offset` durable. Its name needs a sync of the directory. Rejects with a `DiskError`. */
 export async function syncSnapshot(
   { disk }: LogEnvironment,
   log: SnapshottedLog,
@@ -70,7 +70,6 @@ export async function syncSnapshot(
   } finally {
     file.closeSync();
   }
-  await disk.syncDirectory(log.directory);
 }
 
 /** Checks a snapshot from the tier. A missing one counts as empty. Throws KAFKA_STORAGE_ERROR. */

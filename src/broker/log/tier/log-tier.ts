@@ -173,6 +173,7 @@ export class LogTier {
         () => snapshotAt(environment, log, offset),
         () => syncSnapshot(environment, log, offset),
       ]),
+      () => environment.disk.syncDirectory(log.directory),
     ];
     for (const step of steps) {
       if (isOver()) return 0;
@@ -257,6 +258,7 @@ export class LogTier {
           return local.persistBesideSegments();
         },
         () => syncSnapshot(environment, log, nextOffset),
+        () => environment.disk.syncDirectory(log.directory),
       ];
       try {
         for (const step of steps) {

@@ -1,4 +1,4 @@
-/** What a broker opens a `LeaderChannel` for. */
+/** The uses of a broker's `LeaderChannel`s. Each is a part of its channel's client id. */
 const CHANNEL_PURPOSES = [
   'transaction-verifier',
   'transaction-markers',
@@ -14,7 +14,7 @@ export type ChannelPurpose = (typeof CHANNEL_PURPOSES)[number];
 
 const CLIENT_ID = new RegExp(`^broker-\\d+-(${CHANNEL_PURPOSES.join('|')})$`);
 
-/** Whether a client id is that of a broker's channel. Its Produce, Fetch and ListOffsets differ from a client's in nothing else. */
+/** Whether a client id is that of a broker's channel. Only this id tells the channel's requests from those of a client. */
 export function isOfChannel(clientId: string | null): boolean {
   return clientId !== null && CLIENT_ID.test(clientId);
 }
