@@ -1,6 +1,7 @@
 import { CompressionTypes, Kafka, logLevel, type Message } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type StartedTarget, startTarget } from '../support/broker-target.ts';
+import { createTopicsWithLeaders } from '../support/kafkajs-topics.ts';
 
 const TOPIC = 'compacted';
 const KEYS = 800;
@@ -80,7 +81,7 @@ describe('a compacted topic', () => {
       'delete.retention.ms': '500',
     };
     const configEntries = Object.entries(settings).map(([name, value]) => ({ name, value }));
-    await admin.createTopics({ topics: [{ topic: TOPIC, numPartitions: 1, configEntries }] });
+    await createTopicsWithLeaders(admin, [{ topic: TOPIC, numPartitions: 1, configEntries }]);
     await admin.disconnect();
     const producer = kafka.producer({ retry: { retries: 0 } });
     await producer.connect();

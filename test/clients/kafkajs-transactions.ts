@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Consumer, Kafka, Transaction } from 'kafkajs';
 import { expect } from 'vitest';
+import { createTopicsWithLeaders } from '../support/kafkajs-topics.ts';
 
 const SOURCE = 'kafkajs-transactions';
 const COPY = 'kafkajs-copies';
@@ -25,7 +26,7 @@ export async function checkKafkajs(kafka: Kafka, crash: () => Promise<void>): Pr
   await admin.connect();
   try {
     const topics = [SOURCE, COPY].map(topic => ({ topic, numPartitions: PARTITIONS }));
-    await admin.createTopics({ topics, waitForLeaders: true });
+    await createTopicsWithLeaders(admin, topics);
     await write(kafka, crash);
     const committed = await readToTheEnd(kafka, SOURCE, true);
     const kept = [0, 2].flatMap(n => values(`write-${n}`, RECORDS));

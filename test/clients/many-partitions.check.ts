@@ -3,6 +3,7 @@ import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
+import { createTopicsWithLeaders } from '../support/kafkajs-topics.ts';
 import { odradek } from '../support/odradek-process.ts';
 
 const DESCRIPTORS = 1024;
@@ -72,7 +73,7 @@ describe(`${TOPICS * PARTITIONS} partitions with ${DESCRIPTORS} file descriptors
     const admin = kafka.admin();
     await admin.connect();
     for (let topic = 0; topic < TOPICS; topic++) {
-      await admin.createTopics({ topics: [{ topic: `many-${topic}`, numPartitions: PARTITIONS }] });
+      await createTopicsWithLeaders(admin, [{ topic: `many-${topic}`, numPartitions: PARTITIONS }]);
     }
     await admin.disconnect();
     await writeOneEach();

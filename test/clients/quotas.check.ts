@@ -2,6 +2,7 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type StartedTarget, startTarget } from '../support/broker-target.ts';
 import { KafkaToolDriver } from './kafka-tool-driver.ts';
+import { createTopicsWithLeaders } from '../support/kafkajs-topics.ts';
 
 /* Quotas as operators set them, with kafka-configs, and as clients feel them. */
 
@@ -18,7 +19,7 @@ beforeAll(async () => {
   tools = await KafkaToolDriver.start();
   const admin = clientOf('setup').admin();
   await admin.connect();
-  await admin.createTopics({ topics: [{ topic: TOPIC, numPartitions: 1 }] });
+  await createTopicsWithLeaders(admin, [{ topic: TOPIC, numPartitions: 1 }]);
   await admin.disconnect();
 });
 

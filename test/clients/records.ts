@@ -1,5 +1,6 @@
 import { Kafka, logLevel } from 'kafkajs';
 import { expect } from 'vitest';
+import { createTopicsWithLeaders } from '../support/kafkajs-topics.ts';
 
 /** A record as the clients' programs print it. */
 export interface PrintedRecord {
@@ -21,7 +22,7 @@ export async function createTopic(
   await admin.connect();
   try {
     const configEntries = Object.entries(configs).map(([name, value]) => ({ name, value }));
-    await admin.createTopics({ topics: [{ topic, numPartitions, configEntries }], waitForLeaders: true });
+    await createTopicsWithLeaders(admin, [{ topic, numPartitions, configEntries }]);
   } finally {
     await admin.disconnect();
   }

@@ -7,6 +7,7 @@ import { type Admin, Kafka, type KafkaConfig, logLevel } from 'kafkajs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { runKafkaTool } from '../support/apache-kafka.ts';
 import { freePorts } from '../support/free-ports.ts';
+import { createTopicsWithLeaders } from '../support/kafkajs-topics.ts';
 import { projectRoot } from '../support/project.ts';
 import { type CommandResult, runCommand } from '../support/run-command.ts';
 
@@ -148,7 +149,7 @@ test.each(QUORUMS)(
     const plaintext: KafkaConfig = { brokers: IDS.map(id => `localhost:${ports[id - 1]}`) };
     let admin = kafka(plaintext).admin();
     await admin.connect();
-    await admin.createTopics({ topics: [{ topic: TOPIC, numPartitions: 3 }] });
+    await createTopicsWithLeaders(admin, [{ topic: TOPIC, numPartitions: 3 }]);
     const sent: string[] = [];
     let producer = produce(plaintext, sent);
 

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { CompressionTypes, Kafka, logLevel } from 'kafkajs';
 import type { BrokerProcess } from '../support/broker-process.ts';
+import { createTopicsWithLeaders } from '../support/kafkajs-topics.ts';
 
 export const FILLED_TOPIC = 'orders';
 export const FILLED_PARTITIONS = 3;
@@ -33,13 +34,10 @@ export async function fillBroker(broker: BrokerProcess, label: string, batches: 
     { name: 'retention.ms', value: '86400000' },
     { name: 'segment.bytes', value: '1048576' },
   ];
-  await admin.createTopics({
-    waitForLeaders: true,
-    topics: [
-      { topic: FILLED_TOPIC, numPartitions: FILLED_PARTITIONS, configEntries },
-      { topic: `passing-${label}`, numPartitions: 2 },
-    ],
-  });
+  await createTopicsWithLeaders(admin, [
+    { topic: FILLED_TOPIC, numPartitions: FILLED_PARTITIONS, configEntries },
+    { topic: `passing-${label}`, numPartitions: 2 },
+  ]);
   await produceBatches(kafka, label, batches);
   const partitions = Array.from({ length: FILLED_PARTITIONS }, (_, partition) => partition);
   await commit(kafka);

@@ -13,6 +13,7 @@ import { apacheKafka } from '../support/apache-kafka.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { freePort } from '../support/free-ports.ts';
+import { createTopicsWithLeaders } from '../support/kafkajs-topics.ts';
 import { odradek } from '../support/odradek-process.ts';
 
 /* Two nodes of ours and one of Apache Kafka, each broker and controller, that log in to each other. */
@@ -85,7 +86,7 @@ test('nodes of both kinds log in to each other, and again, and every leader has 
   const admin = kafka.admin();
   const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner, idempotent: true });
   await Promise.all([admin.connect(), producer.connect()]);
-  await admin.createTopics({ topics: [{ topic: 'events', numPartitions: 6, replicationFactor: 3 }] });
+  await createTopicsWithLeaders(admin, [{ topic: 'events', numPartitions: 6, replicationFactor: 3 }]);
   // Longer than the logins are valid.
   for (let second = 0; second < 8; second++) {
     const messages = [0, 1, 2, 3, 4, 5].map(partition => ({ partition, value: String(second) }));

@@ -1,5 +1,5 @@
 import type { Admin, ITopicConfig } from 'kafkajs';
-import { expect } from 'vitest';
+import { expect, vi } from 'vitest';
 
 /**
  * Creates topics in a cluster and waits until their partitions have leaders. kafkajs can wait too (`waitForLeaders`), but
@@ -9,9 +9,11 @@ import { expect } from 'vitest';
 export async function createTopicsWithLeaders(admin: Admin, topics: ITopicConfig[]): Promise<void> {
   await admin.createTopics({ topics, waitForLeaders: false });
   const names = topics.map(({ topic }) => topic);
-  const leaderless = async (): Promise<number> => {
+  const expectLeaders = async (): Promise<void> => {
     const { topics: found } = await admin.fetchTopicMetadata({ topics: names });
-    return found.flatMap(({ partitions }) => partitions).filter(({ leader }) => leader < 0).length;
+    const leaderless = found.flatMap(({ partitions }) => partitions).filter(({ leader }) => leader < 0);
+    expect(leaderless, `partitions of ${names.join(', ')} without a leader`).toEqual([]);
   };
-  await expect.poll(leaderless, { timeout: 20_000, message: `leaders of ${names.join(', ')}` }).toBe(0);
+  // `expect.poll` is not allowed in hooks.
+  await vi.waitFor(expectLeaders, 20_000);
 }
