@@ -9,9 +9,6 @@ import { countTests, report } from './report.mjs';
 import { select, UsageError } from './selection.mjs';
 import { STEPS } from './steps.mjs';
 
-/** Compiles `zstd-napi` on all cores instead of downloading its binary: the checks use only package registries. */
-const INSTALL_ENV = { npm_config_build_from_source: 'zstd-napi', JOBS: 'max' };
-
 function usage() {
   const list = isGate =>
     STEPS.filter(step => step.isGate === isGate).map(({ name, summary }) => `  ${name.padEnd(18)}${summary}`);
@@ -58,7 +55,8 @@ async function runStep(step, seed) {
   let succeeded = true;
   try {
     // Any step may be the first on a fresh clone.
-    await commands.run(process.execPath, ['bin/ensure-built.mjs', '--dev'], { env: INSTALL_ENV });
+    await commands.run(process.execPath, ['bin/ensure-built.mjs', '--dev']);
+    await commands.run(process.execPath, ['bin/install-codecs.mjs']);
     await step.run(commands.run, seed);
   } catch (error) {
     succeeded = false;

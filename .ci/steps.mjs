@@ -106,6 +106,15 @@ const GATE = [
 /** @type {readonly Omit<Step, 'isGate'>[]} */
 const FULL = [
   {
+    name: 'installs',
+    summary: 'the executable, Yarn 1, a git URL without scripts, fake timers, Bun and Deno',
+    limitMinutes: 20,
+    concerns: [...PROGRAMS, ...common('runtime'), 'bin/', 'config/', ...tests('released')],
+    ...checks({
+      paths: ['git-url', 'release', 'test-runners'].map(name => `test/released/${name}.check.ts`),
+    }),
+  },
+  {
     name: 'clients',
     summary: 'all other clients, old and new, and the tools of Apache Kafka',
     limitMinutes: 45,
@@ -240,7 +249,7 @@ const FULL = [
     name: 'no-compiler',
     summary: 'npm ci and the codecs on a machine without a compiler',
     limitMinutes: 10,
-    concerns: [...common('compression'), 'bin/'],
+    concerns: [...common('compression'), 'bin/', 'config/codecs/'],
     run: installWithoutCompiler,
   },
   {
@@ -309,6 +318,7 @@ async function installWithoutCompiler(run) {
   const folder = mkdtempSync(join(tmpdir(), 'odradek-no-compiler-'));
   try {
     const generated = ['node_modules', 'dist', 'data', '.git', '.tools', '.bench', '.simulation', '.soak'];
+    generated.push('release', 'config/codecs/node_modules');
     cpSync(root, folder, {
       recursive: true,
       filter: path => !generated.some(name => path === join(root, name)),
@@ -319,7 +329,7 @@ async function installWithoutCompiler(run) {
       const candidates = process.env.PATH.split(delimiter).map(path => join(path, name));
       symlinkSync(candidates.find(existsSync), join(bin, name));
     }
-    const options = { cwd: folder, env: { PATH: bin, npm_config_build_from_source: 'zstd-napi' } };
+    const options = { cwd: folder, env: { PATH: bin } };
     await run('npm', ['ci', '--no-audit', '--no-fund'], options);
     await run('npx', [...VITEST, 'test/unit/common/compression/'], options);
   } finally {

@@ -2,4 +2,11 @@
 import { ensureBuilt } from './ensure-built.mjs';
 
 ensureBuilt();
-await import('../dist/programs/tools/odradek.js');
+try {
+  await import('../dist/programs/tools/odradek.js');
+} catch (error) {
+  const { isBuilt, NOT_BUILT } = await import('./not-built.cjs');
+  if (isBuilt()) throw error;
+  process.stderr.write(`odradek: ${NOT_BUILT}\n`);
+  process.exit(1);
+}

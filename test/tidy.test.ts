@@ -61,7 +61,7 @@ const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
 /** What may stand at the top, besides names that begin with a dot. Git ignores the last four. */
 const TOP_LEVEL = [
   ...['LICENSE', 'README.md', 'bin', 'config', 'docs', 'package-lock.json', 'package.json', 'src', 'test'],
-  ...['tsconfig.json', 'data', 'dist', 'node_modules', 'secure'],
+  ...['tsconfig.json', 'data', 'dist', 'node_modules', 'release', 'secure'],
 ];
 
 const LINE_MAX = 120;
@@ -338,7 +338,7 @@ describe('all files', () => {
   test('have names in kebab case', () => {
     const wrong = files.filter(
       file =>
-        !/^[a-z0-9]+(-[a-z0-9]+)*(\.(test|slow\.test|check|config))?(\.(ts|mjs|sh))?$/.test(
+        !/^[a-z0-9]+(-[a-z0-9]+)*(\.(test|slow\.test|check|config))?(\.(ts|mjs|cjs|sh))?$/.test(
           file.path.split('/').at(-1)!,
         ),
     );

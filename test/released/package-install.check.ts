@@ -1,17 +1,9 @@
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, dirname, join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../support/free-ports.ts';
+import { freshClone, userEnvironment } from '../support/fresh-clone.ts';
 import { projectRoot } from '../support/project.ts';
 import { type CommandResult, runCommand, startCommand } from '../support/run-command.ts';
 
@@ -20,8 +12,6 @@ import { type CommandResult, runCommand, startCommand } from '../support/run-com
  * a tarball of `npm pack` with test runners and TypeScript beside it, another one has installed from a git URL.
  */
 
-/** What a fresh clone does not have. */
-const NOT_CLONED = ['node_modules', 'dist', 'data', '.git', '.tools', '.bench', '.simulation', '.soak'];
 /** All that the PATH has: neither Python nor make nor a C compiler. */
 const PROGRAMS = [
   'node',
@@ -57,20 +47,10 @@ beforeAll(async () => {
     const folder = process.env['PATH']!.split(delimiter).find(each => existsSync(join(each, name)));
     symlinkSync(join(folder!, name), join(path, name));
   }
-  // Variables of the npm that runs this test are about another project.
-  const inherited = Object.entries(process.env).filter(([name]) => !/^(npm_|NODE_|VITEST)/i.test(name));
-  env = { ...Object.fromEntries(inherited), PATH: path, NO_COLOR: '1', CI: '1' };
-  // The checks download only from package registries, and zstd-napi would fetch its binary elsewhere.
-  env['npm_config_build_from_source'] = 'zstd-napi';
+  env = { ...userEnvironment(), PATH: path };
 
   clone = join(root, 'clone');
-  const isCloned = (file: string): boolean =>
-    dirname(file) !== projectRoot || !NOT_CLONED.includes(file.slice(projectRoot.length + 1));
-  cpSync(projectRoot, clone, { recursive: true, filter: isCloned });
-  await run(clone, 'git', 'init', '-q');
-  await run(clone, 'git', 'add', '-A');
-  const author = ['-c', 'user.name=test', '-c', 'user.email=test@localhost'];
-  await run(clone, 'git', ...author, 'commit', '-q', '-m', 'all');
+  await freshClone(clone);
 
   [packed, fromGit] = ['packed', 'from-git'].map(name => {
     const folder = join(root, name);

@@ -1,4 +1,5 @@
 import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
 
 const require = createRequire(import.meta.url);
 
@@ -12,6 +13,12 @@ export function optionalModule<T>(name: string): T | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Like {@link optionalModule}, for a package that the user has installed, or `npm run codecs` in config/codecs/. */
+export function compiledCodec<T>(name: string): T | undefined {
+  const root = dirname(require.resolve('odradek/package.json'));
+  return optionalModule<T>(join(root, 'config/codecs/node_modules', name)) ?? optionalModule<T>(name);
 }
 
 /** The module `name`, which must be there. For packages without usable types, and those that are loaded when needed. */

@@ -1,4 +1,4 @@
-import { optionalModule } from '../base/optional-module.ts';
+import { compiledCodec, optionalModule } from '../base/optional-module.ts';
 import { corrupt } from './codec.ts';
 import { xxhash32 } from './xxhash32.ts';
 
@@ -204,9 +204,9 @@ function fromNapi(napi: Lz4Napi): Lz4BlockCodec {
   };
 }
 
-/** Through `lz4`, which is compiled when it is installed; `undefined` where no compiler was there. */
+/** Through `lz4`, which `npm run codecs` compiles; `undefined` if it is not installed. */
 export function loadCompiledLz4Blocks(): Lz4BlockCodec | undefined {
-  const bindings = optionalModule<Lz4Bindings>('lz4');
+  const bindings = compiledCodec<Lz4Bindings>('lz4');
   return bindings === undefined ? undefined : fromBindings(bindings);
 }
 

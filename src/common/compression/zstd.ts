@@ -1,5 +1,5 @@
 import * as zlib from 'node:zlib';
-import { optionalModule, requiredModule } from '../base/optional-module.ts';
+import { compiledCodec, requiredModule } from '../base/optional-module.ts';
 import { type CheckingCodec, corrupt, lazy, OutputBuffer, tooLarge, zlibLimit } from './codec.ts';
 import { type ZstdFrame, zstdFrames } from './zstd-frames.ts';
 import { keepsLimits } from './zstd-sequences.ts';
@@ -209,11 +209,11 @@ function compiledZstd(binding: ZstdBinding): CheckingCodec {
 }
 
 /**
- * Through `zstd-napi`, which downloads or compiles its binary when it is installed; `undefined` if it could do neither.
+ * Through `zstd-napi`, which `npm run codecs` downloads or compiles; `undefined` if it is not installed.
  * It is twice as fast as WebAssembly, and unlike node:zlib it reuses its contexts and the caller's memory.
  */
 export function loadCompiledZstd(): CheckingCodec | undefined {
-  const binding = optionalModule<ZstdBinding>('zstd-napi/binding');
+  const binding = compiledCodec<ZstdBinding>('zstd-napi/binding');
   return binding === undefined ? undefined : compiledZstd(binding);
 }
 

@@ -12,8 +12,9 @@ import { InternalTopic } from '../../broker/metadata/topic-name.ts';
 import type { RequestFault } from '../../broker/server/network/request-router.ts';
 import type { MetadataImage } from '../../broker/metadata/image/metadata-image.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import { runFakeTicks } from '../../common/runtime/node/fake-ticks.ts';
 import { NodeRuntime } from '../../common/runtime/node/node-runtime.ts';
-import type { Runtime } from '../../common/runtime/runtime.ts';
+import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
 import { sleep } from '../../common/runtime/waits.ts';
 import { WORKER_TASKS } from '../../broker/server/worker-tasks.ts';
 import { loadPolicies } from '../nodes/policy-loader.ts';
@@ -68,6 +69,7 @@ export class LocalCluster implements Cluster {
   private readonly security: ClusterSecurity | undefined;
   private nodes: readonly ClusterNode[] = [];
   private consoleServer: ConsoleServer | undefined;
+  private fakeTicks: Timer | undefined;
   private closing: Promise<void> | undefined;
 
   /** Checks the options and makes the directory. Throws `RangeError` for invalid options. */
@@ -145,6 +147,7 @@ export class LocalCluster implements Cluster {
 
   /** Resolves when all brokers serve. Closes the cluster if the start fails. */
   async start(): Promise<void> {
+    this.fakeTicks = runFakeTicks(this.runtime.timers);
     try {
       await this.startNodes();
       if (this.options.console === true) await this.startConsole();
@@ -338,7 +341,7 @@ export class LocalCluster implements Cluster {
   }
 
   close(): Promise<void> {
-    this.closing ??= this.closeParts();
+    this.closing ??= this.closeParts().finally(() => this.fakeTicks?.cancel());
     return this.closing;
   }
 

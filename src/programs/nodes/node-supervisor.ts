@@ -12,7 +12,7 @@ const HEAP_START = 128;
 const SEMI_SPACE = 8;
 
 export interface SupervisorOptions {
-  /** The script of the `odradek` command, which each node runs. */
+  /** The script of the `odradek` command, or the executable of a release, which each node runs. */
   readonly programPath: string;
   /** Whether the nodes colour their logs. */
   readonly hasColors: boolean;
@@ -147,15 +147,26 @@ function superviseNode(
   };
 }
 
+/**
+ * The arguments with which `process.execPath` runs the `odradek` command. The executable of a release is the command
+ * itself, and has its flags built in.
+ */
+export function nodeArguments(programPath: string, nodeFlags: readonly string[] = []): string[] {
+  return programPath === process.execPath ? [] : [...nodeFlags, programPath];
+}
+
 function startProcess(
   context: NodeContext,
   { path, overrides, config: { nodeId } }: SupervisedNode,
   { programPath, hasColors, sharers, logLevel = 'info', output }: SupervisorOptions,
 ): ChildProcess {
-  const args = [
+  const heap = [
     `--initial-old-space-size=${Math.ceil(HEAP_START / sharers)}`,
     `--max-semi-space-size=${SEMI_SPACE}`,
-    ...[programPath, 'server', 'start', path, '--log-format', output.format, '--log-level', logLevel],
+  ];
+  const args = [
+    ...nodeArguments(programPath, heap),
+    ...['server', 'start', path, '--log-format', output.format, '--log-level', logLevel],
     ...overrides.flatMap(each => ['--override', each]),
   ];
   const child = spawn(process.execPath, args, {

@@ -46,7 +46,8 @@ const exit = (exitCode: number): void => {
  */
 function programPath(): string {
   const called = process.argv[1] ?? '';
-  return /\bodradek(\.m?js)?$/.test(called) ? called : fileURLToPath(import.meta.url);
+  const isCommand = called === process.execPath || /\bodradek(\.m?js)?$/.test(called);
+  return isCommand ? called : fileURLToPath(import.meta.url);
 }
 
 /** Whether the arguments are empty, or only options for starting a local broker. */

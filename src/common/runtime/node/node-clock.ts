@@ -1,16 +1,17 @@
 import type { Clock, Timer, Timers } from '../runtime.ts';
 import { coreWaits } from './core-waits.ts';
+import { clearTimeout, monotonicMs, setImmediate, setTimeout, type Timeout, wallMs } from './real-time.ts';
 
 /** `setTimeout` treats a longer delay as 1 ms. */
 const TIMEOUT_MAX_MS = 0x7fff_ffff;
 
 export class NodeClock implements Clock {
   wallMs(): number {
-    return Date.now();
+    return wallMs();
   }
 
   monotonicMs(): number {
-    return performance.now();
+    return monotonicMs();
   }
 
   coreWaitMs(): number {
@@ -21,21 +22,21 @@ export class NodeClock implements Clock {
 class NodeTimer implements Timer {
   private readonly dueMs: number;
   private readonly callback: () => void;
-  private handle: NodeJS.Timeout;
+  private handle: Timeout;
 
   constructor(delayMs: number, callback: () => void) {
-    this.dueMs = performance.now() + delayMs;
+    this.dueMs = monotonicMs() + delayMs;
     this.callback = callback;
     this.handle = this.arm(delayMs);
   }
 
-  private arm(delayMs: number): NodeJS.Timeout {
+  private arm(delayMs: number): Timeout {
     return setTimeout(this.fire, Math.min(Math.max(0, Math.ceil(delayMs)), TIMEOUT_MAX_MS));
   }
 
   // Node's timers count whole milliseconds and may fire a little early. In that case, wait for the remainder.
   private readonly fire = (): void => {
-    const leftMs = this.dueMs - performance.now();
+    const leftMs = this.dueMs - monotonicMs();
     if (leftMs > 0) this.handle = this.arm(leftMs);
     else this.callback();
   };

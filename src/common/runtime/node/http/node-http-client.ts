@@ -7,6 +7,7 @@ import { contextOptions } from '../network/node-tls.ts';
 import { askProxy, TunnelAgent, type TunnelOptions } from './proxy-tunnel.ts';
 import { StallTimer } from './stall-timer.ts';
 import { TransferTurns, TURN_BYTES } from './transfer-turns.ts';
+import { clearTimeout, setTimeout } from '../real-time.ts';
 
 /** Servers close idle connections after 5 s or more. */
 const IDLE_MS = 4000;

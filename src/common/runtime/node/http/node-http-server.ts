@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import * as http from 'node:http';
 import type { Socket } from 'node:net';
 import type { HttpAddress, HttpLimits, HttpServer, ServerSocket } from '../../runtime.ts';
+import { clearTimeout, setTimeout } from '../real-time.ts';
 
 /** How often Node looks for requests that are past their time limit. */
 const CHECK_INTERVAL_MS = 2_000;

@@ -1,9 +1,18 @@
+import {
+  clearImmediate,
+  clearTimeout,
+  type Immediate,
+  setImmediate,
+  setTimeout,
+  type Timeout,
+} from '../real-time.ts';
+
 /** Calls `onStall` when a transfer has made no progress for some time. */
 export class StallTimer {
   private readonly onStall: (limitMs: number) => void;
   private limitMs = Infinity;
-  private timer: NodeJS.Timeout | undefined;
-  private verdict: NodeJS.Immediate | undefined;
+  private timer: Timeout | undefined;
+  private verdict: Immediate | undefined;
   private isStopped = false;
 
   constructor(limitMs: number, onStall: (limitMs: number) => void) {

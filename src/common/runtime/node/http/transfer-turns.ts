@@ -1,3 +1,5 @@
+import { monotonicMs, setImmediate } from '../real-time.ts';
+
 /** The bytes that all transfers together move in a turn of an idle event loop. They take about 0.2 ms. */
 export const TURN_BYTES = 128 * 1024;
 /** The further bytes for each ms that a turn has taken: uploads must keep up with a busy broker. */
@@ -18,10 +20,10 @@ export class TransferTurns {
   private schedule(): void {
     if (this.isScheduled || this.waiting.length === 0) return;
     this.isScheduled = true;
-    const sinceMs = performance.now();
+    const sinceMs = monotonicMs();
     setImmediate(() => {
       this.isScheduled = false;
-      const bytes = Math.min(TURN_MAX_BYTES, TURN_BYTES + (performance.now() - sinceMs) * BYTES_PER_MS);
+      const bytes = Math.min(TURN_MAX_BYTES, TURN_BYTES + (monotonicMs() - sinceMs) * BYTES_PER_MS);
       const chosen = this.waiting.splice(0, Math.floor(bytes / TURN_BYTES));
       for (const proceed of chosen) proceed(Math.floor(bytes / chosen.length));
       this.schedule();

@@ -12,13 +12,15 @@ interface ListeningHandle {
  * `onSocket` in place of the event `connection`. `net.connect` offers such reads as `onread`, but a server does not. By
  * default Node allocates 64 KiB per read, and collecting that garbage costs more than the broker's own work.
  *
- * A server of a Node without this hook is left as it is.
+ * A server of a Node without this hook is left as it is. So is a server of Bun or Deno: they have the hook, but a
+ * socket that is made of their handle never reads.
  */
 export function acceptHandles(
   server: net.Server,
   buffer: Buffer,
   onSocket: (socket: NodeSocket) => void,
 ): void {
+  if ('bun' in process.versions || 'deno' in process.versions) return;
   const { _handle: listening } = server as unknown as { _handle?: ListeningHandle };
   const original = listening?.onconnection;
   if (listening === undefined || original === undefined) return;

@@ -13,6 +13,7 @@ import { acceptHandles } from './accept-handles.ts';
 import { NodeSocket } from './node-socket.ts';
 import type { NodeTls } from './node-tls.ts';
 import { receiveDecrypted } from './receive-decrypted.ts';
+import { clearTimeout, setImmediate, setTimeout } from '../real-time.ts';
 
 /** One read takes up to this much. */
 const RECEIVE_BUFFER_BYTES = 256 * 1024;

@@ -6,6 +6,7 @@ import type { ConnectOptions, SocketHandlers, TlsPeer, TlsSettings } from '../..
 import { NodeSocket } from './node-socket.ts';
 import { receiveDecrypted } from './receive-decrypted.ts';
 import { Alert, closeWithAlert } from './tls-alert.ts';
+import { monotonicMs, setImmediate, setTimeout } from '../real-time.ts';
 
 /** OpenSSL needs a name for the sessions that clients can resume. */
 const SESSION_CONTEXT = 'odradek';
@@ -240,9 +241,9 @@ export class NodeTls {
     const answer = this.begun.shift();
     this.isPacing = answer !== undefined;
     if (answer === undefined) return;
-    const startedAt = performance.now();
+    const startedAt = monotonicMs();
     answer();
-    setImmediate(() => setTimeout(() => this.next(), performance.now() - startedAt));
+    setImmediate(() => setTimeout(() => this.next(), monotonicMs() - startedAt));
   }
 }
 

@@ -1,6 +1,7 @@
 import { createCipheriv, createHmac } from 'node:crypto';
 import type { Socket as TcpSocket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import { clearTimeout, setTimeout } from '../real-time.ts';
 
 /** The alerts that refuse a certificate (RFC 8446, section 6.2). */
 export const Alert = {

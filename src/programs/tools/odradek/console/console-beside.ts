@@ -3,7 +3,7 @@ import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
 import { formatHostAndPort } from '../../../../common/config/listeners.ts';
 import { saslListenerConfigOf } from '../../../../common/config/login/sasl-config.ts';
 import { PASSWORD_MECHANISMS } from '../../../console/console-settings.ts';
-import { endOf, printLines } from '../../../nodes/node-supervisor.ts';
+import { endOf, nodeArguments, printLines } from '../../../nodes/node-supervisor.ts';
 import { tlsValuesOf } from '../../../../common/security/tls/listener-tls.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
@@ -21,12 +21,13 @@ export function startConsoleBeside(context: ToolContext, configs: readonly Kafka
     const addresses = brokers.map(config => formatHostAndPort(listenerOf(config)));
     const properties = clientProperties(brokers[0]!);
     const args = [
+      ...nodeArguments(context.programPath ?? process.argv[1]!),
       'console',
       '-b',
       addresses.join(','),
       ...(properties.has('sasl.mechanism') ? ['--login'] : []),
     ];
-    const child = spawn(process.execPath, [context.programPath ?? process.argv[1]!, ...args], {
+    const child = spawn(process.execPath, args, {
       cwd: context.workingDirectory,
       env: { ...context.environment, [BESIDE_VARIABLE]: JSON.stringify([...properties]) },
       stdio: 'pipe',

@@ -107,7 +107,7 @@ function runningServers(context: ToolContext): RunningServer[] {
     if (!/^\d+$/.test(name) || Number(name) === process.pid) continue;
     try {
       const words = disk.readFileSync(`/proc/${name}/cmdline`).toString().replace(/\0$/, '').split('\0');
-      const at = words.findIndex(word => /(^|\/)odradek(\.mjs|\.js)?$/.test(word));
+      const at = words.findIndex(word => /(^|\/)odradek(\.m?js|-[\w.-]+-linux-\w+)?$/.test(word));
       if (at >= 0 && words[at + 1] === 'server' && words[at + 2] === 'start') {
         servers.push({ pid: Number(name), words: words.slice(at + 3) });
       }

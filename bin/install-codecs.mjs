@@ -1,0 +1,31 @@
+/*
+ * `npm run codecs` installs the packages of config/codecs/, which make lz4 and zstd faster. They are not dependencies of
+ * the package, because compiling them takes a minute. Does nothing if both load, and fails if one does not load
+ * afterwards.
+ */
+import { spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+
+const folder = fileURLToPath(new URL('../config/codecs', import.meta.url));
+
+/** Asks a new process, because this one would remember a failure. */
+function missing() {
+  return ['lz4', 'zstd-napi/binding'].filter(
+    name => spawnSync(process.execPath, ['--eval', `require('${name}')`], { cwd: folder }).status !== 0,
+  );
+}
+
+if (missing().length > 0) {
+  process.stderr.write('odradek: installing the compiled codecs, which can take a minute\n');
+  const flags = ['--global=false', '--include=optional', '--ignore-scripts=false', '--no-fund', '--no-audit'];
+  const npm = process.platform === 'win32' ? 'npm.cmd' : 'npm';
+  // Compile zstd-napi on all cores. By default it downloads its binary from outside the registry.
+  const env = { JOBS: 'max', ...process.env, npm_config_build_from_source: 'zstd-napi' };
+  spawnSync(npm, ['ci', '--prefix', folder, ...flags], { cwd: folder, env, stdio: ['ignore', 2, 2] });
+  const failed = missing().map(name => name.split('/')[0]);
+  if (failed.length > 0) {
+    process.stderr.write(`odradek: could not install ${failed.join(' and ')}. Brokers work without, with more CPU time.
+Install Python 3, make and a C++ compiler, and run this again as the owner of ${folder}.\n`);
+    process.exitCode = 1;
+  }
+}
