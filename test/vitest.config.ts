@@ -13,6 +13,7 @@ export default defineConfig({
   test: {
     projects: [
       // Loading the sources anew for each file would take most of the time. They keep no state but the memory pool.
+      // So a test that calls `vi.resetModules` belongs to the slow ones.
       {
         extends: true,
         test: { name: 'quick', isolate: false, include: ['test/**/*.test.ts'], exclude: [SLOW] },

@@ -36,6 +36,8 @@ interface ZstdBinding {
 
 interface ZstdWasm {
   init(): Promise<void>;
+  /** A second `init` breaks the package. Several copies of this module may share it, so the mark is on the package. */
+  initializedByOdradek?: Promise<void>;
   compress(input: Uint8Array, level: number): Uint8Array;
   /** `defaultHeapSize` is the output limit for a frame that declares no size. */
   decompress(input: Uint8Array, options: { defaultHeapSize: number }): Uint8Array;
@@ -240,12 +242,10 @@ function wasmZstd(wasm: ZstdWasm): CheckingCodec {
 export const nativeZstd: CheckingCodec | undefined =
   'zstdDecompressSync' in zlib ? zlibZstd(zlib as unknown as ZlibWithZstd) : undefined;
 
-/** The package has one instance for the thread, and a second `init` breaks it. */
-const portable: { loaded?: Promise<CheckingCodec> } = {};
-
 /** Compiles the WebAssembly module once, which takes some milliseconds and cannot be done synchronously. */
 export async function loadPortableZstd(): Promise<CheckingCodec> {
   const wasm = requiredModule<ZstdWasm>('@bokuweb/zstd-wasm');
-  portable.loaded ??= wasm.init().then(() => wasmZstd(wasm));
-  return await portable.loaded;
+  wasm.initializedByOdradek ??= wasm.init();
+  await wasm.initializedByOdradek;
+  return wasmZstd(wasm);
 }

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { loadPortableZstd } from '../../../../src/common/compression/zstd.ts';
 
 test('the portable codec keeps working when another broker of the process loads it too', async () => {
@@ -7,7 +7,10 @@ test('the portable codec keeps working when another broker of the process loads 
   const input = Buffer.alloc(24 * 1024 * 1024, 'abc');
   const first = await loadPortableZstd();
   const compressed = first.compress(input);
-  const second = await loadPortableZstd();
+  // A test runner may load Odradek's modules anew, and keep those of its dependencies.
+  vi.resetModules();
+  const again = await import('../../../../src/common/compression/zstd.ts');
+  const second = await again.loadPortableZstd();
   // A second instance of the module would be ready by now.
   await sleep(100);
   for (const codec of [first, second]) {
