@@ -93,7 +93,7 @@ export interface PartitionWriter {
 /** The offsets of a partition's log. */
 export interface PartitionBounds {
   readonly logStartOffset: Offset;
-  /** Exclusive. */
+  /** Exclusive. It counts batches that still wait for the disk, and so goes back if their write fails. */
   readonly logEndOffset: Offset;
   /** Exclusive. */
   readonly highWatermark: Offset;
@@ -115,7 +115,8 @@ export interface PartitionReader {
   confirmLeadership(partition: CoordinatorPartition, leaderEpoch: LeaderEpoch): Promise<void> | undefined;
   /**
    * Reads about `maxBytes` of whole batches, starting with the batch that holds `offset`, and also above the high
-   * watermark. Returns at least one batch, or an empty buffer at the end of the log. Rejects with `KafkaError`.
+   * watermark. Waits for that batch if it is not written yet. Returns at least one batch, or an empty buffer at the end of
+   * the log. Rejects with `KafkaError`.
    */
   read(partition: CoordinatorPartition, offset: Offset, maxBytes: number): Promise<Buffer>;
 }

@@ -142,10 +142,10 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
     const replica = this.replicaManager.partition(partition.topic, partition.partition);
     const log = replica?.log;
     if (log === undefined || !replica?.isLeader) return undefined;
-    const { logStartOffset, logEndOffset, highWatermark, isHighWatermarkExact } = log;
+    const { logStartOffset, stagedEndOffset, highWatermark, isHighWatermarkExact } = log;
     return {
       logStartOffset,
-      logEndOffset,
+      logEndOffset: stagedEndOffset,
       highWatermark,
       isHighWatermarkExact,
       isUnderMinIsr: replica.isUnderMinIsr,
@@ -153,8 +153,10 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
   }
 
   async read(partition: CoordinatorPartition, offset: Offset, maxBytes: number): Promise<Buffer> {
-    const log = this.replicaManager.partitionOrThrow(partition).leaderLog();
-    const { slices } = log.read(offset, maxBytes, 'logEnd', true);
+    const leaderLog = () => this.replicaManager.partitionOrThrow(partition).leaderLog();
+    // A new leader may still be writing batches that it has fetched as a follower.
+    if (offset >= leaderLog().logEndOffset) await leaderLog().settled();
+    const { slices } = leaderLog().read(offset, maxBytes, 'logEnd', true);
     const parts = await Promise.all(slices.map(slice => slice.load()));
     return parts.length === 1 ? parts[0]! : Buffer.concat(parts);
   }
