@@ -2,6 +2,7 @@ import type { ClusterNode } from '../sim-node.ts';
 import type { World } from '../world.ts';
 import { PASSING_TOPIC } from './backup-options.ts';
 import { type ClusterLife, GROUPS } from './cluster-life.ts';
+import { checkEpochs } from './epoch-checker.ts';
 import type { Reading } from './ledger.ts';
 import { type CommandResult, runClusterCommand } from './operator-command.ts';
 import { ClusterReader } from './read-cluster.ts';
@@ -42,6 +43,8 @@ export async function tryRestore(stage: Stage, order: RestoreOrder): Promise<Res
   world.phase = 'liveness';
   const report = await restoreNodes(stage, world, order);
   if (report === undefined) return undefined;
+  const wrongEpochs = world.nodes.flatMap(node => [...checkEpochs(node)]);
+  if (wrongEpochs.length > 0) throw new SeedFailure(wrongEpochs);
   world.identity.clusterId = report.clusterId;
   for (const node of world.nodes) world.start(node);
   await stage.untilWhole(world);

@@ -107,12 +107,7 @@ function startingAt({ survey }: RestoreSource, planned: readonly PartitionPlan[]
     const start = max64(wanted, min64(entry.pieces[0]?.startOffset ?? entry.baseOffset, entry.baseOffset));
     if (start > wanted) deletedFrom.set(plan.name, wanted);
     const pieces = entry.pieces.filter(({ endOffset }) => endOffset > start);
-    // The log has dropped the epochs of the deleted records.
-    const [first, ...later] = entry.epochs;
-    const epochs = (
-      first === undefined ? [] : [{ ...first, startOffset: min64(first.startOffset, start) }, ...later]
-    ).filter(({ startOffset }) => startOffset < plan.endOffset);
-    return { ...plan, logStartOffset: start, baseOffset: start, pieces, epochs };
+    return { ...plan, logStartOffset: start, baseOffset: start, pieces };
   });
   return { plans, deletedFrom };
 }

@@ -13,6 +13,7 @@ import { RecordBatch } from '../../../../common/record/record-batch.ts';
 import { firstOffsetOf } from '../../../../common/record/stored-batch.ts';
 import type { Disk } from '../../../../common/runtime/runtime.ts';
 import type { PartitionPlan } from '../source/partition-plan.ts';
+import { RestoredEpochs } from './restored-epochs.ts';
 
 const SEGMENT_BYTES = 128 * 1024 * 1024;
 /** Indexes store offsets relative to the base offset of their segment, as int32. */
@@ -25,6 +26,7 @@ const SEGMENT_OFFSETS = 0x7fff_ffff;
 export class ReplicaFiles {
   /** The offset after the last batch. */
   nextOffset: Offset;
+  readonly epochs: RestoredEpochs;
   private readonly disk: Disk;
   private readonly plan: PartitionPlan;
   private readonly directories: readonly string[];
@@ -37,6 +39,7 @@ export class ReplicaFiles {
     this.plan = plan;
     this.directories = logDirs.map(logDir => join(logDir, plan.name));
     this.nextOffset = plan.baseOffset;
+    this.epochs = new RestoredEpochs(plan);
     for (const directory of this.directories) {
       disk.makeDirectorySync(directory);
       writeTopicId(disk, directory, plan.partition.topicId);
@@ -64,6 +67,7 @@ export class ReplicaFiles {
     this.unwritten.at(-1)!.parts.push(batch.bytes);
     this.segment.sizeInBytes += batch.sizeInBytes;
     this.nextOffset = batch.nextOffset;
+    this.epochs.take(batch);
   }
 
   /** Gives a new batch its offset and the leader epoch, adds it, and returns it. */
@@ -85,7 +89,8 @@ export class ReplicaFiles {
   }
 
   async finish(): Promise<void> {
-    const { baseOffset, epochs, producers } = this.plan;
+    const { baseOffset, producers } = this.plan;
+    const epochs = this.epochs.entries();
     await this.flush();
     if (this.segment === undefined)
       await this.write(offsetPrefix(baseOffset) + LOG_SUFFIX, Buffer.alloc(0), 0);

@@ -64,7 +64,7 @@ export async function writeRestoredLog(
   if (files.nextOffset < plan.endOffset) {
     // The last records were compacted or are damaged. Their offsets must not be given to new records.
     const lastOffset = add64(plan.endOffset, -1);
-    files.append(emptyBatch({}, 0, timeMs), lastOffset, epochAt(plan.epochs, lastOffset) ?? 0);
+    files.append(emptyBatch({}, 0, timeMs), lastOffset, epochAt(files.epochs.entries(), lastOffset) ?? 0);
   }
   for (const [producerId, producerEpoch] of open) {
     const isCommit = cut?.commits.get(producerId) === producerEpoch;

@@ -16,7 +16,11 @@ import {
 } from '../../../../common/base/int64.ts';
 import { isTieredTopic } from '../../../../common/config/topic/topic-config.ts';
 import { CorruptCheckpointError } from '../../../../broker/log/directories/checkpoint-file.ts';
-import { type EpochEntry, parseEpochs } from '../../../../broker/log/leader-epoch-file-cache.ts';
+import {
+  type EpochEntry,
+  epochsBetween,
+  parseEpochs,
+} from '../../../../broker/log/leader-epoch-file-cache.ts';
 import {
   CorruptSnapshotError,
   ProducerSnapshotFile,
@@ -62,6 +66,7 @@ interface RestoredRange {
   readonly logStartOffset: Offset;
   readonly baseOffset: Offset;
   readonly endOffset: Offset;
+  /** They may begin above `logStartOffset`: a log drops the epochs of its deleted records. */
   readonly epochs: readonly EpochEntry[];
   readonly pieces: readonly Piece[];
 }
@@ -187,19 +192,20 @@ async function withLaterSegments(
   const later = await chainTo(source, judge, candidates, newest, range.baseOffset, () => {});
   const { epochs, endOffset } = later.range;
   const lastOffset = add64(range.endOffset, -1);
-  const isContinued =
-    range.endOffset <= range.logStartOffset ||
-    epochAt(epochs, lastOffset) === epochAt(range.epochs, lastOffset);
+  const isEmpty = range.endOffset <= range.logStartOffset;
+  const isContinued = isEmpty || epochAt(epochs, lastOffset) === epochAt(range.epochs, lastOffset);
   // A leader that has lost records is not followed, and neither is one from before the entry's.
   if (!isContinued || lastEpochOf(newest) < (entry?.leaderEpoch ?? 0)) return undefined;
   if (gapsOf(later.own, range.baseOffset, endOffset).length > 0) return undefined;
-  // The epochs of the newest segment begin at the log start of its time. The older segments need the entry's.
-  const first = epochs[0]?.startOffset ?? 0;
-  const older = range.epochs.filter(({ startOffset }) => startOffset < first);
+  // The epochs of the newest segment begin at the log start of its time. The entry has those of the older records,
+  // unless it has no records: then they are all in the first of the later segments.
+  const older = epochsBetween(isEmpty ? later.own[0]!.epochs : range.epochs, 0, epochs[0]?.startOffset ?? 0);
   const joined = [...older, ...epochs.filter(({ epoch }) => epoch > (older.at(-1)?.epoch ?? -1))];
+  // A segment has no epochs for records that were deleted before its copy, and a broker cannot serve them without.
+  const logStartOffset = max64(range.logStartOffset, isEmpty ? (joined[0]?.startOffset ?? 0) : 0);
   const kept = own.filter(each => each.endOffset < endOffset && !later.own.includes(each));
   return {
-    range: { ...later.range, logStartOffset: range.logStartOffset, epochs: joined },
+    range: { ...later.range, logStartOffset, epochs: joined },
     own: [...kept, ...later.own].sort((a, b) => compare64(a.startOffset, b.startOffset)),
   };
 }

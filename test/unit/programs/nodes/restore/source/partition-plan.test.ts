@@ -90,3 +90,21 @@ test('a partition that no broker has backed up is not covered, and has its remot
     range: [0, 40, 40],
   });
 });
+
+test.each([
+  [
+    'was empty',
+    entry([], { logStartOffset: 5, baseOffset: 5, endOffset: 5, epochs: [{ epoch: 0, startOffset: 5 }] }),
+  ],
+  ['never had records', entry([], { epochs: [] })],
+])('later segments give a log that %s the epochs of all their records', async (_, backedUp) => {
+  const third = { epoch: 2, startOffset: 10 };
+  const epochs = [...FIRST_EPOCH, { epoch: 1, startOffset: 7 }, third];
+  await tier(0, 20, epochs);
+  await tier(20, 30, [{ ...third, startOffset: 15 }]);
+  expect(await plan(backedUp)).toMatchObject({
+    range: [backedUp.logStartOffset, 30, 30],
+    segments: [0, 20],
+    epochs,
+  });
+});
