@@ -15,10 +15,16 @@ export function optionalModule<T>(name: string): T | undefined {
   }
 }
 
+/** The folder of this installation. */
+export function packageRoot(): string {
+  return dirname(require.resolve('odradek/package.json'));
+}
+
 /** Like {@link optionalModule}, for a package that the user has installed, or `npm run codecs` in config/codecs/. */
 export function compiledCodec<T>(name: string): T | undefined {
-  const root = dirname(require.resolve('odradek/package.json'));
-  return optionalModule<T>(join(root, 'config/codecs/node_modules', name)) ?? optionalModule<T>(name);
+  return (
+    optionalModule<T>(join(packageRoot(), 'config/codecs/node_modules', name)) ?? optionalModule<T>(name)
+  );
 }
 
 /** The module `name`, which must be there. For packages without usable types, and those that are loaded when needed. */

@@ -2,6 +2,7 @@ import { MalformedError } from '../base/bytes/byte-reader.ts';
 import { type CheckingCodec, lazy } from './codec.ts';
 import { CompressionType } from './compression-type.ts';
 import { nativeGzip } from './gzip.ts';
+import { DEFAULT_LEVEL as LZ4_DEFAULT_LEVEL, loadCompiledLz4Blocks } from './lz4-block.ts';
 import { loadNativeLz4, portableLz4 } from './lz4-frame.ts';
 import { withScratch } from './scratch.ts';
 import { loadNativeSnappy, portableSnappy } from './snappy.ts';
@@ -33,6 +34,24 @@ export async function prepareCodecs(): Promise<void> {
   if (nativeZstd === undefined && zstd() === undefined) portableZstd.codec ??= await loadPortableZstd();
 }
 
+/** A package that `npm run codecs` installs. */
+export type CompiledCodec = 'lz4' | 'zstd-napi';
+
+const missed: { listener?: (name: CompiledCodec) => void } = {};
+
+/**
+ * Calls `listener` when this thread first has a use for a compiled codec that is missing: an lz4 level has no effect, or
+ * zstd runs in WebAssembly. Call it before any codec is used.
+ */
+export function onMissedCodec(listener: (name: CompiledCodec) => void): void {
+  missed.listener = listener;
+}
+
+const noteLz4Level = lazy(() => {
+  if (loadCompiledLz4Blocks() === undefined) missed.listener?.('lz4');
+});
+const notePortableZstd = lazy(() => missed.listener?.('zstd-napi'));
+
 function codec(type: CompressionType): CheckingCodec {
   switch (type) {
     case CompressionType.NONE:
@@ -46,6 +65,7 @@ function codec(type: CompressionType): CheckingCodec {
     case CompressionType.ZSTD: {
       const loaded = zstd() ?? portableZstd.codec;
       if (loaded === undefined) throw new Error('zstd is not loaded: prepareCodecs() was not awaited');
+      if (loaded === portableZstd.codec) notePortableZstd();
       return loaded;
     }
     default:
@@ -59,6 +79,7 @@ function codec(type: CompressionType): CheckingCodec {
  * an implementation with fewer levels takes the nearest it has. The result may be `input` itself (for NONE).
  */
 export function compress(type: CompressionType, input: Buffer, level?: number, magic = 2): Buffer {
+  if (type === CompressionType.LZ4 && level !== undefined && level !== LZ4_DEFAULT_LEVEL) noteLz4Level();
   if (type === CompressionType.LZ4 && magic === MAGIC_V0) return lz4().compress(input, level, 'with-magic');
   return codec(type).compress(input, level);
 }

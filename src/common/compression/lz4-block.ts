@@ -18,7 +18,7 @@ export interface Lz4BlockCodec {
 }
 
 /** Kafka's `compression.lz4.level` that stands for the fast compressor; other levels ask for the thorough one. */
-const DEFAULT_LEVEL = 9;
+export const DEFAULT_LEVEL = 9;
 
 const HASH_BITS = 13;
 export const MIN_MATCH = 4;

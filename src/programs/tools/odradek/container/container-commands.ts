@@ -71,6 +71,7 @@ function startCommand(terminal: boolean): Command {
         const { config } = setup;
         const options = {
           formatIfNew: false,
+          isInImage: true,
           logLevel: logLevel ?? setup.logLevel ?? 'info',
           logFormat,
           prepareStorage: () => prepare(context, logger, setup),

@@ -32,6 +32,8 @@ export interface StartOptions {
   readonly logFormat: LogFormat;
   /** Where the configuration comes from, if it is a file. */
   readonly file?: Omit<SupervisedNode, 'config'>;
+  /** Whether the node runs in the container image. */
+  readonly isInImage?: boolean;
   /** Replaces the checks and the formatting of empty storage. */
   readonly prepareStorage?: () => Promise<void>;
 }
@@ -79,6 +81,9 @@ export async function startServer(
     const { KafkaRaftServer } = await import('../../../../broker/server/kafka-raft-server.ts');
     const { WORKER_TASKS } = await import('../../../../broker/server/worker-tasks.ts');
     const { requestSpans } = await import('../../../../broker/server/metrics/request-spans.ts');
+    const { warnOfMissedCodecs } = await import('./missed-codecs.ts');
+    const isExecutable = context.programPath === process.execPath;
+    warnOfMissedCodecs(logger, isExecutable ? 'executable' : options.isInImage ? 'image' : 'package');
     const server = new KafkaRaftServer(serverRuntime(logger, WORKER_TASKS), config, logger, {
       logging,
       policies,
