@@ -115,8 +115,8 @@ export interface PartitionReader {
   confirmLeadership(partition: CoordinatorPartition, leaderEpoch: LeaderEpoch): Promise<void> | undefined;
   /**
    * Reads about `maxBytes` of whole batches, starting with the batch that holds `offset`, and also above the high
-   * watermark. Waits for that batch if it is not written yet. Returns at least one batch, or an empty buffer at the end of
-   * the log. Rejects with `KafkaError`.
+   * watermark. Waits for that batch if it is not written yet. Returns at least one batch, or an empty buffer at the end
+   * of the log. Rejects with `KafkaError`.
    */
   read(partition: CoordinatorPartition, offset: Offset, maxBytes: number): Promise<Buffer>;
 }
