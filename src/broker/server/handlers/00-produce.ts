@@ -18,13 +18,16 @@ import type { RequestContext } from '../network/request-context.ts';
 import { leaderIdAndEpoch } from './partition-metadata.ts';
 import { scanInWorkers } from './produce-scans.ts';
 import { authorizationError, type Rights } from './rights.ts';
+import { knownErrorCode } from './storage-error.ts';
+
+const FIRST_VERSION_OF_STORAGE_ERROR = 4;
 
 /**
  * Produce, v0 to v13.
  *
  * - v0, v1: message sets of the old formats; they are stored as v2. v1 adds the throttle time.
  * - v2: the log append time in the answer. v3: record batches v2, the transactional id.
- * - v5: the log start offset. v7: zstd. v8: which records were at fault. v9: flexible.
+ * - v4: KAFKA_STORAGE_ERROR. v5: the log start offset. v7: zstd. v8: which records were at fault. v9: flexible.
  * - v10: where the leader is, if it is not here. v11: TRANSACTION_ABORTABLE. v12: the partition is added to the
  *   transaction (KIP-890).
  * - v13: topics by id.
@@ -74,10 +77,11 @@ export const produceHandler = defineHandler({
       }
     });
   },
-  failure(request, errorCode, message) {
+  failure(request, errorCode, message, { apiVersion }) {
     // With acks=0 there is no answer. The connection is closed, so that the client refreshes its metadata.
     if (request.acks === 0) return undefined;
-    const result = failedAppend(new KafkaError(errorCode, message ?? undefined));
+    const code = knownErrorCode(errorCode, apiVersion, FIRST_VERSION_OF_STORAGE_ERROR);
+    const result = failedAppend(new KafkaError(code, message ?? undefined));
     return {
       responses: request.topicData.map(topic => ({
         name: topic.name,
@@ -203,7 +207,7 @@ function answer(
           results[next++]!;
         const partition = {
           index,
-          errorCode,
+          errorCode: knownErrorCode(errorCode, version, FIRST_VERSION_OF_STORAGE_ERROR),
           errorMessage,
           recordErrors,
           baseOffset,

@@ -23,6 +23,7 @@ import type { BrokerServices } from '../broker-services.ts';
 import { type Answer, defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { leaderIdAndEpoch } from './partition-metadata.ts';
+import { knownErrorCode } from './storage-error.ts';
 import { behindUnreadable, hasOldFormat, inVersion } from './01-fetch-old-formats.ts';
 
 const READ_COMMITTED = 1;
@@ -30,6 +31,7 @@ const READ_COMMITTED = 1;
 const LENGTH_BYTES = 4;
 /** The replica id of tools that compare replicas. They read from any replica, up to the end of its log. */
 const DEBUGGING_CONSUMER = -2;
+const FIRST_VERSION_OF_STORAGE_ERROR = 6;
 const FIRST_VERSION_OF_RACKS = 11;
 const FIRST_VERSION_OF_TOPIC_IDS = 13;
 const FIRST_VERSION_OF_REPLICA_STATE = 15;
@@ -54,7 +56,8 @@ interface PartitionAnswer {
  * Fetch, v0 to v18.
  *
  * - v0 to v3: records in the old formats, converted down. v3: a limit for the whole answer.
- * - v4: record batches v2, isolation levels. v5: the log start offset. v7: sessions (KIP-227).
+ * - v4: record batches v2, isolation levels. v5: the log start offset. v6: KAFKA_STORAGE_ERROR.
+ * - v7: sessions (KIP-227).
  * - v9: the leader epoch of the client. v10: zstd. v11: racks. v12: flexible, divergence by epochs.
  * - v13: topics by id. v15: the fetching replica moves to a tagged field. v16: where leaders are. v17: directory ids.
  * - v18: the high watermark that a follower knows.
@@ -78,7 +81,7 @@ export const fetchHandler = defineHandler({
         topic,
         partitions: partitions.map(({ partition }) => ({
           partitionIndex: partition,
-          errorCode,
+          errorCode: knownErrorCode(errorCode, context.apiVersion, FIRST_VERSION_OF_STORAGE_ERROR),
           highWatermark: -1,
           records: null,
         })),
@@ -325,7 +328,7 @@ function partitionOf(context: RequestContext, answer: PartitionAnswer, broker: B
   const isWithoutLog = WITHOUT_LOG.has(errorCode);
   const partition = {
     partitionIndex: wanted.partition,
-    errorCode,
+    errorCode: knownErrorCode(errorCode, context.apiVersion, FIRST_VERSION_OF_STORAGE_ERROR),
     highWatermark: result.highWatermark,
     lastStableOffset: result.lastStableOffset,
     logStartOffset: result.logStartOffset,
