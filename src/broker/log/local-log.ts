@@ -68,6 +68,8 @@ export class LocalLog implements AppendQueueOwner {
   /** `partition.metadata` may not be on disk yet. */
   owesTopicIdSync: boolean;
   private rewindCount = 0;
+  /** The number of {@link syncStart}s in progress. */
+  private startSyncs = 0;
   /** The last cut of a file. Cuts run one after the other. */
   private cutting: Promise<void> | undefined;
   /** Set when a clean stop begins. A truncation that waits for room then fails. */
@@ -82,6 +84,7 @@ export class LocalLog implements AppendQueueOwner {
     this.currentDirectory = loaded.directory;
     this.config = loaded.config;
     this.segments = loaded.segments;
+    for (const segment of this.segments.all) segment.reportNewFilesTo(this.names);
     this.endOffset = loaded.nextOffset;
     this.stagedEnd = loaded.nextOffset;
     this.recoveryPointOffset = loaded.recoveryPoint;
@@ -320,13 +323,11 @@ export class LocalLog implements AppendQueueOwner {
       'S1',
       () => `segment ${baseOffset} in front of ${active.baseOffset}`,
     );
-    if (!active.log.exists) {
-      // Create the .log now, although its first write may still be pending. If only the next segment existed after a
-      // crash, the log would seem to start there.
-      active.log.open();
-      this.names.onChanged();
-    }
+    // Create the .log now, although its first write may still be pending. If only the next segment existed after a
+    // crash, the log would seem to start there.
+    if (!active.log.exists) active.log.open();
     active.indexes.persist(true);
+    active.markRoll(this.currentDirectory);
     // The closed segment needs an fsync of its indexes, even if all its records are synced. A lower recovery point
     // makes the next flush include it.
     this.lowerRecoveryPoint(sub64(baseOffset, 1));
@@ -335,7 +336,12 @@ export class LocalLog implements AppendQueueOwner {
 
   /** The second half of a roll: adds a new active segment. */
   addSegment(baseOffset: Offset): void {
-    this.segments.add(openSegment(this.environment, this.currentDirectory, this.config, baseOffset));
+    this.adopt(openSegment(this.environment, this.currentDirectory, this.config, baseOffset));
+  }
+
+  private adopt(segment: LogSegment): void {
+    segment.reportNewFilesTo(this.names);
+    this.segments.add(segment);
     this.names.onChanged();
   }
 
@@ -363,6 +369,8 @@ export class LocalLog implements AppendQueueOwner {
       if (segment.baseOffset <= offset) break;
       this.dropSegment(segment);
     }
+    // Removed segments must not come back behind the cut: in a compacted log nothing would show the hole.
+    if (this.truncatesNow) this.syncNamesNow();
     this.segments.active.truncateTo(cut, this.truncatesNow);
     this.rewindTo(offset);
   }
@@ -373,14 +381,15 @@ export class LocalLog implements AppendQueueOwner {
   }
 
   /**
-   * The second half of a truncation. Waits for `before`, cuts the .log of the last segment, then runs `after`. Appends
-   * are not written until all of it is on disk, because a crash in between can restore the old content of the log.
+   * The second half of a truncation. Waits for `before` and the names, cuts the .log of the last segment, then runs
+   * `after`. Appends are not written until all of it is on disk, because a crash in between can restore the old content
+   * of the log.
    */
   finishTruncation(before: Promise<void>, after: () => Promise<void>): void {
     // Appends that are staged meanwhile may begin a new segment.
     const { active } = this.segments;
     const finish = async (): Promise<void> => {
-      await Promise.all([before, this.cutting]);
+      await Promise.all([before, this.cutting, this.syncNames()]);
       if (this.closed || this.dir.isOffline) return;
       await this.cutFile(active);
       await after();
@@ -412,13 +421,39 @@ export class LocalLog implements AppendQueueOwner {
     return new SegmentCut(context, segment).run();
   }
 
-  /** Removes all batches. The log is then empty, also on disk, and continues at `offset`. */
+  /** Removes all batches. The log continues at `offset`; on disk it does so when it has {@link settled}. */
   truncateFullyAndStartAt(offset: Offset): void {
     this.beginRewind(min64(offset, this.segments.first!.baseOffset));
     for (const segment of [...this.segments.all].reverse()) this.dropSegment(segment);
     this.addSegment(offset);
     this.rewindTo(offset);
-    this.recoveryPointOffset = offset;
+    const { rewindCount } = this;
+    // With a higher recovery point, a start would not check the old segments if they came back.
+    const onSynced = (): void => {
+      if (this.rewindCount === rewindCount)
+        this.recoveryPointOffset = max64(this.recoveryPointOffset, offset);
+    };
+    if (this.truncatesNow) {
+      this.syncNamesNow();
+      onSynced();
+    } else this.queue.hold(this.syncStart().then(onSynced));
+  }
+
+  /** Whether a power failure may still bring back an earlier first segment. */
+  get isSyncingStart(): boolean {
+    return this.startSyncs > 0;
+  }
+
+  /** Call it when the log has a new first segment. Resolves when that is on disk, or the log directory has failed. */
+  async syncStart(): Promise<void> {
+    this.names.onChanged();
+    this.startSyncs++;
+    try {
+      await this.syncNames();
+      this.startSyncs--;
+    } catch (error) {
+      this.onError(error as Error);
+    }
   }
 
   private beginRewind(offset: Offset): void {
@@ -508,9 +543,8 @@ export class LocalLog implements AppendQueueOwner {
       segment.replaced = true;
       this.segments.remove(segment);
     }
-    this.segments.add(cleaned);
+    this.adopt(cleaned);
     this.tail.dropReplaced();
-    this.names.onChanged();
   }
 
   // Durability.
@@ -553,6 +587,8 @@ export class LocalLog implements AppendQueueOwner {
       await this.syncNames();
       for (const segment of this.segments.overlapping(this.recoveryPointOffset, target)) {
         if (!segment.deleted) await segment.flush();
+        if (isOver()) return;
+        if (segment.syncedBytes >= segment.stagedBytes && segment.removeRollMark()) this.names.onChanged();
       }
       if (isOver()) return;
       await this.persistBesideSegments();
@@ -593,11 +629,17 @@ export class LocalLog implements AppendQueueOwner {
     return [...this.segments.all, ...this.deletedSegments];
   }
 
-  /** Writes the last entries of the indexes before a clean stop. The next flush syncs them. */
-  finishIndexes(): void {
-    this.persistIndexes();
-    const { active } = this.segments;
-    if (active.indexes.needsSync) this.lowerRecoveryPoint(max64(active.baseOffset, sub64(this.endOffset, 1)));
+  /** As {@link flush}, for a clean stop. Also syncs the indexes that have changed below the recovery point. */
+  async flushWithIndexes(): Promise<void> {
+    this.dir.onDisk(() => this.persistIndexes());
+    await this.flush();
+    const changed = this.segments.all.filter(({ indexes }) => indexes.needsSync);
+    try {
+      for (const { indexes } of changed) await indexes.sync();
+      if (changed.length > 0) await this.syncNames();
+    } catch (error) {
+      throw this.dir.storageError(error);
+    }
   }
 
   /** fsyncs everything that is written, on the event loop. Throws `DiskError`. */

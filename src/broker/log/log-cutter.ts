@@ -300,6 +300,7 @@ export class LogCutter {
     this.maybeIncrementLogStartOffset(segments.first!.baseOffset, 'segment deletion');
     local.deleteSegmentFiles(deletable);
     for (const segment of deletable) log.producerState.removeSnapshot(segment.baseOffset);
+    void local.syncStart();
   }
 
   /**

@@ -13,6 +13,12 @@ export const CLEANED_SUFFIX = '.cleaned';
 /** A complete segment of the cleaner that is about to replace the old segments. The next start finishes that. */
 export const SWAP_SUFFIX = '.swap';
 
+/**
+ * An empty file whose name says how long a rolled segment is, until the segment is fsynced. Because of the last suffix,
+ * a broker that does not know such files removes them at its start, before it can change the segment.
+ */
+const ROLL_MARK_SUFFIX = `.rolled${DELETED_SUFFIX}`;
+
 export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint';
 export const PARTITION_METADATA = 'partition.metadata';
 export const RECOVERY_POINT_CHECKPOINT = 'recovery-point-offset-checkpoint';
@@ -38,6 +44,17 @@ export function offsetFromFileName(name: string): Int64 | undefined {
   const value = BigInt(digits);
   if (value >= 1n << 63n) return undefined;
   return value <= 9007199254740991n ? Number(value) : value;
+}
+
+/** The name of the roll mark for the segment at `baseOffset`, whose .log has `bytes`. */
+export function rollMarkName(baseOffset: Int64, bytes: number): string {
+  return `${offsetPrefix(baseOffset)}.${bytes}${ROLL_MARK_SUFFIX}`;
+}
+
+/** The size in the name of a roll mark; `undefined` for any other name. */
+export function bytesFromRollMarkName(name: string): number | undefined {
+  const [, bytes, suffix] = /^\d{20}\.(\d+)(.*)$/.exec(name) ?? [];
+  return suffix === ROLL_MARK_SUFFIX ? Number(bytes) : undefined;
 }
 
 export function logDirectoryName({ topic, partition }: TopicPartition): string {

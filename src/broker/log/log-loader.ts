@@ -6,6 +6,7 @@ import { CorruptCheckpointError } from './directories/checkpoint-file.ts';
 import { LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import {
+  bytesFromRollMarkName,
   CLEANED_SUFFIX,
   DELETED_SUFFIX,
   LEADER_EPOCH_CHECKPOINT,
@@ -20,6 +21,7 @@ import {
 } from './log-file-names.ts';
 import { replaySteps, updateProducerState } from './producers/log-replay.ts';
 import { reportDeletion } from './segment/deletion-report.ts';
+import { LogFile } from './segment/log-file.ts';
 import { LogSegment, NEW_SEGMENT_FILES, type SegmentFiles } from './segment/log-segment.ts';
 import { LogSegments, openSegment } from './segment/log-segments.ts';
 import { PartitionMetadataFile } from './directories/partition-metadata-file.ts';
@@ -123,6 +125,7 @@ class LogLoader {
     const { options, epochs } = this;
     yield* this.removeLeftovers();
     this.findSegments();
+    this.findRollMarks();
     try {
       epochs.load();
       this.storedEpochsStart = epochs.earliest?.startOffset ?? 0;
@@ -145,6 +148,7 @@ class LogLoader {
       end = { nextOffset: options.logStartOffset, lastEpoch: undefined };
     }
     const { nextOffset } = end;
+    for (const segment of this.segments.all) if (!segment.needsSync) segment.removeRollMark();
     if (this.segments.size === 0) this.addSegment(max64(options.logStartOffset, 0));
     const logStartOffset = this.logStart();
     yield* this.fitEpochs(logStartOffset, nextOffset, end.lastEpoch);
@@ -205,7 +209,7 @@ class LogLoader {
           firstCleaned = firstCleaned === undefined ? offset : min64(firstCleaned, offset);
         cleaned.push(name);
       } else if (name.endsWith(DELETED_SUFFIX) || name.endsWith('.tmp')) {
-        this.removeFile(name);
+        if (bytesFromRollMarkName(name) === undefined) this.removeFile(name);
       } else if (name.endsWith(SWAP_SUFFIX)) {
         swaps.push(name);
       }
@@ -293,6 +297,17 @@ class LogLoader {
     }
   }
 
+  private findRollMarks(): void {
+    for (const name of [...this.names]) {
+      const bytes = bytesFromRollMarkName(name);
+      if (bytes === undefined) continue;
+      const baseOffset = offsetFromFileName(name);
+      const segment = this.segments.all.find(each => each.baseOffset === baseOffset);
+      if (segment === undefined || segment.rollMark !== undefined) this.removeFile(name);
+      else segment.rollMark = { bytes, file: new LogFile(this.environment.disk, this.pathOf(name), true) };
+    }
+  }
+
   private addSegment(baseOffset: Offset, files?: SegmentFiles, createdMs?: number): void {
     const { directory, config } = this.options;
     this.segments.add(openSegment(this.environment, directory, config, baseOffset, files, createdMs));
@@ -355,7 +370,8 @@ class LogLoader {
     let cut = false;
     for (const segment of unflushed) {
       // Recently appended records have no gaps, unless they were copied from a compacted log. A gap between two
-      // segments therefore means that a power failure has removed the end of the first one.
+      // segments therefore means that a power failure has removed the end of the first one. Where gaps are possible,
+      // only the roll mark shows that.
       if (cut || segment.baseOffset < expected || (!gaps && segment.baseOffset > expected)) {
         this.warn('removing a segment that follows a damaged one', {
           baseOffset: String(segment.baseOffset),
@@ -382,8 +398,11 @@ class LogLoader {
           nextOffset: String(expected),
         });
       }
+      if (segment.rollMark !== undefined && segment.rollMark.bytes !== segment.writtenBytes) cut = true;
       producers.updateMapEndOffset(expected);
     }
+    // The removed segments must not come back behind new records.
+    if (unflushed.at(-1)!.deleted) this.environment.disk.syncDirectorySync(this.options.directory);
   }
 
   private take(batch: RecordBatch, segment: LogSegment): void {

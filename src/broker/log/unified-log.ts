@@ -421,7 +421,7 @@ export class UnifiedLog implements LocalLogOwner {
     this.lossEpochs = [...this.lossEpochs, epoch].sort((a, b) => a - b).slice(-LOSS_EPOCHS_MAX);
   }
 
-  /** Removes all records. The log continues at `offset`. */
+  /** Removes all records. The log continues at `offset`; on disk it does so when it has {@link settled}. */
   truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset = offset): void {
     this.cutter.truncateFullyAndStartAt(offset, logStartOffset);
   }
@@ -603,6 +603,16 @@ export class UnifiedLog implements LocalLogOwner {
     return this.local.isDirty;
   }
 
+  /** Whether a power failure may still bring back an earlier first segment. */
+  get isSyncingStart(): boolean {
+    return this.local.isSyncingStart;
+  }
+
+  /** See {@link LocalLog.syncStart}. */
+  syncStart(): Promise<void> {
+    return this.local.syncStart();
+  }
+
   /** Whether a newly loaded log has records that must be fsynced before it is used. */
   get owesSync(): boolean {
     return this.local.owesSync;
@@ -631,8 +641,7 @@ export class UnifiedLog implements LocalLogOwner {
     local.isClosing = true;
     if (!this.dir.isOffline) {
       await local.settled();
-      this.dir.onDisk(() => local.finishIndexes());
-      await local.flush();
+      await local.flushWithIndexes();
       if (local.logEndOffset > 0) await local.persistBesideSegments();
       this.dir.onDisk(() => this.persistEnd());
     }

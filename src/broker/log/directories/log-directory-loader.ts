@@ -76,6 +76,8 @@ export async function loadLogDirectory(
     const log = new UnifiedLog(environment, directory.state, content);
     log.checkpointedRecoveryPoint = options.recoveryPoint;
     log.checkpointedStartOffset = logStartOffsets.get(key);
+    // The next checkpoint will omit this log. The removal of its earlier segments must be on disk by then.
+    if (!log.isTiered && log.checkpointedStartOffset === log.segments.first!.baseOffset) void log.syncStart();
     log.updateHighWatermark(highWatermarks.get(key) ?? 0);
     log.lacksCommittedRecords = (highWatermarks.get(key) ?? 0) > log.logEndOffset;
     for (const epoch of lossEpochs.get(key) ?? []) log.noteLoss(epoch);

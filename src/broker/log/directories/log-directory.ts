@@ -181,13 +181,13 @@ export class LogDirectory {
     });
   }
 
-  /** Writes the log start offsets of tiered logs, and of the logs that do not start with their first segment. */
+  /** Writes the log start offsets of tiered logs, and of the logs whose first segment on disk does not show it. */
   writeLogStartOffsets(logsNow: () => readonly UnifiedLog[]): Promise<void> {
     const written: (readonly [log: UnifiedLog, offset: Offset])[] = [];
     const offsetsNow = (): PartitionOffset[] => {
       for (const log of logsNow()) {
         const { logStartOffset } = log;
-        if (log.isTiered || logStartOffset !== log.segments.first!.baseOffset)
+        if (log.isTiered || log.isSyncingStart || logStartOffset !== log.segments.first!.baseOffset)
           written.push([log, logStartOffset]);
         else log.checkpointedStartOffset = undefined;
       }

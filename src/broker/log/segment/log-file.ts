@@ -2,6 +2,7 @@ import { invariant } from '../../../common/base/assert.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { Disk, DiskFile } from '../../../common/runtime/runtime.ts';
 import { diskStateAt, openFor } from '../disk/directory-lanes.ts';
+import type { DirectoryNames } from '../disk/directory-names.ts';
 import type { DiskState } from '../disk/disk-state.ts';
 import type { FileOwner } from '../disk/file-in-lane.ts';
 import { DELETED_SUFFIX } from '../log-file-names.ts';
@@ -9,6 +10,8 @@ import { DELETED_SUFFIX } from '../log-file-names.ts';
 /** A file of a log. It is opened when it is used, and closed when the `DescriptorCache` needs its place. */
 export class LogFile implements FileOwner {
   usedLately = false;
+  /** Is told when the file is created. */
+  names: DirectoryNames | undefined;
   private readonly disk: Disk;
   private pathNow: string;
   private existsNow: boolean;
@@ -63,6 +66,7 @@ export class LogFile implements FileOwner {
     if (this.end === 'removed')
       throw Object.assign(new Error(`ENOENT: ${this.pathNow} was removed`), { code: 'ENOENT' });
     this.handle = openFor(this, this.disk, this.pathNow, this.existsNow ? 'existing' : 'write');
+    if (!this.existsNow) this.names?.onChanged();
     this.existsNow = true;
     return this.handle;
   }

@@ -17,7 +17,8 @@ import {
 } from '../../../common/record/record-batch.ts';
 import { storedBatch } from '../../../common/record/stored-batch.ts';
 import { type BatchVisitor, isConsistent, type ScanResult, scanSteps } from './batch-scanner.ts';
-import { DELETED_SUFFIX, LOG_SUFFIX, offsetPrefix } from '../log-file-names.ts';
+import type { DirectoryNames } from '../disk/directory-names.ts';
+import { DELETED_SUFFIX, LOG_SUFFIX, offsetPrefix, rollMarkName } from '../log-file-names.ts';
 import { LogFile } from './log-file.ts';
 import type { OffsetPosition } from './offset-index.ts';
 import { type ReadSteps, runInTurns, runNow } from './read-steps.ts';
@@ -95,6 +96,8 @@ export class LogSegment {
    * after the truncation.
    */
   truncations = 0;
+  /** The size that the .log had at its roll, and the file whose name records it: see {@link markRoll}. */
+  rollMark: { readonly bytes: number; readonly file: LogFile } | undefined;
 
   private readonly environment: SegmentEnvironment;
   private firstBatchTimestampMs: Timestamp | undefined;
@@ -418,7 +421,38 @@ export class LogSegment {
   // Files.
 
   private get files(): LogFile[] {
-    return [this.log, ...this.indexes.files];
+    return [this.log, ...this.indexes.files, ...(this.rollMark === undefined ? [] : [this.rollMark.file])];
+  }
+
+  /** Lets `names` know of each file that is created from now on. */
+  reportNewFilesTo(names: DirectoryNames): void {
+    for (const file of this.files) file.names = names;
+  }
+
+  /**
+   * Records the size of the segment in `directory`, unless all of it is on disk. Call it before the next segment is
+   * created. Without the mark, recovery could take lost batches at the end for a gap of compaction.
+   */
+  markRoll(directory: string): void {
+    this.removeRollMark();
+    const bytes = this.stagedBytes;
+    if (this.syncedBytes >= bytes) return;
+    const file = new LogFile(
+      this.environment.disk,
+      `${directory}/${rollMarkName(this.baseOffset, bytes)}`,
+      false,
+    );
+    file.open();
+    file.close();
+    this.rollMark = { bytes, file };
+  }
+
+  /** Returns whether there was a mark. */
+  removeRollMark(): boolean {
+    const { rollMark } = this;
+    rollMark?.file.remove();
+    this.rollMark = undefined;
+    return rollMark !== undefined;
   }
 
   /** The paths of all files that the segment can have. */

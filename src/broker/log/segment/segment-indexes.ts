@@ -326,8 +326,9 @@ export class SegmentIndexes {
   /** Writes the index files. `final`: the segment gets no more batches. */
   persist(final = false): void {
     const { segment, transactions } = this;
-    if (!segment.log.exists || !this.isVerified || !this.isLoaded) return;
-    if (final && this.maxTimestamp !== undefined && segment.stagedBytes > 0) this.addMaxTimestamp();
+    if (!segment.log.exists || !this.isVerified) return;
+    // Each index is unloaded by itself, so one can have new entries while another is not in memory.
+    if (final && this.times.index.isLoaded && segment.stagedBytes > 0) this.addMaxTimestamp();
     try {
       this.offsets.index.persist();
       this.times.index.persist();

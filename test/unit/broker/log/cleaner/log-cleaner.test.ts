@@ -332,6 +332,7 @@ describe('LogCleaner', () => {
     const other = opened.manager.getOrCreateLog({ topic: 'other', partition: 0 });
     fill(opened, 40, 2);
     fill({ ...opened, log: other }, 40, 2);
+    await opened.runtime.settle();
     const segment = `${DIRECTORY}/00000000000000000000.log`;
     opened.runtime.disk.damage(segment, 300, Buffer.from([0xaa, 0xaa]));
     const paths = logFiles(opened);

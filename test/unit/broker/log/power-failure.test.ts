@@ -1,0 +1,217 @@
+import { describe, expect, it } from 'vitest';
+import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
+import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
+import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
+import type { CrashMode } from '../../../support/memory-disk.ts';
+import {
+  batchOf,
+  closeManager,
+  DIRECTORY,
+  LOG_DIR,
+  markerOf,
+  type OpenedLog,
+  openLog,
+  readAll,
+} from './log-fixture.ts';
+
+const COMPACTED: Partial<LogConfig> = { cleanupPolicy: new Set(['compact']) };
+
+/** Starts on what the crash has left. Whatever the old process still does goes to another disk. */
+function afterCrash({ runtime }: OpenedLog, mode: CrashMode, config: Partial<LogConfig> = {}) {
+  runtime.die();
+  runtime.disk.crash(mode);
+  return openLog(config, new ManualRuntime({ disk: runtime.disk.clone() }));
+}
+
+async function flush({ log, runtime }: OpenedLog): Promise<void> {
+  await Promise.all([log.flush(), runtime.settle()]);
+}
+
+function append(log: UnifiedLog, count: number): void {
+  for (let i = 0; i < count; i++) log.appendAsLeader(batchOf({ timestamp: NOW_MS }), 0);
+  log.writeStaged();
+}
+
+function abort(log: UnifiedLog): void {
+  const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0 };
+  log.appendAsLeader(batchOf({ ...producer, isTransactional: true, timestamp: NOW_MS }), 0);
+  log.appendAsLeader(markerOf(7, 0, false), 0, { origin: 'coordinator' });
+}
+
+function batchAt(offset: number): Buffer {
+  const batch = batchOf();
+  batch.writeBigInt64BE(BigInt(offset));
+  batch.writeInt32BE(0, 12);
+  return batch;
+}
+
+const offsetsOf = async (log: UnifiedLog) => (await readAll(log)).map(({ offset }) => offset);
+const abortedOf = (log: UnifiedLog) => log.collectAbortedTxns(0, log.logEndOffset).map(txn => txn.producerId);
+const marksOf = ({ runtime }: OpenedLog) => runtime.disk.paths().filter(path => path.includes('.rolled'));
+
+describe('a log whose first segments were removed (R8)', () => {
+  it.each(['adaptive', 'synchronous'] as const)(
+    'stays where it was emptied, with %s writes',
+    async writeMode => {
+      const opened = await openLog({}, new ManualRuntime(), { writeMode });
+      opened.log.truncateFullyAndStartAt(10);
+      await opened.runtime.settle();
+      expect((await afterCrash(opened, 'lose')).log.logEndOffset).toBe(10);
+    },
+  );
+
+  it('has no recovery point above its old segments while they can come back', async () => {
+    const { log, runtime } = await openLog();
+    append(log, 2);
+    log.truncateFullyAndStartAt(10);
+    expect(log.recoveryPoint).toBe(0);
+    await runtime.settle();
+    expect(log.recoveryPoint).toBe(10);
+  });
+
+  it.each([false, true])('keeps its start when the checkpoint follows; slow directory: %s', async isSlow => {
+    const opened = await openLog();
+    const { log, manager, runtime } = opened;
+    append(log, 2);
+    log.roll();
+    append(log, 1);
+    await flush(opened);
+    log.updateHighWatermark(3);
+    log.maybeIncrementLogStartOffset(2, 'DeleteRecords');
+    if (isSlow) runtime.disk.hangs = path => path === DIRECTORY;
+    expect(log.deleteOldSegments()).toBe(1);
+    await runtime.settle();
+    await Promise.all([manager.checkpointStartOffsets(new Set([LOG_DIR])), runtime.settle()]);
+    expect((await afterCrash(opened, 'lose')).log.logStartOffset).toBe(2);
+  });
+});
+
+describe('a file that is created when it is first needed', () => {
+  it('keeps the aborted transactions of a clean stop', async () => {
+    const opened = await openLog({ durability: 'fsync' });
+    abort(opened.log);
+    await opened.runtime.settle();
+    await closeManager(opened);
+    expect(abortedOf((await afterCrash(opened, 'lose')).log)).toEqual([7]);
+  });
+
+  it('keeps them also if the other indexes of the segment have left the memory', async () => {
+    const opened = await openLog();
+    append(opened.log, 1);
+    await flush(opened);
+    abort(opened.log);
+    opened.log.segments.active.indexes.unload();
+    await closeManager(opened);
+    expect(abortedOf((await afterCrash(opened, 'keep')).log)).toEqual([7]);
+  });
+
+  it('does not get back an aborted transaction that was truncated before a clean stop', async () => {
+    const opened = await openLog();
+    append(opened.log, 1);
+    opened.log.roll();
+    abort(opened.log);
+    await flush(opened);
+    opened.log.truncateTo(1);
+    await closeManager(opened);
+    const { log } = await afterCrash(opened, 'lose');
+    append(log, 2);
+    expect(abortedOf(log)).toEqual([]);
+  });
+
+  it('keeps the first acknowledged record of a log that was emptied at offset 0', async () => {
+    const opened = await openLog({ durability: 'fsync' });
+    opened.log.truncateFullyAndStartAt(0);
+    await opened.runtime.settle();
+    append(opened.log, 1);
+    await opened.runtime.settle();
+    expect(opened.log.logEndOffset).toBe(1);
+    expect((await afterCrash(opened, 'lose')).log.logEndOffset).toBe(1);
+  });
+});
+
+describe('a compacted log has no hole (S4)', () => {
+  /** Offsets 0 and 1 are on disk. 2 and 3 end the first segment, and are only written. 4 is in the next one. */
+  async function rolled(config: Partial<LogConfig>): Promise<OpenedLog> {
+    const opened = await openLog(config);
+    append(opened.log, 2);
+    await flush(opened);
+    append(opened.log, 2);
+    opened.log.roll();
+    append(opened.log, 1);
+    return opened;
+  }
+
+  function loseEndOfFirstSegment(opened: OpenedLog): Promise<OpenedLog> {
+    const { disk } = opened.runtime;
+    const path = `${DIRECTORY}/00000000000000000000.log`;
+    disk.setContent(path, disk.contentOf(path).subarray(0, 2 * batchOf().length));
+    return afterCrash(opened, 'keep', COMPACTED);
+  }
+
+  it.each([
+    ['was compacted then', COMPACTED],
+    ['is compacted since', {}],
+  ])('where a rolled segment has lost its last batches, and the topic %s', async (_, config) => {
+    const again = await loseEndOfFirstSegment(await rolled(config));
+    expect([await offsetsOf(again.log), again.log.logEndOffset]).toEqual([[0, 1], 2]);
+  });
+
+  it('where they are lost after the next start', async () => {
+    const restarted = await afterCrash(await rolled(COMPACTED), 'keep', COMPACTED);
+    expect(restarted.log.logEndOffset).toBe(5);
+    expect(await offsetsOf((await loseEndOfFirstSegment(restarted)).log)).toEqual([0, 1]);
+  });
+
+  it('where its process was killed between a roll and the write', async () => {
+    const opened = await openLog(COMPACTED);
+    append(opened.log, 1);
+    opened.log.appendAsLeader(batchOf(), 0);
+    opened.log.roll();
+    expect((await afterCrash(opened, 'keep', COMPACTED)).log.logEndOffset).toBe(1);
+  });
+
+  it.each(['adaptive', 'synchronous'] as const)(
+    'where a truncation with %s writes is cut short',
+    async writeMode => {
+      const opened = await openLog(COMPACTED, new ManualRuntime(), { writeMode });
+      const { log, runtime } = opened;
+      append(log, 4);
+      log.roll();
+      append(log, 1);
+      await flush(opened);
+      log.truncateTo(2);
+      await runtime.settle();
+      expect(await offsetsOf((await afterCrash(opened, 'lose', COMPACTED)).log)).toEqual([0, 1]);
+    },
+  );
+
+  it('and keeps the gaps that it has copied from its leader', async () => {
+    const opened = await openLog(COMPACTED);
+    const offsets = [0, 5, 9, 2 ** 32];
+    for (const offset of offsets) {
+      opened.log.appendAsFollower(batchAt(offset));
+      if (offset === 5) opened.log.roll();
+    }
+    opened.log.writeStaged();
+    expect(await offsetsOf((await afterCrash(opened, 'keep', COMPACTED)).log)).toEqual(offsets);
+  });
+
+  it('and keeps a segment that was truncated and rolled again', async () => {
+    const opened = await rolled(COMPACTED);
+    opened.log.truncateTo(3);
+    await opened.runtime.settle();
+    append(opened.log, 3);
+    opened.log.roll();
+    append(opened.log, 1);
+    expect((await afterCrash(opened, 'keep', COMPACTED)).log.logEndOffset).toBe(7);
+  });
+
+  it('and has a roll mark, which Apache Kafka removes, only until the segment is on disk', async () => {
+    const opened = await rolled(COMPACTED);
+    expect(marksOf(opened)).toEqual([
+      `${DIRECTORY}/00000000000000000000.${4 * batchOf().length}.rolled.deleted`,
+    ]);
+    await opened.runtime.settle();
+    expect(marksOf(await afterCrash(opened, 'lose', COMPACTED))).toEqual([]);
+  });
+});
