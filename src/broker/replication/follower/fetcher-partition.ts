@@ -44,6 +44,8 @@ export class FetcherPartition {
   lag = 0;
   /** The log was truncated below the high watermark, so only the leader knows what is committed. */
   private isUnclean = false;
+  /** This leader has answered a fetch without a divergence: see {@link confirm}. */
+  private isConfirmed = false;
 
   constructor(partition: Partition, log: UnifiedLog) {
     this.partition = partition;
@@ -80,6 +82,27 @@ export class FetcherPartition {
     }
   }
 
+  /**
+   * Call it for each answer without a divergence. A leader cannot judge a log that ends at its log start offset,
+   * because it has no epochs below that. If the records are of an earlier epoch and not yet deleted here, the log is
+   * emptied (R1). Returns `false` then, and the answer must not be used.
+   */
+  confirm(leaderStart: Offset): boolean {
+    const { log } = this;
+    const isInDoubt =
+      !this.isConfirmed &&
+      log.logEndOffset <= leaderStart &&
+      log.logStartOffset < leaderStart &&
+      this.lastFetchedEpoch < this.leaderEpoch;
+    if (isInDoubt) {
+      // A new start creates files, and a failure there would take the log directory offline.
+      if (log.hasNoRoom) log.checkSpace();
+      log.truncateFullyAndStartAt(leaderStart);
+    }
+    this.isConfirmed = true;
+    return !isInDoubt;
+  }
+
   /** Applies the leader's high watermark and log start offset. Returns whether the local log start offset moved. */
   onLeaderOffsets(highWatermark: Offset, logStartOffset: Offset): boolean {
     const { log } = this;
@@ -92,12 +115,14 @@ export class FetcherPartition {
   }
 
   /**
-   * Advances the log start offset towards `leaderStart`; records below it were committed and are no longer needed. The
-   * log end offset stays. Returns whether the log start offset moved.
+   * Advances the log start offset towards `leaderStart`; records below it are no longer needed. The log end offset
+   * stays. Returns whether the log start offset moved.
    */
   followLogStart(leaderStart: Offset): boolean {
     const { log } = this;
-    const start = min64(leaderStart, log.logEndOffset);
+    // Unconfirmed records must not count as committed, unless the log will be emptied in any case.
+    const mayPassAll = this.isConfirmed || log.logEndOffset < leaderStart;
+    const start = min64(leaderStart, mayPassAll ? log.logEndOffset : log.highWatermark);
     if (start <= log.logStartOffset) return false;
     if (start > log.highWatermark) log.maybeIncrementHighWatermark(start);
     return log.maybeIncrementLogStartOffset(start, 'the log start of the leader');

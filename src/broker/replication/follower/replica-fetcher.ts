@@ -185,6 +185,7 @@ export class ReplicaFetcher {
       void this.followLogStarts().then(() => this.next());
       return;
     }
+    this.leaveOutEmptied();
     if (this.fetching === 0) return;
     if (this.unsavedStarts.size > 0) {
       this.saveStarts();
@@ -215,6 +216,15 @@ export class ReplicaFetcher {
         },
         error => this.onFailure(error),
       );
+  }
+
+  /** Pauses emptied logs until their new end is on disk, since the leader relies on the offsets in a fetch. */
+  private leaveOutEmptied(): void {
+    for (const state of this.changed) {
+      const settled = state.isEmpty ? state.log.settled() : undefined;
+      if (settled === undefined || !this.leaveOut(state)) continue;
+      void settled.then(() => (state.log.isOffline ? this.remove(state) : this.resume(state)));
+    }
   }
 
   /** Checkpoints the log start offsets, then fetches. Partitions on other disks do not wait for a slow one. */
@@ -410,6 +420,8 @@ export class ReplicaFetcher {
             'the leader denies records that it has given itself',
           );
         }
+        this.changed.add(state);
+      } else if (!state.confirm(logStartOffset)) {
         this.changed.add(state);
       } else if (records !== null && records.length > 0) {
         this.append(state, fetched, records, round);

@@ -112,6 +112,8 @@ export class PartitionIsr {
     if (log === undefined || leaderEpochStartOffset === undefined) return;
     const end = replica.logEndOffset;
     if (end < log.highWatermark || end < leaderEpochStartOffset || !this.isEligible(replica)) return;
+    // Its records cannot be compared with ours. It must first show that it has given them up (R1).
+    if (end <= log.logStartOffset && replica.logStartOffset >= 0 && replica.logStartOffset < end) return;
     const pending = pendingExpandState(state, replica.brokerId);
     this.propose(pending, pending.maximalIsr);
   }
