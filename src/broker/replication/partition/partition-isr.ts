@@ -24,7 +24,9 @@ export interface LedPartition extends IsrOwner {
   readonly leaderEpochStartOffset: Offset | undefined;
   readonly isLeader: boolean;
   readonly isUnderReplicated: boolean;
-  readonly log: { readonly highWatermark: Offset; readonly logEndOffset: Offset } | undefined;
+  readonly log:
+    | { readonly logStartOffset: Offset; readonly highWatermark: Offset; readonly logEndOffset: Offset }
+    | undefined;
   readonly remoteReplicas: Iterable<Replica>;
   replica(brokerId: number): Replica | undefined;
   onIsrCommitted(): void;
