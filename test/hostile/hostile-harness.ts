@@ -141,8 +141,11 @@ export class HostileHarness {
   }
 }
 
+/** One for all clients: making a context takes milliseconds on the event loop that the broker shares with the test. */
+const secureContext = tls.createSecureContext();
+
 export async function connectTls(port: number): Promise<RawClient> {
-  const socket = tls.connect({ port, host: '127.0.0.1', rejectUnauthorized: false });
+  const socket = tls.connect({ port, host: '127.0.0.1', rejectUnauthorized: false, secureContext });
   await once(socket, 'secureConnect');
   return new RawClient(socket.setNoDelay(true));
 }
