@@ -3,12 +3,11 @@ import { Faults } from '../faults.ts';
 import type { World } from '../world.ts';
 import { Ledger } from './ledger.ts';
 import { type LedgerClient, PlainWriter, TopicKeeper, TransactionWriter } from './ledger-clients.ts';
+import { CUT_MS } from './restore-checker.ts';
 import type { Stage } from './stage.ts';
 
 /** The groups of the writers of {@link ClusterLife}. */
 export const GROUPS = ['plain', 'txn-0', 'txn-1'];
-/** A restore undoes the commits of up to so many ms before the oldest backup, to be safe against wrong clocks. */
-const CUT_MS = 6_000;
 /** Time for a broker to notice that a fault has ended, and to finish the round that the fault has held up. */
 const SETTLE_MS = 2_500;
 const STOP_MS = 60_000;

@@ -14,6 +14,12 @@ class Scene {
     for (const name of [INPUT_TOPIC, TABLE]) this.ledger.topic(name, name, name === TABLE, 0);
   }
 
+  /** A DeleteRecords for `plain-0`. */
+  trim(offset: number, sentMs: number): this {
+    this.ledger.topics.get(INPUT_TOPIC)!.trims.push({ partition: 0, offset, sentMs });
+    return this;
+  }
+
   /** A write that was sent and acknowledged at `ms`. With `Infinity` it is an aborted transaction. */
   write(
     ms: number,
@@ -98,6 +104,15 @@ describe('the checker of a restore', () => {
 
   it('refuses a report whose time is before the last undisturbed rounds', () => {
     expect(new Scene().check([], { completeMs: REPORTED_MS + 1 })).toEqual(['false-alarm']);
+  });
+
+  it('lets an undisturbed report name only the records of a recent DeleteRecords', () => {
+    const lost = [{ partition: `${INPUT_TOPIC}-0`, firstOffset: 0, lastOffset: 4, reason: 'deleted' }];
+    const check = (scene: Scene) => scene.check([], { lost, completeMs: 0 });
+    expect(check(new Scene().trim(5, REPORTED_MS - 2_000))).toEqual([]);
+    expect(check(new Scene().trim(4, REPORTED_MS - 2_000))).toEqual(['false-alarm']);
+    expect(check(new Scene().trim(5, REPORTED_MS - 7_000))).toEqual(['false-alarm']);
+    expect(check(new Scene())).toEqual(['false-alarm']);
   });
 
   it('refuses a record of another cluster, and one of an aborted transaction', () => {

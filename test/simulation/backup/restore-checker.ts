@@ -54,6 +54,8 @@ export interface Circumstances {
   readonly completeMs: number | undefined;
 }
 
+/** A restore undoes the commits of up to so many ms before the oldest backup, to be safe against wrong clocks. */
+export const CUT_MS = 6_000;
 /** The only partition that has the offsets of groups. */
 const OFFSETS_PARTITION = '__consumer_offsets-0';
 
@@ -311,6 +313,22 @@ class Comparison {
     }
   }
 
+  /**
+   * Whether a client deleted the range so late that wrong clocks could put it after the reported time. A tiered log
+   * cannot get such records back, so the report names them.
+   */
+  private isDeletedLater({ partition: name, lastOffset, reason }: LostRange): boolean {
+    if (reason !== 'deleted' || lastOffset === null) return false;
+    return [...this.ledger.topics.values()].some(({ name: topic, trims }) =>
+      trims.some(
+        ({ partition, offset, sentMs }) =>
+          `${topic}-${partition}` === name &&
+          offset > lastOffset &&
+          !this.isBefore(sentMs + CUT_MS, this.report.completeUntil),
+      ),
+    );
+  }
+
   private *checkAlarms(): Iterable<Violation> {
     const { report } = this;
     const { isHarmed, completeMs } = this.circumstances;
@@ -322,8 +340,10 @@ class Comparison {
     for (const field of ['damaged', 'gaps', 'missingStarts'] as const)
       if (report[field].length > 0) yield alarm(field, 'nobody has damaged or removed an object');
     if (completeMs === undefined) return;
-    for (const field of ['notCovered', 'stale', 'doubtfulTransactions', 'overCompacted', 'lost'] as const)
+    for (const field of ['notCovered', 'stale', 'doubtfulTransactions', 'overCompacted'] as const)
       if (report[field].length > 0) yield alarm(field, 'the last rounds were undisturbed');
+    if (!report.lost.every(range => this.isDeletedLater(range)))
+      yield alarm('lost', 'the last rounds were undisturbed');
     if (Date.parse(report.completeUntil) < completeMs)
       yield alarm('completeUntil', `undisturbed rounds have covered ${new Date(completeMs).toISOString()}`);
   }
