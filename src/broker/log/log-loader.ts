@@ -1,12 +1,9 @@
-import { logHealing } from '../../common/base/healing.ts';
-import { add64, max64, min64, type Offset, sub64 } from '../../common/base/int64.ts';
+import { add64, max64, min64, type Offset } from '../../common/base/int64.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import type { RecordBatch } from '../../common/record/record-batch.ts';
-import { hasTornEpoch, judgeInRecovery } from './damage/damage-in-recovery.ts';
-import { EpochLearner } from './damage/epoch-learner.ts';
 import { CorruptCheckpointError } from './directories/checkpoint-file.ts';
-import { type EpochEntry, LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
+import { LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import {
   bytesFromRollMarkName,
@@ -18,7 +15,6 @@ import {
   offsetFromFileName,
   PARTITION_METADATA,
   PRODUCER_SNAPSHOT_SUFFIX,
-  REMOVAL_CHECKPOINT,
   SWAP_SUFFIX,
   TIME_INDEX_SUFFIX,
   TRANSACTION_INDEX_SUFFIX,
@@ -26,7 +22,7 @@ import {
 import { replaySteps, updateProducerState } from './producers/log-replay.ts';
 import { reportDeletion } from './segment/deletion-report.ts';
 import { LogFile } from './segment/log-file.ts';
-import { LogSegment, NEW_SEGMENT_FILES, type ScanPlace, type SegmentFiles } from './segment/log-segment.ts';
+import { LogSegment, NEW_SEGMENT_FILES, type SegmentFiles } from './segment/log-segment.ts';
 import { LogSegments, openSegment } from './segment/log-segments.ts';
 import { PartitionMetadataFile } from './directories/partition-metadata-file.ts';
 import { ProducerStateManager } from './producers/producer-state-manager.ts';
@@ -43,7 +39,6 @@ export interface LoadOptions {
   /** From the checkpoints of the log directory; 0 if they have no entry for the partition. */
   readonly recoveryPoint: Offset;
   readonly logStartOffset: Offset;
-  readonly highWatermark?: Offset;
   /**
    * Set on a broker with a tier, where a log may start below its first segment. `config` cannot tell, since it may be
    * out of date. `given`: the log starts at `logStartOffset`. `epochs`: the checkpoint does not list the log yet, and it
@@ -63,7 +58,6 @@ export interface LoadedLog {
   readonly topicId: Uuid | undefined;
   /** A power failure has destroyed `partition.metadata` before any record was fsynced, and some records are left. */
   readonly hasLostTopicId: boolean;
-  readonly hasRemovalCheckpoint: boolean;
   readonly directory: string;
   readonly isFuture: boolean;
   readonly config: LogConfig;
@@ -73,8 +67,6 @@ export interface LoadedLog {
   readonly logStartOffset: Offset;
   readonly nextOffset: Offset;
   readonly recoveryPoint: Offset;
-  /** An offset in each segment that shows signs of damage, and must be checked. */
-  readonly suspects: readonly Offset[];
 }
 
 /**
@@ -83,7 +75,7 @@ export interface LoadedLog {
  * 1. Files of interrupted operations are removed (`.deleted`, `.cleaned`) or completed (`.swap`).
  * 2. After an unclean shutdown, the segments from the recovery point on are recovered: all batches are checked,
  *    indexes, leader epochs and producer snapshots are rebuilt, and the log is truncated after the last valid batch
- *    (S4, S5). Committed records that are damaged, and not torn, stay as damage: see {@link judgeInRecovery}.
+ *    (S4, S5).
  * 3. The log end offset is read from the last segment, and the leader epochs are truncated to it. The producer state is
  *    loaded from the latest snapshot and the batches after it (S7, S11).
  */
@@ -107,13 +99,10 @@ class LogLoader {
   private readonly epochs: LeaderEpochFileCache;
   private producers: ProducerStateManager | undefined;
   private epochsAreSuspect = false;
-  /** The entries of the file. */
-  private storedEpochs: readonly EpochEntry[] = [];
-  private readonly suspects = new Set<Offset>();
+  /** The start offset of the first epoch in the file; 0 if it has none. */
+  private storedEpochsStart: Offset = 0;
   /** The base offset of the first recovered segment; the recovery point if none was recovered. */
   private recoveredFrom: Offset;
-  /** The end of the log, if recovery has kept damage in its last segment. A scan could not find the end then. */
-  private endBehindDamage: Offset | undefined;
 
   constructor(environment: LogEnvironment, options: LoadOptions) {
     this.environment = environment;
@@ -139,7 +128,7 @@ class LogLoader {
     this.findRollMarks();
     try {
       epochs.load();
-      this.storedEpochs = [...epochs.entries];
+      this.storedEpochsStart = epochs.earliest?.startOffset ?? 0;
     } catch (error) {
       if (!(error instanceof CorruptCheckpointError)) throw error;
       this.epochsAreSuspect = true;
@@ -171,7 +160,6 @@ class LogLoader {
       topicPartition: options.topicPartition,
       topicId,
       hasLostTopicId: topicId === undefined && isUnsynced && this.names.has(PARTITION_METADATA),
-      hasRemovalCheckpoint: this.names.has(REMOVAL_CHECKPOINT),
       directory: options.directory,
       isFuture: options.isFuture,
       config: options.config,
@@ -181,7 +169,6 @@ class LogLoader {
       logStartOffset,
       nextOffset,
       recoveryPoint: options.hadCleanShutdown ? nextOffset : min64(this.recoveredFrom, nextOffset),
-      suspects: [...this.suspects],
     };
   }
 
@@ -190,21 +177,7 @@ class LogLoader {
     const { logStartOffset, remoteStart } = this.options;
     const { baseOffset } = this.segments.first!;
     if (remoteStart === undefined) return max64(logStartOffset, baseOffset);
-    return remoteStart === 'given'
-      ? logStartOffset
-      : min64(this.storedEpochs[0]?.startOffset ?? 0, baseOffset);
-  }
-
-  private epochLearner(): EpochLearner {
-    const { recoveryPoint } = this.options;
-    const evidence = {
-      stored: this.storedEpochs,
-      recoveryPoint,
-      isPartition: this.environment.damage !== undefined,
-    };
-    return new EpochLearner(this.epochs, evidence, offset => {
-      this.suspects.add(this.segments.floor(offset)?.baseOffset ?? offset);
-    });
+    return remoteStart === 'given' ? logStartOffset : min64(this.storedEpochsStart, baseOffset);
   }
 
   private nowMs(): number {
@@ -395,7 +368,6 @@ class LogLoader {
       config.cleanupPolicy.has('compact') || config.unreadableKeys.includes('cleanup.policy');
     let gaps = this.options.isCompacted === true || mayBeCompacted;
     let cut = false;
-    const learner = this.epochLearner();
     for (const segment of unflushed) {
       // Recently appended records have no gaps, unless they were copied from a compacted log. A gap between two
       // segments therefore means that a power failure has removed the end of the first one. Where gaps are possible,
@@ -412,19 +384,11 @@ class LogLoader {
       if (segment !== first) producers.takeSnapshot();
       expected = segment.baseOffset;
       const end = this.segments.higher(segment.baseOffset)?.baseOffset;
-      const take = (batch: RecordBatch, position?: number): boolean => {
-        const isUnsynced = position !== undefined && batch.baseOffset >= this.options.recoveryPoint;
-        if (isUnsynced && hasTornEpoch(batch, position, learner.lastSeen)) return false;
+      const bytesCut = yield* segment.recover(config.indexIntervalBytes, end, batch => {
         if (batch.baseOffset !== expected) gaps = true;
         expected = batch.nextOffset;
-        learner.take(batch);
-        updateProducerState(producers, batch, segment);
-        return true;
-      };
-      const pass = this.damagePasser(segment, end, take, offset => {
-        expected = offset;
+        this.take(batch, segment);
       });
-      const bytesCut = yield* segment.recover(config.indexIntervalBytes, end, take, pass);
       if (bytesCut > 0) {
         cut = true;
         this.warn('a segment was truncated after its last valid batch', {
@@ -439,49 +403,13 @@ class LogLoader {
     }
     // The removed segments must not come back behind new records.
     if (unflushed.at(-1)!.deleted) this.environment.disk.syncDirectorySync(this.options.directory);
-    learner.finish();
-    if (this.segments.active.damage.length > 0) this.endBehindDamage = expected;
-    if (cut) this.reportCut(expected);
   }
 
-  /** Returns the `pass` of {@link LogSegment.recover}. `skipTo` gets the offset behind damage that is kept. */
-  private damagePasser(
-    segment: LogSegment,
-    nextSegmentOffset: Offset | undefined,
-    take: (batch: RecordBatch) => void,
-    skipTo: (offset: Offset) => void,
-  ): (bad: ScanPlace) => ReadSteps<ScanPlace | undefined> {
-    const { environment, producers } = this;
-    const { recoveryPoint, highWatermark = 0 } = this.options;
-    const foundMs = this.nowMs();
-    let rereadPosition: number | undefined;
-    return function* (bad) {
-      if (environment.damage === undefined) return undefined;
-      const hasOpenTransactions = producers!.firstUndecidedOffset !== undefined;
-      const recovery = { recoveryPoint, highWatermark, nextSegmentOffset, hasOpenTransactions };
-      const verdict = yield* judgeInRecovery(segment, bad, recovery);
-      if (verdict === 'cut' || (verdict === 'sound' && rereadPosition === bad.position)) return undefined;
-      rereadPosition = bad.position;
-      if (verdict === 'sound') return bad;
-      const { range, batch } = verdict;
-      segment.damage = [...segment.damage, { ...range, segment, foundBy: 'start', foundMs }];
-      if (batch !== undefined) take(batch);
-      skipTo(range.endOffset);
-      return { position: range.endPosition, offset: range.endOffset };
-    };
-  }
-
-  private reportCut(endOffset: Offset): void {
-    const { topicPartition, highWatermark = 0, isFuture } = this.options;
-    if (endOffset >= highWatermark || isFuture) return;
-    const { topic, partition } = topicPartition;
-    logHealing(
-      this.environment.logger,
-      'damage',
-      { type: 'topic', name: topic },
-      'a recovery has cut committed records that were not whole: they are lost unless another replica has them',
-      { topic, partition, firstOffset: String(endOffset), lastOffset: String(sub64(highWatermark, 1)) },
-    );
+  private take(batch: RecordBatch, segment: LogSegment): void {
+    const producers = this.producers!;
+    const epoch = batch.partitionLeaderEpoch;
+    if (epoch >= 0 && epoch > (this.epochs.latestEpoch ?? -1)) this.epochs.assign(epoch, batch.baseOffset);
+    updateProducerState(producers, batch, segment);
   }
 
   private drop(segment: LogSegment): void {
@@ -497,16 +425,17 @@ class LogLoader {
     // A clean stop leaves the recovery point at the log end offset.
     const knownEnd = hadCleanShutdown ? recoveryPoint : undefined;
     for (let retry = false; ; retry = true) {
-      if (this.endBehindDamage !== undefined)
-        return { nextOffset: this.endBehindDamage, lastEpoch: undefined };
       const { active } = this.segments;
       const { nextOffset, end, lastEpoch, isOutOfOrder } = yield* active.nextOffsetSteps(undefined, knownEnd);
       if ((end.outcome === 'end' && !isOutOfOrder) || retry)
         return { nextOffset, lastEpoch: lastEpoch ?? (yield* this.lastEpochBehindActive()) };
       if (end.outcome === 'end' && knownEnd !== undefined && knownEnd >= nextOffset) {
-        this.warn('a base offset near the end of the log is damaged, and reads of it fail', {
-          path: active.log.path,
-        });
+        this.warn(
+          'a base offset near the end of the log is damaged, and reads of it fail; replace the replica',
+          {
+            path: active.log.path,
+          },
+        );
         yield* active.indexes.prepareSteps();
         active.indexes.truncateTo(knownEnd);
         active.indexes.endAt(active.writtenBytes, knownEnd);
@@ -544,21 +473,20 @@ class LogLoader {
     epochs.truncateFromEnd(nextOffset);
     const suspect =
       this.epochsAreSuspect ||
-      (lastEpoch !== undefined && lastEpoch !== -1 && epochs.latestEpoch !== lastEpoch);
+      (lastEpoch !== undefined && lastEpoch >= 0 && epochs.latestEpoch !== lastEpoch);
     if (suspect) {
       const firstBase = this.segments.first!.baseOffset;
       const remote =
         logStartOffset < firstBase ? epochs.entries.filter(each => each.startOffset < firstBase) : [];
       const storedEpoch = epochs.epochForOffset(firstBase);
       epochs.clear();
-      const learner = this.epochLearner();
       for (const segment of this.segments.all) {
         yield* segment.scanSteps(0, segment.writtenBytes, batch => {
-          learner.take(batch);
+          const epoch = batch.partitionLeaderEpoch;
+          if (epoch >= 0 && epoch > (epochs.latestEpoch ?? -1)) epochs.assign(epoch, batch.baseOffset);
           return true;
         });
       }
-      learner.finish();
       if (epochs.earliest?.epoch === storedEpoch) epochs.prepend(remote);
     }
     epochs.truncateFromStart(logStartOffset);

@@ -285,21 +285,6 @@ export class SegmentIndexes {
     this.transactions.append(txn);
   }
 
-  /** Lets the transaction index have exactly `txns`. An index that has them already is not written again. */
-  replaceAbortedTxns(txns: readonly AbortedTxn[]): void {
-    this.prepareNow();
-    const { transactions } = this;
-    const isSame = (txn: AbortedTxn, slot: number): boolean =>
-      Object.entries(transactions.entry(slot)).every(
-        ([name, value]) => txn[name as keyof AbortedTxn] === value,
-      );
-    if (!this.transactionsLost && transactions.entries === txns.length && txns.every(isSame)) return;
-    transactions.index.reset();
-    for (const txn of txns) transactions.append(txn);
-    this.transactionsLost = false;
-    transactions.index.persist();
-  }
-
   /** Empties all three indexes, before the batches of the segment are added again. */
   reset(): void {
     this.offsets.index.reset();
