@@ -272,12 +272,16 @@ function appended(future: UnifiedLog, parts: readonly Buffer[]): Promise<number>
   });
 }
 
-/**
- * Removes from `future` the records that `current` has deleted or truncated since they were copied. Leader epochs
- * locate the divergence, as between replicas.
- */
+/** Removes from `future` the records that `current` has deleted or truncated since they were copied. */
 function align(current: UnifiedLog, future: UnifiedLog): void {
-  if (future.logEndOffset < current.logStartOffset) future.truncateFullyAndStartAt(current.logStartOffset);
+  cutDivergence(current, future);
+  // `current` has no epochs below its start, so records that end there cannot be compared (R1).
+  const start = current.logStartOffset;
+  if (future.logEndOffset <= start && future.logStartOffset < start) future.truncateFullyAndStartAt(start);
+}
+
+/** Leader epochs locate the divergence, as between replicas. */
+function cutDivergence(current: UnifiedLog, future: UnifiedLog): void {
   const epoch = future.latestEpoch;
   if (epoch === undefined) {
     if (future.logEndOffset > current.logEndOffset) {

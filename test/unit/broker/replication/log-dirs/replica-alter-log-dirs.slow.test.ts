@@ -310,6 +310,42 @@ describe('AlterReplicaLogDirs', () => {
     expect((await readAll(two.log)).length).toBe(5);
   });
 
+  it.each([
+    ['ends', 0],
+    ['is cut', 1],
+  ])('drops the truncated records of a copy that %s at the new log start', async (_, recordsAbove) => {
+    const cluster = await clusterOf([1, 2], 2);
+    const two = cluster.broker(2);
+    cluster.isLinked = () => false;
+    const { log } = two;
+    const appendAt = (offset: number, epoch: number, records: Buffer) => {
+      records.writeBigInt64BE(BigInt(offset));
+      records.writeInt32BE(epoch, 12);
+      log.appendAsFollower(records);
+      log.writeStaged();
+    };
+    appendAt(2, 0, batch(4, 20, { producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true }));
+    for (let i = 0; i < recordsAbove; i++) appendAt(6 + i, 0, batch(1));
+    // The move copies all of it, and then waits for its flush.
+    two.disk.hangs = path => path.endsWith('-future');
+    alter(two, '/b');
+    await cluster.run(500);
+    expect(two.logManager.futures.get(TP)!.logEndOffset).toBe(6 + recordsAbove);
+    log.truncateTo(2);
+    await cluster.clock.settle();
+    appendAt(2, 1, batch(4));
+    appendAt(6, 1, batch(1));
+    await cluster.clock.settle();
+    log.updateHighWatermark(7);
+    log.maybeIncrementLogStartOffset(6, 'test');
+    two.disk.hangs = undefined;
+    two.disk.release();
+    await cluster.run(1_000);
+    expect(two.log.logDirectory).toBe('/b');
+    expect((await readAll(two.log)).map(({ offset }) => offset)).toEqual([6]);
+    expect(two.log.segments.first!.baseOffset).toBe(6);
+  });
+
   it('waits while the new directory is short of space', async () => {
     const cluster = new TestCluster([1], { logDirs: DIRS });
     cluster.minFreeBytes = 1_000_000;
