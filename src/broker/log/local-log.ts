@@ -430,7 +430,7 @@ export class LocalLog implements AppendQueueOwner {
     const { rewindCount } = this;
     // With a higher recovery point, a start would not check the old segments if they came back.
     const onSynced = (): void => {
-      if (this.rewindCount === rewindCount)
+      if (this.rewindCount === rewindCount && !this.isSyncingStart)
         this.recoveryPointOffset = max64(this.recoveryPointOffset, offset);
     };
     if (this.truncatesNow) {

@@ -30,6 +30,8 @@ export class IndexFile {
   /** The length of the file. After a crash of Kafka it has zeros behind the entries. */
   private fileBytes = 0;
   private unsynced = false;
+  /** The file is replaced as a whole: a crash in a write could leave one that is incomplete and looks sound. */
+  private isFileDamaged = false;
 
   constructor(file: LogFile, entrySize: number) {
     this.file = file;
@@ -113,6 +115,12 @@ export class IndexFile {
     this.fileBytes = this.file.exists ? Number.MAX_SAFE_INTEGER : 0;
   }
 
+  /** As {@link reset}, for a file whose damage must stay visible until all entries are on disk. */
+  resetDamaged(): void {
+    this.reset();
+    this.isFileDamaged = true;
+  }
+
   /** Adds an entry. Returns its position in {@link buffer}, where the caller must write it. */
   reserve(): number {
     const at = this.count * this.entrySize;
@@ -138,6 +146,13 @@ export class IndexFile {
     if (!this.loaded) return;
     const used = this.count * this.entrySize;
     if (this.persisted === this.count && this.fileBytes === used && this.file.exists) return;
+    if (this.isFileDamaged) {
+      if (!this.file.replace(this.bytes.subarray(0, used))) return;
+      this.isFileDamaged = false;
+      this.persisted = this.count;
+      this.fileBytes = used;
+      return;
+    }
     const handle = this.file.open();
     if (this.fileBytes > used) handle.truncateSync(used);
     // If the write fails, the length of the file is unknown. This value makes the next persist cut it.

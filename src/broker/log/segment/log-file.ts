@@ -103,6 +103,15 @@ export class LogFile implements FileOwner {
     this.close();
   }
 
+  /** Replaces the content atomically, and syncs it. Returns `false` without a change while the file is in use. */
+  replace(content: Uint8Array): boolean {
+    this.close();
+    if (this.end !== undefined || this.pinned || this.diskState.isBehind) return false;
+    this.lastIdentity = undefined;
+    this.disk.replaceFileSync(this.pathNow, content);
+    return true;
+  }
+
   /** Renames the file. An open handle stays valid. */
   rename(path: string): void {
     if (this.existsNow) this.disk.renameSync(this.pathNow, path);

@@ -158,7 +158,7 @@ export class SegmentIndexes {
       yield* this.transactions.load();
     } catch (error) {
       if (!(error instanceof CorruptIndexError)) throw error;
-      this.transactions.index.reset();
+      this.transactions.index.resetDamaged();
       this.transactionsLost = true;
     }
   }

@@ -23,6 +23,11 @@ function afterCrash({ runtime }: OpenedLog, mode: CrashMode, config: Partial<Log
   return openLog(config, new ManualRuntime({ disk: runtime.disk.clone() }));
 }
 
+function tornBy(seed: number): CrashMode {
+  const { random } = new ManualRuntime({ seed });
+  return () => random.below(1_000) / 1_000;
+}
+
 async function flush({ log, runtime }: OpenedLog): Promise<void> {
   await Promise.all([log.flush(), runtime.settle()]);
 }
@@ -67,6 +72,15 @@ describe('a log whose first segments were removed (R8)', () => {
     expect(log.recoveryPoint).toBe(0);
     await runtime.settle();
     expect(log.recoveryPoint).toBe(10);
+  });
+
+  it('keeps its recovery point if the new start cannot be synced', async () => {
+    const { log, runtime } = await openLog();
+    append(log, 2);
+    runtime.disk.fault = operation => (operation === 'syncDirectory' ? { code: 'EIO' } : undefined);
+    log.truncateFullyAndStartAt(10);
+    await runtime.settle();
+    expect([log.isOffline, log.recoveryPoint]).toEqual([true, 0]);
   });
 
   it.each([false, true])('keeps its start when the checkpoint follows; slow directory: %s', async isSlow => {
@@ -126,6 +140,25 @@ describe('a file that is created when it is first needed', () => {
     await opened.runtime.settle();
     expect(opened.log.logEndOffset).toBe(1);
     expect((await afterCrash(opened, 'lose')).log.logEndOffset).toBe(1);
+  });
+});
+
+describe('a damaged transaction index', () => {
+  it('is whole after a power failure that follows its rebuild', async () => {
+    for (let seed = 1; seed <= 20; seed++) {
+      const first = await openLog();
+      abort(first.log);
+      first.log.roll();
+      append(first.log, 1);
+      await closeManager(first);
+      const path = `${DIRECTORY}/00000000000000000000.txnindex`;
+      const { disk } = first.runtime;
+      disk.replaceFileSync(path, disk.contentOf(path).subarray(0, 5));
+      const second = await afterCrash(first, 'keep');
+      expect(abortedOf(second.log)).toEqual([7]);
+      expect(second.runtime.disk.contentOf(path)).toHaveLength(34);
+      expect(abortedOf((await afterCrash(second, tornBy(seed))).log)).toEqual([7]);
+    }
   });
 });
 
@@ -204,6 +237,26 @@ describe('a compacted log has no hole (S4)', () => {
     opened.log.roll();
     append(opened.log, 1);
     expect((await afterCrash(opened, 'keep', COMPACTED)).log.logEndOffset).toBe(7);
+  });
+
+  it('and keeps what it has acknowledged, whichever of its roll marks outlive a power failure', async () => {
+    const config: Partial<LogConfig> = { ...COMPACTED, durability: 'fsync' };
+    for (let seed = 1; seed <= 20; seed++) {
+      const opened = await openLog(config);
+      const { log, runtime } = opened;
+      append(log, 4);
+      log.roll();
+      log.truncateTo(3);
+      append(log, 2);
+      log.roll();
+      append(log, 1);
+      await runtime.settle();
+      expect(log.logEndOffset).toBe(6);
+      append(log, 1);
+      log.roll();
+      const again = await afterCrash(opened, tornBy(seed), config);
+      expect((await offsetsOf(again.log)).slice(0, 6)).toEqual([0, 1, 2, 3, 4, 5]);
+    }
   });
 
   it('and has a roll mark, which Apache Kafka removes, only until the segment is on disk', async () => {
