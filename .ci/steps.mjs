@@ -48,8 +48,8 @@ const WITH_SEPARATE_CONTROLLER = [
   'test/oracle/config-tools.check.ts',
 ];
 
-const GATE_SIMULATION_SEEDS = 15;
-const FULL_SIMULATION_SEEDS = 35;
+const GATE_SIMULATION_SEEDS = 10;
+const FULL_SIMULATION_SEEDS = 40;
 const TIERED_SIMULATION_SEEDS = 100;
 const GATE_BACKUP_SEEDS = 4;
 const FULL_BACKUP_SEEDS = 60;
@@ -94,6 +94,10 @@ const GATE = [
     concerns: [...BROKER, ...tests('clients')],
     ...checks({ paths: FIRST_CLIENTS }),
   },
+];
+
+/** @type {readonly Omit<Step, 'isGate'>[]} */
+const FULL = [
   {
     name: 'package',
     summary: 'the package, installed outside the checkout',
@@ -101,10 +105,6 @@ const GATE = [
     concerns: [...PROGRAMS, 'bin/', 'config/', 'test/released/package-install'],
     ...checks({ paths: ['test/released/package-install'] }),
   },
-];
-
-/** @type {readonly Omit<Step, 'isGate'>[]} */
-const FULL = [
   {
     name: 'installs',
     summary: 'the executable, Yarn 1, a git URL without scripts, fake timers, Bun and Deno',

@@ -3,9 +3,14 @@ import { defineConfig } from 'vitest/config';
 import { NO_CLOUD } from './support/no-cloud.ts';
 
 const SLOW = 'test/**/*.slow.test.ts';
+/** The slow files that get a process of their own: they reset modules, or measure its memory or its turns. */
+const ALONE = [
+  'test/hostile/*.slow.test.ts',
+  'test/**/{frame-decoder,missed-codecs,real-time,zstd}.slow.test.ts',
+];
 
 /**
- * The tests that need only Node. The project `quick` is `npm test`. The project `slow` has the files that start processes,
+ * The tests that need only Node. The project `quick` is `npm test`. The other two have the files that start processes,
  * wait for real timers or draw many cases: `npm run test:slow`.
  */
 export default defineConfig({
@@ -13,12 +18,13 @@ export default defineConfig({
   test: {
     projects: [
       // Loading the sources anew for each file would take most of the time. They keep no state but the memory pool.
-      // So a test that calls `vi.resetModules` belongs to the slow ones.
+      // So a test that calls `vi.resetModules` belongs to those that run alone.
       {
         extends: true,
         test: { name: 'quick', isolate: false, include: ['test/**/*.test.ts'], exclude: [SLOW] },
       },
-      { extends: true, test: { name: 'slow', include: [SLOW] } },
+      { extends: true, test: { name: 'slow', isolate: false, include: [SLOW], exclude: ALONE } },
+      { extends: true, test: { name: 'alone', include: ALONE } },
     ],
     // Tests start processes and write files: two at a time are what a small machine can bear.
     maxWorkers: 2,

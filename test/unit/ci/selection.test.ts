@@ -13,7 +13,7 @@ function selected(args: string[], changed: string[] = [], seed?: string) {
 }
 
 test('the gate always has the same steps and the same seed', () => {
-  const names = ['test', 'lint', 'slow-tests', 'simulation', 'released', 'first-clients', 'package'];
+  const names = ['test', 'lint', 'slow-tests', 'simulation', 'released', 'first-clients'];
   expect(selected([])).toEqual({ names, seed: 7 });
 });
 
