@@ -235,6 +235,12 @@ export class RaftDriver implements RaftClient {
     return this.core.log.endOffset;
   }
 
+  /** The batch at offset 0; `undefined` if the log does not have it, or the driver does not run. */
+  readFirstBatch(): Buffer | Promise<Buffer> | undefined {
+    const { log } = this;
+    return this.isRunning && log.startOffset === 0 && log.endOffset > 0 ? log.read(0, 1) : undefined;
+  }
+
   status(): QuorumStatus {
     return this.core.status();
   }

@@ -245,7 +245,7 @@ function fetchExchange(
         clusterId,
         ...(version < 15 ? { replicaId: id } : { replicaState: { replicaId: id } }),
         maxWaitMs: request.maxWaitMs,
-        maxBytes: fetchMaxBytes,
+        maxBytes: request.maxBytes ?? fetchMaxBytes,
         topics: [
           {
             topic: METADATA_TOPIC,

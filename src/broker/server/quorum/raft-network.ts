@@ -12,6 +12,7 @@ import type { RaftMessage, RaftRequest } from '../../raft/core/raft-message.ts';
 import type { RaftTransport } from '../../raft/driver/raft-transport.ts';
 import type { VoterEndpoint } from '../../raft/voter-set.ts';
 import type { Runtime, Timer, TlsSettings } from '../../../common/runtime/runtime.ts';
+import { HistoryCheck, OtherHistoryError } from './history-check.ts';
 import { QuorumMembers } from './quorum-members.ts';
 import { QuorumMembership } from './quorum-membership.ts';
 import { QuorumRequests } from './quorum-requests.ts';
@@ -53,6 +54,10 @@ export class RaftNetwork implements RaftTransport {
   /** The number of failures in a row, by node id. */
   private readonly failures = new Map<number, number>();
   private readonly backoffs = new Set<Timer>();
+  private readonly history = new HistoryCheck({
+    readFirstBatch: () => this.members.driver?.readFirstBatch(),
+    fetch: (request, to) => this.exchange(request, to),
+  });
   private closed = false;
 
   constructor(
@@ -127,16 +132,22 @@ export class RaftNetwork implements RaftTransport {
       this.failed(request, undefined, to);
       return;
     }
+    this.exchange(request, to)
+      .then(response => (request.type === 'fetch' ? this.history.admit(request, response, to) : response))
+      .then(response => this.received(request, response))
+      .catch((error: unknown) => this.failed(request, error, to));
+  }
+
+  private exchange(request: RaftRequest, to: HostAndPort): Promise<Received> {
     const { fetchMaxBytes, fetchSnapshotMaxBytes } = this;
-    const { clusterId, ownEndpoints: endpoints } = members;
+    const { clusterId, ownEndpoints: endpoints } = this.members;
     const sender = { clusterId, endpoints, fetchMaxBytes, fetchSnapshotMaxBytes };
     const exchange = exchangeOf(request, sender);
     const isFetch = request.type === 'fetch' || request.type === 'fetchSnapshot';
     const client = isFetch ? this.fetchClient : this.client;
-    client
+    return client
       .send(to, exchange.api, version => exchange.body(version), { timeoutMs: this.requestTimeoutMs })
-      .then(response => this.received(request, exchange.received(response as never)))
-      .catch((error: unknown) => this.failed(request, error, to));
+      .then(response => exchange.received(response as never));
   }
 
   private received(request: RaftRequest, { message, records, endpoints }: Received): void {
@@ -150,6 +161,7 @@ export class RaftNetwork implements RaftTransport {
   private failed(request: RaftRequest, error: unknown, to: HostAndPort | undefined): void {
     if (this.closed) return;
     const { from, correlationId, epoch } = request;
+    this.history.distrust(request.to);
     if (request.type === 'vote' && error instanceof KafkaError && error.code === Errors.UNSUPPORTED_VERSION) {
       const answer = { error: error.code, leaderId: undefined, epoch, voteGranted: false };
       this.members.driver?.receive(
@@ -177,6 +189,15 @@ export class RaftNetwork implements RaftTransport {
         'a node that this configuration names belongs to another cluster: correct controller.quorum.voters or ' +
           'controller.quorum.bootstrap.servers, or format the storage of one of the two with the cluster id of the other',
         { ...where, ownClusterId: this.members.clusterId },
+      );
+      return;
+    }
+    if (error instanceof OtherHistoryError) {
+      this.logger.error(
+        `history ${request.to}`,
+        'a controller has begun the cluster anew with the same id, so this node keeps its data and does not follow. Stop ' +
+          'that controller, and mount its volume if it has one. To begin anew, empty the directories of all nodes',
+        where,
       );
       return;
     }

@@ -330,6 +330,32 @@ describe('a quorum whose voters are records', () => {
     expect(first.driver.voters.get(3)?.directoryId).toBe(again.directoryId);
   });
 
+  it.each([
+    ['shorter', 0],
+    ['longer', 10],
+  ])('is not followed by a broker when it has begun anew, with a %s log', async (_, records) => {
+    const { first, bootstrap } = await dynamicQuorum();
+    const broker = await addObserver(2, bootstrap, 'broker');
+    await quorum.replicate('a', 'b', 'c');
+    await broker.stop();
+    await first.stop();
+    const initialVoters: InitialVoters = { kind: 'standalone' };
+    const empty = await quorum.add({ id: 1, port: first.port, initialVoters, properties: bootstrap });
+    await empty.start();
+    for (let i = 0; i < records; i++) await quorum.replicate(`other ${i}`);
+    const end = broker.driver.logEndOffset();
+    await broker.start();
+    await quorum.until('the refusal', () =>
+      broker.logger.messages('error').join().includes('begun the cluster anew'),
+    );
+    expect([broker.driver.logEndOffset(), broker.values]).toEqual([end, []]);
+
+    await empty.stop();
+    await first.start();
+    await quorum.replicate('d');
+    expect(broker.values).toEqual(['a', 'b', 'c', 'd']);
+  });
+
   it('has the address of a voter corrected when that has moved', { timeout: 60_000 }, async () => {
     const { first, bootstrap } = await dynamicQuorum();
     const second = await addObserver(2, bootstrap);
