@@ -24,8 +24,8 @@ export interface HistorySource {
  * Keeps a node from following a controller that was formatted anew with the same cluster id. Raft takes two batches of
  * the same offset and epoch for equal, so it would cut this node's log or continue it with the other one.
  *
- * The batches at offset 0 are compared once for each leader and epoch. The check cannot tell the logs apart if one of them
- * no longer has that batch, or if they begin in different epochs.
+ * The batches at offset 0 are compared once for each leader and epoch. The check cannot tell the logs apart if one of
+ * them no longer has that batch, or if they begin in different epochs.
  */
 export class HistoryCheck {
   private readonly source: HistorySource;
