@@ -116,6 +116,15 @@ describe.concurrent('a single node', () => {
     rmSync(join(machine.volume('data'), 'data/meta.properties'));
     expect(await refusalOf((await machine.up({ kafka })).kafka)).toContain('meta.properties is missing');
   });
+
+  test.for([
+    { volumes: ['data:/bitnami/kafka/data'] },
+    { volumes: ['data:/bitnami/kafka/data'], user: '1001' },
+    { user: '1001' },
+  ])('can write with %j', async (service, context) => {
+    const machine = await Machine.create(image, context);
+    await stopAll(await allReady(machine.up({ kafka: service })));
+  });
 });
 
 describe.concurrent('three voters', () => {
@@ -164,6 +173,57 @@ describe.concurrent('three voters', () => {
     const replaced = await allReady(machine.up({ c: voter(3, { ODRADEK_FORMAT: 'always' }) }));
     await replaced.c.healthy();
     expect(await machine.consume('localhost:9093')).toBe('kept\n');
+  });
+
+  test('keep their data when the first of a dynamic quorum begins anew, and take it back as they advise', async context => {
+    const machine = await Machine.create(image, context);
+    const dynamic = (id: number, servers: string, more: object = {}): Service => {
+      const service = voter(id, { KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: servers, ...more });
+      const { KAFKA_CONTROLLER_QUORUM_VOTERS: _, ...environment } = service.environment as Record<
+        string,
+        string
+      >;
+      return { ...service, environment };
+    };
+    const joins = { KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE: true };
+    const [one, two, three] = [1, 2, 3].map(id => dynamic(id, 'kafka-1:9001', joins)) as [
+      Service,
+      Service,
+      Service,
+    ];
+    const first = await allReady(machine.up({ a: one, b: two, c: three }));
+    const voterCount = async (container: Container): Promise<number> => {
+      const words = [
+        'kafka-metadata-quorum',
+        '--bootstrap-server',
+        'kafka-2:9000',
+        'describe',
+        '--replication',
+      ];
+      return (await container.exec(words)).stdout.match(/\b(Leader|Follower)\b/g)!.length;
+    };
+    await expect.poll(() => voterCount(first.b), { timeout: 60_000 }).toBe(3);
+    await machine.produce(CLIENT, 'kept');
+    await first.a.kill();
+    rmSync(machine.volume('data-1'), { recursive: true });
+    await Promise.all([first.b.kill(), first.c.kill()]);
+
+    const empty = await allReady(machine.up({ a: one }));
+    const others = await machine.up({ b: two, c: three });
+    await Promise.race(Object.values(others).map(each => each.logs(/begun the cluster anew/)));
+    await empty.a.kill();
+    for (const each of Object.values(others)) await each.logs(/"msg":"started"/);
+    expect(await machine.consume(CLIENT)).toBe('kept\n');
+
+    rmSync(machine.volume('data-1'), { recursive: true });
+    const all = 'kafka-1:9001,kafka-2:9001,kafka-3:9001';
+    const advice = await refusalOf((await machine.up({ a: dynamic(1, all) })).a);
+    const again = await allReady(machine.up({ a: dynamic(1, all, { ODRADEK_FORMAT: 'always' }) }));
+    const commands = advice.slice(advice.indexOf('in its container')).match(/(?<=')odradek [^']+/g)!;
+    expect(commands).toHaveLength(3);
+    for (const text of commands)
+      await again.a.exec([...text.split(' '), ...(text.includes('quorum') ? ['-b', 'kafka-2:9000'] : [])]);
+    await expect.poll(() => voterCount(again.a), { timeout: 60_000 }).toBe(3);
   });
 
   test('take in a voter that comes late, unless it has another cluster id', async context => {

@@ -3,10 +3,11 @@ import { type ConfigMessage, formatConfigMessage } from '../../../common/config/
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { inspectKafkaConfig } from '../../../common/config/loader/config-loader.ts';
 import type { PropertiesFile } from '../../../common/config/properties/properties-file.ts';
+import type { Disk } from '../../../common/runtime/runtime.ts';
 import { parseOverride, readPropertiesFile, surroundingsOf } from '../configuration-files.ts';
 import { directoriesOf } from '../format/storage-formatter.ts';
 import { type NodeContext, readFile } from '../node-context.ts';
-import { defaultDataDirectory, hasData, OWN_DIRECTORY } from './data-directory.ts';
+import { defaultDataDirectory, hasData, usedDirectories } from './data-directory.ts';
 import { applyBitnamiTls, applyBitnamiUsers, applySecretFiles, type FirstUser } from './image-security.ts';
 import { IMAGE_DEFAULT, Settings } from './settings.ts';
 import { completeSingleNode } from './single-node.ts';
@@ -120,8 +121,7 @@ function mountedFile(context: NodeContext): PropertiesFile | undefined {
 
 function applyDefaults({ runtime: { disk } }: NodeContext, variables: Variables, settings: Settings): void {
   const [named] = [...settings.list('log.dirs'), ...settings.list('log.dir')];
-  const directory = named ?? defaultDataDirectory(disk);
-  if (named === undefined) settings.set('log.dirs', directory, IMAGE_DEFAULT);
+  const directory = named ?? chooseDirectory(disk, variables, settings);
 
   const host = variables.take('ADVERTISED_HOST') ?? 'localhost';
   const hasRoles = settings.get('process.roles') !== undefined;
@@ -141,7 +141,19 @@ function applyDefaults({ runtime: { disk } }: NodeContext, variables: Variables,
   if (!hasRoles) completeSingleNode(disk, settings, settings.get('metadata.log.dir') ?? directory);
 }
 
-/** Refuses a variable that leads away from the data in the image's own volume, to directories without any. */
+function chooseDirectory(disk: Disk, variables: Variables, settings: Settings): string {
+  const { directory, passedOver } = defaultDataDirectory(disk);
+  settings.set('log.dirs', directory, IMAGE_DEFAULT);
+  if (passedOver.length > 0) {
+    const message =
+      `is not set, so the data goes to ${directory}, and not to the volume at ${passedOver.join(' or ')}. Set it if ` +
+      'that volume is meant for the data';
+    variables.warnings.push({ key: 'KAFKA_LOG_DIRS', source: { kind: 'default' }, message });
+  }
+  return directory;
+}
+
+/** Refuses a variable that leads away from the data in a default directory, to directories without any. */
 function refuseForsakenVolume(
   { runtime: { disk } }: NodeContext,
   settings: Settings,
@@ -149,9 +161,10 @@ function refuseForsakenVolume(
 ): void {
   const variable = settings.originOf('log.dirs') ?? settings.originOf('log.dir');
   if (variable === undefined || directoriesOf(config).some(directory => hasData(disk, directory))) return;
-  if (!hasData(disk, OWN_DIRECTORY)) return;
+  const [used] = usedDirectories(disk);
+  if (used === undefined) return;
   throw new ToolError(
-    `${variable} names ${config.logDirs.join(', ')} without data, while ${OWN_DIRECTORY} has the data of a node, so ` +
+    `${variable} names ${config.logDirs.join(', ')} without data, while ${used} has the data of a node, so ` +
       'nothing is started. Remove the variable to go on with that data, or the volume to begin anew',
   );
 }

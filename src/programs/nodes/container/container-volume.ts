@@ -89,7 +89,8 @@ async function chooseVoters(
   let verdict: Verdict | undefined = { kind: 'alone', peers: [] };
   if (others.length > 0) {
     const { surveyQuorum } = await import('./quorum-survey.ts');
-    verdict = await surveyQuorum(runtime, logger, config, others, format === 'always');
+    const options = { isOnce: format === 'always', hasFirstVoters: voters.length > 0 };
+    verdict = await surveyQuorum(runtime, logger, config, others, options);
   }
   for (const peer of verdict?.peers ?? []) {
     if (!('clusterId' in peer) || peer.clusterId === '' || peer.clusterId === clusterId) continue;
@@ -106,7 +107,8 @@ async function chooseVoters(
     return listed.some(({ id }) => id === config.nodeId)
       ? { kind: 'listed', voters: listed }
       : { kind: 'none' };
-  if (verdict?.kind === 'new-quorum') {
+  // A node that the bootstrap servers leave out joins later. One of them may be about to begin the quorum.
+  if (verdict?.kind === 'new-quorum' && verdict.peers.some(({ kind }) => kind === 'self')) {
     throw new ToolError(
       'all controllers of controller.quorum.bootstrap.servers are new, and nothing names the first voters. Give all of ' +
         'them KAFKA_CONTROLLER_QUORUM_VOTERS, or KAFKA_INITIAL_CONTROLLERS with id@host:port:directory for each',
@@ -120,7 +122,8 @@ function knownVoterError(config: KafkaConfig, { peers }: Verdict): ToolError {
   const again =
     config.quorumVoters.length > 0
       ? ''
-      : " Then make it a voter again with 'odradek quorum remove' and 'add'.";
+      : ` Then make it a voter again, in its container: 'odradek quorum remove ${config.nodeId}', 'odradek container ` +
+        "configure /tmp/node.properties' and 'odradek quorum add -c /tmp/node.properties'. Give -b to both quorum commands.";
   return new ToolError(
     `${directoriesOf(config).join(', ')}: not formatted, but the controller at ${address} knows node ${config.nodeId} ` +
       'from an earlier start. A voter with an empty volume has forgotten its votes and can make the quorum lose ' +

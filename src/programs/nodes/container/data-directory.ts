@@ -17,7 +17,10 @@ const OTHER_DIRECTORIES: ReadonlyMap<string, readonly string[]> = new Map([
 ]);
 
 const MOUNTS_FILE = '/proc/self/mountinfo';
-const MOUNT_POINT_FIELD = 4;
+/** The field with the path in the mounted file system. The mount point follows it. */
+const MOUNT_ROOT_FIELD = 3;
+/** Docker and Podman name an anonymous volume by 64 hex digits. */
+const ANONYMOUS = /\/[0-9a-f]{64}(\/|$)/;
 
 export function hasData(disk: Disk, directory: string): boolean {
   return (
@@ -25,21 +28,41 @@ export function hasData(disk: Disk, directory: string): boolean {
   );
 }
 
+/** The default directories of all images that have data. */
+export function usedDirectories(disk: Disk): string[] {
+  return [OWN_DIRECTORY, ...OTHER_DIRECTORIES.keys()].filter(directory => hasData(disk, directory));
+}
+
 /**
  * Chooses the directory of a node whose configuration names none: the default directory of any image that has data,
- * or else the first one that is on a volume. Throws {@link ToolError} if several have data.
+ * or else the first one that is on a volume. `passedOver` has the other mounts that may be meant for a new node's data.
+ * Throws {@link ToolError} if several have data.
  */
-export function defaultDataDirectory(disk: Disk): string {
-  const used = [OWN_DIRECTORY, ...OTHER_DIRECTORIES.keys()].filter(directory => hasData(disk, directory));
+export function defaultDataDirectory(disk: Disk): { directory: string; passedOver: string[] } {
+  const used = usedDirectories(disk);
   if (used.length > 1) {
     throw new ToolError(
       `${used.join(' and ')} each hold the data of a node, so nothing is started. Name the right one in KAFKA_LOG_DIRS`,
     );
   }
-  if (used.length === 1) return used[0]!;
+  if (used.length === 1) return { directory: used[0]!, passedOver: [] };
+  const mounted = namedMounts(disk);
+  const [directory, paths] = [...OTHER_DIRECTORIES].find(([, each]) =>
+    each.some(path => mounted.has(path)),
+  ) ?? [OWN_DIRECTORY, [OWN_DIRECTORY]];
+  // Many containers have a /tmp that does not last, so it is never chosen.
+  const others = [OWN_DIRECTORY, ...[...OTHER_DIRECTORIES.values()].flat(), '/tmp'];
+  const isNamed = directory === OWN_DIRECTORY && mounted.has(OWN_DIRECTORY);
+  return {
+    directory,
+    passedOver: isNamed ? [] : others.filter(path => mounted.has(path) && !paths.includes(path)),
+  };
+}
+
+/** The mount points, without the image's own volume if that is anonymous. */
+function namedMounts(disk: Disk): Set<string> {
   const lines = disk.statSync(MOUNTS_FILE) ? disk.readFileSync(MOUNTS_FILE).toString().split('\n') : [];
-  const mounted = new Set(lines.map(line => line.split(' ')[MOUNT_POINT_FIELD]));
-  return (
-    [...OTHER_DIRECTORIES].find(([, paths]) => paths.some(path => mounted.has(path)))?.[0] ?? OWN_DIRECTORY
-  );
+  const mounts = lines.map(line => line.split(' ').slice(MOUNT_ROOT_FIELD));
+  const isAnonymous = ([root, point]: string[]): boolean => point === OWN_DIRECTORY && ANONYMOUS.test(root!);
+  return new Set(mounts.filter(mount => !isAnonymous(mount)).map(([, point]) => point!));
 }

@@ -66,14 +66,15 @@ export function verdictOf(peers: readonly PeerState[]): Verdict['kind'] | undefi
 /**
  * Asks the controllers at `addresses` whether the controller of `config`, whose volume is empty, has run with them before.
  * It asks until their answers decide, and logs what it waits for. It neither votes nor changes anything.
- * With `isOnce` it asks one time, and resolves to `undefined` if that does not decide.
+ * With `isOnce` it asks one time, and resolves to `undefined` if that does not decide. `hasFirstVoters`: the
+ * configuration names the voters of a new cluster.
  */
 export async function surveyQuorum(
   runtime: Runtime,
   logger: Logger,
   config: KafkaConfig,
   addresses: readonly HostAndPort[],
-  isOnce = false,
+  { isOnce = false, hasFirstVoters = true } = {},
 ): Promise<Verdict | undefined> {
   const listenerName = config.controllerListenerNames[0]!;
   const own = config.controllerListeners.find(each => each.listenerName === listenerName)!;
@@ -118,8 +119,9 @@ export async function surveyQuorum(
           'the volume is empty, and is formatted only when the other controllers show that this one is new',
           {
             waitsFor: peers.flatMap(obstacleOf),
-            advice:
-              'Start all controllers. To begin a new cluster without some of them, start once with ODRADEK_FORMAT=always',
+            advice: hasFirstVoters
+              ? 'Start all controllers. To begin a new cluster without some of them, start once with ODRADEK_FORMAT=always'
+              : 'Start all controllers. A new cluster also needs KAFKA_CONTROLLER_QUORUM_VOTERS or KAFKA_INITIAL_CONTROLLERS',
           },
         );
       }

@@ -14,8 +14,11 @@ const CONTROLLER_PORT = 9093;
 export function completeSingleNode(disk: Disk, settings: Settings, directory: string): void {
   refuseZookeeperCluster(settings);
   settings.set('process.roles', 'broker,controller', IMAGE_DEFAULT);
-  const givenId = settings.get('node.id') ?? settings.get('broker.id');
+  // With ZooKeeper, a `broker.id` of -1 asks for any id.
+  const wantsAnyId = settings.get('broker.id') === '-1';
+  const givenId = settings.get('node.id') ?? (wantsAnyId ? undefined : settings.get('broker.id'));
   const id = givenId ?? String(readMetaProperties(disk, directory)?.nodeId ?? 1);
+  if (wantsAnyId) settings.set('broker.id', id, IMAGE_DEFAULT);
   settings.setIfMissing('node.id', id);
   settings.setIfMissing('controller.listener.names', 'CONTROLLER');
   const name = settings.controllerListenerName;

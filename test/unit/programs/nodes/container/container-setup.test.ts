@@ -118,6 +118,10 @@ describe('a variable', () => {
 });
 
 describe('a node without roles', () => {
+  test('takes a broker id of -1 for any id', () => {
+    expect(configOf({ KAFKA_ZOOKEEPER_CONNECT: 'zk:2181', KAFKA_BROKER_ID: '-1' }).nodeId).toBe(1);
+  });
+
   test("is the node of the image's file", () => {
     const context = container({ ADVERTISED_HOST: 'kafka.example.com' });
     const { config, warnings } = readContainerSetup(context);
@@ -181,8 +185,35 @@ describe('a node without roles', () => {
 describe('the data directory', () => {
   const mounts = (...paths: string[]): Texts => ({
     '/proc/self/mountinfo': ['/', '/var/lib/odradek', ...paths]
-      .map(path => `1 0 8:1 /x ${path} rw - ext4\n`)
+      .map(
+        path =>
+          `1 0 8:1 /volumes/${paths.includes(path) ? 'data' : 'f'.repeat(64)}/_data ${path} rw - ext4\n`,
+      )
       .join(''),
+  });
+
+  test.each([
+    [['/tmp'], /goes to \/var\/lib\/odradek, and not to the volume at \/tmp\./],
+    [
+      ['/bitnami', '/var/lib/odradek'],
+      /goes to \/bitnami\/kafka\/data, and not to the volume at \/var\/lib\/odradek\./,
+    ],
+  ])('is named in a warning if it leaves out one of the mounts %j', (paths, text) => {
+    expect(warningsOf(NODE, mounts(...paths))).toEqual([expect.stringMatching(text)]);
+  });
+
+  test.each([[[]], [['/bitnami']], [['/var/lib/odradek', '/tmp']]])(
+    'needs no warning with the mounts %j',
+    paths => {
+      expect(warningsOf(NODE, mounts(...paths))).toEqual([]);
+    },
+  );
+
+  test("is not left for an empty one, also if it is another image's", () => {
+    const files = { '/bitnami/kafka/data/meta.properties': META };
+    expect(() => setupOf({ ...NODE, KAFKA_LOG_DIR: '/tmp/logs' }, files)).toThrow(
+      '/bitnami/kafka/data has the data',
+    );
   });
 
   test.each([

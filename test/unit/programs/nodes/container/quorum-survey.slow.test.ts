@@ -14,7 +14,7 @@ async function threeControllers(): Promise<TestCluster> {
 /** The survey that a node would make if its volume were empty. */
 function survey({ config }: TestNode, isOnce = false): Promise<Verdict | undefined> {
   const others = config.quorumVoters.filter(({ nodeId }) => nodeId !== config.nodeId);
-  return surveyQuorum(new NodeRuntime(), silentLogger, config, others, isOnce);
+  return surveyQuorum(new NodeRuntime(), silentLogger, config, others, { isOnce });
 }
 
 test('empty voters begin a quorum only when all of them answer', async () => {
