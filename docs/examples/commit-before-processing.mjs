@@ -44,10 +44,16 @@ await consumer.run({
 // Wait until the group has no lag. `disconnect` lets a batch in progress finish.
 const admin = kafka.admin();
 for (let committed = 0; committed < ORDERS; await sleep(100)) {
-  const [{ partitions }] = await admin.fetchOffsets({ groupId, topics: [topic] });
-  committed = Number(partitions[0].offset);
+  try {
+    const [{ partitions }] = await admin.fetchOffsets({ groupId, topics: [topic] });
+    committed = Number(partitions[0].offset);
+  } catch (error) {
+    // The coordinator may be moving, and kafkajs does not repeat this request.
+    if (!error.retriable) throw error;
+  }
 }
 await Promise.all([admin.disconnect(), consumer.disconnect()]);
 
 console.log(`${ORDERS} orders were committed, and ${billed.size} were billed`);
-process.exitCode = billed.size === ORDERS ? 0 : 1;
+// A kafkajs consumer that is just restarting after an error misses `disconnect`, and would run on.
+process.exit(billed.size === ORDERS ? 0 : 1);
