@@ -109,6 +109,16 @@ test('the command of the README runs pytest with faults', async () => {
   });
 });
 
+test('a node without its quorum gives up its start, and its advice helps', async () => {
+  const cluster = new LocalCluster({});
+  onTestFinished(() => cluster.close());
+  await cluster.start();
+  await Promise.all(cluster.brokers.map(node => node.kill()));
+  await expect(cluster.brokers[0]!.restart()).rejects.toThrow('start them together, with Promise.all');
+  await Promise.all(cluster.brokers.map(node => node.restart()));
+  expect(cluster.brokers.map(({ state }) => state)).toEqual(['running', 'running', 'running']);
+});
+
 test('the first command of the manual gives its tests three brokers', async () => {
   const { stdout } = await startWithDev(['sh', '-ec', snippetWith('the tests connect to')], { env }).result;
   expect(stdout).toMatch(/^the tests connect to (127\.0\.0\.1:\d+,?){3}\n$/);

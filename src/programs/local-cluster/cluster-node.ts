@@ -4,6 +4,7 @@ import type { MetadataImage } from '../../broker/metadata/image/metadata-image.t
 import type { Policies } from '../../broker/controller/policies.ts';
 import type { QuorumController } from '../../broker/controller/quorum-controller.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
+import { within } from '../../common/runtime/waits.ts';
 import type { ForcedChange } from '../../broker/coordinator/group/forced-changes.ts';
 import type { RequestInterceptor } from '../../broker/server/network/request-router.ts';
 import { KafkaRaftServer } from '../../broker/server/kafka-raft-server.ts';
@@ -12,6 +13,9 @@ import type { NodeState } from './cluster.ts';
 import type { FaultNetwork } from './fault-network.ts';
 import { Incarnation } from './incarnation.ts';
 import { checkDelay } from './option-check.ts';
+
+/** How long the methods of a cluster and of its nodes wait. */
+export const PATIENCE_MS = 30_000;
 
 export interface NodeSettings {
   readonly config: KafkaConfig;
@@ -29,6 +33,7 @@ export interface NodeSurroundings {
   readonly interceptRequest: RequestInterceptor;
   /** Resolves when the cluster has unfenced the node, so that it can lead partitions. */
   whenKnown(node: ClusterNode): Promise<void>;
+  isClosed(): boolean;
   /** The policy modules that the node's configuration names. */
   readonly policies: Policies | undefined;
 }
@@ -50,6 +55,8 @@ export class ClusterNode {
   private life: { readonly incarnation: Incarnation; readonly server: KafkaRaftServer } | undefined;
   private current: NodeState = 'stopped';
   private readonly onKilled = new Set<() => void>();
+  /** The number of calls of {@link kill}. Each cancels the starts that were asked for before it. */
+  private kills = 0;
   /** Runs the starts and stops one after the other. */
   private queue: Promise<void> = Promise.resolve();
 
@@ -89,8 +96,9 @@ export class ClusterNode {
    * Starts a stopped node. Resolves when it serves and the other nodes know it. Rejects with the error of the start.
    */
   start(): Promise<void> {
+    const { kills } = this;
     return this.enqueue(async () => {
-      if (this.life === undefined) await this.begin();
+      if (this.life === undefined) await this.begin(kills);
     });
   }
 
@@ -105,7 +113,8 @@ export class ClusterNode {
    */
   kill(): Promise<void> {
     const { life } = this;
-    if (life === undefined) return Promise.resolve();
+    this.kills++;
+    if (life === undefined) return this.queue;
     this.life = undefined;
     this.current = 'killed';
     const ended = life.incarnation.kill();
@@ -117,9 +126,10 @@ export class ClusterNode {
 
   /** Stops the node if it runs, and starts it again on the same directory and ports. */
   restart(): Promise<void> {
+    const { kills } = this;
     return this.enqueue(async () => {
       await this.end();
-      await this.begin();
+      await this.begin(kills);
     });
   }
 
@@ -142,13 +152,16 @@ export class ClusterNode {
     return done;
   }
 
-  private async begin(): Promise<void> {
+  private async begin(kills: number): Promise<void> {
     const { runtime, network, logger, interceptRequest, whenKnown, policies } = this.surroundings;
     const incarnation = new Incarnation(this.id, runtime, network.viewOf(this.id), logger);
+    const spans = await requestSpans(runtime.clock, incarnation.logger, this.id);
+    if (this.surroundings.isClosed()) throw new Error(`node ${this.id} cannot start: the cluster is closed`);
+    if (this.kills !== kills) throw new Error(`node ${this.id} was killed`);
     const server = new KafkaRaftServer(incarnation, this.config, incarnation.logger, {
       interceptRequest,
       policies,
-      spans: await requestSpans(runtime.clock, incarnation.logger, this.id),
+      spans,
     });
     const life = { incarnation, server };
     this.life = life;
@@ -158,7 +171,13 @@ export class ClusterNode {
       if (this.life === life) this.stop().catch(() => {});
     });
     try {
-      await this.unlessKilled(server.start());
+      const started = this.unlessKilled(server.start()).then(() => true);
+      if ((await within(runtime.timers, PATIENCE_MS, started)) === undefined) {
+        throw new Error(
+          `node ${this.id} does not serve after ${PATIENCE_MS / 1000} s. It needs a majority of the controllers: start ` +
+            'them together, with Promise.all. A used directory needs the brokers and controllers of its first cluster',
+        );
+      }
       await this.unlessKilled(whenKnown(this));
     } catch (error) {
       if (this.life === life) {

@@ -20,7 +20,7 @@ import { WORKER_TASKS } from '../../broker/server/worker-tasks.ts';
 import { loadPolicies } from '../nodes/policy-loader.ts';
 import { formatStorage } from '../nodes/format/storage-formatter.ts';
 import type { ClientSettings, Cluster, ClusterOptions, ErrorName, FailNextOptions, Node } from './cluster.ts';
-import { ClusterNode } from './cluster-node.ts';
+import { ClusterNode, PATIENCE_MS } from './cluster-node.ts';
 import { type ClusterSecurity, securityOf } from './cluster-security.ts';
 import { FaultNetwork } from './fault-network.ts';
 import { firstTopics, writeFirstMetadata } from './first-metadata.ts';
@@ -36,8 +36,6 @@ import {
 import { checkDelay, checkOptions, shown } from './option-check.ts';
 import { errorCodeNamed, RequestFaults } from './request-faults.ts';
 
-/** How long to wait for the cluster to reach a state, such as having an active controller. */
-const PATIENCE_MS = 30_000;
 const POLL_MS = 5;
 /** How long to wait for a new topic to appear in a broker's metadata. */
 const APPEARANCE_MS = 1_000;
@@ -197,6 +195,7 @@ export class LocalCluster implements Cluster {
           return this.requestFaults.take(node.id, apiKey);
         },
         whenKnown: each => this.whenKnown(each),
+        isClosed: () => this.closing !== undefined,
         policies,
       });
     };
@@ -258,13 +257,15 @@ export class LocalCluster implements Cluster {
   }
 
   async inSync(): Promise<void> {
+    const runs = (id: number): boolean =>
+      this.brokers.some(each => each.id === id && each.state === 'running');
     await this.eventually('not all replicas are in sync', () => {
       const metadata = this.newestMetadata();
       if (metadata === undefined) return undefined;
       for (const topic of metadata.topics.topics()) {
         for (const { leader, replicas, isr } of topic.partitions) {
-          const leads = this.brokers.some(broker => broker.id === leader && broker.state === 'running');
-          if (!leads || isr.length < replicas.length) return undefined;
+          // The metadata learns late of a node that has ended.
+          if (![leader, ...replicas].every(runs) || isr.length < replicas.length) return undefined;
         }
       }
       return true;

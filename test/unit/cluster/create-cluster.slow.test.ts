@@ -349,6 +349,28 @@ describe('a cluster in this process', () => {
     await cluster.close();
   });
 
+  test('is not in sync while a follower is down', async () => {
+    const cluster = await createCluster({ topics: { orders: 1 } });
+    open.push(() => cluster.close());
+    const leader = await cluster.leaderOf('orders');
+    const follower = cluster.brokers.find(each => each !== leader)!;
+    await follower.kill();
+    const stateWhenInSync = cluster.inSync().then(() => follower.state);
+    await follower.restart();
+    expect(await stateWhenInSync).toBe('running');
+  });
+
+  test('cancels a restart that has not begun when the node is killed, or the cluster is closed', async () => {
+    const cluster = await createCluster({ brokers: 1 });
+    open.push(() => cluster.close());
+    const node = cluster.brokers[0]!;
+    await node.kill();
+    await Promise.all([expect(node.restart()).rejects.toThrow('was killed'), node.kill()]);
+    await Promise.all([expect(node.restart()).rejects.toThrow('the cluster is closed'), cluster.close()]);
+    await expect(node.restart()).rejects.toThrow('the cluster is closed');
+    expect(node.state).toBe('killed');
+  });
+
   test('leaves nothing behind when it is closed', async () => {
     const cluster = await createCluster();
     const directories = cluster.brokers.map(({ directory }) => directory);

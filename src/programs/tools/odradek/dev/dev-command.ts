@@ -42,16 +42,17 @@ export const devCommand = command({
   },
   async run(context, args) {
     const { command: words = [], faults: seed, port = words.length === 0 ? PORT : 0 } = args;
-    // Yargs gets only unusual forms of the options, and does not pass on the words after `--` unchanged.
-    if (args._?.length > 1) {
-      throw new ToolError('Before --, write each option as --name VALUE, and each switch as --name alone');
-    }
     if (seed !== undefined && !(Number.isSafeInteger(seed) && seed >= 0)) {
       throw new ToolError('--faults: it must be a whole number from 0 on, which seeds the faults');
     }
     if (!(Number.isInteger(port) && port >= 0 && port <= 65_535)) {
       throw new ToolError('--port: it must be a number from 0 to 65535');
     }
+    // Yargs gets only unusual forms of the options, and does not pass on the words after `--` unchanged.
+    if (args._?.length > 1) {
+      throw new ToolError('Before --, write each option as --name VALUE, and each switch as --name alone');
+    }
+    if (words[0] === '') throw new ToolError('The command after -- is empty: is its variable set?');
     const options: ClusterOptions = {
       brokers: args.brokers,
       ...(port === 0 ? {} : { port }),

@@ -110,6 +110,8 @@ describe('a wrong option', () => {
   test.each([
     ['--topic orders:many', '--topic orders:many: it must be'],
     ['--faults 1.5', '--faults: it must be'],
+    ['--faults=abc -- true', '--faults: it must be'],
+    ['-- ', 'The command after -- is empty'],
     ['--brokers 0', '--brokers 0: a cluster has'],
     ['--override log.dirs=data', '--override log.dirs: odradek dev sets'],
     ['--no-secure -- echo ran', 'each switch as --name alone'],
