@@ -206,13 +206,11 @@ describe.concurrent('three voters', () => {
     await machine.produce(CLIENT, 'kept');
     await first.a.kill();
     rmSync(machine.volume('data-1'), { recursive: true });
-    await Promise.all([first.b.kill(), first.c.kill()]);
+    await Promise.race([first.b, first.c].map(each => each.logs(/became the active controller/)));
 
     const empty = await allReady(machine.up({ a: one }));
-    const others = await machine.up({ b: two, c: three });
-    await Promise.race(Object.values(others).map(each => each.logs(/begun the cluster anew/)));
+    await Promise.race([first.b, first.c].map(each => each.logs(/begun the cluster anew/)));
     await empty.a.kill();
-    for (const each of Object.values(others)) await each.logs(/"msg":"started"/);
     expect(await machine.consume(CLIENT)).toBe('kept\n');
 
     rmSync(machine.volume('data-1'), { recursive: true });
