@@ -175,16 +175,31 @@ describe.concurrent('three voters', () => {
     expect(await machine.consume('localhost:9093')).toBe('kept\n');
   });
 
+  function dynamic(id: number, servers: string, more: object = {}): Service {
+    const service = voter(id, { KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: servers, ...more });
+    const { KAFKA_CONTROLLER_QUORUM_VOTERS: _, ...environment } = service.environment as Record<
+      string,
+      string
+    >;
+    return { ...service, environment };
+  }
+
+  test('format nothing while they name only each other and no first voters, and start as they advise', async context => {
+    const machine = await Machine.create(image, context);
+    const waiting = Object.values(
+      await machine.up({ a: dynamic(1, 'kafka-2:9001'), b: dynamic(2, 'kafka-1:9001') }),
+    );
+    for (const each of waiting) await each.logs(/none begins the quorum.*KAFKA_CONTROLLER_QUORUM_VOTERS/);
+    expect(['data-1', 'data-2'].flatMap(name => readdirSync(machine.volume(name)))).toEqual([]);
+    for (const each of waiting) await each.kill();
+    const voters = { KAFKA_CONTROLLER_QUORUM_VOTERS: '1@kafka-1:9001,2@kafka-2:9001' };
+    const withVoters = (id: number) =>
+      voter(id, { KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: `kafka-${3 - id}:9001`, ...voters });
+    await allReady(machine.up({ a: withVoters(1), b: withVoters(2) }));
+  });
+
   test('keep their data when the first of a dynamic quorum begins anew, and take it back as they advise', async context => {
     const machine = await Machine.create(image, context);
-    const dynamic = (id: number, servers: string, more: object = {}): Service => {
-      const service = voter(id, { KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: servers, ...more });
-      const { KAFKA_CONTROLLER_QUORUM_VOTERS: _, ...environment } = service.environment as Record<
-        string,
-        string
-      >;
-      return { ...service, environment };
-    };
     const joins = { KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE: true };
     const [one, two, three] = [1, 2, 3].map(id => dynamic(id, 'kafka-1:9001', joins)) as [
       Service,
@@ -202,7 +217,7 @@ describe.concurrent('three voters', () => {
       ];
       return (await container.exec(words)).stdout.match(/\b(Leader|Follower)\b/g)!.length;
     };
-    await expect.poll(() => voterCount(first.b), { timeout: 60_000 }).toBe(3);
+    await context.expect.poll(() => voterCount(first.b), { timeout: 60_000 }).toBe(3);
     await machine.produce(CLIENT, 'kept');
     await first.a.kill();
     rmSync(machine.volume('data-1'), { recursive: true });
@@ -221,7 +236,7 @@ describe.concurrent('three voters', () => {
     expect(commands).toHaveLength(3);
     for (const text of commands)
       await again.a.exec([...text.split(' '), ...(text.includes('quorum') ? ['-b', 'kafka-2:9000'] : [])]);
-    await expect.poll(() => voterCount(again.a), { timeout: 60_000 }).toBe(3);
+    await context.expect.poll(() => voterCount(again.a), { timeout: 60_000 }).toBe(3);
   });
 
   test('take in a voter that comes late, unless it has another cluster id', async context => {

@@ -107,8 +107,7 @@ async function chooseVoters(
     return listed.some(({ id }) => id === config.nodeId)
       ? { kind: 'listed', voters: listed }
       : { kind: 'none' };
-  // A node that the bootstrap servers leave out joins later. One of them may be about to begin the quorum.
-  if (verdict?.kind === 'new-quorum' && verdict.peers.some(({ kind }) => kind === 'self')) {
+  if (verdict?.kind === 'new-quorum') {
     throw new ToolError(
       'all controllers of controller.quorum.bootstrap.servers are new, and nothing names the first voters. Give all of ' +
         'them KAFKA_CONTROLLER_QUORUM_VOTERS, or KAFKA_INITIAL_CONTROLLERS with id@host:port:directory for each',

@@ -67,7 +67,7 @@ export function verdictOf(peers: readonly PeerState[]): Verdict['kind'] | undefi
  * Asks the controllers at `addresses` whether the controller of `config`, whose volume is empty, has run with them before.
  * It asks until their answers decide, and logs what it waits for. It neither votes nor changes anything.
  * With `isOnce` it asks one time, and resolves to `undefined` if that does not decide. `hasFirstVoters`: the
- * configuration names the voters of a new cluster.
+ * configuration names the voters of a new cluster. Without them, a node that `addresses` leave out waits for a leader.
  */
 export async function surveyQuorum(
   runtime: Runtime,
@@ -108,7 +108,11 @@ export async function surveyQuorum(
     let before: Verdict['kind'] | undefined;
     for (let round = 0; ; round++) {
       const peers = await Promise.all(addresses.map(stateOf));
-      const kind = verdictOf(peers);
+      const verdict = verdictOf(peers);
+      // One of the others may be about to begin the quorum alone.
+      const isLeftOut =
+        verdict === 'new-quorum' && !hasFirstVoters && !peers.some(each => each.kind === 'self');
+      const kind = isLeftOut ? undefined : verdict;
       // A new leader answers from an old snapshot for a moment, so its word must hold twice.
       if (kind !== undefined && (kind !== 'newcomer' || before === kind || isOnce)) return { kind, peers };
       if (isOnce) return undefined;
@@ -118,7 +122,9 @@ export async function surveyQuorum(
           'survey',
           'the volume is empty, and is formatted only when the other controllers show that this one is new',
           {
-            waitsFor: peers.flatMap(obstacleOf),
+            waitsFor: isLeftOut
+              ? ['all of them are new, and none begins the quorum']
+              : peers.flatMap(obstacleOf),
             advice: hasFirstVoters
               ? 'Start all controllers. To begin a new cluster without some of them, start once with ODRADEK_FORMAT=always'
               : 'Start all controllers. A new cluster also needs KAFKA_CONTROLLER_QUORUM_VOTERS or KAFKA_INITIAL_CONTROLLERS',
