@@ -63,6 +63,9 @@ export class HistoryCheck {
     const { message, records } = await this.source.fetch(probe, to);
     if (message.error !== Errors.NONE) throw new KafkaError(message.error, errorName(message.error));
     const [other] = validBatches(records ?? Buffer.alloc(0));
+    const hasSnapshot = message.type === 'fetchResponse' && message.snapshotId !== undefined;
+    if (other === undefined && !hasSnapshot)
+      throw new KafkaError(Errors.OFFSET_NOT_AVAILABLE, 'it has not sent the first batch of its log');
     if (other?.baseOffset === 0 && other.partitionLeaderEpoch === partitionLeaderEpoch && other.crc !== crc)
       throw new OtherHistoryError();
   }
