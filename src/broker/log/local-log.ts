@@ -68,7 +68,7 @@ export class LocalLog implements AppendQueueOwner {
   /** `partition.metadata` may not be on disk yet. */
   owesTopicIdSync: boolean;
   private rewindCount = 0;
-  /** The number of {@link syncStart}s in progress. */
+  /** The number of {@link syncStart}s that are in progress or have failed. */
   private startSyncs = 0;
   /** The last cut of a file. Cuts run one after the other. */
   private cutting: Promise<void> | undefined;

@@ -155,9 +155,8 @@ export class BrokerServer {
   private tier: RunningTier | undefined;
   private metadata: () => MetadataImage = () => MetadataImage.EMPTY;
   private parts: BrokerParts | undefined;
-  private isLoading = false;
   /** Settles when the logs are loaded. They must not be closed before. */
-  private loading: Promise<void> = Promise.resolve();
+  private loading: Promise<void> | undefined;
   private stopping = false;
 
   constructor(
@@ -190,7 +189,11 @@ export class BrokerServer {
   /** A description of the event that the start is waiting for. */
   get waitsFor(): string | undefined {
     if (this.parts !== undefined) return this.parts.lifecycle.waitsFor;
-    return this.isLoading ? 'logs are being loaded' : "the cluster's metadata is being read";
+    return this.isLoadingLogs ? 'logs are being loaded' : "the cluster's metadata is being read";
+  }
+
+  get isLoadingLogs(): boolean {
+    return this.loading !== undefined && this.parts === undefined;
   }
 
   /** The reasons why this started broker is not ready. Tracked only on a node with metrics. */
@@ -215,7 +218,6 @@ export class BrokerServer {
     if (this.stopping) return;
     this.metadata = () => shared.loader.image();
     applyDynamicConfig(this.logger, this.dynamicConfig, this.identity.nodeId, this.metadata());
-    this.isLoading = true;
     this.loading = logManager.startup();
     await this.loading;
     await codecsReady;
@@ -300,7 +302,7 @@ export class BrokerServer {
 
   /** Closes the logs and releases the locks of their directories. The last step of a stop. */
   async closeLogs(): Promise<void> {
-    await this.loading.catch(() => {
+    await this.loading?.catch(() => {
       // The caller of {@link start} gets the error.
     });
     const { previousBrokerEpoch } = this.logManager;

@@ -117,6 +117,10 @@ export class KafkaRaftServer {
     return this.controllerServer?.services;
   }
 
+  get isLoadingLogs(): boolean {
+    return this.brokerServer?.isLoadingLogs === true;
+  }
+
   get quorum(): QuorumAccess | undefined {
     return this.shared?.quorum;
   }

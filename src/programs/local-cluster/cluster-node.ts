@@ -172,7 +172,8 @@ export class ClusterNode {
     });
     try {
       const started = this.unlessKilled(server.start()).then(() => true);
-      if ((await within(runtime.timers, PATIENCE_MS, started)) === undefined) {
+      while ((await within(runtime.timers, PATIENCE_MS, started)) === undefined) {
+        if (server.isLoadingLogs) continue;
         throw new Error(
           `node ${this.id} does not serve after ${PATIENCE_MS / 1000} s. It needs a majority of the controllers: start ` +
             'them together, with Promise.all. A used directory needs the brokers and controllers of its first cluster',

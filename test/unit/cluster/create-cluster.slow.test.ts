@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Admin, type Consumer, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { MemoryLogger } from '../../../src/common/base/logger.ts';
 import {
   type Cluster,
@@ -15,6 +15,8 @@ import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { NodeDisk } from '../../../src/common/runtime/node/disk/node-disk.ts';
+import { NodeTimers } from '../../../src/common/runtime/node/node-clock.ts';
 import { RawClient } from '../broker/server/raw-client.ts';
 import { createTopicsWithLeaders } from '../../support/kafkajs-topics.ts';
 
@@ -153,6 +155,28 @@ describe('a cluster in this process', () => {
     await until(() => first.got.includes('after-9'));
     expect(first.got.filter(value => value.startsWith('before'))).toEqual(numbered('before', 10));
     await until(async () => (await committed()) === '20');
+  });
+
+  test('lets a start recover its logs for longer than it waits for a quorum', async () => {
+    const cluster = await start();
+    await createTopic(cluster, 'orders');
+    await cluster.inSync();
+    const node = await cluster.leaderOf('orders');
+    await node.kill();
+    onTestFinished(() => void vi.restoreAllMocks());
+    const timers = vi.spyOn(NodeTimers.prototype, 'after');
+    const { readDirectorySync } = NodeDisk.prototype;
+    const waits = () => timers.mock.calls.filter(([ms]) => ms === 30_000);
+    let hasPassed = false;
+    vi.spyOn(NodeDisk.prototype, 'readDirectorySync').mockImplementation(function (this: NodeDisk, path) {
+      if (!hasPassed && path === join(node.directory, 'orders-0')) {
+        hasPassed = true;
+        waits()[0]![1]();
+      }
+      return readDirectorySync.call(this, path);
+    });
+    await node.restart();
+    expect([hasPassed, node.state]).toEqual([true, 'running']);
   });
 
   test('goes on when the active controller is killed', async () => {
