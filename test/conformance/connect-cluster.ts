@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ConnectorStatus, ConnectWorker, type WorkerOptions } from './connect-worker.ts';
@@ -5,6 +6,11 @@ import { type ConnectorStatus, ConnectWorker, type WorkerOptions } from './conne
 const PATIENCE_MS = 150_000;
 const LOOK_EVERY_MS = 500;
 const STARTS_MAX = 3;
+/**
+ * What a worker logs when it has given up a task, or its leadership, without a FAILED in the status. That happens, also
+ * with Apache Kafka, if a worker comes back as a zombie and the one that has fenced it is killed.
+ */
+const GIVEN_UP = /will not recover until manually restarted|without claiming write privileges first/;
 
 /** The workers of one group, with the operator who looks after them: failed tasks and ended workers are started again. */
 export class ConnectCluster {
@@ -15,6 +21,8 @@ export class ConnectCluster {
   /** Those that are down on purpose. */
   private readonly bounced = new Set<ConnectWorker>();
   private operator: Promise<void> = Promise.resolve();
+  /** The length of each worker's log at its last bounce. */
+  private readonly earlierLogs = new Map<ConnectWorker, number>();
 
   private constructor(workers: readonly ConnectWorker[]) {
     this.workers = workers;
@@ -51,10 +59,22 @@ export class ConnectCluster {
     this.bounced.add(worker);
     try {
       await worker.kill();
+      this.earlierLogs.set(worker, readFileSync(worker.logFile, 'utf8').length);
       await sleep(downMs);
       await this.startAgain(worker);
     } finally {
       this.bounced.delete(worker);
+    }
+  }
+
+  /** For a connector that makes no progress: bounces the workers that have logged that they need it. */
+  async bounceThoseThatGaveUp(): Promise<void> {
+    for (const worker of this.living()) {
+      const [words] =
+        GIVEN_UP.exec(readFileSync(worker.logFile, 'utf8').slice(this.earlierLogs.get(worker))) ?? [];
+      if (words === undefined) continue;
+      this.failures.push(`${worker.name} is bounced: nothing is copied, and it has logged "${words}"`);
+      await this.bounce(worker, 0);
     }
   }
 

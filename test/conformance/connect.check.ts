@@ -31,7 +31,9 @@ const BROKERS = (process.env['CONNECT_BROKERS'] ?? '1,3').split(',').map(Number)
 const WORKERS = (process.env['CONNECT_WORKERS'] ?? '1,2').split(',').map(Number);
 const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31));
 const FILES = 2;
-const WAIT_MS = 90_000;
+const WAIT_MS = 120_000;
+/** Longer than a worker's session, a transaction's timeout and a rebalance together. */
+const STALLED_MS = 30_000;
 /** More than the markers that may end transactions of before. */
 const ENDS_MAX = 10;
 /** Longer than the session of a worker and than its transactions, and the time in which its tasks begin elsewhere. */
@@ -71,10 +73,14 @@ class Scene {
     for (const index of this.files.keys()) {
       const topic = topicOf(index);
       const end = await endOffset(this.cluster, topic, 0, 'read_uncommitted');
-      await this.until(
-        `committed lines in ${topic} from ${end} on`,
-        async () => (await endOffset(this.cluster, topic, 0, 'read_committed')) > end + ENDS_MAX,
-      );
+      let stalledAt = performance.now() + STALLED_MS;
+      await this.until(`committed lines in ${topic} from ${end} on`, async () => {
+        if (performance.now() > stalledAt) {
+          stalledAt = Infinity;
+          await this.connect.bounceThoseThatGaveUp();
+        }
+        return (await endOffset(this.cluster, topic, 0, 'read_committed')) > end + ENDS_MAX;
+      });
     }
   }
 
