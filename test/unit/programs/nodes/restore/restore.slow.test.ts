@@ -121,7 +121,10 @@ beforeAll(async () => {
   past.mockRestore();
 });
 
-afterAll(() => site.close());
+afterAll(() => {
+  vi.restoreAllMocks();
+  return site.close();
+});
 
 test('a store without a backup, and a configuration without a key, are named', async () => {
   const elsewhere = `${RESTORE} --override log.dirs=empty`;
