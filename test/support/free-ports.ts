@@ -21,7 +21,8 @@ export async function freePorts(count: number, offset = 0): Promise<number[]> {
   while (ports.length < count) {
     const port = randomInt(FIRST_PORT, END_PORT - offset);
     const wanted = [...new Set([port, port + offset])];
-    if (wanted.some(each => given.has(each))) continue;
+    // Checks mask ports in the output of tools, where a round number is more often a rate or a size.
+    if (wanted.some(each => given.has(each) || each % 100 === 0 || each % 1024 === 0)) continue;
     const bound = (await Promise.all(wanted.map(listen))).filter(server => server !== undefined);
     servers.push(...bound);
     if (bound.length < wanted.length) continue;
