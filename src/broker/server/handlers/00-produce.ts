@@ -4,7 +4,11 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { ProduceRequest, ProduceResponse } from '../../../common/protocol/messages/00-produce.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
 import { transactionOperationOf } from '../../../common/protocol/transaction-operation.ts';
-import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import {
+  ATTRIBUTES_POSITION,
+  type RecordBatch,
+  TRANSACTIONAL_MASK,
+} from '../../../common/record/record-batch.ts';
 import {
   type AppendCallback,
   failedAppend,
@@ -39,7 +43,9 @@ export const produceHandler = defineHandler({
   overlap: {
     reason: 'records get their offsets in the order of the requests, and only the wait for replicas overlaps',
     // Records that wait for the verification of their transaction hold up only the records of their own producer.
-    allows: (earlier, next) => earlier.transactionalId === next.transactionalId,
+    allows: (earlier, next) =>
+      earlier.transactionalId === next.transactionalId &&
+      (next.transactionalId === null || isAllTransactional(next)),
   },
   prepare: scanInWorkers,
   handle(context, request, broker, rights) {
@@ -91,6 +97,14 @@ export const produceHandler = defineHandler({
     };
   },
 });
+
+function isAllTransactional({ topicData }: ProduceRequest): boolean {
+  return topicData.every(({ partitionData }) =>
+    partitionData.every(
+      ({ records }) => ((records?.[ATTRIBUTES_POSITION + 1] ?? 0) & TRANSACTIONAL_MASK) !== 0,
+    ),
+  );
+}
 
 /** The client id with which Apache Kafka allows writes to internal topics. */
 const ADMIN_CLIENT_ID = '__admin_client';

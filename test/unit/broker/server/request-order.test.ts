@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { ProduceRequest } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
 import { FetchRequest, FetchResponse } from '../../../../src/common/protocol/messages/01-fetch.ts';
 import {
   ListOffsetsRequest,
@@ -13,6 +13,10 @@ import {
 } from '../../../../src/common/protocol/messages/09-offset-fetch.ts';
 import { FindCoordinatorRequest } from '../../../../src/common/protocol/messages/10-find-coordinator.ts';
 import { CreateTopicsRequest } from '../../../../src/common/protocol/messages/19-create-topics.ts';
+import {
+  InitProducerIdRequest,
+  InitProducerIdResponse,
+} from '../../../../src/common/protocol/messages/22-init-producer-id.ts';
 import { TestBroker } from '../../../support/test-broker.ts';
 import { batchOf } from '../log/log-fixture.ts';
 import { framed, requestFrame, responseBody } from './fake-network.ts';
@@ -47,7 +51,7 @@ describe('requests that a client sends without waiting for answers', () => {
 
   beforeAll(async () => {
     broker = await TestBroker.start();
-    await pipeline(1, create('acks0', 'acks1', 'acks-1', 'waited', 'left'));
+    await pipeline(1, create('acks0', 'acks1', 'acks-1', 'waited', 'mixed', 'left'));
     await vi.waitFor(() => expect(logOf('left')).toBeDefined(), 10_000);
   });
 
@@ -89,6 +93,29 @@ describe('requests that a client sends without waiting for answers', () => {
     const answers = await pipeline(2, create(...names), requestFrame(MetadataRequest, 4, body, 2));
     const { topics } = responseBody(MetadataResponse, 4, answers[1]!);
     expect(topics.map(({ errorCode }) => errorCode)).toEqual(names.map(() => 0));
+  });
+
+  it('plain records do not pass those that wait for the verification of their transaction', async () => {
+    const transactionalId = 'writer';
+    await pipeline(1, requestFrame(FindCoordinatorRequest, 1, { key: transactionalId, keyType: 1 }, 1));
+    const init = requestFrame(InitProducerIdRequest, 1, { transactionalId, transactionTimeoutMs: 60_000 }, 1);
+    const { producerId, producerEpoch } = await vi.waitFor(async () => {
+      const answer = responseBody(InitProducerIdResponse, 1, (await pipeline(1, init))[0]!);
+      expect(answer.errorCode).toBe(0);
+      return answer;
+    }, 10_000);
+    const batches = [
+      batchOf({ count: 1, producerId, producerEpoch, baseSequence: 0, isTransactional: true }),
+      batchOf({}),
+    ];
+    const requests = batches.map(records => {
+      const topicData = [{ name: 'mixed', partitionData: [{ index: 0, records }] }];
+      return requestFrame(ProduceRequest, 12, { transactionalId, acks: -1, timeoutMs: 5000, topicData }, 2);
+    });
+    const results = (await pipeline(2, ...requests)).map(
+      answer => responseBody(ProduceResponse, 12, answer).responses[0]!.partitionResponses[0]!,
+    );
+    expect(results).toMatchObject([0, 1].map(baseOffset => ({ errorCode: 0, baseOffset })));
   });
 
   it('a waiting Fetch does not see the Produce after it', async () => {
