@@ -33,6 +33,8 @@ export class RecordCursor {
   /** -1 for a null value. */
   valueLength = -1;
   headerCount = 0;
+  /** A record so far had a length below -1. The Java client reads that as null, and librdkafka stops at it. */
+  hasOddNull = false;
   /** Where the first header starts. */
   headersStart = 0;
 
@@ -103,7 +105,10 @@ export class RecordCursor {
 
   /** Negative lengths stand for null, as the Java client reads them. */
   private skip(size: number, recordEnd: number, what: string): void {
-    if (size <= 0) return;
+    if (size <= 0) {
+      if (size < -1) this.hasOddNull = true;
+      return;
+    }
     if (size > recordEnd - this.position) {
       throw new MalformedError(
         `a record's ${what} declares ${size} bytes, ${recordEnd - this.position} are left in it`,

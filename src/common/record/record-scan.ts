@@ -11,6 +11,8 @@ export interface RecordScan {
 
 /** A timestamp delta of more bytes is left to the cursor: 49 bits are exact in a number and fit all but odd batches. */
 const DELTA_BYTES_MAX = 7;
+/** The length -1, before its zigzag coding is undone. */
+const NULL_LENGTH = 1;
 
 /**
  * The fast path for validating `count` records from the cursor's position to its end; it runs for every produced
@@ -82,7 +84,8 @@ export function scanRecords(cursor: RecordCursor, count: number, scan: RecordSca
       }
     }
     if ((raw & 1) === 0) position += raw >>> 1;
-    else nullKeys = true;
+    else if (raw === NULL_LENGTH) nullKeys = true;
+    else return false;
     if (position >= recordEnd) return false;
 
     byte = buffer[position++]!;
@@ -97,6 +100,7 @@ export function scanRecords(cursor: RecordCursor, count: number, scan: RecordSca
       }
     }
     if ((raw & 1) === 0) position += raw >>> 1;
+    else if (raw !== NULL_LENGTH) return false;
     if (position >= recordEnd) return false;
 
     if (buffer[position] === 0) position++;
@@ -129,7 +133,7 @@ function skipHeaders(buffer: Buffer, start: number, recordEnd: number): number {
       parts = raw + 1;
     } else if (!negative) {
       position += raw >>> 1;
-    } else if ((part & 1) !== 0) {
+    } else if ((part & 1) !== 0 || raw !== NULL_LENGTH) {
       return -1;
     }
     if (position > recordEnd) return -1;

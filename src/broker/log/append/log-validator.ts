@@ -337,6 +337,7 @@ function walkRecords(batch: RecordBatch, cursor: RecordCursor, append: Validated
   for (let index = 0; index < count; index++) {
     if (cursor.done) throw new MalformedError(`a batch declares ${count} records and holds ${index}`);
     cursor.next();
+    if (cursor.hasOddNull) throw invalidRecord(`record ${index} has a length below -1: use -1 for null`);
     const timestamp = logAppendTime ?? recordTimestamp(baseTimestamp, cursor.timestampDelta);
     errors.check(index, cursor.keyLength < 0, timestamp);
     if (timestamp > maxTimestamp) maxTimestamp = timestamp;

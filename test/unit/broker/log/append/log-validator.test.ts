@@ -533,6 +533,22 @@ describe('records under compression that the codec accepts', () => {
   });
 });
 
+describe.each([
+  ['key', Buffer.of(12, 0, 0, 0, 3, 0, 0)],
+  ['value', Buffer.of(12, 0, 0, 0, 0, 3, 0)],
+  ['header value', Buffer.of(16, 0, 0, 0, 0, 0, 2, 0, 3)],
+])('a record whose %s has the length -2, at which librdkafka stops,', (_part, record) => {
+  it.each([CompressionType.NONE, CompressionType.GZIP])(
+    'is refused with compression %i, but replicated',
+    type => {
+      const batch = () => batchAround(type, type === CompressionType.NONE ? record : compress(type, record));
+      expect(() => validateAndAssignOffsets(batch(), contextWith())).toThrow('length below -1');
+      expect(codeOf(() => validateReplicated(batch(), 0))).toBe('NONE');
+      expect([...RecordBatch.at(batch(), 0)!.records()]).toHaveLength(1);
+    },
+  );
+});
+
 describe('a batch that some clients cannot decompress', () => {
   const record = recordOf(Buffer.from('value'));
   const odd = (): Buffer =>
