@@ -44,6 +44,7 @@ import {
   DescribeTopicPartitionsResponse,
 } from '../../../src/common/protocol/messages/75-describe-topic-partitions.ts';
 import type { Input } from '../../../src/common/protocol/schema.ts';
+import { untilPublished } from '../published.ts';
 import type { DifferentialCase, Session } from '../session.ts';
 
 const UNKNOWN_ID = 'QUJDREVGR0hJSktMTU5PUA';
@@ -83,7 +84,7 @@ function incremental(
   });
 }
 
-function describeConfigs(
+async function describeConfigs(
   session: Session,
   step: string,
   type: number,
@@ -91,6 +92,7 @@ function describeConfigs(
   keys: string[] | null,
   extra: Partial<Input<typeof DescribeConfigsRequest>> & { version?: number } = {},
 ) {
+  await untilPublished(session);
   const { version = session.version, ...rest } = extra;
   const resources = [{ resourceType: type, resourceName: name, configurationKeys: keys }];
   return session.send(
