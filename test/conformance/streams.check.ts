@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { targetName, temporaryFolder } from '../support/broker-target.ts';
 import type { ClusterProcess } from '../support/cluster-process.ts';
 import { createTopic } from '../support/cluster-process-admin.ts';
@@ -63,10 +63,12 @@ describe.each(SIZES)(`Kafka Streams on ${targetName()}, brokers: %i`, size => {
   test('has every result once, whatever is killed, stopped or deleted', { timeout: TEST_MS }, async () => {
     const folder = temporaryFolder('streams');
     const cluster = await startTransactionalCluster(size, folder.path);
-    dispose = async () => {
-      await cluster.dispose();
-      folder.remove();
-    };
+    dispose = () => cluster.dispose();
+    // Only the logs can tell a loss of the brokers from one of the application.
+    onTestFinished(({ task }) => {
+      if (task.result?.state === 'fail') console.log(`the logs and the state stay in ${folder.path}`);
+      else folder.remove();
+    });
     const topics = [...INPUTS, ...RESULTS];
     for (const name of topics)
       await createTopic(cluster, { name, partitions: PARTITIONS, replicationFactor: size });
@@ -105,8 +107,15 @@ describe.each(SIZES)(`Kafka Streams on ${targetName()}, brokers: %i`, size => {
     await feed.result;
 
     const expected = ledger.expected();
+    const stalls: string[] = [];
     for (const [topic, lines] of expected) {
-      await waitForCount(topic, () => seen.get(topic) ?? 0, lines.length, details);
+      // The comparison below names the results that are missing.
+      await waitForCount(
+        topic,
+        () => seen.get(topic) ?? 0,
+        lines.length,
+        () => '',
+      ).catch(error => stalls.push(error.message));
     }
     await Promise.all([a.stop(), b.stop()]);
     const input = await read(cluster, 'read_committed', INPUTS);
@@ -120,7 +129,7 @@ describe.each(SIZES)(`Kafka Streams on ${targetName()}, brokers: %i`, size => {
         [...a.notes, ...b.notes].join('\n'),
     );
     expect(ledger.inputProblems(input.records)).toEqual([]);
-    expect(ledger.resultProblems(committed.records)).toEqual([]);
+    expect([...stalls, ...ledger.resultProblems(committed.records)]).toEqual([]);
     // Nothing is left open, and what was killed had results of which nobody knows.
     expect(committed.ends).toEqual(everything.ends);
     expect(committed.ends.length).toBe(RESULTS.length * PARTITIONS);
