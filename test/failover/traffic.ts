@@ -129,10 +129,7 @@ async function startProgram(
   };
 }
 
-/** Fetches and builds the program of a client, if that is not done yet. */
-export async function commandOf(
-  client: Exclude<ClientName, 'kafkajs'>,
-): Promise<{ file: string; args: string[] }> {
+async function commandOf(client: Exclude<ClientName, 'kafkajs'>): Promise<{ file: string; args: string[] }> {
   switch (client) {
     case 'java': {
       const classPath = await compileJava('traffic', '4.4.0');

@@ -2,13 +2,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Arena } from '../failover/arena.ts';
-import type { ClientName } from '../failover/client-history.ts';
 import type { Traffic } from '../failover/traffic.ts';
 import type { BrokerLaunch } from '../support/broker-process.ts';
-import { launchOf, targetName } from '../support/broker-target.ts';
 import type { ClusterNode, ClusterProcess, NodeOptions } from '../support/cluster-process.ts';
-import { Disk, type DiskKind } from './disk.ts';
-import { LEDGER_TOPIC, Ledger } from './ledger.ts';
+import { odradek } from '../support/odradek-process.ts';
+import { Disk } from './disk.ts';
+import { Ledger } from './ledger.ts';
 import { addressOf, createNetwork, onHostOf } from './network.ts';
 import { holdsWithin, waitUntil } from './wait-until.ts';
 
@@ -23,9 +22,6 @@ export const ASSIGNMENTS = [
   [3, 1, 2],
 ];
 
-/** One of these runs beside franz-go. */
-export const SECOND_CLIENTS = ['java', 'librdkafka'] as const;
-
 /** These follow the short timeouts of `ClusterProcess`. */
 const PROPERTIES = {
   'replica.lag.time.max.ms': '4000',
@@ -38,9 +34,8 @@ const SMALL_FETCHES = { 'replica.fetch.max.bytes': '2048' };
 export interface TestbedOptions {
   /** Keeps the metadata log off the disk with the partitions. */
   readonly hasMetadataDisk?: boolean;
-  readonly disks?: DiskKind;
-  /** For every node; they follow the usual ones. */
-  readonly properties?: Readonly<Record<string, string>>;
+  /** Gives the nodes disks on which {@link Disk.fail} works. */
+  readonly hasFailingDisks?: boolean;
   /** Runs the nodes under libfaketime, so that {@link Testbed.setClock} works. */
   readonly hasOwnClocks?: boolean;
 }
@@ -52,7 +47,6 @@ export interface TestbedOptions {
 export class Testbed {
   readonly arena: Arena;
   readonly cluster: ClusterProcess;
-  /** That of franz-go. */
   readonly traffic: Traffic;
   readonly ledger: Ledger;
   private readonly disks: ReadonlyMap<number, Disk>;
@@ -65,40 +59,33 @@ export class Testbed {
     this.disks = disks;
   }
 
-  static async start(options: TestbedOptions, secondClient?: ClientName): Promise<Testbed> {
-    const launch = await launchOf(targetName());
+  static async start(options: TestbedOptions): Promise<Testbed> {
     await createNetwork(NODES);
     const disks = new Map<number, Disk>();
     const nodes: NodeOptions[] = [];
     for (const id of NODES) {
-      const disk = await Disk.create(join(tmpdir(), `disk-${id}`), options.disks ?? 'plain');
+      const disk = await Disk.create(join(tmpdir(), `disk-${id}`), options.hasFailingDisks === true);
       disks.set(id, disk);
       nodes.push({
         id,
         roles: id === SPARE_BROKER ? ['broker'] : ['broker', 'controller'],
-        launch: inSandbox(launch, id, options),
+        launch: launchOf(id, options),
         host: addressOf(id),
         dataDirectory: join(disk.mountPoint, 'data'),
         properties: {
           ...PROPERTIES,
           ...(id === SPARE_BROKER ? SMALL_FETCHES : {}),
           ...(options.hasMetadataDisk ? { 'metadata.log.dir': join(tmpdir(), `metadata-${id}`) } : {}),
-          ...options.properties,
         },
       });
     }
     const arena = await Arena.start({
       nodes,
-      clients: secondClient === undefined ? ['franz-go'] : ['franz-go', secondClient],
+      clients: ['franz-go'],
       assignments: ASSIGNMENTS,
-      strictCommits: targetName() === 'odradek',
+      strictCommits: true,
     });
     return new Testbed(arena, await Ledger.start(arena.cluster, ASSIGNMENTS), disks);
-  }
-
-  /** The topics of the clients. */
-  get topics(): string[] {
-    return [...this.arena.topics, LEDGER_TOPIC];
   }
 
   diskOf({ id }: ClusterNode): Disk {
@@ -114,26 +101,23 @@ export class Testbed {
     return readFileSync(process.logFile, 'utf8');
   }
 
-  waitForLog(node: ClusterNode, text: RegExp): Promise<void> {
-    return waitUntil(`${text} in the log of node ${node.id}`, () => text.test(this.logOf(node)));
+  waitForLog(node: ClusterNode, text: string): Promise<void> {
+    return waitUntil(`"${text}" in the log of node ${node.id}`, () => this.logOf(node).includes(text));
   }
 
   /**
-   * Waits until the cluster serves: from now on, each client's record is acknowledged on every partition, and a new transaction is
+   * Waits until the cluster serves: from now on, a record is acknowledged on every partition, and a new transaction is
    * committed and read. Returns the milliseconds that this took. Throws after `limitMs`.
    */
   async waitForService(limitMs: number): Promise<number> {
-    const { ledger, arena } = this;
+    const { ledger, traffic } = this;
     const since = performance.now();
     // The transaction with the number `size` may have begun already.
     const next = ledger.outcomes.size + 1;
-    const waiting = () => arena.traffics.filter(({ history }) => history.silentSince(since).length > 0);
-    const serves = () => waiting().length === 0 && ledger.hasShown(next);
+    const serves = () => traffic.history.silentSince(since).length === 0 && ledger.hasShown(next);
     if (await holdsWithin(limitMs, serves)) return performance.now() - since;
-    const silent = waiting().map(
-      ({ topic, history }) => `silent partitions [${history.silentSince(since)}] of ${topic}`,
-    );
-    throw new Error(`no service within ${limitMs} ms: ${[...silent, ledger.describe()].join('; ')}`);
+    const silent = traffic.history.silentSince(since);
+    throw new Error(`no service within ${limitMs} ms: silent partitions [${silent}]; ${ledger.describe()}`);
   }
 
   /** Waits until every broker is back and every replica of every topic is in sync. */
@@ -155,7 +139,8 @@ function clockFile(id: number): string {
   return join(tmpdir(), `clock-${id}`);
 }
 
-function inSandbox(launch: BrokerLaunch, id: number, { hasOwnClocks }: TestbedOptions): BrokerLaunch {
+function launchOf(id: number, { hasOwnClocks }: TestbedOptions): BrokerLaunch {
+  const launch = odradek();
   writeFileSync(clockFile(id), '+0\n');
   const clock = {
     // The loader replaces $LIB by the folder of this architecture's libraries.

@@ -74,7 +74,6 @@ export interface CopyStep {
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
   readonly keepsTombstones: boolean;
-  readonly removalLimit: Offset | undefined;
 }
 
 export interface CopyResult extends StepProgress {
@@ -82,8 +81,6 @@ export interface CopyResult extends StepProgress {
   readonly target: StepTarget;
   readonly recordsRead: number;
   readonly recordsKept: number;
-  /** See `BatchFilter.removedEnd`. */
-  readonly removedEnd: Offset;
 }
 
 /** fsyncs the target and the names of its files. */

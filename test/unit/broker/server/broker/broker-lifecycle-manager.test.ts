@@ -78,8 +78,7 @@ beforeEach(() => {
         }
         heartbeats.push({
           request: body as BrokerHeartbeatRequest,
-          reply: (shouldShutDown, errorCode = Errors.NONE) =>
-            resolve({ errorCode, shouldShutDown, wantedLogs: [] }),
+          reply: (shouldShutDown, errorCode = Errors.NONE) => resolve({ errorCode, shouldShutDown }),
           fail: () => reject(new KafkaError(Errors.REQUEST_TIMED_OUT)),
         });
       }),

@@ -30,7 +30,6 @@ import { OPERATION_CODES } from '../../../../../src/broker/server/handlers/autho
 import {
   brokerHandlers,
   controllerHandlers,
-  ownControllerHandlers,
   ownHandlers,
 } from '../../../../../src/broker/server/handlers/index.ts';
 import type { AclOperation, ResourceType } from '../../../../../src/broker/server/access.ts';
@@ -80,7 +79,7 @@ const apis = [
     kind: 'broker' as const,
     handler: handler as Handler<unknown>,
   })),
-  ...[...controllerHandlers, ...ownControllerHandlers].map(handler => ({
+  ...controllerHandlers.map(handler => ({
     kind: 'controller' as const,
     handler: handler as Handler<unknown>,
   })),
