@@ -1,14 +1,12 @@
 import { checkProducedRecords, PRODUCE_V2_RECORDS_VERSION } from '../../log/append/log-validator.ts';
 import { isInternalTopic } from '../../metadata/topic-name.ts';
+import type { ProducerId } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { ProduceRequest, ProduceResponse } from '../../../common/protocol/messages/00-produce.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
 import { transactionOperationOf } from '../../../common/protocol/transaction-operation.ts';
-import {
-  ATTRIBUTES_POSITION,
-  type RecordBatch,
-  TRANSACTIONAL_MASK,
-} from '../../../common/record/record-batch.ts';
+import { RECORD_BATCH_OVERHEAD, RecordBatch } from '../../../common/record/record-batch.ts';
+import { NO_PRODUCER_ID } from '../../../common/record/record.ts';
 import {
   type AppendCallback,
   failedAppend,
@@ -42,10 +40,7 @@ export const produceHandler = defineHandler({
   authorize: ['Write Topic', 'Write TransactionalId'],
   overlap: {
     reason: 'records get their offsets in the order of the requests, and only the wait for replicas overlaps',
-    // Records that wait for the verification of their transaction hold up only the records of their own producer.
-    allows: (earlier, next) =>
-      earlier.transactionalId === next.transactionalId &&
-      (next.transactionalId === null || isAllTransactional(next)),
+    laneOf: producerOf,
   },
   prepare: scanInWorkers,
   handle(context, request, broker, rights) {
@@ -98,12 +93,22 @@ export const produceHandler = defineHandler({
   },
 });
 
-function isAllTransactional({ topicData }: ProduceRequest): boolean {
-  return topicData.every(({ partitionData }) =>
-    partitionData.every(
-      ({ records }) => ((records?.[ATTRIBUTES_POSITION + 1] ?? 0) & TRANSACTIONAL_MASK) !== 0,
-    ),
-  );
+/**
+ * The one transactional producer of all records, NO_PRODUCER_ID outside transactions, or `undefined` for a mixture.
+ * Records that wait for the verification of their transaction hold up only the later records of their own producer.
+ */
+function producerOf({ transactionalId, topicData }: ProduceRequest): ProducerId | undefined {
+  if (transactionalId === null) return NO_PRODUCER_ID;
+  let producerId: ProducerId | undefined;
+  for (const { partitionData } of topicData) {
+    for (const { records } of partitionData) {
+      if (records === null || records.length < RECORD_BATCH_OVERHEAD) return undefined;
+      const batch = new RecordBatch(records);
+      producerId ??= batch.producerId;
+      if (!batch.isTransactional || batch.producerId !== producerId) return undefined;
+    }
+  }
+  return producerId;
 }
 
 /** The client id with which Apache Kafka allows writes to internal topics. */

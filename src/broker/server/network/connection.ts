@@ -131,6 +131,8 @@ export class Connection implements Peer {
   private running = 0;
   /** The request that started last, while any request is running. */
   private lastStarted: RoutedRequest | undefined;
+  /** The lane of {@link lastStarted}, whose frame may have been released. */
+  private lastLane: number | bigint | undefined;
   /** Whether a request has ended with the close of the connection. No later request may take effect. */
   private isEnding = false;
   /** The size of the answers that are complete but wait for an earlier answer. */
@@ -357,7 +359,10 @@ export class Connection implements Peer {
     this.exchanges.push(exchange);
     this.inFlightBytes += frameBytes;
     this.running++;
-    if (request.outcome === undefined) this.lastStarted = request;
+    if (request.outcome === undefined) {
+      this.lastStarted = request;
+      this.lastLane = request.handler?.overlap?.laneOf?.(request.body);
+    }
     const outcome = this.owner.router.dispatch(request);
     if (outcome instanceof Promise) {
       outcome.then(value => {
@@ -377,7 +382,10 @@ export class Connection implements Peer {
     const { overlap } = handler;
     const earlier = this.lastStarted;
     if (overlap === undefined || earlier?.handler !== handler) return false;
-    return overlap.allows?.(earlier.body, body) ?? true;
+    if (overlap.allows?.(earlier.body) === false) return false;
+    return (
+      overlap.laneOf === undefined || (this.lastLane !== undefined && overlap.laneOf(body) === this.lastLane)
+    );
   }
 
   private decodeNext(nowMs: number): Decoded | undefined {

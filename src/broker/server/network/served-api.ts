@@ -31,8 +31,10 @@ export interface ServedApi {
 export interface Overlap<Request> {
   /** Why a client cannot tell the overlap from one request after the other. */
   readonly reason: string;
-  /** Whether `next` may start while `earlier` runs. Default: always. */
-  allows?(earlier: Request, next: Request): boolean;
+  /** Whether another request may start while `earlier` runs. Default: always. */
+  allows?(earlier: Request): boolean;
+  /** Only requests of one lane overlap, and a request without a lane overlaps with none. Default: all have one lane. */
+  laneOf?(request: Request): number | bigint | undefined;
 }
 
 /** The services of the node that every handler needs. */

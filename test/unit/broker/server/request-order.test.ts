@@ -51,7 +51,7 @@ describe('requests that a client sends without waiting for answers', () => {
 
   beforeAll(async () => {
     broker = await TestBroker.start();
-    await pipeline(1, create('acks0', 'acks1', 'acks-1', 'waited', 'mixed', 'left'));
+    await pipeline(1, create('acks0', 'acks1', 'acks-1', 'waited', 'mixed', 'shared', 'left'));
     await vi.waitFor(() => expect(logOf('left')).toBeDefined(), 10_000);
   });
 
@@ -95,27 +95,43 @@ describe('requests that a client sends without waiting for answers', () => {
     expect(topics.map(({ errorCode }) => errorCode)).toEqual(names.map(() => 0));
   });
 
-  it('plain records do not pass those that wait for the verification of their transaction', async () => {
-    const transactionalId = 'writer';
+  async function beginProducer(transactionalId: string) {
     await pipeline(1, requestFrame(FindCoordinatorRequest, 1, { key: transactionalId, keyType: 1 }, 1));
     const init = requestFrame(InitProducerIdRequest, 1, { transactionalId, transactionTimeoutMs: 60_000 }, 1);
-    const { producerId, producerEpoch } = await vi.waitFor(async () => {
-      const answer = responseBody(InitProducerIdResponse, 1, (await pipeline(1, init))[0]!);
-      expect(answer.errorCode).toBe(0);
-      return answer;
-    }, 10_000);
-    const batches = [
-      batchOf({ count: 1, producerId, producerEpoch, baseSequence: 0, isTransactional: true }),
-      batchOf({}),
-    ];
+    return vi
+      .waitFor(async () => {
+        const answer = responseBody(InitProducerIdResponse, 1, (await pipeline(1, init))[0]!);
+        expect(answer.errorCode).toBe(0);
+        return answer;
+      }, 10_000)
+      .then(
+        ({ producerId, producerEpoch }) =>
+          (baseSequence: number) =>
+            batchOf({ count: 1, producerId, producerEpoch, baseSequence, isTransactional: true }),
+      );
+  }
+
+  async function produceAs(transactionalId: string, name: string, ...batches: Buffer[]) {
     const requests = batches.map(records => {
-      const topicData = [{ name: 'mixed', partitionData: [{ index: 0, records }] }];
+      const topicData = [{ name, partitionData: [{ index: 0, records }] }];
       return requestFrame(ProduceRequest, 12, { transactionalId, acks: -1, timeoutMs: 5000, topicData }, 2);
     });
-    const results = (await pipeline(2, ...requests)).map(
+    return (await pipeline(batches.length, ...requests)).map(
       answer => responseBody(ProduceResponse, 12, answer).responses[0]!.partitionResponses[0]!,
     );
+  }
+
+  it('plain records do not pass those that wait for the verification of their transaction', async () => {
+    const batch = await beginProducer('writer');
+    const results = await produceAs('writer', 'mixed', batch(0), batchOf({}));
     expect(results).toMatchObject([0, 1].map(baseOffset => ({ errorCode: 0, baseOffset })));
+  });
+
+  it('nor do the records of another producer, whose transaction is open', async () => {
+    const [open, waiting] = [await beginProducer('open'), await beginProducer('waiting')];
+    await produceAs('open', 'shared', open(0));
+    const results = await produceAs('waiting', 'shared', waiting(0), open(1));
+    expect(results).toMatchObject([1, 2].map(baseOffset => ({ errorCode: 0, baseOffset })));
   });
 
   it('a waiting Fetch does not see the Produce after it', async () => {

@@ -42,7 +42,7 @@ let onProduce: (context: RequestContext) => Promise<undefined> | undefined;
 const heartbeat = defineHandler({
   request: HeartbeatRequest,
   response: HeartbeatResponse,
-  overlap: { reason: 'these tests need many requests in flight', allows: (a, b) => a.groupId === b.groupId },
+  overlap: { reason: 'these tests need many requests in flight', laneOf: ({ groupId }) => groupId.length },
   authorize: [],
   handle: context => new Promise((resolve, reject) => waiting.push({ context, resolve, reject })),
 });
