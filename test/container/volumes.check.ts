@@ -243,8 +243,15 @@ describe.concurrent('three voters', () => {
     const machine = await Machine.create(image, context);
     await machine.connect({ a, b, c });
     const always = { ODRADEK_FORMAT: 'always' };
-    await allReady(machine.up({ a: voter(1, always), b: voter(2, always) }));
-    const stranger = await machine.up({ c: voter(3, { CLUSTER_ID: 'MkU3OEVBNTcwNTJENDM2Qk' }) });
+    const other = { CLUSTER_ID: 'MkU3OEVBNTcwNTJENDM2Qk' };
+    const first = await machine.up({ a: voter(1, always) });
+    await first.a.logs(/kafka-2/);
+    // The second voter is silent, so the answers decide nothing.
+    const early = await machine.up({ c: voter(3, { ...always, ...other }) });
+    expect(await refusalOf(early.c)).toContain('same CLUSTER_ID');
+    await allReady(machine.up({ b: voter(2, always) }));
+    await allReady(Promise.resolve(first));
+    const stranger = await machine.up({ c: voter(3, other) });
     expect(await refusalOf(stranger.c)).toContain('same CLUSTER_ID');
     await allReady(machine.up({ c }));
     await machine.produce('localhost:9093', 'first');

@@ -86,34 +86,34 @@ async function chooseVoters(
   const voters = [...config.quorumVoters.map(each => ({ ...each, id: each.nodeId })), ...listed];
   const others =
     voters.length > 0 ? voters.filter(({ id }) => id !== config.nodeId) : config.quorumBootstrapServers;
-  let verdict: Verdict | undefined = { kind: 'alone', peers: [] };
+  let verdict: Verdict = { kind: 'alone', peers: [] };
   if (others.length > 0) {
     const { surveyQuorum } = await import('./quorum-survey.ts');
     const options = { isOnce: format === 'always', hasFirstVoters: voters.length > 0 };
     verdict = await surveyQuorum(runtime, logger, config, others, options);
   }
-  for (const peer of verdict?.peers ?? []) {
+  for (const peer of verdict.peers) {
     if (!('clusterId' in peer) || peer.clusterId === '' || peer.clusterId === clusterId) continue;
     throw new ToolError(
       `the controller at ${peer.address} belongs to the cluster ${peer.clusterId}, not to ${clusterId} of ` +
         `${given.name}, so nothing is formatted. Give all nodes the same CLUSTER_ID`,
     );
   }
-  if (verdict?.kind === 'known' && format !== 'always') throw knownVoterError(config, verdict);
+  if (verdict.kind === 'known' && format !== 'always') throw knownVoterError(config, verdict);
   if (isStatic) return { kind: 'fixed' };
   // A new directory id keeps the node from voting until it is added again.
-  if (verdict?.kind === 'known') return { kind: 'none' };
+  if (verdict.kind === 'known') return { kind: 'none' };
   if (listed.length > 0)
     return listed.some(({ id }) => id === config.nodeId)
       ? { kind: 'listed', voters: listed }
       : { kind: 'none' };
-  if (verdict?.kind === 'new-quorum') {
+  if (verdict.kind === 'new-quorum') {
     throw new ToolError(
       'all controllers of controller.quorum.bootstrap.servers are new, and nothing names the first voters. Give all of ' +
         'them KAFKA_CONTROLLER_QUORUM_VOTERS, or KAFKA_INITIAL_CONTROLLERS with id@host:port:directory for each',
     );
   }
-  return { kind: verdict?.kind === 'alone' ? 'standalone' : 'none' };
+  return { kind: verdict.kind === 'alone' ? 'standalone' : 'none' };
 }
 
 function knownVoterError(config: KafkaConfig, { peers }: Verdict): ToolError {

@@ -41,8 +41,9 @@ export interface Verdict {
    * - `new-quorum`: all others have answered, and none has a history.
    * - `newcomer`: the quorum runs, and this node has never been a part of it.
    * - `known`: this node has run in the quorum before.
+   * - `undecided`: the answers show none of these.
    */
-  readonly kind: 'alone' | 'new-quorum' | 'newcomer' | 'known';
+  readonly kind: 'alone' | 'new-quorum' | 'newcomer' | 'known' | 'undecided';
   readonly peers: readonly PeerState[];
 }
 
@@ -66,7 +67,7 @@ export function verdictOf(peers: readonly PeerState[]): Verdict['kind'] | undefi
 /**
  * Asks the controllers at `addresses` whether the controller of `config`, whose volume is empty, has run with them before.
  * It asks until their answers decide, and logs what it waits for. It neither votes nor changes anything.
- * With `isOnce` it asks one time, and resolves to `undefined` if that does not decide. `hasFirstVoters`: the
+ * With `isOnce` it asks one time, and may resolve to `undecided`. `hasFirstVoters`: the
  * configuration names the voters of a new cluster. Without them, a node that `addresses` leave out waits for a leader.
  */
 export async function surveyQuorum(
@@ -75,7 +76,7 @@ export async function surveyQuorum(
   config: KafkaConfig,
   addresses: readonly HostAndPort[],
   { isOnce = false, hasFirstVoters = true } = {},
-): Promise<Verdict | undefined> {
+): Promise<Verdict> {
   const listenerName = config.controllerListenerNames[0]!;
   const own = config.controllerListeners.find(each => each.listenerName === listenerName)!;
   const announcement = await announceEmptyVoter(runtime, own);
@@ -115,7 +116,7 @@ export async function surveyQuorum(
       const kind = isLeftOut ? undefined : verdict;
       // A new leader answers from an old snapshot for a moment, so its word must hold twice.
       if (kind !== undefined && (kind !== 'newcomer' || before === kind || isOnce)) return { kind, peers };
-      if (isOnce) return undefined;
+      if (isOnce) return { kind: 'undecided', peers };
       before = kind;
       if (kind === undefined && now() - startMs >= QUIET_MS) {
         limited.warn(
