@@ -189,11 +189,12 @@ export class BrokerServer {
   /** A description of the event that the start is waiting for. */
   get waitsFor(): string | undefined {
     if (this.parts !== undefined) return this.parts.lifecycle.waitsFor;
-    return this.isLoadingLogs ? 'logs are being loaded' : "the cluster's metadata is being read";
+    return this.logState === 'loading' ? 'logs are being loaded' : "the cluster's metadata is being read";
   }
 
-  get isLoadingLogs(): boolean {
-    return this.loading !== undefined && this.parts === undefined;
+  get logState(): 'closed' | 'loading' | 'loaded' {
+    if (this.parts !== undefined) return 'loaded';
+    return this.loading === undefined ? 'closed' : 'loading';
   }
 
   /** The reasons why this started broker is not ready. Tracked only on a node with metrics. */

@@ -117,8 +117,8 @@ export class KafkaRaftServer {
     return this.controllerServer?.services;
   }
 
-  get isLoadingLogs(): boolean {
-    return this.brokerServer?.isLoadingLogs === true;
+  get logState(): BrokerServer['logState'] {
+    return this.brokerServer?.logState ?? 'closed';
   }
 
   get quorum(): QuorumAccess | undefined {

@@ -172,8 +172,12 @@ export class ClusterNode {
     });
     try {
       const started = this.unlessKilled(server.start()).then(() => true);
+      // The recovery of logs takes as long as it takes, so only a whole wait without it counts.
+      let before = server.logState;
       while ((await within(runtime.timers, PATIENCE_MS, started)) === undefined) {
-        if (server.isLoadingLogs) continue;
+        const hasLoaded = server.logState === 'loading' || server.logState !== before;
+        before = server.logState;
+        if (hasLoaded) continue;
         throw new Error(
           `node ${this.id} does not serve after ${PATIENCE_MS / 1000} s. It needs a majority of the controllers: start ` +
             'them together, with Promise.all. A used directory needs the brokers and controllers of its first cluster',

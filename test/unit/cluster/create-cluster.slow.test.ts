@@ -15,6 +15,7 @@ import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from '../../../src/common/protocol/messages/44-incremental-alter-configs.ts';
+import { KafkaRaftServer } from '../../../src/broker/server/kafka-raft-server.ts';
 import { NodeDisk } from '../../../src/common/runtime/node/disk/node-disk.ts';
 import { NodeTimers } from '../../../src/common/runtime/node/node-clock.ts';
 import { RawClient } from '../broker/server/raw-client.ts';
@@ -157,26 +158,39 @@ describe('a cluster in this process', () => {
     await until(async () => (await committed()) === '20');
   });
 
-  test('lets a start recover its logs for longer than it waits for a quorum', async () => {
+  test('does not give up a start whose wait ends during the recovery of its logs, or just after it', async () => {
     const cluster = await start();
     await createTopic(cluster, 'orders');
     await cluster.inSync();
     const node = await cluster.leaderOf('orders');
     await node.kill();
     onTestFinished(() => void vi.restoreAllMocks());
-    const timers = vi.spyOn(NodeTimers.prototype, 'after');
+    const waits: (() => void)[] = [];
+    const { after } = NodeTimers.prototype;
+    vi.spyOn(NodeTimers.prototype, 'after').mockImplementation(function (this: NodeTimers, ms, callback) {
+      if (ms === 30_000 && new Error().stack!.includes('ClusterNode.begin')) waits.push(callback);
+      return after.call(this, ms, callback);
+    });
     const { readDirectorySync } = NodeDisk.prototype;
-    const waits = () => timers.mock.calls.filter(([ms]) => ms === 30_000);
     let hasPassed = false;
     vi.spyOn(NodeDisk.prototype, 'readDirectorySync').mockImplementation(function (this: NodeDisk, path) {
       if (!hasPassed && path === join(node.directory, 'orders-0')) {
         hasPassed = true;
-        waits()[0]![1]();
+        waits.at(-1)!();
       }
       return readDirectorySync.call(this, path);
     });
     await node.restart();
     expect([hasPassed, node.state]).toEqual([true, 'running']);
+
+    const { start: startServer } = KafkaRaftServer.prototype;
+    vi.spyOn(KafkaRaftServer.prototype, 'start').mockImplementation(async function (this: KafkaRaftServer) {
+      await startServer.call(this);
+      waits.at(-1)!();
+      await new Promise(setImmediate);
+    });
+    await node.restart();
+    expect(node.state).toBe('running');
   });
 
   test('goes on when the active controller is killed', async () => {
