@@ -31,7 +31,7 @@ const BROKERS = (process.env['CONNECT_BROKERS'] ?? '1,3').split(',').map(Number)
 const WORKERS = (process.env['CONNECT_WORKERS'] ?? '1,2').split(',').map(Number);
 const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31));
 const FILES = 2;
-const WAIT_MS = 120_000;
+const WAIT_MS = 90_000;
 /** Longer than a worker's session, a transaction's timeout and a rebalance together. */
 const STALLED_MS = 30_000;
 /** More than the markers that may end transactions of before. */
@@ -48,6 +48,15 @@ afterEach(async () => {
 });
 
 type Fault = 'kill a broker' | 'kill a worker' | 'stop a worker';
+
+async function comesTrue(condition: () => Promise<boolean>, withinMs: number): Promise<boolean> {
+  const deadline = performance.now() + withinMs;
+  while (!(await condition().catch(() => false))) {
+    if (performance.now() > deadline) return false;
+    await sleep(300);
+  }
+  return true;
+}
 
 /** What a check of one size works on. */
 class Scene {
@@ -73,26 +82,18 @@ class Scene {
     for (const index of this.files.keys()) {
       const topic = topicOf(index);
       const end = await endOffset(this.cluster, topic, 0, 'read_uncommitted');
-      let stalledAt = performance.now() + STALLED_MS;
-      await this.until(`committed lines in ${topic} from ${end} on`, async () => {
-        if (performance.now() > stalledAt) {
-          stalledAt = Infinity;
-          await this.connect.bounceThoseThatGaveUp();
-        }
-        return (await endOffset(this.cluster, topic, 0, 'read_committed')) > end + ENDS_MAX;
-      });
+      const hasCome = async () =>
+        (await endOffset(this.cluster, topic, 0, 'read_committed')) > end + ENDS_MAX;
+      if (await comesTrue(hasCome, STALLED_MS)) continue;
+      await this.connect.bounceThoseThatGaveUp();
+      await this.until(`committed lines in ${topic} from ${end} on`, hasCome);
     }
   }
 
   async until(what: string, condition: () => Promise<boolean>): Promise<void> {
-    const deadline = performance.now() + WAIT_MS;
-    while (!(await condition().catch(() => false))) {
-      if (performance.now() > deadline) {
-        const tails = `${this.connect.failures.join('\n')}\n${this.connect.logTails()}\n${this.cluster.logTails()}`;
-        throw new Error(`${what}: not within ${WAIT_MS} ms\n${tails}`);
-      }
-      await sleep(300);
-    }
+    if (await comesTrue(condition, WAIT_MS)) return;
+    const tails = `${this.connect.failures.join('\n')}\n${this.connect.logTails()}\n${this.cluster.logTails()}`;
+    throw new Error(`${what}: not within ${WAIT_MS} ms\n${tails}`);
   }
 
   /** Every kind of fault once in a random order, then again and again until the time is over. */

@@ -217,12 +217,12 @@ describe('records', () => {
     expect(keys).toEqual(keys.map((_, index) => order(ORDERS - 1 - index).key));
     await tab.rows('Records').nth(1).locator('td').nth(4).click();
     // The word is shown for a moment only, so the page looks for it itself.
-    const copied = tab.page.evaluate(`new Promise(resolve => {
+    await tab.page.evaluate(`void (window.copied = new Promise(resolve => {
       const look = () => document.body.innerText.includes('Copied') && resolve();
       new MutationObserver(look).observe(document.body, { subtree: true, childList: true, characterData: true });
-    })`);
+    }))`);
     await tab.button('Copy link').click();
-    await copied;
+    await tab.page.evaluate('window.copied');
     await tab.page.goto(await tab.page.evaluate('navigator.clipboard.readText()'));
     await tab.sees('Partition 1, offset 199', '"id": 48598', 'source web');
     await tab.inspect();
