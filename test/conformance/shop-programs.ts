@@ -1,6 +1,8 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { onTestFinished } from 'vitest';
+import { temporaryFolder } from '../support/broker-target.ts';
 import { compileConformanceProgram, fetchKafkaStreams, JAVA_FLAGS } from '../support/client-tools.ts';
 import type { ClusterProcess } from '../support/cluster-process.ts';
 import { type RunningCommand, startCommand } from '../support/run-command.ts';
@@ -68,7 +70,14 @@ export class Instance {
       if (kind === 'note') this.notes.push(`${this.name}: ${text}`);
       if (kind === 'restored') this.restored += Number(count);
     };
-    this.command = await program(args, say, [`-Dgroup.protocol=${this.protocol}`]);
+    // Kafka Streams 4.4 loses results on any broker when it finds a RocksDB store without a checkpoint during a
+    // rebalance. It aborts the transaction that the thread's other tasks share, and later commits their offsets.
+    const flags = [
+      '-Dstores=memory',
+      `-Dgroup.protocol=${this.protocol}`,
+      `-Dlog.file=${this.stateDirectory}.log`,
+    ];
+    this.command = await program(args, say, flags);
   }
 
   /** kill -9. */
@@ -116,6 +125,31 @@ export async function read(
   // It prints them as its hash map has them, which differs from one process to the next.
   contents.ends.sort();
   return contents;
+}
+
+/** A folder for the brokers and the instances. It stays if the test fails: only the logs tell who has lost a result. */
+export function shopFolder(name: string): string {
+  const folder = temporaryFolder(name);
+  onTestFinished(({ task }) => {
+    if (task.result?.state === 'fail') console.log(`the logs and the state stay in ${folder.path}`);
+    else folder.remove();
+  });
+  return folder.path;
+}
+
+/** Waits for all expected results. Returns the stall, if there is one, so that the ledger can name what is missing. */
+export async function waitForResults(
+  expected: ReadonlyMap<string, readonly string[]>,
+  seen: ReadonlyMap<string, number>,
+  details: () => string,
+): Promise<string[]> {
+  try {
+    for (const [topic, lines] of expected)
+      await waitForCount(topic, () => seen.get(topic) ?? 0, lines.length, details);
+    return [];
+  } catch (error) {
+    return [String(error)];
+  }
 }
 
 /** Waits until `seen` says so many; rejects when it stands still for PROGRESS_MS. */

@@ -5,11 +5,19 @@ import {
 } from '../../src/common/protocol/messages/89-streams-group-describe.ts';
 import { WireClient } from '../oracle/wire-client.ts';
 import type { ClusterProcess } from '../support/cluster-process.ts';
-import { targetName, temporaryFolder } from '../support/broker-target.ts';
+import { targetName } from '../support/broker-target.ts';
 import { createTopic } from '../support/cluster-process-admin.ts';
 import { startTransactionalCluster } from '../support/transactional-cluster.ts';
 import { INPUTS, RESULTS, ShopLedger, shopRecord } from './shop-ledger.ts';
-import { Instance, killPrograms, program, read, waitForCount } from './shop-programs.ts';
+import {
+  Instance,
+  killPrograms,
+  program,
+  read,
+  shopFolder,
+  waitForCount,
+  waitForResults,
+} from './shop-programs.ts';
 
 /*
  * The shop of streams.check.ts with `group.protocol=streams` (KIP-1071): the broker checks the topology, creates the
@@ -67,12 +75,9 @@ async function waitForEvenTasks(cluster: ClusterProcess): Promise<{ warmedUp: st
 }
 
 test(`an application of the streams protocol on ${targetName()} has every result once when an instance is killed`, async () => {
-  const folder = temporaryFolder('streams-groups');
-  const cluster = await startTransactionalCluster(1, folder.path, () => BROKER_PROPERTIES);
-  dispose = async () => {
-    await cluster.dispose();
-    folder.remove();
-  };
+  const folder = shopFolder('streams-groups');
+  const cluster = await startTransactionalCluster(1, folder, () => BROKER_PROPERTIES);
+  dispose = () => cluster.dispose();
   const topics = [...INPUTS, ...RESULTS];
   for (const name of topics)
     await createTopic(cluster, { name, partitions: PARTITIONS, replicationFactor: 1 });
@@ -87,8 +92,8 @@ test(`an application of the streams protocol on ${targetName()} has every result
     if (kind === 'sent') ledger.takeSent(shopRecord(words));
   });
   await Promise.race([customers, feed.result]);
-  const a = new Instance('a', cluster, folder.path, 'streams');
-  const b = new Instance('b', cluster, folder.path, 'streams');
+  const a = new Instance('a', cluster, folder, 'streams');
+  const b = new Instance('b', cluster, folder, 'streams');
   await a.start();
   const seen = new Map<string, number>();
   const total = () => [...seen.values()].reduce((sum, count) => sum + count, 0);
@@ -105,10 +110,9 @@ test(`an application of the streams protocol on ${targetName()} has every result
   await waitForCount('results', total, total() + RESULTS_BETWEEN, details);
   feed.child.stdin?.end();
   await feed.result;
-  for (const [topic, lines] of ledger.expected())
-    await waitForCount(topic, () => seen.get(topic) ?? 0, lines.length, details);
+  const stalls = await waitForResults(ledger.expected(), seen, details);
   await b.stop();
   const committed = await read(cluster, 'read_committed', RESULTS);
-  expect(ledger.resultProblems(committed.records)).toEqual([]);
+  expect([...stalls, ...ledger.resultProblems(committed.records)]).toEqual([]);
   expect(b.restored).toBeGreaterThan(0);
 }, 600_000);

@@ -1,17 +1,26 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
-import { targetName, temporaryFolder } from '../support/broker-target.ts';
+import { afterEach, describe, expect, test } from 'vitest';
+import { targetName } from '../support/broker-target.ts';
 import type { ClusterProcess } from '../support/cluster-process.ts';
 import { createTopic } from '../support/cluster-process-admin.ts';
 import { startTransactionalCluster } from '../support/transactional-cluster.ts';
 import { INPUTS, RESULTS, ShopLedger, shopRecord } from './shop-ledger.ts';
-import { Instance, killPrograms, program, read, waitForCount } from './shop-programs.ts';
+import {
+  Instance,
+  killPrograms,
+  program,
+  read,
+  shopFolder,
+  waitForCount,
+  waitForResults,
+} from './shop-programs.ts';
 
 /*
  * Kafka Streams with exactly_once_v2: two instances of an application with a join of two streams, a join with a table,
  * a windowed aggregation and a count in a store with a changelog. While input flows, instances and brokers are killed
  * with -9, instances stopped for longer than their session and their transactions last, and the state of one is deleted,
- * so that it is restored from the changelogs. At the end every result must be there just once.
+ * so that it comes back with new transactional ids. Each start restores the stores from their changelogs.
+ * At the end every result must be there just once.
  *
  * STREAMS_SECONDS is how long it goes on (default 45, and each thing is done once at least) for each of STREAMS_BROKERS
  * (default 1,3).
@@ -61,14 +70,9 @@ const DEEDS: readonly Deed[] = [
 
 describe.each(SIZES)(`Kafka Streams on ${targetName()}, brokers: %i`, size => {
   test('has every result once, whatever is killed, stopped or deleted', { timeout: TEST_MS }, async () => {
-    const folder = temporaryFolder('streams');
-    const cluster = await startTransactionalCluster(size, folder.path);
+    const folder = shopFolder('streams');
+    const cluster = await startTransactionalCluster(size, folder);
     dispose = () => cluster.dispose();
-    // Only the logs can tell a loss of the brokers from one of the application.
-    onTestFinished(({ task }) => {
-      if (task.result?.state === 'fail') console.log(`the logs and the state stay in ${folder.path}`);
-      else folder.remove();
-    });
     const topics = [...INPUTS, ...RESULTS];
     for (const name of topics)
       await createTopic(cluster, { name, partitions: PARTITIONS, replicationFactor: size });
@@ -83,8 +87,8 @@ describe.each(SIZES)(`Kafka Streams on ${targetName()}, brokers: %i`, size => {
       if (kind === 'sent') ledger.takeSent(shopRecord(words));
     });
     await Promise.race([customers, feed.result]);
-    const a = new Instance('a', cluster, folder.path);
-    const b = new Instance('b', cluster, folder.path);
+    const a = new Instance('a', cluster, folder);
+    const b = new Instance('b', cluster, folder);
     await Promise.all([a.start(), b.start()]);
     const seen = new Map<string, number>();
     const total = () => [...seen.values()].reduce((sum, count) => sum + count, 0);
@@ -107,16 +111,7 @@ describe.each(SIZES)(`Kafka Streams on ${targetName()}, brokers: %i`, size => {
     await feed.result;
 
     const expected = ledger.expected();
-    const stalls: string[] = [];
-    for (const [topic, lines] of expected) {
-      // The comparison below names the results that are missing.
-      await waitForCount(
-        topic,
-        () => seen.get(topic) ?? 0,
-        lines.length,
-        () => '',
-      ).catch(error => stalls.push(error.message));
-    }
+    const stalls = await waitForResults(expected, seen, details);
     await Promise.all([a.stop(), b.stop()]);
     const input = await read(cluster, 'read_committed', INPUTS);
     const committed = await read(cluster, 'read_committed', RESULTS);

@@ -38,6 +38,7 @@ import org.apache.kafka.streams.kstream.StreamJoined;
 import org.apache.kafka.streams.kstream.Suppressed;
 import org.apache.kafka.streams.kstream.TimeWindows;
 import org.apache.kafka.streams.processor.StateRestoreListener;
+import org.apache.kafka.streams.state.BuiltInDslStoreSuppliers;
 import org.apache.kafka.streams.state.WindowStore;
 
 /**
@@ -54,7 +55,7 @@ import org.apache.kafka.streams.state.WindowStore;
  *   read_committed, until it is ended.
  *
  * The system property client.properties may name a file with how clients log in; group.protocol is that of the
- * application, classic or streams.
+ * application, classic or streams; with stores=memory its stores are in memory, not in RocksDB.
  *
  * | in | key | value |
  * |---|---|---|
@@ -134,6 +135,9 @@ public final class Main {
     config.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, "0");
     config.put(StreamsConfig.DEFAULT_KEY_SERDE_CLASS_CONFIG, Serdes.StringSerde.class.getName());
     config.put(StreamsConfig.DEFAULT_VALUE_SERDE_CLASS_CONFIG, Serdes.StringSerde.class.getName());
+    if ("memory".equals(System.getProperty("stores"))) {
+      config.put(StreamsConfig.DSL_STORE_SUPPLIERS_CLASS_CONFIG, BuiltInDslStoreSuppliers.InMemoryDslStoreSuppliers.class);
+    }
     String protocol = System.getProperty("group.protocol", "classic");
     config.put(StreamsConfig.GROUP_PROTOCOL_CONFIG, protocol);
     if (protocol.equals("classic")) {
