@@ -51,6 +51,7 @@ const WITH_SEPARATE_CONTROLLER = [
 const GATE_SIMULATION_SEEDS = 10;
 const FULL_SIMULATION_SEEDS = 40;
 const TIERED_SIMULATION_SEEDS = 100;
+const REPLACEMENT_SEEDS = 15;
 const GATE_BACKUP_SEEDS = 4;
 const FULL_BACKUP_SEEDS = 60;
 
@@ -232,10 +233,13 @@ const FULL = [
   },
   {
     name: 'more-simulation',
-    summary: `${FULL_SIMULATION_SEEDS} more seeds of the simulator`,
+    summary: `${FULL_SIMULATION_SEEDS} more seeds of the simulator, and ${REPLACEMENT_SEEDS} with automatic replacement`,
     limitMinutes: 20,
     concerns: [...BROKER, ...tests('simulation')],
-    run: (run, seed) => simulate(run, seed + GATE_SIMULATION_SEEDS, FULL_SIMULATION_SEEDS),
+    run: async (run, seed) => {
+      await simulate(run, seed + GATE_SIMULATION_SEEDS, FULL_SIMULATION_SEEDS);
+      await simulate(run, seed, REPLACEMENT_SEEDS, '--replacement');
+    },
   },
   {
     name: 'every-byte',

@@ -59,6 +59,19 @@ groups:
         annotations:
           summary: "{{ $value }} log directories of {{ $labels.instance }} have failed"
           description: "Repair or replace the disk, and start the broker again."
+      - alert: KafkaHealingBlocked
+        expr: sum by (act) (odradek_healing_open{state="blocked"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The cluster cannot heal itself: {{ $labels.act }}"
+          description: "odradek why healing says what is blocked, and what to do."
+      - alert: KafkaHealedItself
+        expr: sum by (act) (increase(odradek_healing_acts_total[1h])) > 0
+        labels: { severity: info }
+        annotations:
+          summary: "The cluster has healed itself: {{ $labels.act }}"
+          description: "Nothing is urgent, but a disk, a link or a machine has failed. odradek why healing has the evidence."
       - alert: KafkaDiskFull
         expr: odradek_log_directory_seconds_to_full < 86400
         for: 15m
@@ -73,6 +86,13 @@ groups:
         annotations:
           summary: "{{ $labels.logDirectory }} of {{ $labels.instance }} has {{ $value | humanizePercentage }} left"
           description: "Producers are refused when less than log.dirs.min.free.bytes is free."
+      - alert: KafkaRecordsDamaged
+        expr: odradek_damaged_offsets > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} offsets are damaged on {{ $labels.instance }}, and are not repaired"
+          description: "odradek why healing names the partitions and offsets, and says what to do."
       - alert: KafkaGroupLag
         expr: max by (consumergroup, topic) (kafka_consumergroup_lag_seconds_max) > 600
         for: 10m

@@ -129,7 +129,10 @@ async function startProgram(
   };
 }
 
-async function commandOf(client: Exclude<ClientName, 'kafkajs'>): Promise<{ file: string; args: string[] }> {
+/** Fetches and builds the program of a client, if that is not done yet. */
+export async function commandOf(
+  client: Exclude<ClientName, 'kafkajs'>,
+): Promise<{ file: string; args: string[] }> {
   switch (client) {
     case 'java': {
       const classPath = await compileJava('traffic', '4.4.0');

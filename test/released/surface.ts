@@ -42,6 +42,7 @@ export async function surfaceOf(root: string): Promise<Surface> {
     brokerHandlers,
     controllerHandlers,
     ownHandlers = [],
+    ownControllerHandlers = [],
   } = await load('broker/server/handlers/index.js', 'server/handlers/index.js');
   return {
     exports: Object.keys(exported).sort(),
@@ -52,7 +53,7 @@ export async function surfaceOf(root: string): Promise<Surface> {
     brokerKeys: Object.fromEntries([...BROKER_KEYS.values()].map(({ name, status }) => [name, status.kind])),
     topicKeys: [...TOPIC_KEYS.keys()],
     brokerApis: versionsOf([...brokerHandlers, ...ownHandlers]),
-    controllerApis: versionsOf(controllerHandlers),
+    controllerApis: versionsOf([...controllerHandlers, ...ownControllerHandlers]),
   };
 }
 

@@ -1,21 +1,29 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { FAULTS } from './faults.ts';
 import { PHASES } from './phases.ts';
+import { VICTIMS } from './run-case.ts';
 import { Sandbox } from './sandbox.ts';
+import { SECOND_CLIENTS } from './testbed.ts';
 
 /*
- * The promises of docs/operators/RELIABILITY.md. `QUICK=1` runs each fault in one phase, which `SEED` selects. `ONLY` is a regular
- * expression for the names of the cases.
+ * The promises of docs/operators/RELIABILITY.md. `QUICK=1` runs one case of each fault, which `SEED` selects. `ONLY` is a
+ * regular expression for the names of the cases. With `TARGET=apache-kafka-4.4.0` the summaries say how Apache Kafka does.
  */
 
 const SEED = Number(process.env['SEED'] ?? 7);
 const ONLY = new RegExp(process.env['ONLY'] ?? '');
 const LOSSES = 'the checkers find real losses';
-const CASES = FAULTS.flatMap((fault, index) =>
-  PHASES.filter((_, each) => process.env['QUICK'] !== '1' || each === (SEED + index) % PHASES.length).map(
-    phase => [fault.name, phase.name] as const,
+const SETTINGS = PHASES.flatMap(({ name: phase }, row) =>
+  VICTIMS.map((victim, column) => ({ phase, victim, turn: row + column })),
+);
+const CASES = FAULTS.flatMap(({ name: fault }, index) =>
+  SETTINGS.filter((_, each) => process.env['QUICK'] !== '1' || each === (SEED + index) % SETTINGS.length).map(
+    ({ phase, victim, turn }) => {
+      const client = SECOND_CLIENTS[(turn + SEED) % SECOND_CLIENTS.length]!;
+      return [`${fault} during ${phase} at ${victim}`, [fault, phase, victim, client]] as const;
+    },
   ),
-).filter(names => ONLY.test(names.join(' during ')));
+).filter(([name]) => ONLY.test(name));
 const OPTIONS = { timeout: 450_000, concurrent: true };
 
 let sandbox: Sandbox;
@@ -28,9 +36,9 @@ beforeAll(async () => {
 const summaries: string[] = [];
 afterAll(() => void process.stdout.write(`\n${summaries.sort().join('\n')}\n`));
 
-test.for(CASES)('%s during %s', OPTIONS, async ([fault, phase]) => {
-  const { problems, summary } = await sandbox.run(fault, phase);
-  summaries.push(`${fault} during ${phase}: ${summary}`);
+test.for(CASES)('%s', OPTIONS, async ([name, args]) => {
+  const { problems, summary } = await sandbox.run(...args);
+  summaries.push(`${name}: ${summary}`);
   expect(problems.join('\n')).toBe('');
 });
 

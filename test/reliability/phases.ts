@@ -1,9 +1,8 @@
 import { readReplica } from '../failover/replicas.ts';
 import type { ClusterNode } from '../support/cluster-process.ts';
 import { reassign, waitForReassignment } from '../support/cluster-process-admin.ts';
-import { LEDGER_TOPIC } from './ledger.ts';
 import { setConfig } from './set-config.ts';
-import { ASSIGNMENTS, SPARE_BROKER, type Testbed, VOTERS } from './testbed.ts';
+import { ASSIGNMENTS, SPARE_BROKER, type Testbed } from './testbed.ts';
 import { waitUntil } from './wait-until.ts';
 
 /** The work that the cluster is doing when a fault strikes. */
@@ -11,20 +10,19 @@ export interface Phase {
   readonly name: string;
   /**
    * Brings the work to its middle. The function that it returns does the rest; it is called right after the fault has
-   * struck, and may have to wait for `healed`.
+   * struck, and may have to wait for `healed`. `spared` is a voter that the fault does not touch.
    */
-  begin(bed: Testbed, victim: ClusterNode): Promise<(healed: Promise<void>) => Promise<void>>;
+  begin(bed: Testbed, spared: ClusterNode): Promise<(healed: Promise<void>) => Promise<void>>;
 }
 
 const THROTTLED_REPLICAS = 'follower.replication.throttled.replicas';
 
-const load: Phase = { name: 'load', begin: async () => async () => {} };
+export const load: Phase = { name: 'load', begin: async () => async () => {} };
 
 /** Every partition of the clients moves from its leader to the spare broker. */
 const reassignment: Phase = {
   name: 'reassignment',
-  async begin({ cluster, traffic }) {
-    const topics = [traffic.topic, LEDGER_TOPIC];
+  async begin({ cluster, topics }) {
     const target = new Map(ASSIGNMENTS.map(([, ...rest], index) => [index, [SPARE_BROKER, ...rest]]));
     const throttle = async (replicas: string) => {
       for (const topic of topics) await setConfig(cluster, 'TOPIC', topic, THROTTLED_REPLICAS, replicas);
@@ -51,8 +49,7 @@ const reassignment: Phase = {
 /** The fault strikes while another voter is down, so two of three replicas and voters are affected for a moment. */
 const rollingRestart: Phase = {
   name: 'rolling-restart',
-  async begin(bed, victim) {
-    const first = bed.cluster.node(VOTERS.find(id => id !== victim.id)!);
+  async begin(bed, first) {
     await first.process.stop();
     return async healed => {
       await Promise.all([first.process.start(), healed]);

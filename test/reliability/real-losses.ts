@@ -4,7 +4,7 @@ import { batchesOf } from '../../src/common/record/record-batch.ts';
 import { partitionsOn, waitForEqualReplicas } from '../failover/replicas.ts';
 import { problemsIn } from '../failover/verdict.ts';
 import type { ClusterNode } from '../support/cluster-process.ts';
-import { flipBit } from './faults.ts';
+import { flipBit } from './bit-rot.ts';
 import { LEDGER_TOPIC } from './ledger.ts';
 import type { Outcome } from './sandbox-main.ts';
 import { ASSIGNMENTS, Testbed, VOTERS } from './testbed.ts';

@@ -9,7 +9,7 @@ import { createTopic, describeQuorum } from '../support/cluster-process-admin.ts
 import { freePort } from '../support/free-ports.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { runTool } from '../support/tool-runner.ts';
-import { flipBit } from './faults.ts';
+import { flipBit } from './bit-rot.ts';
 import { snippetWith } from '../support/document-snippets.ts';
 import { clusterIdOf, runRunbook } from './runbook.ts';
 
@@ -38,6 +38,8 @@ async function startCluster(quorum: 'static' | 'dynamic', hasSecondDisks = false
       launch: odradek(),
       properties: {
         'metrics.listener': `${await freePort()}`,
+        // Otherwise a damaged replica could be whole before its runbook.
+        'healing.repair.enable': 'false',
         'broker.rack': id <= 2 ? 'a' : `rack-${id}`,
         ...(hasSecondDisks ? { 'log.dirs': disks.join(',') } : {}),
       },

@@ -1,9 +1,10 @@
 import { FAULTS } from './faults.ts';
 import { checkRealLosses } from './real-losses.ts';
 import { PHASES } from './phases.ts';
-import { runCase } from './run-case.ts';
+import { runCase, VICTIMS } from './run-case.ts';
+import { SECOND_CLIENTS } from './testbed.ts';
 
-/* The first process of a sandbox. Arguments: a fault and a phase, or `real-losses`. Prints an `Outcome` as JSON. */
+/* The first process of a sandbox. Arguments: the four parts of a `Case`, or `real-losses`. Prints an `Outcome` as JSON. */
 
 export interface Outcome {
   /** The findings of the checkers. */
@@ -17,12 +18,15 @@ if (process.pid !== 1) throw new Error('this program runs only in the namespaces
 // The test holds standard input open. If the test is killed, the sandbox ends too.
 process.stdin.on('end', () => process.exit(1)).resume();
 
-function run([faultName, phaseName]: string[]): Promise<Outcome> {
+function run(args: string[]): Promise<Outcome> {
+  const [faultName, phaseName, victimName, clientName] = args;
   if (faultName === 'real-losses') return checkRealLosses();
   const fault = FAULTS.find(({ name }) => name === faultName);
   const phase = PHASES.find(({ name }) => name === phaseName);
-  if (fault === undefined || phase === undefined) throw new Error(`no case ${faultName} ${phaseName}`);
-  return runCase(fault, phase);
+  const victim = VICTIMS.find(name => name === victimName);
+  const client = SECOND_CLIENTS.find(name => name === clientName);
+  if (!(fault && phase && victim && client)) throw new Error(`no case ${args}`);
+  return runCase({ fault, phase, victim, client });
 }
 
 const outcome = await run(process.argv.slice(2));

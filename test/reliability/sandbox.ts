@@ -1,11 +1,13 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { rolldown } from 'rolldown';
-import { temporaryFolder } from '../support/broker-target.ts';
-import { buildFranzGo, installSystemPackages } from '../support/client-tools.ts';
+import { commandOf } from '../failover/traffic.ts';
+import { launchOf, targetName, temporaryFolder } from '../support/broker-target.ts';
+import { buildFranzGo, fetchKcat, installSystemPackages } from '../support/client-tools.ts';
 import { projectRoot } from '../support/project.ts';
 import { runCommand } from '../support/run-command.ts';
 import type { Outcome } from './sandbox-main.ts';
+import { SECOND_CLIENTS } from './testbed.ts';
 
 const CASE_MS = 400_000;
 
@@ -22,8 +24,10 @@ export class Sandbox {
 
   /** Fetches and builds all that the cases need: they cannot reach the machine's network. */
   static async prepare(): Promise<Sandbox> {
-    await installSystemPackages('iproute2', 'nftables', 'libfaketime', 'e2fsprogs');
-    await buildFranzGo('traffic');
+    await installSystemPackages('iproute2', 'nftables', 'libfaketime', 'e2fsprogs', 'bindfs');
+    await launchOf(targetName());
+    await fetchKcat();
+    for (const client of ['franz-go', ...SECOND_CLIENTS] as const) await commandOf(client);
     await buildFranzGo('ledger');
     // Inside the project, so that the program finds the project's root and its packages.
     const cache = join(projectRoot, 'node_modules/.cache');

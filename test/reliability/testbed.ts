@@ -2,12 +2,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Arena } from '../failover/arena.ts';
+import type { ClientName } from '../failover/client-history.ts';
 import type { Traffic } from '../failover/traffic.ts';
 import type { BrokerLaunch } from '../support/broker-process.ts';
+import { launchOf, targetName } from '../support/broker-target.ts';
 import type { ClusterNode, ClusterProcess, NodeOptions } from '../support/cluster-process.ts';
-import { odradek } from '../support/odradek-process.ts';
-import { Disk } from './disk.ts';
-import { Ledger } from './ledger.ts';
+import { Disk, type DiskKind } from './disk.ts';
+import { LEDGER_TOPIC, Ledger } from './ledger.ts';
 import { addressOf, createNetwork, onHostOf } from './network.ts';
 import { holdsWithin, waitUntil } from './wait-until.ts';
 
@@ -22,6 +23,9 @@ export const ASSIGNMENTS = [
   [3, 1, 2],
 ];
 
+/** One of these runs beside franz-go. */
+export const SECOND_CLIENTS = ['java', 'librdkafka'] as const;
+
 /** These follow the short timeouts of `ClusterProcess`. */
 const PROPERTIES = {
   'replica.lag.time.max.ms': '4000',
@@ -34,8 +38,9 @@ const SMALL_FETCHES = { 'replica.fetch.max.bytes': '2048' };
 export interface TestbedOptions {
   /** Keeps the metadata log off the disk with the partitions. */
   readonly hasMetadataDisk?: boolean;
-  /** Gives the nodes disks on which {@link Disk.fail} works. */
-  readonly hasFailingDisks?: boolean;
+  readonly disks?: DiskKind;
+  /** For every node; they follow the usual ones. */
+  readonly properties?: Readonly<Record<string, string>>;
   /** Runs the nodes under libfaketime, so that {@link Testbed.setClock} works. */
   readonly hasOwnClocks?: boolean;
 }
@@ -47,6 +52,7 @@ export interface TestbedOptions {
 export class Testbed {
   readonly arena: Arena;
   readonly cluster: ClusterProcess;
+  /** That of franz-go. */
   readonly traffic: Traffic;
   readonly ledger: Ledger;
   private readonly disks: ReadonlyMap<number, Disk>;
@@ -59,33 +65,40 @@ export class Testbed {
     this.disks = disks;
   }
 
-  static async start(options: TestbedOptions): Promise<Testbed> {
+  static async start(options: TestbedOptions, secondClient?: ClientName): Promise<Testbed> {
+    const launch = await launchOf(targetName());
     await createNetwork(NODES);
     const disks = new Map<number, Disk>();
     const nodes: NodeOptions[] = [];
     for (const id of NODES) {
-      const disk = await Disk.create(join(tmpdir(), `disk-${id}`), options.hasFailingDisks === true);
+      const disk = await Disk.create(join(tmpdir(), `disk-${id}`), options.disks ?? 'plain');
       disks.set(id, disk);
       nodes.push({
         id,
         roles: id === SPARE_BROKER ? ['broker'] : ['broker', 'controller'],
-        launch: launchOf(id, options),
+        launch: inSandbox(launch, id, options),
         host: addressOf(id),
         dataDirectory: join(disk.mountPoint, 'data'),
         properties: {
           ...PROPERTIES,
           ...(id === SPARE_BROKER ? SMALL_FETCHES : {}),
           ...(options.hasMetadataDisk ? { 'metadata.log.dir': join(tmpdir(), `metadata-${id}`) } : {}),
+          ...options.properties,
         },
       });
     }
     const arena = await Arena.start({
       nodes,
-      clients: ['franz-go'],
+      clients: secondClient === undefined ? ['franz-go'] : ['franz-go', secondClient],
       assignments: ASSIGNMENTS,
-      strictCommits: true,
+      strictCommits: targetName() === 'odradek',
     });
     return new Testbed(arena, await Ledger.start(arena.cluster, ASSIGNMENTS), disks);
+  }
+
+  /** The topics of the clients. */
+  get topics(): string[] {
+    return [...this.arena.topics, LEDGER_TOPIC];
   }
 
   diskOf({ id }: ClusterNode): Disk {
@@ -101,23 +114,26 @@ export class Testbed {
     return readFileSync(process.logFile, 'utf8');
   }
 
-  waitForLog(node: ClusterNode, text: string): Promise<void> {
-    return waitUntil(`"${text}" in the log of node ${node.id}`, () => this.logOf(node).includes(text));
+  waitForLog(node: ClusterNode, text: RegExp): Promise<void> {
+    return waitUntil(`${text} in the log of node ${node.id}`, () => text.test(this.logOf(node)));
   }
 
   /**
-   * Waits until the cluster serves: from now on, a record is acknowledged on every partition, and a new transaction is
+   * Waits until the cluster serves: from now on, each client's record is acknowledged on every partition, and a new transaction is
    * committed and read. Returns the milliseconds that this took. Throws after `limitMs`.
    */
   async waitForService(limitMs: number): Promise<number> {
-    const { ledger, traffic } = this;
+    const { ledger, arena } = this;
     const since = performance.now();
     // The transaction with the number `size` may have begun already.
     const next = ledger.outcomes.size + 1;
-    const serves = () => traffic.history.silentSince(since).length === 0 && ledger.hasShown(next);
+    const waiting = () => arena.traffics.filter(({ history }) => history.silentSince(since).length > 0);
+    const serves = () => waiting().length === 0 && ledger.hasShown(next);
     if (await holdsWithin(limitMs, serves)) return performance.now() - since;
-    const silent = traffic.history.silentSince(since);
-    throw new Error(`no service within ${limitMs} ms: silent partitions [${silent}]; ${ledger.describe()}`);
+    const silent = waiting().map(
+      ({ topic, history }) => `silent partitions [${history.silentSince(since)}] of ${topic}`,
+    );
+    throw new Error(`no service within ${limitMs} ms: ${[...silent, ledger.describe()].join('; ')}`);
   }
 
   /** Waits until every broker is back and every replica of every topic is in sync. */
@@ -139,8 +155,7 @@ function clockFile(id: number): string {
   return join(tmpdir(), `clock-${id}`);
 }
 
-function launchOf(id: number, { hasOwnClocks }: TestbedOptions): BrokerLaunch {
-  const launch = odradek();
+function inSandbox(launch: BrokerLaunch, id: number, { hasOwnClocks }: TestbedOptions): BrokerLaunch {
   writeFileSync(clockFile(id), '+0\n');
   const clock = {
     // The loader replaces $LIB by the folder of this architecture's libraries.

@@ -10,8 +10,10 @@ import { beginBusyDisk } from './busy-disk.ts';
 import { beginCrowd } from './crowd.ts';
 import { beginAbandonedMarker, beginLateMarker } from './late-marker.ts';
 import { beginLateRequest } from './late-request.ts';
+import { beginFalseRemoval, beginLongAbsence } from './long-absence.ts';
 import { beginRewrittenLog } from './rewritten-log.ts';
 import { PATIENCE_MS, ScenarioSteps } from './scenario-steps.ts';
+import { beginSickBroker } from './sick-broker.ts';
 import { beginStartWithoutQuorum } from './start-without-quorum.ts';
 import { beginUnheardCoordinator } from './unheard-coordinator.ts';
 import type { World } from './world.ts';
@@ -72,6 +74,14 @@ export class FaultScenarios {
         steps.onDone = listener;
       },
     };
+  }
+
+  private longAbsence(steps: ScenarioSteps): number | undefined {
+    return beginLongAbsence(this.world, this.random, steps);
+  }
+
+  private falseRemoval(steps: ScenarioSteps): number | undefined {
+    return beginFalseRemoval(this.world, this.random, steps);
   }
 
   private get controller(): ClusterNode | undefined {
@@ -429,6 +439,10 @@ export class FaultScenarios {
 
   private busyDisk(steps: ScenarioSteps): number | undefined {
     return beginBusyDisk(this.world, this.random, steps);
+  }
+
+  private sickBroker(steps: ScenarioSteps): number | undefined {
+    return beginSickBroker(this.world, this.random, steps);
   }
 
   private crowd(steps: ScenarioSteps): number | undefined {

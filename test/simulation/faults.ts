@@ -1,5 +1,6 @@
 import { batchesIn } from './disk-batches.ts';
 import { CHECKED_FROM, FaultScenarios, type LastingFault } from './fault-scenarios.ts';
+import { ScatteredRot } from './scattered-rot.ts';
 import type { SimConnection } from './sim-connection.ts';
 import type { ClusterNode } from './sim-node.ts';
 import type { SimRandom } from './sim-random.ts';
@@ -42,6 +43,7 @@ export class Faults {
   }
 
   start(): void {
+    if (this.world.options.isRotScattered === true) new ScatteredRot(this.world).start();
     if (this.kinds.length === 0) return;
     this.world.restartDelayMs = node => (this.holds(node) ? undefined : this.random.scaled(20, 2_000));
     this.next();
@@ -217,6 +219,7 @@ export class Faults {
         world.wipe(node);
         return { node, ms, end: restart(node) };
       case 'rot':
+        if (world.options.isRotScattered === true) return undefined;
         return (random.chance(0.6) ? this.scenarios.begin('badCopy') : undefined) ?? this.rot(node, ms);
       default:
         return this.scenarios.begin(kind);
@@ -424,7 +427,7 @@ export class Faults {
       node.awaitsPowerLoss = world.options.durability === 'page-cache';
     } else if (kind === 'diskFull') {
       faults.bytesLeft = random.below(5_000);
-      // A metadata log that finds no room ends its node. Where it is spared, the node goes on.
+      // Half of the brokers have their metadata log on a disk of its own.
       if (node.isBroker && random.chance(0.5)) {
         faults.sparedPath = `${node.config.metadataLogDir}/__cluster_metadata-0`;
       }

@@ -1,7 +1,10 @@
 import { memoryPool } from '../../src/common/base/bytes/counted-memory.ts';
 import { prepareCodecs } from '../../src/common/compression/codecs.ts';
 import { createWorkload } from './clients/workload.ts';
+import { FalseAlarms } from './false-alarms.ts';
 import { Faults } from './faults.ts';
+import { drawReplacementOptions } from './replacement/replacement-options.ts';
+import { withReplacementProbe } from './replacement/replacement-probe.ts';
 import { SimRandom } from './sim-random.ts';
 import type { Violation, Workload } from './simulation-types.ts';
 import { drawTieredOptions } from './tier/tier-options.ts';
@@ -30,6 +33,8 @@ export interface RunOptions {
   readonly world?: WorldOptions;
   /** Draws the options of a tiered cluster. */
   readonly tiered?: boolean;
+  /** Draws the options of a cluster that replaces lost replicas. */
+  readonly replacement?: boolean;
   /** Instead of the usual clients. */
   readonly workload?: (world: World) => Workload;
   /** Hears each item of the trace. */
@@ -52,7 +57,13 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<S
   const tiered =
     options.tiered === true ? drawTieredOptions(new SimRandom(seed, 'tiered options')) : undefined;
   if (tiered !== undefined) await import('../../src/broker/server/tier/broker-tier.ts');
-  const world = new World(seed, options.world ?? tiered);
+  const replacing =
+    options.replacement === true
+      ? drawReplacementOptions(new SimRandom(seed, 'replacement options'))
+      : undefined;
+  const world = new World(seed, options.world ?? tiered ?? replacing);
+  const usual = (): Workload =>
+    replacing ? withReplacementProbe(world, createWorkload(world)) : createWorkload(world);
   world.scheduler.trace.listener = options.onTrace;
   const onRejection = (error: unknown): void => {
     const { current } = world.scheduler;
@@ -63,7 +74,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<S
   process.on('unhandledRejection', onRejection);
   const violations: Violation[] = [];
   try {
-    const workload = await live(world, options.workload ?? createWorkload);
+    const workload = await live(world, options.workload ?? usual);
     if (world.failure === undefined) {
       world.phase = 'end';
       for (const checker of workload.checkers) violations.push(...(await checker(workload.history, world)));
@@ -96,6 +107,7 @@ async function live(world: World, makeWorkload: (world: World) => Workload): Pro
   const workload = makeWorkload(world);
   for (const client of workload.clients) client.start();
   const faults = new Faults(world);
+  new FalseAlarms(world);
   scheduler.after(random.scaled(100, 3_000), 'faults begin', () => faults.start());
   const hasFailed = (): boolean => world.failure !== undefined;
   if (await scheduler.run(options.safetyMs, hasFailed)) return workload;

@@ -67,6 +67,15 @@ class Pipe {
     return Math.max(0, this.queuedBytes - this.network.options.systemBufferBytes);
   }
 
+  private get isBlocked(): boolean {
+    const { network, from, to } = this;
+    const { client, server } = from.connection;
+    return (
+      network.link(from.process.host, to.process.host).isBlocked ||
+      network.link(client.process.host, server.process.host).dropsCalls
+    );
+  }
+
   private arrivalMs(): number {
     const latencyMs = this.network.latencyMs(this.from.process.host, this.to.process.host);
     this.lastArrivalMs = Math.max(this.lastArrivalMs, this.network.scheduler.nowMs + latencyMs);
@@ -135,7 +144,7 @@ class Pipe {
     if (this.isArmed || this.isOver) return;
     const next = this.segments[0]?.arrivesAtMs ?? this.end?.arrivesAtMs;
     if (next === undefined) return;
-    if (this.network.link(this.from.process.host, this.to.process.host).isBlocked) return;
+    if (this.isBlocked) return;
     const { nowMs } = this.network.scheduler;
     this.isArmed = true;
     const delayMs = Math.max(next, this.stalledUntilMs, nowMs + TURN_MS) - nowMs;
@@ -148,8 +157,7 @@ class Pipe {
   private arrive(): void {
     if (this.isOver) return;
     const { nowMs } = this.network.scheduler;
-    const isBlocked = this.network.link(this.from.process.host, this.to.process.host).isBlocked;
-    if (isBlocked || this.stalledUntilMs > nowMs) {
+    if (this.isBlocked || this.stalledUntilMs > nowMs) {
       this.arm();
       return;
     }
@@ -298,6 +306,7 @@ export class SimSocket implements Socket {
     const bytes = Buffer.concat(chunks);
     onWritten?.();
     if (bytes.length === 0) return;
+    this.connection.network.onSend?.(this, bytes);
     this.outgoing.send(bytes);
     if (this.outgoing.bufferedBytes > 0) this.needsDrain = true;
   }

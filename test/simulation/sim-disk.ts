@@ -59,6 +59,8 @@ export class SimDisk {
   };
   /** Called when {@link DiskFaults.crashAfterChanges} has run down: the process dies in the middle of its turn. */
   onCrashPoint: (() => void) | undefined;
+  /** Sees the result of each read past the page cache, and may change it or throw. */
+  onUncachedRead: ((path: string, bytes: Buffer) => void) | undefined;
   /** How many of {@link DiskFaults.slowWrites} have begun off the loop. */
   slowWriteCount = 0;
   private readonly random: SimRandom;
@@ -331,6 +333,15 @@ class MountedFile implements DiskFile {
   read(target: Buffer, offset: number, length: number, position: number): Promise<number> {
     this.mount.use(this.path, false);
     return this.mount.later('read', this.path, () => this.file.readSync(target, offset, length, position));
+  }
+
+  readUncached(target: Buffer, length: number, position: number): Promise<number> {
+    this.mount.use(this.path, false);
+    return this.mount.later('read', this.path, () => {
+      const count = this.file.readSync(target, 0, length, position);
+      this.mount.disk.onUncachedRead?.(this.path, target.subarray(0, count));
+      return count;
+    });
   }
 
   /** The files of a slow disk count as not cached. */

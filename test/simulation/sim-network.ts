@@ -6,6 +6,8 @@ import type { SimScheduler } from './sim-scheduler.ts';
 
 /** How long after a lost SYN the next one follows; each time twice as long. */
 const SYN_RETRY_MS = 1_000;
+/** How long after a lost packet it is sent again; each time twice as long. */
+const RETRANSMIT_MS = 200;
 const FIRST_EPHEMERAL_PORT = 32_768;
 
 /** What lies between two hosts, in one direction. */
@@ -14,6 +16,10 @@ export interface Link {
   isBlocked: boolean;
   /** Added to the latency of everything. */
   extraDelayMs: number;
+  /** A firewall drops the packets, in both directions, of the connections that the first host opens. */
+  dropsCalls: boolean;
+  /** The share of the packets that are lost, and sent again. */
+  loss: number;
 }
 
 interface Listener {
@@ -45,6 +51,8 @@ export class SimNetwork {
   /** Bytes that sockets have taken as pages of files. */
   sentPageBytes = 0;
   private readonly processes = new Map<string, SimProcess>();
+  /** Sees the bytes of each plain write before they are sent, and may change them. */
+  onSend: ((socket: SimSocket, bytes: Buffer) => void) | undefined;
   private readonly listeners = new Map<string, Listener>();
   private readonly links = new Map<string, Link>();
   private nextPort = FIRST_EPHEMERAL_PORT;
@@ -68,7 +76,7 @@ export class SimNetwork {
     const key = `${fromHost}>${toHost}`;
     let link = this.links.get(key);
     if (link === undefined) {
-      link = { isBlocked: false, extraDelayMs: 0 };
+      link = { isBlocked: false, extraDelayMs: 0, dropsCalls: false, loss: 0 };
       this.links.set(key, link);
     }
     return link;
@@ -84,11 +92,19 @@ export class SimNetwork {
     for (const connection of this.connections) connection.linkChanged();
   }
 
+  /** See {@link Link.dropsCalls}. */
+  dropCalls(fromHost: string, toHost: string, isDropped: boolean): void {
+    this.link(fromHost, toHost).dropsCalls = isDropped;
+    for (const connection of this.connections) connection.linkChanged();
+  }
+
   /** All links work, at their usual speed. */
   heal(): void {
     for (const link of this.links.values()) {
       link.isBlocked = false;
       link.extraDelayMs = 0;
+      link.dropsCalls = false;
+      link.loss = 0;
     }
     for (const connection of this.connections) connection.linkChanged();
   }
@@ -98,7 +114,10 @@ export class SimNetwork {
     const { latencyMinMs, latencyMaxMs } = this.options;
     const base =
       fromHost === toHost ? 0.03 : latencyMinMs + this.random.next() * (latencyMaxMs - latencyMinMs);
-    return base + this.link(fromHost, toHost).extraDelayMs * this.random.next();
+    const { extraDelayMs, loss } = this.link(fromHost, toHost);
+    let lostMs = 0;
+    while (loss > 0 && this.random.chance(loss)) lostMs = 2 * lostMs + RETRANSMIT_MS;
+    return base + extraDelayMs * this.random.next() + lostMs;
   }
 
   processStarted(process: SimProcess): void {
@@ -158,6 +177,7 @@ export class SimNetwork {
           const isLost =
             this.link(process.host, host).isBlocked ||
             this.link(host, process.host).isBlocked ||
+            this.link(process.host, host).dropsCalls ||
             !target.isPowered;
           if (isLost) {
             this.scheduler.after(retryMs, `syn again ${process.name} ${where}`, () => knock(retryMs * 2));

@@ -2,7 +2,7 @@ import { mutants } from './mutants/index.ts';
 import { type RunOptions, runSeed, type SeedResult } from './run-seed.ts';
 
 /** The kinds of seeds. One number gives another run in each kind. */
-export type SeedKind = 'plain' | 'tiered' | 'backup';
+export type SeedKind = 'plain' | 'tiered' | 'backup' | 'replacement';
 
 /** One seed to run. */
 export interface SeedTask {
@@ -31,7 +31,7 @@ export async function runSeedOfKind(
   options: Pick<RunOptions, 'onTrace'> = {},
 ): Promise<SeedResult> {
   if (kind === 'backup') return (await import('./backup/run-backup-seed.ts')).runBackupSeed(seed, options);
-  return runSeed(seed, { ...options, tiered: kind === 'tiered' });
+  return runSeed(seed, { ...options, tiered: kind === 'tiered', replacement: kind === 'replacement' });
 }
 
 /** Runs a seed, and once more if it is to be verified. */

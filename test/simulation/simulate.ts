@@ -17,6 +17,7 @@ import {
  *                     --minutes 10        runs new seeds for so long
  *                     --tiered            with any of these: clusters with tiered storage (tier/)
  *                     --backup            or clusters that are lost, and restored from their backup (backup/)
+ *                     --replacement       or clusters that replace lost replicas by themselves (replacement/)
  *                     --scale             measures the controller of a large cluster instead (scale/scale.ts)
  * See docs/contributors/SIMULATION.md.
  */
@@ -53,10 +54,17 @@ const WANTED = [
   'a leader was cut off as soon as it led',
   'two voters ran for leader in one epoch',
   'a follower fetched from a damaged log',
+  'three replicas were damaged',
+  'a compacted log lost its damage',
+  'a repair got a damaged copy',
   'an ISR was proposed on top of an older state',
   'a replica was taken away',
   'a broker outlived a full disk',
+  'a sick broker handed over',
+  'a false alarm moved leaders',
   'a log was compacted',
+  'a replica was copied anew',
+  'a false alarm was raised about removals',
   'retention deleted records',
   'a broker started without its quorum',
   'a transaction was committed',
@@ -133,11 +141,22 @@ const WANTED_BACKUP = [
   'the original was restored after a take-over',
   'a restored cluster was restored',
 ];
+/** As {@link WANTED}, for seeds with automatic replacement. */
+const WANTED_REPLACEMENT = [
+  'a lost replica was copied',
+  'a replica was replaced on a false alarm',
+  'a broker was filled',
+  'a move was completed',
+  'a move was cancelled',
+  'a partition lost its leader during a move',
+  'the controller changed during a move',
+];
 /** A campaign of `seeds` seeds or more, without a defect, fails if it has not reached all of `states`. */
 const GOALS: Readonly<Record<SeedKind, { states: readonly string[]; seeds: number }>> = {
   plain: { states: WANTED, seeds: 300 },
   tiered: { states: WANTED_TIERED, seeds: 300 },
   backup: { states: WANTED_BACKUP, seeds: 60 },
+  replacement: { states: WANTED_REPLACEMENT, seeds: 100 },
 };
 
 /** What a seed runs with. */
@@ -354,6 +373,7 @@ async function main(): Promise<number> {
       'stop-on-failure': { type: 'boolean', default: false },
       tiered: { type: 'boolean', default: false },
       backup: { type: 'boolean', default: false },
+      replacement: { type: 'boolean', default: false },
       workers: { type: 'string', default: '2' },
       json: { type: 'boolean', default: false },
       twice: { type: 'boolean', default: false },
@@ -362,7 +382,7 @@ async function main(): Promise<number> {
     },
   });
   const { mutant } = values;
-  const asked = (['backup', 'tiered'] as const).find(kind => values[kind]);
+  const asked = (['backup', 'replacement', 'tiered'] as const).find(kind => values[kind]);
   const variant: Variant = { mutant, kind: asked ?? mutants.get(mutant ?? '')?.needs ?? 'plain' };
   if (values.seed !== undefined) return replay(Number(values.seed), variant, values.twice, values.trace);
   const minutes = values.minutes === undefined ? undefined : Number(values.minutes);

@@ -24,9 +24,12 @@ export const SCENARIOS = [
   'rewrittenLog',
   'crowd',
   'unheardCoordinator',
+  'longAbsence',
+  'falseRemoval',
 ] as const;
 
-export type ScenarioKind = (typeof SCENARIOS)[number];
+/** `sickBroker` comes with the settings of handovers, and is a favourite of its seeds. */
+export type ScenarioKind = (typeof SCENARIOS)[number] | 'sickBroker';
 
 /** Kinds of faults. A seed uses about two thirds of them, so that none hides another in all seeds. */
 export const FAULTS = [
@@ -55,12 +58,18 @@ export const FAULTS = [
   ...SCENARIOS,
 ] as const;
 
-export type FaultKind = (typeof FAULTS)[number];
+export type FaultKind = (typeof FAULTS)[number] | ScenarioKind;
 
 /** A scenario that a seed begins first and repeats, and for which it has the clients. */
 export type Theme = Extract<
   ScenarioKind,
-  'lateRequest' | 'abandonedMarker' | 'busyDisk' | 'rewrittenLog' | 'crowd' | 'unheardCoordinator'
+  | 'lateRequest'
+  | 'abandonedMarker'
+  | 'busyDisk'
+  | 'rewrittenLog'
+  | 'crowd'
+  | 'unheardCoordinator'
+  | 'longAbsence'
 >;
 
 /** The shortest safety phase of a seed with a theme. */
@@ -120,6 +129,10 @@ export interface WorldOptions {
   readonly transactionVersion: 0 | 1 | 2;
   /** The brokers have a tier, and the topics of the workload use it: see `tier/`. */
   readonly isTiered?: boolean;
+  /** The fault `rot` is that of `scattered-rot.ts`. No records are deleted, and no replicas reassigned. */
+  readonly isRotScattered?: boolean;
+  /** The cluster replaces lost replicas, and has only a few plain clients: see `replacement/`. */
+  readonly isReplacing?: boolean;
   /** Keys of server.properties that all nodes share. */
   readonly properties: ReadonlyMap<string, string>;
   /** By node id: how its file differs from `properties`. */
@@ -174,6 +187,9 @@ export function drawOptions(random: SimRandom): WorldOptions {
   if (random.chance(0.5))
     properties.set('request.timeout.ms', String(Math.round(random.scaled(1_000, 5_000))));
   const theme = drawTheme(random, drawn);
+  if (theme === 'longAbsence') properties.set('log.cleaner.backoff.ms', '300');
+  if (theme === 'longAbsence' || random.chance(0.7))
+    properties.set('healing.resync.wait.ms', String(random.pick([0, 300, 1_000])));
   const faults = new Set([...drawn.faults, ...favourites]);
   if (theme !== undefined) faults.add(theme);
   // A reader could not tell a damaged batch from one that was rewritten on its way.
@@ -184,6 +200,18 @@ export function drawOptions(random: SimRandom): WorldOptions {
     properties.set('replica.fetch.max.bytes', '1000');
   const nodeProperties = drawNodeProperties(random, nodes, properties);
   const descriptorLimit = theme === 'crowd' || random.chance(0.1) ? random.between(320, 512) : undefined;
+  // Half of the seeds hand over within their faults. A quarter never does, as with Apache Kafka's controller.
+  if (drawn.replicationFactor > 1 && random.chance(0.5)) {
+    properties.set('healing.handover.timeout.ms', String(Math.round(random.scaled(600, 2_500))));
+    properties.set('healing.handover.recovery.ms', String(Math.round(random.scaled(100, 5_000))));
+    faults.add('sickBroker');
+    favourites.push('sickBroker');
+  } else if (random.chance(0.5)) properties.set('healing.handover.enable', 'false');
+  // With the default times, an election of last resort waits until the faults have ended.
+  if (random.chance(0.7)) {
+    properties.set('healing.election.wait.ms', String(Math.round(random.scaled(100, 2_000))));
+    properties.set('healing.election.loss.wait.ms', '4000');
+  } else if (random.chance(0.3)) properties.set('healing.election.enable', 'false');
   return {
     ...drawn,
     descriptorLimit,
@@ -198,13 +226,26 @@ export function drawOptions(random: SimRandom): WorldOptions {
   };
 }
 
+/** Gives scattered rot to a part of the seeds whose clusters promise to survive it. */
+export function withScatteredRot(options: WorldOptions, random: SimRandom): WorldOptions {
+  const { lossAllowed, replicationFactor, minInsyncReplicas, faults, properties } = options;
+  if (lossAllowed || replicationFactor < 3 || minInsyncReplicas < 2 || !random.chance(0.4)) return options;
+  return {
+    ...options,
+    isRotScattered: true,
+    faults: new Set([...faults, 'rot']),
+    properties: new Map([...properties, ['healing.scrub.interval.ms', '1000']]),
+  };
+}
+
 function drawTheme(
   random: SimRandom,
   {
     nodes,
     replicationFactor,
+    minInsyncReplicas,
     uncleanElection,
-  }: Pick<WorldOptions, 'nodes' | 'replicationFactor' | 'uncleanElection'>,
+  }: Pick<WorldOptions, 'nodes' | 'replicationFactor' | 'minInsyncReplicas' | 'uncleanElection'>,
 ): Theme | undefined {
   // A broker that is the only voter cannot be deposed.
   const voters = nodes.filter(node => node.isController);
@@ -214,6 +255,7 @@ function drawTheme(
   const themes: Theme[] = ['crowd', 'busyDisk'];
   if (nodes.filter(node => node.isBroker).length > 1) themes.push('lateRequest', 'abandonedMarker');
   if (replicationFactor > 1) themes.push('abandonedMarker', 'unheardCoordinator');
+  if (replicationFactor > minInsyncReplicas) themes.push('longAbsence', 'longAbsence');
   return random.pick(themes);
 }
 
@@ -369,6 +411,7 @@ export function describeOptions(options: WorldOptions): string {
     `nodes ${nodes}, ${options.quorum} quorum, RF ${options.replicationFactor}, min ISR ` +
     `${options.minInsyncReplicas}, ${options.durability}${options.uncleanElection ? ', unclean elections' : ''}` +
     `${options.lossAllowed ? ', loss allowed' : ''}${options.isTiered ? ', tiered' : ''}, ` +
+    `${options.isRotScattered ? 'scattered rot, ' : ''}` +
     `${options.theme === undefined ? '' : `theme ${options.theme}, `}transaction.version ${options.transactionVersion}, faults ${[...options.faults].join(' ')}`
   );
 }

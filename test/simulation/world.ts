@@ -10,7 +10,7 @@ import { SimRandom } from './sim-random.ts';
 import { SimScheduler } from './sim-scheduler.ts';
 import type { AbandonedPartition, Phase, SimNode, Violation, WorldView } from './simulation-types.ts';
 import { SimStore } from './tier/sim-store.ts';
-import { drawOptions, type NodeOptions, type WorldOptions } from './world-options.ts';
+import { drawOptions, withScatteredRot, type NodeOptions, type WorldOptions } from './world-options.ts';
 
 type NodeChange = 'crashed' | 'damaged' | 'powerLost' | 'started' | 'wiped';
 
@@ -55,7 +55,8 @@ export class World implements WorldView {
   constructor(seed: number, options?: WorldOptions, site?: Site) {
     this.seed = seed;
     this.random = new SimRandom(seed, 'world');
-    this.options = options ?? drawOptions(this.random.fork('options'));
+    this.options =
+      options ?? withScatteredRot(drawOptions(this.random.fork('options')), new SimRandom(seed, 'has rot'));
     this.scheduler = site?.scheduler ?? new SimScheduler(seed);
     this.reached = site?.reached ?? new Map();
     const { latencyMaxMs, systemBufferBytes, partialReads } = this.options;
@@ -297,6 +298,8 @@ export class World implements WorldView {
   lack(): string | undefined {
     const down = this.nodes.find(node => !node.isUp);
     if (down !== undefined) return `${down.process.name} is not up`;
+    const rotten = this.options.isRotScattered === true && this.nodes.find(node => node.isRotten);
+    if (rotten) return `${rotten.process.name} still has damaged records`;
     const image = this.metadata();
     if (image === undefined) return 'there is no active controller';
     for (const node of this.nodes)

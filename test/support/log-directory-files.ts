@@ -1,6 +1,14 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+/** The lines of an offset checkpoint that are about partitions. */
+export function checkpointEntries(content: Buffer): string[] {
+  return String(content)
+    .split('\n')
+    .slice(2)
+    .filter(line => line !== '' && !line.startsWith('#'));
+}
+
 /** How far the cleaner has come with a partition, as `cleaner-offset-checkpoint` has it; -1 if it says nothing. */
 export function cleanedUpTo(logDirectory: string, topic: string, partition: number): number {
   let text: string;

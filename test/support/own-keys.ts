@@ -1,3 +1,5 @@
+import { HEALING_KEYS } from '../../src/common/config/keys/healing-keys.ts';
+
 /** Keys that Apache Kafka does not have. */
 export const OWN_KEYS = [
   'alter.config.policy',
@@ -22,6 +24,7 @@ export const OWN_KEYS = [
   'bootstrap.listeners',
   'batch.decompressed.max.bytes',
   'socket.request.max.entries',
+  ...HEALING_KEYS.map(({ name }): string => name),
 ];
 
 /** Keys of Apache Kafka's authorizer, which its broker does not know itself. */

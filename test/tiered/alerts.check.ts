@@ -155,6 +155,29 @@ test('every shipped alert has a trouble in this file', () => {
   expect(covered.toSorted()).toEqual([...prometheus.alerts.keys()].sort());
 });
 
+// This comes first, because an act of an earlier cluster would keep KafkaHealedItself true.
+describe('three nodes that replace lost replicas', () => {
+  let servers: KafkaRaftServer[];
+
+  beforeAll(async () => {
+    ({ servers } = await start('healing', ports, [
+      'healing.replacement.enable=true',
+      'healing.replacement.delay.ms=100',
+    ]));
+    await create('movable', {}, [1, 3]);
+    await create('single', {}, [3]);
+  });
+  afterAll(() => site.stop());
+
+  trouble(
+    'the only replica of a partition is lost with others',
+    ['KafkaHealingBlocked', 'KafkaHealedItself'],
+    {
+      cause: () => servers[2]!.stop(),
+    },
+  );
+});
+
 describe('three nodes', () => {
   let servers: KafkaRaftServer[];
   const stop = async (id: number): Promise<void> => {
@@ -340,6 +363,7 @@ describe('a node with clients', () => {
     client = site.connect(address);
     await create('orders');
   });
+  afterAll(() => site.stop());
 
   // The file is sparse, and takes no room.
   trouble('the disk fills fast', ['KafkaDiskFull'], { cause: () => truncateSync(ballast, DISK_BYTES / 2) });
@@ -388,4 +412,24 @@ describe('a node with clients', () => {
   trouble('weeks pass without a new certificate', ['KafkaCertificateExpires'], {
     cause: () => (skippedMs += 20 * DAY_MS),
   });
+});
+
+describe('a node that checks its segments often', () => {
+  let server: KafkaRaftServer;
+
+  beforeAll(async () => {
+    server = (await start('scrubbed', [ports[0]!], ['healing.scrub.interval.ms=100'])).servers[0]!;
+    await create('rotting');
+    await write('rotting', 100);
+  });
+  afterAll(() => site.stop());
+
+  const flip = (): void => {
+    const log = server.services!.logManager.getLog({ topic: 'rotting', partition: 0 })!;
+    const { path } = log.segments.active.log;
+    const bytes = readFileSync(path);
+    bytes[100]! ^= 1;
+    writeFileSync(path, bytes, { flag: 'r+' });
+  };
+  trouble('a bit flips in the only replica', ['KafkaRecordsDamaged'], { cause: flip, mend: flip });
 });

@@ -5,21 +5,27 @@ import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
 import type { BrokerHeartbeatManager } from './cluster/broker-heartbeat-manager.ts';
 import type { BrokerStateControlManager } from './cluster/broker-state-control-manager.ts';
 import type { ActiveState, ControllerLogWriter } from './writer/controller-log-writer.ts';
-import type { ControllerResult } from './controller-result.ts';
+import { type ControllerResult, inSteps } from './controller-result.ts';
 import { CrashedBrokerDetector } from './cluster/crashed-broker-detector.ts';
 import type { DelegationTokenControlManager } from './access/delegation-token-control-manager.ts';
 import type { ElectionControlManager, ElectionRound } from './partitions/election-control-manager.ts';
+import type { LongestLogs } from './partitions/longest-logs.ts';
+import type { ReplicaReplacer } from './replacement/replica-replacer.ts';
 
 /** How many times per session timeout the controller checks for expired sessions. */
 const SESSION_CHECKS = 32;
 /** A pause longer than 1/8 of the session timeout extends all sessions. Shorter delays are normal under load. */
 const PAUSE_SHARE = 8;
+/** How often the controller looks for elections that have waited long enough for replicas, in ms. */
+const LAST_RESORT_CHECK_MS = 1_000;
 
 export interface ControllerManagers {
   readonly heartbeats: BrokerHeartbeatManager;
   readonly brokerStates: BrokerStateControlManager;
   readonly elections: ElectionControlManager;
   readonly tokens: DelegationTokenControlManager;
+  readonly replacer: ReplicaReplacer;
+  readonly longestLogs: LongestLogs;
 }
 
 /** The periodic background tasks of the active controller. */
@@ -33,6 +39,8 @@ export class ControllerTasks {
   private readonly brokerStates: BrokerStateControlManager;
   private readonly elections: ElectionControlManager;
   private readonly tokens: DelegationTokenControlManager;
+  private readonly replacer: ReplicaReplacer;
+  private readonly longestLogs: LongestLogs;
   private readonly timers: Timer[] = [];
   /** The next step of fencing a broker is scheduled. */
   private isFencing = false;
@@ -54,6 +62,8 @@ export class ControllerTasks {
     this.brokerStates = managers.brokerStates;
     this.elections = managers.elections;
     this.tokens = managers.tokens;
+    this.replacer = managers.replacer;
+    this.longestLogs = managers.longestLogs;
   }
 
   /** Starts the tasks when this node becomes the active controller. */
@@ -78,6 +88,8 @@ export class ControllerTasks {
     }
     this.every(config.long('unclean.leader.election.interval.ms'), () => this.electLeaderless());
     this.electLeaderless();
+    this.every(LAST_RESORT_CHECK_MS, () => this.endWaitsForLogs());
+    this.every(config.int('broker.heartbeat.interval.ms'), () => this.replaceReplicas());
     if (this.tokens.isEnabled) {
       this.every(config.long('delegation.token.expiry.check.interval.ms'), () => this.removeExpiredTokens());
     }
@@ -85,6 +97,24 @@ export class ControllerTasks {
 
   stop(): void {
     for (const timer of this.timers.splice(0)) timer.cancel();
+    this.replacer.reset();
+    this.longestLogs.clear();
+  }
+
+  private replaceReplicas(): void {
+    this.writer.unasked('replaceReplicas', ({ image }) =>
+      this.replacer.run(image, records => this.writer.append(records, true)),
+    );
+  }
+
+  private endWaitsForLogs(): void {
+    const due = this.longestLogs.review(this.writer.active!.image);
+    if (due.length === 0) return;
+    this.writer
+      .write('endWaitsForLogs', undefined, ({ image }) =>
+        inSteps(image, due, (present, logs) => this.elections.electAmong(present, logs), undefined),
+      )
+      .catch(error => this.writer.giveUp('endWaitsForLogs', error));
   }
 
   private detectCrashes(): void {

@@ -6,6 +6,12 @@ import { MetadataDelta } from '../metadata/image/metadata-delta.ts';
 import type { MetadataImage } from '../metadata/image/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/loader/metadata-publisher.ts';
 import type { MetadataRecord } from '../metadata/records/metadata-record.ts';
+import {
+  Condition,
+  type HealthAdvice,
+  type HealthReport,
+  type WantedLog,
+} from '../../common/protocol/broker-health.ts';
 import type { CreateTopicsRequest } from '../../common/protocol/messages/19-create-topics.ts';
 import type { DeleteTopicsRequest } from '../../common/protocol/messages/20-delete-topics.ts';
 import type { AlterConfigsRequest } from '../../common/protocol/messages/33-alter-configs.ts';
@@ -73,13 +79,18 @@ import {
   DelegationTokenControlManager,
   type TokenCreation,
 } from './access/delegation-token-control-manager.ts';
+import { BrokerHealth } from './handover/broker-health.ts';
+import { Handovers } from './handover/handovers.ts';
+import type { TopicElectionConfigs } from './partitions/partition-changes.ts';
 import { ElectionControlManager } from './partitions/election-control-manager.ts';
+import { type LogsHeartbeat, LongestLogs } from './partitions/longest-logs.ts';
 import { FeatureControlManager, type KRaftVersionAccessor } from './cluster/feature-control-manager.ts';
 import { NO_PARTITION_CHANGE_QUOTA, type PartitionChangeQuota } from './topics/partition-change-quota.ts';
 import { PartitionIndex } from './partitions/partition-index.ts';
 import { type Policies, PolicyChecks } from './policies.ts';
 import { ProducerIdControlManager, type ProducerIdsBlock } from './cluster/producer-id-control-manager.ts';
 import { ReassignmentControlManager } from './partitions/reassignment-control-manager.ts';
+import { ReplicaReplacer } from './replacement/replica-replacer.ts';
 import { ReplicationControlManager } from './partitions/replication-control-manager.ts';
 import { type AlterScramResult, ScramControlManager } from './access/scram-control-manager.ts';
 import {
@@ -91,6 +102,8 @@ import {
 
 export interface QuorumControllerOptions {
   readonly config: KafkaConfig;
+  /** Returns `config` with the cluster's dynamic values. */
+  readonly currentConfig?: () => KafkaConfig;
   readonly clusterId: Uuid;
   /** Reads the bootstrap records. Called when this controller becomes active and there is no metadata yet. */
   readonly bootstrapRecords: () => readonly MetadataRecord[];
@@ -125,6 +138,7 @@ export class QuorumController implements MetadataPublisher {
   private readonly replication: ReplicationControlManager;
   private readonly elections: ElectionControlManager;
   private readonly reassignments: ReassignmentControlManager;
+  private readonly replacer: ReplicaReplacer;
   private readonly features: FeatureControlManager;
   private readonly clientQuotas = new ClientQuotaControlManager();
   private readonly scram = new ScramControlManager();
@@ -133,6 +147,9 @@ export class QuorumController implements MetadataPublisher {
   private readonly acls: AclControlManager;
   private readonly writer: ControllerLogWriter;
   private readonly tasks: ControllerTasks;
+  private readonly health = new BrokerHealth();
+  private readonly handovers: Handovers;
+  private readonly longestLogs: LongestLogs;
   private closed = false;
 
   constructor(
@@ -158,9 +175,18 @@ export class QuorumController implements MetadataPublisher {
     this.configs = new ConfigurationControlManager(config, policies);
     this.acls = new AclControlManager(runtime.random);
     this.tokens = new DelegationTokenControlManager(runtime, config);
-    this.replication = new ReplicationControlManager(this.configs, this.index);
-    this.elections = new ElectionControlManager(this.configs, this.index);
-    this.reassignments = new ReassignmentControlManager(this.configs, this.index);
+    const currentConfig = options.currentConfig ?? (() => config);
+    this.longestLogs = new LongestLogs(runtime.clock, ownLogger, currentConfig, this.index);
+    const electionConfigs = this.electionConfigs();
+    this.replication = new ReplicationControlManager(electionConfigs, this.index);
+    this.elections = new ElectionControlManager(electionConfigs, this.index);
+    this.reassignments = new ReassignmentControlManager(electionConfigs, this.index);
+    this.replacer = new ReplicaReplacer(runtime.clock, ownLogger.child('replacement'), {
+      configs: this.configs,
+      index: this.index,
+      heartbeats: this.heartbeats,
+      health: this.health,
+    });
     this.features = new FeatureControlManager({
       nodeId: log.nodeId,
       minInsyncReplicas: config.int('min.insync.replicas'),
@@ -180,10 +206,29 @@ export class QuorumController implements MetadataPublisher {
     this.writer = new ControllerLogWriter(runtime, ownLogger, log, committed, this.index, () => {
       this.tasks.stop();
       this.heartbeats.clear();
+      this.health.clear();
     });
-    const { heartbeats, brokerStates, elections, tokens } = this;
-    const managers = { heartbeats, brokerStates, elections, tokens };
+    this.handovers = new Handovers(runtime.clock, ownLogger, {
+      config: currentConfig,
+      writer: this.writer,
+      health: this.health,
+      configs: electionConfigs,
+      index: this.index,
+    });
+    const { heartbeats, brokerStates, elections, tokens, replacer, longestLogs } = this;
+    const managers = { heartbeats, brokerStates, elections, tokens, replacer, longestLogs };
     this.tasks = new ControllerTasks(runtime, ownLogger, config, log.nodeId, this.writer, managers);
+  }
+
+  private electionConfigs(): TopicElectionConfigs {
+    const { configs, health } = this;
+    return {
+      minInsyncReplicas: (image, topic) => configs.minInsyncReplicas(image, topic),
+      uncleanLeaderElection: (image, topic) => configs.uncleanLeaderElection(image, topic),
+      conditionOf: ({ cluster }, replica) =>
+        health.findingOf(cluster, replica)?.condition ?? Condition.HEALTHY,
+      chooseLastResort: (image, topic, resort) => this.longestLogs.choose(image, topic, resort),
+    };
   }
 
   /** Whether this node is the active controller. */
@@ -303,10 +348,30 @@ export class QuorumController implements MetadataPublisher {
     );
   }
 
-  processBrokerHeartbeat(request: BrokerHeartbeatRequest): Promise<BrokerHeartbeatReply> {
+  processBrokerHeartbeat(request: BrokerHeartbeatRequest & LogsHeartbeat): Promise<BrokerHeartbeatReply> {
+    // The logs come first, so that the elections of this heartbeat know them.
+    this.writer.unasked('electLongestLogs', ({ image }) =>
+      this.writer.append(this.elections.electAmong(image, this.longestLogs.take(image, request)), false),
+    );
     return this.writer.write('processBrokerHeartbeat', undefined, ({ image, nextOffset }) =>
       this.brokerStates.processBrokerHeartbeat(image, request, nextOffset, this.nowMs()),
     );
+  }
+
+  /** See {@link LongestLogs.wantedOf}. */
+  wantedLogsOf(brokerId: number): WantedLog[] {
+    const { active } = this.writer;
+    return active === undefined ? [] : this.longestLogs.wantedOf(active.image, brokerId);
+  }
+
+  /** See {@link Handovers.onHeartbeat}. */
+  takeHealthReport(brokerId: number, epoch: BrokerEpoch, report: HealthReport | null): HealthAdvice | null {
+    return this.handovers.onHeartbeat(brokerId, epoch, report);
+  }
+
+  /** Notes the free space that a broker's heartbeat tells, in %; -1 if it tells none. */
+  takeFreeSpace(brokerId: number, epoch: BrokerEpoch, percent: number): void {
+    this.replacer.takeFreeSpace(brokerId, epoch, percent);
   }
 
   unregisterBroker(brokerId: number): Promise<void> {
@@ -351,9 +416,13 @@ export class QuorumController implements MetadataPublisher {
   alterPartitionReassignments(
     request: AlterPartitionReassignmentsRequest,
   ): Promise<Input<typeof AlterPartitionReassignmentsResponse>> {
-    return this.writer.write('alterPartitionReassignments', request.timeoutMs, ({ image }) =>
-      this.reassignments.alterPartitionReassignments(image, request),
-    );
+    return this.writer.write('alterPartitionReassignments', request.timeoutMs, ({ image }) => {
+      const result = this.reassignments.alterPartitionReassignments(image, request);
+      return {
+        ...result,
+        records: [...result.records, ...this.replacer.onReassignment(image, result.records)],
+      };
+    });
   }
 
   listPartitionReassignments(

@@ -102,11 +102,14 @@ export class LeaderEpochFileCache {
 
   /** The leader epoch of the record at `offset`. */
   epochForOffset(offset: Offset): LeaderEpoch | undefined {
-    for (let slot = this.epochs.length - 1; slot >= 0; slot--) {
-      const entry = this.epochs[slot]!;
-      if (entry.startOffset <= offset) return entry.epoch;
+    const { epochs } = this;
+    let low = 0;
+    for (let high = epochs.length; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (epochs[middle]!.startOffset <= offset) low = middle + 1;
+      else high = middle;
     }
-    return undefined;
+    return low === 0 ? undefined : epochs[low - 1]!.epoch;
   }
 
   /** Removes the epochs that start at `endOffset` or above, after the log was truncated there. */

@@ -11,6 +11,7 @@ import {
 import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import { AppendQueue, type AppendQueueOwner } from './append/append-queue.ts';
+import type { LogDamage } from './damage/log-damage.ts';
 import { DirectoryNames } from './disk/directory-names.ts';
 import type { DiskState } from './disk/disk-state.ts';
 import { isNoRoom } from './disk/log-dir-space.ts';
@@ -27,6 +28,7 @@ import type { TopicPartition } from './topic-partition.ts';
 
 /** The log that uses a {@link LocalLog}. */
 export interface LocalLogOwner {
+  readonly damage: LogDamage;
   /** Called once per write when `logEndOffset` has increased, before the callbacks of the appends. Must not throw. */
   onLogEndOffsetAdvanced(): void;
   /**
@@ -92,7 +94,14 @@ export class LocalLog implements AppendQueueOwner {
     this.lastFlushMs = environment.runtime.clock.monotonicMs();
     this.tail = environment.tailCache.forLog();
     this.queue = new AppendQueue(this, environment.writer);
-    this.reader = new LogReader(environment, dir, this.segments, this.tail, () => this.endOffset);
+    this.reader = new LogReader(
+      environment,
+      dir,
+      this.segments,
+      this.tail,
+      () => this.endOffset,
+      owner.damage,
+    );
   }
 
   /** The absolute path of the partition's directory. */
@@ -117,7 +126,7 @@ export class LocalLog implements AppendQueueOwner {
     return this.lastFlushMs;
   }
 
-  /** The number of times that records at the end of the log were removed. */
+  /** The number of times that records at the end of the log were removed, or a segment was repaired. */
   get rewinds(): number {
     return this.rewindCount;
   }
@@ -246,8 +255,10 @@ export class LocalLog implements AppendQueueOwner {
   }
 
   publish(appends: readonly PendingAppend[]): void {
+    const nowMs = this.environment.runtime.clock.monotonicMs();
     for (const { segment, records, firstOffset, endOffset, position } of appends) {
       if (segment === undefined || records === undefined) continue;
+      segment.recentChecks.add(position, position + records.length, nowMs);
       this.tail.add(firstOffset, endOffset, segment, position, records);
       this.endOffset = endOffset;
     }
@@ -328,6 +339,7 @@ export class LocalLog implements AppendQueueOwner {
     if (!active.log.exists) active.log.open();
     active.indexes.persist(true);
     active.markRoll(this.currentDirectory);
+    if (baseOffset > this.stagedEnd) this.owner.damage.gaps.allowUpTo(baseOffset);
     // The closed segment needs an fsync of its indexes, even if all its records are synced. A lower recovery point
     // makes the next flush include it.
     this.lowerRecoveryPoint(sub64(baseOffset, 1));
@@ -355,7 +367,11 @@ export class LocalLog implements AppendQueueOwner {
   /** See {@link LogSegment.findCut}. `offset` must not be below the first segment. */
   findCut(offset: Offset, laterEpoch: LeaderEpoch | undefined): SegmentCutPoint {
     const segment = this.segments.floor(offset)!;
-    return segment.findCut(offset, this.segments.endOf(segment, this.stagedEnd), laterEpoch);
+    const cut = segment.findCut(offset, this.segments.endOf(segment, this.stagedEnd), laterEpoch);
+    const { gapFrom, position } = cut;
+    if (gapFrom === undefined) return cut;
+    const isLost = position === segment.writtenBytes && this.owner.damage.gaps.mustReachNext(segment);
+    return isLost ? { offset: gapFrom, position } : cut;
   }
 
   /**
@@ -545,6 +561,34 @@ export class LocalLog implements AppendQueueOwner {
     }
     this.adopt(cleaned);
     this.tail.dropReplaced();
+  }
+
+  /**
+   * Renames the fsynced file at `path` over the .log of the closed segment `old`, and returns the segment that takes its
+   * place. The indexes of positions and times are removed first, so that a crash leaves no index of the other file.
+   */
+  replaceLogFile(old: LogSegment, path: string, logBytes: number): LogSegment {
+    const { environment, currentDirectory, config } = this;
+    const { offsets, times, transactions } = old.indexes;
+    const hasTransactionIndex = transactions.index.file.exists;
+    const files = { logBytes, hasLog: true, hasOffsetIndex: false, hasTimeIndex: false, hasTransactionIndex };
+    const segment = openSegment(environment, currentDirectory, config, old.baseOffset, files, old.createdMs);
+    segment.recordsWrittenMs = old.lastWrittenMs;
+    segment.indexes.needsAudit = old.indexes.needsAudit;
+    offsets.index.file.remove();
+    times.index.file.remove();
+    environment.disk.renameSync(path, old.log.path);
+    // Work on the old bytes ends as after a truncation. Its readers plan their reads again.
+    this.rewindCount++;
+    old.truncations++;
+    old.deleted = true;
+    old.replaced = true;
+    old.closeFiles();
+    this.segments.add(segment);
+    this.tail.clear();
+    this.reader.forgetPlaces();
+    this.names.onChanged();
+    return segment;
   }
 
   // Durability.

@@ -1,6 +1,7 @@
 import { invariant } from '../../common/base/assert.ts';
 import { min64, type Offset } from '../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import type { LogDamage } from './damage/log-damage.ts';
 import type { LocalLog } from './local-log.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import type { LogOffsets } from './log-offsets.ts';
@@ -20,6 +21,7 @@ export interface CutLog extends RetainedLog {
   readonly segments: LogSegments;
   readonly leaderEpochCache: LeaderEpochFileCache;
   readonly producerState: ProducerStateManager;
+  readonly damage: LogDamage;
   readonly checkpointedRecoveryPoint: Offset;
   cleanerCheckpoint: Offset | undefined;
   updateHighWatermark(offset: Offset): Offset;
@@ -91,6 +93,7 @@ export class LogCutter {
       const later = leaderEpochCache.entries.slice(1).find(({ startOffset }) => startOffset >= target);
       const cut = local.findCut(target, later?.epoch);
       const { offset } = cut;
+      if (cut.gapFrom !== undefined) log.damage.gaps.allowUpTo(offset);
       const lowered = this.lowerCheckpoints(offset);
       const dropped = local.segments.all.filter(segment => segment.baseOffset > offset);
       this.report(dropped, { reason: `the log is truncated to offset ${offset}` });

@@ -2,6 +2,7 @@ import type { Offset } from '../../common/base/int64.ts';
 import type { Logger } from '../../common/base/logger.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
+import type { DamageSink } from './damage/damage-watch.ts';
 import type { DirectoryLane } from './disk/directory-lane.ts';
 import { DirectoryNames } from './disk/directory-names.ts';
 import { isNoRoom, type LogDirSpace } from './disk/log-dir-space.ts';
@@ -18,8 +19,6 @@ export interface TierEnvironment {
   readonly reads: RemoteReads;
   /** See `LogManagerOptions.remoteOf`. */
   remoteOf(log: object): RemoteLog | undefined;
-  /** Writes the log start offsets of a log directory. Resolves when they are on disk, or when the write has failed. */
-  writeLogStartOffsets(logDirectory: string): Promise<void>;
 }
 
 /** Shared by all logs of a broker. */
@@ -37,11 +36,15 @@ export interface LogEnvironment extends SegmentEnvironment {
   readonly writeCleanerCheckpoint?: (logDirectory: string) => Promise<void>;
   /** Writes the recovery points of a log directory. Resolves when they are on disk. */
   readonly writeRecoveryPoints?: (logDirectory: string) => Promise<void>;
+  /** Writes the log start offsets of a log directory. Resolves when they are on disk, or when the write has failed. */
+  readonly writeLogStartOffsets?: (logDirectory: string) => Promise<void>;
   /** See `CleanerGuard.firstKeptDeleted`. */
   firstKeptDeleted?(log: object): Offset | undefined;
   readonly retentionHolds?: Pick<RetentionHolds, 'allowedUpTo'>;
   /** `undefined` if the broker has no tiered storage. */
   readonly tier?: TierEnvironment | undefined;
+  /** `undefined` for the metadata log, whose damage is not registered. */
+  readonly damage?: DamageSink | undefined;
   /** Whether reads from disk verify the checksum of each batch. They always check the framing. */
   readonly verifyChecksumsOnRead: boolean;
 }

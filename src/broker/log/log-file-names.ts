@@ -20,12 +20,14 @@ export const SWAP_SUFFIX = '.swap';
 const ROLL_MARK_SUFFIX = `.rolled${DELETED_SUFFIX}`;
 
 export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint';
+export const REMOVAL_CHECKPOINT = 'removal-checkpoint';
 export const PARTITION_METADATA = 'partition.metadata';
 export const RECOVERY_POINT_CHECKPOINT = 'recovery-point-offset-checkpoint';
 export const LOG_START_OFFSET_CHECKPOINT = 'log-start-offset-checkpoint';
 export const HIGH_WATERMARK_CHECKPOINT = 'replication-offset-checkpoint';
 export const CLEANER_OFFSET_CHECKPOINT = 'cleaner-offset-checkpoint';
 export const LOSS_EPOCH_CHECKPOINT = 'loss-epoch-checkpoint';
+export const SCRUB_CHECKPOINT = 'scrub-checkpoint';
 export const CLEAN_SHUTDOWN_FILE = '.kafka_cleanshutdown';
 export const LOCK_FILE = '.lock';
 
@@ -86,6 +88,15 @@ export function futureDirectoryName(
   uniqueId: string,
 ): string | undefined {
   const name = `${topic}-${partition}.${uniqueId}-future`;
+  return name.length > NAME_MAX ? undefined : name;
+}
+
+/**
+ * The name for the directory of a log while a new copy takes its place. `undefined` if it would be too long, as for
+ * {@link futureDirectoryName}.
+ */
+export function replacedDirectoryName({ topic, partition }: TopicPartition): string | undefined {
+  const name = `${topic}-${partition}.replaced-stray`;
   return name.length > NAME_MAX ? undefined : name;
 }
 

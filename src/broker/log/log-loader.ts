@@ -1,9 +1,12 @@
-import { add64, max64, min64, type Offset } from '../../common/base/int64.ts';
+import { logHealing } from '../../common/base/healing.ts';
+import { add64, max64, min64, type Offset, sub64 } from '../../common/base/int64.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import type { RecordBatch } from '../../common/record/record-batch.ts';
+import { hasTornEpoch, judgeInRecovery } from './damage/damage-in-recovery.ts';
+import { EpochLearner } from './damage/epoch-learner.ts';
 import { CorruptCheckpointError } from './directories/checkpoint-file.ts';
-import { LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
+import { type EpochEntry, LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import {
   bytesFromRollMarkName,
@@ -13,8 +16,10 @@ import {
   LOG_SUFFIX,
   OFFSET_INDEX_SUFFIX,
   offsetFromFileName,
+  offsetPrefix,
   PARTITION_METADATA,
   PRODUCER_SNAPSHOT_SUFFIX,
+  REMOVAL_CHECKPOINT,
   SWAP_SUFFIX,
   TIME_INDEX_SUFFIX,
   TRANSACTION_INDEX_SUFFIX,
@@ -22,12 +27,20 @@ import {
 import { replaySteps, updateProducerState } from './producers/log-replay.ts';
 import { reportDeletion } from './segment/deletion-report.ts';
 import { LogFile } from './segment/log-file.ts';
-import { LogSegment, NEW_SEGMENT_FILES, type SegmentFiles } from './segment/log-segment.ts';
+import { LogSegment, NEW_SEGMENT_FILES, type ScanPlace, type SegmentFiles } from './segment/log-segment.ts';
 import { LogSegments, openSegment } from './segment/log-segments.ts';
 import { PartitionMetadataFile } from './directories/partition-metadata-file.ts';
 import { ProducerStateManager } from './producers/producer-state-manager.ts';
 import { type ReadSteps, runInTurns, runNow } from './segment/read-steps.ts';
 import type { TopicPartition } from './topic-partition.ts';
+
+/** What a start needs to know of a log in order to miss its segments. */
+export interface LogShape {
+  /** The base offset of the first segment. */
+  readonly firstOffset: Offset;
+  /** See `SegmentGaps.end`. */
+  readonly gapsEnd: Offset;
+}
 
 export interface LoadOptions {
   readonly directory: string;
@@ -39,6 +52,7 @@ export interface LoadOptions {
   /** From the checkpoints of the log directory; 0 if they have no entry for the partition. */
   readonly recoveryPoint: Offset;
   readonly logStartOffset: Offset;
+  readonly highWatermark?: Offset;
   /**
    * Set on a broker with a tier, where a log may start below its first segment. `config` cannot tell, since it may be
    * out of date. `given`: the log starts at `logStartOffset`. `epochs`: the checkpoint does not list the log yet, and it
@@ -47,6 +61,8 @@ export interface LoadOptions {
   readonly remoteStart?: 'given' | 'epochs' | undefined;
   /** The partition is or may have been in the cleaner checkpoint, so that offsets may be missing anywhere. */
   readonly isCompacted?: boolean;
+  /** From the checkpoint of the recovery points; `undefined` if another program has written it, or it lacks the log. */
+  readonly shape?: LogShape | undefined;
   /** The directory was just created and is empty. */
   readonly isNew?: boolean;
   readonly topicId?: Uuid | undefined;
@@ -58,6 +74,7 @@ export interface LoadedLog {
   readonly topicId: Uuid | undefined;
   /** A power failure has destroyed `partition.metadata` before any record was fsynced, and some records are left. */
   readonly hasLostTopicId: boolean;
+  readonly hasRemovalCheckpoint: boolean;
   readonly directory: string;
   readonly isFuture: boolean;
   readonly config: LogConfig;
@@ -67,6 +84,10 @@ export interface LoadedLog {
   readonly logStartOffset: Offset;
   readonly nextOffset: Offset;
   readonly recoveryPoint: Offset;
+  /** See `SegmentGaps.end`. */
+  readonly gapsEnd: Offset;
+  /** An offset in each segment that shows signs of damage, and must be checked. */
+  readonly suspects: readonly Offset[];
 }
 
 /**
@@ -75,7 +96,7 @@ export interface LoadedLog {
  * 1. Files of interrupted operations are removed (`.deleted`, `.cleaned`) or completed (`.swap`).
  * 2. After an unclean shutdown, the segments from the recovery point on are recovered: all batches are checked,
  *    indexes, leader epochs and producer snapshots are rebuilt, and the log is truncated after the last valid batch
- *    (S4, S5).
+ *    (S4, S5). Committed records that are damaged, and not torn, stay as damage: see {@link judgeInRecovery}.
  * 3. The log end offset is read from the last segment, and the leader epochs are truncated to it. The producer state is
  *    loaded from the latest snapshot and the batches after it (S7, S11).
  */
@@ -91,6 +112,11 @@ export function loadLogInTurns(
   return runInTurns(new LogLoader(environment, options).load());
 }
 
+/** Whether the cleanup policy is or may be `compact`. */
+export function allowsGaps({ cleanupPolicy, unreadableKeys }: LogConfig): boolean {
+  return cleanupPolicy.has('compact') || unreadableKeys.includes('cleanup.policy');
+}
+
 class LogLoader {
   private readonly environment: LogEnvironment;
   private readonly options: LoadOptions;
@@ -99,10 +125,15 @@ class LogLoader {
   private readonly epochs: LeaderEpochFileCache;
   private producers: ProducerStateManager | undefined;
   private epochsAreSuspect = false;
-  /** The start offset of the first epoch in the file; 0 if it has none. */
-  private storedEpochsStart: Offset = 0;
+  /** The entries of the file. */
+  private storedEpochs: readonly EpochEntry[] = [];
+  private readonly suspects = new Set<Offset>();
   /** The base offset of the first recovered segment; the recovery point if none was recovered. */
   private recoveredFrom: Offset;
+  /** The end of the log, if recovery has kept damage in its last segment. A scan could not find the end then. */
+  private endBehindDamage: Offset | undefined;
+  /** The base offset of the last recovered segment that follows a gap. */
+  private recoveredGapsEnd: Offset = 0;
 
   constructor(environment: LogEnvironment, options: LoadOptions) {
     this.environment = environment;
@@ -123,12 +154,21 @@ class LogLoader {
 
   *load(): ReadSteps<LoadedLog> {
     const { options, epochs } = this;
+    const deleted = new Set(
+      [...this.names].filter(name => name.endsWith(DELETED_SUFFIX)).map(offsetFromFileName),
+    );
     yield* this.removeLeftovers();
-    this.findSegments();
+    const orphans = this.findSegments();
+    const lostStart = this.markLostStart(orphans.filter(name => !deleted.has(offsetFromFileName(name))));
+    for (const name of orphans) {
+      if (lostStart !== undefined && name === offsetPrefix(lostStart) + OFFSET_INDEX_SUFFIX) continue;
+      this.warn('an index without a log file is removed', { name });
+      this.removeFile(name);
+    }
     this.findRollMarks();
     try {
       epochs.load();
-      this.storedEpochsStart = epochs.earliest?.startOffset ?? 0;
+      this.storedEpochs = [...epochs.entries];
     } catch (error) {
       if (!(error instanceof CorruptCheckpointError)) throw error;
       this.epochsAreSuspect = true;
@@ -150,6 +190,7 @@ class LogLoader {
     const { nextOffset } = end;
     for (const segment of this.segments.all) if (!segment.needsSync) segment.removeRollMark();
     if (this.segments.size === 0) this.addSegment(max64(options.logStartOffset, 0));
+    else if (lostStart !== undefined) this.addLostSegment(lostStart);
     const logStartOffset = this.logStart();
     yield* this.fitEpochs(logStartOffset, nextOffset, end.lastEpoch);
     producers.truncateAndReload(logStartOffset, nextOffset, this.nowMs());
@@ -160,6 +201,7 @@ class LogLoader {
       topicPartition: options.topicPartition,
       topicId,
       hasLostTopicId: topicId === undefined && isUnsynced && this.names.has(PARTITION_METADATA),
+      hasRemovalCheckpoint: this.names.has(REMOVAL_CHECKPOINT),
       directory: options.directory,
       isFuture: options.isFuture,
       config: options.config,
@@ -169,6 +211,11 @@ class LogLoader {
       logStartOffset,
       nextOffset,
       recoveryPoint: options.hadCleanShutdown ? nextOffset : min64(this.recoveredFrom, nextOffset),
+      gapsEnd:
+        options.shape === undefined || options.isCompacted === true
+          ? nextOffset
+          : min64(nextOffset, max64(options.shape.gapsEnd, this.recoveredGapsEnd)),
+      suspects: [...this.suspects],
     };
   }
 
@@ -177,7 +224,21 @@ class LogLoader {
     const { logStartOffset, remoteStart } = this.options;
     const { baseOffset } = this.segments.first!;
     if (remoteStart === undefined) return max64(logStartOffset, baseOffset);
-    return remoteStart === 'given' ? logStartOffset : min64(this.storedEpochsStart, baseOffset);
+    return remoteStart === 'given'
+      ? logStartOffset
+      : min64(this.storedEpochs[0]?.startOffset ?? 0, baseOffset);
+  }
+
+  private epochLearner(): EpochLearner {
+    const { recoveryPoint } = this.options;
+    const evidence = {
+      stored: this.storedEpochs,
+      recoveryPoint,
+      isPartition: this.environment.damage !== undefined,
+    };
+    return new EpochLearner(this.epochs, evidence, offset => {
+      this.suspects.add(this.segments.floor(offset)?.baseOffset ?? offset);
+    });
   }
 
   private nowMs(): number {
@@ -274,8 +335,10 @@ class LogLoader {
     return end;
   }
 
-  private findSegments(): void {
+  /** Returns the names of the indexes without a .log. */
+  private findSegments(): string[] {
     const { disk } = this.environment;
+    const orphans: string[] = [];
     for (const name of [...this.names]) {
       const offset = offsetFromFileName(name);
       if (offset === undefined) continue;
@@ -291,10 +354,46 @@ class LogLoader {
         };
         this.addSegment(offset, files, Math.min(stat?.modifiedMs ?? Infinity, this.nowMs()));
       } else if (/\.(index|timeindex|txnindex)$/.test(name) && !this.names.has(prefix + LOG_SUFFIX)) {
-        this.warn('an index without a log file is removed', { name });
-        this.removeFile(name);
+        orphans.push(name);
       }
     }
+    for (const { indexes, writtenBytes } of this.segments.all) indexes.needsAudit = writtenBytes > 0;
+    return orphans;
+  }
+
+  /**
+   * Returns the base offset of the first segment if that is lost. After a crash retention may have deleted it, so only
+   * `orphans`, its indexes, show a loss. An empty .index keeps that knowledge for the next start. An empty .log would
+   * not do: a recovery of the whole log would cut it there.
+   */
+  private markLostStart(orphans: readonly string[]): Offset | undefined {
+    const { shape, config, hadCleanShutdown, recoveryPoint, logStartOffset, isCompacted } = this.options;
+    const end = this.segments.first?.baseOffset;
+    if (shape === undefined || end === undefined || end > recoveryPoint) return undefined;
+    if (isCompacted === true || allowsGaps(config) || config.remoteStorageEnable) return undefined;
+    if (end <= max64(logStartOffset, shape.gapsEnd)) return undefined;
+    const bases = hadCleanShutdown ? [shape.firstOffset] : orphans.map(name => offsetFromFileName(name)!);
+    const start = bases.filter(base => base >= shape.firstOffset).reduce(min64, end);
+    if (start === end) return undefined;
+    const file = this.environment.disk.openSync(
+      this.pathOf(offsetPrefix(start) + OFFSET_INDEX_SUFFIX),
+      'write',
+    );
+    try {
+      file.truncateSync(0);
+    } finally {
+      file.closeSync();
+    }
+    return start;
+  }
+
+  /** Keeps the log start where it was. A higher one would make the other replicas delete their copies. */
+  private addLostSegment(baseOffset: Offset): void {
+    const files = { ...NEW_SEGMENT_FILES, hasOffsetIndex: true };
+    this.segments.add(
+      new LogSegment(this.environment, this.options.directory, baseOffset, files, this.nowMs(), 0),
+    );
+    this.suspects.add(baseOffset);
   }
 
   private findRollMarks(): void {
@@ -364,10 +463,9 @@ class LogLoader {
     yield* replaySteps(producers, this.segments, first.baseOffset);
 
     let expected: Offset = first.baseOffset;
-    const mayBeCompacted =
-      config.cleanupPolicy.has('compact') || config.unreadableKeys.includes('cleanup.policy');
-    let gaps = this.options.isCompacted === true || mayBeCompacted;
+    let gaps = this.options.isCompacted === true || allowsGaps(config);
     let cut = false;
+    const learner = this.epochLearner();
     for (const segment of unflushed) {
       // Recently appended records have no gaps, unless they were copied from a compacted log. A gap between two
       // segments therefore means that a power failure has removed the end of the first one. Where gaps are possible,
@@ -380,15 +478,24 @@ class LogLoader {
         cut = true;
         continue;
       }
+      if (segment.baseOffset > expected) this.recoveredGapsEnd = segment.baseOffset;
       producers.updateMapEndOffset(segment.baseOffset);
       if (segment !== first) producers.takeSnapshot();
       expected = segment.baseOffset;
       const end = this.segments.higher(segment.baseOffset)?.baseOffset;
-      const bytesCut = yield* segment.recover(config.indexIntervalBytes, end, batch => {
+      const take = (batch: RecordBatch, position?: number): boolean => {
+        const isUnsynced = position !== undefined && batch.baseOffset >= this.options.recoveryPoint;
+        if (isUnsynced && hasTornEpoch(batch, position, learner.lastSeen)) return false;
         if (batch.baseOffset !== expected) gaps = true;
         expected = batch.nextOffset;
-        this.take(batch, segment);
+        learner.take(batch);
+        updateProducerState(producers, batch, segment);
+        return true;
+      };
+      const pass = this.damagePasser(segment, end, take, offset => {
+        expected = offset;
       });
+      const bytesCut = yield* segment.recover(config.indexIntervalBytes, end, take, pass);
       if (bytesCut > 0) {
         cut = true;
         this.warn('a segment was truncated after its last valid batch', {
@@ -403,13 +510,49 @@ class LogLoader {
     }
     // The removed segments must not come back behind new records.
     if (unflushed.at(-1)!.deleted) this.environment.disk.syncDirectorySync(this.options.directory);
+    learner.finish();
+    if (this.segments.active.damage.length > 0) this.endBehindDamage = expected;
+    if (cut) this.reportCut(expected);
   }
 
-  private take(batch: RecordBatch, segment: LogSegment): void {
-    const producers = this.producers!;
-    const epoch = batch.partitionLeaderEpoch;
-    if (epoch >= 0 && epoch > (this.epochs.latestEpoch ?? -1)) this.epochs.assign(epoch, batch.baseOffset);
-    updateProducerState(producers, batch, segment);
+  /** Returns the `pass` of {@link LogSegment.recover}. `skipTo` gets the offset behind damage that is kept. */
+  private damagePasser(
+    segment: LogSegment,
+    nextSegmentOffset: Offset | undefined,
+    take: (batch: RecordBatch) => void,
+    skipTo: (offset: Offset) => void,
+  ): (bad: ScanPlace) => ReadSteps<ScanPlace | undefined> {
+    const { environment, producers } = this;
+    const { recoveryPoint, highWatermark = 0 } = this.options;
+    const foundMs = this.nowMs();
+    let rereadPosition: number | undefined;
+    return function* (bad) {
+      if (environment.damage === undefined) return undefined;
+      const hasOpenTransactions = producers!.firstUndecidedOffset !== undefined;
+      const recovery = { recoveryPoint, highWatermark, nextSegmentOffset, hasOpenTransactions };
+      const verdict = yield* judgeInRecovery(segment, bad, recovery);
+      if (verdict === 'cut' || (verdict === 'sound' && rereadPosition === bad.position)) return undefined;
+      rereadPosition = bad.position;
+      if (verdict === 'sound') return bad;
+      const { range, batch } = verdict;
+      segment.damage = [...segment.damage, { ...range, segment, foundBy: 'start', foundMs }];
+      if (batch !== undefined) take(batch);
+      skipTo(range.endOffset);
+      return { position: range.endPosition, offset: range.endOffset };
+    };
+  }
+
+  private reportCut(endOffset: Offset): void {
+    const { topicPartition, highWatermark = 0, isFuture } = this.options;
+    if (endOffset >= highWatermark || isFuture) return;
+    const { topic, partition } = topicPartition;
+    logHealing(
+      this.environment.logger,
+      'damage',
+      { type: 'topic', name: topic },
+      'a recovery has cut committed records that were not whole: they are lost unless another replica has them',
+      { topic, partition, firstOffset: String(endOffset), lastOffset: String(sub64(highWatermark, 1)) },
+    );
   }
 
   private drop(segment: LogSegment): void {
@@ -425,17 +568,16 @@ class LogLoader {
     // A clean stop leaves the recovery point at the log end offset.
     const knownEnd = hadCleanShutdown ? recoveryPoint : undefined;
     for (let retry = false; ; retry = true) {
+      if (this.endBehindDamage !== undefined)
+        return { nextOffset: this.endBehindDamage, lastEpoch: undefined };
       const { active } = this.segments;
       const { nextOffset, end, lastEpoch, isOutOfOrder } = yield* active.nextOffsetSteps(undefined, knownEnd);
       if ((end.outcome === 'end' && !isOutOfOrder) || retry)
         return { nextOffset, lastEpoch: lastEpoch ?? (yield* this.lastEpochBehindActive()) };
       if (end.outcome === 'end' && knownEnd !== undefined && knownEnd >= nextOffset) {
-        this.warn(
-          'a base offset near the end of the log is damaged, and reads of it fail; replace the replica',
-          {
-            path: active.log.path,
-          },
-        );
+        this.warn('a base offset near the end of the log is damaged, and reads of it fail', {
+          path: active.log.path,
+        });
         yield* active.indexes.prepareSteps();
         active.indexes.truncateTo(knownEnd);
         active.indexes.endAt(active.writtenBytes, knownEnd);
@@ -473,20 +615,21 @@ class LogLoader {
     epochs.truncateFromEnd(nextOffset);
     const suspect =
       this.epochsAreSuspect ||
-      (lastEpoch !== undefined && lastEpoch >= 0 && epochs.latestEpoch !== lastEpoch);
+      (lastEpoch !== undefined && lastEpoch !== -1 && epochs.latestEpoch !== lastEpoch);
     if (suspect) {
       const firstBase = this.segments.first!.baseOffset;
       const remote =
         logStartOffset < firstBase ? epochs.entries.filter(each => each.startOffset < firstBase) : [];
       const storedEpoch = epochs.epochForOffset(firstBase);
       epochs.clear();
+      const learner = this.epochLearner();
       for (const segment of this.segments.all) {
         yield* segment.scanSteps(0, segment.writtenBytes, batch => {
-          const epoch = batch.partitionLeaderEpoch;
-          if (epoch >= 0 && epoch > (epochs.latestEpoch ?? -1)) epochs.assign(epoch, batch.baseOffset);
+          learner.take(batch);
           return true;
         });
       }
+      learner.finish();
       if (epochs.earliest?.epoch === storedEpoch) epochs.prepend(remote);
     }
     epochs.truncateFromStart(logStartOffset);

@@ -34,7 +34,7 @@ export function deletableSegments(
   const { config, segments } = log;
   const byPolicy = config.cleanupPolicy.has('delete');
   const deletable = new Map<LogSegment, RetentionLimit>();
-  const empty: LogSegment[] = [];
+  const ageless: LogSegment[] = [];
   const bySize = byPolicy && (!config.remoteStorageEnable || config.remoteCopyDisable);
   const hasRemotePart = log.logStartOffset < segments.first!.baseOffset;
   let excessBytes = bySize && config.retentionBytes >= 0 ? log.sizeInBytes - config.retentionBytes : 0;
@@ -44,8 +44,11 @@ export function deletableSegments(
     if (log.highWatermark < (next?.baseOffset ?? log.stagedEndOffset)) break;
     if (next === undefined && segment.stagedBytes === 0) break;
     // The remote part goes with the segment. Its timestamps may be later, but it was written before the segment.
+    // Lost records may be newer than the segment before them. Other replicas would delete their copies.
+    const hasLostEnd = next !== undefined && segment.damage.at(-1)?.endOffset === next.baseOffset;
     const tooOld =
       byPolicy &&
+      !hasLostEnd &&
       isTooOld(segment, config.retentionMs, nowMs) &&
       (!hasRemotePart || nowMs - segment.lastWrittenMs > config.retentionMs);
     const tooMuch = excessBytes >= segment.writtenBytes && excessBytes > 0;
@@ -54,14 +57,16 @@ export function deletableSegments(
       // A tiered log is checked often, and local retention frees its disk regardless of the timestamps.
       const expires = byPolicy && config.retentionMs >= 0 && !config.remoteStorageEnable;
       if (expires && isOfTheFuture(segment, nowMs)) onFuture(segment);
-      // Compaction can leave a segment empty. Delete it only together with the next one.
-      if (segment.stagedBytes > 0) break;
-      empty.push(segment);
+      // A segment without an age of its own, such as one that compaction has emptied, goes with the next one.
+      const isAgeless = hasLostEnd && byPolicy && isTooOld(segment, config.retentionMs, nowMs);
+      if (segment.stagedBytes > 0 && !isAgeless) break;
+      ageless.push(segment);
+      excessBytes -= segment.writtenBytes;
       continue;
     }
     excessBytes -= segment.writtenBytes;
     const limit = belowStart ? 'logStartOffset' : tooOld ? 'retention.ms' : 'retention.bytes';
-    for (const each of [...empty.splice(0), segment]) deletable.set(each, limit);
+    for (const each of [...ageless.splice(0), segment]) deletable.set(each, limit);
   }
   return deletable;
 }

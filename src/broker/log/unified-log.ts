@@ -9,6 +9,7 @@ import {
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import { LogDamage } from './damage/log-damage.ts';
 import type { FetchDataInfo, FetchIsolation, LogOffsetMetadata } from './read/fetch-data-info.ts';
 import type { EpochEntry, LeaderEpochFileCache, OffsetAndEpoch } from './leader-epoch-file-cache.ts';
 import { LocalLog, type LocalLogOwner } from './local-log.ts';
@@ -16,7 +17,7 @@ import type { LogAppendInfo } from './append/log-append-info.ts';
 import { type AppendOptions, LogAppender } from './append/log-appender.ts';
 import { LogCutter, type StartCause, type StartMove } from './log-cutter.ts';
 import type { LogDirectoryState, LogEnvironment } from './log-environment.ts';
-import type { LoadedLog } from './log-loader.ts';
+import { allowsGaps, type LoadedLog } from './log-loader.ts';
 import { ListOffsetsTimestamp, type TimestampAndOffset } from './read/log-offset-lookup.ts';
 import { LogOffsets } from './log-offsets.ts';
 import { LogQueries } from './read/log-queries.ts';
@@ -27,6 +28,7 @@ import { writeTopicId } from './directories/partition-metadata-file.ts';
 import type { ProducerStateEntry } from './producers/producer-state-entry.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
 import type { RemoteLog, RemoteState } from './remote-log.ts';
+import { RemovalHistory } from './removal-history.ts';
 import type { ClosedSegment, SegmentCopy } from './segment-copy.ts';
 import { LogTier } from './tier/log-tier.ts';
 import { closedSegments } from './tier/segment-copies.ts';
@@ -49,6 +51,8 @@ export interface LogOffsetsListener {
   onLogStartOffsetIncremented?(log: UnifiedLog): void;
   /** A read that returned `pending` may be repeated. */
   onRemoteReadEnded?(log: UnifiedLog): void;
+  /** The offset from which the cleaner must keep all tombstones and markers; `undefined` if there is none. */
+  removalLimit?(log: UnifiedLog): Offset | undefined;
 }
 
 const LOSS_EPOCHS_MAX = 16;
@@ -75,6 +79,8 @@ export class UnifiedLog implements LocalLogOwner {
   readonly segments: LogSegments;
   readonly leaderEpochCache: LeaderEpochFileCache;
   readonly producerState: ProducerStateManager;
+  readonly damage: LogDamage;
+  readonly removals: RemovalHistory;
   listener: LogOffsetsListener | undefined;
   /**
    * Whether no leader can have committed a record at or above the high watermark. True from when this replica, as the
@@ -114,13 +120,17 @@ export class UnifiedLog implements LocalLogOwner {
     this.segments = loaded.segments;
     this.leaderEpochCache = loaded.leaderEpochCache;
     this.producerState = loaded.producerState;
+    this.damage = new LogDamage(environment, this, loaded.gapsEnd);
     this.local = new LocalLog(environment, dir, loaded, this);
+    this.removals = new RemovalHistory(environment.disk, this.local);
+    if (loaded.hasRemovalCheckpoint) this.removals.load(environment.logger);
     this.checkpointedRecoveryPoint = loaded.recoveryPoint;
     this.offsets = new LogOffsets(this.local, this.producerState, loaded.logStartOffset);
     this.roller = new LogRoller(environment, this.local, this.producerState);
     this.appender = new LogAppender(environment, this, this.local, this.roller);
     this.cutter = new LogCutter(environment, this, this.local, this.offsets, this.roller);
     this.queries = new LogQueries(environment, this, this.local, this.offsets);
+    for (const offset of loaded.suspects) this.damage.suspectAt(offset);
   }
 
   // Properties.
@@ -412,7 +422,9 @@ export class UnifiedLog implements LocalLogOwner {
    * at the cut is damaged. With pooled writes wait for {@link settled} first.
    */
   truncateTo(offset: Offset): boolean {
-    return this.cutter.truncateTo(offset);
+    const isCut = this.cutter.truncateTo(offset);
+    if (isCut) this.removals.truncateTo(this.stagedEndOffset);
+    return isCut;
   }
 
   /** Adds to {@link lossEpochs}. It reaches the disk with the next checkpoint of the high watermarks. */
@@ -554,7 +566,12 @@ export class UnifiedLog implements LocalLogOwner {
 
   // Compaction.
 
-  /** Changes whenever records are removed from the end of the log, and when the log is closed. */
+  /** Whether the log is or was compacted, as far as this broker knows. */
+  get mayBeCompacted(): boolean {
+    return allowsGaps(this.config) || this.cleanerCheckpoint !== undefined;
+  }
+
+  /** Changes whenever records are removed from the end of the log, a segment is repaired, or the log is closed. */
   get life(): number {
     return this.local.isClosed ? -1 : this.local.rewinds;
   }
@@ -590,6 +607,29 @@ export class UnifiedLog implements LocalLogOwner {
   /** Handles a disk error of this log. See {@link LogDirectoryState.storageError}. */
   storageError(error: unknown): unknown {
     return this.dir.storageError(error);
+  }
+
+  // Repair.
+
+  /** See {@link LocalLog.replaceLogFile}. Throws KAFKA_STORAGE_ERROR. */
+  replaceLogFile(old: LogSegment, path: string, logBytes: number): LogSegment {
+    this.local.checkOnline();
+    invariant(old !== this.segments.active, 'repair', 'the active segment is not replaced');
+    return this.dir.onDisk(() => this.local.replaceLogFile(old, path, logBytes));
+  }
+
+  /** Lets the records from `offset` on count as not compacted. Resolves when the checkpoint is written. */
+  async compactAgainFrom(offset: Offset): Promise<void> {
+    this.cleanerCheckpoint = min64(offset, this.cleanerCheckpoint ?? this.logStartOffset);
+    await this.environment.writeCleanerCheckpoint?.(this.logDirectory);
+  }
+
+  /** Takes the state of a replay that has reached `stagedEndOffset`. */
+  takeProducerState(state: ProducerStateManager): void {
+    state.recall(this.activeProducers, this.logStartOffset);
+    this.producerState.takeOver(state);
+    this.offsets.updateFirstUnstableOffset();
+    this.listener?.onHighWatermarkUpdated?.(this);
   }
 
   // Durability.

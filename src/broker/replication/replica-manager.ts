@@ -8,6 +8,7 @@ import type { AppendOptions, UnifiedLog } from '../log/unified-log.ts';
 import { DirectoryId } from '../metadata/directory-id.ts';
 import type { PartitionRegistration } from '../metadata/image/partition-registration.ts';
 import type { TopicImage } from '../metadata/image/topics-image.ts';
+import type { HealthAdvice } from '../../common/protocol/broker-health.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../common/protocol/errors.ts';
 import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
 import { AlterPartitionManager } from './partition/alter-partition-manager.ts';
@@ -22,10 +23,13 @@ import type { FetchParams } from './fetch/fetch-params.ts';
 import { FetchReader } from './fetch/fetch-reader.ts';
 import { type FetchContext, FetchSessions } from './fetch/fetch-session.ts';
 import type { TargetRead } from './fetch/fetch-target.ts';
+import { UnfitReplicas } from './health/unfit-replicas.ts';
 import { Partition } from './partition/partition.ts';
 import type { IsrOwner, PartitionContext } from './partition/partition-context.ts';
+import { sickLagMaxMs } from './partition/partition-isr.ts';
 import { PreferredLogDirs } from './log-dirs/preferred-log-dirs.ts';
 import { ReplicaAlterLogDirsManager } from './log-dirs/replica-alter-log-dirs.ts';
+import { FollowerThrottle } from './follower/follower-throttle.ts';
 import { ReplicaFetcherManager } from './follower/replica-fetcher-manager.ts';
 import type { ReplicaManagerOptions } from './replication-options.ts';
 import { RACK_AWARE_REPLICA_SELECTOR } from './fetch/replica-selector.ts';
@@ -88,6 +92,8 @@ export class ReplicaManager {
   private readonly transactionalAppends: TransactionalAppends;
   private isrTimer: Timer | undefined;
   private isrRetryTimer: Timer | undefined;
+  private advice: HealthAdvice | null = null;
+  private sickFollowersTimer: Timer | undefined;
   /** Partitions with an ISR proposal that was refused or could not be sent yet. */
   private readonly isrRetries = new Set<IsrOwner>();
   /** Replicas whose log could not be created on a full disk. */
@@ -101,6 +107,7 @@ export class ReplicaManager {
   readonly traffic = new TopicTraffic();
   /** Moves between log directories. */
   readonly moves: ReplicaAlterLogDirsManager;
+  readonly unfit = new UnfitReplicas();
   private readonly preferredLogDirs = new PreferredLogDirs();
 
   constructor(
@@ -129,8 +136,11 @@ export class ReplicaManager {
       alterPartitions: this.alterPartitions,
       cluster: () => metadata().cluster,
       localBrokerEpoch: brokerEpoch,
+      advice: () => this.advice,
       checkIsrLater: partition => this.checkIsrLater(partition),
       replicaLagTimeMaxMs: () => config().long('replica.lag.time.max.ms'),
+      resyncWaitMs: () =>
+        config().boolean('healing.resync.enable') ? config().long('healing.resync.wait.ms') : 0,
     };
     const window = {
       samples: config().int('replication.quota.window.num'),
@@ -156,9 +166,19 @@ export class ReplicaManager {
       brokerEpoch,
       config,
       leaderEndPoint: options.leaderEndPoint,
-      quota: new ReplicationQuota(runtime.clock, window, () => throttledRate(options, 'follower')),
+      throttle: new FollowerThrottle(brokerId, () => metadata().configs, {
+        ofOperator: new ReplicationQuota(runtime.clock, window, () => throttledRate(options, 'follower')),
+        ofReplacement: new ReplicationQuota(runtime.clock, window, () =>
+          config().long('healing.replacement.bytes.per.second'),
+        ),
+      }),
       persistLogStartOffsets: logDirs => logManager.checkpointStartOffsets(logDirs),
       traffic: this.traffic,
+      replacements: logManager.replacements,
+      onReplaced: partition => {
+        this.moves.end(partition);
+        this.moves.resume(partition);
+      },
     });
     this.moves = new ReplicaAlterLogDirsManager(runtime, logger, {
       logManager,
@@ -177,6 +197,7 @@ export class ReplicaManager {
     this.isrTimer?.cancel();
     this.isrTimer = undefined;
     this.isrRetryTimer?.cancel();
+    this.sickFollowersTimer?.cancel();
     this.alterPartitions.close();
     this.moves.shutdown();
     await this.fetchers.shutdown();
@@ -204,6 +225,24 @@ export class ReplicaManager {
       this.openIfThereIsRoom();
       this.checkIsrsLater();
     });
+  }
+
+  /** Takes the controller's advice on the ISRs; null if it gives none. See `PartitionIsr.maybeShrinkIsr`. */
+  onAdvice(advice: HealthAdvice | null): void {
+    const hasRecovered = this.advice?.sickBrokers.some(id => advice?.sickBrokers.includes(id) !== true);
+    this.advice = advice;
+    if (hasRecovered && advice !== null)
+      for (const partition of this.partitions()) partition.maybeExpandIsrs();
+    this.checkSickFollowers();
+  }
+
+  private checkSickFollowers(): void {
+    const { advice } = this;
+    this.sickFollowersTimer?.cancel();
+    if (advice === null || advice.sickBrokers.length === 0) return;
+    for (const partition of this.partitions()) partition.maybeShrinkIsr();
+    const periodMs = Math.ceil(sickLagMaxMs(advice) / 2);
+    this.sickFollowersTimer = this.runtime.timers.after(periodMs, () => this.checkSickFollowers());
   }
 
   private openIfThereIsRoom(): void {
@@ -615,6 +654,7 @@ export class ReplicaManager {
     topic.partitions.delete(partition.topicPartition.partition);
     if (topic.partitions.size === 0) this.topics.delete(topic.name);
     this.closePartition(partition);
+    this.unfit.withdraw(topic.id, partition.topicPartition.partition);
     this.logManager.asyncDelete(partition.topicPartition);
   }
 

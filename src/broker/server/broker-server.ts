@@ -1,5 +1,5 @@
 import type { CauseJournal } from '../../common/base/cause-journal.ts';
-import { min64 } from '../../common/base/int64.ts';
+import { type BrokerEpoch, min64 } from '../../common/base/int64.ts';
 import { LimitedLogger, type Logger } from '../../common/base/logger.ts';
 import type { NetworkClient } from '../../common/client/connection/network-client.ts';
 import { interBrokerClient } from '../../common/client/connection/inter-broker-client.ts';
@@ -30,6 +30,8 @@ import {
   AlterPartitionResponse,
 } from '../../common/protocol/messages/56-alter-partition.ts';
 import { RemoteLeaderEndPoint } from '../replication/follower/leader-end-point.ts';
+import { HealthMonitor } from '../replication/health/health-monitor.ts';
+import { logEndsOf } from '../replication/health/log-ends.ts';
 import { ReplicaManager } from '../replication/replica-manager.ts';
 import { brokerEndPoint } from '../replication/replication-options.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
@@ -58,9 +60,12 @@ import { BootstrapListeners } from './network/bootstrap-listeners.ts';
 import { connectionRateLimits, listenerLimits } from './network/listener-limits.ts';
 import { supportedFeatures } from './quorum/node-endpoints.ts';
 import { BrokerListeners } from './broker/broker-listeners.ts';
+import { BrokerRepairer } from './broker/broker-repairer.ts';
 import { BrokerConfigCheck } from './broker/broker-config-check.ts';
+import { declareDamagedUnfit, scrubConfigOf } from './broker/damaged-replicas.ts';
 import { LeaderChannel, type OpenLeaderChannel } from './broker/leader-channel.ts';
 import { LeadershipConfirmer } from './broker/leadership-confirmer.ts';
+import { probeBroker } from './broker/probe-broker.ts';
 import { ReplicaPartitionWriter } from './broker/partition-writer.ts';
 import { type RequestInterceptor, RequestRouter } from './network/request-router.ts';
 import { RequestFence } from './request-fence.ts';
@@ -132,6 +137,9 @@ interface BrokerParts {
   readonly shareState: ShareStateChannel;
   readonly endOffsets: EndOffsetReader;
   readonly leadership: LeadershipConfirmer;
+  readonly health: HealthMonitor;
+  /** The connections of the health monitor. */
+  readonly probes: NetworkClient;
   readonly channels: readonly BrokerToControllerChannel[];
 }
 
@@ -153,6 +161,7 @@ export class BrokerServer {
   /** `undefined` if the broker has no tiered storage. */
   private readonly tierConfig: TierConfig | undefined;
   private tier: RunningTier | undefined;
+  private repairer: BrokerRepairer | undefined;
   private metadata: () => MetadataImage = () => MetadataImage.EMPTY;
   private parts: BrokerParts | undefined;
   /** Settles when the logs are loaded. They must not be closed before. */
@@ -239,6 +248,7 @@ export class BrokerServer {
     // A controller in this process answers requests when an image is published. Add all publishers before it, so that
     // they have applied the image by then.
     shared.loader.addPublisher(lifecycle, controllerServer?.lastPublisher);
+    declareDamagedUnfit(logManager, services.replicaManager.unfit);
     await lifecycle.start(() => {
       shared.loader.addPublisher(assignments, lifecycle);
       shared.loader.addPublisher(services.quotas, lifecycle);
@@ -250,6 +260,8 @@ export class BrokerServer {
     services.replicaManager.startup();
     this.logManager.startCleanup();
     this.tier?.start();
+    this.repairer = new BrokerRepairer(services, this.interBrokerClient('repair', FETCH_FRAME_MAX_BYTES));
+    this.repairer.start();
     await parts.bootstrapListeners.open(this.staticConfig.bootstrapListeners);
     socketServer.serve();
     metrics?.start();
@@ -288,13 +300,14 @@ export class BrokerServer {
     assignments.close();
     await parts.listeners.close();
     await socketServer.stop(STOP_GRACE_MS);
-    await this.tier?.stop();
+    await Promise.all([this.repairer?.stop(), this.tier?.stop()]);
     services.transactionCoordinator.shutdown();
     transactionChannels.close();
     services.sharePartitions.shutdown();
     shareState.close();
     endOffsets.close();
     parts.leadership.close();
+    parts.probes.close();
     services.shareCoordinator.shutdown();
     services.groupCoordinator.shutdown();
     await services.replicaManager.shutdown();
@@ -306,12 +319,18 @@ export class BrokerServer {
     await this.loading?.catch(() => {
       // The caller of {@link start} gets the error.
     });
-    const { previousBrokerEpoch } = this.logManager;
+    const { previousBrokerEpoch } = this;
     const brokerEpoch = this.parts?.lifecycle.brokerEpoch ?? -1;
     // If this process never registered, it has not changed the logs. Keep the broker epoch of the previous process
     // then.
     await this.logManager.shutdown(brokerEpoch === -1 ? previousBrokerEpoch : brokerEpoch);
     this.parts = undefined;
+  }
+
+  /** -1 after an unclean stop. A clean one counts as such if a log has lost committed records since. */
+  private get previousBrokerEpoch(): BrokerEpoch {
+    const { allLogs, previousBrokerEpoch } = this.logManager;
+    return [...allLogs].some(log => log.lacksCommittedRecords) ? -1 : previousBrokerEpoch;
   }
 
   private createLogManager(): LogManager {
@@ -336,6 +355,8 @@ export class BrokerServer {
       producerIdExpirationCheckMs: config.int('producer.id.expiration.check.interval.ms'),
       hasTier: this.tierConfig !== undefined,
       remoteOf: log => this.tier?.remoteOf(log),
+      scrubConfig: () => scrubConfigOf(dynamicConfig.current),
+      mayRepair: () => dynamicConfig.current.boolean('healing.repair.enable'),
       cleanerConfig: () => cleanerConfigOf(dynamicConfig.current),
       onLogDirFailure: (logDir, error, remaining) => this.onLogDirFailure(logDir, error, remaining),
     });
@@ -356,6 +377,7 @@ export class BrokerServer {
     const requestTimeoutMs = staticConfig.int('request.timeout.ms');
     const controllerChannel = shared.controllerChannel(`broker-${nodeId}`);
     const forwardingChannel = shared.controllerChannel(`broker-${nodeId}-forwarding`);
+    const controllerQueries = shared.controllerChannel(`broker-${nodeId}-queries`);
     const heartbeatChannel = shared.controllerChannel(`broker-${nodeId}-heartbeat`);
     const lifecycle = this.createLifecycle(heartbeatChannel);
     const assignments = new AssignmentsManager(
@@ -394,6 +416,22 @@ export class BrokerServer {
         controllerChannel.send(ALTER_PARTITION, body, { timeoutMs: ALTER_PARTITION_TIMEOUT_MS }),
       onDirectoryAssigned: (topicId, partition, directoryId) =>
         assignments.assign(topicId, partition, directoryId),
+    });
+    const probes = this.interBrokerClient('probe');
+    const health = new HealthMonitor(runtime, {
+      brokerId: nodeId,
+      cluster: () => metadata().cluster,
+      logs: () => logManager.allLogs,
+      directoryIdOf: logDir => logManager.directoryIdOf(logDir),
+      unfit: replicaManager.unfit,
+      probe: (id, timeoutMs) =>
+        probeBroker(
+          probes,
+          nodeId,
+          brokerEndPoint(metadata(), id, staticConfig.interBrokerListenerName),
+          timeoutMs,
+        ),
+      onChange: () => lifecycle.onHealthChanged(),
     });
     const leadership = new LeadershipConfirmer(runtime.timers, {
       nodeId,
@@ -482,6 +520,7 @@ export class BrokerServer {
       authorizer: shared.authorizer,
       quotas,
       controllerChannel,
+      controllerQueries,
       openLeaderChannel,
       forwarding: new ForwardingManager(forwardingChannel, controllerServer?.services, {
         defaultTimeoutMs: requestTimeoutMs,
@@ -548,7 +587,7 @@ export class BrokerServer {
       listeners.onConfigChanged();
       replicaManager.onConfigChanged();
     });
-    const channels = [controllerChannel, forwardingChannel, heartbeatChannel];
+    const channels = [controllerChannel, forwardingChannel, controllerQueries, heartbeatChannel];
     this.parts = {
       services,
       lifecycle,
@@ -561,6 +600,8 @@ export class BrokerServer {
       shareState,
       endOffsets,
       leadership,
+      health,
+      probes,
       channels,
     };
     const internalTopicGrowth = new InternalTopicGrowth(
@@ -593,11 +634,24 @@ export class BrokerServer {
         rack: config.optionalString('broker.rack'),
         isMigratingZkBroker: false,
         logDirs: config.logDirs.flatMap(logDir => directoryIds.get(logDir) ?? []),
-        previousBrokerEpoch: this.logManager.previousBrokerEpoch,
+        previousBrokerEpoch: this.previousBrokerEpoch,
       }),
       cordonedDirectories: () =>
         this.dynamicConfig.current.cordonedLogDirs.flatMap(logDir => directoryIds.get(logDir) ?? []),
+      freePercent: () => this.logManager.freePercent,
       isCordoningKnown: () => (channel.controllerVersions()?.get(BROKER_HEARTBEAT_API)?.maxVersion ?? 0) >= 2,
+      health: {
+        report: () => this.parts?.health.report() ?? null,
+        onAdvice: advice => {
+          this.parts?.health.onAdvice(advice);
+          this.parts?.services.replicaManager.onAdvice(advice);
+        },
+      },
+      logEnds: wanted =>
+        logEndsOf(wanted, this.metadata().topics, (topic, index) => {
+          const partition = this.parts?.services.replicaManager.partition(topic, index);
+          return partition?.isOffline === false ? partition.log : undefined;
+        }),
       heartbeatIntervalMs: config.int('broker.heartbeat.interval.ms'),
       sessionTimeoutMs: config.int('broker.session.timeout.ms'),
       registrationTimeoutMs: config.int('initial.broker.registration.timeout.ms'),

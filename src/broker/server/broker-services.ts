@@ -20,6 +20,8 @@ import type { BrokerTier } from './tier/tier-services.ts';
 export interface BrokerServices extends NodeServices {
   /** Sends this broker's own requests to the active controller. */
   readonly controllerChannel: BrokerToControllerChannel;
+  /** Asks controllers on behalf of clients. It has its own connections, so that a slow answer delays nothing else. */
+  readonly controllerQueries: BrokerToControllerChannel;
   /** Opens a channel for requests to the leaders of partitions. The caller closes it. */
   readonly openLeaderChannel: OpenLeaderChannel;
   /** Forwards requests of clients to the active controller. */

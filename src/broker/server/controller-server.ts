@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import type { CauseJournal } from '../../common/base/cause-journal.ts';
 import { LimitedLogger, type Logger, silentLogger } from '../../common/base/logger.ts';
 import { type EndPoint, type HostAndPort, isWildcardHost } from '../../common/config/listeners.ts';
 import { DynamicBrokerConfig } from '../../common/config/dynamic/dynamic-broker-config.ts';
@@ -14,7 +15,7 @@ import type { BrokerToControllerChannel } from './broker/broker-to-controller-ch
 import { ControllerRegistrationManager } from './controller-registration-manager.ts';
 import type { ControllerServices } from './controller-services.ts';
 import { HandlerTable } from './network/handler-table.ts';
-import { controllerHandlers } from './handlers/index.ts';
+import { controllerHandlers, ownControllerHandlers } from './handlers/index.ts';
 import { connectionRateLimits, listenerLimits } from './network/listener-limits.ts';
 import { controllerMetrics } from './metrics/controller-metrics.ts';
 import type { NodeMetrics } from './metrics/node-metrics.ts';
@@ -36,6 +37,7 @@ const LOG_PERIOD_MS = 10_000;
 
 export interface ControllerServerOptions {
   readonly loggers: RuntimeLoggerManager;
+  readonly causes: CauseJournal;
   readonly interceptRequest: RequestInterceptor | undefined;
   readonly policies: Policies | undefined;
   /** Undefined if metrics are disabled. */
@@ -71,7 +73,7 @@ export class ControllerServer {
     config: KafkaConfig,
     logger: Logger,
     shared: SharedServer,
-    { loggers, interceptRequest, policies, metrics, requests }: ControllerServerOptions,
+    { loggers, causes, interceptRequest, policies, metrics, requests }: ControllerServerOptions,
   ) {
     const { identity, loader, network, raft } = shared;
     const { nodeId, clusterId } = identity;
@@ -87,6 +89,7 @@ export class ControllerServer {
     if (shared.hasEmptyLog) readBootstrap();
     const controller = new QuorumController(runtime, logger, raft, loader, {
       config,
+      currentConfig: () => dynamicConfig.current,
       clusterId,
       bootstrapRecords: readBootstrap,
       kraftVersion: {
@@ -99,12 +102,13 @@ export class ControllerServer {
     });
     this.controller = controller;
     const dynamicConfig = new DynamicBrokerConfig(config);
-    const handlers = new HandlerTable(controllerHandlers);
+    const handlers = new HandlerTable([...controllerHandlers, ...ownControllerHandlers]);
     const quotas = new QuotaManagers(runtime.clock, logger, config, connectionRateLimits(config));
     this.services = {
       runtime,
       logger,
       loggers,
+      causes,
       nodeId,
       clusterId,
       get config() {

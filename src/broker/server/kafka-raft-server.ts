@@ -13,6 +13,7 @@ import type { BrokerServices } from './broker-services.ts';
 import { ControllerServer } from './controller-server.ts';
 import type { ControllerServices } from './controller-services.ts';
 import type { QuorumAccess } from './quorum/quorum-access.ts';
+import { healingMetrics } from './metrics/healing-metrics.ts';
 import { NodeMetrics } from './metrics/node-metrics.ts';
 import { quorumMetrics } from './metrics/quorum-metrics.ts';
 import { RequestMetrics, type RequestSpans } from './metrics/request-metrics.ts';
@@ -95,6 +96,7 @@ export class KafkaRaftServer {
       new NodeMetrics(runtime, this.logger, metricsListener, this.tls, this.requests!, () =>
         this.readinessProblems(),
       );
+    this.metrics?.registry.add(healingMetrics(this.causes.healing));
   }
 
   /** The port at which metrics are published; `undefined` if they are not. */
@@ -203,6 +205,7 @@ export class KafkaRaftServer {
     if (config.processRoles.has('controller')) {
       this.controllerServer = new ControllerServer(runtime, config, logger, shared, {
         loggers,
+        causes: this.causes,
         interceptRequest: options.interceptRequest,
         policies: options.policies,
         metrics,

@@ -1,3 +1,10 @@
+import {
+  HEALING_ACTS,
+  type HealingAct,
+  type HealingRecorder,
+  type OpenHealing,
+  type OpenHealingSource,
+} from './healing.ts';
 import type { LogFields, Subject, SubjectJournal, SubjectType } from './logger.ts';
 
 /** A decision of this node, and why it was taken. */
@@ -12,6 +19,8 @@ export interface Cause {
 /** How many of the newest causes are kept per subject, and per subject type. */
 const OF_SUBJECT_MAX = 50;
 const OF_TYPE_MAX = 2_000;
+/** How many of the newest acts are kept per kind of healing. */
+const OF_ACT_MAX = 200;
 /** Longer values are cut: clients choose some of them. */
 const VALUE_MAX_LENGTH = 200;
 
@@ -23,12 +32,14 @@ const VALUE_MAX_LENGTH = 200;
 export class CauseJournal implements SubjectJournal {
   /** When the journal begins, wall clock, ms. */
   readonly sinceMs: number;
+  readonly healing: HealingJournal;
   private readonly wallMs: () => number;
   private readonly sections = new Map<SubjectType, Section>();
 
   constructor(wallMs: () => number) {
     this.wallMs = wallMs;
     this.sinceMs = wallMs();
+    this.healing = new HealingJournal(wallMs);
   }
 
   note(subject: Subject, message: string, fields: LogFields = {}): void {
@@ -46,6 +57,50 @@ export class CauseJournal implements SubjectJournal {
   /** The names of the subjects of `type` that have causes. */
   names(type: SubjectType): Iterable<string> {
     return this.sections.get(type)?.byName.keys() ?? [];
+  }
+}
+
+/** A healing act of this node. */
+export interface HealingCause extends Cause {
+  readonly act: HealingAct;
+  readonly subject: Subject;
+}
+
+/** This node's recent and open healing. Each kind has its own limit, so that a frequent kind does not displace a rare one. */
+export class HealingJournal implements HealingRecorder {
+  private readonly wallMs: () => number;
+  private readonly kinds = new Map(
+    HEALING_ACTS.map(act => [act, { count: 0, newest: [] as HealingCause[] }]),
+  );
+  private readonly sources: OpenHealingSource[] = [];
+
+  constructor(wallMs: () => number) {
+    this.wallMs = wallMs;
+  }
+
+  note(act: HealingAct, subject: Subject, message: string, evidence: LogFields): void {
+    const kind = this.kinds.get(act)!;
+    kind.count++;
+    kind.newest.push({ atMs: this.wallMs(), act, subject, message, details: detailsOf(subject, evidence) });
+    if (kind.newest.length > OF_ACT_MAX) kind.newest.shift();
+  }
+
+  addSource(source: OpenHealingSource): void {
+    this.sources.push(source);
+  }
+
+  /** The number of acts of each kind since the node started. */
+  get counts(): ReadonlyMap<HealingAct, number> {
+    return new Map(Array.from(this.kinds, ([act, { count }]) => [act, count]));
+  }
+
+  /** The recent acts, the oldest first. */
+  acts(): HealingCause[] {
+    return [...this.kinds.values()].flatMap(({ newest }) => newest).sort((a, b) => a.atMs - b.atMs);
+  }
+
+  open(): OpenHealing[] {
+    return this.sources.flatMap(source => [...source()]);
   }
 }
 
@@ -75,7 +130,7 @@ class Section {
 }
 
 /** The fields as text, without the one that names the subject: `groupId`, `topic`. */
-function detailsOf(subject: Subject, fields: LogFields): Map<string, string> {
+export function detailsOf(subject: Subject, fields: LogFields): Map<string, string> {
   const details = new Map<string, string>();
   for (const [name, value] of Object.entries(fields)) {
     const namesSubject = (name === subject.type || name === `${subject.type}Id`) && value === subject.name;

@@ -79,6 +79,8 @@ export interface DiskFile {
   /** Reads up to `length` bytes at `position` into `target` at `offset`; returns the count, 0 at the end. */
   readSync(target: Buffer, offset: number, length: number, position: number): number;
   read(target: Buffer, offset: number, length: number, position: number): Promise<number>;
+  /** As {@link read} into the start of `target`, but from the disk and past the page cache, if the file system allows. */
+  readUncached?(target: Buffer, length: number, position: number): Promise<number>;
   /** Whether these bytes can be read without waiting for the disk. False or left out if the system cannot tell. */
   isCached?(position: number, length: number): boolean;
   /**

@@ -482,11 +482,14 @@ export type Question =
   | { question: 'lso'; topic: string; partition: number }
   | { question: 'config'; key: string; topic?: string }
   | { question: 'throttled'; client?: string }
-  | { question: 'tier'; topic?: string };
+  | { question: 'tier'; topic?: string }
+  | { question: 'healing'; topic?: string };
 
 export interface Explanation {
   answers: string[];
   advice: string[];
+  /** The healing that needs an operator. Only the questions `healing` and `topic` tell it. */
+  blocked: { message: string; advice: string | null }[];
   /** The newest 200 entries of the brokers' journals, the oldest first. */
   causes: { time: number; broker: number; subject: string; message: string; details: [string, string][] }[];
   /** Why a journal is missing, such as on Apache Kafka. */

@@ -103,6 +103,7 @@ export const question = variants<Question>('question', {
   config: object<Asking<'config'>>({ question: oneOf('config'), key: text, topic: optional(topicName) }),
   throttled: object<Asking<'throttled'>>({ question: oneOf('throttled'), client: optional(text) }),
   tier: object<Asking<'tier'>>({ question: oneOf('tier'), topic: optional(topicName) }),
+  healing: object<Asking<'healing'>>({ question: oneOf('healing'), topic: optional(topicName) }),
 });
 
 export const newTopic = object<NewTopic>({

@@ -1,5 +1,5 @@
 import type { FinalState } from './final-state.ts';
-import type { History, PartitionKey } from './history.ts';
+import type { History } from './history.ts';
 
 /** Something that must not be: what a checker or the probe found. */
 export interface Violation {
@@ -26,8 +26,6 @@ export interface CheckOptions {
   readonly lateBytes: boolean;
   /** `default.replication.factor` in the files of the brokers; not checked where this is left out. */
   readonly replicationFactor?: number;
-  /** Whether a replica was ever out of the ISR of its partition; nobody was where this is left out. */
-  readonly hasLagged?: (partition: PartitionKey, node: number) => boolean;
 }
 
 /** Looks at a run that is over. It changes nothing, and gives the same answer for the same input. */

@@ -232,6 +232,15 @@ describe('the metadata quorum of a living cluster', () => {
     expect(found([quorum(voter(1, { highWatermark: 11 }))])).toContain('M7');
   });
 
+  it('M7: only a restart forgets an epoch, and only one that a full disk could not store', () => {
+    const at = (epoch: number, more = {}) => quorum(voter(1, { epoch, leaderId: undefined, ...more }));
+    const unstored = at(4, { storedEpoch: 3 });
+    expect(found([unstored, at(3, { incarnation: 2 })])).toEqual([]);
+    expect(found([unstored, at(2, { incarnation: 2 })])).toEqual(['M7']);
+    expect(found([unstored, at(3)])).toEqual(['M7']);
+    expect(found([at(4), at(3, { incarnation: 2 })])).toEqual(['M7']);
+  });
+
   it('M6: two nodes made different metadata of the same records', () => {
     const image = (node: number, digest: string): ImageSnapshot => ({
       node,

@@ -55,6 +55,8 @@ export interface QuorumLeader {
 
 /** The part of a node in the metadata quorum. */
 export interface QuorumSnapshot {
+  /** The epoch on disk, if a full disk has kept the node from storing `epoch`. A restart may go back to it. */
+  readonly storedEpoch?: number;
   readonly node: number;
   readonly incarnation: number;
   readonly wipes: number;
@@ -115,6 +117,7 @@ interface QuorumMemory {
   incarnation: number;
   wipes: number;
   epoch: number;
+  storedEpoch: number;
   highWatermark: Offset | undefined;
 }
 
@@ -306,11 +309,22 @@ export class ClusterInvariants {
   }
 
   private checkQuorum({ atMs, quorum }: ClusterSnapshot, findings: Findings): void {
-    for (const { node, incarnation, wipes, epoch, leaderId, highWatermark, logEndOffset } of quorum) {
+    for (const each of quorum) {
+      const {
+        node,
+        incarnation,
+        wipes,
+        epoch,
+        storedEpoch = epoch,
+        leaderId,
+        highWatermark,
+        logEndOffset,
+      } = each;
       if (leaderId !== undefined) this.checkQuorumLeader(epoch, leaderId, atMs, findings);
       const before = this.quorum.get(node);
-      if (before !== undefined && before.wipes === wipes && epoch < before.epoch)
-        findings.add('M7', atMs, `node ${node}: quorum epoch ${epoch} after ${before.epoch}`);
+      const lowest = before?.incarnation === incarnation ? before.epoch : (before?.storedEpoch ?? epoch);
+      if (before?.wipes === wipes && epoch < lowest)
+        findings.add('M7', atMs, `node ${node}: quorum epoch ${epoch} after ${lowest}`);
       if (before?.incarnation === incarnation && before.highWatermark !== undefined) {
         if (highWatermark === undefined || highWatermark < before.highWatermark) {
           const now = highWatermark ?? 'none';
@@ -328,7 +342,7 @@ export class ClusterInvariants {
           `node ${node}: metadata high watermark ${highWatermark} past its log end ${logEndOffset}`,
         );
       }
-      this.quorum.set(node, { incarnation, wipes, epoch, highWatermark });
+      this.quorum.set(node, { incarnation, wipes, epoch, storedEpoch, highWatermark });
       if (highWatermark !== undefined && highWatermark > this.committed.offset)
         this.committed = { offset: highWatermark, node };
     }

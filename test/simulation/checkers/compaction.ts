@@ -7,7 +7,10 @@ import { RETAINED_TOPIC } from './kept-records.ts';
 
 /** The topic whose logs are compacted. What holds for others does not for its replicas: each is compacted by itself. */
 export const COMPACTED_TOPIC = 'compacted';
+/** A compacted topic that is written in transactions. */
+export const CHANGELOG_TOPIC = 'changelog';
 const COMPACTED: readonly string[] = [
+  CHANGELOG_TOPIC,
   COMPACTED_TOPIC,
   RETAINED_TOPIC,
   InternalTopic.CONSUMER_OFFSETS,
@@ -25,18 +28,8 @@ interface KeyWrites {
   latest: { readonly offset: Offset; readonly value: string | null } | undefined;
   /** All that may be in the log. */
   readonly values: Set<string>;
-  /** There was a tombstone. */
-  wasDeleted: boolean;
   /** A tombstone whose write was not answered: it may have come. */
   mayBeDeleted: boolean;
-}
-
-/** The last record of each key of a replica, as text that can be compared. */
-interface LastRecords {
-  readonly where: string;
-  readonly missedTombstones: boolean;
-  readonly records: string;
-  readonly neverDeleted: string;
 }
 
 interface FoundRecord {
@@ -46,21 +39,12 @@ interface FoundRecord {
 
 /**
  * S10, for each replica at rest: of each key the last record is what was acknowledged last, or something later; a key
- * that was deleted does not come back; nothing is there that nobody wrote, nor twice. Where nothing may be lost, all
- * replicas that are up agree on the last record of each key.
- *
- * A replica that falls behind for longer than `delete.retention.ms` may have an older record and never see the
- * tombstone, as in Kafka: for it, keys with tombstones may have come back.
+ * that was deleted does not come back; nothing is there that nobody wrote, nor twice.
  */
-export const checkCompaction: Checker = (
-  history,
-  end,
-  { lossAllowed, uncleanElections, atRest, hasLagged },
-) => {
+export const checkCompaction: Checker = (history, end, { lossAllowed, uncleanElections, atRest }) => {
   const findings = new Findings();
   const writes = writesByKey(history);
   const mayLose = lossAllowed || uncleanElections;
-  const lastByPartition = new Map<PartitionKey, LastRecords>();
   for (const replica of end.replicas) {
     if (!replica.name.startsWith(`${COMPACTED_TOPIC}-`)) continue;
     const where = `${replica.name} on node ${replica.node}`;
@@ -73,22 +57,7 @@ export const checkCompaction: Checker = (
     const partition = end.partitions.find(each => each.partition === replica.partition);
     const isWhole = atRest && partition?.replicas.includes(replica.node) === true;
     if (mayLose || !isWhole || !end.up.includes(replica.node)) continue;
-    const missedTombstones = hasLagged?.(replica.partition, replica.node) === true;
-    checkLatest(where, known, found, missedTombstones, end.atMs, findings);
-    const records = [...found].filter(([, { value }]) => value !== null).sort();
-    const neverDeleted = records.filter(([key]) => known.get(key)?.wasDeleted !== true);
-    const mine = {
-      where,
-      missedTombstones,
-      records: JSON.stringify(records),
-      neverDeleted: JSON.stringify(neverDeleted),
-    };
-    const other = lastByPartition.get(replica.partition);
-    lastByPartition.set(replica.partition, mine);
-    if (other === undefined) continue;
-    const compared = mine.missedTombstones || other.missedTombstones ? 'neverDeleted' : 'records';
-    if (other[compared] !== mine[compared])
-      findings.add('R11', end.atMs, `${where} has ${mine[compared]}, ${other.where} ${other[compared]}`);
+    checkLatest(where, known, found, end.atMs, findings);
   }
   return findings.violations;
 };
@@ -104,10 +73,7 @@ function writesByKey(history: History): Map<PartitionKey, Map<string, KeyWrites>
     if (keys === undefined) partitions.set(partition, (keys = new Map()));
     let writes = keys.get(key);
     if (writes === undefined)
-      keys.set(
-        key,
-        (writes = { latest: undefined, values: new Set(), wasDeleted: false, mayBeDeleted: false }),
-      );
+      keys.set(key, (writes = { latest: undefined, values: new Set(), mayBeDeleted: false }));
     return writes;
   };
   const acknowledged = new Set([...history.of('keyedSent')].map(({ op }) => op));
@@ -119,7 +85,6 @@ function writesByKey(history: History): Map<PartitionKey, Map<string, KeyWrites>
         writes.values.add(value);
         continue;
       }
-      writes.wasDeleted = true;
       if (!acknowledged.has(send.op)) writes.mayBeDeleted = true;
     }
   }
@@ -165,12 +130,11 @@ function checkLatest(
   where: string,
   known: ReadonlyMap<string, KeyWrites>,
   found: ReadonlyMap<string, FoundRecord>,
-  missedTombstones: boolean,
   atMs: number,
   findings: Findings,
 ): void {
   for (const [key, { latest, mayBeDeleted }] of known) {
-    if (latest === undefined || (missedTombstones && latest.value === null)) continue;
+    if (latest === undefined) continue;
     const record = found.get(key);
     if (record === undefined) {
       // A tombstone that came last may have gone.

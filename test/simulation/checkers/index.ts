@@ -8,6 +8,7 @@ import { checkMetadataLinearizable } from './metadata-linearizability.ts';
 import { checkMetadataLogs } from './metadata-logs.ts';
 import { checkOnDemandTopic, checkPipelinedReads } from './pipelined-reads.ts';
 import { checkReplicaLogs } from './replica-logs.ts';
+import { checkSameAnswers } from './same-answers.ts';
 import { checkShareGroups } from './share-groups.ts';
 import { checkTransactions } from './transactions.ts';
 
@@ -16,6 +17,7 @@ export const checkers: readonly Checker[] = [
   checkWatermarks,
   checkReplicaLogs,
   checkCompaction,
+  checkSameAnswers,
   checkTransactions,
   checkConsumerGroups,
   checkShareGroups,

@@ -56,6 +56,30 @@ describe('what the controller decides about a partition', () => {
     expect(found([{ isr: [], lastKnownElr: [3], leader: -1 }, steps[1]!])).toEqual([]);
   });
 
+  it.each([
+    ['continues', 12, 11, [], []],
+    ['is as long as', 10, 11, [], ['R4']],
+    ['parts from', 12, 9, [], ['R4']],
+    ['continues, while the ELR has a member,', 12, 11, [2], ['R4']],
+  ])(
+    'R4: an election of a replica whose log %s that of the last leader',
+    (_, end, secondEpochAt, elr, names) => {
+      const changes = new PartitionChanges(false);
+      const before = partition({ isr: [], elr, lastKnownElr: [1], leader: -1 });
+      const epochEntries = [0, secondEpochAt].map((startOffset, epoch) => ({ epoch, startOffset }));
+      changes.leaderlessLogs.observe(before, 1, {
+        stagedEndOffset: 10,
+        epochEntries: epochEntries.slice(0, 1),
+      });
+      changes.leaderlessLogs.observe(before, 3, { stagedEndOffset: end, epochEntries });
+      changes.observe({ atMs: 0, partitions: [before], brokers: [] });
+      const after = partition({ isr: [3], elr, leader: 3, leaderEpoch: 5, partitionEpoch: 10 });
+      expect(changes.observe({ atMs: 1, partitions: [after], brokers: [] })).toMatchObject(
+        names.map(invariant => ({ invariant })),
+      );
+    },
+  );
+
   it('R9: a broker that was killed comes back and is trusted as before', () => {
     const broker = (epoch: number, endedUncleanly: boolean) => [{ id: 2, epoch, endedUncleanly }];
     expect(found([{ brokers: broker(5, false) }, { brokers: broker(8, true) }])).toEqual(['R9']);

@@ -1,6 +1,7 @@
 import type { Int64 } from '../../../src/common/base/int64.ts';
 import { Findings, type Violation } from './checker.ts';
 import type { PartitionKey } from './history.ts';
+import { LeaderlessLogs } from './leaderless-logs.ts';
 
 /** A partition as the controller decided it. */
 export interface ControlledPartition {
@@ -35,11 +36,12 @@ export interface ControllerView {
 /**
  * What the controller decides about partitions, from one state of the metadata to the next:
  * R6 (the ISR is among the replicas and has the leader in it, each change has a partition epoch of its own), R7 (a new
- * leader, or a replica that is taken away, comes with a new leader epoch), R4 (only members of ISR and ELR are elected, or the
- * last one that was),
+ * leader, or a replica that is taken away, comes with a new leader epoch), R4 (only members of ISR and ELR are elected;
+ * if both are empty, the last leader or a replica that continues its log),
  * R9 (a broker that ended uncleanly leaves ISR and ELR when it comes back), R10 (broker epochs grow).
  */
 export class PartitionChanges {
+  readonly leaderlessLogs = new LeaderlessLogs();
   private readonly mayElectUncleanly: boolean;
   private partitions = new Map<PartitionKey, ControlledPartition>();
   private readonly brokers = new Map<number, Int64>();
@@ -103,8 +105,12 @@ export class PartitionChanges {
       );
     if (leaderEpoch > before.leaderEpoch) {
       const isElected = leader >= 0 && leader !== before.leader;
-      const isLastKnown = before.isr.length + after.elr.length === 0 && before.lastKnownElr.includes(leader);
-      const mayLead = before.isr.includes(leader) || before.elr.includes(leader) || isLastKnown;
+      const isLastResort =
+        before.isr.length + after.elr.length === 0 &&
+        before.lastKnownElr.some(
+          last => last === leader || this.leaderlessLogs.continues(before, leader, last),
+        );
+      const mayLead = before.isr.includes(leader) || before.elr.includes(leader) || isLastResort;
       // A new member may lead at once, when it completes a move.
       if (steps === 1 && !changed.includes('replicas') && isElected && !mayLead && !this.mayElectUncleanly)
         findings.add('R4', atMs, `${name}: ${leader} was elected out of nowhere: ${describe(before)}`);

@@ -7,6 +7,7 @@ import type { MetadataImage } from '../../../src/broker/metadata/image/metadata-
 import { parseElectionState } from '../../../src/broker/raft/storage/quorum-state-store.ts';
 import type { RaftCore } from '../../../src/broker/raft/core/raft-core.ts';
 import type { RaftDriver } from '../../../src/broker/raft/driver/raft-driver.ts';
+import type { UnstoredTail } from '../../../src/broker/raft/driver/unstored-tail.ts';
 import type { SimProcess } from '../sim-process.ts';
 import type { SimNode, WorldView } from '../simulation-types.ts';
 import { Findings, type Violation } from './checker.ts';
@@ -26,8 +27,8 @@ import { type ControlledPartition, PartitionChanges } from './partition-changes.
 
 /** How often the cluster is looked at, virtual ms. */
 const PERIOD_MS = 20;
-/** Tiered seeds must be cheap, and the plain ones cover these invariants. */
-const TIERED_PERIOD_MS = 200;
+/** Tiered and replacement seeds must be cheap, and the plain ones cover these invariants. */
+const CHEAP_PERIOD_MS = 200;
 
 /** Of a log, when its leader's claims were looked at last. */
 interface LookedAt {
@@ -69,7 +70,6 @@ export class Probe {
   private quorumLeader = { id: -1, epoch: -1 };
   private readonly metadataEnds = new Map<number, Offset>();
   private readonly logEnds = new Map<number, Offset>();
-  private readonly lagged = new Set<string>();
   private readonly leaders = new Map<PartitionKey, { node: number; epoch: number; isrSize: number }>();
 
   constructor(world: WorldView, history: History) {
@@ -89,13 +89,11 @@ export class Probe {
         this.forgetEnds(node.id);
       this.look();
     });
-    world.onPeriod(world.options.isTiered === true ? TIERED_PERIOD_MS : PERIOD_MS, () => this.look());
+    const { isTiered, isReplacing } = world.options;
+    world.onPeriod(isTiered === true || isReplacing === true ? CHEAP_PERIOD_MS : PERIOD_MS, () =>
+      this.look(),
+    );
     world.onTick(process => this.tick(process));
-  }
-
-  /** Whether the controller has ever seen a replica out of the ISR of its partition. */
-  hasLagged(partition: PartitionKey, node: number): boolean {
-    return this.lagged.has(`${partition} ${node}`);
   }
 
   private forgetEnds(node: number): void {
@@ -128,8 +126,6 @@ export class Probe {
     const partitions = controlledPartitions(image);
     const epochOf = (id: number): Int64 | undefined => image.cluster.broker(id)?.epoch;
     for (const after of partitions) {
-      for (const id of after.replicas)
-        if (!after.isr.includes(id)) this.lagged.add(`${after.partition} ${id}`);
       const before = this.newest?.partitions.get(after.partition);
       if (before === undefined || before.partitionEpoch === after.partitionEpoch) continue;
       this.proposals.check(before, after, epochOf, this.world.nowMs, findings);
@@ -179,6 +175,13 @@ export class Probe {
       if (log === undefined) continue;
       const { highWatermark, logEndOffset } = log;
       this.lastEnds.set(`${node.id} ${replica.topicId} ${replica.topicPartition.partition}`, logEndOffset);
+      if (replica.leaderId < 0) {
+        const place = {
+          partition: partitionKey(replica.topicId, replica.topicPartition.partition),
+          leaderEpoch,
+        };
+        this.changes.leaderlessLogs.observe(place, node.id, log);
+      }
       if (leaderEpochStartOffset === undefined) continue;
       const before = this.lookedAt.get(log);
       if (!all && before?.highWatermark === highWatermark && before.leaderEpoch === leaderEpoch) continue;
@@ -344,6 +347,7 @@ export class Probe {
       leaderId,
       highWatermark,
       logEndOffset: raft.logEndOffset(),
+      storedEpoch: hasUnstoredElection(raft) ? (this.storedElection(node)?.epoch ?? 0) : epoch,
     });
     const image = loader.image();
     if (image.highestOffset < 0) return;
@@ -359,15 +363,19 @@ export class Probe {
     return digest;
   }
 
-  private addVote(node: SimNode, votes: VoteSnapshot[]): void {
+  private storedElection(node: SimNode): ReturnType<typeof parseElectionState> | undefined {
     const path = `${node.config.metadataLogDir}/__cluster_metadata-0/quorum-state`;
-    let election: ReturnType<typeof parseElectionState>;
     try {
-      election = parseElectionState(node.disk.contentOf(path).toString('utf8'));
+      return parseElectionState(node.disk.contentOf(path).toString('utf8'));
     } catch {
       // There is none yet, or a fault has damaged it: the node itself refuses it then.
-      return;
+      return undefined;
     }
+  }
+
+  private addVote(node: SimNode, votes: VoteSnapshot[]): void {
+    const election = this.storedElection(node);
+    if (election === undefined) return;
     const { epoch, leaderId, votedKey } = election;
     const voted = votedKey === undefined ? undefined : `${votedKey.id} (${votedKey.directoryId})`;
     votes.push({ node: node.id, wipes: this.lifeOf(node.id).wipes, epoch, voted, leaderId });
@@ -432,6 +440,11 @@ function rememberedProducers(entries: ReadonlyMap<Int64, ProducerStateEntry>): R
 function metadataEpochStart(raft: RaftDriver): Offset | undefined {
   const core = Reflect.get(raft, 'core') as RaftCore;
   return core.epochStartOffset;
+}
+
+/** Whether a full disk has kept the node from storing its epoch or vote. */
+function hasUnstoredElection(raft: RaftDriver): boolean {
+  return (Reflect.get(raft, 'unstored') as UnstoredTail | undefined)?.election !== undefined;
 }
 
 function controlledPartitions(image: MetadataImage): ControlledPartition[] {

@@ -31,8 +31,6 @@ export interface ConsumerSettings extends TrafficSettings {
   readonly rack: string;
   /** How often it jumps back to an older offset or asks for the end of the log, per look around. */
   readonly seeks: number;
-  /** Disks are damaged in this run: a batch with a wrong checksum is read again, until another replica leads. */
-  readonly meetsDamage: boolean;
 }
 
 interface PartitionState {
@@ -421,12 +419,6 @@ export class SimConsumer implements SimClient {
     let epoch = state.positionEpoch;
     for (const batch of batchesOf(bytes)) {
       if (!batch.isValid()) {
-        if (this.settings.meetsDamage) {
-          // As the Java client: it does not go on, and reads the same again.
-          state.preferredReplica = -1;
-          state.notBeforeMs = this.cluster.nowMs() + 50;
-          return;
-        }
         this.note({
           kind: 'protocolError',
           text: `broker ${broker} served a batch of ${state.partition.key} at ${batch.baseOffset} with a wrong CRC`,

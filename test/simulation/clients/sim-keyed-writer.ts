@@ -11,6 +11,8 @@ import { SimWorker, type WorkerSettings } from './sim-worker.ts';
 export interface KeyedWriterSettings extends WorkerSettings {
   readonly plan: TopicPlan;
   readonly keys: number;
+  /** The keys move on with the writes, so that a wrong last record of a key stays wrong. */
+  readonly slides?: boolean;
   readonly tombstones: number;
   readonly valueBytes: number;
   readonly maxBatches: number;
@@ -62,7 +64,7 @@ export class SimKeyedWriter extends SimWorker<KeyedWriterSettings> {
     const { settings, name } = this;
     const { random } = this.cluster;
     return Array.from({ length: random.between(1, 4) }, () => {
-      const key = `k${random.below(settings.keys)}`;
+      const key = `k${random.below(settings.keys) + (settings.slides === true ? this.batches : 0)}`;
       const value = random.chance(settings.tombstones) ? null : `${name} ${key} ${++this.written}`;
       return { key, value };
     });

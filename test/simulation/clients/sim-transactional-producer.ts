@@ -46,6 +46,8 @@ export interface TransactionalProducerSettings extends WorkerSettings {
   readonly isLibrdkafka: boolean;
   readonly transactionTimeoutMs: number;
   readonly valueBytes: number;
+  /** For a compacted topic: the number of keys in use at a time. They move on with the transactions. */
+  readonly keys?: number;
   readonly maxTransactions: number;
   // How often a transaction is ...
   readonly aborts: number;
@@ -511,8 +513,11 @@ export class SimTransactionalProducer extends SimWorker<TransactionalProducerSet
       isTransactional: true,
     });
     const timestamp = cluster.runtime.clock.wallMs();
-    for (const value of values)
-      builder.append({ timestamp, key: null, value: Buffer.from(value.padEnd(settings.valueBytes, ' ')) });
+    for (const value of values) {
+      const { keys, valueBytes } = settings;
+      const key = keys === undefined ? null : Buffer.from(`k${this.transactions + random.below(keys)}`);
+      builder.append({ timestamp, key, value: Buffer.from(value.padEnd(valueBytes, ' ')) });
+    }
     const records = builder.build();
     for (let attempts = random.between(2, 30); attempts > 0; attempts--) {
       const { code, offset } = await this.produce(partition, records);

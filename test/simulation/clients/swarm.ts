@@ -23,7 +23,6 @@ export interface SwarmBounds {
   readonly minInsyncReplicas: number;
   readonly segmentBytes: number;
   readonly racks: readonly string[];
-  readonly meetsDamage: boolean;
 }
 
 const PRODUCE_VERSION_MIN = 7;
@@ -87,7 +86,7 @@ function drawProducer(random: SimRandom, topics: readonly string[]): ProducerSet
 function drawConsumer(
   random: SimRandom,
   topics: readonly string[],
-  { racks, meetsDamage }: SwarmBounds,
+  { racks }: SwarmBounds,
 ): ConsumerSettings {
   return {
     topics,
@@ -101,12 +100,11 @@ function drawConsumer(
     rack: racks.length > 0 && random.chance(0.5) ? random.pick(racks) : '',
     seeks: random.chance(0.5) ? 0.02 : 0,
     misbehaves: random.chance(0.5) ? 0.02 : 0,
-    meetsDamage,
   };
 }
 
 /** A consumer with nothing odd about it, for the last reading. */
-export function finalConsumer(topics: readonly string[], meetsDamage: boolean): ConsumerSettings {
+export function finalConsumer(topics: readonly string[]): ConsumerSettings {
   return {
     topics,
     maxVersion: FETCH_VERSION_MAX,
@@ -119,6 +117,5 @@ export function finalConsumer(topics: readonly string[], meetsDamage: boolean): 
     rack: '',
     seeks: 0,
     misbehaves: 0,
-    meetsDamage,
   };
 }

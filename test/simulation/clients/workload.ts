@@ -7,10 +7,12 @@ import { checkAll } from '../checkers/index.ts';
 import { PIPELINED_TOPIC } from '../checkers/pipelined-reads.ts';
 import { Probe } from '../checkers/probe.ts';
 import { readFinalState } from '../checkers/read-final-state.ts';
+import { watchReplacements } from '../checkers/replacement-probe.ts';
 import { RetentionProbe } from '../checkers/retention-probe.ts';
 import { SHARED_TOPIC, SHARE_WRITER, shareStates } from '../checkers/share-groups.ts';
 import { transactionStates } from '../checkers/transactions.ts';
 import { checkLookups, checkRecovery, type Rest, takeRest } from '../checkers/recovery.ts';
+import { replacementSwarm } from '../replacement/replacement-options.ts';
 import type {
   History as SimHistory,
   SimClient,
@@ -22,6 +24,7 @@ import { PASSING_TOPIC, SimTierAdmin, TierPlan } from '../tier/tier-plan.ts';
 import { TierProbe } from '../tier/tier-probe.ts';
 import type { World } from '../world.ts';
 import { type FaultKind, hasTheme } from '../world-options.ts';
+import { absenceClients, drawAbsence } from './absence-plan.ts';
 import { BUSY_TOPIC, SimColdReader, SimFlooder } from './busy-clients.ts';
 import { ClusterClient } from './cluster-client.ts';
 import { drawConsumerGroup, type GroupPlan } from './group-plan.ts';
@@ -68,11 +71,11 @@ export function createWorkload(world: World): Workload {
   const history = new History(() => world.nowMs);
   const racks = world.options.nodes.flatMap(({ rack }) => (rack === undefined ? [] : [rack]));
   const { minInsyncReplicas, segmentBytes } = world.options;
-  const bounds = { minInsyncReplicas, segmentBytes, racks, meetsDamage: meetsDamage(world) };
+  const bounds = { minInsyncReplicas, segmentBytes, racks };
   const tier =
     world.options.isTiered === true ? new TierPlan(world.randomFor('tier'), world.options) : undefined;
   const drawn = drawSwarm(world.randomFor('swarm'), bounds);
-  const swarm = tier?.swarm(drawn) ?? drawn;
+  const swarm = tier?.swarm(drawn) ?? (world.options.isReplacing === true ? replacementSwarm(drawn) : drawn);
   const probe = new Probe(world, history);
   const tierProbe = tier && new TierProbe(world, history);
   /** The remote batches of a tiered log count as a part of each replica. */
@@ -106,13 +109,13 @@ export function createWorkload(world: World): Workload {
       atRest: true,
       replicationFactor: at.options.replicationFactor,
       lateBytes: HOLDING_BYTES.some(fault => faults.has(fault)),
-      hasLagged: (partition, node) => probe.hasLagged(partition, node),
     });
     if (before !== undefined && !lossAllowed && !uncleanElection)
       violations.push(...checkRecovery(tierProbe?.withoutDeleted(before) ?? before, whole(takeRest(at))));
     return [...violations, ...checkLookups(at)];
   };
   world.onPeriod(COMPACTION_LOOK_MS, () => lookForCompaction(world));
+  watchReplacements(world);
   const beforeLastRestart = (): void => {
     before = whole(takeRest(world));
   };
@@ -147,6 +150,7 @@ function drawPlans(world: WorldView, tier: TierPlan | undefined) {
   const { options } = world;
   const transactions = drawTransactions(world.randomFor('transactions'), options);
   const sharing = drawShareGroup(world.randomFor('share group'), options);
+  if (options.isReplacing === true) return {};
   if (tier !== undefined) {
     return {
       keyed: tier.writer,
@@ -154,8 +158,10 @@ function drawPlans(world: WorldView, tier: TierPlan | undefined) {
       sharing: sharing && tier.sharing(sharing),
     };
   }
+  const absence = drawAbsence(world.randomFor('absence'), options);
   return {
-    keyed: drawKeyedWriter(world.randomFor('compacted'), options),
+    absence,
+    keyed: absence?.keyed ?? drawKeyedWriter(world.randomFor('compacted'), options),
     transactions,
     sharing,
     group: drawConsumerGroup(world.randomFor('consumer group'), options),
@@ -170,7 +176,7 @@ function makeClients(
   makeClient: ClientMaker,
   tier: TierPlan | undefined,
 ): SimClient[] {
-  const { keyed, transactions, sharing, group, retention } = drawPlans(world, tier);
+  const { keyed, transactions, sharing, group, retention, absence } = drawPlans(world, tier);
   const admins: AdminSettings = {
     dataTopics: swarm.dataTopics,
     otherTopics: [
@@ -179,11 +185,12 @@ function makeClients(
       sharing?.writer.plan,
       group?.writer.plan,
       retention?.writer.plan,
+      absence?.changelog,
     ].filter(plan => plan !== undefined),
     shortLived: swarm.shortLived,
     replicationFactor: world.options.replicationFactor,
     thinkMs: swarm.adminThinkMs,
-    reassigns: swarm.reassigns,
+    reassigns: swarm.reassigns && world.options.isRotScattered !== true,
     elects: swarm.elects,
     altersConfigs: swarm.altersConfigs,
   };
@@ -203,7 +210,7 @@ function makeClients(
   if (retention !== undefined) writers.push(...retentionClients(world, retention, history, makeClient));
   const dataTopics = swarm.dataTopics.map(({ topic }) => topic);
   // The checkers of data topics expect deleted records to stay on disk until the end: no retention check may run.
-  const mayDelete = retention === undefined;
+  const mayDelete = retention === undefined && world.options.isRotScattered !== true;
   const logAdmin = drawLogAdmin(world.randomFor('log admin'), dataTopics, world.options.nodes, mayDelete);
   if (logAdmin !== undefined) writers.push(new SimLogAdmin(makeClient('log-admin'), logAdmin, history));
   const consumers = swarm.consumers.map(
@@ -211,7 +218,7 @@ function makeClients(
   );
   const mayLose = world.options.lossAllowed || world.options.uncleanElection;
   const last = new FinalReader(
-    new SimConsumer(makeClient('final-reader'), finalConsumer(dataTopics, meetsDamage(world)), history),
+    new SimConsumer(makeClient('final-reader'), finalConsumer(dataTopics), history),
     writers,
     () => (mayLose ? new Map() : acknowledgedEnds(history)),
   );
@@ -221,13 +228,17 @@ function makeClients(
     transactions === undefined ? [] : transactionalClients(world, transactions, history, makeClient);
   const shared = sharing === undefined ? [] : shareClients(world, sharing, history, makeClient);
   const grouped = group === undefined ? [] : groupClients(group, history, makeClient);
-  const special = tier === undefined ? specialClients(world, history, makeClient) : [];
+  const special =
+    tier === undefined && world.options.isReplacing !== true
+      ? specialClients(world, history, makeClient)
+      : [];
   return [
     ...last.writers,
     ...transactional,
     ...shared,
     ...grouped,
     ...special,
+    ...(absence === undefined ? [] : absenceClients(world, absence, makeClient)),
     ...consumers,
     last,
     ...operators,

@@ -1,10 +1,15 @@
 import { backupMutants } from './backup-mutants.ts';
 import { controllerMutants } from './controller-mutants.ts';
+import { damageMutants } from './damage-mutants.ts';
 import { groupMutants } from './group-mutants.ts';
+import { handoverMutants } from './handover-mutants.ts';
 import { logMutants } from './log-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { raftMutants } from './raft-mutants.ts';
+import { repairMutants } from './repair-mutants.ts';
+import { replacementMutants } from './replacement-mutants.ts';
 import { replicationMutants } from './replication-mutants.ts';
+import { resyncMutants } from './resync-mutants.ts';
 import { serverMutants } from './server-mutants.ts';
 import { shareMutants } from './share-mutants.ts';
 import { tierMutants } from './tier-mutants.ts';
@@ -12,11 +17,16 @@ import { transactionMutants } from './transaction-mutants.ts';
 
 const list: readonly Mutant[] = [
   ...replicationMutants,
+  ...resyncMutants,
   ...raftMutants,
   ...controllerMutants,
+  ...handoverMutants,
+  ...replacementMutants,
   ...logMutants,
+  ...repairMutants,
   ...transactionMutants,
   ...groupMutants,
+  ...damageMutants,
   ...shareMutants,
   ...tierMutants,
   ...backupMutants,

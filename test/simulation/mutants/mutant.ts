@@ -6,7 +6,7 @@ export interface Mutant {
   /** The invariants that ought to show it; others may do so as well. */
   readonly caughtBy: readonly string[];
   /** Only seeds of this kind can show it. */
-  readonly needs?: 'tiered' | 'backup';
+  readonly needs?: 'tiered' | 'backup' | 'replacement';
   /** Puts the defect in, for all nodes of this process; returns how it is taken out again. */
   apply(): () => void;
 }

@@ -2,6 +2,7 @@ import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { MetadataRecord } from '../../metadata/records/metadata-record.ts';
 import { NO_LEADER, NO_LEADER_CHANGE } from '../../metadata/image/partition-registration.ts';
 import type { TopicImage } from '../../metadata/image/topics-image.ts';
+import { Condition, type WantedLog } from '../../../common/protocol/broker-health.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type {
   ElectLeadersRequest,
@@ -82,7 +83,10 @@ export class ElectionControlManager {
     return this.index.at(image.topics).hasLeaderless;
   }
 
-  /** Gives partitions back to their preferred leaders where those can lead (`auto.leader.rebalance.enable`). */
+  /**
+   * Gives partitions back to their preferred leaders where those are healthy and can lead
+   * (`auto.leader.rebalance.enable`).
+   */
   balanceLeaders(image: MetadataImage): ControllerResult<ElectionRound> {
     const changes = new PartitionChanges(image, this.configs, { election: 'PREFERRED' });
     for (const topicId of this.index.at(image.topics).imbalancedTopics()) {
@@ -93,6 +97,8 @@ export class ElectionControlManager {
         const preferred = partition.replicas[0]!;
         // Skip a partition while its preferred leader is unavailable. The next round checks it again.
         if (!partition.isr.includes(preferred) || !image.cluster.isActive(preferred)) continue;
+        const replica = { brokerId: preferred, topicId, partition: id, directory: partition.directories[0] };
+        if ((this.configs.conditionOf?.(image, replica) ?? Condition.HEALTHY) !== Condition.HEALTHY) continue;
         changes.change(topic, id, partition);
       }
     }
@@ -114,6 +120,17 @@ export class ElectionControlManager {
       }
     }
     return round(changes.records);
+  }
+
+  /** As {@link electLeaderless}, for the partitions of these logs only. */
+  electAmong(image: MetadataImage, logs: readonly WantedLog[]): MetadataRecord[] {
+    const changes = new PartitionChanges(image, this.configs);
+    for (const { topicId, partition: id } of logs) {
+      const topic = image.topics.topicById(topicId);
+      const partition = topic && changes.partition(topic, id);
+      if (partition?.leader === NO_LEADER) changes.change(topic!, id, partition);
+    }
+    return changes.records;
   }
 }
 
@@ -146,7 +163,7 @@ function electOne(
   return isPreferred
     ? refuse(
         Errors.PREFERRED_LEADER_NOT_AVAILABLE,
-        `broker ${replicas[0]} is not in sync, or is not up: wait until it is`,
+        `broker ${replicas[0]} is not in sync, not up, or not healthy: wait until it is`,
       )
     : refuse(Errors.ELIGIBLE_LEADERS_NOT_AVAILABLE, 'no replica is up: start one of its brokers');
 }

@@ -1,5 +1,7 @@
 import { sameList } from '../../../common/base/collections/lists.ts';
+import type { LeaderEpoch } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
+import { Condition } from '../../../common/protocol/broker-health.ts';
 import {
   type MetadataRecordData,
   type MetadataRecordOf,
@@ -18,10 +20,21 @@ import { completedReassignment } from './partition-reassignment.ts';
 
 /**
  * The election type. `ONLINE`: keep the leader if possible, else elect a replica with all acknowledged records.
- * `PREFERRED`: elect the first replica if it may lead, else as `ONLINE`. `UNCLEAN`: as `ONLINE`, falling back to any
- * live replica.
+ * `PREFERRED`: elect the first replica if it may lead and is not failing, else as `ONLINE`. `UNCLEAN`: as `ONLINE`,
+ * falling back to any live replica.
  */
 export type Election = 'ONLINE' | 'PREFERRED' | 'UNCLEAN';
+
+/** An election in which no replica is known to have all acknowledged records, and the last known leader is up. */
+export interface LastResort {
+  readonly partitionId: number;
+  readonly leaderEpoch: LeaderEpoch;
+  readonly lastLeader: number;
+  readonly replicas: readonly number[];
+  readonly isAcceptable: (brokerId: number) => boolean;
+  /** False if the topic or an operator has asked for a leader at any price. */
+  readonly mayWait: boolean;
+}
 
 export interface PartitionChangeOptions {
   readonly metadataVersion: number;
@@ -32,6 +45,12 @@ export interface PartitionChangeOptions {
   readonly election: Election;
   /** Whether a broker may lead: it is not fenced, not shutting down, and the directory of its replica is online. */
   readonly isAcceptableLeader: (brokerId: number, directory: Uuid | undefined) => boolean;
+  /** The {@link Condition} of a replica. Default: healthy. */
+  readonly conditionOf?: (brokerId: number, partitionId: number, directory: Uuid | undefined) => number;
+  /** Whether automatic replacement is adding this replica. Default: it is not. */
+  readonly isReplacement?: (brokerId: number, topicId: Uuid, partitionId: number) => boolean;
+  /** Chooses the leader of a last resort; `undefined` for none yet. Default: the last known leader. */
+  readonly chooseLastResort?: ((resort: LastResort) => number | undefined) | undefined;
   /** The log directory of a replica that is new on a broker. */
   readonly defaultDirectory: (brokerId: number) => Uuid;
 }
@@ -42,11 +61,11 @@ export interface PartitionChangeOptions {
  *
  * ```
  * the leader stays             while it is in the ISR and acceptable
- * else from the ISR            the first acceptable one in the order of the replicas
+ * else from the ISR            the healthiest acceptable one; of equals, the first in the order of the replicas
  * else from the ELR            when the ISR is empty (eligible leader replicas hold all below the high watermark):
  *                              ISR = that one
- * else the last known leader   when ISR and ELR are empty because its disk may have lost records: ISR = that one,
- *                              recovery state RECOVERING
+ * else the last resort         when ISR and ELR are empty because their disks may have lost records: the last known
+ *                              leader, or a replica that continues its log. ISR = that one, recovery state RECOVERING
  * else unclean, if allowed     any acceptable replica: likewise
  * else nobody                  leader -1
  * ```
@@ -70,6 +89,7 @@ export class PartitionChangeBuilder {
   private targetRecoveryState: number;
   private uncleanShutdown = NOBODY;
   private emptyReplica: number | undefined;
+  private successors: readonly number[] = [];
 
   constructor(
     topicId: Uuid,
@@ -129,6 +149,14 @@ export class PartitionChangeBuilder {
   withEmptyReplica(brokerId: number): this {
     this.emptyReplica = brokerId;
     return this.withUncleanShutdown([brokerId]);
+  }
+
+  /**
+   * Replaces the leader by the first of `brokerIds` that has all acknowledged records and may lead, if there is one.
+   */
+  withSuccessors(brokerIds: readonly number[]): this {
+    this.successors = brokerIds;
+    return this;
   }
 
   /** The replica's directory after the change; `undefined` for a broker that had no replica before. */
@@ -213,13 +241,15 @@ export class PartitionChangeBuilder {
 
   private elect(): { readonly leader: number; readonly unclean: boolean } {
     const { partition, options } = this;
+    const successor = this.successors.find(id => this.mayLead(id));
+    if (successor !== undefined) return this.elected(successor);
     const preferred = this.targetReplicas[0];
     if (options.election === 'PREFERRED' && preferred !== undefined && this.mayLead(preferred)) {
-      return this.elected(preferred);
+      if (this.conditionOf(preferred) < Condition.FAILING) return this.elected(preferred);
     }
     if (partition.leader !== NO_LEADER && this.mayLead(partition.leader))
       return this.elected(partition.leader);
-    const clean = this.targetReplicas.find(id => this.mayLead(id));
+    const clean = this.healthiest(this.targetReplicas.filter(id => this.mayLead(id)));
     if (clean !== undefined) return this.elected(clean);
     const lastKnownElr = this.keptLastKnown();
     const [lastKnown] = lastKnownElr;
@@ -231,13 +261,37 @@ export class PartitionChangeBuilder {
       this.targetReplicas.includes(lastKnown!) &&
       this.isAcceptable(lastKnown!)
     ) {
-      return this.electedUncleanly(lastKnown!);
+      const leader = this.lastResort(lastKnown!);
+      if (leader !== undefined) return this.electedUncleanly(leader);
     }
     if (options.election === 'UNCLEAN') {
-      const any = this.targetReplicas.find(id => !this.uncleanShutdown.has(id) && this.isAcceptable(id));
+      const any = this.targetReplicas.find(
+        id => !this.uncleanShutdown.has(id) && this.isAcceptable(id) && !this.isUnfinishedCopy(id),
+      );
       if (any !== undefined) return this.electedUncleanly(any);
     }
     return { leader: NO_LEADER, unclean: false };
+  }
+
+  private lastResort(lastLeader: number): number | undefined {
+    const { chooseLastResort, election } = this.options;
+    if (chooseLastResort === undefined) return lastLeader;
+    return chooseLastResort({
+      partitionId: this.partitionId,
+      leaderEpoch: this.partition.leaderEpoch,
+      lastLeader,
+      replicas: this.targetReplicas,
+      isAcceptable: id => this.isAcceptable(id),
+      mayWait: election !== 'UNCLEAN',
+    });
+  }
+
+  /** Such a replica exists only because of healing, and may be empty. Its election would discard the real copies. */
+  private isUnfinishedCopy(id: number): boolean {
+    return (
+      this.targetAdding.includes(id) &&
+      this.options.isReplacement?.(id, this.topicId, this.partitionId) === true
+    );
   }
 
   /** Whether the replica has all acknowledged records and may lead. */
@@ -245,6 +299,16 @@ export class PartitionChangeBuilder {
     const { targetIsr } = this;
     const complete = targetIsr.length > 0 ? targetIsr.includes(id) : this.targetElr.includes(id);
     return complete && this.isAcceptable(id);
+  }
+
+  private healthiest(ids: readonly number[]): number | undefined {
+    if (ids.length < 2) return ids[0];
+    const conditions = ids.map(id => this.conditionOf(id));
+    return ids[conditions.indexOf(Math.min(...conditions))];
+  }
+
+  private conditionOf(id: number): number {
+    return this.options.conditionOf?.(id, this.partitionId, this.directoryOf(id)) ?? Condition.HEALTHY;
   }
 
   private isAcceptable(id: number): boolean {

@@ -1,4 +1,5 @@
 import type { Uuid } from '../../../common/base/uuid.ts';
+import { Condition } from '../../../common/protocol/broker-health.ts';
 import { isDirectoryOnline } from '../../metadata/image/broker-registration.ts';
 import { DirectoryId } from '../../metadata/directory-id.ts';
 import { FeatureName } from '../../metadata/features.ts';
@@ -6,18 +7,36 @@ import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { MetadataRecord, MetadataRecordData } from '../../metadata/records/metadata-record.ts';
 import { mergePartition, type PartitionRegistration } from '../../metadata/image/partition-registration.ts';
 import type { TopicImage } from '../../metadata/image/topics-image.ts';
+import { isIncoming } from '../../metadata/replacement-marks.ts';
 import {
   type Election,
+  type LastResort,
   PartitionChangeBuilder,
   type PartitionChangeOptions,
 } from './partition-change-builder.ts';
 import { defaultDirectory } from './replica-placer.ts';
 
-/** The topic configs that an election depends on. */
+/** One replica of a partition. `directory` is undefined for a broker that is getting its replica. */
+export interface ReplicaId {
+  readonly brokerId: number;
+  readonly topicId: Uuid;
+  readonly partition: number;
+  readonly directory: Uuid | undefined;
+}
+
+/** The topic configs that an election depends on, and the health of the replicas. */
 export interface TopicElectionConfigs {
   /** `topic` is a name. The result takes the cluster's defaults into account. */
   minInsyncReplicas(image: MetadataImage, topic: string): number;
   uncleanLeaderElection(image: MetadataImage, topic: string): boolean;
+  /** The replica's `Condition`. Default: healthy. */
+  conditionOf?(image: MetadataImage, replica: ReplicaId): number;
+  /** See {@link PartitionChangeOptions.chooseLastResort}. */
+  readonly chooseLastResort?: (
+    image: MetadataImage,
+    topic: TopicImage,
+    resort: LastResort,
+  ) => number | undefined;
 }
 
 export interface ChangeOptions {
@@ -89,6 +108,7 @@ export class PartitionChanges {
     if (changes === undefined) {
       const { image, configs } = this;
       const allowsUncleanElection = configs.uncleanLeaderElection(image, topic.name);
+      const { chooseLastResort } = configs;
       const options: PartitionChangeOptions = {
         metadataVersion: image.features.metadataVersion,
         eligibleLeaderReplicas: usesEligibleLeaderReplicas(image),
@@ -96,6 +116,11 @@ export class PartitionChanges {
         election: this.election ?? (allowsUncleanElection ? 'UNCLEAN' : 'ONLINE'),
         isAcceptableLeader: (brokerId, directory) =>
           this.isActive(brokerId) && directoryIsOnline(image, brokerId, directory),
+        conditionOf: (brokerId, partition, directory) =>
+          configs.conditionOf?.(image, { brokerId, topicId: topic.id, partition, directory }) ??
+          Condition.HEALTHY,
+        isReplacement: (brokerId, topicId, id) => isIncoming(image.configs, brokerId, topicId, id),
+        chooseLastResort: chooseLastResort && (resort => chooseLastResort(image, topic, resort)),
         defaultDirectory: brokerId => defaultDirectoryOf(image, brokerId),
       };
       changes = { options, allowsUncleanElection, changes: new Map() };

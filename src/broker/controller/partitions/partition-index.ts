@@ -25,8 +25,10 @@ class TopicCounts {
 /** The replicas of one broker: sorted partition ids by topic. Most topics have at most one on a broker. */
 class BrokerReplicas {
   private readonly partitions = new Map<Uuid, number | number[]>();
+  count = 0;
 
   add(topicId: Uuid, partitionId: number): void {
+    this.count++;
     const ids = this.partitions.get(topicId);
     if (ids === undefined) this.partitions.set(topicId, partitionId);
     else if (typeof ids === 'number') {
@@ -36,6 +38,7 @@ class BrokerReplicas {
   }
 
   delete(topicId: Uuid, partitionId: number): void {
+    this.count--;
     const ids = this.partitions.get(topicId);
     if (typeof ids !== 'object') this.partitions.delete(topicId);
     else if (ids.length > 2) ids.splice(placeOf(ids, partitionId), 1);
@@ -66,6 +69,9 @@ function placeOf(ids: readonly number[], id: number): number {
 export interface PartitionLookup {
   /** The partitions with a replica on the broker: sorted partition ids by topic. */
   partitionsOnBroker(brokerId: number): Iterable<[Uuid, readonly number[]]>;
+  /** The ids of the brokers that have a replica, registered or not. */
+  brokersWithReplicas(): Iterable<number>;
+  replicaCount(brokerId: number): number;
   /** How many partitions the broker leads. */
   leaderships(brokerId: number): number;
   /** The topics with a partition that nobody leads. */
@@ -130,6 +136,14 @@ export class PartitionIndex implements PartitionLookup {
 
   partitionsOnBroker(brokerId: number): Iterable<[Uuid, readonly number[]]> {
     return this.replicas.get(brokerId)?.entries() ?? [];
+  }
+
+  brokersWithReplicas(): Iterable<number> {
+    return this.replicas.keys();
+  }
+
+  replicaCount(brokerId: number): number {
+    return this.replicas.get(brokerId)?.count ?? 0;
   }
 
   leaderships(brokerId: number): number {

@@ -44,7 +44,8 @@ type Counts = { -readonly [name in 'records' | 'skipped' | 'unreadable']: LoadSu
  * batch end that the high watermark has passed, and at every batch end after it.
  *
  * A record that cannot be read is skipped: one such record, written by a client or damaged on the disk, must not take
- * all other groups or transactions of the partition down. Rejects with `KafkaError` of the reader, or
+ * all other groups or transactions of the partition down. Damage is skipped only after a wait for its repair, or for
+ * another leader. Rejects with `KafkaError` of the reader, or
  * `CORRUPT_MESSAGE` where the log has no record batch at an offset below its end.
  */
 export async function loadShard<R>(
@@ -66,7 +67,20 @@ export async function loadShard<R>(
       registry.takeSnapshot(offset);
       return { endOffset: offset, highWatermark: now.highWatermark, ...counts };
     }
-    const buffer = await reader.read(partition, offset, READ_BYTES_MAX);
+    let buffer: Buffer;
+    try {
+      buffer = await reader.read(partition, offset, READ_BYTES_MAX);
+    } catch (error) {
+      const next = await reader.afterDamage?.(partition, offset);
+      if (next === undefined) throw error;
+      if (!target.isWanted()) return undefined;
+      if (next > offset) {
+        counts.unreadable++;
+        target.onUnreadable(offset, `the offsets below ${next} are damaged, and were not repaired`);
+      }
+      offset = next;
+      continue;
+    }
     await turns.next();
     if (!target.isWanted()) return undefined;
     let next = offset;

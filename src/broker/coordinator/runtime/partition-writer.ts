@@ -119,4 +119,9 @@ export interface PartitionReader {
    * of the log. Rejects with `KafkaError`.
    */
   read(partition: CoordinatorPartition, offset: Offset, maxBytes: number): Promise<Buffer>;
+  /**
+   * To be called when {@link read} has failed. Resolves with the offset to read next: `offset` while damage may still
+   * be repaired, later the one behind the damage. `undefined` if the failure has another cause.
+   */
+  afterDamage?(partition: CoordinatorPartition, offset: Offset): Promise<Offset | undefined>;
 }

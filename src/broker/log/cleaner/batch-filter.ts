@@ -48,6 +48,8 @@ export interface RetentionRules {
   readonly deleteRetentionMs: number;
   /** Whether tombstones and markers stay beyond their delete horizon. */
   readonly keepsTombstones?: boolean;
+  /** Tombstones and markers from this offset on stay too, because a follower still needs them. */
+  readonly removalLimit?: Offset | undefined;
 }
 
 /**
@@ -67,6 +69,8 @@ export interface RetentionRules {
 export class BatchFilter {
   recordsRead = 0;
   recordsKept = 0;
+  /** The offset after the last tombstone or marker that was removed for its age; 0 if there was none. */
+  removedEnd: Offset = 0;
   private readonly rules: RetentionRules;
   /** The start and end positions of the kept records in the cursor's buffer, alternating. */
   private readonly runs: number[] = [];
@@ -94,9 +98,13 @@ export class BatchFilter {
       ? rules.transactions.onControlBatch(batch)
       : rules.transactions.onDataBatch(batch);
     const isOver =
-      rules.keepsTombstones !== true && deleteHorizonMs !== undefined && deleteHorizonMs <= rules.nowMs;
+      rules.keepsTombstones !== true &&
+      deleteHorizonMs !== undefined &&
+      deleteHorizonMs <= rules.nowMs &&
+      (rules.removalLimit === undefined || batch.lastOffset < rules.removalLimit);
     const staysEmpty = isLast || this.isLastOfProducer(batch);
     this.recordsRead += batch.count;
+    if (isUseless && isControlBatch && isOver && batch.count > 0) this.removedEnd = batch.nextOffset;
     if (isUseless && (!isControlBatch || isOver)) return staysEmpty ? emptied(batch) : undefined;
 
     const cursor = batch.cursor();
@@ -142,13 +150,13 @@ export class BatchFilter {
     for (let index = 0; index < count; index++) {
       cursor.next();
       const offset = add64(baseOffset, cursor.offsetDelta);
-      const stays =
-        isControlBatch ||
-        offset > latestOffset ||
-        (cursor.keyLength >= 0 &&
-          (cursor.valueLength >= 0 || !isOver) &&
-          !map.hasLater(buffer, cursor.keyStart, cursor.keyLength, offset));
-      if (!stays) continue;
+      if (!isControlBatch && offset <= latestOffset) {
+        if (cursor.keyLength < 0 || map.hasLater(buffer, cursor.keyStart, cursor.keyLength, offset)) continue;
+        if (cursor.valueLength < 0 && isOver) {
+          this.removedEnd = add64(offset, 1);
+          continue;
+        }
+      }
       kept++;
       if (cursor.valueLength < 0) this.hasTombstones = true;
       const timestamp = recordTimestamp(baseTimestamp, cursor.timestampDelta);

@@ -74,6 +74,7 @@ export interface CopyStep {
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
   readonly keepsTombstones: boolean;
+  readonly removalLimit: Offset | undefined;
 }
 
 export interface CopyResult extends StepProgress {
@@ -81,6 +82,8 @@ export interface CopyResult extends StepProgress {
   readonly target: StepTarget;
   readonly recordsRead: number;
   readonly recordsKept: number;
+  /** See `BatchFilter.removedEnd`. */
+  readonly removedEnd: Offset;
 }
 
 /** fsyncs the target and the names of its files. */

@@ -177,6 +177,7 @@ function copyBatches(disk: Disk, step: CopyStep): CopyResult {
     nowMs: step.nowMs,
     deleteRetentionMs: step.deleteRetentionMs,
     keepsTombstones: step.keepsTombstones,
+    removalLimit: step.removalLimit,
   });
   const target = new CleanedSegment(disk, step.target, source.bufferBytes);
   try {
@@ -196,6 +197,7 @@ function copyBatches(disk: Disk, step: CopyStep): CopyResult {
       target: written,
       recordsRead: filter.recordsRead,
       recordsKept: filter.recordsKept,
+      removedEnd: filter.removedEnd,
     };
   } finally {
     target.close();

@@ -38,7 +38,8 @@ export interface CleanedLogs {
  * exceeds `min.cleanable.dirty.ratio` or a record is older than `max.compaction.lag.ms`. `log.cleaner.threads` logs are
  * compacted at the same time.
  *
- * A log with a damaged segment is logged once, and skipped until the next start.
+ * A log is skipped while it has damage. One with records that cannot be read in a sound batch is logged once, and
+ * skipped until the next start.
  */
 export class LogCleaner {
   private readonly environment: LogEnvironment;
@@ -124,6 +125,7 @@ export class LogCleaner {
 
   private isCandidate(log: UnifiedLog): boolean {
     if (log.isOffline || this.running.has(log) || this.uncleanable.has(log)) return false;
+    if (log.damage.all.length > 0) return false;
     const untilMs = this.postponed.get(log);
     return untilMs === undefined || untilMs <= this.environment.runtime.clock.monotonicMs();
   }

@@ -1,4 +1,5 @@
 import { add64, diff64, max64, type Offset, sub64 } from '../../../common/base/int64.ts';
+import { TransactionAudit } from '../damage/transaction-audit.ts';
 import { CLEANED_SUFFIX } from '../log-file-names.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { LogSegment, NEW_SEGMENT_FILES } from '../segment/log-segment.ts';
@@ -31,6 +32,9 @@ const BUFFER_BYTES_MAX = 8 * 1024 * 1024;
 const MAP_BYTES_MAX = 0x7fff_ffff;
 /** Error codes of a full disk or of a deleted log. They do not take the log directory offline. */
 const HARMLESS_CODES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT', 'ENOENT', 'EMFILE', 'ENFILE']);
+
+/** The sound segments at which a cleaning has failed once. */
+const failedSegments = new WeakSet<LogSegment>();
 
 /** The log was truncated, deleted or closed during the cleaning, or the disk is full. It can be tried again. */
 export class CleaningAbortedError extends Error {
@@ -103,6 +107,8 @@ export class LogCleaning {
   private bytesAfter = 0;
   private recordsRead = 0;
   private recordsKept = 0;
+  /** The offset after the last tombstone or marker that the copy of the current group lacks; 0 if it has all. */
+  private removedEnd: Offset = 0;
 
   constructor(tools: CleaningTools, log: UnifiedLog, range: CleanableRange) {
     const { ioBufferSize, threads } = tools.config;
@@ -124,6 +130,7 @@ export class LogCleaning {
     // The compacted segments are fsynced before they replace the old ones, so the old ones must be as durable.
     await log.flush(range.firstUncleanableOffset);
     this.check();
+    await this.auditTransactions();
     const map = await this.buildMap();
     const endOffset = add64(map.latestOffset, 1);
     const segments = log.segments.overlapping(log.segments.first!.baseOffset, endOffset);
@@ -140,6 +147,7 @@ export class LogCleaning {
     const { log } = this;
     if (log.isOffline || log.life !== this.life || !this.tools.isWanted(log))
       throw new CleaningAbortedError('the log was changed or closed while it was compacted');
+    if (log.damage.all.length > 0) throw new CleaningAbortedError('the log has damage that is not repaired');
     const { config } = log;
     const keepsMore =
       config.minCompactionLagMs > this.startConfig.minCompactionLagMs ||
@@ -158,7 +166,7 @@ export class LogCleaning {
     this.check();
     if (result.kind === 'failed') {
       const { reason, message, code } = result;
-      if (reason === 'damaged') throw new UncleanableLogError(message);
+      if (reason === 'damaged') throw await this.damageError(input, message);
       if (code === undefined || HARMLESS_CODES.has(code)) throw new CleaningAbortedError(message);
       throw this.log.storageError(Object.assign(new Error(message), { code }));
     }
@@ -167,6 +175,37 @@ export class LogCleaning {
       this.check();
     }
     return result;
+  }
+
+  /** Only records that cannot be read although their batch is sound make the log uncleanable: nobody repairs those. */
+  private async damageError(step: CleanerStep, message: string): Promise<Error> {
+    const { log } = this;
+    const path = 'source' in step ? step.source.path : undefined;
+    const segment = log.segments.all.find(each => each.log.path === path);
+    const isSound = segment !== undefined && (await log.damage.check(segment, 'cleaner'))?.length === 0;
+    if (!isSound) return new CleaningAbortedError(message);
+    // The step may have had one wrong read.
+    if (failedSegments.has(segment)) return new UncleanableLogError(message);
+    failedSegments.add(segment);
+    return new CleaningAbortedError(message);
+  }
+
+  /** With a wrong index, aborted records would replace committed ones. A marker may lie in any later segment. */
+  private async auditTransactions(): Promise<void> {
+    const { log } = this;
+    const { environment, throttle } = this.tools;
+    const dirty = log.segments.overlapping(this.range.firstDirtyOffset, log.logEndOffset);
+    const audit = new TransactionAudit(environment, log);
+    const pace = async (bytes: number): Promise<boolean> => {
+      await throttle.pass(bytes, environment.runtime.clock.monotonicMs());
+      return this.tools.isWanted(log);
+    };
+    for (const segment of dirty.slice(0, dirty.findLastIndex(({ indexes }) => indexes.needsAudit) + 1)) {
+      const damage = await log.damage.check(segment, 'cleaner', pace, audit);
+      this.check();
+      if (damage === undefined) throw new CleaningAbortedError('a segment could not be checked');
+      if (audit.hasLeftWrongIndex) throw new CleaningAbortedError('a transaction index is wrong');
+    }
   }
 
   private newMap(): OffsetMapState {
@@ -264,9 +303,12 @@ export class LogCleaning {
       hasTransactionIndex: false,
       indexIntervalBytes: log.config.indexIntervalBytes,
     };
+    this.removedEnd = 0;
     try {
       for (const segment of group) target = await this.copy(segment, map, target);
       await this.step({ kind: 'finish', target });
+      if (this.removedEnd > 0) await log.removals.announce(this.removedEnd);
+      this.check();
       this.replace(group, target);
     } catch (error) {
       this.removeCleaned(target);
@@ -293,12 +335,14 @@ export class LogCleaning {
         kind: 'copy',
         ...{ map, source, endOffset, target, transactions, producers, nowMs, deleteRetentionMs },
         keepsTombstones: this.tools.keepsTombstones,
+        removalLimit: log.listener?.removalLimit?.(log),
       });
       if (result.kind !== 'copy') throw new Error(`a step gave '${result.kind}'`);
       target = result.target;
       this.transactions = result.transactions;
       this.recordsRead += result.recordsRead;
       this.recordsKept += result.recordsKept;
+      this.removedEnd = max64(this.removedEnd, result.removedEnd);
       source = following(source, result);
     }
     return target;
@@ -307,8 +351,12 @@ export class LogCleaning {
   private replace(group: readonly LogSegment[], target: StepTarget): void {
     const { logBytes, baseOffset, hasTransactionIndex } = target;
     const files = { logBytes, hasLog: true, hasOffsetIndex: true, hasTimeIndex: true, hasTransactionIndex };
-    if (!this.log.replaceSegments(group, baseOffset, files))
+    const { log, removedEnd } = this;
+    if (removedEnd > (log.listener?.removalLimit?.(log) ?? removedEnd))
+      throw new CleaningAbortedError('a follower has begun to fetch that needs tombstones or markers');
+    if (!log.replaceSegments(group, baseOffset, files))
       throw new CleaningAbortedError('segments were deleted while they were compacted');
+    if (removedEnd > 0) log.removals.onRemoved(removedEnd);
     for (const segment of group) this.bytesBefore += segment.writtenBytes;
     this.bytesAfter += logBytes;
   }

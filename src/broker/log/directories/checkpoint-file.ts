@@ -1,3 +1,4 @@
+import { crc32c } from '../../../common/base/bytes/crc32c.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { type Offset, parseInt64 } from '../../../common/base/int64.ts';
 import { ReplacedFile } from '../disk/replaced-file.ts';
@@ -47,9 +48,23 @@ export interface PartitionOffset {
   readonly offset: Offset;
 }
 
-/** A checkpoint file with one offset for each partition. An entry is `topic partition offset`. */
+/** No topic can have this name. */
+const CHECKSUM_TOPIC = '#crc32c';
+
+function checksumEntry(entries: readonly string[]): string {
+  const bytes = Buffer.from(entries.map(entry => `${entry}\n`).join(''));
+  return `${CHECKSUM_TOPIC} 0 ${crc32c(bytes, 0, bytes.length)}`;
+}
+
+/**
+ * A checkpoint file with one offset for each partition. An entry is `topic partition offset`. The last one is
+ * `#crc32c 0 <checksum of the other entries>`. Apache Kafka and earlier releases take it for a partition that they do
+ * not have, and drop it when they write the file.
+ */
 export class OffsetCheckpointFile {
   readonly path: string;
+  /** Whether the file had a checksum when it was read. If not, another program has written it, or it is empty. */
+  hadChecksum = false;
   private readonly disk: Disk;
   private readonly file: ReplacedFile;
   private written: string | undefined;
@@ -73,7 +88,11 @@ export class OffsetCheckpointFile {
   /** As {@link read}, for a file that can have several entries for a partition. */
   readEntries(): [key: string, offset: Offset][] {
     const entries: [string, Offset][] = [];
-    for (const line of CheckpointFile.read(this.disk, this.path) ?? []) {
+    const lines = CheckpointFile.read(this.disk, this.path) ?? [];
+    this.hadChecksum = lines.at(-1)?.startsWith(`${CHECKSUM_TOPIC} `) === true;
+    if (this.hadChecksum && lines.pop() !== checksumEntry(lines))
+      throw new CorruptCheckpointError(this.path, 'its checksum is wrong');
+    for (const line of lines) {
       const [topic, partition, text, ...rest] = line.trim().split(/\s+/);
       const offset = text === undefined ? undefined : parseInt64(text);
       if (
@@ -136,6 +155,7 @@ function formatOffsets(offsets: Iterable<PartitionOffset>) {
     keys.add(topicPartitionKey(topicPartition));
     entries.push(`${topicPartition.topic} ${topicPartition.partition} ${offset}`);
   }
+  if (entries.length > 0) entries.push(checksumEntry(entries));
   const content = CheckpointFile.format(entries);
   return { content, text: content.toString('latin1'), keys };
 }

@@ -144,6 +144,7 @@ export class FutureLogs {
     const { disk } = this.environment;
     const path = `${target.path}/${logDirectoryName(topicPartition)}`;
     const swap = (): UnifiedLog => {
+      future.removals.copyNow(current.removals);
       future.closeNow();
       disk.renameSync(future.directory, path);
       disk.syncDirectorySync(target.path);
@@ -190,6 +191,7 @@ function takeOver(log: UnifiedLog, from: UnifiedLog): void {
     if (epoch > (log.latestEpoch ?? -1)) log.assignEpochStartOffset(epoch, startOffset);
   }
   log.producerState.takeOver(from.producerState);
+  log.removals.takeOver(from.removals);
   log.cleanerCheckpoint = from.cleanerCheckpoint;
   log.lossEpochs = from.lossEpochs;
   log.updateHighWatermark(from.highWatermark);

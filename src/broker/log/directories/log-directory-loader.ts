@@ -5,6 +5,7 @@ import type { LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { parseLogDirectoryName } from '../log-file-names.ts';
 import { type LoadedLog, type LoadOptions, loadLogInTurns } from '../log-loader.ts';
+import { settleReplacements } from './replacement-logs.ts';
 import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
 import { UnifiedLog } from '../unified-log.ts';
 
@@ -32,6 +33,7 @@ export async function loadLogDirectory(
   const { disk, logger, runtime } = environment;
   const startedMs = runtime.clock.monotonicMs();
   await directory.removeCleanShutdownMarker();
+  settleReplacements(environment, directory.path);
   const offsets = directory.readOffsets();
   const { recoveryPoints, logStartOffsets, highWatermarks, cleanerOffsets } = offsets;
   const lossEpochs = directory.readLossEpochs();
@@ -65,8 +67,10 @@ export async function loadLogDirectory(
       hadCleanShutdown: directory.hadCleanShutdown,
       recoveryPoint: recoveryPoints.get(key) ?? 0,
       logStartOffset: logStartOffsets.get(key) ?? 0,
+      highWatermark: highWatermarks.get(key) ?? 0,
       remoteStart: environment.tier && (isStartGiven ? 'given' : 'epochs'),
       isCompacted: cleanerOffsets.has(key) || directory.hasLostCleanerOffsets,
+      shape: directory.shapeOf(topicPartition, offsets),
     };
     const content = await loadIfSupported(environment, options, found);
     if (content === undefined) {

@@ -1,4 +1,4 @@
-import { max64, parseInt64, type BrokerEpoch, type Offset } from '../../../common/base/int64.ts';
+import { INT64_MAX, max64, parseInt64, type BrokerEpoch, type Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { Disk, DiskLock } from '../../../common/runtime/runtime.ts';
 import { CorruptCheckpointError, OffsetCheckpointFile, type PartitionOffset } from './checkpoint-file.ts';
@@ -14,6 +14,7 @@ import {
   LOSS_EPOCH_CHECKPOINT,
   RECOVERY_POINT_CHECKPOINT,
 } from '../log-file-names.ts';
+import type { LogShape } from '../log-loader.ts';
 import { ReplacedFile } from '../disk/replaced-file.ts';
 import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
 import type { UnifiedLog } from '../unified-log.ts';
@@ -25,6 +26,11 @@ export interface CheckpointedOffsets {
   readonly highWatermarks: ReadonlyMap<string, Offset>;
   /** The offset up to which each log was compacted. */
   readonly cleanerOffsets: ReadonlyMap<string, Offset>;
+}
+
+/** The topic under which the checkpoint of the recovery points has a field of a {@link LogShape}, unless that is 0. */
+function shapeEntry(field: keyof LogShape, { topic, partition }: TopicPartition): TopicPartition {
+  return { topic: `#${field}/${topic}`, partition };
 }
 
 /** One of `log.dirs`: its lock, its checkpoints and its clean-shutdown marker. */
@@ -134,6 +140,15 @@ export class LogDirectory {
     };
   }
 
+  /** Another program drops the shapes with the checksum, so they never outlive its changes of a log. */
+  shapeOf(topicPartition: TopicPartition, { recoveryPoints }: CheckpointedOffsets): LogShape | undefined {
+    if (!this.recoveryPoints.hadChecksum || !recoveryPoints.has(topicPartitionKey(topicPartition)))
+      return undefined;
+    const read = (field: keyof LogShape): Offset =>
+      recoveryPoints.get(topicPartitionKey(shapeEntry(field, topicPartition))) ?? 0;
+    return { firstOffset: read('firstOffset'), gapsEnd: read('gapsEnd') };
+  }
+
   /** Returns `UnifiedLog.lossEpochs` by {@link topicPartitionKey}. A file that cannot be read counts as empty. */
   readLossEpochs(): Map<string, number[]> {
     const epochs = new Map<string, number[]>();
@@ -157,6 +172,7 @@ export class LogDirectory {
   ): void {
     for (const offset of lossEpochs) this.lossEpochs.keep({ topicPartition, offset });
     if (!this.hadCleanShutdown) this.hasUnrecoveredLog = true;
+    this.recoveryPoints.keep({ topicPartition: shapeEntry('gapsEnd', topicPartition), offset: INT64_MAX });
     for (const kind of Object.keys(offsets) as (keyof CheckpointedOffsets)[]) {
       const offset = offsets[kind].get(topicPartitionKey(topicPartition));
       if (offset !== undefined) this[kind].keep({ topicPartition, offset });
@@ -169,12 +185,12 @@ export class LogDirectory {
   writeRecoveryPoints(logsNow: () => readonly UnifiedLog[]): Promise<void> {
     const written: (readonly [log: UnifiedLog, offset: Offset])[] = [];
     const offsetsNow = (): PartitionOffset[] =>
-      logsNow().map(log => {
+      logsNow().flatMap(log => {
         const { topicPartition, recoveryPoint } = log;
         written.push([log, recoveryPoint]);
         // Until the write is confirmed, a crash can leave either recovery point on disk. Remember the higher one.
         log.checkpointedRecoveryPoint = max64(log.checkpointedRecoveryPoint, recoveryPoint);
-        return { topicPartition, offset: recoveryPoint };
+        return [{ topicPartition, offset: recoveryPoint }, ...shapeEntriesOf(log)];
       });
     return this.recoveryPoints.write(offsetsNow, () => {
       for (const [log, offset] of written) log.checkpointedRecoveryPoint = offset;
@@ -261,6 +277,17 @@ export class LogDirectory {
     this.lock?.release();
     this.lock = undefined;
   }
+}
+
+function shapeEntriesOf(log: UnifiedLog): PartitionOffset[] {
+  const { topicPartition, segments, damage, cleanerCheckpoint, stagedEndOffset } = log;
+  const firstOffset = segments.first!.baseOffset;
+  // The gaps of compaction must stay known if the cleaner checkpoint gets lost.
+  const gapsEnd = cleanerCheckpoint === undefined ? damage.gaps.end : stagedEndOffset;
+  return [
+    { topicPartition: shapeEntry('firstOffset', topicPartition), offset: firstOffset },
+    { topicPartition: shapeEntry('gapsEnd', topicPartition), offset: gapsEnd > firstOffset ? gapsEnd : 0 },
+  ].filter(({ offset }) => offset > 0);
 }
 
 function cleanerOffsetsOf(logs: readonly UnifiedLog[]): PartitionOffset[] {

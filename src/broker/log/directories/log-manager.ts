@@ -9,6 +9,8 @@ import type { Runtime } from '../../../common/runtime/runtime.ts';
 import type { CleanerConfig } from '../cleaner/cleaner-config.ts';
 import type { CleanerGuard } from '../cleaner/cleaner-guard.ts';
 import { LogCleaner } from '../cleaner/log-cleaner.ts';
+import { DamageWatch } from '../damage/damage-watch.ts';
+import { LogScrubber, type ScrubConfig } from '../damage/log-scrubber.ts';
 import type { DescriptorLimits } from '../disk/descriptor-cache.ts';
 import { DirectoryLanes } from '../disk/directory-lanes.ts';
 import { IndexMemory } from '../segment/index-memory.ts';
@@ -23,6 +25,7 @@ import { loadLog } from '../log-loader.ts';
 import { LogRegistry } from './log-registry.ts';
 import { LogWriter, type WriteMode } from '../append/log-writer.ts';
 import { writeTopicId } from './partition-metadata-file.ts';
+import { ReplacementLogs } from './replacement-logs.ts';
 import { reportDeletion } from '../segment/deletion-report.ts';
 import type { RemoteLog } from '../remote-log.ts';
 import { RemoteReads } from '../tier/remote-reads.ts';
@@ -83,6 +86,10 @@ export interface LogManagerOptions extends DescriptorLimits {
   readonly remoteOf?: (log: UnifiedLog) => RemoteLog | undefined;
   /** Returns the current configuration of the cleaner. Default: nothing is compacted. */
   readonly cleanerConfig?: () => CleanerConfig;
+  /** Returns the current `healing.scrub.*`. Default: only readers find damage. */
+  readonly scrubConfig?: () => ScrubConfig;
+  /** Returns the current `healing.repair.enable`. Default: true. */
+  readonly mayRepair?: () => boolean;
   /**
    * Called when a log directory fails. `remaining` is the number of working log directories; at 0 the broker must stop.
    */
@@ -107,8 +114,13 @@ export class LogManager {
   /** Set by the backup. */
   cleanerGuard: CleanerGuard | undefined;
   readonly environment: LogEnvironment;
+  readonly damage: DamageWatch<UnifiedLog>;
+  /** One for each log directory that was online at the start. */
+  readonly scrubbers: LogScrubber[] = [];
   /** The logs of replicas that are being moved between log directories. */
   readonly futures: FutureLogs;
+  /** The new copies of replicas that may have missed tombstones or markers. */
+  readonly replacements: ReplacementLogs;
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly options: LogManagerOptions;
@@ -133,7 +145,9 @@ export class LogManager {
     const tailCacheBytes = options.tailCacheBytes ?? 2 * MIB;
     const disk = new DirectoryLanes(runtime, options.logDirs, options);
     this.disk = disk;
+    this.damage = new DamageWatch(runtime.timers, options.mayRepair);
     this.environment = {
+      damage: this.damage,
       runtime,
       logger,
       disk,
@@ -144,6 +158,7 @@ export class LogManager {
       verifiesTransactions: options.verifiesTransactions ?? (() => false),
       writeCleanerCheckpoint: logDir => this.checkpointOf('writeCleanerOffsets', logDir),
       writeRecoveryPoints: logDir => this.checkpointOf('writeRecoveryPoints', logDir),
+      writeLogStartOffsets: logDir => this.checkpointOf('writeLogStartOffsets', logDir),
       tier: options.hasTier === true ? this.createTier() : undefined,
       retentionHolds: this.retentionHolds,
       firstKeptDeleted: (log: UnifiedLog) => this.cleanerGuard?.firstKeptDeleted(log),
@@ -178,6 +193,13 @@ export class LogManager {
         this.removeLater(path, log.config.fileDeleteDelayMs, directory, () => log.releaseFiles());
       },
     );
+    this.replacements = new ReplacementLogs(this.environment, this.directories, this.registry, {
+      isCleaning: log => this.cleaner?.isCleaning(log) === true,
+      removeLater: (path, log, directory) => {
+        this.reportRemoval(log, 'a new copy from the leader replaces the log');
+        this.removeLater(path, log.config.fileDeleteDelayMs, directory, () => log.releaseFiles());
+      },
+    });
     this.cleaner = options.cleanerConfig && this.createCleaner(options.cleanerConfig);
   }
 
@@ -185,7 +207,6 @@ export class LogManager {
     return {
       reads: new RemoteReads(this.runtime),
       remoteOf: (log: UnifiedLog) => this.options.remoteOf?.(log),
-      writeLogStartOffsets: logDir => this.checkpointOf('writeLogStartOffsets', logDir),
     };
   }
 
@@ -201,7 +222,9 @@ export class LogManager {
       },
       guard: () => this.cleanerGuard,
       mayBeCleaned: (log: UnifiedLog) =>
-        this.mayLoseRecords(log) && registry.get(log.topicPartition, true) === undefined,
+        this.mayLoseRecords(log) &&
+        registry.get(log.topicPartition, true) === undefined &&
+        this.replacements.of(log) === undefined,
       writeCheckpoint: (logDir: string) => this.checkpointOf('writeCleanerOffsets', logDir),
     };
     return new LogCleaner(this.environment, logs, config);
@@ -245,6 +268,22 @@ export class LogManager {
     this.started = true;
     if (this.environment.writer.mode !== 'synchronous') this.directories.allowDeferring();
     this.schedulePeriodicWork();
+    this.startScrubbers();
+  }
+
+  private startScrubbers(): void {
+    const { scrubConfig } = this.options;
+    if (scrubConfig === undefined || this.stopped) return;
+    for (const { state, path } of this.directories.online) {
+      const scrubber = new LogScrubber(
+        this.environment,
+        state,
+        () => this.registry.currentIn(path),
+        scrubConfig,
+      );
+      this.scrubbers.push(scrubber);
+      scrubber.start();
+    }
   }
 
   /**
@@ -262,11 +301,13 @@ export class LogManager {
     if (!this.started) return;
     this.directories.checkSpace();
     this.cleaner?.onConfigChanged();
+    for (const scrubber of this.scrubbers) scrubber.onConfigChanged();
   }
 
   private register(directory: LogDirectory, log: UnifiedLog): void {
     directory.partitions++;
     this.registry.add(log);
+    log.damage.refresh();
   }
 
   /**
@@ -473,6 +514,12 @@ export class LogManager {
     return this.directories.online.some(directory => directory.space.state === 'full');
   }
 
+  /** The free space of the fullest directory that takes new replicas, in %; 0 if none takes any. */
+  get freePercent(): number {
+    const open = this.directories.online.filter(({ path }) => !this.directories.isCordoned(path));
+    return open.length === 0 ? 0 : Math.min(...open.map(({ space }) => space.freePercent));
+  }
+
   get offlineLogDirCount(): number {
     return this.directories.all.length - this.directories.online.length;
   }
@@ -617,7 +664,8 @@ export class LogManager {
     this.stopped = true;
     this.scheduler.shutdown();
     this.environment.tier?.reads.close();
-    await this.cleaner?.shutdown();
+    this.damage.stop();
+    await Promise.all([this.cleaner?.shutdown(), ...this.scrubbers.map(scrubber => scrubber.stop())]);
     await Promise.all(
       this.directories.all.map(async directory => {
         if (directory.isLocked && !directory.state.isOffline)

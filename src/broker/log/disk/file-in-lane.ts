@@ -195,6 +195,12 @@ export class FileInLane implements DiskFile, CachedFile {
     return this.inOrder(() => this.use(file => file.read(target, offset, length, position)), 'read');
   }
 
+  readUncached(target: Buffer, length: number, position: number): Promise<number> {
+    const read = (file: DiskFile) =>
+      file.readUncached?.(target, length, position) ?? file.read(target, 0, length, position);
+    return this.inOrder(() => this.use(read), 'read');
+  }
+
   isCached(position: number, length: number): boolean {
     return !this.diskState.defers && this.descriptor?.isCached?.(position, length) === true;
   }

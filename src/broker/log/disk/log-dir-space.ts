@@ -43,6 +43,7 @@ export class LogDirSpace {
   private current: SpaceState = 'ample';
   /** The free space at the last check. 0 before the first one, so that the first write triggers a check. */
   private usableBytes = 0;
+  private totalBytes = 0;
   private writtenSince = 0;
   private spare: SpareRoom | undefined;
   /** Whether the disk has been full since it was ample, so that the spare room is in use. */
@@ -72,6 +73,17 @@ export class LogDirSpace {
   /** Whether records of producers, and those that followers fetch, are refused. */
   get isLow(): boolean {
     return this.current !== 'ample';
+  }
+
+  /** The bytes that can be written before the directory is short of space; negative if it is already. */
+  get roomBytes(): number {
+    return this.isLow ? -1 : this.usableBytes - this.writtenSince - this.reserveBytes;
+  }
+
+  /** The free space at the last check, in % and rounded up; 0 while records are refused. */
+  get freePercent(): number {
+    if (this.isLow || this.totalBytes <= 0) return 0;
+    return Math.min(100, Math.ceil((100 * this.usableBytes) / this.totalBytes));
   }
 
   /** Throws KAFKA_STORAGE_ERROR if records of producers and leaders are refused. Clients retry after this error. */
@@ -111,7 +123,7 @@ export class LogDirSpace {
     const { spare } = this;
     this.reserveBytes = Math.max(this.reserve(), spare === undefined ? 0 : TIER_RESERVE_BYTES);
     // Ask also without a reserve: a disk that becomes slow is answered from its last query.
-    this.usableBytes = this.disk.spaceSync(this.path).usableBytes;
+    ({ usableBytes: this.usableBytes, totalBytes: this.totalBytes } = this.disk.spaceSync(this.path));
     this.writtenSince = 0;
     const resumeBytes = this.reserveBytes + Math.max(this.reserveBytes / 10, MARGIN_MIN_BYTES);
     if (this.reserveBytes > 0 && this.usableBytes < FULL_BYTES) this.enter('full');
@@ -127,7 +139,7 @@ export class LogDirSpace {
     this.updateSpare();
   }
 
-  /** The spare room goes a little before the disk is full, because a metadata log without room stops its node. */
+  /** The spare room goes a little before the disk is full, because a metadata log without room leaves the quorum. */
   private updateSpare(): void {
     const isTight = this.current === 'full' || this.usableBytes < MARGIN_MIN_BYTES;
     this.isSpareSpent = this.current !== 'ample' && (this.isSpareSpent || isTight);

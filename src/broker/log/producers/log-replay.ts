@@ -44,6 +44,10 @@ export function* replaySteps(
   if (from < endOffset) {
     for (const segment of segments.overlapping(from, endOffset)) {
       if (segment.writtenBytes === 0) continue;
+      // The state is built from damaged bytes or without them, so it must be built again after a repair.
+      segment.damage = segment.damage.map(each =>
+        each.endOffset > from ? { ...each, foundBy: 'start' } : each,
+      );
       let start = 0;
       if (segment.baseOffset < from) {
         yield* segment.indexes.prepareSteps();

@@ -297,6 +297,15 @@ export class ProducerStateManager {
     if (this.snapshots.includes(this.endOffset)) this.writeSnapshot();
   }
 
+  /** Adds what `before` knows of the batches below `logStartOffset`, which a replay has not seen. */
+  recall(before: ReadonlyMap<ProducerId, ProducerStateEntry>, logStartOffset: Offset): void {
+    for (const [producerId, known] of before) {
+      const entry = this.producers.get(producerId);
+      if (entry !== undefined) entry.recall(known, logStartOffset);
+      else if (known.currentTxnFirstOffset === undefined) this.producers.set(producerId, known);
+    }
+  }
+
   /** Cancels all verifications, because the log was truncated after they started. */
   clearVerifications(): void {
     this.verifications.clear();
@@ -385,8 +394,7 @@ export class ProducerStateManager {
       ProducerSnapshotFile.parse(content);
       return content;
     } catch (error) {
-      if (error instanceof CorruptSnapshotError || (error as { code?: string }).code === 'ENOENT')
-        return undefined;
+      if (isDamagedSnapshot(error)) return undefined;
       throw error;
     }
   }
@@ -454,7 +462,7 @@ export class ProducerStateManager {
         for (const txn of open) this.ongoing.set(txn.firstOffset, txn);
         return;
       } catch (error) {
-        if (!(error instanceof CorruptSnapshotError)) throw error;
+        if (!isDamagedSnapshot(error)) throw error;
         this.logger.warn('a producer snapshot is corrupt; using an older one', {
           path: this.snapshotPath(offset),
           reason: error.message,
@@ -513,6 +521,10 @@ export class ProducerStateManager {
   }
 }
 
+function isDamagedSnapshot(error: unknown): error is Error {
+  return error instanceof CorruptSnapshotError || (error as { code?: string }).code === 'ENOENT';
+}
+
 function staleEpoch(
   batch: { readonly producerId: ProducerId; readonly producerEpoch: number },
   entry: ProducerStateEntry,
@@ -549,7 +561,7 @@ interface EndTxnMarker {
  * Returns the transaction marker of a control batch; `undefined` for other control records, and if compaction has
  * removed the record.
  */
-function readEndTxnMarker(batch: RecordBatch): EndTxnMarker | undefined {
+export function readEndTxnMarker(batch: RecordBatch): EndTxnMarker | undefined {
   if (batch.count <= 0) return undefined;
   for (const { key, value } of batch.records()) {
     if (key === null || key.length < 4 || value === null || value.length < 6) return undefined;

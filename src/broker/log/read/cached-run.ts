@@ -21,6 +21,8 @@ export interface RunSearch {
   readonly startOffset: Offset;
   readonly maxBytes: number;
   readonly maxOffset: Offset;
+  /** A further check of each header. */
+  isSound(header: RecordBatch): boolean;
 }
 
 /** Consecutive whole batches in a file. */
@@ -50,7 +52,7 @@ export function findCachedRun(file: DiskFile, search: RunSearch): Run | undefine
     if (file.readSync(header.buffer, 0, RECORD_BATCH_OVERHEAD, at) < RECORD_BATCH_OVERHEAD) return undefined;
     const { sizeInBytes, baseOffset } = header;
     const isFramed = header.magic === MAGIC_V2 && sizeInBytes >= RECORD_BATCH_OVERHEAD;
-    if (!isFramed || !order.admit(header)) return undefined;
+    if (!isFramed || !order.admit(header) || !search.isSound(header)) return undefined;
     if (sizeInBytes > end - at) break;
     const { lastOffset } = header;
     if (lastOffset >= startOffset) {

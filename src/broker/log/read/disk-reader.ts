@@ -1,7 +1,7 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { MemoryReference, memoryPool } from '../../../common/base/bytes/counted-memory.ts';
-import type { Offset } from '../../../common/base/int64.ts';
-import { KafkaError } from '../../../common/protocol/errors.ts';
+import { type Offset, sub64 } from '../../../common/base/int64.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { OffsetOrder } from '../../../common/record/offset-order.ts';
 import {
   BATCH_LENGTH_POSITION,
@@ -12,12 +12,13 @@ import {
 } from '../../../common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
+import type { LogDamage } from '../damage/log-damage.ts';
 import { isDiskError, type LogDirectoryState, type LogEnvironment } from '../log-environment.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
 import { findCachedRun, RUN_BYTES_MIN, type Run } from './cached-run.ts';
 import type { FetchIsolation } from './fetch-data-info.ts';
-import { damageIn, readSegment, SegmentRange, SHORTER_FILE } from './segment-range.ts';
+import { damageIn, type ReadContext, readSegment, SegmentRange, SHORTER_FILE } from './segment-range.ts';
 
 const EMPTY = Buffer.alloc(0);
 /** The number of positions that are remembered for readers that continue where a read ended. */
@@ -31,25 +32,30 @@ export interface ReadHint {
   readonly position: number;
 }
 
-/** One call of {@link DiskReader.load}. */
-interface DiskRead {
+interface ReadLimits {
   readonly startOffset: Offset;
   readonly maxBytes: number;
   readonly maxOffset: Offset;
   readonly minOneMessage: boolean;
+  readonly isolation: FetchIsolation;
+}
+
+/** One call of {@link DiskReader.load}. */
+interface DiskRead extends ReadLimits {
   /** The memory that the call has read into. It is released when the call ends. */
   readonly buffers: MemoryReference[];
 }
 
 /**
- * Loads the batches of one log from its segment files. Checks their framing and the order of their offsets, and reads
- * on in the next segment where the end of a closed one is damaged.
+ * Loads the batches of one log from its segment files. Checks their framing, checksums, offsets and leader epochs, and
+ * reports a bad batch to the log's {@link LogDamage}. A read ends in front of damage, and fails if it starts there.
  */
 export class DiskReader {
   private readonly environment: LogEnvironment;
   private readonly directory: LogDirectoryState;
   private readonly segments: LogSegments;
   private readonly logEndOffset: () => Offset;
+  private readonly context: ReadContext;
   private readonly hints = new Map<Offset, ReadHint>();
 
   constructor(
@@ -57,7 +63,9 @@ export class DiskReader {
     directory: LogDirectoryState,
     segments: LogSegments,
     logEndOffset: () => Offset,
+    damage: LogDamage,
   ) {
+    this.context = { logger: environment.logger, directory, damage };
     this.logEndOffset = logEndOffset;
     this.environment = environment;
     this.directory = directory;
@@ -84,13 +92,10 @@ export class DiskReader {
   async load(
     firstSegment: LogSegment,
     firstPosition: number,
-    startOffset: Offset,
-    maxBytes: number,
-    maxOffset: Offset,
-    minOneMessage: boolean,
+    limits: ReadLimits,
     staysInSegment: boolean,
   ): Promise<MemoryReference> {
-    const read: DiskRead = { startOffset, maxBytes, maxOffset, minOneMessage, buffers: [] };
+    const read: DiskRead = { ...limits, buffers: [] };
     try {
       return new MemoryReference(await this.loadAcross(firstSegment, firstPosition, read, staysInSegment));
     } finally {
@@ -100,7 +105,8 @@ export class DiskReader {
 
   /**
    * Decides which reads get `sendfile`. Returns the batches of {@link load} as a range of the file, if that is safe,
-   * and if {@link findCachedRun} finds them. To be called in the turn in which the read was planned.
+   * if their checksums were checked lately, and if {@link findCachedRun} finds them. To be called in the turn in which
+   * the read was planned.
    */
   leaveInFile(
     segment: LogSegment,
@@ -119,17 +125,31 @@ export class DiskReader {
     // A log with synchronous writes truncates its files at once, whatever a socket holds.
     if (environment.writer.mode === 'synchronous') return undefined;
     if (segment.deleted || directory.isOffline) return undefined;
+    const nowMs = environment.runtime.clock.monotonicMs();
+    // This byte is in nearly every run. Asking for it first spares the headers of a run that must be loaded anyway.
+    if (!segment.recentChecks.covers(position + RUN_BYTES_MIN - 1, position + RUN_BYTES_MIN, nowMs))
+      return undefined;
+    const isSound = (batch: RecordBatch): boolean => !this.context.damage.doubtsEpochOf(batch, segment);
     const expected = isHinted ? startOffset : segment.baseOffset;
     let run: Run | undefined;
     try {
-      run = findCachedRun(segment.log.open(), { position, end, expected, startOffset, maxBytes, maxOffset });
+      run = findCachedRun(segment.log.open(), {
+        position,
+        end,
+        expected,
+        startOffset,
+        maxBytes,
+        maxOffset,
+        isSound,
+      });
     } catch (error) {
       // The read into memory reports why the file cannot be read.
       if (!isDiskError(error) && !(error instanceof KafkaError)) throw error;
     }
-    if (run === undefined) return undefined;
+    if (run === undefined || !segment.recentChecks.covers(run.position, run.position + run.length, nowMs))
+      return undefined;
     this.setHint(segment, run.position + run.length, run.nextOffset);
-    return new SegmentRange(environment.logger, directory, segment, run.position, run.length);
+    return new SegmentRange(this.context, segment, run.position, run.length);
   }
 
   /** Whether `position` is known to be exact for `offset`. */
@@ -151,6 +171,7 @@ export class DiskReader {
       if (records !== undefined) return records;
       // After a compaction the next segment is not the one that followed when the read was planned.
       if (segment.replaced) return EMPTY;
+      this.context.damage.checkGap(segment, read.startOffset);
       if (staysInSegment) {
         // Without the hint the next plan uses the index, and finds that this segment does not hold the offset.
         this.hints.delete(read.startOffset);
@@ -173,22 +194,28 @@ export class DiskReader {
     read: DiskRead,
   ): Promise<Buffer | undefined> {
     const { startOffset, maxBytes, maxOffset, minOneMessage } = read;
-    let position = firstPosition;
+    const passed = segment.damage.findLast(
+      each => each.endOffset <= startOffset && each.endPosition > firstPosition,
+    );
+    let position = passed?.endPosition ?? firstPosition;
     const isHinted = this.isHinted(segment, firstPosition, startOffset);
     // Without a hint the position comes from an index entry, and the batch starts up to one index interval later.
     let wanted = Math.max(maxBytes, minOneMessage ? 1 : 0) + (isHinted ? 0 : INDEX_SLACK_BYTES);
-    const order = new OffsetOrder(isHinted ? startOffset : segment.baseOffset);
+    const order = new OffsetOrder(passed?.endOffset ?? (isHinted ? startOffset : segment.baseOffset));
     let skipped: RecordBatch | undefined;
     for (;;) {
-      const end = segment.writtenBytes;
-      const size = Math.min(wanted, end - position);
+      const size = Math.min(wanted, soundEnd(segment, position, startOffset) - position);
       if (size <= 0) return undefined;
       if (segment.replaced) return EMPTY;
       const { truncations } = segment;
       const memory = memoryPool.take(size);
       read.buffers.push(memory);
-      const bytes = await readSegment(this.directory, segment, position, memory.bytes);
+      const bytes = await readSegment(this.context, segment, position, memory.bytes);
       if (segment.truncations !== truncations) return EMPTY;
+      const nowMs = this.environment.runtime.clock.monotonicMs();
+      // Readers up to the log end check checksums themselves. One that has refused a batch asks for it first next time.
+      const checksAll =
+        read.isolation !== 'logEnd' || !segment.recentChecks.covers(position, position + size, nowMs);
       let from: number | undefined;
       let at = 0;
       /** The last batch to return, and the lowest base offset that it may have. */
@@ -200,7 +227,7 @@ export class DiskReader {
         for (const batch of storedBatchesOf(bytes)) {
           at = batch.end;
           if (from === undefined && batch.lastOffset < startOffset) {
-            this.check(batch, segment, order);
+            this.check(batch, segment, position, order, false);
             skipped = batch;
             continue;
           }
@@ -213,7 +240,9 @@ export class DiskReader {
           }
           if (batch.end - from > maxBytes && !(isFirst && minOneMessage)) break;
           const { expected } = order;
-          this.check(batch, segment, order);
+          // A batch that has moved down is left to the check of the order.
+          if (batch.baseOffset >= expected) this.checkEpoch(batch, segment, position);
+          this.check(batch, segment, position, order, checksAll || isFirst);
           last = batch;
           lowest = expected;
         }
@@ -227,9 +256,11 @@ export class DiskReader {
         if (last === undefined) this.checkPassed(beyond, segment);
         const final = last ?? beyond;
         if (final === undefined) return EMPTY;
-        if (last === undefined) this.check(final, segment, order);
+        if (last === undefined) this.check(final, segment, position, order, false);
         const isMoved = order.followsGap && !order.confirms(await this.successorOf(segment, position, final));
         if (segment.truncations !== truncations) return EMPTY;
+        if (last !== undefined && checksAll)
+          segment.recentChecks.add(position + from, position + last.end, nowMs);
         if (!isMoved)
           return last ? this.finish(segment, position, bytes, from, last.end, order.expected) : EMPTY;
         if (final.position > from) return this.finish(segment, position, bytes, from, final.position, lowest);
@@ -264,9 +295,11 @@ export class DiskReader {
 
   /** The successor of `batch` for {@link OffsetOrder}. `position` is that of the batch's buffer in the segment. */
   private async successorOf(segment: LogSegment, position: number, batch: RecordBatch): Promise<Offset> {
+    const damage = segment.damage.find(each => each.position === position + batch.end);
+    if (damage !== undefined) return damage.firstOffset;
     let header = batch.buffer.subarray(batch.end);
     if (header.length < LOG_OVERHEAD && position + batch.end + LOG_OVERHEAD <= segment.writtenBytes)
-      header = await readSegment(this.directory, segment, position + batch.end, Buffer.alloc(LOG_OVERHEAD));
+      header = await readSegment(this.context, segment, position + batch.end, Buffer.alloc(LOG_OVERHEAD));
     return header.length < LOG_OVERHEAD
       ? this.segments.endOf(segment, this.logEndOffset())
       : new RecordBatch(header).baseOffset;
@@ -274,9 +307,8 @@ export class DiskReader {
 
   /**
    * The number of bytes to read for the batch that starts at `at` and continues past the end of `bytes`; `undefined` at
-   * the end of the segment. A closed segment may end in a partial batch or in stray bytes: as in Apache Kafka, the read
-   * then continues with the next segment. With `verifyChecksumsOnRead` it continues only if no record is missing in
-   * between.
+   * the end of the segment. A closed segment may end in a partial batch or in stray bytes. The read then continues with
+   * the next segment, if no record is missing in between.
    */
   private sizeOfBatchAt(
     segment: LogSegment,
@@ -292,21 +324,10 @@ export class DiskReader {
       const size = bytes.readInt32BE(at + BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
       if (size <= left) return size;
     }
-    const mayGoOn = !this.environment.verifyChecksumsOnRead || this.isAtNextSegment(segment, expected);
-    if (!mayGoOn || segment === this.segments.active || this.hasBatchesBehind(segment, position + at)) {
+    if (!this.isAtNextSegment(segment, expected))
       throw this.corrupt(segment, position + at, 'a batch goes on past the end');
-    }
     this.logDamagedEnd(segment, position + at, expected);
     return undefined;
-  }
-
-  /**
-   * Whether the offset index has batches that start after `position`. If so, the damage is not at the segment's end.
-   */
-  private hasBatchesBehind(segment: LogSegment, position: number): boolean {
-    // Look up any offset, to have the index in memory.
-    this.directory.onDisk(() => segment.floorPosition(segment.baseOffset));
-    return segment.indexes.offsets.firstAtOrAfter(position + 1) !== undefined;
   }
 
   /** Whether the segment after `segment` starts at or below `offset`, so that no record is missing in between. */
@@ -316,6 +337,7 @@ export class DiskReader {
   }
 
   private logDamagedEnd(segment: LogSegment, position: number, nextOffset: Offset): void {
+    this.context.damage.suspect(segment, position, 'read');
     this.environment.logger.error(
       'a segment ends with an incomplete batch: the read continues in the next segment',
       {
@@ -349,16 +371,30 @@ export class DiskReader {
     if (hints.size > HINTS_MAX) hints.delete(hints.keys().next().value!);
   }
 
-  private check(batch: RecordBatch, segment: LogSegment, order: OffsetOrder): void {
-    if (this.environment.verifyChecksumsOnRead && !batch.isValid()) {
-      throw this.corrupt(
-        segment,
-        batch.position,
-        `the batch at offset ${batch.baseOffset} has a wrong checksum`,
-      );
+  /** `position` is that of the batch's buffer in the segment. Without `isWhole` only the offsets are checked. */
+  private check(
+    batch: RecordBatch,
+    segment: LogSegment,
+    position: number,
+    order: OffsetOrder,
+    isWhole: boolean,
+  ): void {
+    const at = position + batch.position;
+    if ((isWhole || this.environment.verifyChecksumsOnRead) && !batch.isValid()) {
+      throw this.corrupt(segment, at, `the batch at offset ${batch.baseOffset} has a wrong checksum`);
     }
-    if (!order.admit(batch))
-      throw this.corrupt(segment, batch.position, `offset ${batch.baseOffset} is out of order`);
+    if (!order.admit(batch)) throw this.corrupt(segment, at, `offset ${batch.baseOffset} is out of order`);
+  }
+
+  /** Throws an error that clients retry, because only the check of the segment can tell whether `batch` is at fault. */
+  private checkEpoch(batch: RecordBatch, segment: LogSegment, position: number): void {
+    const { damage } = this.context;
+    if (!damage.doubtsEpochOf(batch, segment)) return;
+    damage.suspect(segment, position + batch.position, 'read');
+    throw new KafkaError(
+      Errors.KAFKA_STORAGE_ERROR,
+      `the leader epoch at offset ${batch.baseOffset} is in doubt`,
+    );
   }
 
   /**
@@ -376,8 +412,17 @@ export class DiskReader {
   }
 
   private corrupt(segment: LogSegment, position: number, reason: string): KafkaError {
-    return damageIn(this.environment.logger, segment, position, reason);
+    return damageIn(this.context, segment, position, reason);
   }
+}
+
+/** The position up to which a read of `offset` from `position` on meets no known damage. Throws CORRUPT_MESSAGE. */
+function soundEnd(segment: LogSegment, position: number, offset: Offset): number {
+  const damage = segment.damage.find(({ endOffset }) => endOffset > offset);
+  if (damage === undefined) return segment.writtenBytes;
+  if (damage.firstOffset > offset && damage.position > position) return damage.position;
+  const offsets = `${damage.firstOffset} to ${sub64(damage.endOffset, 1)}`;
+  throw new KafkaError(Errors.CORRUPT_MESSAGE, `the offsets ${offsets} are damaged on this disk`);
 }
 
 /** Whether the segment still exists and has room for a batch between the position and its end. */

@@ -1,7 +1,8 @@
-import { max64, type Offset, type Timestamp } from '../../../common/base/int64.ts';
+import { max64, type Offset, sub64, type Timestamp } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { OffsetOrder } from '../../../common/record/offset-order.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import type { LogDamage } from '../damage/log-damage.ts';
 import type { LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
@@ -25,6 +26,7 @@ export const ListOffsetsTimestamp = {
 export interface OffsetLookupLog {
   readonly segments: LogSegments;
   readonly leaderEpochCache: LeaderEpochFileCache;
+  readonly damage: LogDamage;
   readonly logStartOffset: Offset;
   readonly localLogStartOffset: Offset;
   readonly logEndOffset: Offset;
@@ -70,7 +72,13 @@ function* firstFrom(log: OffsetLookupLog, target: Timestamp): ReadSteps<Timestam
     if (segment.writtenBytes === 0) continue;
     if ((yield* maxTimestampOf(segment)).timestamp < target) continue;
     const found = yield* searchSegment(log, segment, target, log.logStartOffset);
-    if (found !== undefined) return found;
+    if (found === undefined) continue;
+    // No index may have the times of lost records.
+    const lost = log.damage.overlapping(log.logStartOffset, found.offset).at(-1);
+    if (found.offset === log.logStartOffset || lost?.kind !== 'missing' || lost.endOffset !== found.offset)
+      return found;
+    const offsets = `${lost.firstOffset} to ${sub64(lost.endOffset, 1)}`;
+    throw new KafkaError(Errors.CORRUPT_MESSAGE, `the offsets ${offsets} are lost on this disk`);
   }
   return undefined;
 }
@@ -81,7 +89,7 @@ function* maxTimestampOf(segment: LogSegment): ReadSteps<TimestampOffset> {
   return segment.indexes.maxTimestampSoFar();
 }
 
-/** Throws CORRUPT_MESSAGE at a batch that may hold the record, if its offsets cannot be trusted. */
+/** Throws CORRUPT_MESSAGE at damage that may hold the record. */
 function* searchSegment(
   log: OffsetLookupLog,
   segment: LogSegment,
@@ -95,24 +103,34 @@ function* searchSegment(
   let found: TimestampAndOffset | undefined;
   const order = new OffsetOrder(segment.baseOffset);
   const end = log.segments.endOf(segment, log.logEndOffset);
-  yield* segment.scanSteps(
-    segment.floorPosition(from),
-    segment.writtenBytes,
+  const damaged = (position: number, reason: string): KafkaError => {
+    log.damage.suspect(segment, position, 'lookup');
+    return new KafkaError(
+      Errors.CORRUPT_MESSAGE,
+      `${segment.log.path} is damaged at position ${position}: ${reason}`,
+    );
+  };
+  const passed = segment.damage.findLast(({ endOffset }) => endOffset <= from);
+  const start = Math.max(segment.floorPosition(from), passed?.endPosition ?? 0);
+  const ahead = segment.damage.find(({ firstOffset, endOffset }) => endOffset > max64(from, firstOffset));
+  const { outcome, position } = yield* segment.scanSteps(
+    start,
+    ahead?.position ?? segment.writtenBytes,
     (batch, position, successor) => {
       const isSound = order.accept(batch, successor ?? end);
       if (batch.maxTimestamp < target) return true;
-      if (!isSound) {
-        throw new KafkaError(
-          Errors.CORRUPT_MESSAGE,
-          `${segment.log.path} is damaged at position ${position}: offset ${batch.baseOffset} is out of order`,
-        );
-      }
+      if (!isSound) throw damaged(position, `offset ${batch.baseOffset} is out of order`);
       if (batch.lastOffset < startOffset) return true;
+      if (!batch.isValid())
+        throw damaged(position, `the batch at offset ${batch.baseOffset} has a wrong checksum`);
       found = firstRecord(batch, target, startOffset);
       return found === undefined;
     },
   );
-  return found;
+  if (found !== undefined) return found;
+  if (ahead !== undefined) throw damaged(ahead.position, ahead.evidence);
+  if (outcome !== 'end' && order.expected < end) throw damaged(position, 'the bytes are no whole batch');
+  return undefined;
 }
 
 /** The first record of `batch` at or above `startOffset` whose timestamp is >= `target`. */

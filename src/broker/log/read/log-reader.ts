@@ -1,6 +1,7 @@
 import { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
 import { min64, type Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { LogDamage } from '../damage/log-damage.ts';
 import type { LogDirectoryState, LogEnvironment } from '../log-environment.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
@@ -28,6 +29,7 @@ export class LogReader {
   private readonly segments: LogSegments;
   private readonly tail: TailCacheOfLog;
   private readonly disk: DiskReader;
+  private readonly damage: LogDamage;
 
   constructor(
     environment: LogEnvironment,
@@ -35,11 +37,13 @@ export class LogReader {
     segments: LogSegments,
     tail: TailCacheOfLog,
     logEndOffset: () => Offset,
+    damage: LogDamage,
   ) {
     this.directory = directory;
     this.segments = segments;
     this.tail = tail;
-    this.disk = new DiskReader(environment, directory, segments, logEndOffset);
+    this.damage = damage;
+    this.disk = new DiskReader(environment, directory, segments, logEndOffset, damage);
   }
 
   /** Forgets where earlier reads ended. To be called when the log was changed other than by an append. */
@@ -143,7 +147,7 @@ export class LogReader {
     const awaitsIndex =
       hinted === undefined && segment.indexes.preparing !== undefined && segment.log.diskState.defers;
     if (awaitsIndex)
-      return this.planAfterIndex(segment, startOffset, maxBytes, maxOffset, minOneMessage, isBounded);
+      return this.planAfterIndex(segment, startOffset, maxBytes, maxOffset, minOneMessage, isolation);
     // If no batch at the end of the segment holds the offset (after compaction, for example), start in the next one.
     while (
       position >= segment.writtenBytes ||
@@ -151,6 +155,7 @@ export class LogReader {
     ) {
       const next = this.segments.higher(segment.baseOffset);
       if (next === undefined) break;
+      this.damage.checkGap(segment, startOffset);
       segment = next;
       position = 0;
     }
@@ -174,7 +179,12 @@ export class LogReader {
     const slice = new ColdSlice(
       sizeInBytes,
       () =>
-        this.disk.load(segment, position, startOffset, maxBytes, maxOffset, minOneMessage, staysInSegment),
+        this.disk.load(
+          segment,
+          position,
+          { startOffset, maxBytes, maxOffset, minOneMessage, isolation },
+          staysInSegment,
+        ),
       () => this.disk.leaveInFile(segment, position, startOffset, maxBytes, maxOffset, isolation),
     );
     return { fetchOffset, slices: [slice], sizeInBytes, upperBound };
@@ -187,7 +197,7 @@ export class LogReader {
     maxBytes: number,
     maxOffset: Offset,
     minOneMessage: boolean,
-    isBounded: boolean,
+    isolation: FetchIsolation,
   ): ReadPlan {
     const fetchOffset = {
       offset: startOffset,
@@ -195,14 +205,19 @@ export class LogReader {
       relativePositionInSegment: 0,
     };
     const sizeInBytes = Math.min(maxBytes, segment.writtenBytes);
-    if (isBounded) {
+    if (isolation === 'txnCommitted') {
       const slices = [this.emptyAfterIndexes(segment, sizeInBytes)];
       return { fetchOffset, slices, sizeInBytes, upperBound: startOffset };
     }
     const slice = new ColdSlice(sizeInBytes, async () => {
       await this.indexesRead(segment);
       const position = segment.deleted ? 0 : this.floorPosition(segment, startOffset);
-      return this.disk.load(segment, position, startOffset, maxBytes, maxOffset, minOneMessage, false);
+      return this.disk.load(
+        segment,
+        position,
+        { startOffset, maxBytes, maxOffset, minOneMessage, isolation },
+        false,
+      );
     });
     return { fetchOffset, slices: [slice], sizeInBytes, upperBound: maxOffset };
   }

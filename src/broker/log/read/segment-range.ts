@@ -1,14 +1,28 @@
 import type { Logger } from '../../../common/base/logger.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
+import type { LogDamage } from '../damage/log-damage.ts';
 import { isDiskError, type LogDirectoryState } from '../log-environment.ts';
 import { DiskBytes } from '../segment/disk-bytes.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 
 export const SHORTER_FILE = 'the file is shorter than it was';
 
-/** Logs the damage and returns the error for the reader. */
-export function damageIn(logger: Logger, segment: LogSegment, position: number, reason: string): KafkaError {
+/** The parts of a log that its reads from disk use. */
+export interface ReadContext {
+  readonly logger: Logger;
+  readonly directory: LogDirectoryState;
+  readonly damage: LogDamage;
+}
+
+/** Logs the damage, has the segment checked, and returns the error for the reader. */
+export function damageIn(
+  { logger, damage }: ReadContext,
+  segment: LogSegment,
+  position: number,
+  reason: string,
+): KafkaError {
+  damage.suspect(segment, position, 'read');
   logger.error('a segment contains damaged data', { path: segment.log.path, position, reason });
   return new KafkaError(Errors.CORRUPT_MESSAGE, `a batch on disk is damaged: ${reason}`);
 }
@@ -18,7 +32,7 @@ export function damageIn(logger: Logger, segment: LogSegment, position: number, 
  * Rejects with KAFKA_STORAGE_ERROR, or with OFFSET_OUT_OF_RANGE if the segment was deleted meanwhile.
  */
 export async function readSegment(
-  directory: LogDirectoryState,
+  { directory, damage }: ReadContext,
   segment: LogSegment,
   position: number,
   target: Buffer,
@@ -36,7 +50,7 @@ export async function readSegment(
   } catch (error) {
     if (segment.deleted)
       throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, 'the segment was deleted while it was read');
-    throw directory.storageError(error);
+    throw await damage.onReadError(error, segment, position);
   }
 }
 
@@ -46,22 +60,14 @@ export async function readSegment(
  */
 export class SegmentRange implements FileRange {
   readonly length: number;
-  private readonly logger: Logger;
-  private readonly directory: LogDirectoryState;
+  private readonly context: ReadContext;
   private readonly segment: LogSegment;
   private readonly position: number;
   private readonly truncations: number;
 
-  constructor(
-    logger: Logger,
-    directory: LogDirectoryState,
-    segment: LogSegment,
-    position: number,
-    length: number,
-  ) {
+  constructor(context: ReadContext, segment: LogSegment, position: number, length: number) {
     this.length = length;
-    this.logger = logger;
-    this.directory = directory;
+    this.context = context;
     this.segment = segment;
     this.position = position;
     this.truncations = segment.truncations;
@@ -69,7 +75,7 @@ export class SegmentRange implements FileRange {
   }
 
   send(socket: number, offset: number): number {
-    if (!this.isReadable || this.directory.isOffline) return 0;
+    if (!this.isReadable || this.context.directory.isOffline) return 0;
     try {
       return this.segment.log.open().sendCached?.(socket, this.position + offset, this.length - offset) ?? 0;
     } catch (error) {
@@ -80,17 +86,17 @@ export class SegmentRange implements FileRange {
   }
 
   async read(target: Buffer, offset: number): Promise<void> {
-    const { directory, segment } = this;
+    const { context, segment } = this;
     if (this.isReadable) {
-      const { length } = await readSegment(directory, segment, this.position + offset, target);
+      const { length } = await readSegment(context, segment, this.position + offset, target);
       if (segment.truncations === this.truncations) {
         if (length === target.length) return;
-        throw damageIn(this.logger, segment, this.position + offset, SHORTER_FILE);
+        throw damageIn(context, segment, this.position + offset, SHORTER_FILE);
       }
     }
     const message =
       'a segment was cut or deleted while its records were sent: the consumer has to fetch again';
-    this.logger.info(message, { path: segment.log.path });
+    context.logger.info(message, { path: segment.log.path });
     throw new Error(message);
   }
 

@@ -43,6 +43,12 @@ export class IndexFile {
     return this.loaded;
   }
 
+  /** Whether the entries are in memory, and the file was written with exactly these. */
+  get isStored(): boolean {
+    const used = this.count * this.entrySize;
+    return this.loaded && this.file.exists && this.persisted === this.count && this.fileBytes === used;
+  }
+
   /** The memory that {@link unload} would free, in bytes. */
   get memoryBytes(): number {
     return this.bytes.length;
@@ -61,11 +67,18 @@ export class IndexFile {
   /**
    * Reads the file, unless it is loaded already. `countUsed` returns the number of entries without padding. Returns
    * whether this call has loaded the file; `false` also if another caller did so during the read. Throws
-   * {@link CorruptIndexError} if the size is not a multiple of the entry size.
+   * {@link CorruptIndexError} if the file is gone, or its size is not a multiple of the entry size.
    */
   *load(countUsed: (bytes: Buffer, slots: number) => number): ReadSteps<boolean> {
     if (this.loaded) return false;
-    const bytes = yield* this.readWhole();
+    let bytes: Buffer;
+    try {
+      bytes = yield* this.readWhole();
+    } catch (error) {
+      if (!this.file.forgetIfRemoved(error)) throw error;
+      if (this.loaded) return false;
+      throw new CorruptIndexError(this.file.path, 'another program has removed it');
+    }
     if (this.loaded) return false;
     if (bytes.length % this.entrySize !== 0) {
       throw new CorruptIndexError(
@@ -143,9 +156,8 @@ export class IndexFile {
    * Writes the new entries and cuts the file to their length. Creates the file even without entries, as Kafka expects.
    */
   persist(): void {
-    if (!this.loaded) return;
+    if (!this.loaded || this.isStored) return;
     const used = this.count * this.entrySize;
-    if (this.persisted === this.count && this.fileBytes === used && this.file.exists) return;
     if (this.isFileDamaged) {
       if (!this.file.replace(this.bytes.subarray(0, used))) return;
       this.isFileDamaged = false;
@@ -191,8 +203,7 @@ export class IndexFile {
 
   /** Frees the memory if all entries are in the file. The next use reads them again. */
   unload(): void {
-    if (!this.loaded || !this.file.exists || this.persisted !== this.count) return;
-    if (this.fileBytes !== this.count * this.entrySize || this.file.diskState.isBehind) return;
+    if (!this.isStored || this.file.diskState.isBehind) return;
     this.bytes = EMPTY;
     this.count = 0;
     this.persisted = 0;

@@ -1,10 +1,11 @@
 import { invariant } from '../../../common/base/assert.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import type { Disk, DiskFile } from '../../../common/runtime/runtime.ts';
+import type { Disk, DiskError, DiskFile } from '../../../common/runtime/runtime.ts';
 import { diskStateAt, openFor } from '../disk/directory-lanes.ts';
 import type { DirectoryNames } from '../disk/directory-names.ts';
 import type { DiskState } from '../disk/disk-state.ts';
 import type { FileOwner } from '../disk/file-in-lane.ts';
+import { lostFile } from '../disk/lost-file.ts';
 import { DELETED_SUFFIX } from '../log-file-names.ts';
 
 /** A file of a log. It is opened when it is used, and closed when the `DescriptorCache` needs its place. */
@@ -12,6 +13,8 @@ export class LogFile implements FileOwner {
   usedLately = false;
   /** Is told when the file is created. */
   names: DirectoryNames | undefined;
+  /** If another program removes the file, it reads as empty: its log finds that as damage. */
+  mayGetLost = false;
   private readonly disk: Disk;
   private pathNow: string;
   private existsNow: boolean;
@@ -65,10 +68,29 @@ export class LogFile implements FileOwner {
     if (this.end === 'retired') throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the log is closed');
     if (this.end === 'removed')
       throw Object.assign(new Error(`ENOENT: ${this.pathNow} was removed`), { code: 'ENOENT' });
-    this.handle = openFor(this, this.disk, this.pathNow, this.existsNow ? 'existing' : 'write');
+    try {
+      this.handle = openFor(this, this.disk, this.pathNow, this.existsNow ? 'existing' : 'write');
+    } catch (error) {
+      if (this.mayGetLost && this.existsNow && this.isRemoved(error)) return lostFile(this.pathNow, error);
+      throw error;
+    }
     if (!this.existsNow) this.names?.onChanged();
     this.existsNow = true;
     return this.handle;
+  }
+
+  /** Whether `error` shows that another program has removed the file, and not its whole directory. */
+  private isRemoved(error: unknown): boolean {
+    if ((error as DiskError).code !== 'ENOENT' || this.end !== undefined) return false;
+    return this.disk.statSync(this.pathNow.slice(0, this.pathNow.lastIndexOf('/'))) !== undefined;
+  }
+
+  /** Returns whether `error` shows that another program has removed the file. The next write then creates it. */
+  forgetIfRemoved(error: unknown): boolean {
+    if (!this.isRemoved(error)) return false;
+    this.existsNow = false;
+    this.lastIdentity = undefined;
+    return true;
   }
 
   /** Returns the handle for asynchronous I/O. It stays open until {@link unpin}. */
@@ -109,12 +131,17 @@ export class LogFile implements FileOwner {
     if (this.end !== undefined || this.pinned || this.diskState.isBehind) return false;
     this.lastIdentity = undefined;
     this.disk.replaceFileSync(this.pathNow, content);
+    this.existsNow = true;
     return true;
   }
 
-  /** Renames the file. An open handle stays valid. */
+  /** Renames the file, unless another program has removed it. An open handle stays valid. */
   rename(path: string): void {
-    if (this.existsNow) this.disk.renameSync(this.pathNow, path);
+    try {
+      if (this.existsNow) this.disk.renameSync(this.pathNow, path);
+    } catch (error) {
+      if (!this.isRemoved(error)) throw error;
+    }
     this.pathNow = path;
   }
 

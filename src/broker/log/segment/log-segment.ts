@@ -17,11 +17,13 @@ import {
 } from '../../../common/record/record-batch.ts';
 import { storedBatch } from '../../../common/record/stored-batch.ts';
 import { type BatchVisitor, isConsistent, type ScanResult, scanSteps } from './batch-scanner.ts';
+import { type DamagedRange, type DamageFinder, isFramed } from './damaged-range.ts';
 import type { DirectoryNames } from '../disk/directory-names.ts';
 import { DELETED_SUFFIX, LOG_SUFFIX, offsetPrefix, rollMarkName } from '../log-file-names.ts';
 import { LogFile } from './log-file.ts';
 import type { OffsetPosition } from './offset-index.ts';
 import { type ReadSteps, runInTurns, runNow } from './read-steps.ts';
+import { RecentChecks } from './recent-checks.ts';
 import { type IndexFilesOnDisk, type SegmentEnvironment, SegmentIndexes } from './segment-indexes.ts';
 
 /** The largest offset, relative to the base offset, that fits into the 32 bits of an index entry. */
@@ -53,11 +55,27 @@ export interface SegmentEnd {
   readonly isOutOfOrder: boolean;
 }
 
+/** A confirmed range of damage: see `LogDamage`. */
+export interface Damage extends DamagedRange {
+  readonly segment: LogSegment;
+  readonly foundBy: DamageFinder;
+  /** Wall clock, ms. */
+  readonly foundMs: number;
+}
+
+/** A border between batches. `offset` is the lowest base offset that the batch at `position` may have. */
+export interface ScanPlace {
+  readonly position: number;
+  readonly offset: Offset;
+}
+
 /** Where a truncation ends a segment. */
 export interface SegmentCutPoint {
   /** The new log end offset. */
   readonly offset: Offset;
   readonly position: number;
+  /** Set if the batches before `position` end below `offset`: the offset after them. */
+  readonly gapFrom?: Offset;
 }
 
 /**
@@ -96,6 +114,13 @@ export class LogSegment {
    * after the truncation.
    */
   truncations = 0;
+  /** By position. */
+  damage: readonly Damage[] = [];
+  /** A check has found that the log's leader epochs are wrong for this segment, so they are no evidence of damage. */
+  hasOddEpochs = false;
+  /** A check has found no gap between the last batch and the next segment. */
+  endsWithoutGap = false;
+  readonly recentChecks = new RecentChecks();
   /** The size that the .log had at its roll, and the file whose name records it: see {@link markRoll}. */
   rollMark: { readonly bytes: number; readonly file: LogFile } | undefined;
 
@@ -225,7 +250,7 @@ export class LogSegment {
   get lastWrittenMs(): number {
     if (this.recordsWrittenMs !== undefined) return this.recordsWrittenMs;
     if (this.log.diskState.defers) return this.lastStagedMs ?? this.createdMs;
-    return this.environment.disk.statSync(this.log.path)?.modifiedMs ?? this.createdMs;
+    return this.environment.disk.statSync(this.log.path)?.modifiedMs ?? this.lastStagedMs ?? this.createdMs;
   }
 
   // Reading.
@@ -235,12 +260,22 @@ export class LogSegment {
     return runNow(this.scanSteps(from, to, visit));
   }
 
-  /** As {@link scan}, with a pause at each read. The file stays open until the end, even if the segment is removed. */
+  /**
+   * As {@link scan}, with a pause at each read. The file stays open until the end, even if the segment is removed.
+   * It passes over known damage that has no whole batches: a caller that needs all records asks {@link damage}.
+   */
   *scanSteps(from: number, to: number, visit: BatchVisitor): ReadSteps<ScanResult> {
     if (from >= to) return { outcome: 'end', position: from };
     const handle = this.log.pin();
     try {
-      return yield* scanSteps(handle, from, to, visit);
+      let start = from;
+      for (const { kind, position, endPosition } of this.damage) {
+        if (isFramed(kind) || endPosition <= start || position >= to) continue;
+        const before = yield* scanSteps(handle, start, position, visit);
+        if (before.outcome !== 'end') return before;
+        start = Math.min(endPosition, to);
+      }
+      return yield* scanSteps(handle, start, to, visit);
     } finally {
       this.log.unpin();
     }
@@ -266,12 +301,20 @@ export class LogSegment {
    */
   findCut(offset: Offset, end: Offset, laterEpoch: LeaderEpoch = Infinity): SegmentCutPoint {
     this.indexes.prepareNow();
-    const entry = this.entryBelow(offset);
-    const order = new OffsetOrder(this.baseOffset);
+    const damage = this.damage.findLast(({ firstOffset }) => firstOffset <= offset);
+    if (damage !== undefined && offset < damage.endOffset)
+      return { offset: damage.firstOffset, position: damage.position };
+    const below = this.entryBelow(offset);
+    const entry = below !== undefined && below.position >= (damage?.endPosition ?? 0) ? below : undefined;
+    const order = new OffsetOrder(damage?.endOffset ?? this.baseOffset);
     let doubted: SegmentCutPoint | undefined;
-    const { position } = this.scan(entry?.position ?? 0, this.writtenBytes, (batch, at, successor) => {
+    let gapFrom = order.expected;
+    const from = entry?.position ?? damage?.endPosition ?? 0;
+    const to = this.damage.find(({ position }) => position >= from)?.position ?? this.writtenBytes;
+    const { outcome, position } = this.scan(from, to, (batch, at, successor) => {
       const lowest = entry === undefined ? order.expected : max64(order.expected, add64(entry.offset, 1));
       const isSound = order.accept(batch, successor ?? end);
+      if (isSound && batch.lastOffset < offset) gapFrom = order.expected;
       if (at === entry?.position) return true;
       // Only its epoch shows that a batch has moved down within a gap.
       const isMoved =
@@ -283,7 +326,10 @@ export class LogSegment {
       if (batch.baseOffset <= offset) doubted = undefined;
       return batch.lastOffset < offset;
     });
-    return doubted ?? { offset, position };
+    // Bytes that are no batch go too, and the records below `offset` that they may have held.
+    const isUnframed = outcome === 'malformed' || outcome === 'incomplete';
+    const cut = doubted ?? { offset: isUnframed ? min64(offset, order.expected) : offset, position };
+    return gapFrom < cut.offset ? { ...cut, gapFrom } : cut;
   }
 
   /**
@@ -331,38 +377,46 @@ export class LogSegment {
     const { truncations, writtenBytes } = this;
     const { nextOffset, end, isOutOfOrder } = yield* this.nextOffsetSteps(batch => batch.isValid());
     const isUnchanged = this.truncations === truncations && this.stagedBytes === writtenBytes;
-    if (end.outcome === 'end' && !isOutOfOrder && isUnchanged) this.knownEndOffset = nextOffset;
+    if (end.outcome === 'end' && !isOutOfOrder && isUnchanged && this.damage.length === 0)
+      this.knownEndOffset = nextOffset;
   }
 
   // Changing.
 
   /**
    * Reads and checks all batches, rebuilds the indexes, and cuts the .log after the last valid batch. Each valid batch
-   * is passed to `take`. Returns the number of bytes cut. `end` is the base offset of the next segment. Only for a log
-   * that is still being opened.
+   * is passed to `take`, which may refuse it. At a bad one `pass` returns the place to go on from, or `undefined` for a
+   * cut. Returns the number of bytes cut. `end` is the base offset of the next segment. Only for a log that is still
+   * being opened.
    */
   *recover(
     indexIntervalBytes: number,
     end: Offset | undefined,
-    take: (batch: RecordBatch) => void,
+    take: (batch: RecordBatch, position: number) => boolean,
+    pass: (bad: ScanPlace) => ReadSteps<ScanPlace | undefined>,
   ): ReadSteps<number> {
     this.indexes.reset();
     this.firstBatchTimestampMs = undefined;
-    const order = new OffsetOrder(this.baseOffset);
-    const { position: validBytes } = yield* this.scanSteps(
-      0,
-      this.writtenBytes,
-      (batch, position, successor) => {
+    this.damage = [];
+    let validBytes = 0;
+    for (let place: ScanPlace | undefined = { position: 0, offset: this.baseOffset }; place !== undefined; ) {
+      let offset: Offset = place.offset;
+      const order = new OffsetOrder(offset);
+      const visit: BatchVisitor = (batch, position, successor) => {
         if (!isConsistent(batch) || !order.accept(batch, successor ?? end)) return false;
-        if (!this.canHold(batch.lastOffset) || !batch.isValid()) return false;
+        if (!this.canHold(batch.lastOffset) || !batch.isValid() || !take(batch, position)) return false;
         this.index(batch, position, batch.sizeInBytes, indexIntervalBytes);
-        take(batch);
+        offset = order.expected;
         return true;
-      },
-    );
+      };
+      validBytes = (yield* this.scanSteps(place.position, this.writtenBytes, visit)).position;
+      place = validBytes < this.writtenBytes ? yield* pass({ position: validBytes, offset }) : undefined;
+    }
     const truncated = this.writtenBytes - validBytes;
     if (truncated > 0) {
       this.log.open().truncateSync(validBytes);
+      // Otherwise the next power failure could leave these bytes among new ones, where they look like damage.
+      this.log.open().syncSync();
       this.stagedBytes = validBytes;
       this.writtenBytes = validBytes;
     }
@@ -382,6 +436,7 @@ export class LogSegment {
     invariant(this.stagedBytes === this.writtenBytes, 'truncate', () => `${this.log.path} has staged bytes`);
     this.indexes.prepareNow();
     const truncated = this.writtenBytes - position;
+    this.damage = this.damage.filter(each => each.position < position);
     if (truncated === 0) return 0;
     this.truncations++;
     this.indexes.truncateTo(offset);
@@ -412,6 +467,8 @@ export class LogSegment {
   /** Sets the end of the .log to `position`, after the index entries from `offset` on were removed. */
   private endAt(position: number, offset: Offset): void {
     this.knownEndOffset = undefined;
+    this.damage = this.damage.filter(({ endPosition }) => endPosition <= position);
+    this.recentChecks.clear();
     this.stagedBytes = position;
     this.writtenBytes = position;
     if (position === 0) this.firstBatchTimestampMs = undefined;
@@ -487,7 +544,7 @@ export class LogSegment {
     this.log.close();
     disk.renameSync(copy, path);
     this.log.retire();
-    this.log = new LogFile(disk, path, true);
+    this.log = Object.assign(new LogFile(disk, path, true), { mayGetLost: this.log.mayGetLost });
   }
 
   /** Whether a cut of the .log at `writtenBytes` could change a page that a socket holds. */

@@ -16,6 +16,7 @@ export function openSegment(
   const jitterMax = Math.min(config.segmentJitterMs, config.segmentMs, 2 ** 47);
   const jitter = jitterMax >= 1 ? random.below(Math.floor(jitterMax)) : 0;
   const segment = new LogSegment(environment, directory, baseOffset, files, createdMs, jitter);
+  segment.log.mayGetLost = environment.damage !== undefined;
   // An empty log continues at the offset in this file name, so create the file now. Offset 0 is the default and needs
   // none.
   if (!files.hasLog && baseOffset !== 0) segment.log.open();

@@ -59,6 +59,8 @@ export class SegmentIndexes {
   readonly transactions: TransactionIndex;
   /** The file of the transaction index was damaged. The index is empty until a replay of the log has rebuilt it. */
   transactionsLost = false;
+  /** The transaction index comes from an earlier process or is wrong, and no `TransactionAudit` has put it right. */
+  needsAudit = false;
   /** Set while {@link prepare} reads or rebuilds the indexes off the event loop. Rejects with the error of a read. */
   preparing: Promise<void> | undefined;
 
@@ -167,14 +169,17 @@ export class SegmentIndexes {
   private *load(): ReadSteps<boolean> {
     const { offsets, times, segment } = this;
     if (segment.writtenBytes > 0 && !(offsets.index.file.exists && times.index.file.exists)) return false;
-    try {
-      yield* offsets.load(segment.writtenBytes);
-      yield* times.load();
-      return true;
-    } catch (error) {
-      if (!(error instanceof CorruptIndexError)) throw error;
-      return false;
+    let isLoaded = true;
+    // The second is read in any case: if its file was removed, the rebuild must create it.
+    for (const steps of [offsets.load(segment.writtenBytes), times.load()]) {
+      try {
+        yield* steps;
+      } catch (error) {
+        if (!(error instanceof CorruptIndexError)) throw error;
+        isLoaded = false;
+      }
     }
+    return isLoaded;
   }
 
   /**
@@ -283,6 +288,33 @@ export class SegmentIndexes {
   appendAbortedTxn(txn: AbortedTxn): void {
     this.prepareNow();
     this.transactions.append(txn);
+  }
+
+  /** Whether the transaction index, which must be prepared, has exactly `txns`. */
+  hasAbortedTxns(txns: readonly AbortedTxn[]): boolean {
+    const { transactions } = this;
+    const isSame = (txn: AbortedTxn, slot: number): boolean =>
+      Object.entries(transactions.entry(slot)).every(
+        ([name, value]) => txn[name as keyof AbortedTxn] === value,
+      );
+    return !this.transactionsLost && transactions.entries === txns.length && txns.every(isSame);
+  }
+
+  /**
+   * Lets the transaction index have exactly `txns`. Its file is replaced atomically if it has others, or if
+   * `isFileDamaged`. Returns `false` if the file is in use: the next {@link persist} then replaces it.
+   */
+  replaceAbortedTxns(txns: readonly AbortedTxn[], isFileDamaged = false): boolean {
+    this.prepareNow();
+    const { transactions } = this;
+    if (isFileDamaged || !this.hasAbortedTxns(txns)) {
+      transactions.index.resetDamaged();
+      for (const txn of txns) transactions.append(txn);
+      this.transactionsLost = false;
+    }
+    if (transactions.isEmpty && !transactions.index.file.exists) return true;
+    transactions.index.persist();
+    return transactions.index.isStored;
   }
 
   /** Empties all three indexes, before the batches of the segment are added again. */

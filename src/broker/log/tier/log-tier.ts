@@ -189,7 +189,7 @@ export class LogTier {
     const { log } = this;
     const { logStartOffset } = log;
     if (log.checkpointedStartOffset === logStartOffset) return;
-    await this.environment.tier?.writeLogStartOffsets(log.logDirectory);
+    await this.environment.writeLogStartOffsets?.(log.logDirectory);
     if ((log.checkpointedStartOffset ?? -1) >= logStartOffset) return;
     // The checkpoint does not list an untiered log that starts with its first segment. Its epochs say where it starts.
     if (!log.config.remoteStorageEnable && log.logStartOffset === log.segments.first!.baseOffset)

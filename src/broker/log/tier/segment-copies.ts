@@ -1,6 +1,7 @@
 import { max64, type Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { OffsetOrder } from '../../../common/record/offset-order.ts';
+import type { LogDamage } from '../damage/log-damage.ts';
 import { epochsBetween, formatEpochs, type LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { collectAbortedTxns, type TransactionalLog } from '../read/aborted-transactions.ts';
@@ -17,6 +18,7 @@ const TRUSTED_MS = 600_000;
 /** The log whose segments are copied. */
 export interface CopiedLog extends SnapshottedLog, TransactionalLog {
   readonly leaderEpochCache: LeaderEpochFileCache;
+  readonly damage: LogDamage;
   storageError(error: unknown): unknown;
 }
 
@@ -55,7 +57,8 @@ export async function openCopy(
   try {
     producerSnapshot = await snapshotAt(environment, log, nextOffset);
     const writtenMsAgo = environment.runtime.clock.wallMs() - (segment.lastStagedMs ?? 0);
-    if (!isGone() && writtenMsAgo > TRUSTED_MS) await checkBatches(segment, nextOffset);
+    const isTrusted = writtenMsAgo <= TRUSTED_MS && segment.damage.length === 0;
+    if (!isGone() && !isTrusted) await checkBatches(log, segment, nextOffset);
     if (!isGone()) await runInTurns(segment.indexes.prepareSteps(), 0);
   } catch (error) {
     if (isGone()) return undefined;
@@ -73,22 +76,36 @@ export async function openCopy(
 }
 
 /** Throws CORRUPT_MESSAGE. A damaged copy in the tier would let the other replicas delete their sound ones. */
-async function checkBatches(segment: LogSegment, nextOffset: Offset): Promise<void> {
-  const order = new OffsetOrder(segment.baseOffset);
-  const { outcome, position } = await runInTurns(
-    segment.scanSteps(
-      0,
-      segment.writtenBytes,
-      (batch, _, successor) => batch.isValid() && order.accept(batch, successor ?? nextOffset),
-    ),
-    0,
-  );
-  if (outcome === 'end') return;
+async function checkBatches({ damage }: CopiedLog, segment: LogSegment, nextOffset: Offset): Promise<void> {
+  const position = segment.damage[0]?.position ?? (await firstBadPosition(damage, segment, nextOffset));
+  if (position === undefined) return;
+  damage.suspect(segment, position, 'upload');
   throw new KafkaError(
     Errors.CORRUPT_MESSAGE,
     `${segment.log.path} is damaged at position ${position}, so it is not copied: let another replica lead the ` +
       'partition. If there is none, see docs/operators/TIERED-STORAGE.md',
   );
+}
+
+async function firstBadPosition(
+  damage: LogDamage,
+  segment: LogSegment,
+  nextOffset: Offset,
+): Promise<number | undefined> {
+  const order = new OffsetOrder(segment.baseOffset);
+  const { outcome, position } = await runInTurns(
+    segment.scanSteps(
+      0,
+      segment.writtenBytes,
+      (batch, _, successor) =>
+        batch.isValid() &&
+        order.accept(batch, successor ?? nextOffset) &&
+        !damage.doubtsEpochOf(batch, segment),
+    ),
+    0,
+  );
+  const lacksEnd = order.expected < nextOffset && damage.gaps.mustReachNext(segment);
+  return outcome === 'end' && !lacksEnd ? undefined : position;
 }
 
 function indexesOf(

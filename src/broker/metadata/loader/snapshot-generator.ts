@@ -1,6 +1,7 @@
 import { add64 } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
-import type { RaftClient, SnapshotWriter } from '../../raft/raft-client.ts';
+import { isNoRoom } from '../../log/disk/log-dir-space.ts';
+import type { OffsetAndEpoch, RaftClient, SnapshotWriter } from '../../raft/raft-client.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import type { MetadataDelta } from '../image/metadata-delta.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
@@ -72,7 +73,13 @@ export class SnapshotGenerator implements MetadataPublisher {
     this.bytesSince = 0;
     this.lastMs = now;
     const id = { offset: add64(lastContainedOffset, 1), epoch: lastContainedEpoch };
-    const writer = this.raftClient.createSnapshot(id, lastContainedLogTimeMs);
+    let writer: SnapshotWriter | undefined;
+    try {
+      writer = this.raftClient.createSnapshot(id, lastContainedLogTimeMs);
+    } catch (error) {
+      if (!isNoRoom(error)) throw error;
+      this.logFailure(id, error);
+    }
     if (writer === undefined) return;
     this.writer = writer;
     this.step(writer, image.records()[Symbol.iterator]());
@@ -90,7 +97,13 @@ export class SnapshotGenerator implements MetadataPublisher {
       }
       values.push(encodeMetadataRecord(next.value));
     }
-    if (values.length > 0) writer.append(values);
+    try {
+      if (values.length > 0) writer.append(values);
+    } catch (error) {
+      if (!isNoRoom(error)) throw error;
+      this.finish(writer, error);
+      return;
+    }
     if (!done) {
       this.runtime.turns.background.wait(() => this.step(writer, records));
       return;
@@ -105,6 +118,10 @@ export class SnapshotGenerator implements MetadataPublisher {
     if (this.writer === writer) this.writer = undefined;
     const { offset, epoch } = writer.snapshotId;
     if (error === undefined) this.logger.info('wrote a metadata snapshot', { offset, epoch });
-    else this.logger.error('could not write a metadata snapshot', { offset, epoch, error: String(error) });
+    else this.logFailure(writer.snapshotId, error);
+  }
+
+  private logFailure({ offset, epoch }: OffsetAndEpoch, error: unknown): void {
+    this.logger.error('could not write a metadata snapshot', { offset, epoch, error: String(error) });
   }
 }

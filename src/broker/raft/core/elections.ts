@@ -53,7 +53,7 @@ export class Elections {
   private startElection(state: UnattachedState | ResignedState): boolean {
     const { replica } = this;
     if (this.step.nowMs < state.electionDeadlineMs && !replica.voters.isOnly(replica.self)) return false;
-    if (replica.isVoter) replica.becomeProspective(0);
+    if (replica.mayRun) replica.becomeProspective(0);
     else if (state.name === 'resigned') replica.detach(replica.self.id, undefined);
     else return false;
     return true;
@@ -62,7 +62,7 @@ export class Elections {
   private endPreVote(state: ProspectiveState): boolean {
     const { replica } = this;
     const { voters } = replica;
-    if (!replica.isVoter || this.step.nowMs >= state.electionDeadlineMs || state.votes.isLost(voters)) {
+    if (!replica.mayRun || this.step.nowMs >= state.electionDeadlineMs || state.votes.isLost(voters)) {
       const { leaderId, votedKey } = state;
       if (leaderId === undefined || leaderId === replica.self.id) replica.detach(leaderId, votedKey);
       else replica.becomeFollower(replica.epoch, leaderId);
@@ -162,7 +162,7 @@ export class Elections {
     }
     const candidateEnd = { offset: request.lastOffset, epoch: request.lastEpoch };
     const logUpToDate = compareOffsetAndEpoch(candidateEnd, replica.log.end) >= 0;
-    const voteGranted = canGrantVote(replica.state, candidate, logUpToDate, preVote);
+    const voteGranted = replica.hasRoom && canGrantVote(replica.state, candidate, logUpToDate, preVote);
     if (voteGranted && !preVote) replica.voteFor(candidate);
     this.step.respond(request, { type: 'voteResponse', ...replica.response(Errors.NONE), voteGranted });
   }

@@ -1,4 +1,5 @@
 import { max64, min64 } from '../../../common/base/int64.ts';
+import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import type { CurrentStep } from './current-step.ts';
 import { compareOffsetAndEpoch, type VoterSetAtOffset } from './log-summary.ts';
 import type { FollowerState, UnattachedState } from './quorum-state.ts';
@@ -6,8 +7,11 @@ import type { OffsetAndEpoch } from '../raft-client.ts';
 import type { FetchResponse, FetchSnapshotResponse } from './raft-message.ts';
 import type { RaftReplica } from './raft-replica.ts';
 import type { RaftCoreOptions } from './ready.ts';
+import type { ReplicaKey } from '../voter-set.ts';
 
 const NO_BYTES = Buffer.alloc(0);
+/** The key of a fetcher that is not a replica. */
+const READER: ReplicaKey = { id: -1, directoryId: ZERO_UUID };
 
 /**
  * Replication on the side of the replica that fetches. A follower fetches from its leader the data that its log lacks:
@@ -35,7 +39,7 @@ export class FollowerReplication {
     // the time to see that this record is committed.
     const mayWait = follower.hasFetched || !replica.voters.isOnly(replica.self);
     if (this.step.nowMs < follower.fetchDeadlineMs && mayWait) return false;
-    if (replica.isVoter) replica.becomeProspective(0);
+    if (replica.mayRun) replica.becomeProspective(0);
     else replica.detach(follower.leaderId, follower.votedKey);
     return true;
   }
@@ -69,18 +73,27 @@ export class FollowerReplication {
     );
   }
 
-  /** A fetch says that all records below its offset are on disk, so it has to wait until they are. */
+  /** A follower waits for its fsync, so that its fetch counts. With a full disk there is no fsync to wait for. */
   private mayFetch({ snapshot }: FollowerState): boolean {
-    const { log } = this.replica;
-    return snapshot?.installing !== true && log.durableEndOffset === log.endOffset;
+    const { log, hasRoom } = this.replica;
+    return snapshot?.installing !== true && (!hasRoom || log.durableEndOffset === log.endOffset);
+  }
+
+  /**
+   * A fetch under the replica's id states that all records below its offset are on disk. That also holds in the search
+   * for a leader, because the asked node may be the leader. A reader's fetch states nothing.
+   */
+  private get fetcher(): ReplicaKey {
+    const { log, hasRoom, self } = this.replica;
+    return hasRoom && log.durableEndOffset === log.endOffset ? self : READER;
   }
 
   private requestRecords(to: number): void {
-    const { epoch, self, log, highWatermark } = this.replica;
+    const { epoch, log, highWatermark } = this.replica;
     this.step.request(to, {
       type: 'fetch',
       epoch,
-      replica: self,
+      replica: this.fetcher,
       fetchOffset: log.endOffset,
       lastFetchedEpoch: log.lastEpoch,
       highWatermark: highWatermark ?? -1,
@@ -90,8 +103,8 @@ export class FollowerReplication {
   }
 
   private requestSnapshot(to: number, { id, position }: NonNullable<FollowerState['snapshot']>): void {
-    const { epoch, self } = this.replica;
-    this.step.request(to, { type: 'fetchSnapshot', epoch, replica: self, snapshotId: id, position });
+    const { epoch } = this.replica;
+    this.step.request(to, { type: 'fetchSnapshot', epoch, replica: this.fetcher, snapshotId: id, position });
   }
 
   // The search for a leader.
@@ -108,7 +121,7 @@ export class FollowerReplication {
     const ids = this.discoveryTargets();
     return Math.min(
       ids.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...ids.map(id => this.step.readyAtMs(id))),
-      this.replica.isVoter ? electionDeadlineMs : Number.POSITIVE_INFINITY,
+      this.replica.mayRun ? electionDeadlineMs : Number.POSITIVE_INFINITY,
     );
   }
 
@@ -118,9 +131,9 @@ export class FollowerReplication {
    * all have been replaced.
    */
   private discoveryTargets(): readonly number[] {
-    const { self, voters, isVoter } = this.replica;
+    const { self, voters, mayRun } = this.replica;
     const bootstrapIds = this.options.bootstrapIds ?? [];
-    const ids = new Set(isVoter ? bootstrapIds.filter(id => id < 0) : [...voters.ids, ...bootstrapIds]);
+    const ids = new Set(mayRun ? bootstrapIds.filter(id => id < 0) : [...voters.ids, ...bootstrapIds]);
     ids.delete(self.id);
     return [...ids];
   }

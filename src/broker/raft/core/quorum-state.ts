@@ -30,7 +30,8 @@ import { type ReplicaKey, sameReplica, type VoterSet } from '../voter-set.ts';
  *
  * Voted means Unattached or Prospective with a `votedKey`. An observer is a replica that is not in the newest voter set
  * of its log: it is only Unattached or Follower, and never runs for leader. A sole voter needs no votes of others, and
- * goes from any state to Leader in one step.
+ * goes from any state to Leader in one step. A voter with a full disk resigns or ends its election, and then behaves as
+ * an observer.
  */
 export type EpochState =
   | UnattachedState

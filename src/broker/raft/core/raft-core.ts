@@ -235,6 +235,10 @@ export class RaftCore {
       case 'resign':
         if (replica.isLeader && event.epoch === replica.epoch) replica.becomeResigned();
         return undefined;
+      case 'room':
+        if (event.hasRoom) replica.hasRoom = true;
+        else replica.loseRoom();
+        return undefined;
       case 'addVoter':
       case 'removeVoter':
       case 'updateVoter':

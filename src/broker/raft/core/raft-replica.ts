@@ -27,6 +27,11 @@ import { type ReplicaKey, sameReplica, type VoterSet } from '../voter-set.ts';
 export class RaftReplica {
   readonly self: ReplicaKey;
   readonly log: LogSummary;
+  /**
+   * False while the driver cannot store the core's orders. The replica then promises nothing: it does not vote or run for
+   * leader, and fetches as a reader without an id, which no leader counts.
+   */
+  hasRoom = true;
   private readonly options: RaftCoreOptions;
   private readonly step: CurrentStep;
   private currentEpoch: LeaderEpoch;
@@ -76,6 +81,19 @@ export class RaftReplica {
 
   get isVoter(): boolean {
     return this.voters.has(this.self);
+  }
+
+  get mayRun(): boolean {
+    return this.isVoter && this.hasRoom;
+  }
+
+  /** The disk is full: gives up leadership, or the attempt to get it. */
+  loseRoom(): void {
+    this.hasRoom = false;
+    if (this.isLeader) this.becomeResigned();
+    else if (this.epochState.name === 'candidate') this.detach(undefined, this.self);
+    // The driver has not sent the requests of the step that found the disk full.
+    else this.step.requests.reset();
   }
 
   // The log and the high watermark.
@@ -228,6 +246,7 @@ export class RaftReplica {
   /** Runs for leader in the next epoch. A sole voter has won at once. */
   becomeCandidate(retries: number): void {
     invariant(this.isVoter, 'M9', 'an observer runs for leader');
+    invariant(this.hasRoom, 'M2', 'a replica that cannot store its vote runs for leader');
     const votes = this.ownVote();
     this.enter(this.currentEpoch + 1, {
       name: 'candidate',

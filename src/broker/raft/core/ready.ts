@@ -78,6 +78,8 @@ export type RaftEvent =
     }
   /** The fetched snapshot is invalid. */
   | { readonly type: 'snapshotRefused' }
+  /** The disk is full, or all that the core has ordered is written again. See `RaftReplica.hasRoom`. */
+  | { readonly type: 'room'; readonly hasRoom: boolean }
   /** Gives up leadership of `epoch`. No effect if this replica does not lead in it. */
   | { readonly type: 'resign'; readonly epoch: LeaderEpoch }
   | { readonly type: 'addVoter'; readonly voter: VoterNode }

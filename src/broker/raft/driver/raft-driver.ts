@@ -1,5 +1,13 @@
 import { invariant } from '../../../common/base/assert.ts';
-import { add64, diff64, type LeaderEpoch, type Offset, type Timestamp } from '../../../common/base/int64.ts';
+import { logHealing, type OpenHealing, reportOpenHealing } from '../../../common/base/healing.ts';
+import {
+  add64,
+  diff64,
+  type LeaderEpoch,
+  min64,
+  type Offset,
+  type Timestamp,
+} from '../../../common/base/int64.ts';
 import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
@@ -11,7 +19,7 @@ import { readLogSummary } from '../storage/log-summary-reader.ts';
 import { MessageReceiver } from './message-receiver.ts';
 import { MessageSender } from './message-sender.ts';
 import { QuorumActivity } from './quorum-activity.ts';
-import { NO_ELECTION } from '../core/quorum-state.ts';
+import { type ElectionState, NO_ELECTION } from '../core/quorum-state.ts';
 import type { QuorumStateStore } from '../storage/quorum-state-store.ts';
 import type {
   LeaderAndEpoch,
@@ -27,6 +35,7 @@ import type { AppendBatch, QuorumStatus, RaftCoreOptions, RaftEvent, Ready } fro
 import type { ReplicatedLog } from '../storage/replicated-log.ts';
 import { type SnapshotChunk, SnapshotInstaller } from './snapshot-installer.ts';
 import { StepWatches } from './step-watches.ts';
+import { UnstoredTail } from './unstored-tail.ts';
 import { type VoterChangeOptions, VoterChangeRequest } from './voter-change-request.ts';
 import type { VoterChange } from '../core/voter-changes.ts';
 import type { ReplicaKey, VoterNode, VoterSet } from '../voter-set.ts';
@@ -51,6 +60,8 @@ export interface RaftDriverParts {
 const DEFAULT_MAX_BATCH_BYTES = 8 * 1024 * 1024;
 /** The same error about the same peer is logged at most once in this time. */
 const LOG_PERIOD_MS = 30_000;
+/** How often a full disk is asked for room, in ms. */
+const ROOM_CHECK_MS = 1_000;
 
 /**
  * Executes the orders of the core, in an order that keeps Raft's promises: a message is sent only when all that it
@@ -62,7 +73,8 @@ const LOG_PERIOD_MS = 30_000;
  *                              └── flushed <── one fsync at a time <─┘   then: high watermark, listeners
  *
  * All appends of one turn of the event loop are one write. Appends that arrive during an fsync share the next one. A
- * failed write or fsync stops the driver and is never tried again.
+ * failed write or fsync stops the driver and is never tried again. The exception is a write to a full disk: the orders
+ * then wait in an {@link UnstoredTail}, and the core promises nothing until they are written.
  */
 export class RaftDriver implements RaftClient {
   readonly activity = new QuorumActivity();
@@ -92,6 +104,11 @@ export class RaftDriver implements RaftClient {
   private stagedRecords = 0;
   /** The fsync that is under way. */
   private flush: Promise<void> | undefined;
+  /** Set while the disk is full. */
+  private unstored: UnstoredTail | undefined;
+  /** How often the disk has become full. */
+  private fullCount = 0;
+  private roomTimer: Timer | undefined;
 
   constructor(runtime: Runtime, logger: Logger, options: RaftDriverOptions, parts: RaftDriverParts) {
     const { log, store, transport } = parts;
@@ -127,6 +144,7 @@ export class RaftDriver implements RaftClient {
       fail,
     });
     this.watches = new StepWatches(runtime.timers);
+    reportOpenHealing(this.logger, () => (this.unstored === undefined ? [] : [fullDiskOf(this.nodeId)]));
   }
 
   // Start and end.
@@ -201,6 +219,7 @@ export class RaftDriver implements RaftClient {
   private stop(phase: 'stopped' | 'failed'): void {
     this.phase = phase;
     this.timer?.cancel();
+    this.roomTimer?.cancel();
     this.snapshots.stopCleaning();
     this.installer.close();
     this.staged = [];
@@ -306,7 +325,7 @@ export class RaftDriver implements RaftClient {
   }
 
   createSnapshot(id: OffsetAndEpoch, lastContainedLogTimestamp: Timestamp): SnapshotWriter | undefined {
-    return this.snapshots.create(id, lastContainedLogTimestamp);
+    return this.unstored === undefined ? this.snapshots.create(id, lastContainedLogTimestamp) : undefined;
   }
 
   latestSnapshotId(): OffsetAndEpoch | undefined {
@@ -440,12 +459,11 @@ export class RaftDriver implements RaftClient {
 
   /** Executes the orders of a step. The order of the statements matters: see the comment on the class. */
   private execute(ready: Ready): void {
-    const { log, core } = this;
-    if (ready.persist !== undefined) {
-      this.store.write(ready.persist, core.log.voters.kraftVersion, core.voters);
-    }
+    const { log, fullCount } = this;
+    if (ready.persist !== undefined) this.persist(ready.persist);
     if (ready.truncateTo !== undefined) {
-      log.truncateToEndOffset(ready.truncateTo);
+      this.unstored?.truncateTo(ready.truncateTo);
+      if (ready.truncateTo <= log.endOffset) log.truncateToEndOffset(ready.truncateTo);
       this.listeners.truncatedTo(ready.truncateTo);
     }
     if (ready.leaderAndEpoch !== undefined)
@@ -453,15 +471,28 @@ export class RaftDriver implements RaftClient {
     if (ready.appends.length > 0) this.append(ready.appends);
     if (ready.snapshotChunk !== undefined) this.writeSnapshotChunk(ready.snapshotChunk);
     if (ready.highWatermark !== undefined) {
-      log.updateHighWatermark(ready.highWatermark);
+      log.updateHighWatermark(min64(ready.highWatermark, log.endOffset));
       this.activity.committed(ready.highWatermark, this.nowMs());
     }
     if (ready.leaderAndEpoch !== undefined) {
       this.logger.info('the metadata quorum has a new epoch or leader', { ...ready.leaderAndEpoch });
     }
-    for (const message of ready.messages) this.sender.send(message);
+    const isStored = this.fullCount === fullCount;
+    for (const message of isStored ? ready.messages : ready.messages.flatMap(withoutPromise))
+      this.sender.send(message);
     this.setTimer(ready.nextDeadlineMs);
     if (ready.leaderAndEpoch !== undefined) this.leaderListener();
+    // The core must know of the full disk before it handles any other event.
+    if (!isStored) this.execute(this.core.step({ type: 'room', hasRoom: false }, this.nowMs()));
+  }
+
+  private persist(election: ElectionState): void {
+    const isStored = this.ifRoom(() => this.storeElection(election));
+    if (!isStored) this.unstored!.election = election;
+  }
+
+  private storeElection(election: ElectionState): void {
+    this.store.write(election, this.core.log.voters.kraftVersion, this.core.voters);
   }
 
   /** Writes all entries at once. They are durable after the next flush. */
@@ -473,26 +504,105 @@ export class RaftDriver implements RaftClient {
       chunks.push(bytes);
       this.listeners.appended(batch);
     }
-    const records = chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks);
     const { baseOffset } = entries[0]!;
+    const { lastOffset } = entries.at(-1)!;
+    if (!this.ifRoom(() => this.write(chunks, baseOffset, lastOffset))) {
+      const batches = entries.map((entry, index) => ({
+        baseOffset: entry.baseOffset,
+        bytes: chunks[index]!,
+      }));
+      this.unstored!.add(batches.filter(batch => batch.baseOffset >= log.endOffset));
+    }
+    const count = diff64(lastOffset, baseOffset) + 1;
+    if (core.isLeader) this.activity.appended(count, lastOffset, this.nowMs());
+    else this.activity.fetchedRecords += count;
+  }
+
+  private write(chunks: readonly Buffer[], baseOffset: Offset, lastOffset: Offset): void {
+    const { log, core } = this;
+    const records = chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks);
     if (core.isLeader && baseOffset === core.epochStartOffset) log.initializeLeaderEpoch(core.epoch);
     const range = core.isLeader
       ? log.appendAsLeader(records, core.epoch)
       : log.appendAsFollower(records, core.epoch);
     invariant(
-      range.firstOffset === baseOffset && range.lastOffset === entries.at(-1)!.lastOffset,
+      range.firstOffset === baseOffset && range.lastOffset === lastOffset,
       'M3',
       () => `the log took offsets ${range.firstOffset} to ${range.lastOffset}`,
     );
-    const count = diff64(range.lastOffset, baseOffset) + 1;
-    if (core.isLeader) this.activity.appended(count, range.lastOffset, this.nowMs());
-    else this.activity.fetchedRecords += count;
+  }
+
+  // A full disk.
+
+  /** Runs `write` unless the disk is full. Returns whether it has succeeded. */
+  private ifRoom(write: () => void): boolean {
+    if (this.unstored !== undefined) return false;
+    try {
+      write();
+      return true;
+    } catch (error) {
+      this.onWriteFailed(error);
+      return false;
+    }
+  }
+
+  /** Rethrows `error` unless the disk is full. A sole voter has nobody to follow, and stops in that case too. */
+  private onWriteFailed(error: unknown): void {
+    if (!this.log.isOutOfRoom(error) || this.core.voters.isOnly(this.options.self)) throw error;
+    if (this.unstored !== undefined) return;
+    this.unstored = new UnstoredTail();
+    this.fullCount++;
+    const { act, subject, message, evidence } = fullDiskOf(this.nodeId);
+    logHealing(
+      this.logger,
+      act,
+      subject,
+      message,
+      { ...evidence, state: this.core.stateName, error: String(error) },
+      'error',
+    );
+    this.storeLater(ROOM_CHECK_MS);
+  }
+
+  private storeLater(delayMs: number): void {
+    this.roomTimer = this.runtime.timers.after(delayMs, () => {
+      try {
+        this.storeTail(this.unstored!);
+      } catch (error) {
+        if (this.log.isOutOfRoom(error)) this.storeLater(ROOM_CHECK_MS);
+        else this.fail(error);
+      }
+    });
+  }
+
+  /** Does one step of writing the tail. The core hears of the room after the last one. */
+  private storeTail(tail: UnstoredTail): void {
+    const { log, core } = this;
+    if (!log.checkRoom()) {
+      this.storeLater(ROOM_CHECK_MS);
+      return;
+    }
+    if (tail.election !== undefined) this.storeElection(tail.election);
+    tail.election = undefined;
+    if (tail.hasBatches) tail.writeSome(log, core.epoch);
+    if (tail.hasBatches) {
+      this.storeLater(0);
+      return;
+    }
+    invariant(log.endOffset === core.log.endOffset, 'M3', () => `the stored log ends at ${log.endOffset}`);
+    if (core.highWatermark !== undefined) log.updateHighWatermark(core.highWatermark);
+    this.unstored = undefined;
+    this.logger.info('the disk of the metadata log has room again: this node takes its part in the quorum');
+    this.dispatch({ type: 'room', hasRoom: true });
   }
 
   private writeSnapshotChunk(chunk: SnapshotChunk): void {
     const event = this.installer.write(chunk, this.core.leaderAndEpoch.leaderId);
     if (event === undefined) return;
-    if (event.type === 'snapshotInstalled') this.listeners.replacedBySnapshot();
+    if (event.type === 'snapshotInstalled') {
+      this.listeners.replacedBySnapshot();
+      this.unstored?.truncateTo(0);
+    }
     // The core must know of the new log before it handles any other event.
     this.events.unshift(event);
   }
@@ -500,17 +610,25 @@ export class RaftDriver implements RaftClient {
   /** Begins an fsync if the log has records that need one. There is one at a time. */
   private startFlush(): void {
     const summary = this.core.log;
-    if (this.flush !== undefined || !this.isRunning) return;
+    if (this.flush !== undefined || !this.isRunning || this.unstored !== undefined) return;
     if (summary.durableEndOffset === summary.endOffset) return;
     const { endOffset, truncations } = summary;
+    const { fullCount } = this;
     this.flush = this.log.flush().then(
       () => {
         this.flush = undefined;
-        this.dispatch({ type: 'flushed', endOffset, truncations });
+        // The log abandons its flush when it undoes a write for which there was no room.
+        this.dispatch(
+          this.fullCount === fullCount ? { type: 'flushed', endOffset, truncations } : { type: 'tick' },
+        );
       },
       (error: unknown) => {
         this.flush = undefined;
-        this.fail(error);
+        if (!this.isRunning) return;
+        this.runSteps(() => {
+          this.onWriteFailed(error);
+          return this.core.step({ type: 'room', hasRoom: false }, this.nowMs());
+        });
       },
     );
   }
@@ -526,4 +644,36 @@ export class RaftDriver implements RaftClient {
       this.dispatch({ type: 'tick' });
     });
   }
+}
+
+/**
+ * A message of a step whose orders were not stored. Requests are dropped, and responses carry no vote and no records.
+ */
+function withoutPromise(message: RaftMessage): RaftMessage[] {
+  switch (message.type) {
+    case 'voteResponse':
+      return [{ ...message, voteGranted: false }];
+    case 'fetchResponse': {
+      const { readFrom: _, ...rest } = message;
+      return [rest];
+    }
+    case 'beginQuorumEpochResponse':
+    case 'endQuorumEpochResponse':
+    case 'fetchSnapshotResponse':
+      return [message];
+    default:
+      return [];
+  }
+}
+
+function fullDiskOf(nodeId: number): OpenHealing {
+  return {
+    act: 'handover',
+    state: 'blocked',
+    subject: { type: 'broker', name: String(nodeId) },
+    message:
+      'the disk of the metadata log is full: this node keeps new metadata in memory, and neither votes nor leads',
+    evidence: { nodeId },
+    advice: 'Free space on the disk of metadata.log.dir. The node needs no restart.',
+  };
 }

@@ -5,7 +5,7 @@ import type { OffsetAndEpoch } from '../raft-client.ts';
 /**
  * The metadata log, as the driver uses it: batches of record format v2, and snapshots. Appended batches can be read at
  * once and are durable after {@link flush}. Every method may throw an error of the disk; the driver then no longer uses
- * the log.
+ * the log, unless {@link isOutOfRoom} says that it may.
  */
 export interface ReplicatedLog {
   readonly startOffset: Offset;
@@ -53,6 +53,13 @@ export interface ReplicatedLog {
    * there were any.
    */
   maybeClean(): boolean;
+  /**
+   * Whether `error` says only that the disk is full. The log is then intact, and ends after the last batch that it could
+   * write.
+   */
+  isOutOfRoom(error: unknown): boolean;
+  /** Asks a disk that was full whether it has room again. Appends are refused until this has returned true. */
+  checkRoom(): boolean;
   close(): Promise<void>;
 }
 

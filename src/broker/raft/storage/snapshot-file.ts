@@ -193,20 +193,30 @@ export class RecordsSnapshotWriter implements SnapshotWriter {
     this.snapshotId = raw.id;
     this.onFrozen = onFrozen;
     this.encoder = new SnapshotEncoder(raw.id.epoch, wallMs);
-    this.raw.append(this.encoder.header(header));
+    this.write(this.encoder.header(header));
   }
 
   append(records: readonly Buffer[]): void {
     if (this.state !== 'open') throw new Error('the snapshot is closed');
-    if (records.length > 0) this.raw.append(this.encoder.data(records));
+    if (records.length > 0) this.write(this.encoder.data(records));
   }
 
   async freeze(): Promise<void> {
     if (this.state !== 'open') throw new Error('the snapshot is closed');
+    this.write(this.encoder.footer());
     this.state = 'frozen';
-    this.raw.append(this.encoder.footer());
     await this.raw.freeze();
     this.onFrozen();
+  }
+
+  /** A snapshot that cannot be written is removed: its disk may be full. */
+  private write(bytes: Buffer): void {
+    try {
+      this.raw.append(bytes);
+    } catch (error) {
+      this.abort();
+      throw error;
+    }
   }
 
   abort(): void {

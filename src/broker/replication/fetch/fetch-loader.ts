@@ -161,9 +161,13 @@ function loadTarget(
 /** Returns `read` with its records in memory, and releases `read`. */
 async function loadFrom(read: TargetRead, data: FetchDataInfo): Promise<TargetRead> {
   const { target, result } = read;
+  const removals = target.partition?.log?.removals;
+  const count = removals?.count;
   try {
     const records = await Promise.all(data.slices.map(slice => slice.load()));
-    return { target, result: { ...result, data: withRecords(data, records) } };
+    // After a removal the records may come from the new segment, and `result.removals` would not describe them.
+    const isOutdated = target.owner.isFollower && removals?.count !== count;
+    return { target, result: { ...result, data: withRecords(data, isOutdated ? [] : records) } };
   } catch (error) {
     return { target, result: { ...result, errorCode: errorCodeOf(error), data: undefined } };
   } finally {

@@ -48,6 +48,16 @@ export interface FetchPartition {
   readonly maxBytes: number;
 }
 
+/** The effect of compaction on a leader's log, when its records were read for a follower. */
+export interface Removals {
+  /** All removed tombstones and transaction markers were below this offset. */
+  readonly endOffset: Offset;
+  /** The log has no record that a later one below this offset replaces. */
+  readonly cleanOffset: Offset;
+  /** Changes with every removal. It can be compared within one leader epoch. */
+  readonly count: number;
+}
+
 export interface FetchPartitionResult {
   readonly errorCode: number;
   /** -1 where it is not known. */
@@ -63,6 +73,8 @@ export interface FetchPartitionResult {
   readonly preferredReadReplica: number;
   /** This fetcher has nothing to read at or after the fetch offset. */
   readonly isAtEnd: boolean;
+  /** Only for a follower that reads the compacted part of the log. */
+  readonly removals?: Removals;
 }
 
 export function failedFetch(errorCode: number): FetchPartitionResult {

@@ -224,7 +224,11 @@ export class FetchReader {
         source,
       });
     }
-    return resultOf(log, data, fetchOffset >= log.logEndOffset);
+    const result = resultOf(log, data, fetchOffset >= log.logEndOffset);
+    const { endOffset, count } = log.removals;
+    const cleanOffset = log.cleanerCheckpoint ?? 0;
+    if (fetchOffset >= endOffset && fetchOffset >= cleanOffset) return result;
+    return { removals: { endOffset, cleanOffset, count }, ...result };
   }
 
   /** Whether the leader throttles this replica. A replica that catches up must not starve in-sync replicas. */

@@ -19,7 +19,10 @@ export type FetcherPartitionStatus = 'fetching' | 'waiting' | 'removed';
 /** A replica that follows a leader in one leader epoch. A new epoch makes a new one. */
 export class FetcherPartition {
   readonly partition: Partition;
+  /** The log that gets the records. */
   readonly log: UnifiedLog;
+  /** {@link log} is a new copy that will replace the partition's log: see `ReplicaResyncs`. */
+  readonly isCopy: boolean;
   readonly leaderId: number;
   readonly leaderEpoch: LeaderEpoch;
   status: FetcherPartitionStatus = 'fetching';
@@ -50,6 +53,7 @@ export class FetcherPartition {
   constructor(partition: Partition, log: UnifiedLog) {
     this.partition = partition;
     this.log = log;
+    this.isCopy = log !== partition.log;
     this.leaderId = partition.leaderId;
     this.leaderEpoch = partition.leaderEpoch;
   }
@@ -60,6 +64,12 @@ export class FetcherPartition {
 
   get fetchOffset(): Offset {
     return this.log.logEndOffset;
+  }
+
+  /** The log start offset that the leader may rely on. A copy does not survive a crash, so its start does not count. */
+  get durableStartOffset(): Offset {
+    if (this.isCopy) return this.partition.anyLog().logStartOffset;
+    return this.savedStartOffset ?? this.log.logStartOffset;
   }
 
   get isEmpty(): boolean {

@@ -1,6 +1,8 @@
 import type { BrokerEpoch } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
+import type { ReplacementLogs } from '../../log/directories/replacement-logs.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { TopicPartition } from '../../log/topic-partition.ts';
 import { NO_LEADER } from '../../metadata/image/partition-registration.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
@@ -8,7 +10,8 @@ import { FetcherPartition } from './fetcher-partition.ts';
 import type { LeaderEndPoint } from './leader-end-point.ts';
 import type { Partition } from '../partition/partition.ts';
 import { ReplicaFetcher } from './replica-fetcher.ts';
-import type { ReplicationQuota } from '../replication-quota.ts';
+import { ReplicaResyncs } from './replica-resyncs.ts';
+import type { FollowerThrottle } from './follower-throttle.ts';
 import type { TopicTraffic } from '../topic-traffic.ts';
 
 export interface ReplicaFetcherManagerOptions {
@@ -16,12 +19,15 @@ export interface ReplicaFetcherManagerOptions {
   readonly brokerEpoch: () => BrokerEpoch;
   readonly config: () => KafkaConfig;
   readonly leaderEndPoint: (leaderId: number, fetcherId: number) => LeaderEndPoint;
-  /** The quota for this broker's throttled replicas, shared by all fetchers. */
-  readonly quota: ReplicationQuota;
+  /** Shared by all fetchers. */
+  readonly throttle: FollowerThrottle;
   /** Checkpoints the log start offsets of these log directories, so that they survive a process crash. */
   readonly persistLogStartOffsets: (logDirs: ReadonlySet<string>) => Promise<void>;
   /** The traffic counters for all topics together. */
   readonly traffic: TopicTraffic;
+  readonly replacements: ReplacementLogs;
+  /** Called after a new copy from the leader has become the partition's log. */
+  readonly onReplaced: (partition: Partition) => void;
 }
 
 interface Assignment {
@@ -37,6 +43,7 @@ export class ReplicaFetcherManager {
   /** By leader id and fetcher id. */
   private readonly fetchers = new Map<string, ReplicaFetcher>();
   private readonly assignments = new Map<Partition, Assignment>();
+  private readonly resyncs: ReplicaResyncs;
   /** `num.replica.fetchers`, for each leader. */
   private fetcherCount: number;
   private isSweepScheduled = false;
@@ -46,6 +53,8 @@ export class ReplicaFetcherManager {
     this.runtime = runtime;
     this.logger = logger;
     this.options = options;
+    const fetchInto = (partition: Partition, copy?: UnifiedLog): void => this.assign(partition, copy);
+    this.resyncs = new ReplicaResyncs(runtime, logger, { ...options, fetchInto });
     this.fetcherCount = options.config().int('num.replica.fetchers');
   }
 
@@ -66,12 +75,17 @@ export class ReplicaFetcherManager {
 
   /** Fetches `partition` from its leader from now on; from nobody if it has none. */
   follow(partition: Partition): void {
-    const { leaderId, leaderEpoch, log } = partition;
+    const { leaderId, leaderEpoch } = partition;
     const present = this.assignments.get(partition)?.state;
     const isSame = present?.leaderId === leaderId && present.leaderEpoch === leaderEpoch;
     if (isSame && present.status !== 'removed') return;
-    this.remove(partition);
-    if (this.stopped || leaderId === NO_LEADER || log === undefined) return;
+    this.assign(partition);
+  }
+
+  private assign(partition: Partition, log = partition.log): void {
+    const { leaderId } = partition;
+    this.unassign(partition);
+    if (this.stopped || partition.isOffline || leaderId === NO_LEADER || log === undefined) return;
     const fetcher = this.fetcherFor(leaderId, partition.topicPartition);
     const state = new FetcherPartition(partition, log);
     this.assignments.set(partition, { state, fetcher });
@@ -80,6 +94,11 @@ export class ReplicaFetcherManager {
 
   /** Stops fetching a partition that this broker now leads, or no longer has a working replica of. */
   remove(partition: Partition): void {
+    this.unassign(partition);
+    this.resyncs.cancel(partition);
+  }
+
+  private unassign(partition: Partition): void {
     const assignment = this.assignments.get(partition);
     if (assignment === undefined) return;
     this.assignments.delete(partition);
@@ -94,8 +113,7 @@ export class ReplicaFetcherManager {
     this.fetcherCount = count;
     for (const [partition, { fetcher }] of [...this.assignments]) {
       if (this.fetcherFor(partition.leaderId, partition.topicPartition) === fetcher) continue;
-      this.remove(partition);
-      this.follow(partition);
+      this.assign(partition);
     }
     this.sweepLater();
   }
@@ -110,6 +128,7 @@ export class ReplicaFetcherManager {
     this.assignments.clear();
     for (const fetcher of this.fetchers.values()) fetcher.close();
     this.fetchers.clear();
+    this.resyncs.shutdown();
   }
 
   private fetcherFor(leaderId: number, topicPartition: TopicPartition): ReplicaFetcher {
@@ -118,7 +137,10 @@ export class ReplicaFetcherManager {
     let fetcher = this.fetchers.get(key);
     if (fetcher === undefined) {
       const endPoint = this.options.leaderEndPoint(leaderId, fetcherId);
-      fetcher = new ReplicaFetcher(this.runtime, this.logger, endPoint, this.options);
+      fetcher = new ReplicaFetcher(this.runtime, this.logger, endPoint, {
+        ...this.options,
+        resyncs: this.resyncs,
+      });
       this.fetchers.set(key, fetcher);
     }
     return fetcher;

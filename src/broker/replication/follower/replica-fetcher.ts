@@ -13,15 +13,17 @@ import type { FetchedPartition, FetcherPartition } from './fetcher-partition.ts'
 import { FetcherSession } from './fetcher-session.ts';
 import type { LeaderEndPoint } from './leader-end-point.ts';
 import { answerFor, LeaderOffsets } from './leader-offsets.ts';
+import type { ReplicaResyncs } from './replica-resyncs.ts';
 import { findTierStarts, startFromTier, type TierStart } from './tier-start.ts';
-import { isThrottledReplica, type ReplicationQuota } from '../replication-quota.ts';
+import type { FollowerThrottle } from './follower-throttle.ts';
 import type { TopicTraffic } from '../topic-traffic.ts';
 
 export interface ReplicaFetcherOptions {
   readonly brokerId: number;
   readonly brokerEpoch: () => BrokerEpoch;
   readonly config: () => KafkaConfig;
-  readonly quota: ReplicationQuota;
+  readonly resyncs: ReplicaResyncs;
+  readonly throttle: FollowerThrottle;
   /** Checkpoints the log start offsets of these log directories, so that they survive a process crash. */
   readonly persistLogStartOffsets: (logDirs: ReadonlySet<string>) => Promise<void>;
   /** The traffic counters for all topics together. */
@@ -259,8 +261,13 @@ export class ReplicaFetcher {
     const topics: { topic: string; topicId: string; partitions: RequestedPartition[] }[] = [];
     for (const state of named) {
       if (state.status !== 'fetching') continue;
+      if (this.options.resyncs.isComplete(state)) {
+        this.leaveOut(state);
+        this.resumeAfter(state, this.options.resyncs.finish(state));
+        continue;
+      }
       state.isRequested = true;
-      state.toldStartOffset = state.savedStartOffset ?? state.log.logStartOffset;
+      state.toldStartOffset = state.durableStartOffset;
       const { topic } = state.partition.topicPartition;
       const { topicId } = state.partition;
       let last = topics.at(-1);
@@ -423,9 +430,16 @@ export class ReplicaFetcher {
         this.changed.add(state);
       } else if (!state.confirm(logStartOffset)) {
         this.changed.add(state);
-      } else if (records !== null && records.length > 0) {
-        this.append(state, fetched, records, round);
-      } else this.takeOffsets(state, fetched);
+      } else {
+        const obstacle = this.options.resyncs.admit(state, fetched);
+        if (obstacle !== undefined) {
+          this.leaveOut(state);
+          this.resumeAfter(state, obstacle);
+          return;
+        }
+        if (records !== null && records.length > 0) this.append(state, fetched, records, round);
+        else this.takeOffsets(state, fetched);
+      }
       state.failures = state.contradictions;
     } catch (error) {
       this.onPartitionFailure(state, error);
@@ -464,6 +478,10 @@ export class ReplicaFetcher {
   }
 
   private takeOffsets(state: FetcherPartition, { highWatermark, logStartOffset }: FetchedPartition): void {
+    if (state.isCopy) {
+      state.onLeaderOffsets(highWatermark, logStartOffset);
+      return;
+    }
     const { logStartOffset: before } = state.log;
     // Retention, or switching the tier off, may have moved the start here first. Remote deletion waits for the news.
     const isUntold =
@@ -488,13 +506,7 @@ export class ReplicaFetcher {
       this.onPartitionFailure(state, error);
       return;
     }
-    const throttled = state.log.config.followerReplicationThrottledReplicas;
-    const { topicPartition } = state.partition;
-    if (!isThrottledReplica(throttled, topicPartition, this.options.brokerId)) return;
-    // An in-sync replica is not throttled, or it would drop out of the ISR.
-    if (state.partition.isInSync(this.options.brokerId)) return;
-    this.options.quota.record(bytes);
-    const delayMs = this.options.quota.delayMs();
+    const delayMs = this.options.throttle.delayAfter(state.partition, state.log.config, bytes);
     if (delayMs > 0) this.pause(state, delayMs);
   }
 
@@ -556,6 +568,18 @@ export class ReplicaFetcher {
       }
     });
     this.timers.set(state, timer);
+  }
+
+  /** Resumes a waiting partition when `work` has ended. */
+  private resumeAfter(state: FetcherPartition, work: Promise<void>): void {
+    work.then(
+      () => this.resume(state),
+      error => {
+        if (state.status !== 'waiting') return;
+        this.resume(state);
+        this.onPartitionFailure(state, error);
+      },
+    );
   }
 
   private resume(state: FetcherPartition): void {

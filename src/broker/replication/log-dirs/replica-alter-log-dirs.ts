@@ -19,6 +19,8 @@ interface Move {
   readonly current: UnifiedLog;
   readonly future: UnifiedLog;
   isEnded: boolean;
+  /** The copy ended below the log's removals when the move began, so it may be of a log that was replaced since. */
+  isSuspect: boolean;
   /** The last copy reached the log end, so the remaining records are few and still in memory. */
   isClose: boolean;
   /** All but the last records of the copy are on disk. */
@@ -96,7 +98,8 @@ export class ReplicaAlterLogDirsManager {
   private begin(partition: Partition, future: UnifiedLog): void {
     const current = partition.log;
     if (current === undefined || this.moves.has(partition)) return;
-    const move = { partition, current, future, isEnded: false, isClose: false, isFlushed: false };
+    const isSuspect = future.logEndOffset < current.removals.endOffset;
+    const move = { partition, current, future, isSuspect, isEnded: false, isClose: false, isFlushed: false };
     this.moves.set(partition, move);
     this.logger.info('a replica moves to another log directory', fieldsOf(move));
     void this.run(move);
@@ -158,6 +161,10 @@ export class ReplicaAlterLogDirsManager {
     await future.settled();
     if (future.isShortOfSpace) {
       await this.pauses.sleep(RETRY_MS);
+      return false;
+    }
+    if (move.isSuspect || isOutdated(move)) {
+      await beginAnew(move);
       return false;
     }
     align(current, future);
@@ -259,6 +266,27 @@ export class ReplicaAlterLogDirsManager {
     this.paidUntilMs = Math.max(this.paidUntilMs, nowMs) + (bytes * 1_000) / Math.max(1, rate);
     await this.pauses.sleep(Math.min(this.paidUntilMs - nowMs, 0x7fff_ffff));
   }
+}
+
+/**
+ * Whether the copy was begun before the last compaction of the log, as after a failure of its log directory. The copy
+ * may then have records whose tombstones or markers are gone (R14).
+ */
+function isOutdated({ current, future: { removals } }: Move): boolean {
+  return (
+    removals.endOffset < current.removals.endOffset ||
+    removals.cleanOffset !== (current.cleanerCheckpoint ?? 0)
+  );
+}
+
+/** Empties the copy, and records how far the log is compacted now. */
+async function beginAnew(move: Move): Promise<void> {
+  const { current, future } = move;
+  move.isSuspect = false;
+  move.isClose = false;
+  move.isFlushed = false;
+  if (future.logEndOffset > future.logStartOffset) future.truncateFullyAndStartAt(current.logStartOffset);
+  await future.removals.store(current.removals.endOffset, current.cleanerCheckpoint ?? 0);
 }
 
 /** Appends records of the current log to `future`. Resolves with the byte count once they are written. */

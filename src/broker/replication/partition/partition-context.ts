@@ -1,6 +1,7 @@
 import type { BrokerEpoch } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { ClusterImage } from '../../metadata/image/cluster-image.ts';
+import type { HealthAdvice } from '../../../common/protocol/broker-health.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
 import type { AlterPartitionManager } from './alter-partition-manager.ts';
 
@@ -21,6 +22,10 @@ export interface PartitionContext {
   localBrokerEpoch(): BrokerEpoch;
   /** `replica.lag.time.max.ms` */
   replicaLagTimeMaxMs(): number;
+  /** `healing.resync.wait.ms`, or 0 if `healing.resync.enable` is false. */
+  resyncWaitMs(): number;
+  /** The controller's latest advice; null if it hands no partitions over. */
+  advice(): HealthAdvice | null;
   /** Schedules another ISR check for the partition. */
   checkIsrLater(partition: IsrOwner): void;
 }

@@ -3,6 +3,7 @@ import { logCause, type LogFields } from '../../../common/base/logger.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { TopicPartition } from '../../log/topic-partition.ts';
 import type { PartitionRegistration } from '../../metadata/image/partition-registration.ts';
+import type { HealthAdvice } from '../../../common/protocol/broker-health.ts';
 import { Errors, errorName } from '../../../common/protocol/errors.ts';
 import type { AlterPartitionResult } from './alter-partition-manager.ts';
 import type { IsrOwner, PartitionContext } from './partition-context.ts';
@@ -15,6 +16,11 @@ import {
 } from './partition-state.ts';
 import type { Replica } from './replica.ts';
 
+/** The time for which a follower on a sick broker may be behind, in ms. */
+export function sickLagMaxMs({ timeoutMs }: HealthAdvice): number {
+  return timeoutMs / 5;
+}
+
 /** The partition that owns a {@link PartitionIsr}. */
 export interface LedPartition extends IsrOwner {
   readonly topicPartition: TopicPartition;
@@ -24,6 +30,7 @@ export interface LedPartition extends IsrOwner {
   readonly leaderEpochStartOffset: Offset | undefined;
   readonly isLeader: boolean;
   readonly isUnderReplicated: boolean;
+  readonly effectiveMinIsr: number;
   readonly log:
     | { readonly logStartOffset: Offset; readonly highWatermark: Offset; readonly logEndOffset: Offset }
     | undefined;
@@ -83,9 +90,14 @@ export class PartitionIsr {
 
   /** Whether the replica is about to join the ISR. The high watermark waits for it, or it might never catch up. */
   isJoining(replica: Replica, leaderEndOffset: Offset): boolean {
+    if (this.isSick(replica.brokerId)) return false;
     const { clock } = this.context;
     const lagMaxMs = this.context.replicaLagTimeMaxMs();
     return replica.isCaughtUp(leaderEndOffset, clock.monotonicMs(), lagMaxMs) && this.isEligible(replica);
+  }
+
+  private isSick(brokerId: number): boolean {
+    return this.context.advice()?.sickBrokers.includes(brokerId) === true;
   }
 
   /** Whether the broker is neither fenced nor shutting down, and still has the broker epoch of its last fetch. */
@@ -116,11 +128,20 @@ export class PartitionIsr {
     if (end < log.highWatermark || end < leaderEpochStartOffset || !this.isEligible(replica)) return;
     // Its records cannot be compared with ours. It must first show that it has given them up (R1).
     if (end <= log.logStartOffset && replica.logStartOffset >= 0 && replica.logStartOffset < end) return;
+    // A sick follower that came back whenever it had caught up would hold up the producers again and again.
+    replica.wasDroppedAsSick &&= this.isSick(replica.brokerId);
+    if (replica.wasDroppedAsSick && state.isr.length >= this.partition.effectiveMinIsr) return;
     const pending = pendingExpandState(state, replica.brokerId);
     this.propose(pending, pending.maximalIsr);
   }
 
-  /** Proposes to drop the members that have not been caught up for `replica.lag.time.max.ms`. */
+  /**
+   * Proposes to drop the members that have not been caught up for `replica.lag.time.max.ms`. A controller that hands
+   * partitions over changes that time in two cases:
+   * - If all followers are late, this leader may be the cause. They stay for at least twice the timeout of a handover,
+   *   so that one of them can still be elected.
+   * - A follower on a sick broker goes after {@link sickLagMaxMs}, if `min.insync.replicas` members remain.
+   */
   maybeShrinkIsr(): void {
     const { state } = this;
     const { isLeader, log } = this.partition;
@@ -129,15 +150,36 @@ export class PartitionIsr {
     const nowMs = clock.monotonicMs();
     const lagMaxMs = this.context.replicaLagTimeMaxMs();
     const end = log.logEndOffset;
-    const isLagging = (brokerId: number): boolean =>
-      brokerId !== localId && this.partition.replica(brokerId)?.isCaughtUp(end, nowMs, lagMaxMs) !== true;
-    const isr = state.isr.filter(brokerId => !isLagging(brokerId));
-    if (isr.length === state.isr.length) return;
-    const late = state.isr.filter(isLagging).map(brokerId => {
+    const laggingFor = (limitMs: number): number[] =>
+      state.isr.filter(
+        id => id !== localId && this.partition.replica(id)?.isCaughtUp(end, nowMs, limitMs) !== true,
+      );
+    let dropped = laggingFor(lagMaxMs);
+    const advice = this.context.advice();
+    const sick: number[] = [];
+    if (advice !== null) {
+      if (dropped.length === state.isr.length - 1)
+        dropped = laggingFor(Math.max(lagMaxMs, 2 * advice.timeoutMs));
+      for (const brokerId of laggingFor(sickLagMaxMs(advice))) {
+        if (!this.isSick(brokerId) || dropped.includes(brokerId)) continue;
+        if (state.isr.length - dropped.length <= this.partition.effectiveMinIsr) break;
+        dropped.push(brokerId);
+        sick.push(brokerId);
+      }
+    }
+    if (dropped.length === 0) return;
+    for (const replica of this.partition.remoteReplicas)
+      replica.wasDroppedAsSick ||= sick.includes(replica.brokerId);
+    const isr = state.isr.filter(brokerId => !dropped.includes(brokerId));
+    const late = dropped.map(brokerId => {
       const replica = this.partition.replica(brokerId);
       return replica === undefined ? `broker ${brokerId} has not fetched` : lagOf(replica, end, nowMs);
     });
-    this.propose(pendingShrinkState(state), isr, { late, 'replica.lag.time.max.ms': lagMaxMs });
+    this.propose(pendingShrinkState(state), isr, {
+      late,
+      ...(sick.length > 0 ? { sick } : {}),
+      'replica.lag.time.max.ms': lagMaxMs,
+    });
   }
 
   private propose(pending: PartitionState, isr: readonly number[], reason: LogFields = {}): void {

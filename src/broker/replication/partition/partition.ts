@@ -197,6 +197,8 @@ export class Partition implements LogOffsetsListener {
     if (isNewEpoch) {
       if (isNewLeader) {
         this.noteLoss(log);
+        // An unclean election can choose a replica that has not reached the removals of its source.
+        log.removals.truncateTo(log.stagedEndOffset);
         this.firstLeaderEpoch = leaderEpoch;
         this.waits.onRole(() => this.movedError());
       } else this.waits.onLeaderEpoch();
@@ -260,12 +262,13 @@ export class Partition implements LogOffsetsListener {
   }
 
   private attach(log: UnifiedLog): void {
+    log.damage.onLeaderEpoch(this.current.leaderEpoch);
     this.localLog = log;
     this.offlineError = undefined;
     log.listener = this;
   }
 
-  /** The replica is in another log directory now: `log` holds the same records as the one before it. */
+  /** Changes the log after a move to another log directory, or after a follower was copied anew. */
   replaceLog(log: UnifiedLog): void {
     if (this.localLog !== undefined) this.localLog.listener = undefined;
     this.localLog = log;
@@ -503,6 +506,21 @@ export class Partition implements LogOffsetsListener {
       }
     }
     if (offset > log.highWatermark) log.maybeIncrementHighWatermark(offset);
+  }
+
+  /**
+   * The leader keeps the tombstones and markers that a follower has not fetched, unless the follower has made no
+   * progress for `healing.resync.wait.ms`. Below earlier removals, any further removal would restart its copy.
+   */
+  removalLimit(log: UnifiedLog): Offset | undefined {
+    const oldestMs = this.context.clock.monotonicMs() - this.context.resyncWaitMs();
+    let limit: Offset | undefined;
+    for (const replica of this.replicas.values()) {
+      const end = replica.logEndOffset;
+      if (end < 0 || replica.lastProgressMs(log.logEndOffset) <= oldestMs) continue;
+      limit = min64(limit ?? end, end < log.removals.endOffset ? 0 : end);
+    }
+    return limit;
   }
 
   // The ISR.

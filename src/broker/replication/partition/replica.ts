@@ -40,10 +40,14 @@ export class Replica {
   logStartOffset: Offset = UNKNOWN;
   /** The broker epoch of the last fetch: undefined before the first fetch, -1 if not sent. */
   brokerEpoch: BrokerEpoch | undefined;
+  /** The replica has left the ISR early, because its broker is sick. */
+  wasDroppedAsSick = false;
   /** When the replica was last caught up, unless {@link source} has a later time. Monotonic clock, ms. */
   private caughtUpMs = Number.NEGATIVE_INFINITY;
   private lastFetchMs = Number.NEGATIVE_INFINITY;
   private leaderEndAtLastFetch: Offset = UNKNOWN;
+  /** When {@link logEndOffset} last changed. Monotonic clock, ms. */
+  private movedMs = Number.NEGATIVE_INFINITY;
   private source: FetchSource | undefined;
   /** The previous {@link source}, kept because late requests of an old connection may open and close a session. */
   private earlierSource: FetchSource | undefined;
@@ -75,6 +79,7 @@ export class Replica {
       // The follower has reached the leader's log end offset of its previous fetch, so it was caught up then.
       this.caughtUpMs = Math.max(this.caughtUpMs, this.lastFetchMs);
     }
+    if (fetchOffset !== this.logEndOffset) this.movedMs = nowMs;
     this.logStartOffset = fetch.logStartOffset;
     this.logEndOffset = fetchOffset;
     this.leaderEndAtLastFetch = leaderEndOffset;
@@ -117,6 +122,11 @@ export class Replica {
   lastCaughtUpMs(leaderEndOffset: Offset): number {
     const isAtEnd = this.source !== undefined && this.logEndOffset >= leaderEndOffset;
     return isAtEnd ? Math.max(this.caughtUpMs, this.source!.lastFetchMs) : this.caughtUpMs;
+  }
+
+  /** When the replica last got further or was caught up; minus infinity if never. Monotonic clock, ms. */
+  lastProgressMs(leaderEndOffset: Offset): number {
+    return Math.max(this.movedMs, this.lastCaughtUpMs(leaderEndOffset));
   }
 
   /** Whether it is at the end of the leader's log, or was within `lagMaxMs` (`replica.lag.time.max.ms`). */

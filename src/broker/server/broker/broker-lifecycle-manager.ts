@@ -11,15 +11,19 @@ import {
   BrokerRegistrationResponse,
 } from '../../../common/protocol/messages/62-broker-registration.ts';
 import {
-  BrokerHeartbeatRequest,
-  BrokerHeartbeatResponse,
-} from '../../../common/protocol/messages/63-broker-heartbeat.ts';
+  type HealthAdvice,
+  type HealthReport,
+  HeartbeatWithAdvice,
+  HeartbeatWithReport,
+  type LogEnd,
+  type WantedLog,
+} from '../../../common/protocol/broker-health.ts';
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
 import { PredecessorSession } from './predecessor-session.ts';
 
 const BROKER_REGISTRATION = { request: BrokerRegistrationRequest, response: BrokerRegistrationResponse };
-const BROKER_HEARTBEAT = { request: BrokerHeartbeatRequest, response: BrokerHeartbeatResponse };
+const BROKER_HEARTBEAT = { request: HeartbeatWithReport, response: HeartbeatWithAdvice };
 
 export interface BrokerLifecycleOptions {
   readonly brokerId: number;
@@ -30,6 +34,12 @@ export interface BrokerLifecycleOptions {
   readonly cordonedDirectories: () => readonly Uuid[];
   /** Whether the active controller supports cordoned directories in heartbeats. */
   readonly isCordoningKnown: () => boolean;
+  /** Gives the report for each heartbeat, and takes the advice in each answer. */
+  readonly health?: { report(): HealthReport | null; onAdvice(advice: HealthAdvice | null): void };
+  /** Returns the free space of the fullest log directory that takes new replicas, in %. Left out: it is not told. */
+  readonly freePercent?: () => number;
+  /** Returns the ends of the logs that the controller has asked for. Left out: the broker tells of no logs. */
+  readonly logEnds?: (wanted: readonly WantedLog[]) => LogEnd[];
   /** `broker.heartbeat.interval.ms`. */
   readonly heartbeatIntervalMs: number;
   /** `broker.session.timeout.ms`: the controller fences a broker that sends no heartbeat for this long. */
@@ -54,7 +64,7 @@ export interface ShutdownPatience {
 
 /** The interval at which a stopping broker checks these limits. */
 const PATIENCE_CHECK_MS = 250;
-/** The pause after a failed registration, and between heartbeats of a stopping broker. */
+/** The pause after a failed registration, and between heartbeats of a broker that stops or is asked for logs. */
 const RETRY_MS = 50;
 /** The pause between heartbeats of a fenced broker. */
 const FENCED_HEARTBEAT_MS = 100;
@@ -96,6 +106,8 @@ export class BrokerLifecycleManager implements MetadataPublisher {
   private timer: Timer | undefined;
   private patienceTimer: Timer | undefined;
   private heartbeatInFlight = false;
+  /** The question in the last answer to a heartbeat. */
+  private wantedLogs: readonly WantedLog[] = [];
   /** Whether {@link amendRegistration} is in progress. */
   private isAmending = false;
   private amendmentTimer: Timer | undefined;
@@ -175,6 +187,11 @@ export class BrokerLifecycleManager implements MetadataPublisher {
     if ([...told].sort().join() !== [...this.options.cordonedDirectories()].sort().join()) this.heartbeat();
   }
 
+  /** Sends a heartbeat now, unless one is in flight. */
+  onHealthChanged(): void {
+    if (this.state === 'RUNNING') this.heartbeat();
+  }
+
   /** The cordoned directories for a heartbeat; null if there are none and the controller has none either. */
   private cordonedToTell(): Uuid[] | null {
     const cordoned = [...this.options.cordonedDirectories()];
@@ -210,6 +227,7 @@ export class BrokerLifecycleManager implements MetadataPublisher {
 
   close(): void {
     this.state = 'STOPPED';
+    this.options.health?.onAdvice(null);
     this.timer?.cancel();
     this.amendmentTimer?.cancel();
     this.onRunning?.reject(
@@ -406,6 +424,7 @@ export class BrokerLifecycleManager implements MetadataPublisher {
         'not, start it again: it registers anew and catches up with the replicas that are still assigned to it';
     this.logger.error(text, { epoch: this.epoch });
     this.state = 'EXPELLED';
+    this.options.health?.onAdvice(null);
     this.timer?.cancel();
     const code = isReplaced ? Errors.STALE_BROKER_EPOCH : Errors.BROKER_ID_NOT_REGISTERED;
     this.fail(new KafkaError(code, text));
@@ -427,14 +446,20 @@ export class BrokerLifecycleManager implements MetadataPublisher {
       wantShutDown,
       offlineLogDirs: [...this.offlineDirectories],
       cordonedLogDirs: this.cordonedToTell(),
+      freePercent: this.options.freePercent?.() ?? -1,
+      health: this.options.health?.report() ?? null,
+      logEnds: this.options.logEnds?.(this.wantedLogs) ?? null,
     };
+    this.wantedLogs = [];
     this.channel.send(BROKER_HEARTBEAT, request, { timeoutMs: this.options.sessionTimeoutMs }).then(
-      ({ errorCode, shouldShutDown }) => {
+      ({ errorCode, shouldShutDown, advice, wantedLogs }) => {
         this.heartbeatInFlight = false;
+        this.wantedLogs = wantedLogs;
         this.answeredMs = this.runtime.clock.monotonicMs();
         // Do not act on an error yet, even if the registration seems to be gone: that change may never be committed.
         if (errorCode !== Errors.NONE)
           this.heartbeatFailed(`the controller answered ${errorName(errorCode)}`);
+        else if (this.beats) this.options.health?.onAdvice(advice);
         if (wantShutDown && shouldShutDown && errorCode === Errors.NONE) this.onStopped?.();
         else this.scheduleHeartbeat(wantShutDown);
       },
@@ -465,8 +490,8 @@ export class BrokerLifecycleManager implements MetadataPublisher {
       this.heartbeat();
       return;
     }
-    const waitingMs = isStopping ? RETRY_MS : FENCED_HEARTBEAT_MS;
-    const delayMs = isStopping || this.state === 'FENCED' ? waitingMs : this.options.heartbeatIntervalMs;
+    const usualMs = this.state === 'FENCED' ? FENCED_HEARTBEAT_MS : this.options.heartbeatIntervalMs;
+    const delayMs = isStopping || this.wantedLogs.length > 0 ? RETRY_MS : usualMs;
     this.timer = this.runtime.timers.after(delayMs, () => this.heartbeat());
   }
 }

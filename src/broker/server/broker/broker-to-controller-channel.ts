@@ -126,6 +126,16 @@ export class BrokerToControllerChannel {
     }
   }
 
+  /** Sends a request once to a controller, active or not. Rejects with the errors of {@link NetworkClient.send}. */
+  sendTo<Req extends Message, Res extends Message>(
+    address: HostAndPort,
+    api: Api<Req, Res>,
+    body: Input<Req>,
+    timeoutMs: number,
+  ): Promise<Infer<Res>> {
+    return this.client.send(address, api, body, { timeoutMs });
+  }
+
   /** The API versions of the active controller, by API key; `undefined` while this channel is not connected to it. */
   controllerVersions(): ReadonlyMap<number, VersionRange> | undefined {
     const endpoint = this.quorum.leaderEndpoint();

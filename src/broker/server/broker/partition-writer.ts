@@ -18,6 +18,8 @@ import type { TransactionVerifier } from '../../replication/append/transaction-v
 import type { LeadershipConfirmer } from './leadership-confirmer.ts';
 
 const ALL_REPLICAS = -1;
+/** How long a coordinator's load waits at damage. The partition's groups or transactions are not served meanwhile. */
+const DAMAGE_PATIENCE_MS = 15_000;
 
 interface Registration {
   readonly unregister: () => void;
@@ -159,5 +161,9 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
     const { slices } = leaderLog().read(offset, maxBytes, 'logEnd', true);
     const parts = await Promise.all(slices.map(slice => slice.load()));
     return parts.length === 1 ? parts[0]! : Buffer.concat(parts);
+  }
+
+  async afterDamage({ topic, partition }: CoordinatorPartition, offset: Offset): Promise<Offset | undefined> {
+    return this.replicaManager.partition(topic, partition)?.log?.damage.outwait(offset, DAMAGE_PATIENCE_MS);
   }
 }

@@ -336,6 +336,7 @@ function partitionOf(context: RequestContext, answer: PartitionAnswer, broker: B
     preferredReadReplica: result.preferredReadReplica,
     records,
   };
+  if (result.removals !== undefined) return { removals: result.removals, ...partition };
   if (result.divergingEpoch !== undefined) return { divergingEpoch: result.divergingEpoch, ...partition };
   const isMoved = errorCode === Errors.NOT_LEADER_OR_FOLLOWER || errorCode === Errors.FENCED_LEADER_EPOCH;
   if (!isMoved || context.apiVersion < FIRST_VERSION_OF_CURRENT_LEADER) return partition;

@@ -66,7 +66,7 @@ export const apiVersions = defineNodeHandler({
     for (const [name, { min, max }] of SUPPORTED_FEATURES) {
       if (apiVersion >= 4 || min > 0) supportedFeatures.push({ name, minVersion: min, maxVersion: max });
     }
-    // A controller has no API of our own, so `odradek migrate status` recognizes it by this feature.
+    // `odradek migrate status` recognizes a controller by this feature.
     if (isOwnClient)
       supportedFeatures.push({ name: OWN_NODE_FEATURE, minVersion: 0, maxVersion: STAMPS_LEVEL });
     const { features, highestOffset } = node.metadata();

@@ -100,6 +100,7 @@ import { streamsGroupTopologyDescriptionUpdate } from './93-streams-group-topolo
 import { unregisterController } from './94-unregister-controller.ts';
 import { describeCauses } from './30000-describe-causes.ts';
 import { describeTier } from './30001-describe-tier.ts';
+import { describeHealing, describeHealingOfController } from './30002-describe-healing.ts';
 
 /** APIs that the active controller serves. Clients may send them to any broker, which forwards them unchanged. */
 const forwardable: readonly Handler<ControllerServices>[] = [
@@ -201,7 +202,14 @@ export const brokerHandlers: readonly Handler<BrokerServices>[] = [
 ];
 
 /** The APIs of broker listeners that Apache Kafka does not have. Only our own clients are told of them. */
-export const ownHandlers: readonly Handler<BrokerServices>[] = [describeCauses, describeTier];
+export const ownHandlers: readonly Handler<BrokerServices>[] = [
+  describeCauses,
+  describeTier,
+  describeHealing,
+];
+
+/** Likewise for controller listeners. */
+export const ownControllerHandlers: readonly Handler<ControllerServices>[] = [describeHealingOfController];
 
 /** The APIs that work on controller listeners, except Envelope. */
 const servedByControllers: readonly Handler<ControllerServices>[] = [

@@ -49,6 +49,8 @@ export function protocolDocument(
     'Quotas, changes of the configuration and the clients that made a change need DescribeConfigs.',
     "`DescribeTier`, with the key 30001, is listed in the same way. It tells the state of a broker's tiered storage and backup.",
     'It needs Describe on a topic for its sizes, and Describe on the cluster for the name and the errors of the store.',
+    '`DescribeHealing`, with the key 30002, tells what a node is healing and has healed. It needs Describe on a topic or on the',
+    'cluster. Controllers serve it too, to brokers (ClusterAction), which pass the answer on.',
     '',
     'The lists of one request have at most `socket.request.max.entries` entries in all, 100,000 by default. A request with',
     'more has no effect: its first 1,000 entries are answered INVALID_REQUEST, and the broker logs a warning. Requests that',

@@ -4,6 +4,7 @@ import type { BrokerServices } from '../broker-services.ts';
 import type { SocketServer } from '../network/socket-server.ts';
 import { CatchUpWatch } from './catch-up-watch.ts';
 import { configMetrics } from './config-metrics.ts';
+import { damageMetrics } from './damage-metrics.ts';
 import { diskMetrics } from './disk-metrics.ts';
 import { fetchMetrics } from './fetch-metrics.ts';
 import { GroupLag } from './group-lag.ts';
@@ -46,6 +47,7 @@ export class BrokerMetrics {
     registry.add(configMetrics(broker));
     registry.add(tierMetrics(broker));
     registry.add(diskMetrics(runtime, logManager));
+    registry.add(damageMetrics(runtime.clock, logManager));
     registry.add(page => broker.clientTelemetry.write(page));
   }
 

@@ -1,17 +1,18 @@
 import { invariant } from '../../../common/base/assert.ts';
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { diff64, type LeaderEpoch, max64, type Offset, sub64 } from '../../../common/base/int64.ts';
-import type { Logger } from '../../../common/base/logger.ts';
+import { type Logger, silentLogger } from '../../../common/base/logger.ts';
 import { METADATA_TOPIC_ID } from '../../../common/base/uuid.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { DirectoryLanes } from '../../log/disk/directory-lanes.ts';
+import { isNoRoom, LogDirSpace } from '../../log/disk/log-dir-space.ts';
 import { IndexMemory } from '../../log/segment/index-memory.ts';
 import { LogDirectoryState, type LogEnvironment } from '../../log/log-environment.ts';
 import { loadLog } from '../../log/log-loader.ts';
 import { LogWriter } from '../../log/append/log-writer.ts';
 import { TailCache } from '../../log/read/tail-cache.ts';
 import { UnifiedLog } from '../../log/unified-log.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
 import type { OffsetAndEpoch } from '../../raft/raft-client.ts';
 import type {
   LogAppendRange,
@@ -70,6 +71,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
   private readonly disk: DirectoryLanes;
   private readonly log: UnifiedLog;
   private readonly snapshots: SnapshotFiles;
+  private readonly space: LogDirSpace;
   private readonly dirFailure: () => Error | undefined;
 
   private constructor(parts: {
@@ -78,6 +80,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
     options: KafkaMetadataLogOptions;
     disk: DirectoryLanes;
     log: UnifiedLog;
+    space: LogDirSpace;
     dirFailure: () => Error | undefined;
   }) {
     this.runtime = parts.runtime;
@@ -85,6 +88,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
     this.options = parts.options;
     this.disk = parts.disk;
     this.log = parts.log;
+    this.space = parts.space;
     this.dirFailure = parts.dirFailure;
     this.directory = parts.log.directory;
     this.snapshots = new SnapshotFiles(this.runtime.disk, this.directory);
@@ -107,7 +111,9 @@ export class KafkaMetadataLog implements ReplicatedLog {
     const onFailure = (error: Error): void => {
       failure = error;
     };
-    const dir = new LogDirectoryState(options.metadataLogDir, onFailure, disk.laneOf(directory));
+    // The metadata log may use the last byte. The driver logs a full disk.
+    const space = new LogDirSpace(runtime.disk, silentLogger, options.metadataLogDir, () => 0);
+    const dir = new LogDirectoryState(options.metadataLogDir, onFailure, disk.laneOf(directory), space);
     const environment: LogEnvironment = {
       runtime,
       logger,
@@ -131,7 +137,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
     });
     const log = new UnifiedLog(environment, dir, loaded);
     log.assignTopicId(METADATA_TOPIC_ID);
-    return new KafkaMetadataLog({ runtime, logger, options, disk, log, dirFailure: () => failure });
+    return new KafkaMetadataLog({ runtime, logger, options, disk, log, space, dirFailure: () => failure });
   }
 
   get startOffset(): Offset {
@@ -169,36 +175,51 @@ export class KafkaMetadataLog implements ReplicatedLog {
    */
   appendAsLeader(records: Buffer, epoch: LeaderEpoch): LogAppendRange {
     const { segmentBytes } = this.log.config;
-    const firstOffset = this.endOffset;
     let start = 0;
     let end = 0;
     const appendRun = (): void => {
       this.log.appendAsLeader(records.subarray(start, end), epoch, { origin: 'raftLeader' });
       start = end;
     };
-    for (const batch of batchesOf(records)) {
-      if (batch.end - start > segmentBytes && end > start) appendRun();
-      end = batch.end;
-    }
-    appendRun();
-    return this.written(firstOffset);
+    return this.write(() => {
+      for (const batch of batchesOf(records)) {
+        if (batch.end - start > segmentBytes && end > start) appendRun();
+        end = batch.end;
+      }
+      appendRun();
+    });
   }
 
   appendAsFollower(records: Buffer): LogAppendRange {
-    const firstOffset = this.endOffset;
-    const { lastOffset } = this.log.appendAsFollower(records);
-    const range = this.written(firstOffset);
-    invariant(range.lastOffset === lastOffset, 'S1', 'an append to the metadata log was not written');
-    return range;
+    return this.write(() => this.log.appendAsFollower(records));
   }
 
-  /**
-   * Writes the staged appends. `firstOffset` is the log end offset before them. Returns the range of written offsets.
-   */
-  private written(firstOffset: Offset): LogAppendRange {
-    this.log.writeStaged();
+  /** Writes the appends that `stage` makes, also those before a failure. Returns the range of written offsets. */
+  private write(stage: () => void): LogAppendRange {
+    const firstOffset = this.endOffset;
+    let stagedEnd: Offset;
+    try {
+      stage();
+    } finally {
+      stagedEnd = this.log.stagedEndOffset;
+      this.log.writeStaged();
+    }
     this.throwIfFailed();
+    if (this.endOffset < stagedEnd) this.space.checkNotFull();
+    invariant(this.endOffset === stagedEnd, 'S1', 'an append to the metadata log was not written');
     return { firstOffset, lastOffset: sub64(this.endOffset, 1) };
+  }
+
+  isOutOfRoom(error: unknown): boolean {
+    if (this.dirFailure() !== undefined) return false;
+    return isNoRoom(error) || (this.space.isLow && errorCodeOf(error) === Errors.KAFKA_STORAGE_ERROR);
+  }
+
+  checkRoom(): boolean {
+    // The write that failed may have been one of another file.
+    this.space.onNoRoom();
+    this.space.check();
+    return !this.space.isLow;
   }
 
   private throwIfFailed(): void {

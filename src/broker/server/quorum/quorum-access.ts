@@ -12,7 +12,7 @@ export interface QuorumAccess {
   leaderAndEpoch(): LeaderAndEpoch;
   /** The endpoint of the active controller for brokers; `undefined` if the leader or its address is unknown. */
   leaderEndpoint(): ControllerEndpoint | undefined;
-  /** The known endpoints of the voters, for log messages. */
+  /** The known endpoints of the voters. */
   voterEndpoints(): readonly ControllerEndpoint[];
   /** Whether so many voters failed to answer the last request that the others cannot elect a leader. */
   isMajorityUnreachable(): boolean;

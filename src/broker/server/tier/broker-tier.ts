@@ -1,14 +1,17 @@
-import { backupRootOf } from '../../backup/format/backup-folder.ts';
+import { backupCopy } from '../../backup/backup-copy.ts';
+import { BackupFolder, backupName, backupRootOf } from '../../backup/format/backup-folder.ts';
 import { SegmentKeeper } from '../../backup/segments/segment-keeper.ts';
 import { SegmentOrigins } from '../../backup/segments/segment-origins.ts';
 import type { BackupStatus } from '../../backup/backup-status.ts';
 import { isStoreReadOnly } from '../../backup/store-read-only.ts';
 import type { TierConfig } from '../../../common/config/tier/tier-config.ts';
 import type { RemoteLog } from '../../log/remote-log.ts';
+import type { CopySource } from '../../log/repair/copy-source.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { MetadataDelta } from '../../metadata/image/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/loader/metadata-publisher.ts';
+import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { TopicCatalog } from '../../tiered/catalog/topic-catalog.ts';
 import { openSegmentStore } from '../../tiered/layout/open-segment-store.ts';
@@ -20,6 +23,7 @@ import type { PartitionTierStatus, TierTotals, UnknownTopic } from '../../tiered
 import { OwnerRecords } from '../../tiered/owner/owner-records.ts';
 import type { StoreOwnership } from '../../tiered/owner/store-ownership.ts';
 import { RemoteReader } from '../../tiered/read/remote-reader.ts';
+import { tierCopy } from '../../tiered/read/tier-copy.ts';
 import type { Permit } from '../../tiered/store/read-only-guard.ts';
 import { checkFolderOf } from '../../tiered/store/store-check.ts';
 import type { BrokerServices } from '../broker-services.ts';
@@ -51,6 +55,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
   private readonly manager: RemoteLogManager;
   private readonly storeWatch: StoreWatch;
   private readonly backupWriter: BrokerBackup;
+  private readonly backupRoot: string;
 
   /** Does no I/O with the store or with other brokers. */
   constructor(
@@ -118,6 +123,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
       trustsCopies: () => this.ownership.trustsCopies,
       cleanUp: log => logManager.cleanupTieredLog(log),
     });
+    this.backupRoot = backupRootOf(tierConfig);
     this.backupWriter = createBackup(services, this, tierConfig, hasSession);
   }
 
@@ -163,6 +169,21 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
 
   lineageOf(log: UnifiedLog): Lineage | undefined {
     return this.manager.remoteOf(log)?.soundLineage;
+  }
+
+  copiesOf(log: UnifiedLog): CopySource[] {
+    const { runtime, clusterId } = this.services;
+    const { topicId } = log;
+    const lineage = this.lineageOf(log);
+    const copies =
+      lineage === undefined || lineage.chain.length === 0 ? [] : [tierCopy(this.reader, lineage)];
+    const catalog = this.services.metadata().topics.topic(InternalTopic.REMOTE_LOG_METADATA);
+    // The backup in a store that this cluster does not own may be of another cluster with the same name.
+    const hasBackup = this.backupWriter.status.state === 'on' && !this.ownership.isFenced;
+    if (!hasBackup || catalog === undefined || topicId === undefined) return copies;
+    const folder = new BackupFolder(this.store.objects, this.backupRoot, backupName(clusterId, catalog.id));
+    const { partition } = log.topicPartition;
+    return [...copies, backupCopy(folder, { topicId, partition }, runtime.turns.background.pause)];
   }
 
   remoteOf(log: UnifiedLog): RemoteLog | undefined {

@@ -1,4 +1,5 @@
 import type { BackupStatus } from '../../backup/backup-status.ts';
+import type { CopySource } from '../../log/repair/copy-source.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { SegmentCatalog } from '../../tiered/catalog/segment-catalog.ts';
 import type { SegmentStore } from '../../tiered/layout/segment-store.ts';
@@ -25,6 +26,8 @@ export interface BrokerTier {
   statusOf(log: UnifiedLog): PartitionTierStatus | undefined;
   /** The finished remote segments that agree with a replica; `undefined` until the broker has read them. */
   lineageOf(log: UnifiedLog): Lineage | undefined;
+  /** The tier and the backup, as far as they can have records for the repair of a replica. */
+  copiesOf(log: UnifiedLog): CopySource[];
   /** As of the last round of the manager. */
   readonly unknownTopics: readonly UnknownTopic[];
 }

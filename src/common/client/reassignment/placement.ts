@@ -5,7 +5,9 @@ export interface PlannedBroker {
   readonly id: number;
   readonly rack: string | null;
   /** The advertised host; `undefined` if unknown. */
-  readonly host?: string;
+  readonly host?: string | undefined;
+  /** The number of its replicas that belong to partitions outside the plan. Default: 0. */
+  readonly otherReplicas?: number;
 }
 
 /** A partition before the plan. The first replica is the preferred leader. */
@@ -43,6 +45,7 @@ export class Placement {
   private readonly topicCounts: Int32Array;
   private readonly rackOf: number[];
   private readonly rackSizes: number[];
+  private readonly hostOf: number[];
 
   /** Throws `RangeError` for a replica on a broker that is not in `brokers`. */
   constructor(brokers: readonly PlannedBroker[], partitions: readonly PlannedPartition[]) {
@@ -52,16 +55,16 @@ export class Placement {
     const topics = new Map<string, number>();
     this.topicOf = partitions.map(({ topic }) => indexIn(topics, topic));
     this.topicCounts = new Int32Array(topics.size * this.brokers.length);
-    this.counts = this.brokers.map(() => 0);
+    this.counts = this.brokers.map(({ otherReplicas }) => otherReplicas ?? 0);
     this.leaders = this.brokers.map(() => 0);
     this.bytes = this.brokers.map(() => 0);
     this.held = this.brokers.map(() => new Set());
 
     const racks = new Map<string, number>();
     const hasRacks = this.brokers.every(broker => broker.rack !== null);
-    this.rackOf = this.brokers.map(({ id, rack, host }) =>
-      indexIn(racks, hasRacks ? rack! : (host?.toLowerCase() ?? `broker ${id}`)),
-    );
+    const hosts = new Map<string, number>();
+    this.hostOf = this.brokers.map(({ id, host }) => indexIn(hosts, host?.toLowerCase() ?? `broker ${id}`));
+    this.rackOf = hasRacks ? this.brokers.map(({ rack }) => indexIn(racks, rack!)) : this.hostOf;
     this.rackSizes = [];
     for (const rack of this.rackOf) this.rackSizes[rack] = (this.rackSizes[rack] ?? 0) + 1;
 
@@ -177,6 +180,20 @@ export class Placement {
     return (
       this.onRack(partition, rack) - (this.rackOf[except] === rack && this.holds(except, partition) ? 1 : 0)
     );
+  }
+
+  /**
+   * Compares the brokers `a` and `b` as places for the replica of `partition` that is on `except`. Positive if `a` has
+   * more of the other replicas on its rack or, with as many, on its host.
+   */
+  compareCrowding(partition: number, a: number, b: number, except: number): number {
+    let [racks, hosts] = [0, 0];
+    for (const other of this.replicas[partition]!) {
+      if (other === except) continue;
+      racks += Number(this.rackOf[other] === this.rackOf[a]) - Number(this.rackOf[other] === this.rackOf[b]);
+      hosts += Number(this.hostOf[other] === this.hostOf[a]) - Number(this.hostOf[other] === this.hostOf[b]);
+    }
+    return racks || hosts;
   }
 
   private fullest(brokers: readonly number[]): number {

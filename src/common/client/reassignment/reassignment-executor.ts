@@ -105,7 +105,7 @@ export class ReassignmentExecutor {
 
   /** Clears the way for a new plan: finishes the reassignments in progress, or else removes leftover throttles. */
   async takeOver(onWaiting: (ongoing: readonly Reassignment[]) => void): Promise<void> {
-    const ongoing = await listReassignments(this.client);
+    const ongoing = await this.ongoing();
     if (ongoing.length === 0) return await this.removeThrottles();
     onWaiting(ongoing);
     await this.finishOngoing();
@@ -113,15 +113,13 @@ export class ReassignmentExecutor {
 
   /** Throttles the reassignments in progress, and waits for them. */
   async finishOngoing(): Promise<void> {
-    const plan = (await listReassignments(this.client)).map(
-      ({ topic, partition, replicas, adding, removing }) => ({
-        topic,
-        partition,
-        from: replicas.filter(id => !adding.includes(id)),
-        to: replicas.filter(id => !removing.includes(id)),
-        bytes: 0,
-      }),
-    );
+    const plan = (await this.ongoing()).map(({ topic, partition, replicas, adding, removing }) => ({
+      topic,
+      partition,
+      from: replicas.filter(id => !adding.includes(id)),
+      to: replicas.filter(id => !removing.includes(id)),
+      bytes: 0,
+    }));
     await this.throttle(plan);
     const moving = new Map(plan.map(change => [nameOf(change), change]));
     const progress = new ProgressWatch(this.client.runtime);
@@ -135,6 +133,15 @@ export class ReassignmentExecutor {
     }
     await this.removeThrottles();
     await this.settle(plan);
+  }
+
+  /**
+   * Lists the reassignments in progress, after an empty request for more. The controller's automatic replacement gives
+   * way to that request, and so starts no move while the caller plans.
+   */
+  private async ongoing(): Promise<Reassignment[]> {
+    await reassign(this.client, []);
+    return await listReassignments(this.client);
   }
 
   /** Removes all replication throttles, including throttles that other clients have set. */

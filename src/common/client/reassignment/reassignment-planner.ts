@@ -90,7 +90,7 @@ export function bestTarget(
   eligible: ReadonlySet<number>,
 ): number {
   const order = (a: number, b: number): number =>
-    placement.besides(partition, a, from) - placement.besides(partition, b, from) ||
+    placement.compareCrowding(partition, a, b, from) ||
     placement.counts[a]! - placement.counts[b]! ||
     placement.topicCount(partition, a) - placement.topicCount(partition, b) ||
     placement.bytes[a]! - placement.bytes[b]! ||

@@ -20,14 +20,23 @@ export function pausesRetention(value: string | null | undefined): boolean {
   return (value ?? 'false').trim().toLowerCase() !== 'false';
 }
 
-/** The keys that a restore sets to protect data. A legacy AlterConfigs that omits one of them does not remove it. */
+/** The key of one broker that lists the replicas which automatic replacement is moving to it. */
+export const INCOMING_KEY = 'healing.replacement.incoming';
+
+/** The key of one broker that makes automatic replacement fill it. */
+export const FILL_KEY = 'healing.replacement.fill';
+
+/** The keys that the cluster sets by itself. A legacy AlterConfigs that omits one of them does not remove it. */
 export const KEPT_BY_LEGACY_ALTER: ReadonlySet<string> = new Set([
   RESTORED_FROM_KEY,
   REPLACES_KEY,
   RETENTION_PAUSED_KEY,
+  INCOMING_KEY,
+  FILL_KEY,
 ]);
 
 const RATE = { check: atLeast(0) };
+const OF_ONE_BROKER: readonly string[] = [INCOMING_KEY, FILL_KEY];
 
 /** Dynamic-only broker keys, which no file may set. */
 export const DYNAMIC_BROKER_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
@@ -74,7 +83,23 @@ export const DYNAMIC_BROKER_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
       'Set by odradek cluster restore. While it is true, neither records nor group offsets expire; odradek cluster ' +
         'resume-retention removes it.',
     ),
-  ].map(key => [key.name, { ...key, updateMode: 'cluster-wide' }]),
+    string(
+      INCOMING_KEY,
+      null,
+      'LOW',
+      'Set by the controller: the replicas that automatic replacement is moving to this broker. Do not change it.',
+    ),
+    boolean(
+      FILL_KEY,
+      false,
+      'LOW',
+      'Set by the controller for a broker that is new or has lost replicas to automatic replacement. The broker is ' +
+        'filled once, and the controller then removes the key.',
+    ),
+  ].map(key => [
+    key.name,
+    { ...key, updateMode: OF_ONE_BROKER.includes(key.name) ? 'per-broker' : 'cluster-wide' },
+  ]),
 );
 
 /** The definition of the broker key `name`, static or dynamic-only. */

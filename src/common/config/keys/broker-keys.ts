@@ -2,6 +2,7 @@ import { nearest } from '../edit-distance.ts';
 import { type KeyDefinition, type KeyStatus, type KeyType, type NameOf, noEffect } from './key-definition.ts';
 import { BACKUP_KEYS } from './backup-keys.ts';
 import { GROUP_KEYS } from './group-keys.ts';
+import { HEALING_KEYS } from './healing-keys.ts';
 import { LISTENER_KEYS } from './listener-keys.ts';
 import { LOG_KEYS } from './log-keys.ts';
 import { NODE_KEYS } from './node-keys.ts';
@@ -24,6 +25,7 @@ const SUBJECTS = [
   { title: 'Share groups', keys: SHARE_KEYS },
   { title: 'Tiered storage', keys: REMOTE_STORAGE_KEYS },
   { title: 'Backup', keys: BACKUP_KEYS },
+  { title: 'Self-healing', keys: HEALING_KEYS },
   { title: 'Quotas, metrics, sources of values', keys: OPERATION_KEYS },
   { title: 'Security', keys: SECURITY_KEYS },
 ] as const;

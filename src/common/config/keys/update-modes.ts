@@ -42,7 +42,7 @@ const PER_BROKER: ReadonlySet<string> = new Set([
   'ssl.truststore.type',
 ]);
 
-/** Keys that Kafka changes in running brokers, for one or for all. The defaults of topics need no entry. */
+/** Keys that Kafka changes in running brokers, for one or for all. Defaults of topics and `healing.*` need no entry. */
 const CLUSTER_WIDE: ReadonlySet<string> = new Set([
   'background.threads',
   'backup.max.bytes.per.second',
@@ -90,5 +90,5 @@ const CLUSTER_WIDE: ReadonlySet<string> = new Set([
 /** How Kafka lets a running broker change the key of that name. */
 export function updateModeOf(name: string): UpdateMode {
   if (PER_BROKER.has(name)) return 'per-broker';
-  return CLUSTER_WIDE.has(name) ? 'cluster-wide' : 'read-only';
+  return CLUSTER_WIDE.has(name) || name.startsWith('healing.') ? 'cluster-wide' : 'read-only';
 }

@@ -108,6 +108,16 @@ export const FetchResponse = message(
                   '12+',
                   { tag: 2, tagged: '12+' },
                 ),
+                /** Odradek's own field, for followers. Kafka numbers its tags from 0, and passes over unknown ones. */
+                removals: f(
+                  struct('Removals', {
+                    endOffset: f('int64', '12+'),
+                    cleanOffset: f('int64', '12+'),
+                    count: f('int32', '12+'),
+                  }),
+                  '12+',
+                  { tag: 30_000, tagged: '12+', nullable: '12+', default: null, ignorable: true },
+                ),
                 abortedTransactions: f(
                   array(
                     struct('AbortedTransaction', {

@@ -1,8 +1,10 @@
 import { findShareGroup } from '../../../common/client/admin/share-groups.ts';
-import { historyOf } from '../../findings/why/causes.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { historyOf, missingJournals } from '../../findings/why/causes.ts';
 import type { Explanation as Finding } from '../../findings/why/explanation.ts';
 import { whyConfig } from '../../findings/why/why-config.ts';
 import { whyGroup } from '../../findings/why/why-group.ts';
+import { healingText, whyHealing } from '../../findings/why/why-healing.ts';
 import { whyLag } from '../../findings/why/why-lag.ts';
 import { whyLso } from '../../findings/why/why-lso.ts';
 import { whyThrottled } from '../../findings/why/why-throttled.ts';
@@ -18,19 +20,21 @@ const WATCH_MS = 2_000;
 const LINES_MAX = 200;
 
 export async function explain(session: UserSession, question: Question): Promise<Explanation> {
-  const { answers, advice, history } = await find(session, question);
+  const { answers, advice, open = [], history } = await find(session, question);
   const more = answers.length > LINES_MAX ? [`And ${answers.length - LINES_MAX} more.`] : [];
   return {
     answers: [...answers.slice(0, LINES_MAX), ...more],
     advice: advice.slice(0, LINES_MAX),
+    blocked: open
+      .filter(({ state }) => state === 'blocked')
+      .slice(0, LINES_MAX)
+      .map(each => ({ message: healingText(each), advice: each.advice })),
     causes: (history?.causes ?? []).slice(-LINES_MAX).map(({ timestamp, details, ...cause }) => ({
       ...cause,
       time: timestamp,
       details: Object.entries(details),
     })),
-    notes: (history?.journals ?? []).flatMap(({ broker, problem }) =>
-      problem === undefined ? [] : [`Broker ${broker} ${problem}.`],
-    ),
+    notes: missingJournals(history?.journals ?? []),
   };
 }
 
@@ -53,7 +57,15 @@ async function find(session: UserSession, asked: Question): Promise<Finding> {
       return await whyThrottled(client, asked.client, suggest);
     case 'tier':
       return await whyTier(client, asked.topic, suggest);
+    case 'healing':
+      return await whyHealing(client, asked.topic).catch(withoutRight);
   }
+}
+
+/** The first page asks about healing for every user, so a missing right is an answer and not a failure. */
+function withoutRight(error: unknown): Finding {
+  if (!(error instanceof KafkaError) || error.code !== Errors.CLUSTER_AUTHORIZATION_FAILED) throw error;
+  return { answers: ['To see the healing of the cluster, you need Describe on the cluster.'], advice: [] };
 }
 
 /** `odradek why` knows neither share groups nor transaction markers, so those two cases are answered here. */

@@ -10,6 +10,7 @@ import { type ClusterClient, topLevel } from '../../../common/client/cluster/clu
 export interface ToldCause {
   /** Ms since the epoch, by the clock of the broker. */
   readonly timestamp: number;
+  /** The id of the node that has decided. For healing it may be a controller. */
   readonly broker: number;
   /** The name of the topic, group, user, client id or broker that the decision concerns. */
   readonly subject: string;
@@ -17,9 +18,12 @@ export interface ToldCause {
   readonly details: Readonly<Record<string, string>>;
 }
 
-/** The journal of one broker. */
+/** The journal of one node. */
 export interface Journal {
+  /** The id of the node. */
   readonly broker: number;
+  /** Set for a controller that is not a running broker. */
+  readonly isController?: boolean;
   /** The start of the journal, in ms since the epoch. `undefined` if there is a {@link problem}. */
   readonly since: number | undefined;
   /** Why the broker's journal could not be read. */
@@ -57,11 +61,7 @@ export async function historyOf(client: ClusterClient, type: SubjectType, name?:
         };
       } catch (error) {
         if (!(error instanceof KafkaError) || error.code === authorizationError(type)) throw error;
-        const problem =
-          error.code === Errors.UNSUPPORTED_VERSION
-            ? 'keeps no journal: it is Apache Kafka, or an older version'
-            : `does not answer: ${errorName(error.code)}`;
-        return { causes: [], journals: [{ broker, since: undefined, problem }] };
+        return { causes: [], journals: [{ broker, since: undefined, problem: journalProblem(error.code) }] };
       }
     }),
   );
@@ -69,6 +69,20 @@ export async function historyOf(client: ClusterClient, type: SubjectType, name?:
     causes: answers.flatMap(({ causes }) => causes).sort((a, b) => a.timestamp - b.timestamp),
     journals: answers.flatMap(({ journals }) => journals).sort((a, b) => a.broker - b.broker),
   };
+}
+
+/** The {@link Journal.problem} of a node whose request has failed with `errorCode`. */
+export function journalProblem(errorCode: number): string {
+  return errorCode === Errors.UNSUPPORTED_VERSION
+    ? 'keeps no journal: it is Apache Kafka, or an older version'
+    : `does not answer: ${errorName(errorCode)}`;
+}
+
+/** A sentence for each journal that could not be read. */
+export function missingJournals(journals: readonly Journal[]): string[] {
+  return journals.flatMap(({ broker, isController, problem }) =>
+    problem === undefined ? [] : [`${isController === true ? 'Controller' : 'Broker'} ${broker} ${problem}.`],
+  );
 }
 
 function authorizationError(type: SubjectType): number {

@@ -10,10 +10,14 @@ import type { Suggest } from '../suggest.ts';
 import { timeText } from '../../../common/base/text/time-text.ts';
 import { historyOf, type ToldCause } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';
+import { explainOpen, healingOf } from './why-healing.ts';
 
-/** Explains who has created, changed or deleted a topic, when, and by which request. */
+/** Explains who has created, changed or deleted a topic, when, and by which request, and how it was healed. */
 export async function whyTopic(client: ClusterClient, name: string): Promise<Explanation> {
-  const { causes, journals } = await historyOf(client, 'topic', name);
+  const [{ causes, journals }, healing] = await Promise.all([
+    historyOf(client, 'topic', name),
+    healingOf(client, name),
+  ]);
   const exists = await describeTopics(client, [name]).then(
     () => true,
     (error: unknown) => {
@@ -21,7 +25,9 @@ export async function whyTopic(client: ClusterClient, name: string): Promise<Exp
       return false;
     },
   );
-  const isChange = ({ message }: ToldCause): boolean => !/ISR/.test(message);
+  // The journals of healing have the healing acts too, and keep them for longer.
+  const isChange = ({ message, details }: ToldCause): boolean =>
+    !/ISR/.test(message) && !('healing' in details);
   const last = causes.findLast(({ message }) => /was (created|deleted)/.test(message));
   const answers = [exists ? `Topic ${name} exists.` : `There is no topic ${name}, or you may not see it.`];
   if (last !== undefined) {
@@ -37,7 +43,19 @@ export async function whyTopic(client: ClusterClient, name: string): Promise<Exp
   const advice = /on demand/.test(last?.message ?? '')
     ? ['auto.create.topics.enable=false in the configuration of the brokers ends the creation on demand.']
     : [];
-  return { answers, advice, history: { causes: causes.filter(isChange), journals } };
+  const open = explainOpen(healing);
+  const controllers = healing.history.journals.filter(({ isController }) => isController);
+  return {
+    answers: [...answers, ...open.answers],
+    advice: [...advice, ...open.advice],
+    open: healing.open,
+    history: {
+      causes: [...causes.filter(isChange), ...healing.history.causes].sort(
+        (a, b) => a.timestamp - b.timestamp,
+      ),
+      journals: [...journals, ...controllers],
+    },
+  };
 }
 
 /** Why replicas are not in sync. */

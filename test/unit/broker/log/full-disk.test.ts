@@ -189,7 +189,8 @@ describe('a disk that is filled to the end', () => {
     expect(log.deleteOldSegments()).toBe(count);
     runtime.advance(log.config.fileDeleteDelayMs);
     await runtime.settle();
-    expect(runtime.disk.usedBytes).toBeLessThan(usedBytes / 2);
+    const own = runtime.disk.paths().filter(path => path.startsWith(`${log.directory}/`));
+    expect(Buffer.concat(own.map(path => runtime.disk.contentOf(path))).length).toBeLessThan(usedBytes / 2);
     expect([log.logStartOffset, log.logEndOffset, log.segments.size]).toEqual([end, end, 1]);
     runtime.disk.capacityBytes = usedBytes + 2 * MIB;
     runtime.advance(1000);

@@ -6,6 +6,7 @@ import { type Logger, silentLogger } from '../../../../src/common/base/logger.ts
 import { type Uuid, ZERO_UUID } from '../../../../src/common/base/uuid.ts';
 import type { KafkaConfig } from '../../../../src/common/config/kafka-config.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
+import type { CleanerConfig } from '../../../../src/broker/log/cleaner/cleaner-config.ts';
 import { LogManager } from '../../../../src/broker/log/directories/log-manager.ts';
 import type { BrokerRegistration } from '../../../../src/broker/metadata/image/broker-registration.ts';
 import { ClusterImage } from '../../../../src/broker/metadata/image/cluster-image.ts';
@@ -137,13 +138,18 @@ export class TestBroker {
     const { cluster, id } = this;
     this.life++;
     const life = this.life;
+    const { cleanerConfig } = cluster;
     const runtime: Runtime = { ...cluster.clock, disk: this.disk };
+    // The cleaner's tasks work on this broker's disk.
+    if (cleanerConfig !== undefined)
+      Object.assign(runtime, { executor: new ManualRuntime({ disk: this.disk }).executor });
     this.quotas = new QuotaManagers(cluster.clock.clock, silentLogger, cluster.config, NO_RATE_LIMITS);
     this.logManager = new LogManager(runtime, silentLogger, {
       logDirs: cluster.logDirs,
       directoryIds: new Map(cluster.logDirs.map((dir, index) => [dir, directoryIdOf(index)])),
       defaultConfig: cluster.logConfig,
       minFreeBytes: () => cluster.minFreeBytes,
+      ...(cleanerConfig && { cleanerConfig: () => cleanerConfig(id) }),
       hasTier: cluster.remoteOf !== undefined,
       remoteOf: log => cluster.remoteOf?.(log),
       verifiesTransactions: () => cluster.transactionVerifier !== undefined,
@@ -267,6 +273,8 @@ export class TestCluster {
   transactionVerifier: TransactionVerifier | undefined;
   /** The brokers have a tier if this is set before they start. */
   remoteOf: ((log: UnifiedLog) => RemoteLog) | undefined;
+  /** The brokers compact their logs if this is set before they start. */
+  cleanerConfig: ((brokerId: number) => CleanerConfig) | undefined;
   /** `log.dirs.min.free.bytes` */
   minFreeBytes = 0;
   /** Dynamic configuration of all brokers. */

@@ -107,9 +107,13 @@ function innerFields(type: TypeRef): Fields | undefined {
   return 'fields' in type ? type.fields : innerFields(type.element);
 }
 
+/** Tagged fields from this number on are Odradek's own. */
+const FIRST_OWN_TAG = 10_000;
+
 function ourShape(fields: Fields, version: number, mapKeys: boolean): FieldShape[] {
   return Object.entries(fields)
     .filter(([, field]) => inVersions(parseVersions(field.versions), version))
+    .filter(([, field]) => (field.options.tag ?? 0) < FIRST_OWN_TAG)
     .map(([name, { type, options }]) => {
       const inner = innerFields(type);
       return {

@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';
 import type { DiskError, DiskFile } from '../../runtime.ts';
+import { readDirect } from './direct-read.ts';
 import { pageCache } from './page-cache.ts';
 import { spareDescriptors } from './spare-descriptors.ts';
 
@@ -53,6 +54,10 @@ export class NodeDiskFile implements DiskFile {
         else reject(error);
       });
     });
+  }
+
+  async readUncached(target: Buffer, length: number, position: number): Promise<number> {
+    return (await readDirect(this.fd, target, length, position)) ?? this.read(target, 0, length, position);
   }
 
   isCached(position: number, length: number): boolean {

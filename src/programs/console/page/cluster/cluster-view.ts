@@ -9,13 +9,21 @@ import { icon } from '../ui/icon.ts';
 import { anchor, badge, card, figures, firstFew, meter, muted, notice, prose } from '../ui/parts.ts';
 import { empty, loaded } from '../ui/states.ts';
 import { type Column, rowLink, table } from '../ui/table.ts';
-import { whyButton } from '../ui/why.ts';
+import { useWhy, whyButton, whyCard } from '../ui/why.ts';
 
-/** The cluster at a glance: first what is wrong, then its size, its traffic and its nodes. */
+const HEALING = { question: 'healing' } as const;
+
+/** The cluster at a glance: first what is wrong, then its size, its traffic, its nodes and its healing. */
 export function ClusterView(): View {
   const answer = useAnswer('GET /api/cluster', {}, REFRESH_MS);
   const history = useHistory({});
-  const show = (cluster: Cluster): View => html`${troubles(cluster.troubles)}${totals(cluster)}
+  const healing = useWhy(HEALING);
+  const blocked = (healing.data?.blocked ?? []).map(
+    (each): Trouble => ({ ...each, severity: 'warning', why: HEALING }),
+  );
+  const show = (
+    cluster: Cluster,
+  ): View => html`${troubles([...cluster.troubles, ...blocked])}${totals(cluster)}
     <div class="columns">
       ${chart({ title: 'Throughput', measure: 'recordsPerSecond', history })}
       ${chart({ title: 'Lag of all groups', measure: 'lag', history })}
@@ -25,7 +33,8 @@ export function ClusterView(): View {
     <div class="columns">
       ${card('Groups with the most lag', loaded(history, laggards), anchor('/groups', 'All groups'))}
       ${quorum(cluster.quorum)}
-    </div>`;
+    </div>
+    ${whyCard(HEALING, healing)}`;
   return [
     heading({ title: 'Cluster', facts: [answer.data ? answer.data.clusterId : '\u00a0'] }),
     loaded(answer, show),

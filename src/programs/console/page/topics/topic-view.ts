@@ -24,6 +24,7 @@ export function TopicView({ topic }: { topic: string }): View {
   const actions = found && [
     found.tier !== null && whyButton({ question: 'tier', topic }, 'How is the tier?'),
     found.health !== 'ok' && whyButton({ question: 'isr', topic }, 'Why out of sync?'),
+    whyButton({ question: 'healing', topic }, 'Healing', 'quiet'),
     !readOnly &&
       !found.internal && [
         button('Delete', () => open(deleteTopicDialog(topic)), { icon: 'trash' }),

@@ -2,7 +2,7 @@
 import { h } from 'preact';
 import type { Explanation, Question } from '../../api.ts';
 import { useFrame } from '../state/frame.ts';
-import { useAnswer } from '../state/use-answer.ts';
+import { type Answer, useAnswer } from '../state/use-answer.ts';
 import { dialog } from './dialog.ts';
 import { localTime } from './format.ts';
 import { html, type View } from './html.ts';
@@ -28,6 +28,8 @@ function wording(asked: Question): string {
       return `Why does ${asked.key} have this value?`;
     case 'tier':
       return 'How is the remote tier doing?';
+    case 'healing':
+      return asked.topic === undefined ? 'What is the cluster healing?' : `How was ${asked.topic} healed?`;
     case 'throttled':
       return 'Who is throttled, and why?';
   }
@@ -57,14 +59,23 @@ function WhyDialog({ question }: { question: Question }): View {
 
 /** Asks at once, and shows the answer in the page. */
 export function WhyCard({ question }: { question: Question }): View {
+  return whyCard(question, useWhy(question));
+}
+
+/** Asks at once, and again from time to time. */
+export function useWhy(question: Question): Answer<Explanation> {
+  return useAnswer('GET /api/why', question, ASK_MS);
+}
+
+export function whyCard(question: Question, answer: Answer<Explanation>): View {
   const show = (explanation: Explanation): View =>
     html`<div class="card-body stack">${explained(explanation, false)}</div>`;
-  return card(wording(question), loaded(useAnswer('GET /api/why', question, ASK_MS), show));
+  return card(wording(question), loaded(answer, show));
 }
 
 function explained({ answers, advice, causes, notes }: Explanation, isJournalOpen: boolean): View {
   const entries = causes.toReversed().map(({ time, broker, subject, message, details }) => {
-    const facts = [`broker ${broker}`, subject, ...details.map(([name, value]) => `${name}: ${value}`)];
+    const facts = [`node ${broker}`, subject, ...details.map(([name, value]) => `${name}: ${value}`)];
     const line = [localTime(time).slice(0, 19), ...facts].join(' · ');
     return html`<li><p>${message}</p><small class="muted">${line}</small></li>`;
   });

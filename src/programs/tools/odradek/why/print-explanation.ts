@@ -1,5 +1,5 @@
 import { timeText } from '../../../../common/base/text/time-text.ts';
-import type { ToldCause } from '../../../findings/why/causes.ts';
+import { missingJournals, type ToldCause } from '../../../findings/why/causes.ts';
 import type { Explanation } from '../../../findings/why/explanation.ts';
 import { heading, printJson, printLines, printTable } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
@@ -8,10 +8,10 @@ import type { ToolContext } from '../../frame/tool-context.ts';
 export function printExplanation(
   context: ToolContext,
   isJson: boolean,
-  { answers, advice, history }: Explanation,
+  { answers, advice, open, history }: Explanation,
 ): void {
   if (isJson) {
-    printJson(context, { answers, advice, ...history });
+    printJson(context, { answers, advice, open, ...history });
     return;
   }
   for (const answer of answers) context.print(answer);
@@ -23,11 +23,11 @@ export function printExplanation(
   const { causes, journals } = history;
   if (causes.length > 0) {
     context.print('');
-    printTable(context, ['time', 'broker', 'what happened', 'details'], causes.map(rowOf));
+    const controllers = journals.filter(({ isController }) => isController).map(({ broker }) => broker);
+    const teller = causes.some(({ broker }) => controllers.includes(broker)) ? 'node' : 'broker';
+    printTable(context, ['time', teller, 'what happened', 'details'], causes.map(rowOf));
   }
-  for (const { broker, problem } of journals) {
-    if (problem !== undefined) printLines(context, ['', `Broker ${broker} ${problem}.`]);
-  }
+  for (const line of missingJournals(journals)) printLines(context, ['', line]);
   const since = Math.max(...journals.map(journal => journal.since ?? Number.NEGATIVE_INFINITY));
   if (causes.length === 0 && Number.isFinite(since)) {
     printLines(context, [

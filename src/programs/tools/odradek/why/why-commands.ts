@@ -9,6 +9,7 @@ import type { Explanation } from '../../../findings/why/explanation.ts';
 import { printExplanation } from './print-explanation.ts';
 import { whyConfig } from '../../../findings/why/why-config.ts';
 import { whyGroup } from '../../../findings/why/why-group.ts';
+import { whyHealing } from '../../../findings/why/why-healing.ts';
 import { whyLag } from '../../../findings/why/why-lag.ts';
 import { whyLso } from '../../../findings/why/why-lso.ts';
 import { whyThrottled } from '../../../findings/why/why-throttled.ts';
@@ -92,7 +93,7 @@ const throttled = command({
 
 const topic = command({
   usage: 'topic <topic>',
-  summary: 'who has created, changed or deleted a topic, when, and by which request',
+  summary: 'who has created, changed or deleted a topic, by which request, and how it was healed',
   positionals: { topic: { type: 'string', demandOption: true, describe: 'Name' } },
   options: READ_OPTIONS,
   run: (context, args) => explain(context, args, client => whyTopic(client, args.topic)),
@@ -118,4 +119,22 @@ const tier = command({
   run: (context, args) => explain(context, args, (client, suggest) => whyTier(client, args.topic, suggest)),
 });
 
-export const WHY_COMMANDS: readonly Command[] = [group, lag, lso, isr, throttled, topic, config, tier];
+const healing = command({
+  usage: 'healing [topic]',
+  summary: 'what the cluster is healing, what it cannot heal, and what it has healed',
+  positionals: { topic: { type: 'string', describe: 'Name; the whole cluster if left out' } },
+  options: READ_OPTIONS,
+  run: (context, args) => explain(context, args, client => whyHealing(client, args.topic)),
+});
+
+export const WHY_COMMANDS: readonly Command[] = [
+  group,
+  lag,
+  lso,
+  isr,
+  throttled,
+  topic,
+  config,
+  tier,
+  healing,
+];

@@ -426,6 +426,31 @@ describe('a shard', () => {
     expect(write.value).toBe('ok');
   });
 
+  it.each([
+    ['waits for the repair of damage', 1, '1'],
+    ['goes on behind damage that is not repaired', 2, '0'],
+  ])('%s', async (_, nextOffset, value) => {
+    const h = new Harness();
+    for (const batch of [batchOf('a', '0'), batchOf('a', '1'), batchOf('c', '3')])
+      h.partitions.append({ topic: 'state', partition: 0 }, 0, batch);
+    const read = h.partitions.read.bind(h.partitions);
+    let isDamaged = true;
+    h.partitions.read = async (partition, offset) => {
+      if (offset === 1 && isDamaged) throw new KafkaError(Errors.CORRUPT_MESSAGE);
+      return read(partition, offset, 1);
+    };
+    const afterDamage = async (): Promise<number> => {
+      isDamaged = false;
+      return nextOffset;
+    };
+    Object.assign(h.partitions, { afterDamage });
+    const load = h.runtime.load(0, 1);
+    await h.clock.settle();
+    await load;
+    expect([h.get('a'), h.get('c')]).toEqual([value, '3']);
+    expect(h.logger.messages('error')).toHaveLength(nextOffset - 1);
+  });
+
   it('writes a bounded number of lines about records that it cannot read', async () => {
     const h = new Harness();
     for (let i = 0; i < 500; i++) {

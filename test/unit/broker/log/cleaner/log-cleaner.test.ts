@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { checkpointEntries } from '../../../../support/log-directory-files.ts';
 import { MemoryLogger, silentLogger } from '../../../../../src/common/base/logger.ts';
 import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
@@ -58,7 +59,7 @@ describe('LogCleaner', () => {
     expect(after.length).toBeLessThan(20);
     expect(log.sizeInBytes).toBeLessThan(bytes / 2);
     expect(log.cleanerCheckpoint).toBe(baseOffset);
-    expect(opened.runtime.disk.contentOf(CHECKPOINT).toString()).toBe(`0\n1\norders 0 ${baseOffset}\n`);
+    expect(checkpointEntries(opened.runtime.disk.contentOf(CHECKPOINT))).toEqual([`orders 0 ${baseOffset}`]);
     // Files go after a delay.
     expect(logFiles(opened).filter(name => name.endsWith('.deleted')).length).toBeGreaterThan(10);
     await opened.runtime.pass(5000);
@@ -344,8 +345,7 @@ describe('LogCleaner', () => {
     expect(opened.log.cleanerCheckpoint).toBe(0);
     const errors = logger.entries.filter(({ level }) => level === 'error');
     expect(errors).toHaveLength(1);
-    expect(errors[0]!.name).toBe('cleaner');
-    expect(JSON.stringify(errors)).toMatch(/orders-0.*is damaged at .*wrong checksum/);
+    expect(errors[0]!.fields).toMatchObject({ healing: 'damage', foundBy: 'cleaner', kind: 'checksum' });
     expect(other.cleanerCheckpoint).toBeGreaterThan(0);
     expect(opened.log.isOffline).toBe(false);
   });
@@ -404,7 +404,7 @@ describe('LogCleaner', () => {
     log.truncateTo(10);
     expect(log.cleanerCheckpoint).toBe(10);
     await runtime.settle();
-    expect(runtime.disk.contentOf(CHECKPOINT).toString()).toBe('0\n1\norders 0 10\n');
+    expect(checkpointEntries(runtime.disk.contentOf(CHECKPOINT))).toEqual(['orders 0 10']);
   });
 
   it('gives up when the topic is deleted, and a new one of the name begins without a checkpoint', async () => {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { checkpointEntries } from '../../../../support/log-directory-files.ts';
 import type { LogManager } from '../../../../../src/broker/log/directories/log-manager.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
@@ -60,8 +61,8 @@ describe('a log that moves to another log directory', () => {
     await runtime.pass(LOG_CONFIG.fileDeleteDelayMs);
     expect(runtime.disk.paths().filter(path => path.startsWith('/data/orders'))).toEqual([]);
     const checkpoint = (dir: string) =>
-      runtime.disk.contentOf(`${dir}/replication-offset-checkpoint`).toString();
-    expect([checkpoint('/other'), checkpoint('/data')]).toEqual(['0\n1\norders 0 4\n', '0\n0\n']);
+      checkpointEntries(runtime.disk.contentOf(`${dir}/replication-offset-checkpoint`));
+    expect([checkpoint('/other'), checkpoint('/data')]).toEqual([['orders 0 4'], []]);
   });
 
   it('leaves no directory if the disk has no room for its first file', async () => {

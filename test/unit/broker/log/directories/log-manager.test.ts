@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { checkpointEntries } from '../../../../support/log-directory-files.ts';
 import { MemoryLogger, silentLogger } from '../../../../../src/common/base/logger.ts';
 import { LogManager } from '../../../../../src/broker/log/directories/log-manager.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
@@ -26,9 +27,11 @@ describe('LogManager', () => {
     await closeManager({ runtime, manager });
     const text = (name: string) => runtime.disk.contentOf(`/data/${name}`).toString();
     expect(text('.kafka_cleanshutdown')).toBe('{"version":0,"brokerEpoch":7}');
-    expect(text('recovery-point-offset-checkpoint')).toBe('0\n2\norders 0 5\nempty 3 0\n');
-    expect(text('replication-offset-checkpoint')).toBe('0\n2\norders 0 4\nempty 3 0\n');
-    expect(text('log-start-offset-checkpoint')).toBe('0\n1\norders 0 2\n');
+    expect(text('recovery-point-offset-checkpoint')).toMatch(
+      /^0\n3\norders 0 5\nempty 3 0\n#crc32c 0 \d+\n$/,
+    );
+    expect(text('replication-offset-checkpoint')).toMatch(/^0\n3\norders 0 4\nempty 3 0\n#crc32c 0 \d+\n$/);
+    expect(text('log-start-offset-checkpoint')).toMatch(/^0\n2\norders 0 2\n#crc32c 0 \d+\n$/);
     expect(text('orders-0/partition.metadata')).toBe(`version: 0\ntopic_id: ${ID}`);
     expect(text('orders-0/leader-epoch-checkpoint')).toBe('0\n1\n2 2\n');
     expect(
@@ -356,9 +359,9 @@ describe('LogManager', () => {
     }
     log.updateHighWatermark(4);
     await runtime.pass(5000);
-    expect(runtime.disk.contentOf('/data/replication-offset-checkpoint').toString()).toBe(
-      '0\n1\norders 0 4\n',
-    );
+    expect(checkpointEntries(runtime.disk.contentOf('/data/replication-offset-checkpoint'))).toEqual([
+      'orders 0 4',
+    ]);
     runtime.advance(300_000);
     await runtime.settle();
     expect([log.logStartOffset, log.logEndOffset]).toEqual([4, 4]);

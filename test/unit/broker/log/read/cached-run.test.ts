@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
+import { CRC_POSITION } from '../../../../../src/common/record/record-batch.ts';
 import type { FileRange } from '../../../../../src/common/runtime/runtime.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { batchOf, bytesOf, closeManager, DIRECTORY, openLog } from '../log-fixture.ts';
@@ -28,6 +29,8 @@ async function logOf(sizes: readonly number[], damage?: (content: Buffer, positi
   first.runtime.disk.setContent(FIRST_SEGMENT, content);
   const opened = await openLog({}, first.runtime, NO_TAIL);
   opened.log.updateHighWatermark(opened.log.logEndOffset);
+  // As if the damage had come just after a check of the checksums.
+  opened.log.segments.first!.recentChecks.add(0, content.length, opened.runtime.nowMs);
   return opened;
 }
 
@@ -60,6 +63,8 @@ describe('batches that are left in their file', () => {
           const [slice] = log.read(offset, maxKib * KIB, 'highWatermark', true).slices;
           const range = slice?.leaveInFile?.();
           if (range === undefined) continue;
+          // Only a read into memory checks the bytes under the checksum.
+          if (flip !== null && flip.at >= CRC_POSITION) continue;
           expect((await bytesOfRange(range)).equals(await slice!.load())).toBe(true);
           compared++;
         }

@@ -42,11 +42,11 @@ describe('reading on behind damage', () => {
   }
 
   for (const cutBytes of [1, 20, 70]) {
-    it(`reads on behind a closed segment that lacks the last ${cutBytes} bytes of its last batch`, async () => {
+    it(`skips no record of a closed segment that lacks the last ${cutBytes} bytes of its last batch`, async () => {
       const { log } = await damagedLog(content => content.subarray(0, content.length - cutBytes));
       for (const maxBytes of [1, 150, 100_000]) {
-        expect((await readAll(log, 0, maxBytes)).map(({ offset }) => offset)).toEqual([0, 1, 3, 4, 5, 6, 7]);
-        expect((await readAll(log, 2, maxBytes)).map(({ offset }) => offset)).toEqual([3, 4, 5, 6, 7]);
+        await expect(readAll(log, 0, maxBytes)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
+        expect((await readAll(log, 3, maxBytes)).map(({ offset }) => offset)).toEqual([3, 4, 5, 6, 7]);
       }
     });
   }

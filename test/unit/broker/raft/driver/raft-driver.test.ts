@@ -77,9 +77,11 @@ class Harness {
   readonly log = new MemoryLog(this.calls);
   readonly store = new MemoryStore(this.calls);
   readonly fatal: Error[] = [];
+  readonly bootstrapIds: readonly number[];
   driver: RaftDriver;
 
-  constructor(voters = VoterSet.ofIds([1]), transport: RaftTransport = noTransport) {
+  constructor(voters = VoterSet.ofIds([1]), transport = noTransport, bootstrapIds: readonly number[] = []) {
+    this.bootstrapIds = bootstrapIds;
     this.driver = this.newDriver(voters, transport);
   }
 
@@ -91,6 +93,7 @@ class Harness {
         ...DEFAULT_TIMEOUTS,
         self: { id: 1, directoryId: directoryId(1) },
         staticVoters: voters,
+        bootstrapIds: this.bootstrapIds,
         onFatal: error => this.fatal.push(error),
       },
       { log: this.log, store: this.store, transport },
@@ -316,8 +319,9 @@ describe('RaftDriver among three voters', () => {
   });
 
   /** A follower of node 2 in epoch 1, which answers its fetches as a test says. */
-  async function following(): Promise<{
+  async function following(bootstrapIds: number[] = []): Promise<{
     harness: Harness;
+    sent: RaftMessage[];
     last(type: RaftMessage['type']): RaftMessage;
     claim(leaderId: number, epoch: number): void;
     answer(changes: object, records?: Buffer): void;
@@ -326,7 +330,11 @@ describe('RaftDriver among three voters', () => {
     const sent: RaftMessage[] = [];
     /** How much had been sent when the last answer came. */
     let answered = 0;
-    const harness = new Harness(VoterSet.ofIds([1, 2, 3]), { send: message => sent.push(message) });
+    const harness = new Harness(
+      VoterSet.ofIds([1, 2, 3]),
+      { send: message => sent.push(message) },
+      bootstrapIds,
+    );
     await harness.driver.start();
     const claim = (leaderId: number, epoch: number): void =>
       harness.driver.receive(
@@ -358,7 +366,7 @@ describe('RaftDriver among three voters', () => {
     };
     claim(2, 1);
     expect(sent.at(-1)).toMatchObject({ type: 'fetch', to: 2, fetchOffset: 0 });
-    return { harness, last, claim, answer, nextRequest };
+    return { harness, sent, last, claim, answer, nextRequest };
   }
 
   const at = (baseOffset: number) => ({ baseOffset, epoch: 1, timestamp: 0 });
@@ -458,6 +466,38 @@ describe('RaftDriver among three voters', () => {
     expect(await nextRequest()).toMatchObject({ type: 'fetch', fetchOffset: 2 });
     expect(harness.fatal).toEqual([]);
   });
+
+  it.each([
+    ['follows its leader', 0],
+    ['looks for a leader', DEFAULT_TIMEOUTS.fetchTimeoutMs],
+  ])(
+    'names itself in no fetch before the fsync of what it kept in memory, while it %s',
+    async (_, silenceMs) => {
+      const { harness, sent, answer, nextRequest } = await following([-2]);
+      const { log, clock, driver } = harness;
+      log.isFull = true;
+      answer({}, good);
+      expect(await nextRequest()).toMatchObject({ type: 'fetch', fetchOffset: 2, replica: { id: -1 } });
+      clock.advance(silenceMs);
+      /** Lets all requests fail for a while. Returns the ids in the fetches. */
+      const fetchersWithin = async (ms: number): Promise<number[]> => {
+        const from = sent.length;
+        for (let passed = 0; passed < ms; passed += 100) {
+          for (const { to, correlationId } of sent.slice(-3)) driver.requestFailed(to, correlationId);
+          clock.advance(100);
+          await harness.settle();
+        }
+        return sent.slice(from).flatMap(message => (message.type === 'fetch' ? [message.replica.id] : []));
+      };
+      log.isFull = false;
+      log.manual = true;
+      expect(await fetchersWithin(1_300)).not.toContain(1);
+      expect(harness.calls.slice(-3)).toEqual(['append 0-1', 'commit 0', 'fsync']);
+      log.finishFlush();
+      expect(await fetchersWithin(400)).toContain(1);
+      expect(harness.fatal).toEqual([]);
+    },
+  );
 
   it('does not believe that a second node leads in the epoch of its leader', async () => {
     const { harness, last, claim, answer } = await following();

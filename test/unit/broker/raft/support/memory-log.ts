@@ -13,6 +13,8 @@ interface MemorySnapshot {
   readonly bytes: Buffer;
 }
 
+const NO_ROOM = new Error('ENOSPC');
+
 /** A log in memory that notes what is done to it, and whose fsync ends when the test says so. */
 export class MemoryLog implements ReplicatedLog {
   readonly calls: string[];
@@ -23,6 +25,7 @@ export class MemoryLog implements ReplicatedLog {
   closed = false;
   /** Flushes that wait for {@link finishFlush}. Without `manual` a flush ends at once. */
   manual = false;
+  isFull = false;
   private waiting: { resolve: () => void; reject: (error: Error) => void }[] = [];
 
   constructor(calls: string[] = []) {
@@ -58,6 +61,7 @@ export class MemoryLog implements ReplicatedLog {
   }
 
   appendAsLeader(records: Buffer): LogAppendRange {
+    if (this.isFull) throw NO_ROOM;
     const batches = [...batchesOf(records)];
     this.batches.push(...batches);
     const firstOffset = batches[0]!.baseOffset;
@@ -156,6 +160,14 @@ export class MemoryLog implements ReplicatedLog {
 
   maybeClean(): boolean {
     return false;
+  }
+
+  isOutOfRoom(error: unknown): boolean {
+    return error === NO_ROOM;
+  }
+
+  checkRoom(): boolean {
+    return !this.isFull;
   }
 
   async close(): Promise<void> {

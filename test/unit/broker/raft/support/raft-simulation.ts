@@ -407,6 +407,8 @@ export class RaftSimulation {
   }
 
   private send(node: SimulatedNode, message: RaftMessage): void {
+    if (message.type === 'fetch' && message.replica.id >= 0 && message.fetchOffset > node.durableEndOffset)
+      throw new Violation('M5', `node ${node.id} fetches at ${message.fetchOffset} before its fsync`);
     let filled = message;
     if (message.type === 'fetchResponse' && message.readFrom !== undefined) {
       const from = message.readFrom;

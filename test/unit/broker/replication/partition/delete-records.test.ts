@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { checkpointEntries } from '../../../../support/log-directory-files.ts';
 import type { Offset } from '../../../../../src/common/base/int64.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import type { DeleteRecordsResult } from '../../../../../src/broker/replication/partition/delayed-delete-records.ts';
@@ -141,7 +142,7 @@ describe('DeleteRecords', () => {
     await cluster.clock.settle();
     expect(outcome.result).toEqual({ errorCode: Errors.NONE, lowWatermark: 5 });
     for (const id of [1, 2]) {
-      expect(cluster.broker(id).disk.contentOf(START_OFFSETS).toString()).toBe(`0\n1\n${TOPIC} 0 5\n`);
+      expect(checkpointEntries(cluster.broker(id).disk.contentOf(START_OFFSETS))).toEqual([`${TOPIC} 0 5`]);
       await cluster.broker(id).crash('lose');
     }
     for (const id of [1, 2]) await cluster.broker(id).start();

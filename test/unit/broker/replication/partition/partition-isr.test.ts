@@ -3,6 +3,7 @@ import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { PersistentMap } from '../../../../../src/common/base/collections/persistent-map.ts';
 import type { BrokerRegistration } from '../../../../../src/broker/metadata/image/broker-registration.ts';
 import { ClusterImage } from '../../../../../src/broker/metadata/image/cluster-image.ts';
+import type { HealthAdvice } from '../../../../../src/common/protocol/broker-health.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { AlterPartitionManager } from '../../../../../src/broker/replication/partition/alter-partition-manager.ts';
 import { Partition } from '../../../../../src/broker/replication/partition/partition.ts';
@@ -56,6 +57,7 @@ async function leader(isr: readonly number[]) {
     [1, 2, 3].map(id => [id, { id, epoch: BROKER_EPOCH + id, fenced: false, inControlledShutdown: false }]),
   );
   const later: IsrOwner[] = [];
+  const advice: { current: HealthAdvice | null } = { current: null };
   const context: PartitionContext = {
     localId: 1,
     clock: runtime.clock,
@@ -67,7 +69,9 @@ async function leader(isr: readonly number[]) {
         PersistentMap.empty(),
       ),
     localBrokerEpoch: () => BROKER_EPOCH,
+    resyncWaitMs: () => 0,
     replicaLagTimeMaxMs: () => LAG_MAX_MS,
+    advice: () => advice.current,
     checkIsrLater: each => later.push(each),
   };
   const known = registration({ replicas: [1, 2, 3], isr, leaderEpoch: 4, partitionEpoch: 10 });
@@ -77,6 +81,7 @@ async function leader(isr: readonly number[]) {
     partition,
     proposed,
     later,
+    advice,
     brokers,
     runtime,
     known,
@@ -199,5 +204,39 @@ describe('the ISR of a partition', () => {
     partition.makeFollower({ ...known, leader: 3, leaderEpoch: 5, partitionEpoch: 11 }, log);
     await proposed[0]!.answer({ isr: [1, 2], partitionEpoch: 12 });
     expect(partition.partitionState).toMatchObject({ kind: 'committed', isr: [1], partitionEpoch: 11 });
+  });
+});
+
+describe('a follower on a sick broker', () => {
+  const sick = (...sickBrokers: number[]): HealthAdvice => ({ timeoutMs: 5_000, recoveryMs: 0, sickBrokers });
+
+  it('stays while it has everything, goes when it is a second behind, and stays out until it is healthy', async () => {
+    const { partition, proposed, fetch, append, advice, runtime } = await leader([1, 2, 3]);
+    advice.current = sick(3);
+    await fetch(3, 0);
+    await runtime.advance(2_000);
+    partition.maybeShrinkIsr();
+    expect(partition.partitionState.kind).toBe('committed');
+    await append();
+    partition.maybeShrinkIsr();
+    await runtime.settle();
+    expect(proposed).toMatchObject([{ isr: [1, 2] }]);
+    await proposed[0]!.answer({ isr: [1, 2], partitionEpoch: 11 });
+    await fetch(3, 1);
+    expect(proposed).toHaveLength(1);
+    advice.current = sick();
+    await fetch(3, 1);
+    expect(proposed[1]).toMatchObject({ isr: [1, 2, 3] });
+  });
+
+  it('stays if the ISR would fall below min.insync.replicas', async () => {
+    const { partition, proposed, append, advice, runtime, log } = await leader([1, 2, 3]);
+    log.updateConfig({ ...log.config, minInsyncReplicas: 2 });
+    advice.current = sick(2, 3);
+    await append();
+    await runtime.advance(2_000);
+    partition.maybeShrinkIsr();
+    await runtime.settle();
+    expect(proposed).toMatchObject([{ isr: [1, 3] }]);
   });
 });

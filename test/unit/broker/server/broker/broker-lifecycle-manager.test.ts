@@ -78,7 +78,8 @@ beforeEach(() => {
         }
         heartbeats.push({
           request: body as BrokerHeartbeatRequest,
-          reply: (shouldShutDown, errorCode = Errors.NONE) => resolve({ errorCode, shouldShutDown }),
+          reply: (shouldShutDown, errorCode = Errors.NONE) =>
+            resolve({ errorCode, shouldShutDown, wantedLogs: [] }),
           fail: () => reject(new KafkaError(Errors.REQUEST_TIMED_OUT)),
         });
       }),

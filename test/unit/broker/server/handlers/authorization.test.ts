@@ -30,6 +30,7 @@ import { OPERATION_CODES } from '../../../../../src/broker/server/handlers/autho
 import {
   brokerHandlers,
   controllerHandlers,
+  ownControllerHandlers,
   ownHandlers,
 } from '../../../../../src/broker/server/handlers/index.ts';
 import type { AclOperation, ResourceType } from '../../../../../src/broker/server/access.ts';
@@ -79,7 +80,7 @@ const apis = [
     kind: 'broker' as const,
     handler: handler as Handler<unknown>,
   })),
-  ...controllerHandlers.map(handler => ({
+  ...[...controllerHandlers, ...ownControllerHandlers].map(handler => ({
     kind: 'controller' as const,
     handler: handler as Handler<unknown>,
   })),

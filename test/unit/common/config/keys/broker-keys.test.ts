@@ -69,6 +69,7 @@ describe('the keys of the broker', () => {
   test('can be changed in a running broker if Apache Kafka can change them', () => {
     const ours = [...BROKER_KEYS.values(), ...DYNAMIC_BROKER_KEYS.values()]
       .filter(({ name, updateMode }) => updateMode !== 'read-only' && !OWN_DYNAMIC_KEYS.includes(name))
+      .filter(({ name }) => !name.startsWith('healing.'))
       .map(({ name, updateMode }) => [name, [updateMode]]);
     expect(Object.fromEntries(ours)).toEqual(Object.fromEntries(reference('dynamic-configs.tsv')));
   });

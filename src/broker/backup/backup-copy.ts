@@ -1,0 +1,34 @@
+import { crc32c } from '../../common/base/bytes/crc32c.ts';
+import type { Offset } from '../../common/base/int64.ts';
+import type { Uuid } from '../../common/base/uuid.ts';
+import type { CopySource } from '../log/repair/copy-source.ts';
+import type { BackupFolder, BackupState } from './format/backup-folder.ts';
+import { entryKey } from './format/backup-format.ts';
+
+/**
+ * The newest backup of a partition as a source for a repair. A round copies only committed records. `folder` must be this
+ * cluster's own: a cluster that was restored from it has the same topic ids and leader epochs, with other records.
+ */
+export function backupCopy(
+  folder: BackupFolder,
+  partition: { readonly topicId: Uuid; readonly partition: number },
+  pause: () => Promise<void>,
+): CopySource {
+  let state: Promise<BackupState> | undefined;
+  return {
+    name: 'the backup',
+    isReplica: false,
+    async read(offset: Offset): Promise<Buffer> {
+      state ??= folder.listManifests().then(listed => folder.readState(listed, pause));
+      const piece = (await state).entries
+        .get(entryKey(partition))
+        ?.pieces.find(each => each.endOffset > offset);
+      if (piece === undefined) throw new Error(`it does not have offset ${offset}`);
+      const key = folder.objectKey(piece.object);
+      const bytes = Buffer.allocUnsafeSlow(piece.sizeInBytes);
+      await folder.store.readRange(key, piece.position, bytes);
+      if (crc32c(bytes, 0, bytes.length) !== piece.crc) throw new Error(`${folder.placeOf(key)} is damaged`);
+      return bytes;
+    },
+  };
+}

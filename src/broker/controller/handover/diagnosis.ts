@@ -1,0 +1,121 @@
+import type { Uuid } from '../../../common/base/uuid.ts';
+import { Condition, type HealthReport, PROBED_PER_SIDE } from '../../../common/protocol/broker-health.ts';
+import { isReservedDirectory } from '../../metadata/directory-id.ts';
+import type { ClusterImage } from '../../metadata/image/cluster-image.ts';
+
+/** A trouble of one broker. */
+export interface Finding {
+  /** A {@link Condition} other than HEALTHY. */
+  readonly condition: number;
+  /** The evidence, as a phrase about the broker. */
+  readonly reason: string;
+  /** Set if the trouble concerns only the replicas in this log directory. */
+  readonly directory?: Uuid;
+  readonly isOfLinks?: true;
+}
+
+/** The way from one broker to another, on which probes are lost or late. */
+interface BadLink {
+  readonly from: number;
+  readonly to: number;
+  readonly condition: number;
+  readonly isSilent: boolean;
+}
+
+/**
+ * Finds the sick brokers in the reports of the active brokers. Leaders must reach each other for transactions, and be
+ * reached by their followers. So each bad link is blamed on one of its ends, which then should lead nothing:
+ *
+ * | the link                                                           | is blamed on |
+ * |--------------------------------------------------------------------|--------------|
+ * | leads to a broker that most brokers do not reach                   | its target   |
+ * | comes from a broker that does not reach most of the other brokers  | its source   |
+ * | any other                                                          | its target   |
+ *
+ * "Most" is more than half, and at least two. Doubtful links count for it, so that the blame does not depend on the
+ * order in which the links fail or recover. Late answers of a busy broker are no evidence.
+ */
+export function diagnose(
+  cluster: ClusterImage,
+  reports: ReadonlyMap<number, HealthReport>,
+): Map<number, Finding[]> {
+  const findings = new Map<number, Finding[]>();
+  const add = (brokerId: number, finding: Finding): void => {
+    findings.set(brokerId, [...(findings.get(brokerId) ?? []), finding]);
+  };
+  const links = badLinks(cluster, reports);
+  const active = [...cluster.brokers.keys()].filter(id => cluster.isActive(id));
+  const peers = Math.min(active.length - 1, 2 * PROBED_PER_SIDE);
+  const unreached = new Set<number>();
+  for (const [id, incoming] of grouped(links, 'to')) if (isMost(incoming.length, peers)) unreached.add(id);
+  const explained = new Set<BadLink>();
+  for (const [id, all] of grouped(links, 'from')) {
+    const outgoing = all.filter(({ to }) => !unreached.has(to));
+    const reachable = peers - (all.length - outgoing.length);
+    if (!isMost(outgoing.length, reachable)) continue;
+    for (const link of outgoing) explained.add(link);
+    const failing = outgoing.filter(({ condition }) => condition === Condition.FAILING);
+    add(id, {
+      condition: isMost(failing.length, reachable) ? Condition.FAILING : Condition.DOUBTFUL,
+      isOfLinks: true,
+      reason: `it gets ${troubleOf(outgoing)} from brokers ${outgoing.map(({ to }) => to).join(', ')}`,
+    });
+  }
+  const others = links.filter(link => !explained.has(link));
+  for (const [id, incoming] of grouped(others, 'to')) {
+    const senders = incoming.map(({ from }) => from).join(', ');
+    const subject = incoming.length === 1 ? `broker ${senders} gets` : `brokers ${senders} get`;
+    add(id, {
+      condition: Math.max(...incoming.map(({ condition }) => condition)),
+      isOfLinks: true,
+      reason: `${subject} ${troubleOf(incoming)} from it`,
+    });
+  }
+  for (const [id, { directories }] of reports) {
+    for (const { id: directory, fullness, stall } of directories) {
+      const condition = known(Math.max(fullness, stall));
+      const reason = `its log directory ${directory} ${fullness >= stall ? 'is short of space' : 'stalls'}`;
+      if (condition !== Condition.HEALTHY) add(id, { condition, reason, directory });
+    }
+  }
+  return findings;
+}
+
+/** Whether a finding concerns a replica in `directory`. A replica whose directory is not known may be in any. */
+export function concerns(finding: Finding, directory: Uuid | undefined): boolean {
+  if (finding.directory === undefined || directory === undefined) return true;
+  return finding.directory === directory || isReservedDirectory(directory);
+}
+
+function badLinks(cluster: ClusterImage, reports: ReadonlyMap<number, HealthReport>): BadLink[] {
+  const links: BadLink[] = [];
+  for (const [from, report] of reports) {
+    for (const { brokerId: to, silence, delay } of report.links.slice(0, 2 * PROBED_PER_SIDE)) {
+      // Apache Kafka does not say whether it is busy.
+      const isDelayEvidence = reports.get(to)?.isBusy === false;
+      const condition = known(Math.max(silence, isDelayEvidence ? delay : Condition.HEALTHY));
+      if (condition === Condition.HEALTHY || to === from || !cluster.isActive(to)) continue;
+      links.push({ from, to, condition, isSilent: silence !== Condition.HEALTHY });
+    }
+  }
+  return links;
+}
+
+/** Brings a number from the wire into the range of a link's or a disk's conditions. */
+function known(condition: number): number {
+  return Math.max(Condition.HEALTHY, Math.min(Condition.FAILING, condition));
+}
+
+function isMost(count: number, all: number): boolean {
+  return count >= 2 && count > all / 2;
+}
+
+function grouped(links: readonly BadLink[], end: 'from' | 'to'): Map<number, BadLink[]> {
+  const groups = new Map<number, BadLink[]>();
+  for (const link of links) groups.set(link[end], [...(groups.get(link[end]) ?? []), link]);
+  return groups;
+}
+
+function troubleOf(links: readonly BadLink[]): string {
+  return links.every(({ isSilent }) => isSilent) ? 'no answers' : 'late answers';
+}

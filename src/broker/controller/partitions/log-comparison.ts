@@ -1,0 +1,44 @@
+import { compare64, type LeaderEpoch, type Offset } from '../../../common/base/int64.ts';
+import type { LogEnd } from '../../../common/protocol/broker-health.ts';
+
+/**
+ * Returns the log that should lead: `last`, the log of the last leader, unless others continue it.
+ *
+ * A later epoch alone is not enough, as it would be in Raft. A leader commits the records of earlier epochs without
+ * writing one of its own, so a former leader can have a later epoch and lack committed records. The last leader had all
+ * of them, and a crash leaves a prefix of its log (S4). So a log that continues it loses nothing that it would keep.
+ *
+ * Of several such logs, those come first that have all records below the high watermarks of the others. Then the latest
+ * epoch wins, then the highest end, then the first in `others`.
+ */
+export function mostCompleteLog<T extends LogEnd>(last: T, others: readonly T[]): T {
+  const longer = others.filter(log => log.endOffset > last.endOffset && agrees(log, last, last.endOffset));
+  const whole = longer.filter(log => longer.every(other => agrees(log, other, other.highWatermark)));
+  return (whole.length > 0 ? whole : longer).sort((a, b) => compareEnds(b, a))[0] ?? last;
+}
+
+/** The leader epoch of the last record; `undefined` if the log has none. */
+export function lastEpochOf(log: LogEnd): LeaderEpoch | undefined {
+  return epochBelow(log, log.endOffset);
+}
+
+/** Whether `log` reaches `offset`, with the same history as `other` below it (R1). */
+function agrees(log: LogEnd, other: LogEnd, offset: Offset): boolean {
+  if (log.endOffset < offset) return false;
+  const epoch = epochBelow(log, offset);
+  // The log begins at or above the offset, or has had many leaders since.
+  if (epoch === undefined) return true;
+  const otherEpoch = epochBelow(other, offset);
+  // If the other log has deleted these records, this one may have others in their place, unless they are committed.
+  return otherEpoch === undefined ? log.highWatermark >= offset : epoch === otherEpoch;
+}
+
+function epochBelow({ epochs }: LogEnd, offset: Offset): LeaderEpoch | undefined {
+  return epochs.findLast(({ startOffset }) => startOffset < offset)?.epoch;
+}
+
+function compareEnds(a: LogEnd, b: LogEnd): number {
+  const [epochA, epochB] = [lastEpochOf(a), lastEpochOf(b)];
+  const byEpoch = epochA === undefined || epochB === undefined ? 0 : epochA - epochB;
+  return byEpoch || compare64(a.endOffset, b.endOffset);
+}

@@ -1,0 +1,254 @@
+import { logHealing, type OpenHealing, reportOpenHealing } from '../../../common/base/healing.ts';
+import type { BrokerEpoch, LeaderEpoch } from '../../../common/base/int64.ts';
+import type { Logger } from '../../../common/base/logger.ts';
+import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
+import type { LogEnd, WantedLog } from '../../../common/protocol/broker-health.ts';
+import type { Clock } from '../../../common/runtime/runtime.ts';
+import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
+import { NO_LEADER, type PartitionRegistration } from '../../metadata/image/partition-registration.ts';
+import type { TopicImage } from '../../metadata/image/topics-image.ts';
+import { PARTITIONS_PER_STEP } from '../controller-result.ts';
+import { lastEpochOf, mostCompleteLog } from './log-comparison.ts';
+import type { LastResort } from './partition-change-builder.ts';
+import type { PartitionIndex } from './partition-index.ts';
+
+/** The part of a heartbeat that tells of logs. Apache Kafka and earlier releases send no `logEnds`. */
+export interface LogsHeartbeat {
+  readonly brokerId: number;
+  readonly brokerEpoch: BrokerEpoch;
+  readonly wantFence: boolean;
+  readonly logEnds?: readonly LogEnd[] | null;
+}
+
+interface ToldLog extends LogEnd {
+  readonly brokerId: number;
+  readonly brokerEpoch: BrokerEpoch;
+}
+
+interface Wait {
+  /** The broker epoch of the last leader. The wait begins anew when that broker returns. */
+  readonly brokerEpoch: BrokerEpoch | undefined;
+  /** Monotonic clock, ms. */
+  readonly sinceMs: number;
+  /** The replicas that have not told of their logs, or have the best one and cannot lead now. */
+  readonly missing: readonly number[];
+  readonly isLossKnown: boolean;
+}
+
+/** The logs of one partition, for as long as it has no leader. They do not change in that time. */
+interface Comparison extends WantedLog {
+  readonly topic: string;
+  readonly logs: Map<number, ToldLog>;
+  wait: Wait | undefined;
+}
+
+/**
+ * Chooses the leader when the ISR and the ELR are empty, because all their members have stopped uncleanly. The last
+ * leader may have lost the end of its log, and the other replicas would truncate to it. So the controller asks all
+ * replicas for the ends of their logs, in the answers to their heartbeats, and elects the most complete one (like the
+ * unclean recovery of KIP-966). Nothing is stored: a new controller asks again, and waits anew.
+ */
+export class LongestLogs {
+  private readonly clock: Clock;
+  private readonly logger: Logger;
+  private readonly config: () => KafkaConfig;
+  private readonly index: PartitionIndex;
+  private readonly comparisons = new Map<string, Comparison>();
+  /** The brokers that cannot tell of their logs, with their broker epochs. */
+  private readonly mute = new Map<number, BrokerEpoch>();
+
+  constructor(clock: Clock, logger: Logger, config: () => KafkaConfig, index: PartitionIndex) {
+    this.clock = clock;
+    this.logger = logger;
+    this.config = config;
+    this.index = index;
+    reportOpenHealing(logger, () => this.open());
+  }
+
+  clear(): void {
+    this.comparisons.clear();
+    this.mute.clear();
+  }
+
+  /** The logs that the broker should tell of in its next heartbeat. */
+  wantedOf(image: MetadataImage, brokerId: number): WantedLog[] {
+    const wanted: WantedLog[] = [];
+    const index = this.index.at(image.topics);
+    if (!index.hasLeaderless || !this.isEnabled || this.isMute(image, brokerId)) return wanted;
+    const brokerEpoch = image.cluster.broker(brokerId)?.epoch;
+    for (const [topicId, ids] of index.partitionsOnBroker(brokerId)) {
+      const { partitions } = image.topics.topicById(topicId)!;
+      for (const partition of ids) {
+        if (!mayNeedLastResort(partitions[partition]!)) continue;
+        const log = { topicId, partition, leaderEpoch: partitions[partition]!.leaderEpoch };
+        if (this.comparisons.get(keyOf(log))?.logs.get(brokerId)?.brokerEpoch === brokerEpoch) continue;
+        if (wanted.push(log) === PARTITIONS_PER_STEP) return wanted;
+      }
+    }
+    return wanted;
+  }
+
+  /** Takes the logs of a heartbeat. Returns those that count. */
+  take(image: MetadataImage, { brokerId, brokerEpoch, wantFence, logEnds }: LogsHeartbeat): LogEnd[] {
+    // A new process asks for the fencing of its predecessor with a plain heartbeat.
+    if (wantFence || image.cluster.broker(brokerId)?.epoch !== brokerEpoch) return [];
+    if (logEnds === null || logEnds === undefined) {
+      this.mute.set(brokerId, brokerEpoch);
+      return [];
+    }
+    const taken = logEnds.slice(0, PARTITIONS_PER_STEP).filter(log => leaderlessIn(image, log) !== undefined);
+    for (const log of taken) {
+      const { logs } = this.comparisonOf(
+        image.topics.topicById(log.topicId)!,
+        log.partition,
+        log.leaderEpoch,
+      );
+      logs.set(brokerId, { ...log, brokerId, brokerEpoch });
+    }
+    return taken;
+  }
+
+  /** Returns the replica that is to lead, and logs the evidence; `undefined` while the election has to wait. */
+  choose(image: MetadataImage, topic: TopicImage, resort: LastResort): number | undefined {
+    const { partitionId: partition, lastLeader, replicas, isAcceptable } = resort;
+    if (replicas.length < 2 || !this.isEnabled || this.isMute(image, lastLeader)) return lastLeader;
+    const comparison = this.comparisonOf(topic, partition, resort.leaderEpoch);
+    const epochOf = (id: number): BrokerEpoch | undefined => image.cluster.broker(id)?.epoch;
+    const logs = replicas.flatMap(id => comparison.logs.get(id) ?? []);
+    // A broker that has restarted since may have lost records again.
+    const current = logs.filter(({ brokerId, brokerEpoch }) => brokerEpoch === epochOf(brokerId));
+    const { chosen, better } = bestOf(
+      lastLeader,
+      logs,
+      current.filter(({ brokerId }) => isAcceptable(brokerId)),
+    );
+    const missing = replicas.filter(
+      id => id === better?.brokerId || !current.some(log => log.brokerId === id),
+    );
+    const nowMs = this.clock.monotonicMs();
+    const brokerEpoch = epochOf(lastLeader);
+    const earlier = comparison.wait?.brokerEpoch === brokerEpoch ? comparison.wait : undefined;
+    const isCut = chosen?.isCut === true || comparison.logs.get(lastLeader)?.isCut === true;
+    const wait = {
+      brokerEpoch,
+      sinceMs: earlier?.sinceMs ?? nowMs,
+      missing,
+      isLossKnown: isCut || better !== undefined,
+    };
+    comparison.wait = wait;
+    if (resort.mayWait && !this.isOver(image, wait)) return undefined;
+    const leader = chosen?.brokerId ?? lastLeader;
+    const waitedMs = Math.round(nowMs - wait.sinceMs);
+    const evidence = {
+      topic: topic.name,
+      partition,
+      leader,
+      lastLeader,
+      logs: logs.map(describe),
+      missing,
+      waitedMs,
+    };
+    if (leader === lastLeader && missing.length === 0) {
+      this.logger.info('the last leader leads again: no replica continues its log', evidence);
+    } else {
+      const message =
+        missing.length === 0
+          ? 'elected a replica with a longer log than the last leader has'
+          : 'elected a leader without the logs of some replicas: records that only they have are lost';
+      logHealing(this.logger, 'election', { type: 'topic', name: topic.name }, message, evidence);
+    }
+    return leader;
+  }
+
+  /** Forgets the partitions that have got a leader. Returns the partitions whose election need not wait any longer. */
+  review(image: MetadataImage): WantedLog[] {
+    const due: WantedLog[] = [];
+    for (const [key, comparison] of this.comparisons) {
+      const lastLeader = leaderlessIn(image, comparison)?.lastKnownElr[0];
+      if (lastLeader === undefined) this.comparisons.delete(key);
+      else if (!image.cluster.isActive(lastLeader)) comparison.wait = undefined;
+      else if (comparison.wait === undefined) continue;
+      else if (this.isMute(image, lastLeader) || this.isOver(image, comparison.wait)) due.push(comparison);
+    }
+    return due;
+  }
+
+  private isOver(image: MetadataImage, { sinceMs, missing, isLossKnown }: Wait): boolean {
+    const { cluster } = image;
+    const mayTell = (id: number): boolean =>
+      cluster.broker(id) !== undefined && !(this.isMute(image, id) && cluster.isActive(id));
+    if (!this.isEnabled || !missing.some(mayTell)) return true;
+    const config = this.config();
+    const lossWaitMs = isLossKnown ? config.int('healing.election.loss.wait.ms') : 0;
+    return this.clock.monotonicMs() - sinceMs >= Math.max(lossWaitMs, config.int('healing.election.wait.ms'));
+  }
+
+  private get isEnabled(): boolean {
+    return this.config().boolean('healing.election.enable');
+  }
+
+  private isMute({ cluster }: MetadataImage, brokerId: number): boolean {
+    return this.mute.has(brokerId) && this.mute.get(brokerId) === cluster.broker(brokerId)?.epoch;
+  }
+
+  private comparisonOf({ id, name }: TopicImage, partition: number, leaderEpoch: LeaderEpoch): Comparison {
+    const log = { topicId: id, partition, leaderEpoch };
+    let comparison = this.comparisons.get(keyOf(log));
+    if (comparison === undefined) {
+      comparison = { ...log, topic: name, logs: new Map(), wait: undefined };
+      this.comparisons.set(keyOf(log), comparison);
+    }
+    return comparison;
+  }
+
+  private *open(): Iterable<OpenHealing> {
+    for (const { topic, partition, logs, wait } of this.comparisons.values()) {
+      if (wait === undefined) continue;
+      yield {
+        act: 'election',
+        state: 'working',
+        subject: { type: 'topic', name: topic },
+        message: 'an election waits for replicas that may have more records than the last leader',
+        evidence: { topic, partition, missing: wait.missing, logs: Array.from(logs.values(), describe) },
+        advice: 'Start the missing brokers. To give them more time, raise healing.election.wait.ms.',
+      };
+    }
+  }
+}
+
+/** `chosen`: the most complete log that can lead now. `better`: a more complete one that cannot. */
+function bestOf(
+  lastLeader: number,
+  logs: readonly ToldLog[],
+  electable: readonly ToldLog[],
+): { chosen?: ToldLog; better?: ToldLog } {
+  const last = electable.find(({ brokerId }) => brokerId === lastLeader);
+  // Without the last leader's log, no other one is known to have its records.
+  if (last === undefined || last.endOffset < 0) return {};
+  const best = mostCompleteLog(last, [...electable, ...logs]);
+  return electable.includes(best)
+    ? { chosen: best }
+    : { chosen: mostCompleteLog(last, electable), better: best };
+}
+
+/** The logs are asked for while the ELR still has members, so that they are known when the last one leaves it. */
+function mayNeedLastResort({ leader, isr, lastKnownElr, replicas }: PartitionRegistration): boolean {
+  return leader === NO_LEADER && isr.length === 0 && lastKnownElr.length === 1 && replicas.length > 1;
+}
+
+/** The partition, if it is still without a leader in the epoch of `log`. */
+function leaderlessIn({ topics }: MetadataImage, log: WantedLog): PartitionRegistration | undefined {
+  const partition = topics.topicById(log.topicId)?.partitions[log.partition];
+  return partition?.leaderEpoch === log.leaderEpoch && mayNeedLastResort(partition) ? partition : undefined;
+}
+
+function keyOf({ topicId, partition, leaderEpoch }: WantedLog): string {
+  return `${topicId}-${partition}-${leaderEpoch}`;
+}
+
+function describe(log: ToldLog): string {
+  const { brokerId, endOffset, highWatermark, isCut } = log;
+  if (endOffset < 0) return `broker ${brokerId}: offline`;
+  const end = `end ${endOffset}, epoch ${lastEpochOf(log) ?? 'unknown'}, high watermark ${highWatermark}`;
+  return `broker ${brokerId}: ${end}${isCut ? ', has lost committed records' : ''}`;
+}

@@ -1,0 +1,127 @@
+import { INT64_MAX, type LeaderEpoch, max64, type Offset } from '../../../common/base/int64.ts';
+import {
+  LOG_OVERHEAD,
+  MAGIC_POSITION,
+  MAGIC_V2,
+  type RecordBatch,
+} from '../../../common/record/record-batch.ts';
+import type { DiskFile } from '../../../common/runtime/runtime.ts';
+import type { DamagedRange } from '../segment/damaged-range.ts';
+import type { LogSegment } from '../segment/log-segment.ts';
+import type { ReadSteps } from '../segment/read-steps.ts';
+import { batchBeforeFlip, CERTAIN_FLIP_BYTES } from './flipped-bit.ts';
+import { type CheckPlace, judgeSteps } from './segment-check.ts';
+
+const SECTOR_BYTES = 512;
+/** A larger range is not searched for a flipped bit or for torn sectors. */
+const EXAMINED_BYTES_MAX = 4 * 1024 * 1024;
+/** Fewer zeros at the end of a sector are common in records. */
+const TORN_ZEROS_MIN = 16;
+
+/** The zeros at the end of a sector, by their positions in a damaged range. `to` is exclusive. */
+interface Zeros {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** The state of a recovery that has met a bad batch. */
+export interface Recovery {
+  readonly recoveryPoint: Offset;
+  /** From the checkpoint. */
+  readonly highWatermark: Offset;
+  /** The base offset of the next segment; `undefined` in the last one. */
+  readonly nextSegmentOffset: Offset | undefined;
+  readonly hasOpenTransactions: boolean;
+}
+
+export interface KeptDamage {
+  readonly range: DamagedRange;
+  /** The range as it was, if it is one batch with one flipped bit. */
+  readonly batch: RecordBatch | undefined;
+}
+
+/**
+ * Decides whether a recovery keeps the bad bytes at `place` as damage. `cut`: they are a torn write, or the log cannot
+ * be continued behind them. `sound`: a second read finds no fault. The first row that fits decides:
+ *
+ * | the bad bytes                                                        |      |
+ * |----------------------------------------------------------------------|------|
+ * | are neither below the recovery point nor below the high watermark    | cut  |
+ * | are one batch with one flipped bit, which no torn sector explains    | kept |
+ * | may hold the marker of an open transaction                           | cut  |
+ * | are the end of the log                                               | cut  |
+ * | end at or below the recovery point                                   | kept |
+ * | end a segment, or reach the zeros at the end of a sector             | cut  |
+ * | are any others                                                       | kept |
+ */
+export function* judgeInRecovery(
+  segment: LogSegment,
+  place: CheckPlace,
+  recovery: Recovery,
+): ReadSteps<KeptDamage | 'cut' | 'sound'> {
+  const { recoveryPoint, highWatermark, nextSegmentOffset } = recovery;
+  if (place.offset >= max64(recoveryPoint, highWatermark)) return 'cut';
+  const end = segment.writtenBytes;
+  const file = segment.log.pin();
+  try {
+    const log = { file, end, endOffset: nextSegmentOffset ?? INT64_MAX, epochAt: () => undefined };
+    const [range] = (yield* judgeSteps(log, place, place.position + 1)).ranges;
+    if (range === undefined) return 'sound';
+    const isAtEnd = range.endPosition === end;
+    const isLogEnd = isAtEnd && nextSegmentOffset === undefined;
+    const sectors = yield* sectorsOf(file, range, end);
+    const bytes = sectors?.subarray(0, range.endPosition - range.position);
+    const zeros = sectors === undefined ? [] : zeroEndsOf(sectors, range);
+    const batch = bytes && batchBeforeFlip(bytes, range.kind === 'offset' ? place.offset : undefined);
+    if (batch !== undefined && batch.baseOffset >= place.offset && batch.nextOffset <= range.endOffset) {
+      const endOffset = isLogEnd ? batch.nextOffset : range.endOffset;
+      if (batch.nextOffset <= recoveryPoint || !mayExplainFlip(zeros, bytes!, batch.bytes))
+        return { range: { ...range, endOffset }, batch };
+    }
+    if (recovery.hasOpenTransactions || isLogEnd) return 'cut';
+    const mayBeTorn = isAtEnd || sectors === undefined || zeros.length > 0;
+    return range.endOffset <= recoveryPoint || !mayBeTorn ? { range, batch: undefined } : 'cut';
+  } finally {
+    segment.log.unpin();
+  }
+}
+
+/**
+ * Whether a valid batch at `position` may have lost its leader epoch, which no checksum covers, with the end of a
+ * sector. `epochBefore` is that of the batch before.
+ */
+export function hasTornEpoch(batch: RecordBatch, position: number, epochBefore: LeaderEpoch): boolean {
+  const { partitionLeaderEpoch: epoch, magic, bytes } = batch;
+  if (epoch >= epochBefore || magic !== MAGIC_V2) return false;
+  const last = SECTOR_BYTES - 1 - (position % SECTOR_BYTES);
+  return last >= LOG_OVERHEAD && last < MAGIC_POSITION && bytes[last] === 0;
+}
+
+/** Reads a range and the rest of its last sector. */
+function* sectorsOf(file: DiskFile, range: DamagedRange, end: number): ReadSteps<Buffer | undefined> {
+  const { position, endPosition } = range;
+  const length = Math.min(end, Math.ceil(endPosition / SECTOR_BYTES) * SECTOR_BYTES) - position;
+  if (length > EXAMINED_BYTES_MAX) return undefined;
+  const target = Buffer.alloc(length);
+  yield { file, target, length, position };
+  return target;
+}
+
+/** A power failure leaves zeros in place of an unwritten sector, or of its unwritten end. */
+function zeroEndsOf(sectors: Buffer, { position, endPosition }: DamagedRange): Zeros[] {
+  const found: Zeros[] = [];
+  for (let start = -(position % SECTOR_BYTES); start < sectors.length; start += SECTOR_BYTES) {
+    const to = Math.min(start + SECTOR_BYTES, sectors.length);
+    let from = to;
+    while (from > start && sectors[from - 1] === 0) from--;
+    if (from < to && from < endPosition - position) found.push({ from, to });
+  }
+  return found;
+}
+
+/** Whether the flipped bit lies in `zeros`, or the checksum of a large torn batch may point to a bit by chance. */
+function mayExplainFlip(zeros: readonly Zeros[], bytes: Buffer, unflipped: Buffer): boolean {
+  const at = bytes.findIndex((byte, slot) => byte !== unflipped[slot]);
+  const isLarge = bytes.length > CERTAIN_FLIP_BYTES;
+  return zeros.some(({ from, to }) => (from <= at && at < to) || (isLarge && to - from >= TORN_ZEROS_MIN));
+}

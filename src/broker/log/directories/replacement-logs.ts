@@ -1,0 +1,210 @@
+import { invariant } from '../../../common/base/assert.ts';
+import { max64, type Offset } from '../../../common/base/int64.ts';
+import { KafkaError } from '../../../common/protocol/errors.ts';
+import type { LogEnvironment } from '../log-environment.ts';
+import {
+  deleteDirectoryName,
+  logDirectoryName,
+  parseLogDirectoryName,
+  replacedDirectoryName,
+  strayDirectoryName,
+} from '../log-file-names.ts';
+import { loadLog } from '../log-loader.ts';
+import { UnifiedLog } from '../unified-log.ts';
+import type { LogDirectories } from './log-directories.ts';
+import type { LogDirectory } from './log-directory.ts';
+import type { LogRegistry } from './log-registry.ts';
+import { writeTopicId } from './partition-metadata-file.ts';
+
+/** The parts of the log manager that {@link ReplacementLogs} uses. */
+export interface ReplacementOwner {
+  isCleaning(log: UnifiedLog): boolean;
+  /** Removes a closed log, whose directory is `path` now, after `file.delete.delay.ms`. */
+  removeLater(path: string, log: UnifiedLog, directory: LogDirectory): void;
+}
+
+/**
+ * New copies of replicas, each in the log directory of the log that it will replace. The old log stays in use and
+ * unchanged until its replacement is longer, and on disk:
+ *
+ * ```text
+ *               old log                       replacement                  a start after a crash
+ *   copying     orders-0                      orders-0.<32 hex>-delete     removes the replacement
+ *      1        orders-0.replaced-stray       orders-0.<32 hex>-delete     renames the old log back
+ *      2        orders-0.replaced-stray       orders-0                     removes the old log
+ *      3        orders-0.<32 hex>-delete      orders-0
+ * ```
+ *
+ * Apache Kafka and earlier releases also remove `-delete` directories, and keep `-stray` ones.
+ */
+export class ReplacementLogs {
+  private readonly environment: LogEnvironment;
+  private readonly directories: LogDirectories;
+  private readonly registry: LogRegistry;
+  private readonly owner: ReplacementOwner;
+  /** The replacements, by the log that they will replace. */
+  private readonly replacements = new Map<UnifiedLog, UnifiedLog>();
+
+  constructor(
+    environment: LogEnvironment,
+    directories: LogDirectories,
+    registry: LogRegistry,
+    owner: ReplacementOwner,
+  ) {
+    this.environment = environment;
+    this.directories = directories;
+    this.registry = registry;
+    this.owner = owner;
+  }
+
+  /** The replacement of `current`, if it has one. Such a log is not compacted. */
+  of(current: UnifiedLog): UnifiedLog | undefined {
+    return this.replacements.get(current);
+  }
+
+  /** The bytes that the log directory of `current` can take before it is short of space. */
+  roomBeside(current: UnifiedLog): number {
+    return this.directoryOf(current).space.roomBytes;
+  }
+
+  /** Creates an empty replacement at `startOffset`, in place of an earlier one. Throws KAFKA_STORAGE_ERROR. */
+  create(current: UnifiedLog, startOffset: Offset): UnifiedLog {
+    this.discard(current);
+    const { topicPartition, topicId, config } = current;
+    const { state, path: logDir } = this.directoryOf(current);
+    const { disk } = this.environment;
+    const path = `${logDir}/${deleteDirectoryName(topicPartition, uniqueId(this.environment))}`;
+    return state.onDiskWithRoom(() => {
+      disk.makeDirectorySync(path);
+      state.names.onChanged();
+      if (topicId !== undefined) writeTopicId(disk, path, topicId);
+      const loaded = loadLog(this.environment, {
+        directory: path,
+        topicPartition,
+        isFuture: true,
+        config,
+        hadCleanShutdown: true,
+        recoveryPoint: 0,
+        logStartOffset: 0,
+        isNew: true,
+        topicId,
+      });
+      const log = new UnifiedLog(this.environment, state, loaded);
+      this.replacements.set(current, log);
+      if (startOffset > 0) log.truncateFullyAndStartAt(startOffset);
+      return log;
+    });
+  }
+
+  /** Removes the replacement of `current`, if it has one. */
+  discard(current: UnifiedLog): void {
+    const log = this.replacements.get(current);
+    if (log === undefined) return;
+    this.replacements.delete(current);
+    const { state, path: logDir } = this.directoryOf(current);
+    // Writes that are under way cannot create files in a directory that has another name.
+    const path = `${logDir}/${deleteDirectoryName(log.topicPartition, uniqueId(this.environment))}`;
+    if (state.isOffline) log.markOffline();
+    else if (hasSucceeded(() => log.retireTo(path)))
+      this.environment.disk.removeTree(path).catch((error: Error) => state.fail(error));
+  }
+
+  /**
+   * Makes the replacement of `current` durable, and marks the partition as not compacted: the leader's log may be less
+   * compacted than the old one. Resolves with `false` if it is too early for that. Rejects with KAFKA_STORAGE_ERROR.
+   */
+  async prepare(current: UnifiedLog): Promise<boolean> {
+    const directory = this.directoryOf(current);
+    await this.replacements.get(current)?.flush();
+    await current.settled();
+    if (this.owner.isCleaning(current)) return false;
+    current.cleanerCheckpoint = 0;
+    try {
+      await directory.writeCleanerOffsets(() => this.registry.checkpointedIn(directory.path));
+    } catch (error) {
+      throw directory.state.roomError(error);
+    }
+    return true;
+  }
+
+  /**
+   * Replaces `current` after {@link prepare}, and returns the partition's new log. The disk must not be slow. Throws
+   * KAFKA_STORAGE_ERROR.
+   */
+  promote(current: UnifiedLog): UnifiedLog {
+    const copy = this.replacements.get(current)!;
+    invariant(
+      copy.logEndOffset >= current.stagedEndOffset && !copy.isDirty && current.cleanerCheckpoint === 0,
+      'R14',
+      () => `the copy of ${current.directory} is synced up to ${copy.recoveryPoint} of ${copy.logEndOffset}`,
+    );
+    const { topicPartition, directory: path } = current;
+    const directory = this.directoryOf(current);
+    const { disk } = this.environment;
+    const id = uniqueId(this.environment);
+    const aside = replacedDirectoryName(topicPartition) ?? strayDirectoryName(topicPartition, id);
+    const deleted = `${directory.path}/${deleteDirectoryName(topicPartition, id)}`;
+    const swap = (): UnifiedLog => {
+      copy.closeNow();
+      current.moveAside(`${directory.path}/${aside}`);
+      disk.renameSync(copy.directory, path);
+      disk.syncDirectorySync(directory.path);
+      current.moveAside(deleted);
+      const loaded = loadLog(this.environment, {
+        directory: path,
+        topicPartition,
+        isFuture: false,
+        config: current.config,
+        hadCleanShutdown: true,
+        recoveryPoint: copy.logEndOffset,
+        // The checkpoint has the old start. The next fetch raises it.
+        logStartOffset: current.logStartOffset,
+      });
+      return new UnifiedLog(this.environment, directory.state, loaded);
+    };
+    const log = directory.state.onDisk(() => directory.state.onLoop(copy.directory, swap));
+    log.producerState.takeOver(copy.producerState);
+    log.removals.takeOver(copy.removals);
+    log.cleanerCheckpoint = 0;
+    log.lossEpochs = current.lossEpochs;
+    log.updateHighWatermark(max64(copy.highWatermark, current.highWatermark));
+    this.replacements.delete(current);
+    this.registry.set(log);
+    this.owner.removeLater(deleted, current, directory);
+    void this.directories.writeCheckpoints(directory);
+    return log;
+  }
+
+  private directoryOf(log: UnifiedLog): LogDirectory {
+    return this.directories.find(log.logDirectory)!;
+  }
+}
+
+/** Undoes or completes the replacements that a crash has interrupted in `logDir`. Throws `DiskError`. */
+export function settleReplacements(environment: LogEnvironment, logDir: string): void {
+  const { disk, logger } = environment;
+  for (const { name } of disk.readDirectorySync(logDir)) {
+    const topicPartition = name.endsWith('-stray') ? parseLogDirectoryName(name)?.topicPartition : undefined;
+    if (topicPartition === undefined || name !== replacedDirectoryName(topicPartition)) continue;
+    const path = `${logDir}/${logDirectoryName(topicPartition)}`;
+    const isReplaced = disk.statSync(path) !== undefined;
+    const to = isReplaced ? `${logDir}/${deleteDirectoryName(topicPartition, uniqueId(environment))}` : path;
+    disk.renameSync(`${logDir}/${name}`, to);
+    logger.info('the replacement of a log was interrupted', { log: path, isReplaced });
+  }
+}
+
+function uniqueId({ runtime }: LogEnvironment): string {
+  return runtime.random.bytes(16).toString('hex');
+}
+
+/** Runs a change that takes the log directory offline if it fails. */
+function hasSucceeded(change: () => void): boolean {
+  try {
+    change();
+    return true;
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error;
+    return false;
+  }
+}

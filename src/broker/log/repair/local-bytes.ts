@@ -1,0 +1,77 @@
+import { OffsetOrder } from '../../../common/record/offset-order.ts';
+import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import { isDiskError } from '../log-environment.ts';
+import { DiskBytes } from '../segment/disk-bytes.ts';
+import type { LogSegment } from '../segment/log-segment.ts';
+import type { ReadSteps } from '../segment/read-steps.ts';
+import type { UnifiedLog } from '../unified-log.ts';
+import { RepairRefusedError } from './copy-source.ts';
+
+/** The part of a file that a disk reads, or fails to read, as a whole. */
+const BLOCK_BYTES = 4096;
+
+/** Reads the bytes [`from`, `to`) of a .log, which may be damaged. Zeros stand for unreadable or missing damaged bytes. */
+export async function readBytes(
+  log: UnifiedLog,
+  segment: LogSegment,
+  from: number,
+  to: number,
+): Promise<Buffer> {
+  const bytes = Buffer.alloc(to - from);
+  if (await tryRead(segment, bytes, from)) return bytes;
+  const damages = segment.damage;
+  const borders = damages.flatMap(({ position, endPosition }) => [position, endPosition]);
+  for (let at = from; at < to; ) {
+    const end = Math.min(to, at - (at % BLOCK_BYTES) + BLOCK_BYTES, ...borders.filter(border => border > at));
+    const isRead = await tryRead(segment, bytes.subarray(at - from, end - from), at);
+    if (!isRead && !damages.some(({ position, endPosition }) => position <= at && at < endPosition))
+      throw furtherDamage(log, segment, at);
+    at = end;
+  }
+  return bytes;
+}
+
+async function tryRead(segment: LogSegment, target: Buffer, position: number): Promise<boolean> {
+  const file = segment.log.pin();
+  try {
+    return (await DiskBytes.readUpToAsync(file, target, target.length, position)) === target.length;
+  } catch (error) {
+    if (!isDiskError(error)) throw error;
+    return false;
+  } finally {
+    segment.log.unpin();
+  }
+}
+
+/**
+ * Passes the batches between two positions of a .log to `visit`, without the known damage. Stops behind a batch for which
+ * `visit` returns `false`. Returns the position at which to go on.
+ */
+export function* soundSteps(
+  log: UnifiedLog,
+  segment: LogSegment,
+  [from, to]: readonly [number, number],
+  visit: (batch: RecordBatch) => boolean,
+): ReadSteps<number> {
+  const order = new OffsetOrder(segment.baseOffset);
+  for (let at = from; at < to; ) {
+    const damage = segment.damage.find(each => each.endPosition > at);
+    const end = Math.max(at, Math.min(to, damage?.position ?? to));
+    let isStopped = false;
+    yield* segment.scanSteps(at, end, batch => {
+      if (!batch.isValid() || !order.admit(batch)) return false;
+      at += batch.sizeInBytes;
+      isStopped = !visit(batch);
+      return !isStopped;
+    });
+    if (isStopped) return at;
+    if (at < end) throw furtherDamage(log, segment, at);
+    at = damage?.endPosition ?? to;
+  }
+  return to;
+}
+
+function furtherDamage(log: UnifiedLog, segment: LogSegment, position: number): RepairRefusedError {
+  log.damage.suspect(segment, position, 'repair');
+  return new RepairRefusedError(`${segment.log.path} cannot be read at position ${position} either`);
+}

@@ -1,0 +1,140 @@
+import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
+import { sleep } from '../../../common/runtime/waits.ts';
+import type { LogEnvironment } from '../log-environment.ts';
+import { ProducerSnapshotFile } from '../producers/producer-snapshot-file.ts';
+import { ProducerStateManager } from '../producers/producer-state-manager.ts';
+import type { LogSegment } from '../segment/log-segment.ts';
+import { runInTurns, runNow } from '../segment/read-steps.ts';
+import type { AbortedTxn } from '../segment/transaction-index.ts';
+import { syncSnapshot } from '../tier/boundary-snapshots.ts';
+import type { UnifiedLog } from '../unified-log.ts';
+import { RepairRefusedError } from './copy-source.ts';
+import { soundSteps } from './local-bytes.ts';
+import { mendsAll, type Patch } from './patch.ts';
+
+/** The end of the log is replayed on the event loop once it is this short, so that no append comes in between. */
+const REPLAY_NOW_BYTES = 1024 * 1024;
+const STAGED_RETRY_MS = 5;
+
+/**
+ * Replays the log with the patches of one closed segment. A recovery that skips a damaged batch leaves it out of the
+ * producer state, of the later snapshots and of the transaction indexes. All three are put right, also on disk, before
+ * the segment is replaced: the damage, which is the only sign of their fault, outlasts a crash until then.
+ */
+export class TransactionRebuild {
+  private readonly environment: LogEnvironment;
+  private readonly log: UnifiedLog;
+  private readonly patches: readonly Patch[];
+  /** Throws if the repair is over. */
+  private readonly check: () => void;
+  private readonly state: ProducerStateManager;
+  /** The aborted transactions of the segment that is being replayed. */
+  private aborted: AbortedTxn[] = [];
+  /** The position up to which that segment is replayed. */
+  private position = 0;
+
+  constructor(environment: LogEnvironment, log: UnifiedLog, patches: readonly Patch[], check: () => void) {
+    const { disk, logger } = environment;
+    const { baseOffset } = patches[0]!.damage.segment;
+    this.environment = environment;
+    this.log = log;
+    this.patches = patches;
+    this.check = check;
+    const snapshots = log.producerState.snapshotOffsets.filter(
+      offset => offset > log.logStartOffset && offset <= baseOffset,
+    );
+    this.state = new ProducerStateManager(disk, logger, log.directory, snapshots, () => Infinity);
+  }
+
+  /** Without `isWhole` only the segment's own index is rebuilt. Rejects with `RepairRefusedError` or a `DiskError`. */
+  async run(isWhole: boolean): Promise<void> {
+    const { environment, log, state } = this;
+    const { baseOffset } = this.patches[0]!.damage.segment;
+    state.truncateAndReload(log.logStartOffset, baseOffset, environment.runtime.clock.wallMs());
+    let segment = log.segments.floor(state.mapEndOffset) ?? log.segments.first!;
+    for (;;) {
+      await this.replay(segment);
+      const isAffected = segment.baseOffset >= baseOffset;
+      const next = await this.finish(segment, isAffected, isWhole);
+      if (next === undefined || (isAffected && !isWhole)) break;
+      segment = next;
+    }
+    await environment.disk.syncDirectory(log.directory);
+  }
+
+  private async replay(segment: LogSegment): Promise<void> {
+    this.aborted = [];
+    this.position = 0;
+    for (const damage of segment.damage) {
+      await this.replayUpTo(segment, damage.position);
+      const patch = this.patches.find(each => each.damage === damage);
+      for (const batch of patch === undefined ? [] : storedBatchesOf(patch.records)) this.take(batch);
+      // The state may already have this batch. A replay without it would take it away.
+      const isLeft = !(patch && mendsAll(patch)) && damage.endOffset > damage.firstOffset;
+      if (isLeft && damage.foundBy !== 'start' && damage.endOffset > this.state.mapEndOffset)
+        throw new RepairRefusedError(`the damage at offset ${damage.firstOffset} must be repaired first`);
+    }
+    await runInTurns(segment.indexes.prepareSteps(), 0);
+  }
+
+  private async replayUpTo(segment: LogSegment, end: number): Promise<void> {
+    this.checkSegment(segment);
+    await runInTurns(soundSteps(this.log, segment, [this.position, end], this.take), 0);
+    this.position = Math.max(this.position, end);
+    this.checkSegment(segment);
+  }
+
+  private checkSegment(segment: LogSegment): void {
+    this.check();
+    if (segment.deleted) throw new RepairRefusedError('this log was compacted or shortened meanwhile');
+  }
+
+  private readonly take = (batch: RecordBatch): boolean => {
+    const { state } = this;
+    const completed = batch.lastOffset < state.mapEndOffset ? undefined : state.update(batch);
+    if (completed === undefined) return true;
+    if (completed.isAborted)
+      this.aborted.push({ ...completed, lastStableOffset: state.lastStableOffsetAfter(completed) });
+    state.completeTxn(completed);
+    state.onHighWatermarkUpdated(this.log.highWatermark);
+    return true;
+  };
+
+  /** Replays the rest of `segment`, and stores the results if `isAffected`. Returns the next segment. */
+  private async finish(
+    segment: LogSegment,
+    isAffected: boolean,
+    isWhole: boolean,
+  ): Promise<LogSegment | undefined> {
+    const { environment, log, state } = this;
+    this.checkSegment(segment);
+    while (
+      segment.stagedBytes > segment.writtenBytes ||
+      segment.writtenBytes - this.position > REPLAY_NOW_BYTES
+    ) {
+      if (this.position === segment.writtenBytes) await sleep(environment.runtime.timers, STAGED_RETRY_MS);
+      await this.replayUpTo(segment, segment.writtenBytes);
+    }
+    runNow(soundSteps(log, segment, [this.position, segment.writtenBytes], this.take));
+    const next = log.segments.higher(segment.baseOffset);
+    if (!isAffected) return next;
+    if (!segment.indexes.replaceAbortedTxns(this.aborted))
+      throw new RepairRefusedError('a transaction index cannot be written now');
+    if (!isWhole) return segment.flush().then(() => next);
+    const { producerState } = log;
+    for (const offset of [...producerState.snapshotOffsets])
+      if (offset > segment.baseOffset && offset < (next?.baseOffset ?? Infinity))
+        producerState.removeSnapshot(offset);
+    if (next === undefined) log.takeProducerState(state);
+    else {
+      const { activeProducers } = state;
+      producerState.addSnapshot(
+        next.baseOffset,
+        ProducerSnapshotFile.format(activeProducers.values(), activeProducers.size),
+      );
+    }
+    await Promise.all([segment.flush(), next && syncSnapshot(environment, log, next.baseOffset)]);
+    return next;
+  }
+}

@@ -1,0 +1,263 @@
+import { logHealing, type OpenHealing, reportOpenHealing } from '../../../common/base/healing.ts';
+import { max64, type Offset } from '../../../common/base/int64.ts';
+import type { Logger } from '../../../common/base/logger.ts';
+import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
+import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
+import { Sleepers } from '../../../common/runtime/waits.ts';
+import type { ReplacementLogs } from '../../log/directories/replacement-logs.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
+import type { Removals } from '../fetch/fetch-params.ts';
+import type { Partition } from '../partition/partition.ts';
+import type { FetchedPartition, FetcherPartition } from './fetcher-partition.ts';
+import { cleanOffsetFor, mayHaveMissed } from './missed-removals.ts';
+
+export interface ReplicaResyncsOptions {
+  readonly brokerId: number;
+  readonly config: () => KafkaConfig;
+  readonly replacements: ReplacementLogs;
+  /** Lets the partition's fetcher append to `copy` from now on; without it, to the partition's own log. */
+  readonly fetchInto: (partition: Partition, copy?: UnifiedLog) => void;
+  /** Called after a copy has become the partition's log. */
+  readonly onReplaced: (partition: Partition) => void;
+}
+
+/** A replica that must be copied anew. */
+interface Resync {
+  readonly partition: Partition;
+  /** The log that may lack tombstones or markers. */
+  readonly current: UnifiedLog;
+  /** The end of the leader's removals. The copy replaces the log when it reaches this offset. */
+  goal: Offset;
+  /** The estimated size of the copy, in bytes. */
+  neededBytes: number;
+  /** The number of copies that were begun. */
+  attempts: number;
+}
+
+/** A leader that tells nothing has removed nothing at or above the fetch offset, or does not know. */
+const NO_REMOVALS: Removals = { endOffset: 0, cleanOffset: 0, count: -1 };
+/** The wait for new metadata, a cleaning or a slow disk, and the period of {@link ReplicaResyncs.review}. */
+const RETRY_MS = 500;
+const ROOM_RETRY_MS = 5_000;
+/** After a copy has run out of space, the next one needs this many times the size that it had reached. */
+const ROOM_GROWTH = 1.25;
+
+/**
+ * Keeps a follower from passing tombstones and transaction markers that the leader has removed (R14). Such a follower
+ * fetches the leader's log anew into a replacement, and keeps its old log until the replacement is past all removals.
+ *
+ * ```text
+ *                 may have missed one              room            copy reaches the goal
+ *   follows ─────────────────────────► waits ───────────► copies ───────────────────────► follows with the new log
+ *      ▲                                 │  ◄── no room ──  │ ▲ │
+ *      └─ leads, or a new leader has ────┴──────────────────┘ └─┘ the copy may have missed one too
+ *         removed nothing that it lacks
+ * ```
+ *
+ * The leader sees the fetch offsets of the copy. They cannot bring the replica into the ISR, because they are below the
+ * goal, and the goal is at most the leader's high watermark or the start of its epoch (R6).
+ */
+export class ReplicaResyncs {
+  private readonly runtime: Runtime;
+  private readonly logger: Logger;
+  private readonly options: ReplicaResyncsOptions;
+  private readonly resyncs = new Map<Partition, Resync>();
+  private readonly pauses: Sleepers;
+  private reviewTimer: Timer | undefined;
+
+  constructor(runtime: Runtime, logger: Logger, options: ReplicaResyncsOptions) {
+    this.runtime = runtime;
+    this.logger = logger;
+    this.options = options;
+    this.pauses = new Sleepers(runtime.timers);
+    reportOpenHealing(logger, () => Array.from(this.resyncs.values(), resync => this.describe(resync)));
+  }
+
+  /**
+   * Judges an answer of the leader. Returns `undefined` if its records may be appended. Otherwise the answer must be
+   * dropped, and the partition must wait for the promise. Throws KAFKA_STORAGE_ERROR.
+   */
+  admit(
+    state: FetcherPartition,
+    { removals: told, logStartOffset }: FetchedPartition,
+  ): Promise<void> | undefined {
+    const { log, partition, leaderEpoch } = state;
+    const { removals } = log;
+    if (told === null && this.resyncs.size === 0 && removals.cleanOffset <= log.logEndOffset)
+      return undefined;
+    const leader = told ?? NO_REMOVALS;
+    if (mayHaveMissed(log, leaderEpoch, leader) && this.isOn(log))
+      return this.onMissed(state, leader, logStartOffset);
+    if (!state.isCopy) this.cancel(partition);
+    else if (leader.endOffset > log.logEndOffset) this.resyncs.get(partition)!.goal = leader.endOffset;
+    removals.confirmed = { leaderEpoch, count: leader.count };
+    // This log will lack the same tombstones and markers, and may lead later.
+    const endOffset = leader.endOffset > log.logEndOffset ? leader.endOffset : 0;
+    const cleanOffset = cleanOffsetFor(log, leader);
+    if (endOffset <= removals.endOffset && cleanOffset === removals.cleanOffset) return undefined;
+    return removals.store(endOffset, cleanOffset);
+  }
+
+  /** A tiered log is not compacted, and its follower starts from the tier. */
+  private isOn(log: UnifiedLog): boolean {
+    return this.options.config().boolean('healing.resync.enable') && !log.isTiered;
+  }
+
+  private async onMissed(state: FetcherPartition, leader: Removals, leaderStart: Offset): Promise<void> {
+    const { partition } = state;
+    const { replacements, brokerId, fetchInto } = this.options;
+    // The high watermark follows the fetch offsets of a member of the ISR. The leader drops this one for its lag.
+    if (partition.isInSync(brokerId)) return this.pauses.sleep(RETRY_MS);
+    const resync = this.resyncs.get(partition) ?? this.begin(state, leader);
+    const { current } = resync;
+    resync.goal = leader.endOffset;
+    // Logs are created within the budget of a turn, since one answer may name thousands of partitions.
+    await this.runtime.turns.background.next();
+    while (state.status === 'waiting' && replacements.of(current) === undefined && !this.hasRoom(resync))
+      await this.pauses.sleep(ROOM_RETRY_MS);
+    if (state.status !== 'waiting') return;
+    let copy = replacements.of(current);
+    // The copy from an earlier leader goes on, if this leader can still check it before it replaces the log.
+    if (copy === undefined || state.isCopy || copy.logEndOffset >= resync.goal) {
+      if (resync.attempts++ > 0)
+        this.logger.info('the new copy of a replica begins again', evidenceOf(resync));
+      try {
+        copy = replacements.create(current, max64(current.logStartOffset, leaderStart));
+      } catch (error) {
+        if (state.isCopy) fetchInto(partition);
+        throw error;
+      }
+    }
+    fetchInto(partition, copy);
+  }
+
+  private begin({ partition, log, leaderId }: FetcherPartition, leader: Removals): Resync {
+    const resync = {
+      partition,
+      current: log,
+      goal: leader.endOffset,
+      neededBytes: log.sizeInBytes,
+      attempts: 0,
+    };
+    this.resyncs.set(partition, resync);
+    this.reviewLater();
+    logHealing(
+      this.logger,
+      'resync',
+      { type: 'topic', name: partition.topicPartition.topic },
+      'a replica is copied anew: the leader has removed tombstones or transaction markers that it may lack',
+      { ...evidenceOf(resync), leaderId },
+    );
+    return resync;
+  }
+
+  /** Whether the log directory has room for this copy, and for the rest of the running ones. */
+  private hasRoom({ current, neededBytes }: Resync): boolean {
+    const { replacements } = this.options;
+    let bytes = replacements.roomBeside(current);
+    for (const other of this.resyncs.values()) {
+      const copy = replacements.of(other.current);
+      if (copy?.logDirectory === current.logDirectory)
+        bytes -= Math.max(0, other.neededBytes - copy.sizeInBytes);
+    }
+    return bytes >= neededBytes;
+  }
+
+  /** Whether `state` has a copy that must replace the log before it is fetched again: see {@link finish}. */
+  isComplete(state: FetcherPartition): boolean {
+    return state.isCopy && state.fetchOffset >= this.resyncs.get(state.partition)!.goal;
+  }
+
+  /** Replaces the log of a waiting partition by its complete copy. Rejects with KAFKA_STORAGE_ERROR. */
+  async finish(state: FetcherPartition): Promise<void> {
+    const { partition, log: copy } = state;
+    const { replacements, fetchInto, onReplaced } = this.options;
+    const resync = this.resyncs.get(partition)!;
+    const { current } = resync;
+    for (let isPrepared = false; ; await this.pauses.sleep(RETRY_MS)) {
+      if (state.status !== 'waiting') return;
+      isPrepared ||= await replacements.prepare(current);
+      await this.runtime.turns.background.next();
+      if (state.status !== 'waiting') return;
+      // On a slow disk the swap would hold up the event loop.
+      if (isPrepared && !copy.isDiskSlow) break;
+    }
+    copy.checkSpace();
+    const evidence = { ...evidenceOf(resync), bytes: copy.sizeInBytes };
+    partition.replaceLog(replacements.promote(current));
+    this.resyncs.delete(partition);
+    this.logger.info('a new copy has replaced the log of a replica', evidence);
+    fetchInto(partition);
+    onReplaced(partition);
+  }
+
+  /** Removes the partition's copy, if it has one. No fetcher may append to the copy afterwards. */
+  cancel(partition: Partition): void {
+    const resync = this.resyncs.get(partition);
+    if (resync === undefined) return;
+    this.resyncs.delete(partition);
+    this.options.replacements.discard(resync.current);
+    this.logger.info('a replica keeps its log, and its new copy is given up', evidenceOf(resync));
+  }
+
+  shutdown(): void {
+    for (const partition of [...this.resyncs.keys()]) this.cancel(partition);
+    this.reviewTimer?.cancel();
+    this.pauses.wakeAll();
+  }
+
+  private reviewLater(): void {
+    this.reviewTimer ??= this.runtime.timers.after(RETRY_MS, () => {
+      this.reviewTimer = undefined;
+      for (const resync of [...this.resyncs.values()]) this.review(resync);
+      if (this.resyncs.size > 0) this.reviewLater();
+    });
+  }
+
+  /** Gives a copy the current configuration, or removes it if it is unwanted or takes the room of other logs. */
+  private review(resync: Resync): void {
+    const { partition, current } = resync;
+    const { replacements, fetchInto } = this.options;
+    const copy = replacements.of(current);
+    if (!this.isOn(current)) {
+      fetchInto(partition);
+      this.cancel(partition);
+    } else if (copy?.isShortOfSpace === true) {
+      resync.neededBytes = Math.max(resync.neededBytes, Math.ceil(copy.sizeInBytes * ROOM_GROWTH));
+      fetchInto(partition);
+      replacements.discard(current);
+      this.logger.warn(
+        'the new copy of a replica is removed, because its disk is short of space',
+        evidenceOf(resync),
+      );
+    } else if (copy !== undefined && copy.config !== current.config) copy.updateConfig(current.config);
+  }
+
+  private describe(resync: Resync): OpenHealing {
+    const { partition, current, neededBytes } = resync;
+    const { replacements } = this.options;
+    const copy = replacements.of(current);
+    const common = {
+      act: 'resync',
+      subject: { type: 'topic', name: partition.topicPartition.topic },
+    } as const;
+    const evidence = { ...evidenceOf(resync), copiedTo: copy?.logEndOffset ?? 0 };
+    const isAnyRunning = (): boolean =>
+      [...this.resyncs.keys()].some(
+        ({ log }) => replacements.of(log!)?.logDirectory === current.logDirectory,
+      );
+    if (copy !== undefined || neededBytes <= replacements.roomBeside(current) || isAnyRunning())
+      return { ...common, state: 'working', message: 'a replica is being copied anew', evidence };
+    return {
+      ...common,
+      state: 'blocked',
+      message: 'a replica stays out of sync: its disk has no room for a new copy',
+      evidence: { ...evidence, logDir: current.logDirectory, neededBytes },
+      advice: 'Free space in that log directory, or move the replica to another directory or broker.',
+    };
+  }
+}
+
+function evidenceOf({ partition, current, goal }: Resync) {
+  return { partition: partition.name, logEndOffset: current.logEndOffset, removedBelow: goal };
+}

@@ -1,0 +1,36 @@
+import { diff64, max64 } from '../../../common/base/int64.ts';
+import { metricLabels } from '../../../common/base/metrics/metric-page.ts';
+import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
+import type { Clock } from '../../../common/runtime/runtime.ts';
+import type { LogManager } from '../../log/directories/log-manager.ts';
+
+/** The damage in a broker's logs, and the search for it. */
+export function damageMetrics(clock: Clock, { damage, scrubbers }: LogManager): MetricSource {
+  return function* write(page) {
+    let total = 0;
+    for (const { logStartOffset, stagedEndOffset, damage: ofLog } of damage.logs) {
+      for (const { firstOffset, endOffset } of ofLog.overlapping(logStartOffset, stagedEndOffset))
+        total += diff64(endOffset, max64(firstOffset, logStartOffset));
+    }
+    page.single(
+      'odradek_damaged_offsets',
+      'gauge',
+      'Offsets whose records are damaged on this broker.',
+      total,
+    );
+    yield;
+    page.single('odradek_scrub_bytes_total', 'counter', 'Bytes checked on the disks.', damage.checkedBytes);
+    page.open(
+      'odradek_scrub_age_seconds',
+      'gauge',
+      'Seconds since the last complete check of a directory began.',
+    );
+    for (const { completedMs, directory } of scrubbers) {
+      if (completedMs === undefined) continue;
+      page.add(
+        Math.max(0, clock.wallMs() - completedMs) / 1_000,
+        metricLabels({ logDirectory: directory.path }),
+      );
+    }
+  };
+}

@@ -1,0 +1,63 @@
+import {
+  type LogFields,
+  type Logger,
+  type LogLevel,
+  logCause,
+  type Subject,
+  type SubjectJournal,
+} from './logger.ts';
+
+/** The kinds of healing. They are the values of the metrics' label `act`. */
+export const HEALING_ACTS = ['handover', 'damage', 'repair', 'resync', 'replacement', 'election'] as const;
+
+export type HealingAct = (typeof HEALING_ACTS)[number];
+
+/** `working`: the healing is under way, or waits for its time. `blocked`: it will not end without an operator. */
+export const HEALING_STATES = ['working', 'blocked'] as const;
+
+export type HealingState = (typeof HEALING_STATES)[number];
+
+/** Healing that is needed now and not done yet. */
+export interface OpenHealing {
+  readonly act: HealingAct;
+  readonly state: HealingState;
+  readonly subject: Subject;
+  /** A short sentence without values that change from case to case. */
+  readonly message: string;
+  readonly evidence: LogFields;
+  /** The operator's next step, in whole sentences. */
+  readonly advice?: string;
+}
+
+/** Returns the open healing of one part of a node. Every scrape calls it, so it must be quick and do no I/O. */
+export type OpenHealingSource = () => Iterable<OpenHealing>;
+
+/** Where a node keeps its healing, for `odradek why` and the metrics. */
+export interface HealingRecorder {
+  note(act: HealingAct, subject: Subject, message: string, evidence: LogFields): void;
+  addSource(source: OpenHealingSource): void;
+}
+
+/** Logs a healing act of this node with its evidence, records it for `odradek why`, and counts it. */
+export function logHealing(
+  logger: Logger,
+  act: HealingAct,
+  subject: Subject,
+  message: string,
+  evidence: LogFields,
+  level: LogLevel = 'warn',
+): void {
+  recorderOf(logger)?.note(act, subject, message, evidence);
+  logCause(logger, subject, message, { healing: act, ...evidence }, level);
+}
+
+/** Shows the open healing of `source` in `odradek why` and in the metrics, for as long as the node runs. */
+export function reportOpenHealing(logger: Logger, source: OpenHealingSource): void {
+  recorderOf(logger)?.addSource(source);
+}
+
+/** The healing section of the logger's journal; `undefined` outside a node. */
+function recorderOf(logger: Logger): HealingRecorder | undefined {
+  const journal: (SubjectJournal & { readonly healing?: HealingRecorder }) | undefined = logger.causes;
+  return journal?.healing;
+}

@@ -1,0 +1,199 @@
+import { describe, expect, test } from 'vitest';
+import { Errors } from '../../src/common/protocol/errors.ts';
+import { HandoverTrial } from './handover-trial.ts';
+import { mutants } from './mutants/index.ts';
+import { SICKNESSES, type SicknessKind } from './sick-broker.ts';
+import type { ClusterNode } from './sim-node.ts';
+
+const SEED = Number(process.env['SEED'] ?? 7);
+const LIMIT_MS = 10_000;
+const SICK_MS = 16_000;
+const RECOVERY_MS = 8_000;
+const RECOVERY = { 'healing.handover.recovery.ms': `${RECOVERY_MS}` };
+
+function victimOf({ world }: HandoverTrial, role: 'controller' | 'follower'): ClusterNode {
+  return world.nodes.find(node => (node === world.activeController()) === (role === 'controller'))!;
+}
+
+/** The broker is sick twice, with a short break. Returns the number of elections. */
+async function flap(): Promise<number> {
+  const trial = await HandoverTrial.start(SEED, RECOVERY);
+  const victim = victimOf(trial, 'follower');
+  for (let round = 0; round < 2; round++) {
+    const cure = SICKNESSES.incoming(trial.world, victim);
+    await trial.run(7_000);
+    cure();
+    await trial.run(6_000);
+  }
+  return trial.leaderChanges.length;
+}
+
+describe('a sick leader', { timeout: 120_000 }, () => {
+  test.each<[SicknessKind, 'controller' | 'follower']>([
+    ['outgoing', 'controller'],
+    ['outgoing', 'follower'],
+    ['incoming', 'controller'],
+    ['fullDataDisk', 'follower'],
+    ['fullMetadataDisk', 'controller'],
+    ['stallingDisk', 'controller'],
+  ])(
+    'with %s, as %s, is replaced within 10 s, and leads again after a time of health',
+    async (kind, role) => {
+      const trial = await HandoverTrial.start(SEED, RECOVERY);
+      const { world } = trial;
+      const victim = victimOf(trial, role);
+      const { incarnation } = victim.process;
+      const struckMs = world.nowMs;
+      const cure = SICKNESSES[kind](world, victim, SICK_MS);
+      expect(await trial.timeUntil(() => !trial.leads(victim))).toBeLessThan(LIMIT_MS);
+      const movedMs = world.nowMs;
+      expect(await trial.timeUntil(() => trial.hasServedSince(movedMs))).toBeLessThan(4_000);
+      await trial.run(struckMs + SICK_MS - world.nowMs);
+      expect(trial.hasServedSince(world.nowMs - 500)).toBe(true);
+      cure();
+      expect(await trial.timeUntil(() => trial.leads(victim))).toBeGreaterThan(RECOVERY_MS);
+      await trial.timeUntil(() => world.lack() === undefined && trial.leaderChanges.length >= 2);
+      expect(trial.leaderChanges).toHaveLength(2);
+      expect(trial.smallestIsr).toBeGreaterThan(1);
+      expect(victim.process.incarnation).toBe(incarnation);
+    },
+  );
+
+  test('keeps its followers in sync for the election, also if they may lag for only a second', async () => {
+    const trial = await HandoverTrial.start(SEED, { 'replica.lag.time.max.ms': '1000' });
+    const victim = victimOf(trial, 'follower');
+    SICKNESSES.incoming(trial.world, victim);
+    expect(await trial.timeUntil(() => !trial.leads(victim))).toBeLessThan(LIMIT_MS);
+    expect(trial.smallestIsr).toBe(3);
+  });
+
+  test('at each end of a link that loses packets hands over to the third broker', async () => {
+    const trial = await HandoverTrial.start(SEED);
+    const { world } = trial;
+    const controller = world.activeController()!;
+    SICKNESSES.lossyLink(world, world.node((controller.id % 3) + 1));
+    const ms = await trial.timeUntil(() => trial.partitions.every(({ leader }) => leader === controller.id));
+    expect(ms).toBeLessThan(LIMIT_MS);
+    await trial.run(5_000);
+    expect(trial.leaderChanges).toHaveLength(2);
+  });
+
+  test('whose trouble comes and goes does not get its partition back in between', async () => {
+    expect(await flap()).toBe(1);
+    const undo = mutants.get('no-time-of-health')!.apply();
+    expect(await flap().finally(undo)).toBeGreaterThan(1);
+  });
+
+  test('stays if all brokers are sick alike, also when their disks fill up one after the other', async () => {
+    const trial = await HandoverTrial.start(SEED);
+    for (const node of trial.world.nodes) {
+      SICKNESSES.fullDataDisk(trial.world, node);
+      await trial.run(500);
+    }
+    await trial.run(LIMIT_MS);
+    expect(trial.hasServedSince(trial.world.nowMs - 5_000)).toBe(false);
+    expect(trial.leaderChanges).toEqual([]);
+  });
+
+  test('stays if handovers are switched off', async () => {
+    const trial = await HandoverTrial.start(SEED, { 'healing.handover.enable': 'false' });
+    SICKNESSES.fullDataDisk(trial.world, victimOf(trial, 'follower'));
+    await trial.run(LIMIT_MS);
+    expect(trial.leaderChanges).toEqual([]);
+  });
+});
+
+describe('a leader that is not sick', { timeout: 120_000 }, () => {
+  test('stays if its event loop is held up most of the time', async () => {
+    const trial = await HandoverTrial.start(SEED);
+    const { process } = victimOf(trial, 'follower');
+    for (let round = 0; round < 30; round++) {
+      process.pause();
+      await trial.run(400);
+      process.resume();
+      await trial.run(30);
+    }
+    expect(trial.leaderChanges).toEqual([]);
+  });
+
+  test('hands over an unfit replica, which stays in sync and leads again when it is fit', async () => {
+    const trial = await HandoverTrial.start(SEED);
+    const { world } = trial;
+    const victim = victimOf(trial, 'follower');
+    const { unfit } = victim.server!.services!.replicaManager;
+    const topicId = world.metadata()!.topics.topic('watched')!.id;
+    const partition = victim.id - 1;
+    unfit.declare(topicId, partition, 'it is damaged');
+    expect(await trial.timeUntil(() => !trial.leads(victim))).toBeLessThan(2_000);
+    const election = trial.controller.electLeaders({
+      electionType: 0,
+      topicPartitions: [{ topic: 'watched', partitions: [partition] }],
+      timeoutMs: 1_000,
+    });
+    await trial.run(3_000);
+    expect((await election).replicaElectionResults).toMatchObject([
+      { partitionResult: [{ errorCode: Errors.PREFERRED_LEADER_NOT_AVAILABLE }] },
+    ]);
+    expect([trial.leads(victim), trial.smallestIsr]).toEqual([false, 3]);
+    unfit.withdraw(topicId, partition);
+    expect(await trial.timeUntil(() => trial.leads(victim))).toBeLessThan(3_000);
+  });
+});
+
+describe('a voter with a full metadata disk', { timeout: 120_000 }, () => {
+  /** The other follower is paused. Returns whether the leader has committed a record with the full voter alone. */
+  async function commitsWithIt(trial: HandoverTrial, full: ClusterNode): Promise<boolean> {
+    const leader = trial.world.activeController()!;
+    const third = trial.world.nodes.find(node => node !== leader && node !== full)!;
+    third.process.pause();
+    await trial.run(100);
+    const before = leader.server!.metadata()!.highestOffset;
+    await trial.run(1_500);
+    third.process.resume();
+    return leader.server!.metadata()!.highestOffset > before;
+  }
+
+  async function filled() {
+    const trial = await HandoverTrial.start(SEED);
+    const full = victimOf(trial, 'follower');
+    const cure = SICKNESSES.fullMetadataDisk(trial.world, full);
+    await trial.run(2_000);
+    return { trial, full, cure };
+  }
+
+  test('reads new metadata, acknowledges it only when it has room again, and then has it on disk', async () => {
+    const { trial, full, cure } = await filled();
+    const read = full.server!.metadata()!.highestOffset;
+    await trial.timeUntil(() => full.server!.metadata()!.highestOffset > read);
+    expect(await commitsWithIt(trial, full)).toBe(false);
+    cure();
+    await trial.run(2_000);
+    expect(await commitsWithIt(trial, full)).toBe(true);
+    const { highestOffset } = full.server!.metadata()!;
+    trial.world.losePower(full);
+    for (const node of trial.world.nodes) node.process.pause();
+    trial.world.start(full);
+    full.process.resume();
+    await trial.run(500);
+    expect(full.server!.sharedServer!.raft.logEndOffset()).toBeGreaterThanOrEqual(highestOffset);
+  });
+
+  test('would be seen if it acknowledged', async () => {
+    const undo = mutants.get('full-voter-acknowledges')!.apply();
+    const commits = filled().then(({ trial, full }) => commitsWithIt(trial, full));
+    expect(await commits.finally(undo)).toBe(true);
+  });
+
+  test('does not vote until it has room again, also if its vote is the write that finds the disk full', async () => {
+    const trial = await HandoverTrial.start(SEED);
+    const { world } = trial;
+    const full = victimOf(trial, 'follower');
+    world.kill(world.activeController()!);
+    await trial.run(5);
+    const cure = SICKNESSES.fullMetadataDisk(world, full);
+    await trial.run(8_000);
+    expect([world.activeController(), full.isUp]).toEqual([undefined, true]);
+    cure();
+    await trial.timeUntil(() => world.activeController() !== undefined);
+  });
+});

@@ -1,0 +1,197 @@
+import { ByteReader, MalformedError } from '../../src/common/base/bytes/byte-reader.ts';
+import { codecOf } from '../../src/common/protocol/codec.ts';
+import { FetchRequest, FetchResponse } from '../../src/common/protocol/messages/01-fetch.ts';
+import { batchesOf, PARTITION_LEADER_EPOCH_POSITION } from '../../src/common/record/record-batch.ts';
+import { isCompacted } from './checkers/compaction.ts';
+import { RETAINED_TOPIC } from './checkers/kept-records.ts';
+import { batchesIn } from './disk-batches.ts';
+import type { SimConnection, SimSocket } from './sim-connection.ts';
+import type { ClusterNode } from './sim-node.ts';
+import type { SimRandom } from './sim-random.ts';
+import type { World } from './world.ts';
+
+const LOOK_MS = 50;
+/** Before this time the logs have few records. */
+const QUIET_MS = 2_000;
+/** A compacted replica may refuse all copies. Its operator replaces it after this time in a whole cluster. */
+const OPERATOR_MS = 45_000;
+/** The length, the correlation id and the tagged fields. */
+const RESPONSE_HEADER_BYTES = 9;
+
+/** A batch with a flipped bit. */
+interface Flip {
+  readonly node: ClusterNode;
+  /** The name of the partition. */
+  readonly name: string;
+  readonly bytes: Buffer;
+  readonly baseOffset: number;
+  wholeClusterMs: number;
+}
+
+/**
+ * Flips a bit on several replicas of a partition at once, in committed batches, and leaves the brokers to repair them.
+ * Each batch stays sound on one replica at least. Nodes die in the middle of their repairs, and some copies arrive
+ * damaged, as from a broker that checks nothing.
+ *
+ * A node is rotten until its files no longer have the damaged bytes, and the cluster is not whole before that (`M11`).
+ * The usual checkers then find every record that a repair has cut or changed.
+ */
+export class ScatteredRot {
+  private readonly world: World;
+  private readonly random: SimRandom;
+  private flips: Flip[] = [];
+  /** The batches that were damaged on their way to a repair. */
+  private readonly badCopies: Buffer[] = [];
+  /** The connections of repairs, with the version of their last Fetch. */
+  private readonly fetchVersions = new WeakMap<SimConnection, number>();
+
+  constructor(world: World) {
+    this.world = world;
+    this.random = world.randomFor('scattered rot');
+  }
+
+  start(): void {
+    const { world } = this;
+    world.network.onSend = (socket, bytes) => this.onSend(socket, bytes);
+    world.onPeriod(LOOK_MS, () => this.look());
+  }
+
+  private strike(): void {
+    const { world, random } = this;
+    const brokers = world.nodes.filter(node => node.isBroker);
+    if (!brokers.every(node => node.isUp && world.mayLose(node, 'everything'))) return;
+    const names = new Set(
+      brokers.flatMap(node =>
+        Array.from(node.server!.services!.replicaManager.partitions(), ({ name }) => name),
+      ),
+    );
+    const targets = [...names].filter(name => !name.startsWith(`${RETAINED_TOPIC}-`));
+    for (let count = random.between(1, 6); count > 0 && targets.length > 0; count--)
+      this.strikePartition(brokers, targets.splice(random.below(targets.length), 1)[0]!);
+    if (this.flips.length > 0 && random.chance(0.4)) this.doom(random.pick(this.flips).node);
+  }
+
+  private strikePartition(brokers: readonly ClusterNode[], name: string): void {
+    const { world, random } = this;
+    const replicas = brokers.flatMap(node => {
+      const partitions = [...node.server!.services!.replicaManager.partitions()];
+      const log = partitions.find(each => each.name === name)?.log;
+      return log === undefined ? [] : [{ node, log }];
+    });
+    if (replicas.length < 3 || replicas.some(({ log }) => log.topicId !== replicas[0]!.log.topicId)) return;
+    const committed = Math.min(...replicas.map(({ log }) => Number(log.highWatermark)));
+    // The runbook, which is the last resort of a compacted replica, needs a whole one.
+    const isOfCompacted = isCompacted({ name });
+    const victims = isOfCompacted ? [random.pick(replicas)] : replicas.filter(() => random.chance(0.8));
+    const wanted = random.below(Math.max(1, committed));
+    for (const { node, log } of victims) {
+      const offset = random.chance(0.5) ? wanted + random.below(10) : random.below(Math.max(1, committed));
+      const { path } = (log.segments.floor(offset) ?? log.segments.first!).log;
+      if (!node.disk.paths().includes(path) || log.isDiskSlow) continue;
+      const batch = batchesIn(node.disk, path).find(each => each.lastOffset >= offset);
+      if (batch === undefined || batch.nextOffset >= committed) continue;
+      const baseOffset = Number(batch.baseOffset);
+      const alike = this.flips.filter(each => each.name === name && each.baseOffset === baseOffset);
+      if (alike.length >= replicas.length - 1) continue;
+      // Nothing shows that a batch has moved within a gap of compaction.
+      const first = isOfCompacted ? PARTITION_LEADER_EPOCH_POSITION - 4 : 0;
+      const at = random.between(first, random.chance(0.4) ? 20 : batch.sizeInBytes - 1);
+      const bytes = Buffer.from(batch.bytes);
+      bytes[at]! ^= 1 << random.below(8);
+      world.damage(node, path, batch.position + at, bytes.subarray(at, at + 1));
+      this.flips.push({ node, name, bytes, baseOffset, wholeClusterMs: 0 });
+    }
+    if (this.flips.filter(each => each.name === name).length >= 3)
+      world.sometimes('three replicas were damaged');
+  }
+
+  /** The node is killed soon after it has begun to set damaged bytes aside. */
+  private doom(node: ClusterNode): void {
+    const { world, random } = this;
+    const setAside = (): number => node.disk.paths().filter(path => path.includes('/damaged-')).length;
+    const before = setAside();
+    const look = (): void => {
+      if (world.phase !== 'safety' || !node.isRotten || !node.process.isAlive) return;
+      if (setAside() === before) {
+        world.scheduler.after(1, 'has a repair begun', look);
+        return;
+      }
+      if (world.nodes.some(each => !each.isUp || each.diedUnnoticed || each.disk.isDoomed)) return;
+      node.disk.faults.crashAfterChanges = random.below(12);
+      node.disk.onCrashPoint = () => {
+        if (world.options.durability === 'fsync') world.losePower(node);
+        else world.kill(node);
+        world.sometimes('died during a repair');
+        world.scheduler.after(random.scaled(20, 1_000), 'restart', () => world.start(node));
+      };
+    };
+    look();
+  }
+
+  private look(): void {
+    const { world } = this;
+    if (this.flips.length === 0) {
+      if (world.phase === 'safety' && world.nowMs > QUIET_MS && this.random.chance(0.1)) this.strike();
+      return;
+    }
+    const before = this.flips;
+    this.flips = before.filter(flip => isOnDisk(flip, flip.bytes));
+    for (const gone of before.filter(flip => !this.flips.includes(flip))) {
+      const { node, name } = gone;
+      if (this.badCopies.some(bytes => isOnDisk(gone, bytes)))
+        world.violation({
+          invariant: 'bad-repair',
+          message: `${name} of ${node.process.name} has a copy that arrived damaged`,
+        });
+      world.note(`${name} of ${node.process.name} is whole again`);
+      world.sometimes(isCompacted({ name }) ? 'a compacted log lost its damage' : 'a log lost its damage');
+      node.isRotten = this.flips.some(each => each.node === node);
+    }
+    const [flip] = this.flips;
+    if (flip === undefined || world.phase !== 'liveness' || !this.flips.every(isCompacted)) return;
+    flip.wholeClusterMs += LOOK_MS;
+    if (flip.wholeClusterMs >= OPERATOR_MS) this.replace(flip);
+  }
+
+  private replace(flip: Flip): void {
+    const { world } = this;
+    const { node } = flip;
+    world.sometimes('a compacted replica was replaced by its operator');
+    world.kill(node);
+    for (const path of filesOf(flip)) node.disk.storage.removeTreeSync(path.slice(0, path.lastIndexOf('/')));
+    world.start(node);
+  }
+
+  private onSend(socket: SimSocket, bytes: Buffer): void {
+    const { connection } = socket;
+    if (socket === connection.client) {
+      const isFetch = bytes.length > 14 && bytes.readInt16BE(4) === FetchRequest.apiKey;
+      if (isFetch && bytes.toString('latin1', 14, 14 + bytes.readInt16BE(12)).endsWith('-repair'))
+        this.fetchVersions.set(connection, bytes.readInt16BE(6));
+      return;
+    }
+    const version = this.fetchVersions.get(connection);
+    if (version === undefined || this.world.phase !== 'safety' || !this.random.chance(0.25)) return;
+    try {
+      const answer = codecOf(FetchResponse, version).decode(new ByteReader(bytes, RESPONSE_HEADER_BYTES));
+      const [batch] = batchesOf(answer.responses[0]?.partitions[0]?.records ?? Buffer.alloc(0));
+      if (batch === undefined) return;
+      const at = this.random.chance(0.3) ? PARTITION_LEADER_EPOCH_POSITION + 3 : batch.sizeInBytes - 2;
+      const start = bytes.indexOf(batch.bytes);
+      bytes[start + at]! ^= 1;
+      this.badCopies.push(Buffer.from(bytes.subarray(start, start + batch.sizeInBytes)));
+      this.world.sometimes('a repair got a damaged copy');
+    } catch (error) {
+      // The bytes are a part of an answer.
+      if (!(error instanceof MalformedError)) throw error;
+    }
+  }
+}
+
+function isOnDisk(flip: Flip, bytes: Buffer): boolean {
+  return filesOf(flip).some(path => flip.node.disk.contentOf(path).includes(bytes));
+}
+
+function filesOf({ node, name }: Flip): string[] {
+  return node.disk.paths().filter(path => path.includes(`/${name}/`) && path.endsWith('.log'));
+}

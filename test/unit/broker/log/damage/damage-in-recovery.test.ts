@@ -1,0 +1,166 @@
+import { describe, expect, test } from 'vitest';
+import { batchOf, closeManager, markerOf, openLog, readAll } from '../log-fixture.ts';
+import { afterKill, FIRST_FILE, filledLog, finished, flip, pass, rangesOf } from './damage-fixture.ts';
+
+const cutsOf = ({ entries }: { entries: { message: string; fields: object }[] }) =>
+  entries.filter(({ message }) => message.includes('has cut committed')).map(({ fields }) => fields);
+
+describe('a recovery', () => {
+  test.each([
+    ['checksum', 5, 70, 0],
+    ['checksum', 5, 26, 3],
+    ['checksum', 5, 18, 6],
+    ['offset', 5, 7, 5],
+    ['offset', 5, 7, 1],
+    ['framing', 5, 11, 2],
+    ['framing', 4, 16, 1],
+    ['checksum', 7, 26, 3],
+    ['framing', 7, 9, 0],
+  ])('keeps committed records around a flipped bit (%s, batch %i, byte %i)', async (kind, slot, at, bit) => {
+    const filled = await filledLog(8);
+    flip(filled.runtime, slot * filled.size + at, bit);
+    let opened = await afterKill(filled);
+    for (let starts = 0; starts < 2; starts++, opened = await afterKill(opened)) {
+      const { log } = opened;
+      expect([log.logEndOffset, log.sizeInBytes]).toEqual([16, 8 * filled.size]);
+      expect(rangesOf(log)).toEqual([`${kind} ${slot * 2}..${slot * 2 + 2}`]);
+      expect(await readAll(log, slot * 2 + 2)).toHaveLength(14 - slot * 2);
+    }
+  });
+
+  test('cuts a bad batch above the high watermark without an alarm', async () => {
+    const filled = await filledLog(8);
+    filled.log.updateHighWatermark(10);
+    flip(filled.runtime, 5 * filled.size + 70);
+    const { log, logger } = await afterKill(filled);
+    expect([log.logEndOffset, log.damage.all, cutsOf(logger)]).toEqual([10, [], []]);
+  });
+
+  test('cuts at a sector that was never written, and names the committed offsets', async () => {
+    const filled = await filledLog(8, 500);
+    filled.runtime.disk.damage(FIRST_FILE, 2560, Buffer.alloc(512));
+    const { log, logger } = await afterKill(filled);
+    expect(log.logEndOffset).toBe(4);
+    expect(cutsOf(logger)).toMatchObject([{ firstOffset: '4', lastOffset: '15' }]);
+  });
+
+  // The second batch begins `lead` bytes before the end of the first sector, which is written up to `written`.
+  test.each([
+    ['one bit of a base offset', 8, 511],
+    ['the end of a batch, and the leading zeros of the next one', 4, 490],
+    ['one bit at the end of a batch', 4, 506],
+    ['a leader epoch', 16, 511],
+  ])('cuts at a torn sector that has lost only %s', async (_, lead, written) => {
+    const filled = await filledLog(0);
+    const { log: before, runtime } = filled;
+    const overhead = batchOf({ valueBytes: 400 }).length - 400;
+    const first = batchOf({ text: ' '.repeat(512 - lead - overhead) });
+    for (const batch of [first, batchOf(), batchOf(), batchOf()]) before.appendAsLeader(batch, 3);
+    await runtime.settle();
+    before.updateHighWatermark(4);
+    runtime.disk.damage(FIRST_FILE, written, Buffer.alloc(512 - written));
+    const { log } = await afterKill(filled);
+    await finished(runtime, log.damage.check(log.segments.active, 'scrub'));
+    expect([log.logEndOffset, rangesOf(log)]).toEqual([written < first.length ? 0 : 1, []]);
+  });
+
+  test('cuts a last batch that has lost one bit with the end of its file', async () => {
+    const filled = await filledLog(2);
+    filled.log.appendAsLeader(batchOf({ text: ' '.repeat(10) }), 1);
+    await filled.runtime.settle();
+    filled.log.updateHighWatermark(5);
+    filled.runtime.disk.damage(FIRST_FILE, filled.log.sizeInBytes - 2, Buffer.alloc(2));
+    const { log } = await afterKill(filled);
+    expect([log.logEndOffset, rangesOf(log)]).toEqual([4, []]);
+  });
+
+  test('makes its cut durable, so that the next power failure cannot mix the old bytes with new ones', async () => {
+    const filled = await filledLog(8);
+    await finished(filled.runtime, filled.log.flush());
+    filled.log.updateHighWatermark(10);
+    flip(filled.runtime, 5 * filled.size + 70);
+    const { runtime } = await afterKill(filled);
+    runtime.disk.crash('lose');
+    expect(runtime.disk.contentOf(FIRST_FILE)).toHaveLength(5 * filled.size);
+  });
+
+  test('keeps a sector of zeros if it was synced', async () => {
+    const filled = await filledLog(8, 500);
+    await closeManager(filled);
+    const again = await openLog({}, filled.runtime);
+    filled.runtime.disk.damage(FIRST_FILE, 2560, Buffer.alloc(512));
+    const { log } = await afterKill(again);
+    expect([log.logEndOffset, rangesOf(log)]).toEqual([16, ['checksum 4..6']]);
+  });
+
+  test('after a clean stop keeps the batches behind a damaged length near the end', async () => {
+    const filled = await filledLog(8);
+    await closeManager(filled);
+    flip(filled.runtime, 5 * filled.size + 11, 2);
+    const { log } = await openLog({}, filled.runtime);
+    expect([log.logEndOffset, rangesOf(log)]).toEqual([16, ['framing 10..12']]);
+  });
+
+  test.each([
+    ['still aborts the transaction if one bit of its marker is flipped', 1, 11],
+    ['cuts at a marker that cannot be told, so that its transaction is not taken for committed', 2, 9],
+  ])('%s', async (_, flips, endOffset) => {
+    const filled = await filledLog(4);
+    const { log: before, runtime } = filled;
+    const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true };
+    before.appendAsLeader(batchOf(producer), 1);
+    before.roll();
+    before.appendAsLeader(markerOf(7, 0, false), 1, { origin: 'coordinator' });
+    before.appendAsLeader(batchOf(), 1);
+    await finished(runtime, before.flush());
+    before.updateHighWatermark(11);
+    for (let bit = 0; bit < flips; bit++) flip(runtime, 69, bit, before.segments.active.log.path);
+    const { log } = await afterKill(filled);
+    expect([log.logEndOffset, rangesOf(log)]).toEqual([endOffset, flips === 1 ? ['checksum 9..10'] : []]);
+    expect(log.collectAbortedTxns(0, 11)).toHaveLength(flips === 1 ? 1 : 0);
+  });
+
+  test('learns no leader epoch from a batch that the next ones contradict', async () => {
+    const filled = await filledLog(8);
+    flip(filled.runtime, 2 * filled.size + 13);
+    const { log } = await afterKill(filled);
+    expect(log.epochEntries).toEqual([
+      { epoch: 1, startOffset: 0 },
+      { epoch: 4, startOffset: 8 },
+    ]);
+  });
+});
+
+describe.each(['a kill', 'a clean stop'])('after %s, a flipped leader epoch is damage and no entry', stop => {
+  // With five batches the last one is the first of epoch 4.
+  test.each([
+    ['the last batch', 8, 7, 12, 6],
+    ['the last batch, below zero', 8, 7, 12, 7],
+    ['the last batch, below the one before', 8, 7, 15, 2],
+    ['the last batch, which begins its epoch', 5, 4, 13, 0],
+    ['the last batch, with a value that only the metadata refutes', 8, 7, 15, 4],
+    ['the second of two batches of an epoch', 6, 5, 15, 2],
+    ['the first of two batches of an epoch', 6, 4, 12, 3],
+  ])('in %s', async (_, batches, slot, at, bit) => {
+    const filled = await filledLog(batches);
+    if (stop === 'a clean stop') await closeManager(filled);
+    flip(filled.runtime, slot * filled.size + at, bit);
+    const { log, runtime } = await (stop === 'a kill' ? afterKill(filled) : openLog({}, filled.runtime));
+    if (bit === 4) log.damage.onLeaderEpoch(5);
+    expect(log.epochEntries).toEqual([
+      { epoch: 1, startOffset: 0 },
+      { epoch: 4, startOffset: 8 },
+    ]);
+    const isRead = stop === 'a kill' || slot === batches - 1;
+    if (!isRead) await readAll(log).catch(() => {});
+    await pass(runtime, 200);
+    expect([log.logEndOffset, rangesOf(log)]).toEqual([batches * 2, [`epoch ${slot * 2}..${slot * 2 + 2}`]]);
+  });
+});
+
+test('epochs above that of the metadata stay if several batches have them', async () => {
+  const { log, runtime } = await filledLog(8);
+  log.damage.onLeaderEpoch(2);
+  await pass(runtime, 200);
+  expect([log.latestEpoch, rangesOf(log)]).toEqual([4, []]);
+});

@@ -1,0 +1,270 @@
+import { describe, expect, test } from 'vitest';
+import { offsetPrefix } from '../../../../../src/broker/log/log-file-names.ts';
+import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
+import { Errors } from '../../../../../src/common/protocol/errors.ts';
+import { NOW_MS } from '../../../../support/manual-runtime.ts';
+import { COMPACT, keyedBatch, readCommitted } from '../cleaner/cleaner-fixture.ts';
+import { batchOf, DIRECTORY, LOG_DIR, markerOf, readAll } from '../log-fixture.ts';
+import { Replica, SCRUBBED, uncheckedSource } from '../repair/repair-fixture.ts';
+import { rangesOf } from './damage-fixture.ts';
+
+const SIZE = batchOf({ count: 2 }).length;
+const fileOf = (offset: number, suffix = '.log'): string => `${DIRECTORY}/${offsetPrefix(offset)}${suffix}`;
+
+/** Segments at the offsets 0, 10, 20 and 30, with five batches each. The recovery point is checkpointed. */
+async function filled(): Promise<Replica> {
+  const replica = await Replica.open({ segmentBytes: 5 * SIZE });
+  replica.append(
+    Array.from({ length: 20 }, (_, slot) => batchOf({ count: 2, text: `v${slot}` })),
+    2,
+  );
+  await replica.until(replica.log.flush());
+  await replica.runtime.pass(60_000);
+  return replica;
+}
+
+function cut(replica: Replica, offset: number, batches: number): void {
+  replica.runtime.disk.openSync(fileOf(offset), 'write').truncateSync(batches * SIZE);
+}
+
+function remove(replica: Replica, name: RegExp): void {
+  for (const path of replica.filesLike(name)) replica.runtime.disk.removeFileSync(path);
+}
+
+type Loss = [what: string, change: (replica: Replica) => void, first: number, end: number];
+const LOSSES: Loss[] = [
+  ['the end of a segment', own => cut(own, 10, 3), 16, 20],
+  ['all batches of a segment', own => cut(own, 10, 0), 10, 20],
+  ['a .log in the middle', own => remove(own, /010\.log/), 10, 20],
+  ['all files of a segment in the middle', own => remove(own, /010\./), 10, 20],
+  ['the first .log', own => remove(own, /000\.log/), 0, 10],
+  ['all files of the first segment', own => remove(own, /000\./), 0, 10],
+];
+
+describe.each(['running', 'stop', 'kill'] as const)('a broker (%s) that loses', state => {
+  // After a crash nothing tells this from retention.
+  const losses = state === 'kill' ? LOSSES.slice(0, -1) : LOSSES;
+  test.each(losses)('%s names the offsets, serves no gap, and repairs it', async (_, change, first, end) => {
+    const [before, other] = await Promise.all([filled(), filled()]);
+    let own = await before.restart(state === 'kill' ? 'kill' : 'stop', () => {
+      if (state !== 'running') change(before);
+    });
+    if (state === 'running') change(own);
+    await expect(readAll(own.log)).rejects.toThrow();
+    await own.pass(200);
+    expect([rangesOf(own.log), own.log.damage.affectsRecords]).toEqual([[`missing ${first}..${end}`], true]);
+    expect(own.acts('damage')).toMatchObject([{ firstOffset: `${first}`, lastOffset: `${end - 1}` }]);
+    await own.pass(3_000);
+    expect(rangesOf(own.log)).toHaveLength(1);
+    await expect(readAll(own.log, first)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
+    expect(await readAll(own.log, end)).toHaveLength(40 - end);
+
+    if (state === 'stop') own = await own.restart('kill');
+    await own.repairFrom(other.source);
+    expect([own.bytes, rangesOf(own.log)]).toEqual([other.bytes, []]);
+    expect(await readAll(own.log)).toEqual(await readAll(other.log));
+  });
+});
+
+test.each(LOSSES)('the background check finds the loss of %s', async (_, change, first, end) => {
+  const before = await filled();
+  const own = await before.restart('stop', () => change(before), {}, SCRUBBED);
+  await own.scrubInBackground();
+  expect(rangesOf(own.log)).toEqual([`missing ${first}..${end}`]);
+});
+
+test.each([10, 30])('the removed file of segment %i is written anew if it is still open', async offset => {
+  const own = await filled();
+  const whole = own.bytes;
+  own.runtime.disk.removeFileSync(fileOf(offset));
+  await own.repairFrom();
+  expect([own.bytes, rangesOf(own.log)]).toEqual([whole, []]);
+});
+
+test('a lost range is repaired in parts, and not from a replica with the same gap', async () => {
+  const [before, other] = await Promise.all([filled(), filled()]);
+  const own = await before.restart('stop', () => remove(before, /010\./));
+  await own.repairFrom(uncheckedSource(own.bytes));
+  expect([rangesOf(own.log), own.acts('repair')]).toEqual([['missing 10..20'], []]);
+  own.sources = [uncheckedSource(other.bytes.subarray(0, 7 * SIZE))];
+  await own.pass(3_000);
+  expect(rangesOf(own.log)).toEqual(['missing 14..20']);
+  own.sources = [other.source];
+  await own.pass(10_000);
+  expect(own.bytes).toEqual(other.bytes);
+});
+
+test('a first segment is repaired from a log start inside a batch', async () => {
+  const [before, other] = await Promise.all([filled(), filled()]);
+  for (const { log } of [before, other]) log.maybeIncrementLogStartOffset(5, 'test');
+  const own = await before.restart('stop', () => remove(before, /000\./));
+  await own.repairFrom(other.source);
+  expect(await readAll(own.log)).toEqual(await readAll(other.log));
+});
+
+test('the repair of a lost segment brings back its aborted transactions', async () => {
+  const [before, other] = await Promise.all([Replica.open(), Replica.open()]);
+  const aborted = keyedBatch([['a', '1']], {
+    producerId: 7,
+    producerEpoch: 0,
+    baseSequence: 0,
+    isTransactional: true,
+  });
+  for (const replica of [before, other]) {
+    for (const batch of [aborted, markerOf(7, 0, false), keyedBatch([['b', '1']])]) {
+      replica.append([batch]);
+      replica.log.roll();
+    }
+  }
+  const own = await before.restart('stop', () => remove(before, /001\./));
+  await own.repairFrom(other.source);
+  expect(await readCommitted(own.log)).toEqual(await readCommitted(other.log));
+});
+
+test('retention does not take lost records for as old as the segment before them', async () => {
+  const before = await Replica.open({ retentionMs: 600_000 });
+  for (const timestamp of [1, NOW_MS, NOW_MS]) {
+    before.append([batchOf({ count: 10, timestamp })]);
+    before.log.roll();
+  }
+  const own = await before.restart('stop', () => remove(before, /010\./));
+  await own.scrub();
+  expect([own.log.deleteOldSegments(), own.log.logStartOffset]).toEqual([0, 0]);
+  await own.pass(700_000);
+  expect([own.log.deleteOldSegments(), own.log.logStartOffset]).toEqual([2, 30]);
+});
+
+test('lost records can be given up', async () => {
+  const own = await (await filled()).restart('stop');
+  remove(own, /010\./);
+  await own.repairFrom();
+  own.log.maybeIncrementLogStartOffset(20, 'test');
+  expect([own.log.deleteOldSegments(), own.log.damage.all, own.log.isOffline]).toEqual([2, [], false]);
+});
+
+test.each([16, 18])(
+  'a truncation to offset %i in lost records ends the log in front of them',
+  async offset => {
+    const before = await filled();
+    const own = await before.restart('stop', () => cut(before, 10, 3));
+    await own.scrub();
+    own.log.truncateTo(offset);
+    expect([own.log.logEndOffset, own.log.damage.all]).toEqual([16, []]);
+  },
+);
+
+test('a truncation into lost records that nobody has missed yet leaves no gap', async () => {
+  const before = await filled();
+  const own = await before.restart('stop', () => cut(before, 10, 3));
+  own.log.truncateTo(18);
+  expect(own.log.logEndOffset).toBe(16);
+});
+
+test('a segment that has lost its end is not uploaded', async () => {
+  const before = await filled();
+  const own = await before.restart('stop', () => cut(before, 10, 3));
+  await expect(own.log.openCopy(10)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
+});
+
+test('a look-up by time does not skip lost records', async () => {
+  const before = await filled();
+  const own = await before.restart('stop', () => remove(before, /000\./));
+  await own.scrub();
+  expect(() => own.log.fetchOffsetByTimestamp(0)).toThrow(/offsets 0 to 9/);
+});
+
+test('a recovery of the whole log keeps the records behind a lost first segment', async () => {
+  const before = await filled();
+  const first = await before.restart('stop', () => remove(before, /000\./));
+  await first.repairFrom();
+  const forget = () => first.runtime.disk.removeFileSync(`${LOG_DIR}/recovery-point-offset-checkpoint`);
+  expect(await readAll((await first.restart('kill', forget)).log, 10)).toHaveLength(30);
+});
+
+describe('no loss is', () => {
+  async function expectSound(own: Replica, records: number): Promise<void> {
+    expect(await readAll(own.log)).toHaveLength(records);
+    await own.scrub();
+    expect(own.acts('damage')).toEqual([]);
+  }
+
+  const asForeign = (replica: Replica): void =>
+    replica.runtime.disk.setContent(
+      `${LOG_DIR}/recovery-point-offset-checkpoint`,
+      Buffer.from('0\n1\norders 0 40\n'),
+    );
+
+  test('a gap that another program has left, but a later one is', async () => {
+    const before = await filled();
+    const first = await before.restart('stop', () => {
+      asForeign(before);
+      remove(before, /000\.log/);
+      cut(before, 10, 3);
+    });
+    await expectSound(first, 26);
+    const own = await first.restart('stop', () => cut(first, 20, 4));
+    await own.scrub();
+    expect(rangesOf(own.log)).toEqual(['missing 28..30']);
+  });
+
+  test.each<[string, (path: string, replica: Replica) => void]>([
+    ['kept', () => {}],
+    ['deleted', (path, { runtime }) => runtime.disk.removeFileSync(path)],
+    ['corrupt', (path, { runtime }) => runtime.disk.setContent(path, Buffer.from('x'))],
+  ])('a gap in a topic that was compacted once, with the cleaner checkpoint %s', async (_, change) => {
+    const before = await Replica.open({ ...COMPACT, segmentBytes: 100 });
+    before.append(['a', 'b', 'b', 'b', 'c'].map(key => keyedBatch([[key, 'v']])));
+    before.opened.manager.startCleanup();
+    await before.pass(40_000);
+    const config: Partial<LogConfig> = { cleanupPolicy: new Set(['delete']) };
+    before.log.updateConfig({ ...before.log.config, ...config });
+    await expectSound(before, 3);
+    const own = await before.restart('stop', () => change(`${LOG_DIR}/cleaner-offset-checkpoint`, before));
+    await expectSound(await own.restart('stop'), 3);
+  });
+
+  test("a gap of the leader's log, also after a truncation into it", async () => {
+    const own = await Replica.open({ segmentBytes: SIZE });
+    const append = (baseOffset: number) =>
+      own.log.appendAsFollower(batchOf({ count: 2, baseOffset, partitionLeaderEpoch: 0 }));
+    for (const baseOffset of [3, 10, 20]) append(baseOffset);
+    await own.runtime.settle();
+    own.log.truncateTo(20);
+    await own.runtime.settle();
+    for (const baseOffset of [20, 30, 2 ** 32]) append(baseOffset);
+    await own.runtime.settle();
+    await expectSound(own, 10);
+  });
+
+  test.each(['stop', 'kill'] as const)('a roll after a truncation into a gap, before a %s', async stop => {
+    const own = await Replica.open();
+    for (const baseOffset of [0, 10])
+      own.log.appendAsFollower(batchOf({ count: 2, baseOffset, partitionLeaderEpoch: 0 }));
+    await own.scrub();
+    own.log.truncateTo(7);
+    await own.runtime.settle();
+    own.log.roll();
+    own.append([batchOf({ count: 2 })]);
+    await own.until(own.log.flush());
+    await expectSound(own, 4);
+    await own.runtime.pass(60_000);
+    await expectSound(await own.restart(stop), 4);
+  });
+
+  test.each(['stop', 'kill'] as const)('a start that retention has moved, before a %s', async stop => {
+    const before = await filled();
+    before.log.updateConfig({ ...before.log.config, retentionBytes: 10 * SIZE });
+    expect(before.log.deleteOldSegments()).toBe(2);
+    const own = await before.restart(stop, () => {
+      // The process has ended between the renames of a segment's files.
+      if (stop === 'kill') before.runtime.disk.renameSync(fileOf(10, '.index.deleted'), fileOf(10, '.index'));
+    });
+    await expectSound(own, 20);
+  });
+
+  test('an index without a .log, for offsets that another segment has', async () => {
+    const before = await filled();
+    const change = () => before.runtime.disk.setContent(fileOf(14, '.index'), Buffer.alloc(0));
+    await expectSound(await before.restart('stop', change), 40);
+  });
+});

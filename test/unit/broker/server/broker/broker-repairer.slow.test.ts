@@ -1,0 +1,65 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { temporaryFolder } from '../../../../support/broker-target.ts';
+import { awaitBackup, BACKUP_KEY } from '../../../../support/restore-site.ts';
+import { numbers, TieredCluster } from '../../../../support/tiered-cluster.ts';
+
+const SCRUB = { 'healing.scrub.interval.ms': 1_000 };
+
+let cluster: TieredCluster;
+let folder: ReturnType<typeof temporaryFolder>;
+
+beforeEach(() => {
+  folder = temporaryFolder('repairer');
+});
+
+afterEach(async () => {
+  await cluster.close();
+  folder.remove();
+});
+
+async function write(): Promise<void> {
+  for (let first = 0; first < 30; first += 10) await cluster.write('orders', numbers(first, first + 10));
+}
+
+/** Damages the second batch on broker 1, and waits for its repair. Returns the source that the broker names. */
+async function damageAndRepair(): Promise<unknown> {
+  const path = join(cluster.nodes.brokers[0]!.directory, 'orders-0', '00000000000000000000.log');
+  const whole = readFileSync(path);
+  const damaged = Buffer.from(whole);
+  damaged[whole.length >> 1]! ^= 1;
+  writeFileSync(path, damaged, { flag: 'r+' });
+  const act = () => cluster.logger.entries.find(({ fields }) => fields.healing === 'repair');
+  await expect.poll(act, { timeout: 30_000 }).toBeDefined();
+  expect(readFileSync(path).equals(whole)).toBe(true);
+  expect(await cluster.read('orders')).toEqual(numbers(0, 30));
+  return act()!.fields.source;
+}
+
+test('a replica is repaired from another one', async () => {
+  cluster = await TieredCluster.start({ brokers: 2, tiered: false, properties: SCRUB });
+  await cluster.create('orders', [1, 2], { 'remote.storage.enable': false });
+  await write();
+  expect(await damageAndRepair()).toBe('broker 2');
+});
+
+test('the only replica is repaired from the tier', async () => {
+  cluster = await TieredCluster.start({ brokers: 1, properties: SCRUB });
+  await cluster.create('orders', [1], { 'local.retention.ms': -2 });
+  await write();
+  await cluster.configure('orders', { 'segment.ms': 1 });
+  await expect.poll(() => cluster.offsetAt('orders', -5), { timeout: 30_000 }).toBe(29);
+  expect(await damageAndRepair()).toBe('the tier');
+});
+
+test('the only replica is repaired from the backup', async () => {
+  const keyFile = join(folder.path, 'backup.key');
+  writeFileSync(keyFile, BACKUP_KEY, { mode: 0o600 });
+  const properties = { ...SCRUB, 'backup.key.file': keyFile, 'backup.interval.ms': 100 };
+  cluster = await TieredCluster.start({ brokers: 1, properties });
+  await cluster.create('orders', [1], { 'remote.storage.enable': false });
+  await write();
+  await awaitBackup(cluster.nodes.tierDirectory!, [1]);
+  expect(await damageAndRepair()).toBe('the backup');
+});
