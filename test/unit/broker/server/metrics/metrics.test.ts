@@ -137,8 +137,8 @@ test('readers that go away, and too many at once, do no harm', async () => {
   await given[0];
   abort.abort();
   await Promise.all(given);
-  await expect.poll(async () => (await get('/metrics')).status).toBe(200);
-  expect(samplesOf(await (await get('/metrics')).text()).size).toBeGreaterThan(100);
+  // A request that was given up may still arrive, and take a place for a moment.
+  await expect.poll(async () => samplesOf(await (await get('/metrics')).text()).size).toBeGreaterThan(100);
 });
 
 test('a node without the key has no such listener and asks no client for its metrics', async () => {

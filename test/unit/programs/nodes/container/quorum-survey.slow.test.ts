@@ -12,20 +12,20 @@ async function threeControllers(): Promise<TestCluster> {
 }
 
 /** The survey that a node would make if its volume were empty. */
-function survey({ config }: TestNode, isOnce = false): Promise<Verdict | undefined> {
+function survey({ config }: TestNode, isOnce = false): Promise<Verdict> {
   const others = config.quorumVoters.filter(({ nodeId }) => nodeId !== config.nodeId);
   return surveyQuorum(new NodeRuntime(), silentLogger, config, others, { isOnce });
 }
 
 test('empty voters begin a quorum only when all of them answer', async () => {
   const { nodes } = await threeControllers();
-  const run = async (node: TestNode): Promise<string | undefined> => {
+  const run = async (node: TestNode): Promise<string> => {
     const verdict = await survey(node);
     await node.server.start();
-    return verdict?.kind;
+    return verdict.kind;
   };
   const first = run(nodes[0]!);
-  expect(await survey(nodes[1]!, true)).toBeUndefined();
+  expect((await survey(nodes[1]!, true)).kind).toBe('undecided');
   const kinds = await Promise.all([first, run(nodes[1]!), run(nodes[2]!)]);
   expect(kinds.sort().join()).toMatch(/^new-quorum,new-quorum,(new-quorum|newcomer)$/);
 });
@@ -34,7 +34,7 @@ test('a quorum knows a voter from its first start on, also after a restart of th
   const cluster = await threeControllers();
   const [a, b, c] = [cluster.node(1), cluster.node(2), cluster.node(3)];
   await Promise.all([a.server.start(), b.server.start()]);
-  expect((await survey(c))?.kind).toBe('newcomer');
+  expect((await survey(c)).kind).toBe('newcomer');
   await c.server.start();
   await until('the registration', () =>
     [a, b].every(each => each.server.metadata()!.cluster.controllers.has(3)),
@@ -42,7 +42,7 @@ test('a quorum knows a voter from its first start on, also after a restart of th
   await Promise.all([a, b, c].map(each => each.server.stop()));
   const asking = survey(c);
   await Promise.all([a.restart(), b.restart()]);
-  expect((await asking)?.kind).toBe('known');
+  expect((await asking).kind).toBe('known');
 });
 
 test('a voter with a history and without a leader keeps two empty ones from beginning anew', async () => {
@@ -53,5 +53,5 @@ test('a voter with a history and without a leader keeps two empty ones from begi
   await until('the loss of the leader', () => cluster.activeController === undefined);
   const empty = await announceEmptyVoter(new NodeRuntime(), b.config.controllerListeners[0]!);
   onTestFinished(() => empty.close());
-  expect(await survey(c, true)).toBeUndefined();
+  expect((await survey(c, true)).kind).toBe('undecided');
 });
