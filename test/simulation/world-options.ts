@@ -67,6 +67,7 @@ export type Theme = Extract<
 const THEME_SAFETY_MS = 8_000;
 /** `rewrittenLog` waits for an ISR to shrink and a session to expire, while a whole answer lies in a socket. */
 const FOR_REWRITTEN_LOG = { safetyMs: 15_000, systemBufferBytes: 256 * 1024 };
+const FETCH_BYTES_PER_LATENCY_MS = 30;
 
 export interface NodeOptions {
   readonly id: number;
@@ -179,9 +180,10 @@ export function drawOptions(random: SimRandom): WorldOptions {
   // A reader could not tell a damaged batch from one that was rewritten on its way.
   const isRewritten = theme === 'rewrittenLog';
   if (isRewritten) faults.delete('rot');
-  // A follower that gets one small batch with each fetch is slower than the commits of a crowd, and never catches up.
-  if (theme === 'crowd' && Number(properties.get('replica.fetch.max.bytes')) < 1_000)
-    properties.set('replica.fetch.max.bytes', '1000');
+  // A follower that gets one small batch with each fetch never catches up with a crowd, or over a slow network.
+  const fetchBytes = theme === 'crowd' ? 1_000 : Math.round(FETCH_BYTES_PER_LATENCY_MS * drawn.latencyMaxMs);
+  if (Number(properties.get('replica.fetch.max.bytes')) < fetchBytes)
+    properties.set('replica.fetch.max.bytes', String(fetchBytes));
   const nodeProperties = drawNodeProperties(random, nodes, properties);
   const descriptorLimit = theme === 'crowd' || random.chance(0.1) ? random.between(320, 512) : undefined;
   return {
