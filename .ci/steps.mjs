@@ -68,7 +68,7 @@ const GATE = [
     name: 'slow-tests',
     summary: 'the tests that start processes or draw many cases',
     limitMinutes: 20,
-    run: run => run('npm', ['run', 'test:slow']),
+    run: run => run('npx', [...VITEST, '--project', 'slow', '--project', 'alone']),
   },
   {
     name: 'simulation',
@@ -99,6 +99,13 @@ const GATE = [
 
 /** @type {readonly Omit<Step, 'isGate'>[]} */
 const FULL = [
+  {
+    name: 'slow-tools',
+    summary: "the slow tests of the commands, the console and the manual's snippets",
+    limitMinutes: 15,
+    concerns: [...PRODUCT, ...tests('unit/programs', 'unit/cluster'), 'docs/', 'README.md'],
+    run: run => run('npx', [...VITEST, '--project', 'tools']),
+  },
   {
     name: 'package',
     summary: 'the package, installed outside the checkout',

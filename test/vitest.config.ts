@@ -8,9 +8,14 @@ const ALONE = [
   'test/hostile/*.slow.test.ts',
   'test/**/{frame-decoder,missed-codecs,real-time,zstd}.slow.test.ts',
 ];
+/** The slow files that the gate has no time for: of programs that are no part of a node, and of the manual. */
+const TOOLS = [
+  'test/unit/programs/{tools,findings,search,console}/**/*.slow.test.ts',
+  'test/unit/cluster/document-snippets.slow.test.ts',
+];
 
 /**
- * The tests that need only Node. The project `quick` is `npm test`. The other two have the files that start processes,
+ * The tests that need only Node. The project `quick` is `npm test`. The others have the files that start processes,
  * wait for real timers or draw many cases: `npm run test:slow`.
  */
 export default defineConfig({
@@ -23,7 +28,11 @@ export default defineConfig({
         extends: true,
         test: { name: 'quick', isolate: false, include: ['test/**/*.test.ts'], exclude: [SLOW] },
       },
-      { extends: true, test: { name: 'slow', isolate: false, include: [SLOW], exclude: ALONE } },
+      {
+        extends: true,
+        test: { name: 'slow', isolate: false, include: [SLOW], exclude: [...ALONE, ...TOOLS] },
+      },
+      { extends: true, test: { name: 'tools', isolate: false, include: TOOLS } },
       { extends: true, test: { name: 'alone', include: ALONE } },
     ],
     // Tests start processes and write files: two at a time are what a small machine can bear.

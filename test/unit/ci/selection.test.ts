@@ -33,7 +33,13 @@ describe('the steps for changed files', () => {
   const stepsFor = (...files: string[]) => selected(['changed', 'main'], files).names;
 
   test('are few for a page of the manual, or for one suite', () => {
-    expect(stepsFor('docs/contributors/RAFT.md')).toEqual(['test', 'lint', 'slow-tests', 'clients']);
+    expect(stepsFor('docs/contributors/RAFT.md')).toEqual([
+      'test',
+      'lint',
+      'slow-tests',
+      'slow-tools',
+      'clients',
+    ]);
     expect(stepsFor('test/stress/groups.check.ts')).toEqual(['test', 'lint', 'slow-tests', 'stress']);
   });
 
