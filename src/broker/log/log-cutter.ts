@@ -191,6 +191,7 @@ export class LogCutter {
     const nowMs = this.environment.runtime.clock.wallMs();
     producerState.truncateAndReload(offsets.logStartOffset, endOffset, nowMs);
     replayProducerState(producerState, segments, endOffset);
+    this.log.damage.suspectReplayed();
     for (const [producerId, entry] of producerState.activeProducers) {
       const known = before.get(producerId);
       if (known !== undefined && known !== entry) entry.recall(known, endOffset);

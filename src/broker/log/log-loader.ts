@@ -3,7 +3,7 @@ import { add64, max64, min64, type Offset, sub64 } from '../../common/base/int64
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import type { RecordBatch } from '../../common/record/record-batch.ts';
-import { hasTornEpoch, judgeInRecovery } from './damage/damage-in-recovery.ts';
+import { damageBeforeEnd, hasTornEpoch, judgeInRecovery } from './damage/damage-in-recovery.ts';
 import { EpochLearner } from './damage/epoch-learner.ts';
 import { CorruptCheckpointError } from './directories/checkpoint-file.ts';
 import { type EpochEntry, LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
@@ -583,6 +583,8 @@ class LogLoader {
         active.indexes.endAt(active.writtenBytes, knownEnd);
         return { nextOffset: knownEnd, lastEpoch };
       }
+      if (knownEnd !== undefined && (yield* this.keepsDamageBefore(knownEnd)))
+        return { nextOffset: knownEnd, lastEpoch: undefined };
       this.warn(
         'the last segment ends with an incomplete batch, although the shutdown was clean; recovering it',
         {
@@ -591,6 +593,18 @@ class LogLoader {
       );
       yield* this.recover(this.segments.active.baseOffset);
     }
+  }
+
+  /** Registers the damage of the last segment, if the log needs no recovery for it: see {@link damageBeforeEnd}. */
+  private *keepsDamageBefore(knownEnd: Offset): ReadSteps<boolean> {
+    if (this.environment.damage === undefined || !this.producers!.snapshotOffsets.includes(knownEnd))
+      return false;
+    const segment = this.segments.active;
+    const ranges = yield* damageBeforeEnd(segment, knownEnd);
+    if (ranges === undefined) return false;
+    const foundMs = this.nowMs();
+    segment.damage = ranges.map(range => ({ ...range, segment, foundBy: 'load', foundMs }));
+    return true;
   }
 
   /** Reads the leader epoch of the last batch from earlier segments, if the last segment is empty. */

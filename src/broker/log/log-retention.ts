@@ -1,5 +1,6 @@
 import { diff64, type Offset } from '../../common/base/int64.ts';
 import type { LogConfig } from '../../common/config/topic/log-config.ts';
+import type { LogDamage } from './damage/log-damage.ts';
 import type { LogSegment } from './segment/log-segment.ts';
 import type { LogSegments } from './segment/log-segments.ts';
 
@@ -7,6 +8,7 @@ import type { LogSegments } from './segment/log-segments.ts';
 export interface RetainedLog {
   readonly segments: LogSegments;
   readonly config: LogConfig;
+  readonly damage: LogDamage;
   readonly highWatermark: Offset;
   readonly logStartOffset: Offset;
   readonly stagedEndOffset: Offset;
@@ -43,14 +45,15 @@ export function deletableSegments(
     const next = all[slot + 1];
     if (log.highWatermark < (next?.baseOffset ?? log.stagedEndOffset)) break;
     if (next === undefined && segment.stagedBytes === 0) break;
+    const isLongAgo = ({ lastWrittenMs }: LogSegment): boolean => nowMs - lastWrittenMs > config.retentionMs;
+    const looksOld = byPolicy && isTooOld(segment, config.retentionMs, nowMs);
+    // Damaged or lost records may be newer than the sound ones, and the other replicas would delete their copies.
+    // If no records follow, only the time of the last write can date them.
+    const isLast = next === undefined || next.baseOffset === log.stagedEndOffset;
+    const isAgeless =
+      looksOld && mayLackRecords(log, segment, next) && !(isLast && isLongAgo(next ?? segment));
     // The remote part goes with the segment. Its timestamps may be later, but it was written before the segment.
-    // Lost records may be newer than the segment before them. Other replicas would delete their copies.
-    const hasLostEnd = next !== undefined && segment.damage.at(-1)?.endOffset === next.baseOffset;
-    const tooOld =
-      byPolicy &&
-      !hasLostEnd &&
-      isTooOld(segment, config.retentionMs, nowMs) &&
-      (!hasRemotePart || nowMs - segment.lastWrittenMs > config.retentionMs);
+    const tooOld = looksOld && !isAgeless && (!hasRemotePart || isLongAgo(segment));
     const tooMuch = excessBytes >= segment.writtenBytes && excessBytes > 0;
     const belowStart = next !== undefined && next.baseOffset <= log.logStartOffset;
     if (!tooOld && !tooMuch && !belowStart) {
@@ -58,7 +61,6 @@ export function deletableSegments(
       const expires = byPolicy && config.retentionMs >= 0 && !config.remoteStorageEnable;
       if (expires && isOfTheFuture(segment, nowMs)) onFuture(segment);
       // A segment without an age of its own, such as one that compaction has emptied, goes with the next one.
-      const isAgeless = hasLostEnd && byPolicy && isTooOld(segment, config.retentionMs, nowMs);
       if (segment.stagedBytes > 0 && !isAgeless) break;
       ageless.push(segment);
       excessBytes -= segment.writtenBytes;
@@ -69,6 +71,15 @@ export function deletableSegments(
     for (const each of [...ageless.splice(0), segment]) deletable.set(each, limit);
   }
   return deletable;
+}
+
+function mayLackRecords({ damage }: RetainedLog, segment: LogSegment, next: LogSegment | undefined): boolean {
+  if (segment.damage.some(({ firstOffset, endOffset }) => firstOffset < endOffset)) return true;
+  const { loadedEnd } = segment.indexes;
+  if (loadedEnd === 'damaged') return true;
+  // After an append this process has seen the last timestamps itself.
+  if (loadedEnd === undefined || next === undefined || segment.lastStagedMs !== undefined) return false;
+  return loadedEnd < next.baseOffset && damage.gaps.mustReachNext(segment);
 }
 
 function isOfTheFuture({ stagedBytes, indexes }: LogSegment, nowMs: number): boolean {

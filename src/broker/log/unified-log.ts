@@ -131,6 +131,7 @@ export class UnifiedLog implements LocalLogOwner {
     this.cutter = new LogCutter(environment, this, this.local, this.offsets, this.roller);
     this.queries = new LogQueries(environment, this, this.local, this.offsets);
     for (const offset of loaded.suspects) this.damage.suspectAt(offset);
+    this.damage.suspectReplayed();
   }
 
   // Properties.

@@ -1,12 +1,14 @@
-import { INT64_MAX, type LeaderEpoch, max64, type Offset } from '../../../common/base/int64.ts';
+import { add64, INT64_MAX, type LeaderEpoch, max64, type Offset } from '../../../common/base/int64.ts';
 import {
+  BATCH_LENGTH_POSITION,
   LOG_OVERHEAD,
   MAGIC_POSITION,
   MAGIC_V2,
-  type RecordBatch,
+  RECORD_BATCH_OVERHEAD,
+  RecordBatch,
 } from '../../../common/record/record-batch.ts';
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
-import type { DamagedRange } from '../segment/damaged-range.ts';
+import { type DamagedRange, isFramed } from '../segment/damaged-range.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
 import { batchBeforeFlip, CERTAIN_FLIP_BYTES } from './flipped-bit.ts';
@@ -17,6 +19,8 @@ const SECTOR_BYTES = 512;
 const EXAMINED_BYTES_MAX = 4 * 1024 * 1024;
 /** Fewer zeros at the end of a sector are common in records. */
 const TORN_ZEROS_MIN = 16;
+/** The size of a batch with a transaction marker. */
+const MARKER_BYTES = 78;
 
 /** The zeros at the end of a sector, by their positions in a damaged range. `to` is exclusive. */
 interface Zeros {
@@ -78,9 +82,48 @@ export function* judgeInRecovery(
       if (batch.nextOffset <= recoveryPoint || !mayExplainFlip(zeros, bytes!, batch.bytes))
         return { range: { ...range, endOffset }, batch };
     }
-    if (recovery.hasOpenTransactions || isLogEnd) return 'cut';
+    if (isLogEnd || (recovery.hasOpenTransactions && mayHoldMarker(range, bytes))) return 'cut';
     const mayBeTorn = isAtEnd || sectors === undefined || zeros.length > 0;
     return range.endOffset <= recoveryPoint || !mayBeTorn ? { range, batch: undefined } : 'cut';
+  } finally {
+    segment.log.unpin();
+  }
+}
+
+/** It cannot if its lengths lead from batch to batch, and none of those has the size or the flag of a marker. */
+function mayHoldMarker({ kind, firstOffset, endOffset }: DamagedRange, bytes: Buffer | undefined): boolean {
+  if (bytes === undefined || !isFramed(kind)) return true;
+  let at = 0;
+  let offset = firstOffset;
+  while (at + RECORD_BATCH_OVERHEAD <= bytes.length) {
+    const size = bytes.readInt32BE(at + BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
+    if (size < RECORD_BATCH_OVERHEAD || size === MARKER_BYTES || at + size > bytes.length) return true;
+    const { isControl, lastOffsetDelta } = new RecordBatch(bytes, at);
+    if (isControl) return true;
+    offset = add64(offset, lastOffsetDelta + 1);
+    at += size;
+  }
+  // A wrong length may reach exactly over a marker. Its offset would be left over.
+  return at !== bytes.length || offset !== endOffset;
+}
+
+/**
+ * Judges the last segment of a cleanly stopped log. Returns its damage if sound batches follow
+ * it up to `endOffset`, the end that the stop has recorded. No write was torn then, and the stored
+ * transactions and producers are right, so a recovery could only make them worse.
+ */
+export function* damageBeforeEnd(
+  segment: LogSegment,
+  endOffset: Offset,
+): ReadSteps<readonly DamagedRange[] | undefined> {
+  const end = segment.writtenBytes;
+  const file = segment.log.pin();
+  try {
+    const log = { file, end, endOffset, epochAt: () => undefined };
+    const { ranges, next } = yield* judgeSteps(log, { position: 0, offset: segment.baseOffset }, end);
+    return ranges.length > 0 && ranges.at(-1)!.endPosition < end && next.offset === endOffset
+      ? ranges
+      : undefined;
   } finally {
     segment.log.unpin();
   }

@@ -83,7 +83,7 @@ export class LogDamage {
     if (segment.damage.some(each => each.position <= position && position < each.endPosition)) return;
     segment.recentChecks.clear();
     this.suspects ??= new Map();
-    if (!this.suspects.has(segment)) this.suspects.set(segment, { position, foundBy });
+    if (foundBy === 'start' || !this.suspects.has(segment)) this.suspects.set(segment, { position, foundBy });
     this.tend();
   }
 
@@ -105,6 +105,12 @@ export class LogDamage {
   suspectAt(offset: Offset): void {
     const segment = this.log.segments.floor(offset);
     if (segment !== undefined) this.suspect(segment, segment.writtenBytes, 'load');
+  }
+
+  /** As {@link suspect}, for the segments in which a replay of the producers has met bad bytes. */
+  suspectReplayed(): void {
+    for (const segment of this.log.segments.all)
+      if (segment.hasMisledReplay) this.suspect(segment, segment.writtenBytes, 'start');
   }
 
   /**
@@ -249,7 +255,12 @@ export class LogDamage {
     );
     if (known !== undefined && isSameRange(known, range)) return known;
     const foundMs = known?.foundMs ?? this.environment.runtime.clock.wallMs();
-    return { ...range, segment, foundBy: known?.foundBy ?? foundBy, foundMs };
+    return {
+      ...range,
+      segment,
+      foundBy: known?.foundBy ?? (segment.hasMisledReplay ? 'start' : foundBy),
+      foundMs,
+    };
   }
 
   /** Compares the damage of the segments with the announced one, and tells the listeners the difference. */

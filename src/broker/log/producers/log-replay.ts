@@ -1,5 +1,7 @@
-import { max64, type Offset } from '../../../common/base/int64.ts';
+import { INT64_MAX, max64, type Offset } from '../../../common/base/int64.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import { judgeSteps } from '../damage/segment-check.ts';
+import type { BatchVisitor } from '../segment/batch-scanner.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
 import type { ProducerStateManager } from './producer-state-manager.ts';
@@ -53,14 +55,36 @@ export function* replaySteps(
         yield* segment.indexes.prepareSteps();
         start = segment.floorPosition(from);
       }
-      yield* segment.scanSteps(start, segment.writtenBytes, batch => {
-        if (batch.baseOffset >= endOffset) return false;
+      const visit: BatchVisitor = (batch, _, successor) => {
+        // No checksum covers a base offset.
+        const isOutOfOrder = successor !== undefined && successor <= batch.baseOffset;
+        if (isOutOfOrder || (batch.producerId !== -1 && !batch.isValid())) segment.hasMisledReplay = true;
+        if (batch.baseOffset >= endOffset) return isOutOfOrder;
         if (batch.lastOffset < from) return true;
         const completed = state.update(batch);
         if (completed !== undefined) state.completeTxn(completed);
         return true;
-      });
+      };
+      for (;;) {
+        const { outcome, position } = yield* segment.scanSteps(start, segment.writtenBytes, visit);
+        if (outcome === 'end' || outcome === 'stopped') break;
+        segment.hasMisledReplay = true;
+        start = yield* positionBehindFault(segment, position, segments.endOf(segment, INT64_MAX));
+      }
     }
   }
   state.updateMapEndOffset(max64(from, endOffset));
+}
+
+/** The position of the first sound batch behind the bad bytes at `position`, or the end of the segment. */
+function* positionBehindFault(segment: LogSegment, position: number, endOffset: Offset): ReadSteps<number> {
+  const end = segment.writtenBytes;
+  const file = segment.log.pin();
+  try {
+    const log = { file, end, endOffset, epochAt: () => undefined };
+    const { ranges } = yield* judgeSteps(log, { position, offset: segment.baseOffset }, position + 1);
+    return ranges[0]?.endPosition ?? end;
+  } finally {
+    segment.log.unpin();
+  }
 }

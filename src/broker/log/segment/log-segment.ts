@@ -118,6 +118,8 @@ export class LogSegment {
   damage: readonly Damage[] = [];
   /** A check has found that the log's leader epochs are wrong for this segment, so they are no evidence of damage. */
   hasOddEpochs = false;
+  /** The producer state was built from bad bytes of this segment, or without the batches that they were. */
+  hasMisledReplay = false;
   /** A check has found no gap between the last batch and the next segment. */
   endsWithoutGap = false;
   readonly recentChecks = new RecentChecks();

@@ -61,6 +61,11 @@ export class SegmentIndexes {
   transactionsLost = false;
   /** The transaction index comes from an earlier process or is wrong, and no `TransactionAudit` has put it right. */
   needsAudit = false;
+  /**
+   * How the .log ended when the indexes were verified or rebuilt: the offset after its last batch, or `damaged` if a bad
+   * batch was met. `undefined` if this process has indexed the batches as they came.
+   */
+  loadedEnd: Offset | 'damaged' | undefined;
   /** Set while {@link prepare} reads or rebuilds the indexes off the event loop. Rejects with the error of a read. */
   preparing: Promise<void> | undefined;
 
@@ -193,11 +198,15 @@ export class SegmentIndexes {
     const start = last?.position ?? 0;
     let endOfLast: Offset | undefined;
     let end: Offset = segment.baseOffset;
+    let isSound = true;
     const { outcome } = yield* segment.scanSteps(start, segment.writtenBytes, (batch, position) => {
       endOfLast ??= batch.lastOffset;
       end = batch.lastOffset;
+      isSound &&= batch.isValid();
       return batch.maxTimestamp <= lastTime.timestamp && position - start <= UNINDEXED_BYTES_MAX;
     });
+    if (!this.isVerified)
+      this.noteEnd(isSound && outcome === 'end', endOfLast === undefined ? undefined : end);
     if (outcome === 'stopped' || lastTime.offset > end) return undefined;
     if (last !== undefined && endOfLast !== last.offset) return undefined;
     if (this.times.entries === 0) return lastTime;
@@ -211,17 +220,23 @@ export class SegmentIndexes {
     return found === lastTime.timestamp ? lastTime : undefined;
   }
 
-  /** Builds the offset index and the time index from the .log. `isDamaged` keeps the old ones unused meanwhile. */
+  /**
+   * Builds the offset index and the time index from the .log. `isDamaged` keeps the old ones unused meanwhile. If the
+   * .log is the one at fault, the highest timestamp of the old time index stays, because retention goes by it.
+   */
   private *rebuild(): ReadSteps<void> {
     this.isVerified = false;
     this.isDamaged = true;
     const { segment } = this;
     const rebuilt = new SegmentIndexes(this.environment, '', NO_INDEX_FILES, segment);
     rebuilt.reset();
+    const stored = this.times.lastEntry();
+    let isSound = true;
     let highest: Offset | undefined;
     const order = new OffsetOrder(segment.baseOffset);
-    yield* segment.scanSteps(0, segment.writtenBytes, (batch, position, successor) => {
+    const { outcome } = yield* segment.scanSteps(0, segment.writtenBytes, (batch, position, successor) => {
       const { lastOffset, maxTimestamp } = batch;
+      isSound &&= batch.isValid();
       // An entry with a damaged offset would lead look-ups past their records.
       if (order.accept(batch, successor) && segment.canHold(lastOffset)) {
         highest = lastOffset;
@@ -232,6 +247,10 @@ export class SegmentIndexes {
       return true;
     });
     if (this.isVerified) return;
+    this.noteEnd(isSound && outcome === 'end', highest);
+    const isLogAtFault = this.loadedEnd === 'damaged' || highest === undefined || highest < stored.offset;
+    if (isLogAtFault && stored.timestamp > rebuilt.maxTimestamp!.timestamp)
+      rebuilt.maxTimestamp = { timestamp: stored.timestamp, offset: highest ?? segment.baseOffset };
     this.offsets.index.takeFrom(rebuilt.offsets.index);
     this.times.index.takeFrom(rebuilt.times.index);
     this.maxTimestamp = rebuilt.maxTimestamp!;
@@ -240,6 +259,12 @@ export class SegmentIndexes {
     this.isVerified = true;
     this.isDamaged = false;
     this.persist();
+  }
+
+  private noteEnd(isSound: boolean, lastOffset: Offset | undefined): void {
+    const { segment } = this;
+    if (!isSound || (lastOffset !== undefined && !segment.canHold(lastOffset))) this.loadedEnd = 'damaged';
+    else this.loadedEnd = lastOffset === undefined ? segment.baseOffset : add64(lastOffset, 1);
   }
 
   // Looking up.
@@ -323,6 +348,7 @@ export class SegmentIndexes {
     this.times.index.reset();
     this.transactions.index.reset();
     this.transactionsLost = false;
+    this.loadedEnd = undefined;
     this.maxTimestamp = { timestamp: -1, offset: this.segment.baseOffset };
     this.bytesSinceLastEntry = 0;
     this.isVerified = true;

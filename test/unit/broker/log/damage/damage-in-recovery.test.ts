@@ -120,6 +120,47 @@ describe('a recovery', () => {
     expect(log.collectAbortedTxns(0, 11)).toHaveLength(flips === 1 ? 1 : 0);
   });
 
+  /** Three transactions of two batches and a marker each, in one segment. The second one is aborted. */
+  async function transactions() {
+    const filled = await filledLog(0, 10, { segmentMs: Number.MAX_SAFE_INTEGER });
+    const { log, runtime } = filled;
+    const positions: number[] = [];
+    for (let offset = 0, baseSequence = 0; offset < 9; offset++) {
+      positions.push(log.sizeInBytes);
+      const producer = { producerId: 7, producerEpoch: 0, isTransactional: true, valueBytes: 40 };
+      if (offset % 3 < 2) log.appendAsLeader(batchOf({ ...producer, baseSequence: baseSequence++ }), 1);
+      else log.appendAsLeader(markerOf(7, 0, offset !== 5), 1, { origin: 'coordinator' });
+      await runtime.settle();
+    }
+    log.updateHighWatermark(9);
+    const spoil = (offset: number, at: number, bytes: number): void =>
+      runtime.disk.damage(FIRST_FILE, positions[offset]! + at, Buffer.alloc(bytes, 0x5a));
+    return { ...filled, spoil };
+  }
+  const ABORTED = [{ producerId: 7, firstOffset: 3, lastOffset: 5 }];
+
+  test('keeps damage in an open transaction if it cannot be a marker', async () => {
+    const filled = await transactions();
+    filled.spoil(1, 80, 4);
+    filled.spoil(4, 30, 30);
+    const { log } = await afterKill(filled);
+    expect([log.logEndOffset, rangesOf(log)]).toEqual([9, ['checksum 1..2', 'checksum 4..5']]);
+    expect(log.collectAbortedTxns(0, 9)).toMatchObject(ABORTED);
+  });
+
+  test('after a clean stop keeps damage that hides a marker, since the transactions are known', async () => {
+    const filled = await transactions();
+    await closeManager(filled);
+    filled.spoil(2, 64, 4);
+    filled.spoil(4, 80, 100);
+    const { log, runtime } = await openLog({}, filled.runtime);
+    await pass(runtime, 200);
+    expect([log.logEndOffset, rangesOf(log)]).toEqual([9, ['checksum 2..3', 'framing 4..6']]);
+    expect(log.collectAbortedTxns(0, 9)).toMatchObject(ABORTED);
+    log.updateHighWatermark(9);
+    expect([log.lastStableOffset, (await readAll(log, 6)).length]).toEqual([9, 3]);
+  });
+
   test('learns no leader epoch from a batch that the next ones contradict', async () => {
     const filled = await filledLog(8);
     flip(filled.runtime, 2 * filled.size + 13);

@@ -121,6 +121,28 @@ test('the repair of a lost segment brings back its aborted transactions', async 
   expect(await readCommitted(own.log)).toEqual(await readCommitted(other.log));
 });
 
+test.each([
+  ['a length', 1, 9, 0x08],
+  ['the producer of a marker', 2, 50, 0x10],
+])('a truncation over unknown damage in %s leaves no transaction open', async (_, offset, at, bits) => {
+  const [own, other] = await Promise.all([Replica.open(), Replica.open()]);
+  const producer = { producerId: 7, producerEpoch: 0, isTransactional: true };
+  for (const replica of [own, other]) {
+    const [first, second] = [0, 1].map(baseSequence =>
+      keyedBatch([['a', '1']], { ...producer, baseSequence }),
+    );
+    replica.append([first!, second!, markerOf(7, 0, true), ...[1, 2, 3].map(() => keyedBatch([['b', '1']]))]);
+    replica.append([keyedBatch([['c', '1']], { ...producer, producerId: 8, baseSequence: 0 })]);
+  }
+  // A marker cannot be undone from memory.
+  own.append([markerOf(8, 0, true)]);
+  own.flip(offset, at, bits);
+  own.log.truncateTo(7);
+  await own.repairFrom(other.source);
+  expect([own.bytes, own.log.lastStableOffset]).toEqual([other.bytes, 6]);
+  expect(await readCommitted(own.log)).toEqual(await readCommitted(other.log));
+});
+
 test('retention does not take lost records for as old as the segment before them', async () => {
   const before = await Replica.open({ retentionMs: 600_000 });
   for (const timestamp of [1, NOW_MS, NOW_MS]) {
@@ -132,6 +154,61 @@ test('retention does not take lost records for as old as the segment before them
   expect([own.log.deleteOldSegments(), own.log.logStartOffset]).toEqual([0, 0]);
   await own.pass(700_000);
   expect([own.log.deleteOldSegments(), own.log.logStartOffset]).toEqual([2, 30]);
+});
+
+describe('damage that nobody has found yet makes no segment older', () => {
+  const config = { retentionMs: 600_000, segmentMs: Number.MAX_SAFE_INTEGER };
+  /** Only the batch at `newSlot` of the first segment, and the second segment, are within the retention. */
+  async function aged(newSlot: number): Promise<Replica> {
+    const replica = await Replica.open(config);
+    const timestamps = [0, 1, 2, 3, 4].map(slot => (slot === newSlot ? NOW_MS : 1 + slot));
+    replica.append(timestamps.map(timestamp => batchOf({ count: 2, timestamp })));
+    replica.log.roll();
+    replica.append([batchOf({ count: 2, timestamp: NOW_MS })]);
+    return replica;
+  }
+  const lowerTimestamp = (own: Replica, slot: number): void =>
+    own.runtime.disk.damage(fileOf(0), slot * SIZE + 35, Buffer.alloc(8));
+  const spoilLength = (own: Replica, slot: number): void =>
+    own.runtime.disk.damage(fileOf(0), slot * SIZE + 9, Buffer.of(8));
+
+  test.each<[string, number, (own: Replica) => void]>([
+    ['the length of the last batch', 4, own => spoilLength(own, 4)],
+    ['a length in the middle', 4, own => spoilLength(own, 1)],
+    ['the timestamp of the last batch', 4, own => lowerTimestamp(own, 4)],
+    ['a cut between two batches', 4, own => cut(own, 0, 3)],
+    ['a cut in a batch', 4, own => cut(own, 0, 3.2)],
+  ])('%s, also without a time index', async (_, newSlot, change) => {
+    for (const hasIndex of [true, false]) {
+      const before = await aged(newSlot);
+      let own = await before.restart('stop', () => {
+        change(before);
+        if (!hasIndex) remove(before, /000\.timeindex/);
+      });
+      // The second start finds the rebuilt indexes.
+      for (let starts = 0; starts < 2; starts++, own = await own.restart('stop'))
+        expect(own.log.deleteOldSegments()).toBe(0);
+      await own.pass(700_000);
+      expect([own.log.deleteOldSegments(), own.log.logStartOffset]).toEqual([2, 12]);
+    }
+  });
+
+  test('the highest timestamp, in the middle', async () => {
+    const before = await aged(1);
+    let own = await before.restart('stop', () => lowerTimestamp(before, 1));
+    for (let starts = 0; starts < 2; starts++, own = await own.restart('stop'))
+      expect(own.log.deleteOldSegments()).toBe(0);
+  });
+
+  test('the last records of an idle log still expire', async () => {
+    const before = await Replica.open(config);
+    before.append([1, NOW_MS].map(timestamp => batchOf({ count: 2, timestamp })));
+    before.log.roll();
+    const own = await before.restart('stop', () => spoilLength(before, 1));
+    expect(own.log.deleteOldSegments()).toBe(0);
+    await own.pass(700_000);
+    expect(own.log.deleteOldSegments()).toBe(1);
+  });
 });
 
 test('lost records can be given up', async () => {
