@@ -48,6 +48,7 @@ import type { ControllerServer } from './controller-server.ts';
 import { BrokerMetrics } from './metrics/broker-metrics.ts';
 import type { NodeMetrics } from './metrics/node-metrics.ts';
 import type { RequestMetrics } from './metrics/request-metrics.ts';
+import { CutOffBroker } from './broker/cut-off-broker.ts';
 import { logDescriptorsMax, openLogFilesMax } from './network/descriptor-limit.ts';
 import { clientFields, noteChanges } from './broker/administrative-causes.ts';
 import { fixedPartitionCount } from './broker/fixed-partition-count.ts';
@@ -621,6 +622,13 @@ export class BrokerServer {
   private createLifecycle(channel: BrokerToControllerChannel): BrokerLifecycleManager {
     const { staticConfig: config } = this;
     const { nodeId, clusterId, directoryIds, incarnationId } = this.identity;
+    const cutOff = new CutOffBroker(this.runtime.clock, this.logger, {
+      brokerId: nodeId,
+      sessionTimeoutMs: config.int('broker.session.timeout.ms'),
+      isEnabled: () => this.dynamicConfig.current.boolean('healing.handover.enable'),
+      partitions: () => this.parts?.services.replicaManager.partitions() ?? [],
+      connections: () => this.parts?.socketServer.openConnections() ?? [],
+    });
     return new BrokerLifecycleManager(this.runtime, this.logger, channel, {
       brokerId: nodeId,
       clusterId,
@@ -638,6 +646,7 @@ export class BrokerServer {
       }),
       cordonedDirectories: () =>
         this.dynamicConfig.current.cordonedLogDirs.flatMap(logDir => directoryIds.get(logDir) ?? []),
+      onSessionLost: () => cutOff.onSessionLost(),
       freePercent: () => this.logManager.freePercent,
       isCordoningKnown: () => (channel.controllerVersions()?.get(BROKER_HEARTBEAT_API)?.maxVersion ?? 0) >= 2,
       health: {

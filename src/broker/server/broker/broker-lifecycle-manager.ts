@@ -36,6 +36,8 @@ export interface BrokerLifecycleOptions {
   readonly isCordoningKnown: () => boolean;
   /** Gives the report for each heartbeat, and takes the advice in each answer. */
   readonly health?: { report(): HealthReport | null; onAdvice(advice: HealthAdvice | null): void };
+  /** Called after each failed heartbeat of a running broker whose session has run out. */
+  readonly onSessionLost?: () => void;
   /** Returns the free space of the fullest log directory that takes new replicas, in %. Left out: it is not told. */
   readonly freePercent?: () => number;
   /** Returns the ends of the logs that the controller has asked for. Left out: the broker tells of no logs. */
@@ -477,6 +479,7 @@ export class BrokerLifecycleManager implements MetadataPublisher {
   }
 
   private heartbeatFailed(reason: string): void {
+    if (this.state === 'RUNNING' && !this.hasSession) this.options.onSessionLost?.();
     const now = this.runtime.clock.monotonicMs();
     if (now - this.warnedMs < WARN_PERIOD_MS) return;
     this.warnedMs = now;

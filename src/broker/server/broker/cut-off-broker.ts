@@ -1,0 +1,67 @@
+import { logHealing } from '../../../common/base/healing.ts';
+import type { Logger } from '../../../common/base/logger.ts';
+import type { Clock } from '../../../common/runtime/runtime.ts';
+import type { Partition } from '../../replication/partition/partition.ts';
+import type { Connection } from '../network/connection.ts';
+
+export interface CutOffBrokerOptions {
+  readonly brokerId: number;
+  /** `broker.session.timeout.ms` */
+  readonly sessionTimeoutMs: number;
+  readonly isEnabled: () => boolean;
+  readonly partitions: () => Iterable<Pick<Partition, 'remoteReplicas' | 'isInSync'>>;
+  readonly connections: () => Iterable<Pick<Connection, 'peerRole' | 'destroy'>>;
+}
+
+/**
+ * Sends clients away from a broker that has lost both its controller and its followers. Others may lead its partitions
+ * by now, and it cannot learn of that. Its clients would stay for minutes: librdkafka does not look for another leader
+ * after a timeout, and no consumer does after an empty answer. All do when their connection closes.
+ *
+ * The broker may also be the last one that runs. So it goes on serving those who come back.
+ */
+export class CutOffBroker {
+  private readonly clock: Clock;
+  private readonly logger: Logger;
+  private readonly options: CutOffBrokerOptions;
+  /** Monotonic clock, ms. */
+  private closedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Clock, logger: Logger, options: CutOffBrokerOptions) {
+    this.clock = clock;
+    this.logger = logger;
+    this.options = options;
+  }
+
+  /** To be called after each failed heartbeat, once the session with the controller has run out. */
+  onSessionLost(): void {
+    const { brokerId, sessionTimeoutMs, isEnabled, connections } = this.options;
+    const nowMs = this.clock.monotonicMs();
+    if (nowMs - this.closedMs < sessionTimeoutMs || !isEnabled() || !this.hasLostFollowers(nowMs)) return;
+    const clients = [...connections()].filter(({ peerRole }) => peerRole !== 'node');
+    if (clients.length === 0) return;
+    this.closedMs = nowMs;
+    for (const connection of clients) connection.destroy();
+    logHealing(
+      this.logger,
+      'handover',
+      { type: 'broker', name: String(brokerId) },
+      'a broker that hears neither a controller nor a follower has closed its connections, so that clients ask others',
+      { brokerId, connections: clients.length, 'broker.session.timeout.ms': sessionTimeoutMs },
+    );
+  }
+
+  /** Whether some replica could take a partition over, and none of those has fetched for a session's time. */
+  private hasLostFollowers(nowMs: number): boolean {
+    const { partitions, sessionTimeoutMs } = this.options;
+    let hasFollowers = false;
+    for (const partition of partitions()) {
+      for (const replica of partition.remoteReplicas) {
+        if (!partition.isInSync(replica.brokerId)) continue;
+        if (replica.isFetching(nowMs, sessionTimeoutMs)) return false;
+        hasFollowers = true;
+      }
+    }
+    return hasFollowers;
+  }
+}

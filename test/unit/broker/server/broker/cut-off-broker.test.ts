@@ -1,0 +1,54 @@
+import { expect, test } from 'vitest';
+import { Replica } from '../../../../../src/broker/replication/partition/replica.ts';
+import { CutOffBroker } from '../../../../../src/broker/server/broker/cut-off-broker.ts';
+import { silentLogger } from '../../../../../src/common/base/logger.ts';
+import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+
+const SESSION_MS = 9_000;
+
+/** The leader of one partition, whose followers 2 and 3 have just fetched. */
+function leader({ isr = [2, 3], isEnabled = true } = {}) {
+  const runtime = new ManualRuntime();
+  const remoteReplicas = [new Replica(2), new Replica(3)];
+  const fetch = (replica: Replica) => replica.reset(runtime.clock.monotonicMs(), false, true, 0);
+  remoteReplicas.forEach(fetch);
+  const closed: string[] = [];
+  const broker = new CutOffBroker(runtime.clock, silentLogger, {
+    brokerId: 1,
+    sessionTimeoutMs: SESSION_MS,
+    isEnabled: () => isEnabled,
+    partitions: () => [{ remoteReplicas, isInSync: id => isr.includes(id) }],
+    connections: () =>
+      (['client', 'node'] as const).map(peerRole => ({
+        peerRole,
+        destroy: () => void closed.push(peerRole),
+      })),
+  });
+  const loseSessionAfter = async (ms: number): Promise<string[]> => {
+    await runtime.pass(ms);
+    broker.onSessionLost();
+    return closed.splice(0);
+  };
+  return { loseSessionAfter, fetch: () => fetch(remoteReplicas[0]!) };
+}
+
+test('a leader without controller and followers sends its clients away, once in each session', async () => {
+  const { loseSessionAfter } = leader();
+  expect(await loseSessionAfter(SESSION_MS + 1)).toEqual(['client']);
+  expect(await loseSessionAfter(SESSION_MS - 1)).toEqual([]);
+  expect(await loseSessionAfter(1)).toEqual(['client']);
+});
+
+test('clients stay while a follower fetches, as when only the controllers are down', async () => {
+  const { loseSessionAfter, fetch } = leader();
+  expect(await loseSessionAfter(SESSION_MS)).toEqual([]);
+  fetch();
+  expect(await loseSessionAfter(SESSION_MS)).toEqual([]);
+});
+
+test.each([
+  ['nobody could take over', { isr: [] }],
+  ['hand-overs are switched off', { isEnabled: false }],
+])('clients stay if %s', async (_, options) => {
+  expect(await leader(options).loseSessionAfter(2 * SESSION_MS)).toEqual([]);
+});
