@@ -98,8 +98,8 @@ function mayHoldMarker({ kind, firstOffset, endOffset }: DamagedRange, bytes: Bu
   while (at + RECORD_BATCH_OVERHEAD <= bytes.length) {
     const size = bytes.readInt32BE(at + BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
     if (size < RECORD_BATCH_OVERHEAD || size === MARKER_BYTES || at + size > bytes.length) return true;
-    const { isControl, lastOffsetDelta } = new RecordBatch(bytes, at);
-    if (isControl) return true;
+    const { isControlBatch, lastOffsetDelta } = new RecordBatch(bytes, at);
+    if (isControlBatch) return true;
     offset = add64(offset, lastOffsetDelta + 1);
     at += size;
   }
