@@ -19,7 +19,8 @@ import {
 } from './partition/delayed-delete-records.ts';
 import { DelayedFetch, type FetchRead, type FetchSteps, onlyAwaitsTier } from './fetch/delayed-fetch.ts';
 import { type AppendCallback, DelayedProduce } from './append/delayed-produce.ts';
-import type { FetchParams } from './fetch/fetch-params.ts';
+import { CONSUMER, type FetchParams } from './fetch/fetch-params.ts';
+import { DamagePatience } from './fetch/damage-patience.ts';
 import { FetchReader } from './fetch/fetch-reader.ts';
 import { type FetchContext, FetchSessions } from './fetch/fetch-session.ts';
 import type { TargetRead } from './fetch/fetch-target.ts';
@@ -89,6 +90,7 @@ export class ReplicaManager {
   private readonly alterPartitions: AlterPartitionManager;
   private readonly partitionContext: PartitionContext;
   private readonly reader: FetchReader;
+  private readonly damagePatience: DamagePatience;
   private readonly transactionalAppends: TransactionalAppends;
   private isrTimer: Timer | undefined;
   private isrRetryTimer: Timer | undefined;
@@ -154,6 +156,7 @@ export class ReplicaManager {
       leaderQuota: new ReplicationQuota(runtime.clock, window, () => throttledRate(options, 'leader')),
       traffic: this.traffic,
     });
+    this.damagePatience = new DamagePatience(runtime.clock, () => config().boolean('healing.repair.enable'));
     this.transactionalAppends = new TransactionalAppends(runtime, options.transactionVerifier, () => ({
       backoffMs: config().int('add.partitions.to.txn.retry.backoff.ms'),
       forMs: Math.min(
@@ -465,7 +468,7 @@ export class ReplicaManager {
   ): (() => void) | undefined {
     const complete = (read: FetchRead): void => {
       this.reader.recordSent(params, read.reads);
-      onComplete(read.reads);
+      onComplete(params.replicaId === CONSUMER ? this.damagePatience.soften(read.reads) : read.reads);
     };
     const first = this.reader.readAll(params, context);
     const { minBytes, maxWaitMs } = params;

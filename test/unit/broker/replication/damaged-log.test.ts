@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { DAMAGE_PATIENCE_MS } from '../../../../src/broker/replication/fetch/damage-patience.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import { batch, TestCluster, TOPIC_ID } from './replication-fixture.ts';
@@ -7,13 +8,17 @@ const FIRST_SEGMENT = '/data/t-0/00000000000000000000.log';
 
 /**
  * Two partitions of nine records, three in a segment, led by broker 1 and followed by broker 2. Broker 1 has started
- * anew with `change` made to the first segment of partition 0; broker 2 has nothing and cannot reach it.
+ * anew with `change` made to the first segment of partition 0; broker 2 has nothing and cannot reach it,
+ * unless it is in `isr`.
  */
-async function damagedCluster(change: (content: Buffer, batchBytes: number) => Buffer): Promise<TestCluster> {
+async function damagedCluster(
+  change: (content: Buffer, batchBytes: number) => Buffer,
+  isr = [1],
+): Promise<TestCluster> {
   const batchBytes = batch().length;
   const cluster = new TestCluster([1, 2], { logConfig: { segmentBytes: 3 * batchBytes } });
-  cluster.isLinked = () => false;
-  await cluster.start({ replicas: [1, 2], isr: [1] }, { replicas: [1, 2], isr: [1] });
+  cluster.isLinked = () => isr.length > 1;
+  await cluster.start({ replicas: [1, 2], isr }, { replicas: [1, 2], isr });
   for (let i = 0; i < 9; i++) {
     for (const partition of [0, 1]) cluster.broker(1).append(batch(), -1, partition);
     await cluster.clock.settle();
@@ -73,5 +78,13 @@ describe('a damaged log on a leader', () => {
     await cluster.run(2000);
     expect([0, 1].map(index => cluster.broker(2).partition(index).log!.logEndOffset)).toEqual([2, 9]);
     expect(cluster.partitions.map(({ isr }) => isr)).toEqual([[1], [1, 2]]);
+  });
+
+  it('lets consumers retry for a while if another replica is in sync, and then names the damage', async () => {
+    const cluster = await damagedCluster((content, batchBytes) => content.fill(0, 2 * batchBytes), [1, 2]);
+    expect(await fetched(cluster, [2, 3])).toEqual([Errors.KAFKA_STORAGE_ERROR, [3, 4, 5]]);
+    await cluster.run(2 * DAMAGE_PATIENCE_MS);
+    expect(cluster.partitions[0]!.isr).toEqual([1, 2]);
+    expect(await fetched(cluster, [2, 3])).toEqual([Errors.CORRUPT_MESSAGE, [3, 4, 5]]);
   });
 });
