@@ -8,6 +8,7 @@ export interface RegisteredSchema {
   readonly schema: string;
   readonly schemaType?: 'AVRO' | 'PROTOBUF' | 'JSON';
   readonly references?: readonly { name: string; subject: string; version: number }[];
+  readonly ruleSet?: object;
 }
 
 interface Entry extends RegisteredSchema {
@@ -47,14 +48,14 @@ export class SchemaRegistryMock {
   register(subject: string, schema: RegisteredSchema): Entry {
     const known = this.entries.find(each => each.subject === subject && each.schema === schema.schema);
     if (known !== undefined) return known;
-    const id = this.entries.length + 1;
+    const id = this.entries.filter(each => contextOf(each.subject) === contextOf(subject)).length + 1;
     const version = this.entries.filter(each => each.subject === subject).length + 1;
     const entry = {
       ...schema,
       subject,
       id,
       version,
-      guid: `abcdef00-0000-4000-8000-${String(id).padStart(12, '0')}`,
+      guid: `abcdef00-0000-4000-8000-${String(this.entries.length + 1).padStart(12, '0')}`,
     };
     this.entries.push(entry);
     return entry;
@@ -66,28 +67,39 @@ export class SchemaRegistryMock {
   }
 
   private async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const path = request.url!.split('?')[0]!;
+    const [path = '', query] = request.url!.split('?');
+    const hint = new URLSearchParams(query).get('subject');
     const body = await text(request);
     this.requests.push(path);
     const isStranger =
       this.userInfo !== undefined && request.headers.authorization !== `Basic ${btoa(this.userInfo)}`;
     const refusal = this.failsWith ?? (isStranger ? 401 : undefined);
-    const found = refusal === undefined ? this.find(request.method!, path, body) : undefined;
+    const found = refusal === undefined ? this.find(request.method!, path, hint, body) : undefined;
     const status = refusal ?? (found === undefined ? 404 : 200);
     response.writeHead(status, { 'content-type': 'application/vnd.schemaregistry.v1+json' });
     response.end(JSON.stringify(found ?? { error_code: status, message: 'no' }));
   }
 
-  private find(method: string, path: string, body: string): Entry | undefined {
+  /** A subject is sought in all contexts. An id that is not in the subject `hint` is one of the default context. */
+  private find(method: string, path: string, hint: string | null, body: string): Entry | undefined {
     const [, kind, name, , version] = path.split('/').map(decodeURIComponent);
     if (method === 'POST') return kind === 'subjects' ? this.register(name!, JSON.parse(body)) : undefined;
-    const entry = this.entries.find(({ id, guid, subject, version: own }) =>
+    const found = this.entries.filter(({ id, guid, version: own }) =>
       kind === 'subjects'
-        ? subject === name && String(own) === version
+        ? version === 'latest' || String(own) === version
         : path === `/schemas/ids/${id}` || path === `/schemas/guids/${guid}`,
     );
+    const wanted = kind === 'subjects' ? name : hint;
+    const entry =
+      found.findLast(({ subject }) => subject === wanted) ??
+      found.findLast(({ subject }) => subject === contextOf(subject) + wanted) ??
+      found.find(({ subject }) => name === 'guids' || (kind === 'schemas' && contextOf(subject) === ''));
     return entry && { ...entry, schema: this.printed(entry.subject, entry.schema) };
   }
+}
+
+function contextOf(subject: string): string {
+  return /^:\.[^:]+:/.exec(subject)?.[0] ?? '';
 }
 
 /** `body` with the magic byte and the schema id of Confluent's serializers. */

@@ -1,11 +1,16 @@
 import { ByteReader, MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import type { Int64 } from '../../common/base/int64.ts';
-import type { AvroType } from './avro-schema.ts';
+import type { AvroType, Logical } from './avro-schema.ts';
 import { checkDepth, checkParsedSize, OutputLimit } from './limits.ts';
-import { base64Json, dateTimeText, decimalJson, doubleJson, floatJson, uuidText } from './scalar-json.ts';
-
-/** Longer decimals stay bytes: the time to print an integer grows faster than its length. */
-const DECIMAL_BYTES_MAX = 128;
+import {
+  base64Json,
+  dateTimeText,
+  decimalJson,
+  doubleJson,
+  floatJson,
+  uuidText,
+  withTypeName,
+} from './scalar-json.ts';
 
 /** The logical types of integers. A function returns `undefined` for a number outside of the type's range. */
 const TIMES = new Map<string | undefined, (count: Int64) => string | undefined>([
@@ -60,13 +65,18 @@ class AvroReader extends ByteReader {
       case 'string':
         return this.string();
       case 'bytes':
-        return this.limit.counted(bytesJson(this.view(this.varint()), type.logicalType, type.scale));
+        return this.limit.counted(bytesJson(this.view(this.varint()), type));
       case 'fixed':
-        return this.limit.counted(bytesJson(this.view(type.size), type.logicalType, type.scale));
+        return this.limit.counted(bytesJson(this.view(type.size), type));
       case 'enum':
         return this.limit.counted(this.chosen(type.symbols, this.varint(), 'symbol'));
-      case 'union':
-        return this.json(this.chosen(type.branches, this.varint(), 'branch of a union'), depth);
+      case 'union': {
+        const branch = this.chosen(type.branches, this.varint(), 'branch of a union');
+        const json = this.json(branch, depth);
+        return type.namesRecords && branch.kind === 'record'
+          ? withTypeName(this.limit.counted(branch.name), json)
+          : json;
+      }
       case 'array':
         return `[${this.blocks(type.items, false, depth)}]`;
       case 'map':
@@ -106,10 +116,9 @@ class AvroReader extends ByteReader {
   }
 }
 
-function bytesJson(bytes: Buffer, logicalType: string | undefined, scale: number | undefined): string {
-  if (logicalType === 'decimal' && scale !== undefined && bytes.length <= DECIMAL_BYTES_MAX) {
-    return decimalJson(bytes, scale);
-  }
+/** The JSON of the types `bytes` and `fixed`. */
+export function bytesJson(bytes: Buffer, { logicalType, scale }: Logical): string {
+  if (logicalType === 'decimal' && scale !== undefined) return decimalJson(bytes, scale) ?? base64Json(bytes);
   if (logicalType === 'uuid' && bytes.length === 16) return `"${uuidText(bytes)}"`;
   if (logicalType === 'duration' && bytes.length === 12) {
     return `{"months":${bytes.readUInt32LE(0)},"days":${bytes.readUInt32LE(4)},"millis":${bytes.readUInt32LE(8)}}`;

@@ -2,9 +2,10 @@ import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import { checkDepth } from './limits.ts';
 
 const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const;
-const SCALE_MAX = 200;
+/** A string, or a comment. Java's Avro allows comments in a schema. */
+const STRING_OR_COMMENT = /"[^"\\]*(?:\\.[^"\\]*)*"?|\/\/[^\r\n]*|\/\*.*?(?:\*\/|$)/gs;
 
-interface Logical {
+export interface Logical {
   readonly logicalType?: string | undefined;
   /** The digits after the point of a decimal; `undefined` if the schema gives no usable number. */
   readonly scale?: number | undefined;
@@ -23,7 +24,8 @@ export type AvroType =
   /** The symbols are JSON strings. */
   | { readonly kind: 'enum'; readonly name: string; readonly symbols: readonly string[] }
   | { readonly kind: 'array' | 'map'; readonly items: AvroType }
-  | { readonly kind: 'union'; readonly branches: readonly AvroType[] };
+  /** `namesRecords`: several branches are objects in JSON, so a record is shown with its name. */
+  | { readonly kind: 'union'; readonly branches: readonly AvroType[]; readonly namesRecords: boolean };
 
 /** A schema uses a name that neither it nor an earlier schema defines. */
 export class UnknownAvroName extends MalformedError {}
@@ -35,7 +37,9 @@ export class UnknownAvroName extends MalformedError {}
 export function parseAvroSchema(text: string, named: Map<string, AvroType>): AvroType {
   let definition: unknown;
   try {
-    definition = JSON.parse(text);
+    definition = JSON.parse(
+      text.replace(STRING_OR_COMMENT, each => (each[0] === '"' ? each : each.replace(/./g, ' '))),
+    );
   } catch (error) {
     throw new MalformedError(`it is not JSON: ${(error as Error).message}`);
   }
@@ -53,7 +57,8 @@ function typeOf(
   if (Array.isArray(definition)) {
     const branches = definition.map(inner);
     if (branches.some(({ kind }) => kind === 'union')) throw new MalformedError('a union is in a union');
-    return { kind: 'union', branches };
+    const objects = branches.filter(({ kind }) => kind === 'record' || kind === 'map');
+    return { kind: 'union', branches, namesRecords: objects.length > 1 };
   }
   if (typeof definition === 'string') {
     const kind = PRIMITIVES.find(each => each === definition);
@@ -116,7 +121,7 @@ function fullName(name: string, namespace: string): string {
 }
 
 function logicalOf({ logicalType, scale = 0 }: Record<string, unknown>): Logical {
-  const isScale = typeof scale === 'number' && Number.isInteger(scale) && scale >= 0 && scale <= SCALE_MAX;
+  const isScale = typeof scale === 'number' && Number.isInteger(scale) && scale >= 0;
   return {
     logicalType: typeof logicalType === 'string' ? logicalType : undefined,
     scale: isScale ? scale : undefined,

@@ -7,8 +7,7 @@ import {
 } from '../../common/client/connection/connection-security.ts';
 import { nearest } from '../../common/config/edit-distance.ts';
 import type { Runtime, TlsSettings } from '../../common/runtime/runtime.ts';
-import type { FormatChoice } from './decoded.ts';
-import { Decoders } from './decoders.ts';
+import { Decoders, type TopicSettings } from './decoders.ts';
 import { readSchemaFiles } from './schema-files.ts';
 import { SchemaRegistry } from './schema-registry.ts';
 
@@ -17,7 +16,7 @@ const USER_INFO_KEYS = ['basic.auth.user.info', 'schema.registry.basic.auth.user
 const TOKEN_KEY = 'bearer.auth.token';
 const FILES_KEY = 'schema.files';
 const TLS_PREFIX = 'schema.registry.ssl.';
-const FORMAT_KEY = /^topic\.(.+)\.(key|value)\.format$/;
+const TOPIC_KEY = /^topic\.(.+)\.(key|value)\.(format|subject)$/;
 /** Files of Confluent's clients have the two `source` keys. The credentials themselves say what they are. */
 const KEYS = [
   REGISTRY_URL_KEY,
@@ -38,10 +37,11 @@ export async function decodersOf(
   origin: PropertiesOrigin,
   morePaths: readonly string[] = [],
 ): Promise<Decoders> {
-  const topics = new Map<string, FormatChoice>();
+  const topics = new Map<string, TopicSettings>();
   for (const [key, value] of properties) {
-    const [, topic, part] = FORMAT_KEY.exec(key) ?? [];
-    if (topic !== undefined) topics.set(topic, { ...topics.get(topic), [`${part}Format`]: value });
+    const [, topic, part, setting] = TOPIC_KEY.exec(key) ?? [];
+    const field = `${part}${setting === 'format' ? 'Format' : 'Subject'}`;
+    if (topic !== undefined) topics.set(topic, { ...topics.get(topic), [field]: value });
     else if (!KEYS.includes(key) && !key.startsWith(TLS_PREFIX)) {
       const meant = nearest(key, KEYS);
       const advice =

@@ -7,11 +7,16 @@ import type { FileSchemas } from './schema-files.ts';
 import { SchemaLookup } from './schema-lookup.ts';
 import type { SchemaRegistry } from './schema-registry.ts';
 
+/** The settings of one topic. A subject that is left out is the topic's name with `-key` or `-value`. */
+export interface TopicSettings extends FormatChoice {
+  readonly keySubject?: string | undefined;
+  readonly valueSubject?: string | undefined;
+}
+
 export interface DecoderSources {
   readonly registry?: SchemaRegistry | undefined;
   readonly files?: FileSchemas | undefined;
-  /** The formats of topics that are not read as `auto`. */
-  readonly topics?: ReadonlyMap<string, FormatChoice> | undefined;
+  readonly topics?: ReadonlyMap<string, TopicSettings> | undefined;
 }
 
 /** Decodes the records of one topic for one reader. */
@@ -36,14 +41,21 @@ export class Decoders {
     for (const topic of sources.topics?.keys() ?? []) this.forTopic(topic);
   }
 
-  /** Throws `ToolError` for a format that does not exist. */
+  /** Throws `ToolError` for a format that does not exist, or that schema files define in different ways. */
   forTopic(topic: string, choice: FormatChoice = {}): RecordDecoder {
-    const { registry, topics } = this.sources;
+    const { registry, files, topics } = this.sources;
     const lookup = registry && new SchemaLookup(registry);
     const decoderOf = (part: 'key' | 'value'): PartDecoder => {
       const name = choice[`${part}Format`] ?? topics?.get(topic)?.[`${part}Format`] ?? 'auto';
       if (!this.formats.includes(name)) throw this.unknownFormat(topic, part, name);
-      return new PartDecoder(topic, part, name, this.byName.get(name), lookup);
+      const conflict = name.startsWith('avro:') && files?.avroConflicts.get(name.slice('avro:'.length));
+      if (conflict) {
+        throw new ToolError(
+          `The ${part}s of ${topic} cannot be read as ${name}: ${conflict}. Name only one of these files.`,
+        );
+      }
+      const subject = topics?.get(topic)?.[`${part}Subject`] ?? `${topic}-${part}`;
+      return new PartDecoder(topic, part, name, this.byName.get(name), lookup, subject);
     };
     const [key, value] = [decoderOf('key'), decoderOf('value')];
     return {

@@ -8,7 +8,7 @@ import { PARSED_BYTES_MAX } from './limits.ts';
 import { plainTextOf } from './plain-text.ts';
 import { protobufJson, type ProtobufMessage } from './protobuf-json.ts';
 import { doubleJson, floatJson, uuidText } from './scalar-json.ts';
-import { FRAME_BYTES, isFramed, jsonOf, messagePath } from './schema.ts';
+import { FRAME_BYTES, isFramed, jsonOf, messagePath, startsWithShortPath } from './schema.ts';
 import type { FileSchemas } from './schema-files.ts';
 
 /** Decodes bytes in one format. Throws `MalformedError`. */
@@ -59,14 +59,30 @@ function number(format: DecodedFormat, size: number, read: (bytes: Buffer) => un
 /** No message starts with a zero byte, so the frame of a registry's serializer can be told and skipped. */
 function protobuf(message: ProtobufMessage | undefined): Format {
   return bytes => {
-    const reader = new ByteReader(bytes);
-    if (isFramed(bytes)) {
-      reader.skip(FRAME_BYTES);
-      messagePath(reader);
-    }
-    const json = protobufJson(message, bytes.subarray(reader.position));
+    const json = isFramed(bytes)
+      ? framedJson(message, bytes.subarray(FRAME_BYTES))
+      : protobufJson(message, bytes);
     return { format: 'protobuf', json, schema: message?.name };
   };
+}
+
+/** `body` follows a schema id, and may begin with a path. Only a deeply nested message has a long path. */
+function framedJson(message: ProtobufMessage | undefined, body: Buffer): string {
+  const behindPath = (): string => {
+    const reader = new ByteReader(body);
+    messagePath(reader);
+    return protobufJson(message, body.subarray(reader.position));
+  };
+  if (startsWithShortPath(body)) return behindPath();
+  const whole = (): string => protobufJson(message, body);
+  if (message !== undefined && body[0] !== 2 * (message.nesting! + 1)) return whole();
+  const [likely, other] = message === undefined ? [whole, behindPath] : [behindPath, whole];
+  try {
+    return likely();
+  } catch (error) {
+    if (!(error instanceof MalformedError)) throw error;
+    return other();
+  }
 }
 
 /** Avro may start with a zero byte, so a frame is skipped only if the whole bytes do not fit the schema. */

@@ -13,6 +13,10 @@ export type RecordBytes = Pick<RecordInput, 'key' | 'value' | 'headers'>;
 const NULL: Decoded = { format: 'null', json: 'null' };
 /** A magic byte 1 and a GUID. */
 const GUID_HEADER_BYTES = 17;
+/** Registries count their ids up from 1, or from a few millions. */
+const USUAL_ID_MAX = 0xff_ffff;
+/** After so many ids in keys that were none, the registry is not asked for further doubtful ones. */
+const FALSE_IDS_MAX = 20;
 
 /** Decodes the keys, or the values, of one topic. */
 export class PartDecoder {
@@ -22,6 +26,8 @@ export class PartDecoder {
   private readonly format: Format | undefined;
   private readonly internal: InternalDecoder | undefined;
   private readonly lookup: SchemaLookup | undefined;
+  private readonly subject: string;
+  private readonly falseIds = new Set<SchemaId>();
   private readonly idHeader: string;
   private readonly isTextual: boolean;
 
@@ -32,12 +38,14 @@ export class PartDecoder {
     formatName: string,
     format: Format | undefined,
     lookup: SchemaLookup | undefined,
+    subject: string,
   ) {
     this.part = part;
     this.formatName = formatName;
     this.format = format;
     this.internal = format === undefined ? internalDecoder(topic, part) : undefined;
     this.lookup = format === undefined ? lookup : undefined;
+    this.subject = subject;
     this.idHeader = `__${part}_schema_id`;
     this.isTextual = ['auto', 'text', 'json'].includes(formatName) && this.internal === undefined;
   }
@@ -81,11 +89,30 @@ export class PartDecoder {
       if (named === undefined) return guessFormat(bytes);
       const label = `id ${named.id}`;
       what = `with schema ${label}`;
-      return decodeWith(this.lookup!.schema(named.id), label, named.body, named.path);
+      if (named.path === undefined && this.part === 'key' && mayBePlainKey(bytes)) {
+        return this.doubtfulKey(named.id, label, named.body) ?? guessFormat(bytes);
+      }
+      return decodeWith(this.lookup!.schema(named.id, this.subject), label, named.body, named.path);
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;
       return this.failed(record, `the ${this.part} cannot be read ${what}: ${error.message}`);
     }
+  }
+
+  /** Returns `undefined` unless the id is one of the topic's subject, or of another schema for keys that fits. */
+  private doubtfulKey(id: SchemaId, label: string, body: Buffer): Decoded | undefined {
+    const lookup = this.lookup!;
+    if (this.falseIds.size >= FALSE_IDS_MAX && !lookup.has(id, this.subject)) return undefined;
+    let isOwn = false;
+    try {
+      const schema = lookup.schema(id, this.subject);
+      isOwn = schema.subject === this.subject || schema.subject?.endsWith(`:${this.subject}`) === true;
+      if (isOwn || !schema.subject?.endsWith('-value')) return decodeWith(schema, label, body, undefined);
+    } catch (error) {
+      if (isOwn || !(error instanceof MalformedError)) throw error;
+    }
+    if (this.falseIds.size < FALSE_IDS_MAX) this.falseIds.add(id);
+    return undefined;
   }
 
   private failed(record: RecordBytes, problem: string): Decoded {
@@ -107,4 +134,9 @@ export class PartDecoder {
     }
     return isFramed(bytes) ? { id: bytes.readInt32BE(1), body: bytes.subarray(FRAME_BYTES) } : undefined;
   }
+}
+
+/** Whether a key that starts like a schema id may be a long, a UUID or a hash. */
+function mayBePlainKey(bytes: Buffer): boolean {
+  return bytes.length === 8 || bytes.length === 16 || bytes.readInt32BE(1) > USUAL_ID_MAX;
 }

@@ -10,3 +10,8 @@ export function plainTextOf(bytes: Buffer): string | undefined {
   const text = bytes.toString();
   return BINARY.test(text) ? undefined : text;
 }
+
+/** Whether a header's value is shown in hex: it is not UTF-8, or has control characters. */
+export function isBinaryHeader(bytes: Buffer): boolean {
+  return !isUtf8(bytes) || /[^\P{Cc}\t\r\n]/u.test(bytes.toString());
+}

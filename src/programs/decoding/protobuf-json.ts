@@ -2,7 +2,7 @@ import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import { checkDepth, checkParsedSize, DEPTH_MAX, OutputLimit } from './limits.ts';
 import { plainTextOf } from './plain-text.ts';
 import { type WireField, WireReader, WireType } from './protobuf-wire.ts';
-import { base64Json, dateTimeText, doubleJson, floatJson } from './scalar-json.ts';
+import { base64Json, dateTimeText, decimalJson, doubleJson, floatJson, withTypeName } from './scalar-json.ts';
 
 export interface ProtobufMessage {
   /** The full name, as `shop.Order`. */
@@ -11,6 +11,10 @@ export interface ProtobufMessage {
   readonly fields: ReadonlyMap<number, ProtobufField>;
   /** The message is the key and the value of one entry of a map. */
   readonly isMapEntry: boolean;
+  /** The number of messages in which this one is declared. */
+  readonly nesting?: number;
+  /** Only of `google.protobuf.Any`: the messages that it may hold, by their full names. */
+  readonly payloads?: ReadonlyMap<string, ProtobufMessage> | undefined;
 }
 
 export interface ProtobufField {
@@ -63,7 +67,8 @@ const SCALARS = new Map<string, Scalar>([
 ]);
 
 const LINE_FEED = 0x0a;
-const WRAPPER = /^google\.protobuf\.(Double|Float|U?Int(32|64)|Bool|String|Bytes)Value$/;
+/** The messages that are shown as their field 1. */
+export const WRAPPER = /^google\.protobuf\.((Double|Float|U?Int(32|64)|Bool|String|Bytes|List)Value|Struct)$/;
 const NO_SCHEMA: ProtobufMessage = { name: '', fields: new Map(), isMapEntry: false };
 
 /**
@@ -73,6 +78,23 @@ const NO_SCHEMA: ProtobufMessage = { name: '', fields: new Map(), isMapEntry: fa
 export function protobufJson(message: ProtobufMessage | undefined, bytes: Buffer): string {
   checkParsedSize(bytes.length);
   return new ProtobufPrinter().message(message ?? NO_SCHEMA, bytes, 0);
+}
+
+/** Whether a message has a JSON form of its own. An `Any` has such a message under the name `value`. */
+export function hasOwnForm({ name }: ProtobufMessage): boolean {
+  return (
+    WRAPPER.test(name) || /^(google\.protobuf\.(Any|Timestamp|Value)|confluent\.type\.Decimal)$/.test(name)
+  );
+}
+
+/** Those of `messages` that have every field of the bytes. Throws `MalformedError`. */
+export function messagesThatFit(messages: readonly ProtobufMessage[], bytes: Buffer): ProtobufMessage[] {
+  checkParsedSize(bytes.length);
+  const wire = new WireReader(bytes).fields(new OutputLimit());
+  const kinds = [...new Map(wire.map(each => [each.number * 8 + each.wireType, each])).values()];
+  return messages.filter(({ fields }) =>
+    kinds.every(({ number, wireType }) => fields.has(number) && fits(fields.get(number)!, wireType)),
+  );
 }
 
 class ProtobufPrinter {
@@ -85,7 +107,8 @@ class ProtobufPrinter {
   private object(message: ProtobufMessage, wire: readonly WireField[], depth: number): string {
     checkDepth(depth);
     const { known, unknown } = sorted(message, wire);
-    const special = message.name.startsWith('google.protobuf.') ? this.wellKnown(message, known) : undefined;
+    const special =
+      unknown.size === 0 && hasOwnForm(message) ? this.ownForm(message, known, depth) : undefined;
     if (special !== undefined) return special;
     let members = '';
     for (const [number, field] of message.fields) {
@@ -139,19 +162,44 @@ class ProtobufPrinter {
     return values;
   }
 
-  /** A timestamp is shown as a time, and a wrapper as its value. */
-  private wellKnown(message: ProtobufMessage, known: ReadonlyMap<number, WireField[]>): string | undefined {
-    const scalarAt = (number: number): string | undefined => {
-      const field = message.fields.get(number);
-      const isScalar = typeof field?.type === 'string' && !field.isRepeated;
-      return isScalar ? this.field(field, known.get(number) ?? [], 0) : undefined;
+  /** Returns `undefined` if a schema gives the message other fields, or a value is out of range. */
+  private ownForm(
+    { name, fields, payloads }: ProtobufMessage,
+    known: ReadonlyMap<number, WireField[]>,
+    depth: number,
+  ): string | undefined {
+    const at = (number: number): string | undefined =>
+      fields.has(number) ? this.field(fields.get(number)!, known.get(number) ?? [], depth) : undefined;
+    const scalarAt = (number: number): string | undefined =>
+      typeof fields.get(number)?.type === 'string' ? at(number) : undefined;
+    const bytesAt = (number: number): Buffer | undefined => {
+      const value = known.get(number)?.at(-1)?.value ?? Buffer.alloc(0);
+      return Buffer.isBuffer(value) ? value : undefined;
     };
-    if (WRAPPER.test(message.name)) return scalarAt(1);
-    if (message.name !== 'google.protobuf.Timestamp') return undefined;
+    if (WRAPPER.test(name)) return at(1);
+    if (name === 'google.protobuf.Value') return known.size === 0 ? 'null' : at([...known.keys()][0]!);
+    if (name === 'confluent.type.Decimal') {
+      const unscaled = bytesAt(1);
+      return unscaled && decimalJson(unscaled, Number(scalarAt(3)));
+    }
+    if (payloads !== undefined) {
+      const [url, bytes] = [bytesAt(1)?.toString(), bytesAt(2)];
+      if (url === undefined || bytes === undefined) return undefined;
+      return known.size === 0
+        ? '{}'
+        : this.any(url, payloads.get(url.slice(url.lastIndexOf('/') + 1)), bytes, depth);
+    }
     const [seconds = '', nanos = ''] = [scalarAt(1), scalarAt(2)];
     if (!/^-?\d+$/.test(seconds) || !/^\d{1,9}$/.test(nanos)) return undefined;
     const time = dateTimeText(BigInt(seconds) * 1_000_000_000n + BigInt(nanos), 9);
     return time && `"${time.replace(/(000){1,2}$/, '')}Z"`;
+  }
+
+  private any(url: string, payload: ProtobufMessage | undefined, bytes: Buffer, depth: number): string {
+    const wire = payload === undefined ? this.fieldsIfAny(bytes) : new WireReader(bytes).fields(this.limit);
+    const json = wire === undefined ? base64Json(bytes) : this.object(payload ?? NO_SCHEMA, wire, depth + 1);
+    const isValue = wire === undefined || (payload !== undefined && hasOwnForm(payload));
+    return withTypeName(url, isValue ? `{"value":${json}}` : json);
   }
 
   /** A field without a schema: bytes are shown as text, else as a message, else in base64. */

@@ -1,6 +1,7 @@
 import type * as Protobuf from 'protobufjs';
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import { requiredModule } from '../../common/base/optional-module.ts';
+import { BUILT_IN_PACKAGES } from './protobuf-built-in.ts';
 import type { ProtobufField, ProtobufMessage } from './protobuf-json.ts';
 
 /** The text of a `.proto` file, and its name for messages. */
@@ -17,7 +18,7 @@ export interface DeclaredMessage {
 
 /** The parser drops everything that is named `__proto__`, so that name is replaced while it parses. */
 const STAND_IN = '__proto__stand_in__';
-/** Registries know these packages without a reference. Their fields are shown by number. */
+/** A type of these packages may lack its file. Its fields are then shown by number. */
 const BUILT_IN = /^\.?(google|confluent)\./;
 const WELL_KNOWN = ['any', 'duration', 'empty', 'field_mask', 'struct', 'timestamp', 'wrappers'];
 
@@ -29,10 +30,15 @@ export function parseProtobufSchemas(sources: readonly ProtoSource[]): DeclaredM
   const library = requiredModule<typeof Protobuf>('protobufjs');
   const root = new library.Root();
   const seen = new Set<Protobuf.Type>();
-  const topLevel = sources.map(({ name, text }) => {
-    guarded(`${name}: `, () =>
-      library.parse(text.replace(/\b__proto__\b/g, STAND_IN), root, { keepCase: true }),
-    );
+  const topLevel = sources.map(({ name, text }, index) => {
+    try {
+      library.parse(text.replace(/\b__proto__\b/g, STAND_IN), root, { keepCase: true });
+    } catch (error) {
+      const { message } = error as Error;
+      throw new MalformedError(
+        `${name}: ${message}${earlierDefinition(message, text, sources.slice(0, index))}`,
+      );
+    }
     const added = guarded(`${name}: `, () => topLevelTypes(library, root)).filter(type => !seen.has(type));
     for (const type of added) seen.add(type);
     return added;
@@ -40,7 +46,7 @@ export function parseProtobufSchemas(sources: readonly ProtoSource[]): DeclaredM
   return guarded('', () => {
     addBuiltInTypes(library, root, [...seen]);
     root.resolveAll();
-    const converter = new Converter(library);
+    const converter = new Converter(library, root);
     return topLevel.map(types => types.map(type => converter.declared(type)));
   });
 }
@@ -52,6 +58,16 @@ function guarded<T>(prefix: string, run: () => T): T {
   } catch (error) {
     throw new MalformedError(`${prefix}${(error as Error).message}`);
   }
+}
+
+/** For the parser's `message` about a name that `text` defines again: a sentence that names the other file. */
+function earlierDefinition(message: string, text: string, earlier: readonly ProtoSource[]): string {
+  const [, name] = /^duplicate name '(\w+)' in (?:Namespace|Root)/.exec(message) ?? [];
+  const packageOf = (each: string): string | undefined => /\bpackage\s+([\w.]+)\s*;/.exec(each)?.[1];
+  const definition = new RegExp(`\\b(message|enum|service)\\s+${name}\\s*\\{`);
+  const other =
+    name && earlier.find(each => packageOf(each.text) === packageOf(text) && definition.test(each.text));
+  return other ? `. ${other.name} defines it too` : '';
 }
 
 function topLevelTypes(library: typeof Protobuf, namespace: Protobuf.NamespaceBase): Protobuf.Type[] {
@@ -68,22 +84,28 @@ function addBuiltInTypes(
 ): void {
   const files = WELL_KNOWN.map(name => library.common.get(`google/protobuf/${name}.proto`)!);
   if (root.deferred.length > 0) files.push(requiredModule('protobufjs/google/protobuf/descriptor.json'));
-  const google = root.define('google.protobuf');
-  for (const file of files) {
-    const { nested } = (file.nested!['google'] as Protobuf.INamespace).nested![
-      'protobuf'
-    ] as Protobuf.INamespace;
-    google.addJSON(Object.fromEntries(Object.entries(nested!).filter(([name]) => google.get(name) === null)));
-  }
-  const addMissing = (type: Protobuf.Type): void => {
-    for (const { type: name } of type.fieldsArray) {
-      if (!BUILT_IN.test(name) || type.lookup(name) !== null) continue;
-      const path = name.split('.').filter(part => part !== '');
-      root.define(path.slice(0, -1)).add(new library.Type(path.at(-1)!));
-    }
-    for (const each of type.nestedArray) if (each instanceof library.Type) addMissing(each);
+  const addPackage = (path: string, { nested }: Protobuf.INamespace): void => {
+    const own = root.define(path);
+    own.addJSON(Object.fromEntries(Object.entries(nested!).filter(([name]) => own.get(name) === null)));
   };
-  for (const type of types) addMissing(type);
+  for (const file of files) {
+    addPackage('google.protobuf', (file.nested!['google'] as Protobuf.INamespace).nested!['protobuf']!);
+  }
+  const withNested = (type: Protobuf.Type): Protobuf.Type[] => [
+    type,
+    ...topLevelTypes(library, type).flatMap(withNested),
+  ];
+  const fields = types.flatMap(withNested).flatMap(type => type.fieldsArray);
+  // The library seeks a short name in all packages. A missing `Money` must not become `google.type.Money`.
+  for (const field of fields) if (!BUILT_IN.test(field.type)) field.resolve();
+  for (const [path, text] of Object.entries(BUILT_IN_PACKAGES)) {
+    addPackage(path, library.parse(`syntax = "proto3"; ${text}`, { keepCase: true }).root.toJSON());
+  }
+  for (const { type: name, parent } of fields) {
+    if (!BUILT_IN.test(name) || parent!.lookup(name) !== null) continue;
+    const path = name.split('.').filter(part => part !== '');
+    root.define(path.slice(0, -1)).add(new library.Type(path.at(-1)!));
+  }
 }
 
 function originalName(name: string): string {
@@ -93,11 +115,13 @@ function originalName(name: string): string {
 /** Turns the parser's types into the plain data that the decoder reads. */
 class Converter {
   private readonly library: typeof Protobuf;
+  private readonly root: Protobuf.Root;
   private readonly messages = new Map<Protobuf.Type, ProtobufMessage>();
   private readonly enums = new Map<Protobuf.Enum, Map<number, string>>();
 
-  constructor(library: typeof Protobuf) {
+  constructor(library: typeof Protobuf, root: Protobuf.Root) {
     this.library = library;
+    this.root = root;
   }
 
   declared(type: Protobuf.Type): DeclaredMessage {
@@ -114,9 +138,21 @@ class Converter {
       type.options?.['map_entry'] === true &&
       [1, 2].every(id => type.fieldsById[id]?.repeated === false && !type.fieldsById[id].map) &&
       type.fieldsById[1]!.resolvedType === null;
-    const message = { name: originalName(type.fullName.slice(1)), fields, isMapEntry };
+    const name = originalName(type.fullName.slice(1));
+    const payloads = name === 'google.protobuf.Any' ? new Map<string, ProtobufMessage>() : undefined;
+    let nesting = 0;
+    for (let outer = type.parent; outer instanceof this.library.Type; outer = outer.parent) nesting++;
+    const message = { name, fields, isMapEntry, nesting, payloads };
     this.messages.set(type, message);
     for (const field of type.fieldsArray) fields.set(field.id, this.field(field));
+    const addPayloads = (namespace: Protobuf.NamespaceBase): void => {
+      for (const each of topLevelTypes(this.library, namespace)) {
+        const payload = this.message(each);
+        payloads!.set(payload.name, payload);
+        addPayloads(each);
+      }
+    };
+    if (payloads !== undefined) addPayloads(this.root);
     return message;
   }
 
@@ -142,6 +178,7 @@ class Converter {
   private typeOf({ type, resolvedType }: Protobuf.Field): ProtobufField['type'] {
     if (resolvedType === null) return type;
     if (resolvedType instanceof this.library.Type) return this.message(resolvedType);
+    if (resolvedType.fullName === '.google.protobuf.NullValue') return new Map([[0, 'null']]);
     let names = this.enums.get(resolvedType);
     if (names === undefined) {
       const entries = Object.entries(resolvedType.valuesById);

@@ -5,6 +5,17 @@ import { formatTime } from '../../common/base/text/time-text.ts';
 /** The seconds of the years 1 to 9999. */
 const SECONDS_MIN = -62_135_596_800n;
 const SECONDS_MAX = 253_402_300_799n;
+/** Longer decimals stay bytes: the time to print an integer grows faster than its length. */
+const DECIMAL_BYTES_MAX = 128;
+const SCALE_MAX = 200;
+
+/** The member of an object that names its type, in an Avro union and in Protobuf's `Any`. */
+export const TYPE_MEMBER = '@type';
+
+/** `object` is the JSON of an object. */
+export function withTypeName(name: string, object: string): string {
+  return `{"${TYPE_MEMBER}":${JSON.stringify(name)}${object === '{}' ? '' : ','}${object.slice(1)}`;
+}
 
 /** JSON has no numbers for NaN and the infinities, so they become strings. */
 export function doubleJson(value: number): string {
@@ -37,11 +48,17 @@ export function dateTimeText(count: Int64, digits: number): string | undefined {
   return `${formatTime(Number(seconds) * 1000).slice(0, 19)}.${String(fraction).padStart(digits, '0')}`;
 }
 
-/** A big-endian two's-complement integer, divided by 10^`scale`, as an exact JSON number. */
-export function decimalJson(bytes: Buffer, scale: number): string {
+/**
+ * A big-endian two's-complement integer, divided by 10^`scale`, as an exact JSON number. Returns `undefined` if it
+ * would be too long.
+ */
+export function decimalJson(bytes: Buffer, scale: number): string | undefined {
+  if (bytes.length > DECIMAL_BYTES_MAX || !Number.isInteger(scale) || Math.abs(scale) > SCALE_MAX)
+    return undefined;
   const unscaled =
     bytes.length === 0 ? 0n : BigInt.asIntN(bytes.length * 8, BigInt(`0x${bytes.toString('hex')}`));
+  if (scale <= 0) return String(unscaled * 10n ** BigInt(-scale));
   const digits = String(unscaled < 0n ? -unscaled : unscaled).padStart(scale + 1, '0');
-  const text = scale === 0 ? digits : `${digits.slice(0, -scale)}.${digits.slice(-scale)}`;
+  const text = `${digits.slice(0, -scale)}.${digits.slice(-scale)}`;
   return unscaled < 0n ? `-${text}` : text;
 }

@@ -14,6 +14,8 @@ const FOLDER_DEPTH_MAX = 20;
 /** The types of schema files, by their full names. */
 export interface FileSchemas {
   readonly avro: ReadonlyMap<string, AvroType>;
+  /** The Avro types that cannot be used, with the reason: files define them, or a part of them, in different ways. */
+  readonly avroConflicts: ReadonlyMap<string, string>;
   readonly protobuf: ReadonlyMap<string, ProtobufMessage>;
 }
 
@@ -24,7 +26,7 @@ export function readSchemaFiles(disk: Disk, paths: readonly string[]): FileSchem
     files
       .filter(path => extname(path) === extension)
       .map(path => ({ name: path, text: onDisk(path, () => readSchema(disk, path)) }));
-  return { avro: avroTypes(sources('.avsc')), protobuf: protobufMessages(sources('.proto')) };
+  return { ...avroTypes(sources('.avsc')), protobuf: protobufMessages(sources('.proto')) };
 }
 
 function onDisk<T>(path: string, run: () => T): T {
@@ -62,14 +64,23 @@ function readSchema(disk: Disk, path: string): string {
 }
 
 /** The files may come in any order: a file that needs a type of a later file is parsed again after it. */
-function avroTypes(sources: readonly ProtoSource[]): Map<string, AvroType> {
+function avroTypes(sources: readonly ProtoSource[]): Omit<FileSchemas, 'protobuf'> {
   let named = new Map<string, AvroType>();
+  const files = new Map<AvroType, string>();
+  const twice = new Map<string, string>();
   for (let open = sources; open.length > 0; ) {
     const waiting: ProtoSource[] = [];
     for (const source of open) {
       try {
         const extended = new Map(named);
         parseAvroSchema(source.text, extended);
+        for (const [name, type] of extended) {
+          const earlier = named.get(name);
+          if (earlier === type) continue;
+          files.set(type, source.name);
+          if (earlier === undefined || shapeOf(earlier) === shapeOf(type)) continue;
+          twice.set(name, `${files.get(earlier)} and ${source.name} define ${name} in different ways`);
+        }
         named = extended;
       } catch (error) {
         if (!(error instanceof MalformedError)) throw error;
@@ -80,7 +91,35 @@ function avroTypes(sources: readonly ProtoSource[]): Map<string, AvroType> {
     }
     open = waiting;
   }
-  return named;
+  const avroConflicts = new Map(twice);
+  for (const [name, type] of twice.size === 0 ? [] : named) {
+    // A type may use the definition that its own file has.
+    shapeOf(type, (outer, inner) => {
+      if (twice.has(inner.name) && files.get(inner) !== files.get(outer))
+        avroConflicts.set(name, twice.get(inner.name)!);
+    });
+  }
+  return { avro: named, avroConflicts };
+}
+
+type NamedType = Extract<AvroType, { name: string }>;
+
+/** A text that is equal for types that read bytes alike. `onUse` gets each named type with the record that uses it. */
+function shapeOf(root: AvroType, onUse?: (outer: AvroType, inner: NamedType) => void): string {
+  const seen = new Set<AvroType>();
+  const shape = (type: AvroType, outer: AvroType): unknown => {
+    if ('name' in type) {
+      onUse?.(outer, type);
+      if (seen.has(type)) return type.name;
+      seen.add(type);
+    }
+    if (type.kind === 'record')
+      return [type.name, type.fields.map(each => [each.label, shape(each.type, type)])];
+    if (type.kind === 'union') return type.branches.map(each => shape(each, outer));
+    if ('items' in type) return [type.kind, shape(type.items, outer)];
+    return 'name' in type || type.logicalType !== undefined ? type : type.kind;
+  };
+  return JSON.stringify(shape(root, root));
 }
 
 function protobufMessages(sources: readonly ProtoSource[]): Map<string, ProtobufMessage> {

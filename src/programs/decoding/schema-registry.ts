@@ -7,6 +7,8 @@ import type { Schema } from './schema.ts';
 
 const TIMEOUT_MS = 5_000;
 const REFERENCES_MAX = 100;
+/** The start of a subject that names its context, as `:.dev:orders-value`. */
+const CONTEXT = /^:\.[^:]*:/;
 /** The limits of the cache: schemas, and the characters of their texts. */
 const CACHED_MAX = 1_000;
 const CACHED_CHARACTERS_MAX = 16 * SCHEMA_BYTES_MAX;
@@ -22,12 +24,18 @@ export interface RegistrySettings {
 /** A schema's number, or its GUID. */
 export type SchemaId = number | string;
 
+/** Tells schemas apart. A number counts only in the context of its subject; a GUID counts everywhere. */
+export function schemaKey(id: SchemaId, subject: string): string {
+  return typeof id === 'number' ? `${id} ${subject}` : id;
+}
+
 /** The registry has given no usable answer. A later attempt may succeed. */
 export class RegistryAway extends Error {}
 
 /** A schema as the registry returns it. */
 interface Entry {
   readonly schema: string;
+  readonly subject?: unknown;
   readonly schemaType?: unknown;
   readonly references?: unknown;
 }
@@ -37,7 +45,7 @@ export class SchemaRegistry {
   readonly runtime: Runtime;
   private readonly http: HttpClient;
   private readonly settings: RegistrySettings;
-  private readonly cache = new Map<SchemaId, { readonly schema: Schema; readonly characters: number }>();
+  private readonly cache = new Map<string, { readonly schema: Schema; readonly characters: number }>();
   private cachedCharacters = 0;
   /** The index of the URL that answered last. */
   private preferred = 0;
@@ -48,29 +56,34 @@ export class SchemaRegistry {
     this.settings = settings;
   }
 
-  cached(id: SchemaId): Schema | undefined {
-    return this.cache.get(id)?.schema;
+  cached(id: SchemaId, subject: string): Schema | undefined {
+    return this.cache.get(schemaKey(id, subject))?.schema;
   }
 
-  /** Rejects with {@link RegistryAway}, or with `MalformedError` if the schema is missing or unusable. */
-  async load(id: SchemaId): Promise<Schema> {
-    const entry = await this.get(`/schemas/${typeof id === 'number' ? 'ids' : 'guids'}/${id}`, 'it');
-    const { schemaType = 'AVRO' } = entry;
-    if (schemaType === 'JSON') return this.keep(id, { format: 'json' }, []);
+  /**
+   * Each context of a registry counts its own ids. `subject` is that of the topic, by which the registry finds the
+   * context. Rejects with {@link RegistryAway}, or with `MalformedError` if the schema is missing or unusable.
+   */
+  async load(id: SchemaId, subject: string): Promise<void> {
+    const path = `/schemas/${typeof id === 'number' ? 'ids' : 'guids'}/${id}`;
+    // A record may have come from another topic, and some registries look only in the subject.
+    const inSubject =
+      typeof id === 'number' ? await this.get(`${path}?subject=${escaped(subject)}`) : undefined;
+    const entry = inSubject ?? (await this.get(path));
+    if (entry === undefined) throw new MalformedError('the schema registry does not have it');
+    const sources = entry.schemaType === 'JSON' ? [] : await this.sourcesOf(entry, subject);
+    this.keep(schemaKey(id, subject), schemaOf(entry, sources), sources);
+  }
+
+  /** The texts of a schema's references, and last its own. */
+  private async sourcesOf(entry: Entry, subject: string): Promise<ProtoSource[]> {
     const sources: ProtoSource[] = [];
-    await this.addReferences(entry, sources, new Set());
-    sources.push({ name: 'the schema', text: entry.schema });
-    if (schemaType === 'PROTOBUF') {
-      return this.keep(id, { format: 'protobuf', messages: parseProtobufSchemas(sources).at(-1)! }, sources);
-    }
-    if (schemaType !== 'AVRO') throw new MalformedError('its type is not AVRO, PROTOBUF or JSON');
-    const named = new Map<string, AvroType>();
-    const types = sources.map(({ text }) => parseAvroSchema(text, named));
-    return this.keep(id, { format: 'avro', type: types.at(-1)! }, sources);
+    await this.addReferences(entry, subject, sources, new Set());
+    return [...sources, { name: 'the schema', text: entry.schema }];
   }
 
-  private keep(id: SchemaId, schema: Schema, sources: readonly ProtoSource[]): Schema {
-    if (this.cache.has(id)) return schema;
+  private keep(key: string, schema: Schema, sources: readonly ProtoSource[]): void {
+    if (this.cache.has(key)) return;
     const characters = charactersOf(sources);
     this.cachedCharacters += characters;
     for (const [oldest, entry] of this.cache) {
@@ -78,12 +91,20 @@ export class SchemaRegistry {
       this.cache.delete(oldest);
       this.cachedCharacters -= entry.characters;
     }
-    this.cache.set(id, { schema, characters });
-    return schema;
+    this.cache.set(key, { schema, characters });
   }
 
-  /** Adds the schemas that `entry` needs to `sources`, each after the schemas that it needs itself. */
-  private async addReferences(entry: Entry, sources: ProtoSource[], seen: Set<string>): Promise<void> {
+  /**
+   * Adds the schemas that `entry` needs to `sources`, each after the schemas that it needs itself. `asked` is the
+   * subject by which `entry` was found. A reference without a context is in the context of `entry`.
+   */
+  private async addReferences(
+    entry: Entry,
+    asked: string,
+    sources: ProtoSource[],
+    seen: Set<string>,
+  ): Promise<void> {
+    const context = CONTEXT.exec(typeof entry.subject === 'string' ? entry.subject : asked)?.[0] ?? '';
     for (const reference of Array.isArray(entry.references) ? entry.references : []) {
       const { name, subject, version } = reference ?? {};
       if (typeof name !== 'string' || typeof subject !== 'string' || !Number.isInteger(version)) {
@@ -94,16 +115,18 @@ export class SchemaRegistry {
       if (seen.size > REFERENCES_MAX || charactersOf(sources) > 2 * SCHEMA_BYTES_MAX) {
         throw new MalformedError(`its references pass the limit of ${REFERENCES_MAX} schemas or 2 MiB`);
       }
-      // The round trip through bytes replaces lone surrogates, which a URL cannot hold.
-      const escaped = encodeURIComponent(Buffer.from(subject).toString());
-      const path = `/subjects/${escaped}/versions/${version === -1 ? 'latest' : version}?deleted=true`;
-      const referred = await this.get(path, `its reference ${name}`);
-      await this.addReferences(referred, sources, seen);
+      const qualified = CONTEXT.test(subject) ? subject : context + subject;
+      const path = `/subjects/${escaped(qualified)}/versions/${version === -1 ? 'latest' : version}?deleted=true`;
+      const referred = await this.get(path);
+      if (referred === undefined)
+        throw new MalformedError(`the schema registry does not have its reference ${name}`);
+      await this.addReferences(referred, qualified, sources, seen);
       sources.push({ name, text: referred.schema });
     }
   }
 
-  private async get(path: string, what: string): Promise<Entry> {
+  /** Resolves to `undefined` if the registry has nothing at the path. */
+  private async get(path: string): Promise<Entry | undefined> {
     const { urls, authorization, tls } = this.settings;
     const headers = { accept: 'application/json', ...(authorization === undefined ? {} : { authorization }) };
     const first = this.preferred;
@@ -124,7 +147,7 @@ export class SchemaRegistry {
         failure = `${urls[index]} gave no answer: ${answer.message}`;
         continue;
       }
-      if (answer.status === 404) throw new MalformedError(`the schema registry does not have ${what}`);
+      if (answer.status === 404) return undefined;
       const entry = answer.status === 200 ? entryOf(answer.body) : undefined;
       if (entry !== undefined) {
         this.preferred = index;
@@ -135,6 +158,22 @@ export class SchemaRegistry {
     }
     throw new RegistryAway(`the schema registry at ${failure}`);
   }
+}
+
+function schemaOf(entry: Entry, sources: readonly ProtoSource[]): Schema {
+  const { schemaType = 'AVRO' } = entry;
+  const subject = typeof entry.subject === 'string' ? entry.subject : undefined;
+  if (schemaType === 'JSON') return { subject, format: 'json' };
+  if (schemaType === 'PROTOBUF')
+    return { subject, format: 'protobuf', messages: parseProtobufSchemas(sources).at(-1)! };
+  if (schemaType !== 'AVRO') throw new MalformedError('its type is not AVRO, PROTOBUF or JSON');
+  const named = new Map<string, AvroType>();
+  return { subject, format: 'avro', type: sources.map(({ text }) => parseAvroSchema(text, named)).at(-1)! };
+}
+
+/** The round trip through bytes replaces lone surrogates, which a URL cannot hold. */
+function escaped(subject: string): string {
+  return encodeURIComponent(Buffer.from(subject).toString());
 }
 
 function charactersOf(sources: readonly ProtoSource[]): number {

@@ -1,18 +1,22 @@
 import { ByteReader, MalformedError } from '../../common/base/bytes/byte-reader.ts';
-import { avroJson } from './avro-json.ts';
+import { avroJson, bytesJson } from './avro-json.ts';
 import type { AvroType } from './avro-schema.ts';
 import type { Decoded } from './decoded.ts';
 import { checkedJson } from './exact-json.ts';
 import { checkDepth, checkParsedSize } from './limits.ts';
 import { plainTextOf } from './plain-text.ts';
-import { protobufJson } from './protobuf-json.ts';
+import { messagesThatFit, protobufJson, type ProtobufMessage } from './protobuf-json.ts';
 import type { DeclaredMessage } from './protobuf-schema.ts';
 
 /** A schema of a registry. */
-export type Schema =
+export type Schema = {
+  /** A subject that has the schema. Older registries do not tell it. */
+  readonly subject: string | undefined;
+} & (
   | { readonly format: 'avro'; readonly type: AvroType }
   | { readonly format: 'protobuf'; readonly messages: readonly DeclaredMessage[] }
-  | { readonly format: 'json' };
+  | { readonly format: 'json' }
+);
 
 /** The magic byte and the schema id before a record of Confluent's serializers. */
 export const FRAME_BYTES = 5;
@@ -30,6 +34,14 @@ export function messagePath(reader: ByteReader): number[] {
   return count === 0 ? [0] : Array.from({ length: count }, () => reader.varint());
 }
 
+/**
+ * Whether the bytes behind a schema id can only begin with a path. The library of kafkajs writes none. A message starts
+ * with a byte of 8 or more, and so does a path of four or more indexes.
+ */
+export function startsWithShortPath(body: Buffer): boolean {
+  return body.length > 0 && body[0]! < 8;
+}
+
 /** Reads the bytes as JSON. Throws `MalformedError`. */
 export function jsonOf(bytes: Buffer): string {
   checkParsedSize(bytes.length);
@@ -44,19 +56,47 @@ export function decodeWith(schema: Schema, label: string, body: Buffer, path: Bu
   if (schema.format === 'json') return { format: 'json', json: jsonOf(body), schema: label };
   if (schema.format === 'avro') {
     const { type } = schema;
-    // Confluent's serializers write a value of the plain type `bytes` without its length.
-    const isBare = type.kind === 'bytes' && type.logicalType === undefined;
-    const json = isBare ? `"${body.toString('base64')}"` : avroJson(type, body);
+    // Confluent's serializers write a value of the type `bytes` without its length.
+    const json = type.kind === 'bytes' ? bytesJson(body, type) : avroJson(type, body);
     return { format: 'avro', json, schema: `${'name' in type ? type.name : type.kind} (${label})` };
   }
-  const reader = new ByteReader(path ?? body);
-  const indexes = path?.length === 0 ? [0] : messagePath(reader);
+  const { messages } = schema;
+  const [message, bytes] =
+    path === undefined
+      ? messageIn(messages, body)
+      : [messageAt(messages, path.length === 0 ? [0] : messagePath(new ByteReader(path))), body];
+  return { format: 'protobuf', json: protobufJson(message, bytes), schema: `${message.name} (${label})` };
+}
+
+function messageAt(messages: readonly DeclaredMessage[], indexes: readonly number[]): ProtobufMessage {
   let declared: DeclaredMessage | undefined;
   for (const index of indexes) {
-    declared = (declared?.nested ?? schema.messages)[index];
+    declared = (declared?.nested ?? messages)[index];
     if (declared === undefined) throw new MalformedError(`the schema has no message at ${indexes.join('.')}`);
   }
-  const { message } = declared!;
-  const json = protobufJson(message, path === undefined ? body.subarray(reader.position) : body);
-  return { format: 'protobuf', json, schema: `${message.name} (${label})` };
+  return declared!.message;
+}
+
+/** The message that `body` has, and its bytes. Without a path, it is the only top-level message that fits. */
+function messageIn(messages: readonly DeclaredMessage[], body: Buffer): [ProtobufMessage, Buffer] {
+  const isDeep = (declared: DeclaredMessage): boolean =>
+    declared.message.nesting! >= 3 || declared.nested.some(isDeep);
+  const hasPath = startsWithShortPath(body);
+  if (hasPath || messages.some(isDeep)) {
+    const reader = new ByteReader(body);
+    try {
+      return [messageAt(messages, messagePath(reader)), body.subarray(reader.position)];
+    } catch (error) {
+      if (hasPath || !(error instanceof MalformedError)) throw error;
+    }
+  }
+  const [message, other] = messagesThatFit(
+    messages.map(each => each.message),
+    body,
+  );
+  if (message !== undefined && other === undefined) return [message, body];
+  const fitting = message === undefined ? 'no message of the schema' : `${message.name} and ${other!.name}`;
+  throw new MalformedError(
+    `it does not say which message it is, and fits ${fitting}: name its .proto file, and the format protobuf:NAME`,
+  );
 }

@@ -6,13 +6,22 @@ import { parseExactJson } from '../decoding/exact-json.ts';
 import { JsonPicker } from '../decoding/json-picker.ts';
 import { PARSED_BYTES_MAX } from '../decoding/limits.ts';
 import type { PartDecoder, RecordBytes } from '../decoding/part-decoder.ts';
+import { isBinaryHeader } from '../decoding/plain-text.ts';
 import type { RecordCursor } from '../../common/record/record-cursor.ts';
 import type { Expression, VariableName } from './expression.ts';
+import { outlineOf, shownOutlines } from './json-outline.ts';
 import type { SearchQuery } from './search-query.ts';
 import { TextFinder } from './text-finder.ts';
 
 /** True for a hit. The kinds of other records that count are explained in `SearchCounts`. */
 export type Verdict = boolean | { readonly kind: 'undecodable' | 'inapplicable'; readonly reason: string };
+
+interface WantedKey {
+  readonly text: string;
+  readonly bytes: Buffer;
+  /** For a key that starts as a JSON object or array. */
+  readonly outline: string | undefined;
+}
 
 const OPEN_BRACE = 0x7b;
 const OPEN_BRACKET = 0x5b;
@@ -26,7 +35,7 @@ const STARTS_AS_JSON = /^"(?:\s|\\[nrt]){0,100}(?:\{|\[(?:\s|\\[nrt]){0,100}(?:[
 export class RecordMatcher {
   readonly text: TextFinder | undefined;
   private readonly decoder: RecordDecoder;
-  private readonly key: { readonly text: string; readonly bytes: Buffer } | undefined;
+  private readonly key: WantedKey | undefined;
   private readonly headers: readonly { readonly key: string; readonly value: Buffer | undefined }[];
   private readonly expression: Expression | undefined;
   /** The parts that the expression reads, with a picker if it reads only some of their fields. */
@@ -56,7 +65,8 @@ export class RecordMatcher {
     const { text = '', key, headers = [] } = query;
     this.text = text === '' ? undefined : new TextFinder(text, query.ignoresCase === true);
     this.decoder = decoder;
-    this.key = key === undefined ? undefined : { text: key, bytes: Buffer.from(key) };
+    const outline = key !== undefined && /^[[{]/.test(key) ? outlineOf(key) : undefined;
+    this.key = key === undefined ? undefined : { text: key, bytes: Buffer.from(key), outline };
     this.headers = headers.map(({ key, value }) => ({
       key,
       value: value === undefined ? undefined : Buffer.from(value),
@@ -81,7 +91,7 @@ export class RecordMatcher {
     if (this.key === undefined) return true;
     const { buffer, keyStart, keyLength } = cursor;
     if (keyLength < 0) return false;
-    if (!this.isPlain(this.decoder.key, cursor, keyStart)) return true;
+    if (this.key.outline !== undefined || !this.isPlain(this.decoder.key, cursor, keyStart)) return true;
     const { bytes } = this.key;
     // A binary key is shown, and searched, in hex.
     if (keyLength * 2 === bytes.length) return true;
@@ -120,21 +130,28 @@ export class RecordMatcher {
     if (cursor.headerCount === 0) return false;
     const headers = cursor.headers();
     return this.headers.every(wanted =>
-      headers.some(({ key, value }) => key === wanted.key && (!wanted.value || value?.equals(wanted.value))),
+      headers.some(
+        ({ key, value }) => key === wanted.key && (!wanted.value || isShownAs(value, wanted.value)),
+      ),
     );
   }
 
-  private hasKey(cursor: RecordCursor, wanted: { readonly text: string; readonly bytes: Buffer }): Verdict {
+  private hasKey(cursor: RecordCursor, wanted: WantedKey): Verdict {
     const record = bytesOf(cursor);
     if (record.key?.equals(wanted.bytes)) return true;
     const key = this.decoder.key.decodeNow(record);
-    return shownText(key) === wanted.text || undecodable(key);
+    if (shownText(key) === wanted.text) return true;
+    return (
+      (wanted.outline !== undefined && shownOutlines(key.json).includes(wanted.outline)) || undecodable(key)
+    );
   }
 
   private hasText(cursor: RecordCursor, text: TextFinder): Verdict {
     const record = bytesOf(cursor);
-    if (record.headers?.some(({ key, value }) => text.isInBytes(value) || text.isInBytes(Buffer.from(key))))
-      return true;
+    for (const { key, value } of record.headers ?? []) {
+      if (text.isInBytes(value) || text.isInBytes(Buffer.from(key))) return true;
+      if (value !== null && text.isInHexOf(value) && isBinaryHeader(value)) return true;
+    }
     let verdict: Verdict = false;
     for (const decoder of [this.decoder.value, this.decoder.key]) {
       const bytes = record[decoder.part];
@@ -146,6 +163,7 @@ export class RecordMatcher {
       );
       if (isPlain && text.isInBytes(bytes)) return true;
       const decoded = decoder.decodeNow(record);
+      if (decoded.format === 'hex' && text.isInHexOf(bytes)) return true;
       if (isPlain) {
         if (decoded.format === 'json' && text.isIn(decoded)) return true;
         continue;
@@ -221,6 +239,15 @@ export class RecordMatcher {
 
 function bytesOf(cursor: RecordCursor): RecordBytes {
   return { key: cursor.key(), value: cursor.value(), headers: cursor.headers() };
+}
+
+/** Whether a header's value is `wanted`, or is shown as that hex. */
+function isShownAs(value: Buffer | null, wanted: Buffer): boolean {
+  if (value === null) return false;
+  if (value.equals(wanted)) return true;
+  return (
+    value.length * 2 === wanted.length && value.toString('hex') === wanted.toString() && isBinaryHeader(value)
+  );
 }
 
 function undecodable({ problem }: Decoded): Verdict {

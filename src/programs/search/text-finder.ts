@@ -1,31 +1,50 @@
 import type { Decoded } from '../decoding/decoded.ts';
 import { withoutEscapes } from '../decoding/exact-json.ts';
+import { partOutlines, shownOutlines } from './json-outline.ts';
 
 /** Returns the first position at or after `from` at which a text may start, or -1. */
 export type CandidateFinder = (from: number) => number;
 
+/** The characters whose number and kind may differ between a text and the JSON that has it. */
+const LAYOUT = /[ \t\r\n"{}[\]:,]+/;
+const RAW_GAP = '[ \\t\\r\\n"{}[\\]:,]*';
+/** Any run of the characters of {@link LAYOUT}, also escaped. */
+const GAP = `${RAW_GAP}(?:\\\\(?:["nrt]|u00(?:0[9aAdD]|2[02cC]|3[aA]|[57][bBdD]))${RAW_GAP}){0,500}`;
+/** Fewer hex digits would be found in binary data by chance. They count only if they are all of it. */
+const HEX_PART_DIGITS_MIN = 8;
+
 /**
- * Finds a text in UTF-8 bytes. Its patterns run on the bytes as Latin-1, which needs no decoding. The alternatives for
- * one character never start with each other, so a pattern does not backtrack.
+ * Finds a text in records as they are stored, and as they are shown. Its patterns run on UTF-8 bytes as Latin-1, which
+ * needs no decoding. The alternatives for one character never start with each other, so a pattern does not backtrack.
  */
 export class TextFinder {
-  private readonly bytes: Buffer;
-  /** The text in any case; `undefined` if the case counts. */
-  private readonly anyCase: RegExp | undefined;
-  /** The text as it is, and in all the ways in which JSON may escape its characters. */
+  private readonly literal: (bytes: Buffer) => boolean;
+  /** The text as a part of JSON with any spaces. */
+  private readonly outlines: readonly ((bytes: Buffer) => boolean)[];
+  /** The text, if it may be the hex of binary data. */
+  private readonly hex: string | undefined;
+  /** Matches wherever the text may be: with any escapes of JSON, with other spaces, or as the bytes of its hex. */
   private readonly anySpelling: RegExp;
 
   constructor(text: string, ignoresCase: boolean) {
-    const characters = Array.from(text, character => (ignoresCase ? casesOf(character) : [character]));
-    const patternOf = (spell: (character: string) => string[]): string =>
-      characters.map(cases => anyOf(cases.flatMap(spell))).join('');
-    const literal = patternOf(character => [bytesPattern(character)]);
-    this.bytes = Buffer.from(text);
-    this.anyCase = ignoresCase ? new RegExp(literal) : undefined;
-    this.anySpelling = new RegExp(
-      `${patternOf(jsonSpellings)}${text.includes('\\') ? `|${literal}` : ''}`,
-      'g',
+    const literalOf = (wanted: string): ((bytes: Buffer) => boolean) => {
+      const own = Buffer.from(wanted);
+      if (!ignoresCase) return bytes => bytes.includes(own);
+      const anyCase = new RegExp(patternOf(wanted, true, asItIs));
+      return bytes => anyCase.test(bytes.toString('latin1'));
+    };
+    this.literal = literalOf(text);
+    this.outlines = partOutlines(text).map(literalOf);
+    const folded = ignoresCase ? text.toLowerCase() : text;
+    this.hex = /^[\da-f]{4,}$/.test(folded) ? folded : undefined;
+    const pieces = this.outlines.length === 0 ? [text] : text.split(LAYOUT).filter(piece => piece !== '');
+    const patterns = (text.includes('\\') ? [jsonSpellings, asItIs] : [jsonSpellings]).map(spell =>
+      pieces.map(piece => patternOf(piece, ignoresCase, spell)).join(GAP),
     );
+    // Hex may begin and end in the middle of a byte.
+    const starts = this.hex === undefined ? [] : text.length < HEX_PART_DIGITS_MIN ? [0] : [0, 1];
+    for (const start of starts) patterns.push(`\\x${text.slice(start).match(/../g)!.join('\\x')}`);
+    this.anySpelling = new RegExp(patterns.join('|'), 'g');
   }
 
   /** The finder for the bytes of a batch. It misses no place of the text in records that are text or JSON. */
@@ -38,17 +57,39 @@ export class TextFinder {
   }
 
   isInBytes(bytes: Buffer | null): boolean {
-    if (bytes === null) return false;
-    return this.anyCase === undefined
-      ? bytes.includes(this.bytes)
-      : this.anyCase.test(bytes.toString('latin1'));
+    return bytes !== null && this.literal(bytes);
   }
 
-  /** Whether the text is in decoded JSON, as it is written or with its escapes replaced. */
-  isIn({ json }: Decoded): boolean {
-    if (this.isInBytes(Buffer.from(json))) return true;
-    return json.includes('\\') && this.isInBytes(Buffer.from(withoutEscapes(json)));
+  /** Whether the text is in the hex of the bytes. */
+  isInHexOf(bytes: Buffer): boolean {
+    const { hex } = this;
+    if (hex === undefined || (hex.length < HEX_PART_DIGITS_MIN && hex.length !== 2 * bytes.length))
+      return false;
+    return bytes.toString('hex').includes(hex);
   }
+
+  /** Whether the text is in decoded JSON, as it is written, with its escapes replaced, or with other spaces. */
+  isIn({ json }: Decoded): boolean {
+    if (spellingsOf(json).some(this.literal)) return true;
+    if (this.outlines.length === 0) return false;
+    return shownOutlines(json)
+      .flatMap(spellingsOf)
+      .some(bytes => this.outlines.some(isIn => isIn(bytes)));
+  }
+}
+
+function spellingsOf(json: string): Buffer[] {
+  return (json.includes('\\') ? [json, withoutEscapes(json)] : [json]).map(each => Buffer.from(each));
+}
+
+function patternOf(text: string, ignoresCase: boolean, spell: (character: string) => string[]): string {
+  return Array.from(text, character =>
+    anyOf((ignoresCase ? casesOf(character) : [character]).flatMap(spell)),
+  ).join('');
+}
+
+function asItIs(character: string): string[] {
+  return [bytesPattern(character)];
 }
 
 /** The character with its lower and upper case, as far as these are single characters. */

@@ -1,6 +1,6 @@
-import { isUtf8 } from 'node:buffer';
 import type { Decoded } from '../../decoding/decoded.ts';
 import { shownText } from '../../decoding/decoded.ts';
+import { isBinaryHeader } from '../../decoding/plain-text.ts';
 import type { SearchHit } from '../../search/search-events.ts';
 import type { ShownBytes, ShownRecord } from '../api.ts';
 import { originOf } from './dead-letters.ts';
@@ -49,7 +49,7 @@ function shownBytes(bytes: Buffer, decoded: Decoded, characters: number): ShownB
 
 /** A header's value is text if it is UTF-8 without control characters, and hex otherwise. */
 export function shownHeader(bytes: Buffer, characters: number): ShownBytes {
-  const isText = isUtf8(bytes) && !/[^\P{Cc}\t\r\n]/u.test(bytes.toString());
+  const isText = !isBinaryHeader(bytes);
   const format = isText ? 'text' : 'hex';
   const text = bytes.toString(isText ? 'utf8' : 'hex');
   return {

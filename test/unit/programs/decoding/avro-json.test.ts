@@ -95,6 +95,25 @@ test('damaged schemas give a type or a MalformedError', () => {
   }
 });
 
+test('a schema may have comments', () => {
+  const text = `// A "licence".
+    {"type": "enum", /* a\n * b */ "name": "E", "symbols": ["a//b/*c*/\\""]} // The end.`;
+  expect(avroJson(parseAvroSchema(text, new Map()), longs(0))).toBe('"a//b/*c*/\\""');
+});
+
+test('a record in a union names its type if another branch is an object too', () => {
+  const event = (name: string) => ({ type: 'record', name, fields: [{ name: 'id', type: 'int' }] });
+  const empty = { type: 'record', name: 'None', fields: [] };
+  const union = [event('shop.Paid'), event('shop.Refunded'), empty, 'null'];
+  expect([longs(0, 1), longs(1, 1), longs(2), longs(3)].map(each => decode(union, each))).toEqual([
+    '{"@type":"shop.Paid","id":1}',
+    '{"@type":"shop.Refunded","id":1}',
+    '{"@type":"None"}',
+    'null',
+  ]);
+  expect(decode(['null', event('Paid')], longs(1, 1))).toBe('{"id":1}');
+});
+
 const logical = (type: string, logicalType: string, more = {}) => ({ type, logicalType, ...more });
 
 test.each([

@@ -96,6 +96,10 @@ const MONEY_PROTO = 'syntax = "proto3"; package shop; message Money { int64 cent
 const ORDER_PROTO = `syntax = "proto3"; package shop; import "money.proto";
   message First { int32 a = 1; } message Order { enum E { Z = 0; } message Line { Money price = 1; } }`;
 
+const PLAYER_PROTO = 'syntax = "proto3"; message Player { string name = 1; int32 score = 2; }';
+const DEEP_PROTO = 'message A { message B { message C { message D { int32 n = 1; } } } }';
+const PLAYER = '0a045a6fc3ab1007';
+
 describe('schema files', () => {
   mkdirSync(join(directory, 'schemas/deep'), { recursive: true });
   writeFileSync(join(directory, 'schemas/a.avsc'), Buffer.from(`\ufeff${ORDER}`, 'utf16le'));
@@ -109,6 +113,43 @@ describe('schema files', () => {
     expect(await read(decoders, hex('06'))).toEqual(order);
     expect(await read(decoders, framed(9, hex('06')))).toEqual(order);
     expect((await read(decoders, hex('0a020803'), 'protobuf:shop.Order.Line')).json).toBe(order.json);
+  });
+
+  test('read Protobuf behind a schema id, with and without the indexes of its message', async () => {
+    writeFileSync(join(directory, 'player.proto'), `${PLAYER_PROTO} ${DEEP_PROTO}`);
+    const decoders = await load({ 'schema.files': 'player.proto' });
+    const json = async (bytes: string, format: string) =>
+      (await read(decoders, framed(1, hex(bytes)), format)).json;
+    for (const path of ['', '00', '0202']) {
+      expect(await json(path + PLAYER, 'protobuf:Player')).toBe('{"name":"Zoë","score":7}');
+      expect(await json(path + PLAYER, 'protobuf')).toBe('{"1":"Zoë","2":7}');
+    }
+    expect(await json('', 'protobuf:Player')).toBe('{"name":"","score":0}');
+    expect(await json('08020000000805', 'protobuf:A.B.C.D')).toBe('{"n":5}');
+    expect(await json('08020000000805', 'protobuf')).toBe('{"1":5}');
+    expect(await json('0805', 'protobuf:A.B.C.D')).toBe('{"n":5}');
+  });
+
+  test('that define one name in two ways are both named, and their other types can be read', async () => {
+    const other = MONEY.replace('cents', 'euros');
+    mkdirSync(join(directory, 'twice'));
+    for (const [name, text] of Object.entries({
+      'a.avsc': MONEY,
+      'b.avsc': ORDER,
+      'c.avsc': `{"type":"record","name":"Own","fields":[{"name":"m","type":${other}}]}`,
+      'd.avsc': MONEY.replace('"long"', '"long","doc":"The same.","default":1'),
+      'a.proto': MONEY_PROTO,
+      'b.proto': MONEY_PROTO,
+    })) {
+      writeFileSync(join(directory, 'twice', name), text);
+    }
+    const decoders = await load({ 'schema.files': 'twice/a.avsc, twice/b.avsc, twice/c.avsc' });
+    for (const format of ['avro:shop.Money', 'avro:shop.Order'])
+      expect(() => read(decoders, hex('06'), format)).toThrow(/a\.avsc and .*c\.avsc define shop\.Money/);
+    expect((await read(decoders, hex('06'), 'avro:Own')).json).toBe('{"m":{"euros":3}}');
+    const alike = await load({ 'schema.files': 'twice/a.avsc, twice/d.avsc' });
+    expect((await read(alike, hex('06'), 'avro:shop.Money')).json).toBe('{"cents":3}');
+    await expect(load({ 'schema.files': 'twice' })).rejects.toThrow(/b\.proto.*Money.*a\.proto/);
   });
 
   test.each([
@@ -162,6 +203,57 @@ describe('a schema registry', () => {
     expect(await read(decoders, hex('0a020803'), 'auto', [header])).toMatchObject({
       schema: `shop.Order.Line (id ${guid})`,
     });
+  });
+
+  test("gives the schema and the references of the context that has the topic's subject", async () => {
+    const references = [{ name: 'shop.Money', subject: 'money', version: 1 }];
+    for (const [context, topic, field] of [
+      ['', 'users', 'user'],
+      [':.pay:', 't', 'cents'],
+    ] as const) {
+      registry.register(`${context}money`, { schema: MONEY.replace('cents', field) });
+      registry.register(`${context}${topic}-value`, { schema: ORDER, references });
+    }
+    const record = { key: null, value: framed(2, hex('06')) };
+    const named = await load({ 'schema.registry.url': registry.url, 'topic.u.value.subject': 't-value' });
+    const json = async (topic: string) => (await named.forTopic(topic).value.decode(record)).json;
+    expect(await json('users')).toBe('{"price":{"user":3}}');
+    expect(await json('t')).toBe('{"price":{"cents":3}}');
+    expect(await json('u')).toBe('{"price":{"cents":3}}');
+  });
+
+  test.each([
+    ['"bytes"', '"Ais="'],
+    ['{"type":"bytes","logicalType":"decimal","precision":4,"scale":2}', '5.55'],
+    ['{"type":"bytes","logicalType":"other"}', '"Ais="'],
+  ])('frames a value of %s without its length', async (schema, json) => {
+    const { id } = registry.register('b', { schema });
+    expect((await read(decoders, framed(id, hex('022b')))).json).toBe(json);
+  });
+
+  test('gives Protobuf without indexes the only message that fits, or says the doubt', async () => {
+    const decode = (schema: string, bytes: string) =>
+      read(decoders, framed(registry.register('p', { schema, schemaType: 'PROTOBUF' }).id, hex(bytes)));
+    const several = `${PLAYER_PROTO} message City { string name = 1; } ${DEEP_PROTO}`;
+    expect((await decode(PLAYER_PROTO, PLAYER)).json).toBe('{"name":"Zoë","score":7}');
+    expect((await decode(PLAYER_PROTO, '')).json).toBe('{"name":"","score":0}');
+    expect((await decode(several, PLAYER)).json).toBe('{"name":"Zoë","score":7}');
+    expect((await decode(several, '0a0161')).problem).toMatch(/fits Player and City/);
+    expect((await decode(several, '08040000000805')).schema).toMatch(/^A\.B\.C\.D/);
+  });
+
+  test('does not make schema ids of keys that are longs, UUIDs or hashes', async () => {
+    registry.register('t-value', { schema: '"long"' });
+    registry.register('t-key', { schema: MONEY });
+    const reader = decoders.forTopic('t').key;
+    const keyOf = (bytes: string) => reader.decode({ key: hex(bytes), value: null });
+    const uuids = Array.from({ length: 60 }, (_, at) => `00c0ffee${(at + 16).toString(16)}`.padEnd(32, 'a'));
+    expect((await keyOf('0000000002808001')).json).toBe('{"cents":8192}');
+    for (const key of ['0000000001808001', '0000018bcfe56800', '00'.padEnd(40, '7'), ...uuids])
+      expect(await keyOf(key)).toEqual({ format: 'hex', json: `"${key}"` });
+    expect(registry.requests.length).toBeLessThan(uuids.length);
+    expect((await keyOf('0000000002000000')).problem).toContain('bytes follow');
+    expect((await keyOf('000000000906')).problem).toContain('does not have it');
   });
 
   test('frames JSON, and leaves other bytes alone', async () => {

@@ -2,6 +2,7 @@ import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { TurnBudget } from '../../../../src/common/runtime/turn-budget.ts';
+import { prepareCodecs } from '../../../../src/common/compression/codecs.ts';
 import { CompressionType } from '../../../../src/common/compression/compression-type.ts';
 import { Decoders } from '../../../../src/programs/decoding/decoders.ts';
 import { downConvert } from '../../../../src/common/record/down-convert.ts';
@@ -114,6 +115,38 @@ test.each([
   },
 );
 
+const SHOWN = batch([
+  record('{"id":7,"state":"FAILED","tags":["a b","Zo\\u00eb"]}', '{"id":1}'),
+  record('{ "id" : 7 ,\n\t"state" : "FAILED" }', '{"id":12}'),
+  record('{"substate":"FAILED","note":"a,b 12: 30 \\"x\\""}'),
+  record('"state":"FAILED"'),
+  record(Buffer.from('ff00c0ffee1234', 'hex'), Buffer.from('002a', 'hex'), { trace: '\0\x01\x02\x03' }),
+]);
+
+test.each([
+  [{ text: '"state": "FAILED"' }, [0, 1]],
+  [{ text: '"STATE": "failed"', ignoresCase: true }, [0, 1]],
+  [{ text: '"state":"FAILED"' }, [0, 1, 3]],
+  [{ text: '{\n  "id": 7,\n  "state": "FAI' }, [0, 1]],
+  [{ text: 'id: 7, state: "FAILED"' }, [0, 1]],
+  [{ text: 'ILED",   "tags": [ "a b", "Zoë" ]' }, [0]],
+  [{ text: '"a b", "Zo\\u00eb"' }, [0]],
+  [{ text: 'note: "a,b 12: 30 \\"x\\""' }, [2]],
+  [{ text: '] }' }, [0]],
+  [{ text: 'a, b' }, []],
+  [{ text: '12:30' }, []],
+  [{ text: '["ab"' }, []],
+  [{ key: '{id: 1}' }, [0]],
+  [{ key: '{ "id": 12 }' }, [1]],
+  [{ text: '0c0ffee12' }, [4]],
+  [{ text: '002a' }, [4]],
+  [{ text: '00010203' }, [4]],
+  [{ text: '1234' }, []],
+  [{ headers: [{ key: 'trace', value: '00010203' }] }, [4]],
+])('%j finds records as they are shown', async (query, offsets) => {
+  expect((await scan(SHOWN, query)).offsets).toEqual(offsets);
+});
+
 test('a value that may have the fields, but cannot be parsed, counts as not checked', async () => {
   const deep = `${'['.repeat(101)}${']'.repeat(101)}`;
   const unparsed = [`[{"n":1},${deep}]`, `[1,${deep}]`, `\n {"n":1,"deep":${deep}}`, Buffer.from([0, 1])];
@@ -161,6 +194,8 @@ test('a damaged batch and a batch that expands too far are reported, and the nex
 });
 
 test('batches with any damage under a right checksum are scanned or reported', async () => {
+  // The damage may name any codec.
+  await prepareCodecs();
   await fc.assert(
     fc.asyncProperty(fc.integer({ min: 21, max: MIXED.length - 1 }), fc.nat(255), async (at, byte) => {
       const damaged = Buffer.from(MIXED);
