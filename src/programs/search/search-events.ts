@@ -12,6 +12,8 @@ export interface SearchStart {
   readonly totalOffsets: number;
   /** How many of them are only in remote storage. */
   readonly remoteOffsets: number;
+  /** As in {@link SearchEnd}. */
+  readonly unstableOffsets: number;
   /** The cursor with which a query that `follows` begins exactly where the partitions end now. */
   readonly followCursor: string;
 }

@@ -29,9 +29,8 @@ export interface SearchPlan {
   /** The partitions whose offsets could not be looked up, with the reason. */
   readonly unplanned: ReadonlyMap<number, string>;
   readonly start: SearchStart;
-  /** `SearchEnd` explains these two. */
+  /** `SearchEnd` explains this. */
   readonly hasEarlierGaps: boolean;
-  readonly unstableOffsets: number;
 }
 
 /** Rejects with `ToolError` for a wrong partition or cursor, and with `KafkaError` if the topic cannot be read. */
@@ -107,6 +106,7 @@ export async function planSearch(
     partitions: partitions.length,
     totalOffsets: offsetsBelow(follows ? ends : undefined),
     remoteOffsets: offsetsBelow(localStarts),
+    unstableOffsets: offsetsBetween(ends, watermarks, query),
     followCursor: cursorText(
       { ...owner, mode: 'follow' },
       {
@@ -115,7 +115,6 @@ export async function planSearch(
       },
     ),
   };
-  const unstableOffsets = offsetsBetween(ends, watermarks, query);
   return {
     query,
     owner,
@@ -124,7 +123,6 @@ export async function planSearch(
     unplanned,
     start,
     hasEarlierGaps: cursor?.hasGaps === true,
-    unstableOffsets,
   };
 }
 

@@ -198,7 +198,7 @@ export class SearchRun {
       ...this.counts(),
       unread,
       hasEarlierGaps: this.plan.hasEarlierGaps,
-      unstableOffsets: this.plan.unstableOffsets,
+      unstableOffsets: this.plan.start.unstableOffsets,
       firstUndecodable: problems.undecodable.first,
       firstInapplicable: problems.inapplicable.first,
       cursor: isResumable ? this.cursor() : undefined,

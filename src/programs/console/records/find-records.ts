@@ -1,6 +1,12 @@
 import { add64, parseInt64 } from '../../../common/base/int64.ts';
 import { readRecord, search } from '../../search/search.ts';
-import type { RecordProblem, SearchCounts, SearchEvent, SearchHit } from '../../search/search-events.ts';
+import type {
+  RecordProblem,
+  SearchCounts,
+  SearchEnd,
+  SearchEvent,
+  SearchHit,
+} from '../../search/search-events.ts';
 import type { SearchQuery } from '../../search/search-query.ts';
 import type {
   Formats,
@@ -88,21 +94,30 @@ export async function* searchLines(call: Call, request: SearchRequest): AsyncGen
           reason,
         })),
         notes: [
-          ...noteOn(event.undecodable, 'could not be decoded', event.firstUndecodable),
+          ...gapNotes(event),
           ...noteOn(event.inapplicable, 'did not fit the expression', event.firstInapplicable),
-          ...(event.hasEarlierGaps ? [EARLIER_GAPS] : []),
-          ...(event.unstableOffsets > 0
-            ? [
-                `An open transaction holds back ${counted(event.unstableOffsets, 'offset')}. Only a search that includes open transactions reads that far.`,
-              ]
-            : []),
         ],
       };
     }
   }
 }
 
-function noteOn(count: number, what: string, first: RecordProblem | undefined): string[] {
+/** Sentences on the records that may be hits and were not checked, besides the unread ranges. */
+export function gapNotes({
+  undecodable,
+  firstUndecodable,
+  hasEarlierGaps,
+  unstableOffsets,
+}: SearchEnd): string[] {
+  const held = `An open transaction holds back ${counted(unstableOffsets, 'offset')}.`;
+  return [
+    ...noteOn(undecodable, 'could not be decoded', firstUndecodable),
+    ...(hasEarlierGaps ? [EARLIER_GAPS] : []),
+    ...(unstableOffsets > 0 ? [`${held} Only a search that includes open transactions reads that far.`] : []),
+  ];
+}
+
+export function noteOn(count: number, what: string, first: RecordProblem | undefined): string[] {
   if (first === undefined) return [];
   return [
     `${counted(count, 'record')} ${what}, the first at offset ${first.offset} of partition ${first.partition}: ${first.reason}`,

@@ -251,7 +251,7 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       expect(seen.skipped).toBeGreaterThan(0);
     });
 
-    test('that cannot be decoded make a search incomplete, and an export fail', async () => {
+    test('that cannot be decoded make a search incomplete, and an export says so', async () => {
       await filled('garbled', [{ value: { base64: 'AAAABw==' } }, 'no number']);
       const request = { topic: 'garbled', valueFormat: 'int32', where: 'value == 7' };
       expect(await searched(api, request)).toMatchObject({
@@ -269,9 +269,23 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
         outcome: 'incomplete',
         notes: [expect.stringContaining('Before the search was resumed')],
       });
-      await expect(
-        api.send('GET /api/export', { search: JSON.stringify(request), format: 'csv' }),
-      ).rejects.toThrow();
+      const exported = async (search: object, format: 'csv' | 'jsonl') =>
+        (await api.download('GET /api/export', { search: JSON.stringify(search), format })).toString();
+      expect(await exported(request, 'csv')).toMatch(
+        /,"7",\r\n"This export is incomplete\. 1 record could not be decoded, the first at offset 1 .*not 4",,,,,,\r\n$/,
+      );
+      expect(await exported({ ...request, where: undefined }, 'csv')).toMatch(
+        /"no number",\r\n.*"7",\r\n".*1 record could not be decoded, and .* text or hex/,
+      );
+      const lines = await exported(request, 'jsonl');
+      expect(JSON.parse(lines.split('\n')[1]!)).toEqual({ incomplete: [expect.stringContaining('not 4')] });
+      await makeTopic(client, 'imported');
+      expect(
+        await runTool(['produce', 'imported', '--json', '-b', bootstrap()], { input: lines }),
+      ).toMatchObject({
+        exitCode: 0,
+        stderr: expect.stringContaining('export is incomplete'),
+      });
     });
 
     test('are exported as consume prints them, and as CSV without formulas', async () => {
@@ -281,7 +295,7 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
         await odradek('consume', 'exported', '--json', '--exit', '-b', bootstrap()),
       );
       expect((await api.download('GET /api/export', { search, format: 'csv' })).toString()).toMatch(
-        /^topic,partition,offset,timestamp,key,value,headers\r\n"exported",0,0,\S+Z,"'=1\+1","say ""hi"",\nthen go",\r\n"exported",0,1,\S+Z,,"ff ?00",\r\n$/,
+        /^\ufefftopic,partition,offset,timestamp,key,value,headers\r\n"exported",0,0,\S+Z,"'=1\+1","say ""hi"",\nthen go",\r\n"exported",0,1,\S+Z,,"ff ?00",\r\n$/,
       );
     });
   });
@@ -476,6 +490,11 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       expect(committed.end.notes).toEqual([
         expect.stringContaining('An open transaction holds back 1 offset.'),
       ]);
+      const file = await api.send('GET /api/export', { search: JSON.stringify({ topic }), format: 'jsonl' });
+      expect(file.headers['content-disposition']).toContain(`${topic}-incomplete.jsonl`);
+      expect(file.body.toString()).toMatch(
+        /\n\{"incomplete":\["An open transaction holds back 1 offset\..*\n$/,
+      );
       const states = await searched(api, { topic: '__transaction_state', text: '"marker-writer"' });
       expect(states.records[0]?.value).toMatchObject({
         format: 'kafka',

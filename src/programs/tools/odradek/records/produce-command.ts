@@ -6,8 +6,9 @@ import { command } from '../../frame/command.ts';
 import { keyValues } from '../../frame/key-values.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { asUtf8, linesOf } from '../../frame/input-lines.ts';
+import { plainLine } from '../../frame/plain-text.ts';
 import { streamsOf } from '../../frame/process-streams.ts';
-import { recordOfJson, recordOfLine } from './record-lines.ts';
+import { exportNotesOf, recordOfJson, recordOfLine } from './record-lines.ts';
 import { RecordProducer, type RoutedRecord } from '../../../../common/client/producer/record-producer.ts';
 
 const UTF16_WARNING =
@@ -55,7 +56,10 @@ export const produceCommand = command({
     let lineNumber = 0;
     const recordsOf = (line: Buffer): RoutedRecord[] => {
       if (++lineNumber === 1 && utf16MarkOf(line) !== undefined) context.complain(UTF16_WARNING);
-      if (args.json && line.length === 0) return [];
+      const notes = args.json ? exportNotesOf(line) : undefined;
+      for (const note of notes ?? [])
+        context.complain(`Warning: this export is incomplete. ${plainLine(note)}`);
+      if (args.json && (line.length === 0 || notes !== undefined)) return [];
       const record: RoutedRecord = args.json
         ? recordOfJson(line, lineNumber, clock.wallMs())
         : recordOfLine(line, args.keySeparator, clock.wallMs());

@@ -50,6 +50,17 @@ export function recordOfJson(line: Buffer | string, lineNumber: number, nowMs: n
   };
 }
 
+/** The sentences of the line with which the console ends an incomplete export; `undefined` for any other line. */
+export function exportNotesOf(line: Buffer): string[] | undefined {
+  if (line.toString('latin1', 0, 15) !== '{"incomplete":[') return undefined;
+  try {
+    const fields = JSON.parse(line.toString());
+    return 'value' in fields ? undefined : fields.incomplete.map(String);
+  } catch {
+    return undefined;
+  }
+}
+
 /** The formatter of each `%` token. */
 const TOKENS: Readonly<Record<string, (record: ReadRecord) => string | Buffer>> = {
   t: ({ topic }) => topic,

@@ -15,6 +15,15 @@ test.each([
   expect(csvCell(text)).toBe(cell);
 });
 
+test.each(['9223372036854775807', '007', '12e4', '0.12345678901234567', '-1234567890123456'])(
+  'a spreadsheet does not round or shorten the number %s',
+  text => expect(csvCell(text)).toBe(`"'${text}"`),
+);
+
+test.each(['-5', '0', '0.5', '-123456789012.345'])('the number %s stays a number', text => {
+  expect(csvCell(text)).toBe(`"${text}"`);
+});
+
 test('other cells are only quoted', () => {
   expect(csvCell('a=1,"b";c-1\nd')).toBe('"a=1,""b"";c-1\nd"');
 });
