@@ -1,5 +1,5 @@
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
-import { checkDepth } from './limits.ts';
+import { checkDepth, SCALE_MAX } from './limits.ts';
 
 const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const;
 /** A string, or a comment. Java's Avro allows comments in a schema. */
@@ -9,12 +9,17 @@ export interface Logical {
   readonly logicalType?: string | undefined;
   /** The digits after the point of a decimal; `undefined` if the schema gives no usable number. */
   readonly scale?: number | undefined;
+  /** The most digits of a decimal. */
+  readonly precision?: number | undefined;
 }
 
 export interface AvroField {
+  readonly name: string;
   /** The name as JSON, and a colon. */
   readonly label: string;
   readonly type: AvroType;
+  /** The default, as the schema has it; `undefined` if there is none. */
+  readonly fallback: unknown;
 }
 
 export type AvroType =
@@ -109,6 +114,8 @@ function namedType(
   for (const field of fields) {
     if (typeof field?.name !== 'string') throw new MalformedError(`a field of ${name} has no name`);
     parsed.push({
+      name: field.name,
+      fallback: field.default,
       label: `${JSON.stringify(field.name)}:`,
       type: typeOf(field.type, ownNamespace, named, depth + 1),
     });
@@ -120,10 +127,11 @@ function fullName(name: string, namespace: string): string {
   return name.includes('.') || namespace === '' ? name : `${namespace}.${name}`;
 }
 
-function logicalOf({ logicalType, scale = 0 }: Record<string, unknown>): Logical {
-  const isScale = typeof scale === 'number' && Number.isInteger(scale) && scale >= 0;
+function logicalOf({ logicalType, scale = 0, precision }: Record<string, unknown>): Logical {
+  const isScale = typeof scale === 'number' && Number.isInteger(scale) && scale >= 0 && scale <= SCALE_MAX;
   return {
     logicalType: typeof logicalType === 'string' ? logicalType : undefined,
     scale: isScale ? scale : undefined,
+    precision: typeof precision === 'number' ? precision : undefined,
   };
 }

@@ -3,15 +3,21 @@ import { nearest } from '../../common/config/edit-distance.ts';
 import type { DecodedParts, FormatChoice } from './decoded.ts';
 import { type Format, formatsOf } from './formats.ts';
 import { PartDecoder, type RecordBytes } from './part-decoder.ts';
+import { PartEncoder } from './part-encoder.ts';
 import type { FileSchemas } from './schema-files.ts';
 import { SchemaLookup } from './schema-lookup.ts';
 import type { SchemaRegistry } from './schema-registry.ts';
 
-/** The settings of one topic. A subject that is left out is the topic's name with `-key` or `-value`. */
-export interface TopicSettings extends FormatChoice {
+/** A subject that is left out comes from the settings of the topic, or else is its name with `-key` or `-value`. */
+export interface SubjectChoice {
   readonly keySubject?: string | undefined;
   readonly valueSubject?: string | undefined;
 }
+
+export type TopicSettings = FormatChoice & SubjectChoice;
+
+/** Encodes the records of one topic. A part without an encoder is written as it is. */
+export type RecordEncoder = Readonly<Record<'key' | 'value', PartEncoder | undefined>>;
 
 export interface DecoderSources {
   readonly registry?: SchemaRegistry | undefined;
@@ -54,7 +60,7 @@ export class Decoders {
           `The ${part}s of ${topic} cannot be read as ${name}: ${conflict}. Name only one of these files.`,
         );
       }
-      const subject = topics?.get(topic)?.[`${part}Subject`] ?? `${topic}-${part}`;
+      const subject = topics?.get(topic)?.[`${part}Subject`] || `${topic}-${part}`;
       return new PartDecoder(topic, part, name, this.byName.get(name), lookup, subject);
     };
     const [key, value] = [decoderOf('key'), decoderOf('value')];
@@ -63,6 +69,31 @@ export class Decoders {
       value,
       decode: async record => ({ key: await key.decode(record), value: await value.decode(record) }),
     };
+  }
+
+  /**
+   * The encoders of the latest schemas of a topic. An empty subject gives none, and neither does a missing default
+   * subject of the keys. Rejects with `ToolError`.
+   */
+  async encoderFor(topic: string, choice: SubjectChoice = {}): Promise<RecordEncoder> {
+    const { registry, topics } = this.sources;
+    if (registry === undefined) {
+      throw new ToolError(
+        'Writing with a schema needs a registry: name it with --schema-registry or schema.registry.url.',
+      );
+    }
+    const encoderOf = async (part: 'key' | 'value'): Promise<PartEncoder | undefined> => {
+      const named = choice[`${part}Subject`] ?? topics?.get(topic)?.[`${part}Subject`];
+      if (named === '') return undefined;
+      const subject = named ?? `${topic}-${part}`;
+      const encoder = await PartEncoder.of(registry, part, subject);
+      if (encoder !== undefined || (part === 'key' && named === undefined)) return encoder;
+      throw new ToolError(
+        `The schema registry has no subject ${subject}, so nothing was written. Register a schema, or name another ` +
+          `subject with --${part}-subject. An empty name writes the ${part}s as they are.`,
+      );
+    };
+    return { value: await encoderOf('value'), key: await encoderOf('key') };
   }
 
   private unknownFormat(topic: string, part: string, name: string): ToolError {

@@ -4,6 +4,8 @@ import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
 export const PARSED_BYTES_MAX = 8 * 1024 * 1024;
 /** The deepest nesting of a value or a schema. */
 export const DEPTH_MAX = 100;
+/** The most digits after the point of a decimal. */
+export const SCALE_MAX = 200;
 /** The longest text of one schema. */
 export const SCHEMA_BYTES_MAX = 1024 * 1024;
 

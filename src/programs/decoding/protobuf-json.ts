@@ -18,11 +18,16 @@ export interface ProtobufMessage {
 }
 
 export interface ProtobufField {
+  readonly name: string;
   /** The name as JSON, and a colon. */
   readonly label: string;
   /** The name of a scalar type, a message, or the JSON strings of an enum by number. */
   readonly type: string | ProtobufMessage | Map<number, string>;
   readonly isRepeated: boolean;
+  /** These three say how the field is written. */
+  readonly isRequired: boolean;
+  readonly isPacked: boolean;
+  readonly isGroup: boolean;
   /** False if a missing field stands for the zero of its type. */
   readonly hasPresence: boolean;
   readonly oneof: string | undefined;

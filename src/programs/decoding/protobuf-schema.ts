@@ -159,9 +159,13 @@ class Converter {
   private field(field: Protobuf.Field): ProtobufField {
     const type = this.typeOf(field);
     const own = {
+      name: originalName(field.name),
       label: `${JSON.stringify(originalName(field.name))}:`,
       type,
       isRepeated: field.repeated,
+      isRequired: field.required,
+      isPacked: field.packed,
+      isGroup: field.delimited && !field.map,
       hasPresence:
         !field.repeated && (Boolean(field.hasPresence) || field.resolvedType instanceof this.library.Type),
       oneof: field.partOf?.name,

@@ -1,13 +1,13 @@
 import { floatText } from '../../common/base/text/float-text.ts';
 import type { Int64 } from '../../common/base/int64.ts';
 import { formatTime } from '../../common/base/text/time-text.ts';
+import { SCALE_MAX } from './limits.ts';
 
 /** The seconds of the years 1 to 9999. */
 const SECONDS_MIN = -62_135_596_800n;
 const SECONDS_MAX = 253_402_300_799n;
 /** Longer decimals stay bytes: the time to print an integer grows faster than its length. */
 const DECIMAL_BYTES_MAX = 128;
-const SCALE_MAX = 200;
 
 /** The member of an object that names its type, in an Avro union and in Protobuf's `Any`. */
 export const TYPE_MEMBER = '@type';

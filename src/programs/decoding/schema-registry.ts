@@ -32,8 +32,20 @@ export function schemaKey(id: SchemaId, subject: string): string {
 /** The registry has given no usable answer. A later attempt may succeed. */
 export class RegistryAway extends Error {}
 
+/** The latest version of a subject. */
+export interface LatestSchema {
+  readonly id: number;
+  readonly schema: Schema;
+  /** The texts of its references, and last its own. */
+  readonly sources: readonly ProtoSource[];
+  /** It has rules that a writer must apply. */
+  readonly hasRules: boolean;
+}
+
 /** A schema as the registry returns it. */
 interface Entry {
+  readonly id?: unknown;
+  readonly ruleSet?: { readonly domainRules?: unknown; readonly encodingRules?: unknown } | null;
   readonly schema: string;
   readonly subject?: unknown;
   readonly schemaType?: unknown;
@@ -73,6 +85,19 @@ export class SchemaRegistry {
     if (entry === undefined) throw new MalformedError('the schema registry does not have it');
     const sources = entry.schemaType === 'JSON' ? [] : await this.sourcesOf(entry, subject);
     this.keep(schemaKey(id, subject), schemaOf(entry, sources), sources);
+  }
+
+  /** Always asks the registry. Resolves to `undefined` if there is no such subject. Rejects as {@link load} does. */
+  async latest(subject: string): Promise<LatestSchema | undefined> {
+    const entry = await this.get(`/subjects/${escaped(subject)}/versions/latest`);
+    if (entry === undefined) return undefined;
+    const { id, ruleSet } = entry;
+    if (typeof id !== 'number' || id !== (id | 0) || id < 1) throw new MalformedError('it has no id');
+    const sources = await this.sourcesOf(entry, subject);
+    const hasRules = [ruleSet?.domainRules, ruleSet?.encodingRules].some(
+      rules => Array.isArray(rules) && rules.length > 0,
+    );
+    return { id, schema: schemaOf(entry, sources), sources, hasRules };
   }
 
   /** The texts of a schema's references, and last its own. */

@@ -8,6 +8,8 @@ import type { ToolContext } from '../../frame/tool-context.ts';
 import { asUtf8, linesOf } from '../../frame/input-lines.ts';
 import { plainLine } from '../../frame/plain-text.ts';
 import { streamsOf } from '../../frame/process-streams.ts';
+import { DECODER_OPTIONS, loadDecoders } from './decoder-options.ts';
+import { encodedRecord, encodedRecordOfJson } from './encoded-lines.ts';
 import { exportNotesOf, recordOfJson, recordOfLine } from './record-lines.ts';
 import { RecordProducer, type RoutedRecord } from '../../../../common/client/producer/record-producer.ts';
 
@@ -46,6 +48,16 @@ export const produceCommand = command({
       describe: 'How batches are compressed',
     },
     json: { type: 'boolean', default: false, describe: "Lines are JSON, as those of 'consume --json'" },
+    'schema-registry': {
+      type: 'string',
+      describe: "URL of a schema registry: JSON is encoded with the latest schema of the topic's subject",
+    },
+    'decoder-config': DECODER_OPTIONS['decoder-config'],
+    'value-subject': { type: 'string', describe: "Default: TOPIC-value. '' writes values as they are" },
+    'key-subject': {
+      type: 'string',
+      describe: "Default: TOPIC-key, if it exists. '' writes keys as they are",
+    },
   },
   async run(context, args) {
     const { clock } = context.runtime;
@@ -53,23 +65,30 @@ export const produceCommand = command({
       key,
       value: Buffer.from(value),
     }));
+    const hasSchema =
+      (args.schemaRegistry ?? args.decoderConfig ?? args.valueSubject ?? args.keySubject) !== undefined;
+    const encoder = hasSchema
+      ? await (await loadDecoders(context, args)).encoderFor(args.topic, args)
+      : undefined;
+    const key = args.key === undefined ? null : (encoder?.key?.encodeText(args.key) ?? Buffer.from(args.key));
     let lineNumber = 0;
+    const recordOf = (line: Buffer): RoutedRecord => {
+      const nowMs = clock.wallMs();
+      if (args.json)
+        return encoder
+          ? encodedRecordOfJson(encoder, line, lineNumber, nowMs)
+          : recordOfJson(line, lineNumber, nowMs);
+      const record = recordOfLine(line, args.keySeparator, nowMs);
+      return encoder ? encodedRecord(encoder, record, lineNumber) : record;
+    };
     const recordsOf = (line: Buffer): RoutedRecord[] => {
       if (++lineNumber === 1 && utf16MarkOf(line) !== undefined) context.complain(UTF16_WARNING);
       const notes = args.json ? exportNotesOf(line) : undefined;
       for (const note of notes ?? [])
         context.complain(`Warning: this export is incomplete. ${plainLine(note)}`);
       if (args.json && (line.length === 0 || notes !== undefined)) return [];
-      const record: RoutedRecord = args.json
-        ? recordOfJson(line, lineNumber, clock.wallMs())
-        : recordOfLine(line, args.keySeparator, clock.wallMs());
-      return [
-        {
-          ...record,
-          key: record.key ?? (args.key === undefined ? null : Buffer.from(args.key)),
-          headers: [...(record.headers ?? []), ...headers],
-        },
-      ];
+      const record = recordOf(line);
+      return [{ ...record, key: record.key ?? key, headers: [...(record.headers ?? []), ...headers] }];
     };
     await prepareCodecs();
     await withCluster(context, args, async client => {

@@ -1,0 +1,121 @@
+import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
+import { ByteWriter } from '../../common/base/bytes/byte-writer.ts';
+import { ToolError } from '../../common/base/tool-error.ts';
+import { avroBytes } from './avro-bytes.ts';
+import { inputText, isObject, type JsonInput, Misfit, parseJsonInput } from './json-input.ts';
+import { JsonSchema } from './json-schema.ts';
+import { protobufBytes, withoutTypeName } from './protobuf-bytes.ts';
+import type { DeclaredMessage } from './protobuf-schema.ts';
+import { TYPE_MEMBER } from './scalar-json.ts';
+import { type LatestSchema, RegistryAway, type SchemaRegistry } from './schema-registry.ts';
+
+/** Encodes keys or values with one schema of a registry, behind its id, as Confluent's serializers do. */
+export class PartEncoder {
+  readonly part: 'key' | 'value';
+  /** Names the schema, as `orders-value (id 7)`. */
+  readonly label: string;
+  private readonly latest: LatestSchema;
+  private readonly jsonSchema: JsonSchema | undefined;
+
+  /** Takes the latest schema of `subject`. Resolves to `undefined` if there is none. Rejects with `ToolError`. */
+  static async of(
+    registry: SchemaRegistry,
+    part: 'key' | 'value',
+    subject: string,
+  ): Promise<PartEncoder | undefined> {
+    try {
+      const latest = await registry.latest(subject);
+      if (latest?.hasRules) {
+        throw new MalformedError(
+          'it has rules of a data contract, such as encrypted fields, and Odradek cannot apply them',
+        );
+      }
+      return latest && new PartEncoder(part, `${subject} (id ${latest.id})`, latest);
+    } catch (error) {
+      if (!(error instanceof RegistryAway || error instanceof MalformedError)) throw error;
+      throw new ToolError(`The schema of the subject ${subject} cannot be used: ${error.message}.`);
+    }
+  }
+
+  private constructor(part: 'key' | 'value', label: string, latest: LatestSchema) {
+    this.part = part;
+    this.label = label;
+    this.latest = latest;
+    this.jsonSchema = latest.schema.format === 'json' ? new JsonSchema(latest.sources) : undefined;
+  }
+
+  /** Encodes a text as it is shown: JSON, or a string without its quotes. Throws `ToolError`. */
+  encodeText(text: string): Buffer {
+    return this.explained(() => {
+      const { schema } = this.latest;
+      if (schema.format === 'avro' && schema.type.kind === 'string') return this.framed(text);
+      const isStructured = /^\s*[[{]/.test(text);
+      try {
+        return this.framed(parseJsonInput(text));
+      } catch (error) {
+        if (isStructured || !(error instanceof MalformedError)) throw error;
+        try {
+          return this.framed(text);
+        } catch (second) {
+          throw error instanceof Misfit ? error : second;
+        }
+      }
+    });
+  }
+
+  /** Throws `ToolError`. */
+  encode(value: JsonInput): Buffer {
+    return this.explained(() => this.framed(value));
+  }
+
+  private explained(run: () => Buffer): Buffer {
+    try {
+      return run();
+    } catch (error) {
+      if (!(error instanceof MalformedError)) throw error;
+      throw new ToolError(
+        `the ${this.part} cannot be written with the schema of ${this.label}: ${error.message}`,
+      );
+    }
+  }
+
+  private framed(value: JsonInput): Buffer {
+    const { id, schema } = this.latest;
+    const writer = new ByteWriter();
+    writer.int8(0);
+    writer.int32(id);
+    if (schema.format === 'avro') writer.bytes(avroBytes(schema.type, value, this.part));
+    else if (schema.format === 'protobuf') this.writeMessage(writer, schema.messages, value);
+    else {
+      this.jsonSchema!.check(value, this.part);
+      writer.bytes(Buffer.from(inputText(value)));
+    }
+    return writer.concat();
+  }
+
+  /** The message is the first of the schema, unless the value names another. */
+  private writeMessage(writer: ByteWriter, messages: readonly DeclaredMessage[], value: JsonInput): void {
+    const [name, fields] = isObject(value) ? withoutTypeName(value) : [undefined, value];
+    const pathsIn = (
+      declared: readonly DeclaredMessage[],
+      outer: readonly number[],
+    ): [DeclaredMessage, number[]][] =>
+      declared.flatMap((each, index) => [
+        [each, [...outer, index]],
+        ...pathsIn(each.nested, [...outer, index]),
+      ]);
+    const all = pathsIn(messages, []);
+    const found = all.find(([{ message }]) => name === undefined || message.name === name);
+    if (found === undefined) {
+      const names = all.slice(0, 20).map(([{ message }]) => message.name);
+      throw Misfit.of(
+        `${this.part}.${TYPE_MEMBER}`,
+        `a message of the schema (${names.join(', ')})`,
+        name ?? null,
+      );
+    }
+    const [{ message }, path] = found;
+    for (const each of path.join() === '0' ? path : [path.length, ...path]) writer.varint(each);
+    writer.bytes(protobufBytes(message, fields, this.part));
+  }
+}

@@ -1,0 +1,221 @@
+import {
+  base64Of,
+  booleanOf,
+  floatingOf,
+  integerOf,
+  isList,
+  isObject,
+  type JsonInput,
+  JsonNumber,
+  type JsonObject,
+  listOf,
+  Misfit,
+  objectOf,
+  timeCount,
+  twosComplement,
+  utf8Of,
+} from './json-input.ts';
+import { checkDepth } from './limits.ts';
+import { hasOwnForm, type ProtobufField, type ProtobufMessage, WRAPPER } from './protobuf-json.ts';
+import { WireType } from './protobuf-wire.ts';
+import { TYPE_MEMBER } from './scalar-json.ts';
+
+const NANOS_PER_SECOND = 1_000_000_000n;
+const NONE = Buffer.alloc(0);
+
+/**
+ * Encodes JSON in the form that `protobufJson` gives. Fields may also have their names in camel case. The bytes are
+ * those of Protobuf's own libraries, so that equal keys stay equal. `path` names the value in errors. Throws
+ * `MalformedError`.
+ */
+export function protobufBytes(message: ProtobufMessage, value: JsonInput, path: string, depth = 0): Buffer {
+  checkDepth(depth);
+  const given = hasOwnForm(message)
+    ? ownForm(message, value, path, depth)
+    : byNumber(message, objectOf(value, path), path);
+  const oneofs = new Map<string, string>();
+  const parts: Buffer[] = [];
+  for (const [number, field] of [...message.fields].sort(([a], [b]) => a - b)) {
+    const [each, inner] = [given.get(number), hasOwnForm(message) ? path : `${path}.${field.name}`];
+    if (each === undefined) {
+      if (field.isRequired) throw new Misfit(`${inner} is missing`);
+      continue;
+    }
+    if (field.oneof !== undefined) {
+      if (oneofs.has(field.oneof))
+        throw new Misfit(`${inner} and ${oneofs.get(field.oneof)} exclude each other`);
+      oneofs.set(field.oneof, inner);
+    }
+    parts.push(fieldBytes(number, field, each, inner, depth));
+  }
+  return Buffer.concat(parts);
+}
+
+/** The values of the fields that are set. `null` sets none, except where it is a value. */
+function byNumber(message: ProtobufMessage, object: JsonObject, path: string): Map<number, JsonInput> {
+  const fields = [...message.fields];
+  const given = new Map<number, JsonInput>();
+  for (const [name, value] of object) {
+    const [number, field] =
+      fields.find(([, each]) => each.name === name) ??
+      fields.find(([, each]) => camelCase(each.name) === name) ??
+      [];
+    if (field === undefined) throw new Misfit(`${path}.${name} is no field of ${message.name}`);
+    if (given.has(number!)) throw new Misfit(`${path}.${field.name} is given twice`);
+    if (value !== null || takesNull(field)) given.set(number!, value);
+  }
+  return given;
+}
+
+function camelCase(name: string): string {
+  return name.replace(/_+(.?)/g, (_, letter: string) => letter.toUpperCase());
+}
+
+function takesNull({ type, isRepeated }: ProtobufField): boolean {
+  if (isRepeated || typeof type === 'string') return false;
+  return type instanceof Map ? type.get(0) === 'null' : type.name === 'google.protobuf.Value';
+}
+
+/** The fields of a message that has a JSON form of its own. */
+function ownForm(
+  message: ProtobufMessage,
+  value: JsonInput,
+  path: string,
+  depth: number,
+): Map<number, JsonInput> {
+  const fields = (...values: JsonInput[]) => new Map(values.map((each, index) => [index + 1, each]));
+  const { name, payloads } = message;
+  if (WRAPPER.test(name)) return fields(value);
+  if (name === 'google.protobuf.Value') {
+    const kinds = [
+      value === null,
+      value instanceof JsonNumber,
+      typeof value === 'string',
+      typeof value === 'boolean',
+      isObject(value),
+      isList(value),
+    ];
+    return new Map([[kinds.indexOf(true) + 1, value]]);
+  }
+  if (payloads !== undefined) {
+    const [url, rest] = withoutTypeName(objectOf(value, path));
+    if (url === undefined && rest.size === 0) return fields();
+    const payload = typeof url === 'string' ? payloads.get(url.slice(url.lastIndexOf('/') + 1)) : undefined;
+    if (payload === undefined)
+      throw Misfit.of(`${path}.${TYPE_MEMBER}`, 'the URL of a message of the schema', url ?? null);
+    const bytes = protobufBytes(
+      payload,
+      hasOwnForm(payload) ? (rest.get('value') ?? null) : rest,
+      path,
+      depth + 1,
+    );
+    return fields(String(url).includes('/') ? url! : `type.googleapis.com/${url}`, bytes.toString('base64'));
+  }
+  // A time or a decimal that is out of range is shown with its fields.
+  if (isObject(value)) return byNumber(message, value, path);
+  if (name === 'confluent.type.Decimal') {
+    const number = JsonNumber.of(value);
+    if (number === undefined) throw Misfit.of(path, 'a number', value);
+    const { unscaled, scale } = number;
+    return fields(
+      twosComplement(unscaled).toString('base64'),
+      String(String(unscaled).replace('-', '').length),
+      String(scale),
+    );
+  }
+  const count =
+    typeof value === 'string' && /(Z|[+-]\d\d:\d\d)$/.test(value) ? timeCount(value, 9) : undefined;
+  if (count === undefined) throw Misfit.of(path, 'a time, as "2026-01-31T08:00:00Z"', value);
+  const nanos = ((count % NANOS_PER_SECOND) + NANOS_PER_SECOND) % NANOS_PER_SECOND;
+  return fields(String((count - nanos) / NANOS_PER_SECOND), String(nanos));
+}
+
+/** The name of an object's type, and its other members. */
+export function withoutTypeName(object: JsonObject): [JsonInput | undefined, JsonObject] {
+  return [object.get(TYPE_MEMBER), new Map([...object].filter(([name]) => name !== TYPE_MEMBER))];
+}
+
+function fieldBytes(
+  number: number,
+  field: ProtobufField,
+  value: JsonInput,
+  path: string,
+  depth: number,
+): Buffer {
+  const { type } = field;
+  if (!field.isRepeated) {
+    const one = encodedOf(field, value, path, depth);
+    const isZero =
+      one.wireType === WireType.BYTES ? one.bytes.length === 0 : one.bytes.every(byte => byte === 0);
+    return isZero && !field.hasPresence ? NONE : tagged(number, one);
+  }
+  if (typeof type === 'object' && 'isMapEntry' in type && type.isMapEntry) {
+    const entries = Array.from(objectOf(value, path), ([name, each]) => {
+      const [keyField, inner] = [type.fields.get(1)!, `${path}[${JSON.stringify(name)}]`];
+      const key = keyField.type === 'bool' && /^(true|false)$/.test(name) ? name === 'true' : name;
+      const bytes = Buffer.concat([
+        tagged(1, encodedOf(keyField, key, `a name in ${path}`, depth)),
+        tagged(2, encodedOf(type.fields.get(2)!, each, inner, depth)),
+      ]);
+      return tagged(number, { wireType: WireType.BYTES, bytes });
+    });
+    return Buffer.concat(entries);
+  }
+  const values = listOf(value, path).map((each, index) => encodedOf(field, each, `${path}[${index}]`, depth));
+  const isPacked =
+    field.isPacked &&
+    values.some(({ wireType }) => wireType !== WireType.BYTES && wireType !== WireType.GROUP);
+  if (!isPacked) return Buffer.concat(values.map(each => tagged(number, each)));
+  return tagged(number, { wireType: WireType.BYTES, bytes: Buffer.concat(values.map(each => each.bytes)) });
+}
+
+/** A value without its tag and length. */
+interface Encoded {
+  readonly wireType: number;
+  readonly bytes: Buffer;
+}
+
+function encodedOf({ type, isGroup }: ProtobufField, value: JsonInput, path: string, depth: number): Encoded {
+  const varint = (integer: bigint): Encoded => ({ wireType: WireType.VARINT, bytes: uvarint(integer) });
+  if (type instanceof Map) {
+    const isName = typeof value === 'string' || value === null;
+    const [number] = (isName && [...type].find(([, name]) => name === JSON.stringify(value))) || [];
+    if (number !== undefined) return varint(BigInt(number));
+    if (value instanceof JsonNumber) return varint(integerOf(value, path, 32));
+    throw Misfit.of(path, `one of ${[...type.values()].slice(0, 20).join(', ')}`, value);
+  }
+  if (typeof type !== 'string') {
+    return {
+      wireType: isGroup ? WireType.GROUP : WireType.BYTES,
+      bytes: protobufBytes(type, value, path, depth + 1),
+    };
+  }
+  if (type === 'bool') return varint(BigInt(booleanOf(value, path)));
+  if (type === 'string') return { wireType: WireType.BYTES, bytes: utf8Of(value, path) };
+  if (type === 'bytes') return { wireType: WireType.BYTES, bytes: base64Of(value, path) };
+  const size = type === 'float' || type.endsWith('32') ? 4 : 8;
+  const wireType = size === 4 ? WireType.FIXED32 : WireType.FIXED64;
+  if (type === 'float' || type === 'double') return { wireType, bytes: floatingOf(value, path, size) };
+  const integer = integerOf(value, path, size * 8, !/^(uint|fixed)/.test(type));
+  if (!type.includes('fixed'))
+    return varint(type.startsWith('sint') ? (integer << 1n) ^ (integer >> 63n) : integer);
+  return { wireType, bytes: twosComplement(BigInt.asIntN(size * 8, integer), size).reverse() };
+}
+
+function tagged(number: number, { wireType, bytes }: Encoded): Buffer {
+  const tag = (type: number): Buffer => uvarint(BigInt(number * 8 + type));
+  return Buffer.concat([
+    tag(wireType),
+    wireType === WireType.BYTES ? uvarint(BigInt(bytes.length)) : NONE,
+    bytes,
+    wireType === WireType.GROUP ? tag(WireType.GROUP_END) : NONE,
+  ]);
+}
+
+/** A negative integer is written as its 64 bits. */
+function uvarint(integer: bigint): Buffer {
+  const bytes: number[] = [];
+  let rest = BigInt.asUintN(64, integer);
+  for (; rest >= 0x80n; rest >>= 7n) bytes.push(Number(rest & 0x7fn) | 0x80);
+  return Buffer.from([...bytes, Number(rest)]);
+}

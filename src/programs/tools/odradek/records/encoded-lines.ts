@@ -1,0 +1,75 @@
+import { isUtf8 } from 'node:buffer';
+import { MalformedError } from '../../../../common/base/bytes/byte-reader.ts';
+import type { RoutedRecord } from '../../../../common/client/producer/record-producer.ts';
+import type { RecordEncoder } from '../../../decoding/decoders.ts';
+import { inputText, isObject, type JsonInput, parseJsonInput } from '../../../decoding/json-input.ts';
+import { ToolError } from '../../frame/tool-context.ts';
+import { recordOfJson } from './record-lines.ts';
+
+/** Encodes the key and the value of a record, which are text. Throws {@link ToolError}. */
+export function encodedRecord(
+  encoder: RecordEncoder,
+  record: RoutedRecord,
+  lineNumber: number,
+): RoutedRecord {
+  const encoded = (part: 'key' | 'value'): Buffer | null => {
+    const bytes = record[part];
+    if (bytes === null || encoder[part] === undefined) return bytes;
+    if (!isUtf8(bytes)) throw new ToolError(`the ${part} is not UTF-8`);
+    return encoder[part].encodeText(bytes.toString());
+  };
+  return inLine(lineNumber, () => ({ ...record, key: encoded('key'), value: encoded('value') }));
+}
+
+/** Like {@link recordOfJson}, for a line of `consume --decode --json`: key and value are embedded JSON. */
+export function encodedRecordOfJson(
+  encoder: RecordEncoder,
+  line: Buffer,
+  lineNumber: number,
+  nowMs: number,
+): RoutedRecord {
+  let parsed: JsonInput = null;
+  try {
+    if (isUtf8(line)) parsed = parseJsonInput(line.toString());
+  } catch (error) {
+    if (!(error instanceof MalformedError)) throw error;
+    if (error.message !== 'it is not JSON')
+      throw new ToolError(`line ${lineNumber} of the input: ${error.message}`);
+  }
+  // This throws, and says what is wrong with the line.
+  if (!isObject(parsed)) return recordOfJson(line, lineNumber, nowMs);
+  const fields = new Map(parsed);
+  const encoded: Partial<Record<'key' | 'value', Buffer>> = {};
+  inLine(lineNumber, () => {
+    for (const part of ['key', 'value'] as const) {
+      const [value = null, format = 'text'] = [fields.get(part), fields.get(`${part}Format`)];
+      if (value === null) continue;
+      if (
+        fields.has(`${part}Problem`) ||
+        format === 'hex' ||
+        (encoder[part] === undefined && format !== 'text')
+      ) {
+        throw new ToolError(
+          `the ${part} cannot be made again from its decoded form. To copy records, neither decode nor encode them`,
+        );
+      }
+      if (encoder[part] === undefined) continue;
+      encoded[part] = encoder[part].encode(value);
+      fields.set(part, null);
+    }
+  });
+  const record = recordOfJson(inputText(fields), lineNumber, nowMs);
+  // Readers prefer an id in a header to the new id.
+  const stale = Object.keys(encoded).map(part => `__${part}_schema_id`);
+  return { ...record, ...encoded, headers: (record.headers ?? []).filter(({ key }) => !stale.includes(key)) };
+}
+
+function inLine<T>(lineNumber: number, run: () => T): T {
+  try {
+    return run();
+  } catch (error) {
+    throw error instanceof ToolError
+      ? new ToolError(`line ${lineNumber} of the input: ${error.message}`)
+      : error;
+  }
+}
