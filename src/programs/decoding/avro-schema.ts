@@ -1,19 +1,25 @@
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
-import { checkDepth } from './limits.ts';
+import { checkDepth, SCALE_MAX } from './limits.ts';
 
 const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const;
-const SCALE_MAX = 200;
+/** A string, or a comment. Java's Avro allows comments in a schema. */
+const STRING_OR_COMMENT = /"[^"\\]*(?:\\.[^"\\]*)*"?|\/\/[^\r\n]*|\/\*.*?(?:\*\/|$)/gs;
 
-interface Logical {
+export interface Logical {
   readonly logicalType?: string | undefined;
   /** The digits after the point of a decimal; `undefined` if the schema gives no usable number. */
   readonly scale?: number | undefined;
+  /** The most digits of a decimal. */
+  readonly precision?: number | undefined;
 }
 
 export interface AvroField {
+  readonly name: string;
   /** The name as JSON, and a colon. */
   readonly label: string;
   readonly type: AvroType;
+  /** The default, as the schema has it; `undefined` if there is none. */
+  readonly fallback: unknown;
 }
 
 export type AvroType =
@@ -23,7 +29,8 @@ export type AvroType =
   /** The symbols are JSON strings. */
   | { readonly kind: 'enum'; readonly name: string; readonly symbols: readonly string[] }
   | { readonly kind: 'array' | 'map'; readonly items: AvroType }
-  | { readonly kind: 'union'; readonly branches: readonly AvroType[] };
+  /** `namesRecords`: several branches are objects in JSON, so a record is shown with its name. */
+  | { readonly kind: 'union'; readonly branches: readonly AvroType[]; readonly namesRecords: boolean };
 
 /** A schema uses a name that neither it nor an earlier schema defines. */
 export class UnknownAvroName extends MalformedError {}
@@ -35,7 +42,9 @@ export class UnknownAvroName extends MalformedError {}
 export function parseAvroSchema(text: string, named: Map<string, AvroType>): AvroType {
   let definition: unknown;
   try {
-    definition = JSON.parse(text);
+    definition = JSON.parse(
+      text.replace(STRING_OR_COMMENT, each => (each[0] === '"' ? each : each.replace(/./g, ' '))),
+    );
   } catch (error) {
     throw new MalformedError(`it is not JSON: ${(error as Error).message}`);
   }
@@ -53,7 +62,8 @@ function typeOf(
   if (Array.isArray(definition)) {
     const branches = definition.map(inner);
     if (branches.some(({ kind }) => kind === 'union')) throw new MalformedError('a union is in a union');
-    return { kind: 'union', branches };
+    const objects = branches.filter(({ kind }) => kind === 'record' || kind === 'map');
+    return { kind: 'union', branches, namesRecords: objects.length > 1 };
   }
   if (typeof definition === 'string') {
     const kind = PRIMITIVES.find(each => each === definition);
@@ -104,6 +114,8 @@ function namedType(
   for (const field of fields) {
     if (typeof field?.name !== 'string') throw new MalformedError(`a field of ${name} has no name`);
     parsed.push({
+      name: field.name,
+      fallback: field.default,
       label: `${JSON.stringify(field.name)}:`,
       type: typeOf(field.type, ownNamespace, named, depth + 1),
     });
@@ -115,10 +127,11 @@ function fullName(name: string, namespace: string): string {
   return name.includes('.') || namespace === '' ? name : `${namespace}.${name}`;
 }
 
-function logicalOf({ logicalType, scale = 0 }: Record<string, unknown>): Logical {
+function logicalOf({ logicalType, scale = 0, precision }: Record<string, unknown>): Logical {
   const isScale = typeof scale === 'number' && Number.isInteger(scale) && scale >= 0 && scale <= SCALE_MAX;
   return {
     logicalType: typeof logicalType === 'string' ? logicalType : undefined,
     scale: isScale ? scale : undefined,
+    precision: typeof precision === 'number' ? precision : undefined,
   };
 }
