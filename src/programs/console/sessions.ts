@@ -1,11 +1,10 @@
 import { createHash } from 'node:crypto';
-import { describeCluster } from '../../common/client/cluster/cluster-nodes.ts';
 import { Errors } from '../../common/protocol/errors.ts';
 import { Scheduler } from '../../common/runtime/scheduler.ts';
 import type { Login } from './api.ts';
 import type { ConsoleSettings } from './console-settings.ts';
-import { ExpiringMap } from './expiring-map.ts';
 import { wrong } from './input.ts';
+import { LoginLimits } from './login-limits.ts';
 import { ProblemError } from './problem.ts';
 import { UserSession } from './user-session.ts';
 
@@ -17,11 +16,6 @@ const HOUR_MS = 3_600_000;
 const IDLE_MS = 4 * HOUR_MS;
 const LIFETIME_MS = 24 * HOUR_MS;
 const SWEEP_MS = 30_000;
-/** The failed and running logins that one address may have, until it has made no attempt for a minute. */
-const FAILURES_MAX = 10;
-const FAILURES_MS = 60_000;
-const ADDRESSES_MAX = 10_000;
-const RUNNING_LOGINS_MAX = 16;
 
 /** Opens, finds and ends sessions. A session's secret is the value of its cookie. */
 export class Sessions {
@@ -29,13 +23,13 @@ export class Sessions {
   /** By the digest of the secret, so that the time of a look-up tells nothing of it. */
   private readonly open = new Map<string, UserSession>();
   private readonly loggingIn = new Set<UserSession>();
-  private readonly failures: ExpiringMap<number>;
+  private readonly limits: LoginLimits;
   private readonly scheduler: Scheduler;
   private unspentToken: string;
 
   constructor(settings: ConsoleSettings) {
     this.settings = settings;
-    this.failures = new ExpiringMap(settings.runtime.clock, ADDRESSES_MAX);
+    this.limits = new LoginLimits(settings.runtime.clock);
     this.unspentToken = this.newSecret();
     this.scheduler = new Scheduler(settings.runtime.timers);
     this.scheduler.every(SWEEP_MS, () => this.sweep());
@@ -99,35 +93,21 @@ export class Sessions {
     if (!mechanisms.includes(mechanism)) throw wrong('mechanism', `one of ${mechanisms.join(', ')}`);
     // PLAIN separates its fields by this character.
     if (user === '' || `${user}${password}`.includes('\0')) throw wrong('A login', 'a user and a password');
-    if ((this.failures.get(address) ?? 0) >= FAILURES_MAX || this.loggingIn.size >= RUNNING_LOGINS_MAX) {
-      throw new ProblemError('too-many', 'There have been too many logins.', 'Wait a minute, and try again.');
-    }
-    // The attempt counts while it runs, so that parallel attempts cannot pass the limit.
-    this.countFailures(address, 1);
+    const end = this.limits.begin(address, user);
     const session = new UserSession(this.settings, { mechanism, user, password });
     this.loggingIn.add(session);
     try {
-      await describeCluster(session.client);
+      await session.checkLogin();
+      end('accepted');
       return session;
     } catch (error) {
       session.close();
-      const { refusal } = session;
-      if (refusal === undefined) throw error;
-      throw refusal.code === Errors.SASL_AUTHENTICATION_FAILED
-        ? new ProblemError(
-            'login-failed',
-            'The cluster has refused this user and password.',
-            `Use the login of a Kafka client, and check that it is for ${mechanism}.`,
-          )
-        : new ProblemError('login-failed', `The broker has refused the login: ${refusal.message}.`);
+      // A password whose refusal has not come in time counts too: the delay tells that it is wrong.
+      end(session.hasTriedPassword ? 'failed' : 'untried');
+      throw loginProblem(session, mechanism) ?? error;
     } finally {
       this.loggingIn.delete(session);
-      if (session.refusal === undefined) this.countFailures(address, -1);
     }
-  }
-
-  private countFailures(address: string, change: number): void {
-    this.failures.set(address, Math.max(0, (this.failures.get(address) ?? 0) + change), FAILURES_MS);
   }
 
   private isOver({ isClosed, startedMs, usedMs, load }: UserSession): boolean {
@@ -136,7 +116,7 @@ export class Sessions {
   }
 
   private sweep(): void {
-    this.failures.sweep();
+    this.limits.sweep();
     for (const [digest, session] of this.open) {
       session.sweep();
       if (!this.isOver(session)) continue;
@@ -148,6 +128,29 @@ export class Sessions {
   private newSecret(): string {
     return this.settings.runtime.random.bytes(SECRET_BYTES).toString('base64url');
   }
+}
+
+/** Why a login has failed; `undefined` if no broker was reached. */
+function loginProblem(
+  { refusal, hasTriedPassword }: UserSession,
+  mechanism: string,
+): ProblemError | undefined {
+  if (refusal?.code === Errors.SASL_AUTHENTICATION_FAILED) {
+    return new ProblemError(
+      'login-failed',
+      'The cluster has refused this user and password.',
+      `Use the login of a Kafka client, and check that it is for ${mechanism}.`,
+    );
+  }
+  if (refusal !== undefined) {
+    return new ProblemError('login-failed', `The broker has refused the login: ${refusal.message}.`);
+  }
+  if (!hasTriedPassword) return undefined;
+  return new ProblemError(
+    'unreachable',
+    'A broker was reached, but has not finished the login.',
+    'Check the password, and try again. A broker may delay its answer to a wrong one.',
+  );
 }
 
 function digestOf(secret: string): string {

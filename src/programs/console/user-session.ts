@@ -1,6 +1,7 @@
 import { silentLogger } from '../../common/base/logger.ts';
 import { awaitPropagation } from '../../common/client/admin/metadata-propagation.ts';
 import { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
+import { describeCluster } from '../../common/client/cluster/cluster-nodes.ts';
 import type { ConnectionSecurity } from '../../common/client/connection/connection-security.ts';
 import type { HostAndPort } from '../../common/client/connection/network-client.ts';
 import { type AskOnConnection, SaslLogin } from '../../common/client/connection/sasl-login.ts';
@@ -53,6 +54,7 @@ export class UserSession {
   readonly load = { requests: 0, streams: 0 };
   /** Set if a broker has refused the login, which ends the session. */
   refusal: KafkaError | undefined;
+  private readonly login: WatchedLogin | undefined;
   private readonly security: ConnectionSecurity;
   private readonly probeClient: ClusterClient;
   private readonly watch: BrokerWatch;
@@ -67,14 +69,13 @@ export class UserSession {
       commandConfig: settings.mechanisms.length > 0 ? OWN_PROPERTIES : settings.commandConfig,
     });
     this.user = credentials?.user ?? null;
-    const sasl =
-      credentials === undefined
-        ? security.sasl
-        : new WatchedLogin(runtime, credentials, refusal => {
-            this.refusal = refusal;
-            this.close();
-          });
-    this.security = { ...security, sasl };
+    this.login =
+      credentials &&
+      new WatchedLogin(runtime, credentials, refusal => {
+        this.refusal = refusal;
+        this.close();
+      });
+    this.security = { ...security, sasl: this.login ?? security.sasl };
     this.probeClient = new ClusterClient(runtime, silentLogger, bootstrap, this.security);
     this.watch = new BrokerWatch(this.probeClient);
     this.client = new SessionClient(runtime, bootstrap, this.security, this.watch, {
@@ -89,6 +90,16 @@ export class UserSession {
 
   get isClosed(): boolean {
     return this.client.isClosed;
+  }
+
+  /** Whether a broker has been asked to check the user's password. */
+  get hasTriedPassword(): boolean {
+    return this.login?.wasTried === true;
+  }
+
+  /** Rejects unless a broker accepts the login. The watch stays out: it would take a delayed refusal for silence. */
+  async checkLogin(): Promise<void> {
+    await describeCluster(this.probeClient);
   }
 
   /** Shares one run of `load` among the callers that come while it runs, or within `lifetimeMs` after it. */
@@ -145,6 +156,8 @@ export class UserSession {
 
 /** Reports a refused login. The client alone would take it for a network error, and send the password again. */
 class WatchedLogin extends SaslLogin {
+  /** Whether a broker has been asked to check the password. */
+  wasTried = false;
   private readonly onRefused: (refusal: KafkaError) => void;
 
   constructor(runtime: Runtime, credentials: SaslCredentials, onRefused: (refusal: KafkaError) => void) {
@@ -153,6 +166,7 @@ class WatchedLogin extends SaslLogin {
   }
 
   override async logIn(to: HostAndPort, ask: AskOnConnection): Promise<number> {
+    this.wasTried = true;
     try {
       return await super.logIn(to, ask);
     } catch (error) {

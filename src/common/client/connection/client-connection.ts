@@ -26,6 +26,8 @@ export interface ClientConnectionOptions {
   readonly clientId: string;
   /** The longest time to connect, exchange versions and log in. */
   readonly connectTimeoutMs: number;
+  /** A login may take this much longer, because a broker delays its answer to a wrong password. Default: 0. */
+  readonly refusalDelayMs?: number;
   /** The size limit of a response. */
   readonly maxFrameBytes: number;
   /** Returns the TLS settings for a new connection. Left out if the peer has no TLS. */
@@ -269,6 +271,7 @@ export class ClientConnection {
 
   /** Logs in, for the first time or again. Other requests wait meanwhile: the peer would refuse them. */
   private logIn(deadlineMs: number): void {
+    const { refusalDelayMs = 0 } = this.options;
     const ask: AskOnConnection = (request, response, body) =>
       new Promise((resolve, reject) => {
         this.write({
@@ -277,7 +280,7 @@ export class ClientConnection {
           minVersion: request.apiKey === ApiKeys.SASL_HANDSHAKE ? 1 : 0,
           maxVersion: request.maxVersion,
           body: () => body,
-          deadlineMs,
+          deadlineMs: deadlineMs + (request.apiKey === ApiKeys.SASL_HANDSHAKE ? 0 : refusalDelayMs),
           resolve: resolve as (answer: unknown) => void,
           reject,
         });
