@@ -422,6 +422,41 @@ describe('actions', () => {
     expect(last.map(({ value }) => value)).toEqual([order(4).value, order(7).value]);
   });
 
+  test('send all of 250 dead letters back, whether or not the page shows them all', async () => {
+    await shop.odradek('topic', 'create', 'refunds', 'refunds.dlq', '--partitions', '1');
+    const values = Array.from({ length: 250 }, (_, number) => `refund ${number}`);
+    const headers = { '__connect.errors.topic': 'refunds' };
+    await shop.producer.send({ topic: 'refunds.dlq', messages: values.map(value => ({ value, headers })) });
+    await tab.go('/topic', { name: 'refunds.dlq' });
+    await rowCount('Records').toBe(100);
+    await tab.field('Select all').check();
+    await tab.sees('Send only these 100 again');
+    await tab.button('Send all again').click();
+    await tab.sees('Send 250 records again');
+    await tab.button('Send').click();
+    // The console reads each letter by itself, which takes long on a busy machine.
+    await tab.page.getByText('Wrote 250 records to refunds.').waitFor({ timeout: 120_000 });
+
+    for (const shown of [100, 200]) {
+      await rowCount('Records').toBe(shown);
+      await tab.field('Select all').check();
+      await tab.button('Show more').click();
+    }
+    await rowCount('Records').toBe(250);
+    expect(await tab.field('Select all').isChecked()).toBe(false);
+    await tab.field('Select all').check();
+    await tab.button('Send 250 again').click();
+    // The second part fails once, and the first is not sent twice.
+    let parts = 0;
+    await tab.page.route('**/api/resend', route => (++parts === 2 ? route.abort() : route.continue()));
+    await tab.button('Send').click();
+    await tab.sees('The oldest 100 of 250 are sent.', 'does not answer');
+    await tab.button('Send the rest').click();
+    await expect.poll(() => tab.page.locator('dialog').count()).toBe(0);
+    await tab.page.unroute('**/api/resend');
+    expect((await recordsOf('refunds')).map(({ value }) => value)).toEqual([...values, ...values]);
+  });
+
   test('reset offsets only after the preview, and delete a group whose name is markup', async () => {
     const offsets = async (): Promise<string[]> => {
       const [orders] = await shop.admin.fetchOffsets({ groupId: MARKUP, topics: ['orders'] });

@@ -1,6 +1,6 @@
-/* The dialogs that write records, and the one that exports them. */
+/* The dialogs that write a record, and that export records. */
 import { useState } from 'preact/hooks';
-import type { InputBytes, RecordPlace, Resend, SearchRequest, ShownRecord } from '../../api.ts';
+import type { InputBytes, RecordPlace, SearchRequest } from '../../api.ts';
 import { useFrame } from '../state/frame.ts';
 import { ask, downloadLink } from '../state/requests.ts';
 import { dialog } from '../ui/dialog.ts';
@@ -10,16 +10,13 @@ import { html, type View } from '../ui/html.ts';
 import { icon } from '../ui/icon.ts';
 import { muted } from '../ui/parts.ts';
 
-/** The server's limit for one request to send records again. */
-export const RESEND_MAX = 100;
-
 const ENCODINGS: Choices = [
   ['text', 'Text or JSON, as typed'],
   ['base64', 'Bytes, typed in Base64'],
   ['null', 'No value (a tombstone)'],
 ];
 
-function writtenMessage(written: readonly RecordPlace[]): string {
+export function writtenMessage(written: readonly RecordPlace[]): string {
   const [{ topic, partition, offset }] = written as [RecordPlace];
   if (written.length === 1) return `Wrote the record to ${topic}, partition ${partition}, offset ${offset}.`;
   return `Wrote ${counted(written.length, 'record')} to ${[...new Set(written.map(place => place.topic))].join(', ')}.`;
@@ -51,44 +48,6 @@ export function ProduceDialog({ topic, partitions }: { topic: string; partitions
     </div>
     ${field({ name: 'headers', label: 'Headers', rows: 2, hint: 'Optional. One name=value in each line.' })}`;
   return dialog({ title: `Produce to ${topic}`, body, submit: { label: 'Produce', run } });
-}
-
-/** Writes records of one topic again. Dead letters go back to their origin, unless the user chooses another place. */
-export function ResendDialog({ records }: { records: readonly ShownRecord[] }): View {
-  const { done } = useFrame();
-  const { topic } = records[0]!;
-  const origins = [...new Set(records.map(({ origin }) => origin?.topic))];
-  const places: Choices = [
-    ...(origins.includes(undefined)
-      ? []
-      : [['origin', `Back to the origin: ${origins.join(', ')}`] as const]),
-    ['same', `The same partition of ${topic}`],
-    ['other', 'Another topic'],
-  ];
-  const [place, setPlace] = useState(places[0]![0]);
-  const run = async (values: Values): Promise<void> => {
-    // The oldest first, so that the records of a partition keep their order.
-    const ordered = records.toSorted((a, b) => Number(BigInt(a.offset) - BigInt(b.offset)));
-    const request: Resend = {
-      topic,
-      records: ordered.map(({ partition, offset }) => ({ partition, offset })),
-    };
-    if (place === 'origin') request.to = 'origin';
-    if (place === 'other') request.to = { topic: values.topic ?? '' };
-    done(writtenMessage((await ask('POST /api/resend', request)).written));
-  };
-  const onChange = (event: Event): void => setPlace((event.target as HTMLSelectElement).value);
-  const body = html`<p>
-      Key, value and headers are written again, byte for byte, with the present time. Consumers will get them as new
-      ${' '}records. Nothing is removed from ${topic}.
-    </p>
-    ${field({ name: 'place', label: 'Send to', choices: places, input: { onChange } })}
-    ${place === 'other' && field({ name: 'topic', label: 'Topic', input: { required: true } })}`;
-  return dialog({
-    title: `Send ${counted(records.length, 'record')} again`,
-    body,
-    submit: { label: 'Send', run },
-  });
 }
 
 export function exportDialog(request: SearchRequest, scope: string): View {

@@ -1,7 +1,7 @@
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { RecordPlace, ShownBytes, ShownRecord } from '../../api.ts';
-import { ResendDialog } from '../actions/record-actions.ts';
+import { ResendDialog } from '../actions/resend-dialog.ts';
 import { useFrame } from '../state/frame.ts';
 import { recordLink, topicLink } from '../state/place.ts';
 import { downloadLink } from '../state/requests.ts';

@@ -1,7 +1,8 @@
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { SearchRequest, ShownRecord } from '../../api.ts';
-import { exportDialog, RESEND_MAX, ResendDialog } from '../actions/record-actions.ts';
+import { exportDialog } from '../actions/record-actions.ts';
+import { ResendAllDialog, ResendDialog } from '../actions/resend-dialog.ts';
 import { useFrame } from '../state/frame.ts';
 import { changeQuery, parameter } from '../state/place.ts';
 import { useStateOf } from '../state/use-state-of.ts';
@@ -35,8 +36,7 @@ export function RecordResults({ request, isSearch, tools, none }: RecordResultsP
   const hasGap = live.records.length >= LIVE_MAX || live.skipped > 0;
   const records = hasGap ? live.records : joined(live.records, search.records);
 
-  const [ticked, setTicked] = useStateOf<readonly ShownRecord[]>(JSON.stringify(request) + round, []);
-  const change = (chosen: readonly ShownRecord[]): void => setTicked(chosen.slice(0, RESEND_MAX));
+  const [ticked, change] = useStateOf<readonly ShownRecord[]>(JSON.stringify(request) + round, []);
 
   const reload = (): void => setReloads(reloads + 1);
   const toggleLive = (): void => {
@@ -49,6 +49,7 @@ export function RecordResults({ request, isSearch, tools, none }: RecordResultsP
   // A live view starts at the cursor of its search, so it cannot start if that search has failed at once.
   const isLiveBlocked = search.problem !== undefined && search.liveCursor === undefined;
   const isOver = search.end?.outcome === 'complete';
+  const isPartOfAll = ticked.length > 0 && ticked.length >= records.length && (!isOver || hasGap);
 
   return html`<section class="card">
     <div class="card-head row">
@@ -56,10 +57,13 @@ export function RecordResults({ request, isSearch, tools, none }: RecordResultsP
       <div class="row push">
         ${
           ticked.length > 0 &&
-          button(`Send ${ticked.length} again`, () => open(h(ResendDialog, { records: ticked })), {
-            icon: 'again',
-          })
+          button(
+            isPartOfAll ? `Send only these ${ticked.length} again` : `Send ${ticked.length} again`,
+            () => open(h(ResendDialog, { records: ticked })),
+            { icon: 'again' },
+          )
         }
+        ${isPartOfAll && button('Send all again', () => open(h(ResendAllDialog, { request })), { icon: 'again' })}
         ${iconButton('again', 'Read again', reload)}
         ${button('Export', () => open(exportDialog(request, scope)), { icon: 'download' })}
         ${button('Live', toggleLive, { icon: isLive ? 'pause' : 'play', pressed: isLive, disabled: !canFollow })}

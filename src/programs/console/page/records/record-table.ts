@@ -38,7 +38,8 @@ export function recordTable({ records, needle, selection }: RecordTableProps): V
     const box = selection && tick(`Select ${placeOf(record)}`, ticked.has(id), toggled);
     return h(RecordRow, { key: id, record, needle, box, isOpen: id === open });
   });
-  const all = selection && tick('Select all', ticked.size > 0, () => (ticked.size > 0 ? [] : records));
+  const isAll = records.every(record => ticked.has(idOf(record)));
+  const all = selection && tick('Select all', isAll, () => (isAll ? [] : records));
   return html`<table class="records" aria-label="Records">
     <thead>
       <tr>
