@@ -397,7 +397,14 @@ export interface ShownBytes {
 
 export type GroupKind = 'classic' | 'consumer' | 'share' | 'streams';
 
-export interface GroupRow {
+export interface Lags {
+  /** The sum over the partitions whose lag is known; `null` if none is. Transaction markers are not counted. */
+  lag: Long | null;
+  /** The records of the assigned partitions in which the group has never committed. The lag may be that much larger. */
+  uncommitted: Long;
+}
+
+export interface GroupRow extends Lags {
   id: string;
   kind: GroupKind;
   /** As the broker names it: `Stable`, `Empty`, `PreparingRebalance`, `Reconciling` and others. */
@@ -406,8 +413,6 @@ export interface GroupRow {
   /** The first ten of `topicCount`. */
   topics: string[];
   topicCount: number;
-  /** The sum over the partitions whose lag is known; `null` if none is. */
-  lag: Long | null;
   /** Why members or lag are unknown or incomplete. */
   problem: string | null;
 }
@@ -416,16 +421,14 @@ export interface Group extends GroupRow {
   assignor: string | null;
   epoch: number | null;
   /** All topics of the group. */
-  lagByTopic: { topic: string; partitions: number; lag: Long | null }[];
+  lagByTopic: ({ topic: string; partitions: number } & Lags)[];
 }
 
-export interface GroupPartitionRow {
+export interface GroupPartitionRow extends Lags {
   topic: string;
   partition: number;
   committed: Long | null;
   endOffset: Long | null;
-  /** Transaction markers are not counted. */
-  lag: Long | null;
   member: { memberId: string; clientId: string; host: string } | null;
 }
 

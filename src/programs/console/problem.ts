@@ -2,6 +2,9 @@ import { ToolError } from '../../common/base/tool-error.ts';
 import { Errors, errorName, isRetriable, KafkaError } from '../../common/protocol/errors.ts';
 import type { Absent, Problem } from './api.ts';
 
+export { counted } from '../findings/counted.ts';
+export { ifGiven, orRefusal } from '../findings/refusals.ts';
+
 type Code = Problem['code'];
 
 export const STATUS_OF: Readonly<Record<Code, number>> = {
@@ -81,30 +84,9 @@ export function problemOf(error: unknown): Problem {
   return { ...known, code: 'unreachable', advice };
 }
 
-/** Resolves to the `KafkaError` in place of rejecting with it. */
-export async function orRefusal<T>(work: Promise<T>): Promise<T | KafkaError> {
-  try {
-    return await work;
-  } catch (error) {
-    if (error instanceof KafkaError) return error;
-    throw error;
-  }
-}
-
-/** For an optional part of an answer: resolves to `undefined` if the cluster does not give it. */
-export async function ifGiven<T>(work: Promise<T>): Promise<T | undefined> {
-  const result = await orRefusal(work);
-  return result instanceof KafkaError ? undefined : result;
-}
-
 export function absentFor(error: KafkaError): Absent {
   const { code, message } = problemOf(error);
   return { absent: code === 'denied' ? `Your login lacks the right. ${message}` : message };
-}
-
-/** `1 partition`, `2 partitions`. */
-export function counted(count: number | bigint, noun: string): string {
-  return `${count} ${noun}${Number(count) === 1 ? '' : 's'}`;
 }
 
 /** The client's messages start with "cannot", and have no full stop. */

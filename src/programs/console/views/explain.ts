@@ -1,11 +1,12 @@
 import { findShareGroup } from '../../../common/client/admin/share-groups.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { mayLag } from '../../findings/record-lag.ts';
 import { historyOf, missingJournals } from '../../findings/why/causes.ts';
 import type { Explanation as Finding } from '../../findings/why/explanation.ts';
 import { whyConfig } from '../../findings/why/why-config.ts';
 import { whyGroup } from '../../findings/why/why-group.ts';
 import { healingText, whyHealing } from '../../findings/why/why-healing.ts';
-import { whyLag } from '../../findings/why/why-lag.ts';
+import { whyLag, withoutLag } from '../../findings/why/why-lag.ts';
 import { whyLso } from '../../findings/why/why-lso.ts';
 import { whyThrottled } from '../../findings/why/why-throttled.ts';
 import { whyTier } from '../../findings/why/why-tier.ts';
@@ -13,7 +14,6 @@ import { whyIsr, whyTopic } from '../../findings/why/why-topic.ts';
 import type { Explanation, Question } from '../api.ts';
 import { counted } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
-import { keyOf } from './group-lag.ts';
 import { groupNamed } from './groups.ts';
 
 const WATCH_MS = 2_000;
@@ -43,8 +43,9 @@ async function find(session: UserSession, asked: Question): Promise<Finding> {
   const { suggest } = session;
   switch (asked.question) {
     case 'group':
+      return await aboutGroup(session, asked.group);
     case 'lag':
-      return await aboutGroup(session, asked.question, asked.group);
+      return await aboutLag(session, asked.group);
     case 'topic':
       return await whyTopic(client, asked.topic);
     case 'isr':
@@ -68,35 +69,19 @@ function withoutRight(error: unknown): Finding {
   return { answers: ['To see the healing of the cluster, you need Describe on the cluster.'], advice: [] };
 }
 
-/** `odradek why` knows neither share groups nor transaction markers, so those two cases are answered here. */
-async function aboutGroup(session: UserSession, question: 'group' | 'lag', id: string): Promise<Finding> {
+/** `odradek why group` does not know share groups. */
+async function aboutGroup(session: UserSession, id: string): Promise<Finding> {
+  const { client } = session;
+  const group = await findShareGroup(client, id);
+  if (group === undefined) return await whyGroup(client, id);
+  const state = `Group ${id} is ${group.state.toLowerCase()} and has ${counted(group.members.length, 'member')}.`;
+  return { answers: [state], advice: [], history: await historyOf(client, 'group', id) };
+}
+
+/** A group without lag is not watched, so that its answer comes at once. */
+async function aboutLag(session: UserSession, id: string): Promise<Finding> {
   const { client, suggest } = session;
-  if (question === 'group' && (await findShareGroup(client, id)) === undefined)
-    return await whyGroup(client, id);
-  const { group, described, progress } = await groupNamed(session, id);
-  const behind = progress.filter(({ lag }) => lag !== 0);
-  if (group.kind !== 'share' && behind.length > 0) return await whyLag(client, id, WATCH_MS, suggest);
-  const history = await historyOf(client, 'group', id);
-  const { length: members } = described.members;
-  const state = `Group ${id} is ${group.state.toLowerCase()} and has ${counted(members, 'member')}.`;
-  if (question === 'group') return { answers: [state], advice: [], history };
-  if (behind.length === 0) {
-    return {
-      answers: [`Group ${id} has no lag in ${counted(progress.length, 'partition')}.`],
-      advice: [],
-      history,
-    };
-  }
-  return {
-    answers: [
-      state,
-      ...behind.map(each => `${keyOf(each)} has ${each.lag ?? 'an unknown number of'} unfinished records.`),
-    ],
-    advice: [
-      members === 0
-        ? 'Start a consumer of the group.'
-        : 'Add consumers: a share group can have more of them than partitions.',
-    ],
-    history,
-  };
+  const { progress } = await groupNamed(session, id);
+  if (progress.some(mayLag)) return await whyLag(client, id, WATCH_MS, suggest);
+  return { ...withoutLag(id, progress.length), history: await historyOf(client, 'group', id) };
 }

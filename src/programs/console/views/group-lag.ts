@@ -1,4 +1,3 @@
-import { type Int64, max64, type Offset, sub64 } from '../../../common/base/int64.ts';
 import { listGroupsAt } from '../../../common/client/admin/groups.ts';
 import { shareOffsets } from '../../../common/client/admin/share-groups.ts';
 import { type ClusterClient, RefusedError } from '../../../common/client/cluster/cluster-client.ts';
@@ -12,11 +11,11 @@ import {
   OffsetFetchResponse,
 } from '../../../common/protocol/messages/09-offset-fetch.ts';
 import { within } from '../../../common/runtime/waits.ts';
+import { type Progress, withRecordLags } from '../../findings/record-lag.ts';
 import type { GroupKind } from '../api.ts';
 import { orRefusal } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
 import { offsetsOf, topicsOf } from './inventory.ts';
-import { findMarkers } from './markers.ts';
 
 /** The most groups in one OffsetFetch. */
 const GROUPS_AT_ONCE = 200;
@@ -30,15 +29,6 @@ export interface KnownGroup {
   readonly state: string;
   /** The broker that has listed the group. */
   readonly coordinator?: HostAndPort;
-}
-
-/** A group's place in one partition. */
-export interface Progress extends TopicPartition {
-  /** `undefined` if the group has committed nothing. */
-  readonly offset: Offset | undefined;
-  readonly end?: Offset | undefined;
-  /** The broker tells it for a share group, whose records finish in any order. */
-  readonly lag?: Int64 | undefined;
 }
 
 /** The groups that the user may describe. */
@@ -139,32 +129,24 @@ async function fetchTogether(
   return found;
 }
 
-/** Returns a function that adds the end offset and the lag to any entry of `all`. It asks for each partition once. */
-export async function lagMeter(
+/** Adds the end offset and the lag to the entries of each group. It asks for each partition once. */
+export async function withLags(
   session: UserSession,
-  all: readonly Progress[],
-): Promise<(progress: Progress) => Progress> {
-  if (all.length === 0) return progress => progress;
+  groups: readonly (readonly Progress[])[],
+): Promise<Progress[][]> {
+  const all = groups.flat();
+  if (all.length === 0) return groups.map(() => []);
   // A group may still have offsets in a deleted topic, and one unknown topic would fail the look-up of all.
   const existing = new Set((await topicsOf(session)).map(({ name }) => name));
   const partitions = new Map(all.filter(({ topic }) => existing.has(topic)).map(each => [keyOf(each), each]));
   const ends = await offsetsOf(session, [...partitions.values()], LATEST);
-  const ranges = all.flatMap(({ topic, partition, offset, lag }) => {
-    const end = ends.get(partitionKey(topic, partition));
-    return offset === undefined || end === undefined || lag === 0 ? [] : [{ topic, partition, offset, end }];
-  });
-  const markers = await findMarkers(session.client, ranges);
-  return progress => {
-    const { offset } = progress;
-    const end = ends.get(keyOf(progress));
-    if (offset === undefined || end === undefined) return { ...progress, end };
-    // A share group that has finished some of these offsets may have passed their markers too.
-    const offsets = sub64(end, offset);
-    if (progress.lag !== undefined && progress.lag !== offsets) return { ...progress, end };
-    let count = 0;
-    for (const marker of markers.get(keyOf(progress)) ?? []) if (marker >= offset && marker < end) count++;
-    return { ...progress, end, lag: max64<Int64>(0, sub64(offsets, count)) };
-  };
+  const ended = all.map(each => ({ ...each, end: ends.get(keyOf(each)) }));
+  // An offset beyond the end is no lag, and must not hide that of other partitions in a sum.
+  const measured = (await withRecordLags(session.client, ended)).map(each =>
+    (each.lag ?? 0) < 0 ? { ...each, lag: 0 } : each,
+  );
+  let next = 0;
+  return groups.map(own => own.map(() => measured[next++]!));
 }
 
 export function keyOf({ topic, partition }: TopicPartition): string {

@@ -9,10 +9,11 @@ import { describeStreamsGroup } from '../../../common/client/admin/streams-group
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import { byTopic, comparePartitions } from '../../../common/client/cluster/topic-partition.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
-import type { Group, GroupKind, GroupPartitionRow, GroupRow, MemberRow, Page, Routes } from '../api.ts';
+import type { Progress } from '../../findings/record-lag.ts';
+import type { Group, GroupKind, GroupPartitionRow, GroupRow, Lags, MemberRow, Page, Routes } from '../api.ts';
 import { counted, orRefusal, problemOf } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
-import { groupsOf, type KnownGroup, keyOf, lagMeter, type Progress, progressOf } from './group-lag.ts';
+import { groupsOf, type KnownGroup, keyOf, progressOf, withLags } from './group-lag.ts';
 import { sumOfKnown } from './inventory.ts';
 import { longOf, pageOf } from './paging.ts';
 import { topicNamed } from './topics.ts';
@@ -76,27 +77,43 @@ export function readersOf(session: UserSession, topic: string): Promise<KnownGro
   return session.cached(`readers ${topic}`, find, READERS_CACHE_MS);
 }
 
-async function groupRows(
+export async function groupRows(
   session: UserSession,
   groups: readonly KnownGroup[],
   topic?: string,
 ): Promise<GroupRow[]> {
   const { client } = session;
-  const [descriptions, progress] = await Promise.all([
+  const [answers, progress] = await Promise.all([
     Promise.all(groups.map(({ id, kind }) => orRefusal(DESCRIBERS[kind](client, id)))),
     progressOf(session, groups, topic),
   ]);
-  const measure = await lagMeter(session, [...progress.values()].flatMap(known));
+  const descriptions = answers.map(each => (each instanceof KafkaError ? undefined : each));
+  const lags = await withLags(
+    session,
+    groups.map(({ id }, index) => {
+      const own = progress.get(id);
+      // Without the offsets, an assigned partition would seem to have none.
+      if (own instanceof KafkaError) return [];
+      return withAssigned(descriptions[index], known(own)).filter(
+        each => each.topic === (topic ?? each.topic),
+      );
+    }),
+  );
   return groups.map((group, index) => {
-    const [described, own] = [descriptions[index]!, progress.get(group.id)];
-    const failure = [described, own].find(each => each instanceof KafkaError);
-    const row = rowOf(
-      group,
-      described instanceof KafkaError ? undefined : described,
-      known(own).map(measure),
-    );
+    const failure = [answers[index], progress.get(group.id)].find(each => each instanceof KafkaError);
+    const row = rowOf(group, descriptions[index], lags[index]!);
     return failure === undefined ? row : { ...row, problem: problemOf(failure).message };
   });
+}
+
+/** Each partition that is assigned or has an offset. */
+function withAssigned(described: Described | undefined, committed: readonly Progress[]): Progress[] {
+  const assigned = (described?.members ?? []).flatMap(({ partitions }) =>
+    partitions.map(each => ({ ...each, offset: undefined })),
+  );
+  return [
+    ...new Map<string, Progress>([...assigned, ...committed].map(each => [keyOf(each), each])).values(),
+  ];
 }
 
 function rowOf(
@@ -114,11 +131,18 @@ function rowOf(
     members: described?.members.length ?? null,
     topics: topics.slice(0, TOPICS_IN_ROW),
     topicCount: topics.length,
-    lag: longOf(sumOfKnown(progress.map(({ lag }) => lag))),
+    ...lagsOf(progress),
     problem:
       unknown === 0
         ? null
         : `The lag leaves out ${counted(unknown, 'partition')} for which no leader answers.`,
+  };
+}
+
+function lagsOf(progress: readonly Progress[]): Lags {
+  return {
+    lag: longOf(sumOfKnown(progress.map(({ lag }) => lag))),
+    uncommitted: String(sumOfKnown(progress.map(({ uncommitted }) => uncommitted)) ?? 0),
   };
 }
 
@@ -129,13 +153,8 @@ export function groupNamed(session: UserSession, id: string) {
     const group: KnownGroup = { id, kind, state: described.state };
     const committed = (await progressOf(session, [group])).get(id)!;
     if (committed instanceof KafkaError) throw committed;
-    const assigned = described.members.flatMap(({ partitions }) =>
-      partitions.map(each => ({ ...each, offset: undefined })),
-    );
-    const all = [
-      ...new Map<string, Progress>([...assigned, ...committed].map(each => [keyOf(each), each])).values(),
-    ];
-    return { group, described, progress: all.map(await lagMeter(session, all)).sort(comparePartitions) };
+    const [progress] = await withLags(session, [withAssigned(described, committed)]);
+    return { group, described, progress: progress!.sort(comparePartitions) };
   });
 }
 
@@ -164,7 +183,7 @@ export async function groupDetails(session: UserSession, request: { group: strin
     lagByTopic: Array.from(byTopic(progress), ([topic, own]) => ({
       topic,
       partitions: own.length,
-      lag: longOf(sumOfKnown(own.map(({ lag }) => lag))),
+      ...lagsOf(own),
     })),
   };
 }
@@ -183,7 +202,7 @@ export async function groupPartitionPage(
   }
   const { rows, total } = pageOf([...progress.entries()], request, ([, each]) => keyOf(each), {
     partition: ([index]) => index,
-    lag: ([, { lag }]) => lag ?? -1,
+    lag: ([, { lag, uncommitted }]) => lag ?? uncommitted ?? -1,
   });
   return {
     total,
@@ -192,7 +211,7 @@ export async function groupPartitionPage(
       partition: each.partition,
       committed: longOf(each.offset),
       endOffset: longOf(each.end),
-      lag: longOf(each.lag),
+      ...lagsOf([each]),
       member: readers.get(keyOf(each)) ?? null,
     })),
   };

@@ -1,12 +1,13 @@
 import { compare64, type Int64 } from '../../../common/base/int64.ts';
 import { LATEST } from '../../../common/client/cluster/list-offsets.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
+import { someOf } from '../../findings/some-of.ts';
 import type { History } from '../api.ts';
 import { wrong } from '../input.ts';
 import { counted, ifGiven } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
-import { groupsOf, keyOf, lagMeter, progressOf } from './group-lag.ts';
-import { groupNamed, known, readersOf } from './groups.ts';
+import { groupsOf, keyOf, progressOf, withLags } from './group-lag.ts';
+import { groupNamed, groupRows, known, readersOf } from './groups.ts';
 import { offsetsOf, partitionsOf, sizesOf, sumOfKnown, topicsOf } from './inventory.ts';
 import { numberOf } from './paging.ts';
 import { topicNamed } from './topics.ts';
@@ -19,6 +20,8 @@ const INTERVAL_MAX_MS = 15_000;
 const SPAN_MS = 15 * 60_000;
 const GROUPS_MAX = 1_000;
 const LAGGARDS = 5;
+/** The most groups without any offset that a sample describes. */
+const UNBEGUN_MAX = 50;
 
 interface Subject {
   readonly topic?: string;
@@ -107,9 +110,16 @@ async function readTopics(session: UserSession, topic: string | undefined): Prom
     .toSorted((a, b) => Number(a.state === 'Empty') - Number(b.state === 'Empty') || (a.id < b.id ? -1 : 1))
     .slice(0, GROUPS_MAX);
   const progress = await progressOf(session, sampled, topic);
-  const measure = await lagMeter(session, [...progress.values()].flatMap(known));
-  const lags = [...progress].flatMap(([group, own]) => {
-    const lag = sumOfKnown(known(own).map(each => measure(each).lag));
+  const unbegun = sampled
+    .filter(({ id, state }) => state !== 'Empty' && known(progress.get(id)).length === 0)
+    .slice(0, UNBEGUN_MAX);
+  const [measured, rows] = await Promise.all([
+    withLags(session, Array.from(progress.values(), known)),
+    groupRows(session, unbegun, topic),
+  ]);
+  const stuck = rows.filter(({ uncommitted }) => uncommitted !== '0').map(({ id }) => id);
+  const lags = [...progress.keys()].flatMap((group, index) => {
+    const lag = sumOfKnown(measured[index]!.map(each => each.lag));
     return lag === undefined ? [] : [{ group, lag }];
   });
   return {
@@ -117,7 +127,11 @@ async function readTopics(session: UserSession, topic: string | undefined): Prom
     bytes: sumOfKnown(partitions.map(each => sizes.get(keyOf(each))?.all)),
     lag: sumOfKnown(lags.map(({ lag }) => lag)),
     groups: sampled.length,
-    note: noteOn(groups?.length, [...progress.values()].filter(each => each instanceof KafkaError).length),
+    note: noteOn(
+      groups?.length,
+      [...progress.values()].filter(each => each instanceof KafkaError).length,
+      stuck,
+    ),
     laggards: lags
       .filter(({ lag }) => lag > 0)
       .sort((a, b) => compare64(b.lag, a.lag))
@@ -126,11 +140,13 @@ async function readTopics(session: UserSession, topic: string | undefined): Prom
   };
 }
 
-function noteOn(groups: number | undefined, failed: number): string | null {
+function noteOn(groups: number | undefined, failed: number, stuck: readonly string[]): string | null {
   if (groups === undefined) return 'The lag is unknown, because a broker has not listed its groups.';
   const notes = [
     groups > GROUPS_MAX && `The lag covers ${GROUPS_MAX} of ${groups} groups, those with members first.`,
     failed > 0 && `The lag leaves out ${counted(failed, 'group')} whose offsets cannot be read.`,
+    stuck.length > 0 &&
+      `The lag leaves out groups that have never committed, and may be stuck at their first record: ${someOf(stuck)}.`,
   ];
   return notes.filter(Boolean).join(' ') || null;
 }

@@ -7,8 +7,12 @@ import {
   type GroupPosition,
   groupPositions,
 } from '../../../common/client/admin/groups.ts';
+import { findShareGroup, sharePositions } from '../../../common/client/admin/share-groups.ts';
 import { LATEST, listOffsets, REPORT_WAIT_MS } from '../../../common/client/cluster/list-offsets.ts';
-import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
+import { partitionKey, type TopicPartition } from '../../../common/client/cluster/topic-partition.ts';
+import { counted } from '../counted.ts';
+import { findCommitted } from '../markers.ts';
+import { mayLag, type Progress, withRecordLags } from '../record-lag.ts';
 import type { Suggest } from '../suggest.ts';
 import { historyOf } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';
@@ -30,50 +34,99 @@ export async function whyLag(
     if (error instanceof KafkaError && error.code === Errors.GROUP_ID_NOT_FOUND) return undefined;
     throw error;
   });
-  if (group === undefined) return { answers: [`There is no group ${id}.`], advice: [] };
+  if (group === undefined) return await whyShareLag(client, id);
   const before = new Map((await groupPositions(client, group)).map(each => [keyOf(each), each]));
   await client.pause(watchMs);
-  const positions = await groupPositions(client, group);
-  const behind = positions.filter(({ lag, end }) => end === undefined || lag === undefined || lag > 0);
+  const positions = await withRecordLags(client, await groupPositions(client, group));
+  const behind = positions.filter(mayLag);
   const history = await historyOf(client, 'group', id);
-  if (behind.length === 0) {
-    return { answers: [`Group ${id} has no lag in ${positions.length} partitions.`], advice: [], history };
-  }
+  if (behind.length === 0) return { ...withoutLag(id, positions.length), history };
   const stable = await listOffsets(
     client,
     behind.map(({ topic, partition }) => ({ topic, partition, timestamp: LATEST })),
     { onlyCommitted: true, waitMs: REPORT_WAIT_MS },
   );
-  const throttled = await throttledClients(client, group);
-  const reasons = behind.map(position => {
+  const lastStableOf = (position: GroupPosition): Int64 | undefined => {
     const found = stable.get(keyOf(position));
-    const lastStable = found === undefined || found instanceof KafkaError ? undefined : found.offset;
-    return reasonFor(
+    return found === undefined || found instanceof KafkaError ? undefined : found.offset;
+  };
+  // Records are read only where the consumer has not moved, or where a transaction is open.
+  const doubtful = behind.flatMap(position => {
+    const { topic, partition, offset, member } = position;
+    const end = lastStableOf(position);
+    if (member === undefined || offset === undefined || end === undefined || offset > end) return [];
+    const hasMoved = before.get(keyOf(position))?.offset !== offset;
+    return hasMoved && end >= (position.end ?? end) ? [] : [{ topic, partition, offset, end }];
+  });
+  const committed = await findCommitted(client, doubtful);
+  const throttled = await throttledClients(client, group);
+  const reasons = behind.map(position =>
+    reasonFor(
       group,
       position,
       {
         before: before.get(keyOf(position)),
-        lastStable,
+        lastStable: lastStableOf(position),
+        hasCommittedRecords: committed.get(keyOf(position)),
         throttled,
         watchMs,
       },
       suggest,
-    );
-  });
+    ),
+  );
   return {
-    answers: behind.map((position, index) => {
-      const { topic, partition, lag } = position;
-      return `${topic}-${partition} is ${lag ?? 'an unknown number of'} records behind: ${reasons[index]!.text}.`;
-    }),
+    answers: behind.map(
+      (each, index) => `${keyOf(each)} is ${amountOf(each, 'record')} behind: ${reasons[index]!.text}.`,
+    ),
     advice: distinct(reasons.map(({ advice }) => advice)),
     history,
   };
+}
+
+/** The records of a share group finish in any order, so its offsets tell no cause. */
+async function whyShareLag(client: ClusterClient, id: string): Promise<Explanation> {
+  const group = await findShareGroup(client, id);
+  if (group === undefined) return { answers: [`There is no group ${id}.`], advice: [] };
+  const positions = await withRecordLags(client, await sharePositions(client, group));
+  const behind = positions.filter(mayLag);
+  const history = await historyOf(client, 'group', id);
+  if (behind.length === 0) return { ...withoutLag(id, positions.length), history };
+  const { length: members } = group.members;
+  return {
+    answers: [
+      `Group ${id} is ${group.state.toLowerCase()} and has ${counted(members, 'member')}.`,
+      ...behind.map(each => `${keyOf(each)} has ${amountOf(each, 'unfinished record')}.`),
+    ],
+    advice: [
+      members === 0
+        ? 'Start a consumer of the group.'
+        : 'Add consumers: a share group can have more of them than partitions.',
+    ],
+    history,
+  };
+}
+
+/** The answer for a group that is behind in none of its partitions. */
+export function withoutLag(id: string, partitions: number): Explanation {
+  if (partitions > 0)
+    return { answers: [`Group ${id} has no lag in ${counted(partitions, 'partition')}.`], advice: [] };
+  return {
+    answers: [`Group ${id} has no offsets and no assigned partitions, so its lag is unknown.`],
+    advice: ['If a consumer of the group should run, look at its log: it may end at its first record.'],
+  };
+}
+
+function amountOf({ lag, uncommitted }: Progress, noun: string): string {
+  if (lag !== undefined) return counted(lag, noun);
+  return uncommitted === undefined ? `an unknown number of ${noun}s` : `up to ${counted(uncommitted, noun)}`;
 }
 
 interface Observations {
   /** The group's position at the first of the two looks. */
   readonly before: GroupPosition | undefined;
   readonly lastStable: Int64 | undefined;
+  /** Whether committed records lie between the group's offset and `lastStable`; `undefined` if that is not known. */
+  readonly hasCommittedRecords: boolean | undefined;
   /** The client ids that are throttled by a quota. */
   readonly throttled: ReadonlySet<string>;
   readonly watchMs: number;
@@ -86,7 +139,7 @@ function reasonFor(
   suggest: Suggest,
 ): Reason {
   const { topic, partition, offset, end, member } = position;
-  const { before, lastStable, throttled, watchMs } = seen;
+  const { before, lastStable, hasCommittedRecords, throttled, watchMs } = seen;
   const state = group.state.toLowerCase();
   const see = (question: string, subject: string): string =>
     `To see why, run: ${suggest(`odradek why ${question}`, [subject])}`;
@@ -105,12 +158,20 @@ function reasonFor(
     };
   }
   const who = `client ${member.clientId} at ${member.host.replace(/^\//, '')}`;
-  if (offset === undefined) return { text: `${who} has committed nothing yet` };
-  if (lastStable !== undefined && compare64(offset, lastStable) >= 0) {
-    return {
-      text: `${who} waits for an open transaction`,
-      advice: see('lso', `${topic}/${partition}`),
-    };
+  const isOpen = lastStable !== undefined && lastStable < end;
+  const seeTransaction = see('lso', `${topic}/${partition}`);
+  const orWaits = `, and may wait for the transaction that is open from offset ${lastStable}`;
+  if (offset === undefined) {
+    const text = `${who} has never committed an offset there`;
+    const advice =
+      'A consumer that has never committed fails on its first record, commits no offsets, or has begun at the end (auto.offset.reset=latest): look at its log.';
+    return isOpen ? { text: text + orWaits, advice: `${advice} ${seeTransaction}` } : { text, advice };
+  }
+  // librdkafka commits the offset after its last record, so markers and aborted records may still follow.
+  if (hasCommittedRecords === false) {
+    return isOpen
+      ? { text: `${who} waits for an open transaction`, advice: seeTransaction }
+      : { text: `only aborted records and markers follow, which ${who} skips with read_committed` };
   }
   if (throttled.has(member.clientId)) {
     return { text: `a quota holds ${who} back`, advice: see('throttled', member.clientId) };
@@ -118,6 +179,9 @@ function reasonFor(
   const isStill = before?.offset === undefined || compare64(before.offset, offset) === 0;
   if (isStill && state !== 'stable') {
     return { text: `${who} waits for a rebalance: the group is ${state}`, advice: see('group', group.id) };
+  }
+  if (isStill && isOpen && hasCommittedRecords === undefined) {
+    return { text: `${who} has committed nothing for ${watchMs} ms${orWaits}`, advice: seeTransaction };
   }
   if (isStill) {
     return {
@@ -156,6 +220,6 @@ async function throttledClients(
   }
 }
 
-function keyOf({ topic, partition }: GroupPosition): string {
+function keyOf({ topic, partition }: TopicPartition): string {
   return partitionKey(topic, partition);
 }

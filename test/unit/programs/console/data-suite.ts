@@ -401,7 +401,7 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
         .poll(async () => (await api.call('GET /api/groups', { filter: 'kind', sort: 'kind' })).rows)
         .toMatchObject([
           { ...row, id: 'kind/../classic', kind: 'classic', state: 'Stable', lag: '1' },
-          { ...row, id: 'kind-consumer', kind: 'consumer', lag: null },
+          { ...row, id: 'kind-consumer', kind: 'consumer', lag: null, uncommitted: '2' },
           { ...row, id: 'kind-share', kind: 'share', lag: '1' },
           { ...row, id: 'kind-streams', kind: 'streams' },
         ]);
@@ -420,6 +420,11 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
           'has 1 member',
         );
       }
+      expect((await api.call('GET /api/group-partitions', { group: 'kind-consumer' })).rows).toMatchObject([
+        { lag: null, uncommitted: '2' },
+      ]);
+      expect((await api.call('GET /api/history', {})).note).toMatch(/never committed.*kind-consumer/);
+      expect(await odradek('why', 'lag', 'kind-share', '-b', bootstrap())).toContain('1 unfinished record');
       expect((await api.call('GET /api/groups', { filter: 'kind', kind: 'share' })).total).toBe(1);
       expect((await api.call('GET /api/topic-groups', { topic: 'kinds' })).rows.map(({ id }) => id)).toEqual([
         'kind-share',

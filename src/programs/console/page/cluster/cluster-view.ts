@@ -140,6 +140,7 @@ const BROKER_COLUMNS: readonly Column<BrokerRow>[] = [
 
 function laggards(history: History): View {
   const behind = history.laggards.filter(({ lag }) => lag !== '0').slice(0, 5);
+  if (behind.length === 0 && history.note !== null) return empty('No lag is known', history.note);
   if (behind.length === 0)
     return empty('No group is behind', 'Only the groups that you are allowed to see are counted.');
   const most = Number(behind[0]!.lag);

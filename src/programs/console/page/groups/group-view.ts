@@ -14,7 +14,7 @@ import { anchor, button, muted, notice, prose } from '../ui/parts.ts';
 import { empty, loaded } from '../ui/states.ts';
 import { type Column, rowLink, table } from '../ui/table.ts';
 import { WhyCard, whyButton } from '../ui/why.ts';
-import { KINDS, lagCell, stateBadge } from './groups-view.ts';
+import { doubtOf, highestLag, KINDS, lagCell, lagText, stateBadge } from './groups-view.ts';
 
 export function GroupView({ group }: { group: string }): View {
   const { readOnly, open } = useFrame();
@@ -22,7 +22,7 @@ export function GroupView({ group }: { group: string }): View {
   const found = answer.data;
   const facts = found && [
     stateBadge(found.state),
-    fact('Lag', count(found.lag)),
+    fact('Lag', lagText(found)),
     fact('Members', count(found.members)),
     fact('Kind', KINDS[found.kind]),
     found.assignor && fact('Assignor', found.assignor),
@@ -42,12 +42,13 @@ export function GroupView({ group }: { group: string }): View {
 }
 
 function GroupBody({ group }: { group: Group }): View {
-  const { id, lag, problem } = group;
+  const { id } = group;
+  const doubt = doubtOf(group);
   const history = useHistory({ group: id });
   // The card stays when the lag reaches 0, so that the page does not jump with every commit.
   const [wasBehind, setBehind] = useState(false);
-  if (!wasBehind && Number(lag) > 0) setBehind(true);
-  return html`${problem !== null && notice('warn', prose(problem))}
+  if (!wasBehind && highestLag(group) > 0) setBehind(true);
+  return html`${doubt !== null && notice('warn', prose(doubt))}
     <div class="columns">
       ${chart({ title: 'Committed', measure: 'recordsPerSecond', history })}
       ${chart({ title: 'Lag', measure: 'lag', history })}

@@ -1,7 +1,7 @@
-import type { GroupKind, GroupRow, Long } from '../../api.ts';
+import type { GroupKind, GroupRow, Lags } from '../../api.ts';
 import { groupLink, parameter, topicLink } from '../state/place.ts';
 import { queryPicker } from '../ui/fields.ts';
-import { count, UNKNOWN } from '../ui/format.ts';
+import { count, counted, UNKNOWN } from '../ui/format.ts';
 import { heading } from '../ui/heading.ts';
 import { html, type View } from '../ui/html.ts';
 import { icon } from '../ui/icon.ts';
@@ -32,24 +32,39 @@ export function stateBadge(state: string): View {
   return badge(state, state === 'Empty' ? undefined : 'warn');
 }
 
+/** The most records that a group can be behind. */
+export function highestLag({ lag, uncommitted }: Lags): bigint {
+  return BigInt(lag ?? 0) + BigInt(uncommitted);
+}
+
+export function lagText(lags: Lags): string {
+  return lags.uncommitted === '0' ? count(lags.lag) : `up to ${count(String(highestLag(lags)))}`;
+}
+
 /** A lag with a bar that compares it with the lags of the given rows. */
-export function lagCell(rows: readonly { lag: Long | null }[]): (row: { lag: Long | null }) => View {
-  const most = Math.max(...rows.map(({ lag }) => Number(lag)));
-  return ({ lag }) => meter(count(lag), Number(lag) / most);
+export function lagCell(rows: readonly Lags[]): (row: Lags) => View {
+  const most = Math.max(...rows.map(row => Number(highestLag(row))));
+  return row => meter(lagText(row), Number(highestLag(row)) / most);
+}
+
+/** Why the members or the lag of a group are not exactly known; `null` if they are. */
+export function doubtOf({ problem, uncommitted }: GroupRow): string | null {
+  if (problem !== null || uncommitted === '0') return problem;
+  return `The group has never committed in partitions that hold ${counted(uncommitted, 'record')}. It may be stuck at its first record there.`;
 }
 
 export function groupColumns(rows: GroupRow[]): Column<GroupRow, 'id' | 'kind' | 'state'>[] {
   const lag = lagCell(rows);
-  const flag = ({ problem }: GroupRow): View =>
-    problem !== null &&
-    html`<span class="flag" role="img" title=${problem} aria-label=${problem}>${icon('warn', 'warn')}</span>`;
+  const flag = (doubt: string | null): View =>
+    doubt !== null &&
+    html`<span class="flag" role="img" title=${doubt} aria-label=${doubt}>${icon('warn', 'warn')}</span>`;
   return [
     { title: 'Group', kind: 'text', sort: 'id', cell: ({ id }) => rowLink(groupLink(id), id || '(no name)') },
     { title: 'State', sort: 'state', cell: ({ state }) => stateBadge(state) },
     { title: 'Kind', sort: 'kind', wide: true, cell: ({ kind }) => KINDS[kind] },
     { title: 'Topics', kind: 'text', wide: true, cell: topicsOf },
     { title: 'Members', kind: 'number', wide: true, cell: ({ members }) => count(members) },
-    { title: 'Lag', kind: 'number', cell: row => [flag(row), lag(row)] },
+    { title: 'Lag', kind: 'number', cell: row => [flag(doubtOf(row)), lag(row)] },
   ];
 }
 

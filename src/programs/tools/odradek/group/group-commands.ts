@@ -4,6 +4,7 @@ import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-clust
 import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
 import { partitionNamed, partitionsNamed } from '../../../findings/partition-name.ts';
+import { withRecordLags } from '../../../findings/record-lag.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 import { partitionKey } from '../../../../common/client/cluster/topic-partition.ts';
 import {
@@ -55,7 +56,8 @@ const describe = command({
     const described = await withCluster(context, args, client =>
       Promise.all(
         args.groups.map(async id => {
-          const { group, partitions } = await groupAndPositions(client, id);
+          const { group, partitions: positions } = await groupAndPositions(client, id);
+          const partitions = await withRecordLags(client, positions);
           return { ...group, lag: totalLag(partitions.map(({ lag }) => lag)), partitions };
         }),
       ),
@@ -71,7 +73,11 @@ const describe = command({
     for (const [index, { id, state, members, lag, partitions }] of described.entries()) {
       if (index > 0) context.print('');
       const count = members.length === 1 ? '1 member' : `${members.length} members`;
-      context.print(heading(context, `${id}: ${state.toLowerCase()}, ${count}, ${lag} records behind`));
+      const open = totalLag(partitions.map(({ uncommitted }) => uncommitted));
+      const more = open === 0 ? '' : `, and up to ${open} more where it has never committed`;
+      context.print(
+        heading(context, `${id}: ${state.toLowerCase()}, ${count}, ${lag} records behind${more}`),
+      );
       printTable(
         context,
         ['topic', 'partition', 'committed', 'end', 'lag', 'client', 'host'],
@@ -80,7 +86,7 @@ const describe = command({
           each.partition,
           String(each.offset ?? '-'),
           String(each.end ?? '-'),
-          String(each.lag ?? '-'),
+          String(each.lag ?? (each.uncommitted ? `up to ${each.uncommitted}` : '-')),
           each.member?.clientId ?? '-',
           each.member?.host ?? '-',
         ]),

@@ -201,6 +201,47 @@ describe('why lag', () => {
     expect(await follow((await why('lag waiting --watch 0.1')).advice[0])).toContain('id blocker');
   });
 
+  test('markers and aborted records are not blamed on a consumer that has committed before them', async () => {
+    const topic = 'fenced';
+    await odradek(`topic create ${topic}`);
+    const transaction = new ProducerTransaction(client, 'fencer', topic);
+    const record = { timestamp: client.runtime.clock.wallMs(), key: null, value: Buffer.from('x') };
+    const write = (own = transaction) =>
+      new RecordProducer(client, topic, { transaction: own }).send([record]);
+    const answerOn = async (group: string) => (await why(`lag ${group} --watch 0.1`)).answers.join();
+    await write();
+    await transaction.commit();
+    // librdkafka commits the offset after its last record, which is that of the marker.
+    for (const [group, offset] of Object.entries({ done: 1, stuck: 0 })) {
+      await odradek(`group reset ${group} --to ${offset} -t ${topic} --execute`);
+      await join(group, topic);
+    }
+    expect.soft(await answerOn('done')).toBe('Group done has no lag in 1 partition.');
+
+    await write(new ProducerTransaction(client, 'aborter', topic));
+    await odradek('txn terminate aborter');
+    await expect.poll(async () => (await why(`lso ${topic}/0`)).advice).toEqual([]);
+    expect.soft(await answerOn('done')).toMatch(/is 1 record behind: only aborted records/);
+
+    await write(new ProducerTransaction(client, 'opener', topic));
+    expect.soft(await answerOn('done')).toMatch(/is 2 records behind: .* waits for an open transaction/);
+    expect.soft(await answerOn('stuck')).toMatch(/is 3 records behind: .* has committed nothing for/);
+    expect((await odradek('group describe done')).stdout).toContain('2 records behind');
+  });
+
+  test('a group that is stuck at its first record is behind, but not in its empty partitions', async () => {
+    await odradek('topic create poisoned -p 2');
+    await odradek('produce poisoned a b c -p 1');
+    const member = await join('choking', 'poisoned');
+    expect.soft(await why('lag choking --watch 0.1')).toMatchObject({
+      answers: [expect.stringMatching(/^poisoned-1 is up to 3 records behind: .* has never committed/)],
+      advice: [expect.stringContaining('first record')],
+    });
+    expect.soft((await odradek('group describe choking')).stdout).toContain('up to 3 more');
+    await member.leave();
+    expect((await why('lag choking --watch 0.1')).answers[0]).toContain('its lag is unknown');
+  });
+
   test('a rebalance leads to why group', async () => {
     await odradek('produce contested a');
     await odradek('group reset changing --to 0 -t contested --execute');

@@ -1,17 +1,18 @@
-import { diff64, type Offset } from '../../../common/base/int64.ts';
-import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
-import type { Position } from '../../../common/client/cluster/list-offsets.ts';
-import { TopicLeaders } from '../../../common/client/cluster/topic-leaders.ts';
-import { byTopic, partitionKey } from '../../../common/client/cluster/topic-partition.ts';
-import type { HostAndPort } from '../../../common/client/connection/network-client.ts';
-import { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
+import { diff64, type Offset } from '../../common/base/int64.ts';
+import type { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
+import type { Position } from '../../common/client/cluster/list-offsets.ts';
+import { TopicLeaders } from '../../common/client/cluster/topic-leaders.ts';
+import { byTopic, partitionKey, type TopicPartition } from '../../common/client/cluster/topic-partition.ts';
+import type { HostAndPort } from '../../common/client/connection/network-client.ts';
+import { BatchFilter, type FetchedPartition } from '../../common/client/consumer/fetched-records.ts';
+import { FetchRequest, FetchResponse } from '../../common/protocol/messages/01-fetch.ts';
 import {
   HEADER_SIZE_UP_TO_MAGIC,
   MAGIC_POSITION,
   MAGIC_V2,
   RecordBatch,
-} from '../../../common/record/record-batch.ts';
-import { ifGiven } from '../problem.ts';
+} from '../../common/record/record-batch.ts';
+import { ifGiven } from './refusals.ts';
 
 /** Markers are looked for only in a lag up to this size. In a larger one they hide nothing that matters. */
 const LAG_MAX = 1_000;
@@ -50,8 +51,9 @@ export async function findMarkers(
       leaders.group([...chosen.values()]).groups.map(({ leader, items }) => fetchOnce(client, leader, items)),
     );
     const reached = new Map<string, Offset>();
-    for (const [key, bytes] of answers.flat()) {
-      for (const batch of batchesOf(bytes)) {
+    for (const fetched of answers.flat()) {
+      const key = keyOf(fetched);
+      for (const batch of batchesOf(fetched.bytes)) {
         reached.set(key, batch.nextOffset);
         if (batch.isControlBatch)
           markers.set(key, (markers.get(key) ?? new Set<Offset>()).add(batch.baseOffset));
@@ -66,11 +68,49 @@ export async function findMarkers(
   return markers;
 }
 
+/**
+ * Whether a consumer of committed records gets any record from each range, by {@link partitionKey}. The ranges are in
+ * different partitions, and end at or before the last stable offset. A range that cannot be read far enough is absent.
+ */
+export async function findCommitted(
+  client: ClusterClient,
+  ranges: readonly Unread[],
+): Promise<Map<string, boolean>> {
+  const found = new Map(ranges.filter(range => lengthOf(range) <= 0).map(range => [keyOf(range), false]));
+  const open = new Map(ranges.filter(range => lengthOf(range) > 0).map(range => [keyOf(range), range]));
+  const leaders = new TopicLeaders(client, [...new Set(Array.from(open.values(), ({ topic }) => topic))]);
+  await ifGiven(leaders.refresh());
+  for (let round = 1; round <= ROUNDS && open.size > 0; round++) {
+    const answers = await Promise.all(
+      leaders
+        .group([...open.values()])
+        .groups.map(({ leader, items }) => fetchOnce(client, leader, items, true)),
+    );
+    for (const fetched of answers.flat()) {
+      const key = keyOf(fetched);
+      const filter = new BatchFilter(fetched.abortedTransactions);
+      for (const batch of batchesOf(fetched.bytes)) {
+        const range = open.get(key);
+        if (range === undefined) break;
+        const isGiven = !filter.skips(batch) && batch.baseOffset < range.end;
+        if (isGiven || batch.nextOffset >= range.end) {
+          found.set(key, isGiven);
+          open.delete(key);
+        } else {
+          open.set(key, { ...range, offset: batch.nextOffset });
+        }
+      }
+    }
+  }
+  return found;
+}
+
 async function fetchOnce(
   client: ClusterClient,
   leader: HostAndPort,
   ranges: readonly Unread[],
-): Promise<[string, Buffer][]> {
+  onlyCommitted = false,
+): Promise<FetchedPartition[]> {
   const partitionMaxBytes = Math.max(PARTITION_MIN_BYTES, Math.floor(ANSWER_BYTES / ranges.length));
   const answer = await ifGiven(
     client.send(
@@ -81,7 +121,7 @@ async function fetchOnce(
         maxWaitMs: 0,
         minBytes: 0,
         maxBytes: ANSWER_BYTES,
-        isolationLevel: 0,
+        isolationLevel: onlyCommitted ? 1 : 0,
         topics: Array.from(byTopic(ranges), ([topic, own]) => ({
           topic,
           partitions: own.map(({ partition, offset }) => ({
@@ -96,8 +136,8 @@ async function fetchOnce(
     ),
   );
   return (answer?.responses ?? []).flatMap(({ topic, partitions }) =>
-    partitions.flatMap(({ partitionIndex, records }): [string, Buffer][] =>
-      records === null ? [] : [[partitionKey(topic, partitionIndex), records]],
+    partitions.flatMap(({ partitionIndex: partition, records: bytes, abortedTransactions }) =>
+      bytes === null ? [] : [{ topic, partition, bytes, abortedTransactions }],
     ),
   );
 }
@@ -117,6 +157,6 @@ function lengthOf({ offset, end }: Unread): number {
   return diff64(end, offset);
 }
 
-function keyOf({ topic, partition }: Unread): string {
+function keyOf({ topic, partition }: TopicPartition): string {
   return partitionKey(topic, partition);
 }
