@@ -154,6 +154,16 @@ export function alterConfigs(
   return alterResources(client, [{ type, name, changes }], from);
 }
 
+/** Rejects if the cluster would refuse {@link alterConfigs}. It changes nothing. */
+export function checkConfigs(
+  client: ClusterClient,
+  type: ConfigType,
+  name: string,
+  changes: ReadonlyMap<string, string | null>,
+): Promise<void> {
+  return alterResources(client, [{ type, name, changes }], undefined, true);
+}
+
 /** Changes keys of many resources in one request. */
 export function applySettings(client: ClusterClient, settings: readonly ConfigSetting[]): Promise<void> {
   const resources = new Map<string, ConfigResource & { changes: Map<string, string | null> }>();
@@ -182,6 +192,7 @@ async function alterResources(
   client: ClusterClient,
   resources: readonly (ConfigResource & { readonly changes: ReadonlyMap<string, string | null> })[],
   from?: HostAndPort,
+  validateOnly = false,
 ): Promise<void> {
   const { responses } = await client.askAt(
     from,
@@ -197,7 +208,7 @@ async function alterResources(
           value,
         })),
       })),
-      validateOnly: false,
+      validateOnly,
     },
     () => undefined,
   );

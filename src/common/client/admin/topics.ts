@@ -199,6 +199,7 @@ export async function createPartitions(
     readonly count: number;
     readonly assignment?: readonly (readonly number[])[] | undefined;
   }[],
+  { validateOnly = false } = {},
 ): Promise<void> {
   const answer = await client.ask(
     'create partitions',
@@ -210,7 +211,7 @@ export async function createPartitions(
         assignments: assignment?.map(brokerIds => ({ brokerIds: [...brokerIds] })) ?? null,
       })),
       timeoutMs: REQUEST_TIMEOUT_MS,
-      validateOnly: false,
+      validateOnly,
     },
     () => undefined,
   );

@@ -1,6 +1,12 @@
-import { alterConfigs, ConfigType, describeConfigs } from '../../../common/client/admin/configs.ts';
+import {
+  alterConfigs,
+  checkConfigs,
+  ConfigType,
+  describeConfigs,
+} from '../../../common/client/admin/configs.ts';
 import { createPartitions, createTopics, deleteTopicById } from '../../../common/client/admin/topics.ts';
 import type { Done, NewTopic } from '../api.ts';
+import { partitionsOf } from '../views/inventory.ts';
 import { readersOf } from '../views/groups.ts';
 import { topicNamed, topicRows } from '../views/topics.ts';
 import { wrong } from '../input.ts';
@@ -8,14 +14,21 @@ import { counted, ifGiven, ProblemError } from '../problem.ts';
 import type { ChangeOf } from '../requests.ts';
 import type { UserSession } from '../user-session.ts';
 import { checkUnchanged, type Plan } from './plan.ts';
+import { REMOVING_KEYS, retentionWarnings } from './retention-warnings.ts';
 
 const NAMED_GROUPS_MAX = 5;
-/** The keys that decide when records are removed. */
-const REMOVING_KEYS = /^(retention\.(ms|bytes)|cleanup\.policy|remote\.log\.delete\.on\.disable)$/;
+/** There is no `m`, which one user takes for minutes and another for months. */
+const UNIT_MS: Readonly<Record<string, bigint>> = { s: 1_000n, min: 60_000n, h: 3_600_000n, d: 86_400_000n };
+
+/** Turns a value such as `30d` into ms, if the key is in ms. Brokers take only the number. */
+function inMs(key: string, value: string): string {
+  const [, count, unit] = /^\s*(\d{1,12}) ?(s|min|h|d)\s*$/.exec(value) ?? [];
+  return key.endsWith('.ms') && unit !== undefined ? String(BigInt(count!) * UNIT_MS[unit]!) : value;
+}
 
 export async function createTopic({ client, suggest }: UserSession, request: NewTopic): Promise<Done> {
   const { topic, partitions, replicationFactor } = request;
-  const configs = new Map(request.configs?.map(({ name, value }) => [name, value]));
+  const configs = new Map(request.configs?.map(({ name, value }) => [name, inMs(name, value)]));
   await createTopics(client, [{ name: topic, partitions, replicationFactor, configs }]);
   const command = suggest('odradek topic create', [topic], {
     partitions: partitions?.toString(),
@@ -56,14 +69,17 @@ export async function planTopicDeletion(session: UserSession, name: string): Pro
 export async function planTopicChange(session: UserSession, request: ChangeOf<'alter-topic'>): Promise<Plan> {
   const { client, suggest } = session;
   const { topic: name } = request;
-  const configs = new Map(request.configs?.map(({ name: key, value }) => [key, value]));
+  const configs = new Map(request.configs?.map(({ name: key, value }) => [key, value && inMs(key, value)]));
   const readState = async () => {
-    const { id, partitions } = await topicNamed(session, name);
-    const entries = (await describeConfigs(client, ConfigType.topic, configs.size > 0 ? [name] : [])).get(
-      name,
-    );
-    const values = Array.from(configs.keys(), key => entries?.find(each => each.name === key)?.value ?? null);
-    return { id, partitions: partitions.length, values };
+    const topic = await topicNamed(session, name);
+    const described = await describeConfigs(client, ConfigType.topic, configs.size > 0 ? [name] : [], {
+      synonyms: true,
+    });
+    // The warnings depend on all keys that remove records.
+    const entries = (described.get(name) ?? [])
+      .filter(each => configs.has(each.name) || REMOVING_KEYS.includes(each.name))
+      .sort((a, b) => (a.name < b.name ? -1 : 1));
+    return { id: topic.id, partitions: topic.partitions.length, places: partitionsOf(topic), entries };
   };
   const before = await readState();
   const { partitions = before.partitions } = request;
@@ -77,20 +93,21 @@ export async function planTopicChange(session: UserSession, request: ChangeOf<'a
       'Give more partitions, or keys of the configuration.',
     );
   }
-  const removing = [...configs.keys()].filter(key => REMOVING_KEYS.test(key));
+  if (configs.size > 0) await checkConfigs(client, ConfigType.topic, name, configs);
+  if (grows) await createPartitions(client, [{ name, count: partitions }], { validateOnly: true });
   return {
     summary: `Changes topic ${name}.`,
     warnings: [
       ...(grows
         ? ['Partitions cannot be removed again, and most keys will go to another partition than before.']
         : []),
-      ...removing.map(key => `The new value of ${key} may delete records at once.`),
+      ...(await retentionWarnings(session, before.places, before.entries, configs)),
     ],
     changes: [
       ...(grows ? [{ subject: 'partitions', from: String(before.partitions), to: String(partitions) }] : []),
-      ...Array.from(configs, ([key, to], index) => ({
+      ...Array.from(configs, ([key, to]) => ({
         subject: key,
-        from: before.values[index] ?? null,
+        from: before.entries.find(each => each.name === key)?.value ?? null,
         to,
       })),
     ],

@@ -587,6 +587,57 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       }
     });
 
+    test('of a topic is refused in its preview if the cluster would refuse it', async () => {
+      const topic = 'checked';
+      await makeTopic(client, topic);
+      for (const [name, value] of [
+        ['retention.ms', 'a month'],
+        ['retention.ms', '1m'],
+        ['retention.bytes', '30d'],
+        ['retension.ms', '1'],
+        ['cleanup.policy', 'shred'],
+      ]) {
+        const change = { action: 'alter-topic', topic, configs: [{ name, value }] };
+        expect(await api.problem('POST /api/preview', change), value).toMatchObject({ code: 'refused' });
+      }
+      const tooMany = { action: 'alter-topic', topic, partitions: 2_000_000_000 };
+      if (isOdradek)
+        expect(await api.problem('POST /api/preview', tooMany)).toMatchObject({ code: 'refused' });
+    });
+
+    test('of retention warns only if records will go sooner, and takes units of time', async () => {
+      const topic = 'kept';
+      const configsOf = (values: Record<string, string | null>) =>
+        Object.entries(values).map(([name, value]) => ({ name, value }));
+      const preview = (values: Record<string, string | null>) =>
+        api.call('POST /api/preview', { action: 'alter-topic', topic, configs: configsOf(values) });
+      const warned = async (values: Record<string, string | null>) => (await preview(values)).warnings.join();
+      await makeTopic(client, topic);
+      const records = [3, 2, 0].map(days => ({
+        timestamp: Date.now() - days * 86_400_000,
+        key: null,
+        value: null,
+      }));
+      await new RecordProducer(client, topic).send(records);
+      expect(await warned({ 'retention.ms': '2592000000' })).toBe('');
+      expect(await warned({ 'retention.ms': '-1', 'retention.bytes': '-1' })).toBe('');
+      expect(await warned({ 'retention.ms': '1d' })).toMatch(/older than 24 h .* Up to 2 records are/);
+      expect(await warned({ 'retention.ms': '5d' })).toContain('No record is that old now');
+      expect(await warned({ 'retention.bytes': '1000000' })).toContain('beyond 1000000 bytes');
+      expect(await warned({ 'cleanup.policy': 'compact', 'retention.ms': '1' })).toMatch(
+        /^Compaction [^.]*\.$/,
+      );
+
+      const month = await preview({ 'retention.ms': '30d' });
+      expect(month).toMatchObject({ changes: [{ to: '2592000000' }], warnings: [] });
+      expect(month.command).toContain('retention.ms=2592000000');
+      await api.call('POST /api/apply', { preview: month.preview });
+      expect(await warned({ 'retention.ms': null })).toContain('retention.ms');
+      await apply({ action: 'alter-topic', topic, configs: configsOf({ 'cleanup.policy': 'compact' }) });
+      expect(await warned({ 'retention.ms': '1' })).toBe('');
+      expect(await warned({ 'cleanup.policy': 'delete' })).toContain('older than 30 days');
+    });
+
     test('is refused if its subject is no longer that of the preview', async () => {
       const [topic, group] = ['stale', 'stale-reader'];
       const stale = { status: 409, code: 'stale-preview' };

@@ -7,6 +7,7 @@ import { dialog } from '../ui/dialog.ts';
 import { assignments, checkbox, field, type Values } from '../ui/fields.ts';
 import { counted } from '../ui/format.ts';
 import { html, type View } from '../ui/html.ts';
+import { muted } from '../ui/parts.ts';
 import { changeDialog } from './change-dialog.ts';
 
 export function CreateTopicDialog(): View {
@@ -62,6 +63,7 @@ export function changeConfigDialog(topic: string, { name, value, source, documen
     verb: 'Apply',
     form: [
       field({ name: 'value', label: name, initial: value ?? '', hint: documentation }),
+      name.endsWith('.ms') && muted('Type a number of ms, or a time such as 90s, 15min, 12h or 30d.'),
       source === 'own' && checkbox('reset', 'Remove the value, and use the default'),
     ],
     change: values => ({
