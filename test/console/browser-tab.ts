@@ -52,7 +52,13 @@ export class Tab {
 
   static async open(browser: Browser, link: string): Promise<Tab> {
     const permissions = ['clipboard-read', 'clipboard-write'];
-    const context = await browser.newContext({ viewport: WIDE, timezoneId: TIME_ZONE, permissions });
+    // The certificates of the checks come from an authority of their own.
+    const context = await browser.newContext({
+      viewport: WIDE,
+      timezoneId: TIME_ZONE,
+      permissions,
+      ignoreHTTPSErrors: true,
+    });
     const tab = new Tab(await context.newPage(), new URL(link).origin);
     await tab.page.goto(link);
     return tab;

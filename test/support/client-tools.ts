@@ -157,14 +157,20 @@ async function apt(...args: string[]): Promise<void> {
   await runCommand(file, rest, { env, timeoutMs: 300_000 });
 }
 
-/**
- * Prometheus, from the system's packages. It is unpacked and not installed, because the installation would start a server.
- * Returns the folder of its programs.
- */
+/** Prometheus, from the system's packages. Returns the folder of its programs. */
 export async function fetchPrometheus(): Promise<string> {
-  const folder = await preparedFolder(join(toolsDirectory, 'prometheus'), async path => {
-    const download = () =>
-      runCommand('apt-get', ['download', 'prometheus'], { cwd: path, timeoutMs: 300_000 });
+  return join(await unpackedPackage('prometheus'), 'usr/bin');
+}
+
+/** nginx, from the system's packages. Returns its program. */
+export async function fetchNginx(): Promise<string> {
+  return join(await unpackedPackage('nginx'), 'usr/sbin/nginx');
+}
+
+/** Unpacks a Debian package whose installation would start a server. Returns the root of its files. */
+function unpackedPackage(name: string): Promise<string> {
+  return preparedFolder(join(toolsDirectory, name), async path => {
+    const download = () => runCommand('apt-get', ['download', name], { cwd: path, timeoutMs: 300_000 });
     try {
       await download();
     } catch {
@@ -172,10 +178,9 @@ export async function fetchPrometheus(): Promise<string> {
       await apt('update', '-qq');
       await download();
     }
-    const file = readdirSync(path).find(name => name.endsWith('.deb'))!;
+    const file = readdirSync(path).find(each => each.endsWith('.deb'))!;
     await runCommand('dpkg-deb', ['-x', file, '.'], { cwd: path });
   });
-  return join(folder, 'usr/bin');
 }
 
 /** A Python environment with one version of confluent-kafka. Returns its interpreter. */

@@ -19,11 +19,14 @@ export class ConsoleClient {
   readonly url: string;
   cookie: string | undefined;
   private readonly ca: string | undefined;
+  /** The sub-path of the link, or ''. */
+  private readonly basePath: string;
 
   /** `link` may have a token, which {@link ConsoleClient.open} uses. `ca` is the authority for HTTPS. */
   constructor(link: string, ca?: string) {
     this.url = new URL(link).origin;
     this.ca = ca;
+    this.basePath = new URL(link).pathname.replace(/\/$/, '');
   }
 
   /** Opens a session with the token of a link. */
@@ -46,7 +49,7 @@ export class ConsoleClient {
       hostname,
       port,
       method,
-      path: target,
+      path: this.basePath + target,
       headers: { ...cookie, ...headers },
       agent: false,
     };

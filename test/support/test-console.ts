@@ -37,7 +37,7 @@ export async function startTestConsole({
     ...settings,
   });
   return {
-    url: new URL(server.link).origin,
+    url: server.ownOrigin,
     shownLinks,
     link: () => server.link,
     async close() {

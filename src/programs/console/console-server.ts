@@ -1,4 +1,3 @@
-import { ToolError } from '../../common/base/tool-error.ts';
 import { VERSION } from '../../common/base/version.ts';
 import { formatHostAndPort } from '../../common/config/listeners.ts';
 import type { HttpResponse, IncomingRequest, ServerSocket } from '../../common/runtime/runtime.ts';
@@ -8,7 +7,7 @@ import { HTTP_LIMITS, inputOf, JSON_TYPE } from './http-requests.ts';
 import { wrong } from './input.ts';
 import { PageFiles } from './page-files.ts';
 import { ProblemError, problemOf, STATUS_OF } from './problem.ts';
-import { isLoopback, RequestGuard, SECURITY_HEADERS } from './request-guard.ts';
+import { RequestGuard, SECURITY_HEADERS } from './request-guard.ts';
 import type { Entrance, Route } from './route.ts';
 import { ROUTES } from './routes.ts';
 import { Sessions } from './sessions.ts';
@@ -28,8 +27,8 @@ const LINK_PAUSE_MS = 2_000;
 const ROUTE_TABLE = new Map(Object.entries(ROUTES) as [string, Route<unknown, unknown>][]);
 
 /**
- * Serves the page and the JSON API. A request passes these checks in order: its Host, its Origin, its session,
- * `readOnly`, the limits of the session, and the types of its fields. The brokers' ACLs decide the rest.
+ * Serves the page and the JSON API. A request passes these checks in order: its peer, its Host, its Origin, its
+ * session, `readOnly`, the limits of the session, and the types of its fields. The brokers' ACLs decide the rest.
  */
 export class ConsoleServer {
   private readonly settings: ConsoleSettings;
@@ -42,21 +41,15 @@ export class ConsoleServer {
 
   private constructor(settings: ConsoleSettings) {
     this.settings = settings;
-    this.guard = new RequestGuard(settings.listen);
-    this.page = new PageFiles(settings.runtime.disk);
+    this.guard = new RequestGuard(settings.listen, settings);
+    this.page = new PageFiles(settings.runtime.disk, this.basePath);
     this.sessions = new Sessions(settings);
   }
 
   /** Asks no broker, so it also starts before the cluster. Rejects with `ToolError`, or the error of the network. */
   static async start(settings: ConsoleSettings): Promise<ConsoleServer> {
-    const { runtime, listen, mechanisms } = settings;
+    const { runtime, listen } = settings;
     if (runtime.httpServer === undefined) throw new Error('this runtime has no HTTP server');
-    if (!isLoopback(listen.host) && (mechanisms.length === 0 || listen.tls === undefined)) {
-      throw new ToolError(
-        `--host ${listen.host}: other machines can reach this address, so it needs --login, --tls-certificate and ` +
-          '--tls-key. For a cluster without logins, leave --host out and use a tunnel (ssh -L)',
-      );
-    }
     const server = new ConsoleServer(settings);
     try {
       server.socket = await runtime.httpServer.listen(listen, HTTP_LIMITS, request => server.answer(request));
@@ -69,10 +62,19 @@ export class ConsoleServer {
 
   /** The address to open in a browser. Without logins it has a token, and changes when that token has been used. */
   get link(): string {
-    const { host, tls } = this.settings.listen;
     const { token } = this.sessions;
-    const address = formatHostAndPort({ host, port: this.socket!.port });
-    return `${tls === undefined ? 'http' : 'https'}://${address}/${token === undefined ? '' : `#token=${token}`}`;
+    const origin = this.settings.publicUrl?.origin ?? this.ownOrigin;
+    return `${origin}${this.basePath}/${token === undefined ? '' : `#token=${token}`}`;
+  }
+
+  /** The address at which the console listens, and to which a proxy connects. */
+  get ownOrigin(): string {
+    const { host, tls } = this.settings.listen;
+    return `${tls === undefined ? 'http' : 'https'}://${formatHostAndPort({ host, port: this.socket!.port })}`;
+  }
+
+  private get basePath(): string {
+    return this.settings.publicUrl?.path ?? '';
   }
 
   async close(): Promise<void> {
@@ -93,9 +95,12 @@ export class ConsoleServer {
   }
 
   private async dispatch(request: IncomingRequest): Promise<HttpResponse> {
+    this.guard.checkPeer(request);
     this.guard.checkHost(request);
     const { method, target } = request;
-    const [path = ''] = target.split('?', 1);
+    const [whole = ''] = target.split('?', 1);
+    // A proxy may pass the sub-path on, or take it away.
+    const path = whole.startsWith(`${this.basePath}/`) ? whole.slice(this.basePath.length) : whole;
     const isPage = !path.startsWith('/api/') && (method === 'GET' || method === 'HEAD');
     if (isPage) return await this.page.answer(request, path);
     this.guard.checkOrigin(request);
@@ -151,14 +156,28 @@ export class ConsoleServer {
     this.countStream(session, request);
     if ('lines' in route) {
       const body = this.jsonLines(await started(route.lines(call, input)), session);
-      return { status: 200, headers: { 'content-type': 'application/x-ndjson' }, body };
+      return {
+        status: 200,
+        headers: { ...this.streamHeaders, 'content-type': 'application/x-ndjson' },
+        body,
+      };
     }
     const { fileName, contentType, body } = await route.download(call, input);
     const headers = {
       'content-type': contentType,
       'content-disposition': `attachment; filename="${fileName}"`,
     };
-    return { status: 200, headers, body: Buffer.isBuffer(body) ? body : await started(body) };
+    if (Buffer.isBuffer(body)) return { status: 200, headers, body };
+    return { status: 200, headers: { ...this.streamHeaders, ...headers }, body: await started(body) };
+  }
+
+  /**
+   * By default nginx collects an answer in buffers, which holds the lines of a stream back. It also asks with HTTP/1.0,
+   * in which a broken answer looks like a whole one. It reads chunks all the same, and then passes a break on.
+   */
+  private get streamHeaders(): Record<string, string> {
+    const isProxied = this.settings.publicUrl !== undefined || !this.guard.proxies.isEmpty;
+    return { 'x-accel-buffering': 'no', ...(isProxied && { 'transfer-encoding': 'chunked' }) };
   }
 
   private countStream({ load }: UserSession, request: IncomingRequest): void {
@@ -191,15 +210,15 @@ export class ConsoleServer {
     present: UserSession | undefined,
     headers: Record<string, string>,
   ): Entrance {
-    const { listen, runtime } = this.settings;
+    const { runtime } = this.settings;
     const setCookie = (value: string): void => {
-      const flags = `Path=/; HttpOnly; SameSite=Strict${listen.tls === undefined ? '' : '; Secure'}`;
+      const flags = `Path=${this.basePath || '/'}; HttpOnly; SameSite=Strict${this.isSecure ? '; Secure' : ''}`;
       headers['set-cookie'] = `${this.cookieName}=${value}; ${flags}${value === '' ? '; Max-Age=0' : ''}`;
     };
     return {
       describeSession: () => this.describe(present),
       logIn: async login => {
-        const { secret, session } = await this.sessions.logIn(login, request.remoteAddress);
+        const { secret, session } = await this.sessions.logIn(login, this.guard.proxies.clientOf(request));
         present?.close();
         setCookie(secret);
         return this.describe(session);
@@ -236,9 +255,18 @@ export class ConsoleServer {
     return { login, mechanisms: [...mechanisms], readOnly, active: active ?? null };
   }
 
-  /** Browsers share cookies among the ports of a host. Other hosts cannot set a cookie with the prefix `__Host-`. */
+  /** Whether browsers use TLS. */
+  private get isSecure(): boolean {
+    return this.settings.publicUrl?.isSecure ?? this.settings.listen.tls !== undefined;
+  }
+
+  /**
+   * Browsers share cookies among the ports of a host. Other hosts cannot set a cookie with the prefix `__Host-`, but such
+   * a cookie would go to every other application under that host.
+   */
   private get cookieName(): string {
-    return `${this.settings.listen.tls === undefined ? '' : '__Host-'}odradek-${this.socket!.port}`;
+    const prefix = this.basePath === '' ? '__Host-' : '__Secure-';
+    return `${this.isSecure ? prefix : ''}odradek-${this.settings.publicUrl?.port ?? this.socket!.port}`;
   }
 
   private secretOf(request: IncomingRequest): string | undefined {

@@ -2,6 +2,7 @@ import type { ConnectionSecurity } from '../../common/client/connection/connecti
 import type { HostAndPort } from '../../common/client/connection/network-client.ts';
 import type { Decoders } from '../decoding/decoders.ts';
 import type { HttpAddress, Runtime } from '../../common/runtime/runtime.ts';
+import type { PublicUrl, TrustedProxies } from './reverse-proxy.ts';
 
 /** The mechanisms that take a user and a password. The first is the default. */
 export const PASSWORD_MECHANISMS: readonly string[] = ['SCRAM-SHA-512', 'SCRAM-SHA-256', 'PLAIN'];
@@ -10,6 +11,10 @@ export const PASSWORD_MECHANISMS: readonly string[] = ['SCRAM-SHA-512', 'SCRAM-S
 export interface ConsoleSettings {
   readonly runtime: Runtime;
   readonly listen: HttpAddress;
+  /** Left out if browsers connect to `listen` itself. */
+  readonly publicUrl?: PublicUrl | undefined;
+  /** Default: none. */
+  readonly proxies?: TrustedProxies;
   readonly bootstrap: readonly HostAndPort[];
   /** With `mechanisms`, each session replaces `sasl` by the login of its user. */
   readonly security: ConnectionSecurity;

@@ -33,12 +33,14 @@ interface PageFile {
 export class PageFiles {
   private readonly files = new Map<string, PageFile>();
 
-  constructor(disk: Disk, directory = PAGE_DIRECTORY) {
+  /** `basePath` is the sub-path of the public URL, which the index needs for its links. */
+  constructor(disk: Disk, basePath: string, directory = PAGE_DIRECTORY) {
     if (disk.statSync(directory) === undefined) return;
     for (const { name, isDirectory } of disk.readDirectorySync(directory)) {
       const contentType = CONTENT_TYPES.get(extname(name));
       if (isDirectory || contentType === undefined) continue;
-      const plain = disk.readFileSync(join(directory, name));
+      let plain = disk.readFileSync(join(directory, name));
+      if (`/${name}` === INDEX) plain = Buffer.from(plain.toString().replaceAll('="/', `="${basePath}/`));
       const etag = `W/"${createHash('sha256').update(plain).digest('base64url').slice(0, 22)}"`;
       this.files.set(`/${name}`, { contentType, etag, plain });
     }

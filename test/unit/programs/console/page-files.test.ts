@@ -7,7 +7,7 @@ function pageWith(files: Readonly<Record<string, string>>) {
   const disk = new MemoryDisk();
   disk.makeDirectorySync('/page');
   for (const [path, content] of Object.entries(files)) disk.replaceFileSync(path, Buffer.from(content));
-  const page = new PageFiles(disk, '/page');
+  const page = new PageFiles(disk, '', '/page');
   return (path: string, headers: Readonly<Record<string, string>> = {}) =>
     page.answer({ header: name => headers[name] }, path);
 }

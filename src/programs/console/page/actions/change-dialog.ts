@@ -2,7 +2,7 @@ import { h } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Change, Preview, Problem } from '../../api.ts';
 import { useFrame } from '../state/frame.ts';
-import { navigate } from '../state/place.ts';
+import { link, navigate } from '../state/place.ts';
 import { ask, badInput, problemOf } from '../state/requests.ts';
 import { dialog, type Submit } from '../ui/dialog.ts';
 import { field, type Values } from '../ui/fields.ts';
@@ -60,7 +60,7 @@ function ChangeDialog({ title, verb, form, change, confirmation, next }: ChangeD
       await look(values).catch(() => setPreview(shown));
       throw error;
     });
-    if (next !== undefined) navigate(next, 'replace');
+    if (next !== undefined) navigate(link(next), 'replace');
     done(message);
   };
   let submit: Submit | undefined = form === undefined ? undefined : { label: 'Preview', run: look };

@@ -31,7 +31,7 @@ export function ClusterView(): View {
     ${history.data?.note && muted(history.data.note)}
     ${card('Brokers', table('Brokers', BROKER_COLUMNS, cluster.brokers))}
     <div class="columns">
-      ${card('Groups with the most lag', loaded(history, laggards), anchor('/groups', 'All groups'))}
+      ${card('Groups with the most lag', loaded(history, laggards), anchor(link('/groups'), 'All groups'))}
       ${quorum(cluster.quorum)}
     </div>
     ${whyCard(HEALING, healing)}`;
@@ -67,7 +67,7 @@ function totals({ brokers, topics, partitions }: Cluster): View {
     Boolean(amount) && html`<span class=${tone}>${count(amount)} ${what}</span>`;
   return figures([
     { label: 'Brokers', value: count(brokers.length), note: toned('bad', down, 'down') || 'all up' },
-    { label: 'Topics', value: count(topics), note: anchor('/topics', 'Show all') },
+    { label: 'Topics', value: count(topics), note: anchor(link('/topics'), 'Show all') },
     {
       label: 'Partitions',
       value: count(partitions.total),

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import { useFrame } from '../state/frame.ts';
-import { groupLink, navigate, topicLink } from '../state/place.ts';
+import { groupLink, link, navigate, topicLink } from '../state/place.ts';
 import { useAnswer } from '../state/use-answer.ts';
 import { dialog } from '../ui/dialog.ts';
 import { html, type View } from '../ui/html.ts';
@@ -24,7 +24,9 @@ export function JumpDialog(): View {
   const groups = useAnswer('GET /api/groups', request).data?.rows ?? [];
   // The rows may still be those of an earlier filter.
   const targets = [
-    ...SECTIONS.map(({ label, icon, paths }): Target => ({ label, kind: 'Page', icon, href: paths[0] })),
+    ...SECTIONS.map(
+      ({ label, icon, paths }): Target => ({ label, kind: 'Page', icon, href: link(paths[0]) }),
+    ),
     ...topics.map(
       ({ name }): Target => ({ label: name, kind: 'Topic', icon: 'topic', href: topicLink(name) }),
     ),

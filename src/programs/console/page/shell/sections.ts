@@ -7,7 +7,7 @@ import { GroupView } from '../groups/group-view.ts';
 import { GroupsView } from '../groups/groups-view.ts';
 import { RecordView } from '../records/record-view.ts';
 import { SearchView } from '../records/search-view.ts';
-import { parameter } from '../state/place.ts';
+import { currentPath, link, parameter } from '../state/place.ts';
 import { TopicView } from '../topics/topic-view.ts';
 import { TopicsView } from '../topics/topics-view.ts';
 import { heading } from '../ui/heading.ts';
@@ -37,7 +37,7 @@ export const SECTIONS: readonly Section[] = [
 /** The view for the present URL. Its `key` names its subject, so that no state passes from one subject to the next. */
 export function currentView(): View {
   const [name, id] = [parameter('name') ?? '', parameter('id') ?? ''];
-  switch (location.pathname) {
+  switch (currentPath()) {
     case '/':
       return h(ClusterView, {});
     case '/broker':
@@ -64,7 +64,7 @@ export function currentView(): View {
           ${empty(
             'The console has nothing at this address',
             'The link may be cut off.',
-            html`<a class="button" href="/">Show the cluster</a>`,
+            html`<a class="button" href=${link('/')}>Show the cluster</a>`,
           )}
         </div>`;
   }

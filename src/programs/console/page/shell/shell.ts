@@ -2,7 +2,7 @@ import { h } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Session } from '../../api.ts';
 import { type Frame, FrameContext } from '../state/frame.ts';
-import { parameter, useNavigation } from '../state/place.ts';
+import { currentPath, link, parameter, useNavigation } from '../state/place.ts';
 import { html, type View } from '../ui/html.ts';
 import { icon } from '../ui/icon.ts';
 import { badge, iconButton } from '../ui/parts.ts';
@@ -16,7 +16,7 @@ const MESSAGE_MS = 6000;
 type ShellProps = NonNullable<Session['active']> & { readOnly: boolean; logOut(): Promise<void> };
 
 export function brand(): View {
-  return html`<img src="/icon.svg" alt="" width="24" height="24" />Odradek`;
+  return html`<img src=${link('/icon.svg')} alt="" width="24" height="24" />Odradek`;
 }
 
 /** The navigation, the view that the URL names, the open dialog and the message of the last action. */
@@ -62,14 +62,14 @@ export function Shell({ user, bootstrap, version, formats, readOnly, logOut }: S
   };
   const links = SECTIONS.map(
     ({ label, icon: symbol, paths }) =>
-      html`<a href=${paths[0]} aria-current=${paths.includes(location.pathname) ? 'page' : undefined}>
+      html`<a href=${link(paths[0])} aria-current=${paths.includes(currentPath()) ? 'page' : undefined}>
         ${icon(symbol)}${label}
       </a>`,
   );
   const content = html`<div class="shell">
     <header class="side">
       <a class="skip" href="#main" onClick=${skip}>Skip to the content</a>
-      <a class="brand" href="/">${brand()}</a>
+      <a class="brand" href=${link('/')}>${brand()}</a>
       <button type="button" class="button jump" onClick=${() => setDialog(h(JumpDialog, {}))}>
         Go to…<kbd class="push">${navigator.userAgent.includes('Mac') ? '⌘' : 'Ctrl'} K</kbd>
       </button>

@@ -1,6 +1,6 @@
 import { h } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { navigate } from '../state/place.ts';
+import { link, navigate } from '../state/place.ts';
 import { dialog } from '../ui/dialog.ts';
 import { html, type View } from '../ui/html.ts';
 import { pairs } from '../ui/parts.ts';
@@ -21,7 +21,7 @@ export function useShortcuts(open: (dialog: View) => void): void {
       else if (isTyping && key === 'ArrowDown' && (event.target as Element).matches('[data-find]'))
         stepRow(1);
       else if (isTyping || ctrlKey || metaKey || altKey) return;
-      else if (section !== undefined) navigate(section.paths[0]);
+      else if (section !== undefined) navigate(link(section.paths[0]));
       else if (key === 'g') isAfterG = true;
       else if (key === '/') document.querySelector<HTMLElement>('[data-find]')?.focus();
       else if (key === 'j' || key === 'k') stepRow(key === 'j' ? 1 : -1);

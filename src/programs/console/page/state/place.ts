@@ -5,12 +5,22 @@ import type { Formats, RecordPlace } from '../../api.ts';
 /** Parameters of a query. `undefined`, `false` and the empty string stand for a parameter that is left out. */
 export type Query = Record<string, string | number | boolean | undefined>;
 
+/** The sub-path under which a proxy serves the console: `/kafka`, or ''. The script lies directly in it. */
+const BASE_PATH = new URL(import.meta.url).pathname.replace(/\/[^/]*$/, '');
+
+/** The path of the present view, without the sub-path. */
+export function currentPath(): string {
+  const { pathname } = location;
+  return `${pathname}/`.startsWith(`${BASE_PATH}/`) ? pathname.slice(BASE_PATH.length) || '/' : pathname;
+}
+
+/** The URL for a path of the console. Every link and every request takes its URL from here. */
 export function link(path: string, query: Query = {}): string {
   const given = Object.entries(query).filter(
     ([, value]) => value !== undefined && value !== false && value !== '',
   );
   const search = new URLSearchParams(given.map(([name, value]) => [name, String(value)])).toString();
-  return search === '' ? path : `${path}?${search}`;
+  return BASE_PATH + (search === '' ? path : `${path}?${search}`);
 }
 
 export const topicLink = (name: string, tab?: string): string => link('/topic', { name, tab });
@@ -35,7 +45,7 @@ export function navigate(url: string, how: 'push' | 'replace' = 'push'): void {
 /** Changes some parameters of the present URL and keeps the others. */
 export function changeQuery(changes: Query, how: 'push' | 'replace' = 'push'): void {
   const present = Object.fromEntries(new URLSearchParams(location.search));
-  navigate(link(location.pathname, { ...present, ...changes }), how);
+  navigate(link(currentPath(), { ...present, ...changes }), how);
 }
 
 /** Renders the calling component again whenever the URL changes, and follows links without loading the page anew. */

@@ -44,16 +44,34 @@ function unreachable(): never {
   throw new ApiError(NO_ANSWER);
 }
 
+/** An answer that is not of the API comes from a proxy. */
+function problemOfProxy(status: number): Problem {
+  if (status >= 500)
+    return { ...NO_ANSWER, message: `The console does not answer its proxy (status ${status}).` };
+  const advice =
+    status === 413 || status === 414
+      ? 'The request is larger than the proxy allows. Its operator can raise that limit.'
+      : 'Load the page again. If that does not help, look at the log of the proxy.';
+  return {
+    code: 'refused',
+    message: `A proxy has refused the request (status ${status}).`,
+    advice,
+    kafkaError: null,
+  };
+}
+
 async function send(route: keyof Routes, request: object, signal: AbortSignal | null): Promise<Response> {
   const [method, path] = route.split(' ') as [string, string];
   const headers = { 'Content-Type': 'application/json' };
   const sent =
     method === 'GET'
       ? fetch(link(path, request as Query), { signal })
-      : fetch(path, { method, headers, body: JSON.stringify(request), signal });
+      : fetch(link(path), { method, headers, body: JSON.stringify(request), signal });
   const response = await sent.catch(unreachable);
   if (response.ok) return response;
-  const { error = NO_ANSWER } = (await response.json().catch(unreachable)) as { error?: Problem };
+  const { error = problemOfProxy(response.status) } = (await response.json().catch(() => ({}))) as {
+    error?: Problem;
+  };
   if (error.code === 'no-session') dispatchEvent(new Event(SESSION_ENDED));
   throw new ApiError(error);
 }

@@ -5,6 +5,7 @@ import { changeConfigDialog, deleteTopicDialog } from '../actions/topic-actions.
 import { groupColumns } from '../groups/groups-view.ts';
 import { TopicRecords } from '../records/topic-records.ts';
 import { useFrame } from '../state/frame.ts';
+import { link } from '../state/place.ts';
 import { REFRESH_MS, useAnswer } from '../state/use-answer.ts';
 import { configTable } from '../ui/config-table.ts';
 import { count, size } from '../ui/format.ts';
@@ -49,7 +50,7 @@ export function TopicView({ topic }: { topic: string }): View {
 }
 
 function missing(topic: string): View {
-  const all = html`<a class="button" href="/topics">Show all topics</a>`;
+  const all = html`<a class="button" href=${link('/topics')}>Show all topics</a>`;
   const text = empty('There is no such topic', 'It may have been deleted, or the name has a typo.', all);
   return html`<div class="card">${text}</div>
     ${h(WhyCard, { question: { question: 'topic', topic } })}`;

@@ -1,13 +1,13 @@
 import { h } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { link, parameter, type Query } from '../state/place.ts';
+import { currentPath, link, parameter, type Query } from '../state/place.ts';
 import { html, type View } from './html.ts';
 import { icon } from './icon.ts';
 
 interface HeadingProps {
   /** Also becomes the title of the browser's tab. */
   readonly title: string;
-  readonly parent?: readonly [label: string, href: string];
+  readonly parent?: readonly [label: string, path: string];
   /** Short facts below the title. Those that are `false` or `undefined` are left out. */
   readonly facts?: readonly View[] | undefined;
   readonly actions?: View;
@@ -23,7 +23,7 @@ function Heading({ title, parent, facts, actions }: HeadingProps): View {
   }, [title]);
   return html`<div class="heading">
     <div class="title">
-      ${parent && html`<a class="crumb" href=${parent[1]}>${icon('left')}${parent[0]}</a>`}
+      ${parent && html`<a class="crumb" href=${link(parent[1])}>${icon('left')}${parent[0]}</a>`}
       <h1>${title}</h1>
       ${facts && html`<div class="facts">${facts.map(fact => fact && html`<span>${fact}</span>`)}</div>`}
     </div>
@@ -47,7 +47,7 @@ export interface Tab {
 export function tabs(subject: Query, all: readonly Tab[]): View {
   const chosen = all.find(tab => tab.id === parameter('tab')) ?? all[0]!;
   const links = all.map(
-    tab => html`<a href=${link(location.pathname, { ...subject, tab: tab !== all[0] && tab.id })}
+    tab => html`<a href=${link(currentPath(), { ...subject, tab: tab !== all[0] && tab.id })}
       aria-current=${tab === chosen ? 'page' : undefined}>${tab.label}</a>`,
   );
   return html`<nav class="tabs" aria-label="Sections">${links}</nav>

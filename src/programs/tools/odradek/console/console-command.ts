@@ -1,5 +1,6 @@
 import { parseBootstrapServers } from '../../../../common/client/connection/bootstrap-servers.ts';
 import { ConsoleServer } from '../../../console/console-server.ts';
+import { parsePublicUrl, TrustedProxies } from '../../../console/reverse-proxy.ts';
 import { command } from '../../frame/command.ts';
 import { readClientProperties } from '../../frame/command-config.ts';
 import { streamsOf } from '../../frame/process-streams.ts';
@@ -32,6 +33,18 @@ export const consoleCommand = command({
       describe: 'PEM file with the certificate for HTTPS, and those of its issuers',
     },
     'tls-key': { type: 'string', describe: 'PEM file with the key of that certificate' },
+    'public-url': {
+      type: 'string',
+      describe:
+        'The address at which browsers reach the console through a proxy: https://tools.example/kafka/',
+    },
+    'trusted-proxy': {
+      type: 'string',
+      array: true,
+      nargs: 1,
+      default: [] as string[],
+      describe: 'IP address or range of a proxy whose X-Forwarded-For counts; any number of times',
+    },
     'read-only': { type: 'boolean', default: false, describe: 'Refuse every change' },
     ...DECODER_OPTIONS,
   },
@@ -48,8 +61,11 @@ export const consoleCommand = command({
         ? new Map<string, string>(JSON.parse(beside ?? '[]'))
         : readClientProperties(context, commandConfig);
     const tls = consoleTls(context, args);
+    const publicUrl = args.publicUrl === undefined ? undefined : parsePublicUrl(args.publicUrl);
     const settings = {
       runtime: context.runtime,
+      publicUrl,
+      proxies: new TrustedProxies(args.trustedProxy),
       bootstrap: bootstrap.value,
       ...brokerAccess(context, commandConfig ?? "the broker's listener", properties, args.login),
       commandConfig,
@@ -60,11 +76,13 @@ export const consoleCommand = command({
         for (const line of String((error as Error).stack ?? error).split('\n')) context.complain(line);
       },
     };
-    const server = await atFreePort(port, each =>
+    // A proxy would not find the console at another port.
+    const server = await atFreePort(port ?? (publicUrl && PORT), each =>
       ConsoleServer.start({ ...settings, listen: { host, port: each, tls } }),
     );
     const ended = untilEnd(context, beside !== undefined);
     context.print(`The console${args.readOnly ? ' (read-only)' : ''} is at ${server.link}`);
+    if (publicUrl !== undefined) context.print(`Its proxy connects to ${server.ownOrigin}`);
     await ended;
     await server.close();
     return 0;
