@@ -172,6 +172,8 @@ describe('the pages', () => {
       /packing \w+ Share orders 1 597 /,
     );
     await tab.inspect();
+    await tab.button('Lag').click();
+    await tab.sees(/packing .* archive .* revenue .* billing .* shipping /);
     await tab.field('Kind').selectOption('share');
     await rowCount('groups').toBe(1);
     await tab.go('/group', { id: 'billing' });

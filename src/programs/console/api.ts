@@ -35,7 +35,7 @@ export interface Routes {
   };
   'GET /api/topic-config': { request: { topic: string }; response: { entries: ConfigEntry[] } };
   /** The groups that have offsets in the topic. `lag` counts only this topic. */
-  'GET /api/topic-groups': { request: { topic: string } & Paging<'id'>; response: Page<GroupRow> };
+  'GET /api/topic-groups': { request: { topic: string } & Paging<'id' | 'lag'>; response: Page<GroupRow> };
 
   /** Browses and searches: without a condition, every record is a hit. */
   'POST /api/search': { request: SearchRequest; lines: SearchLine };
@@ -49,7 +49,7 @@ export interface Routes {
   'GET /api/export': { request: { search: string; format: 'jsonl' | 'csv' }; download: true };
 
   'GET /api/groups': {
-    request: Paging<'id' | 'kind' | 'state'> & { kind?: GroupKind; state?: string };
+    request: Paging<'id' | 'kind' | 'state' | 'lag'> & { kind?: GroupKind; state?: string };
     response: Page<GroupRow>;
   };
   'GET /api/group': { request: { group: string }; response: Group };

@@ -89,7 +89,7 @@ export const ROUTES: { readonly [Name in keyof Routes]: Route<RequestOf<Name>, R
   'GET /api/topic-config': { access: 'read', read: ofTopic, json: topicConfig },
   'GET /api/topic-groups': {
     access: 'read',
-    read: fieldsOf<'GET /api/topic-groups'>({ topic: topicName, ...paging('id') }),
+    read: fieldsOf<'GET /api/topic-groups'>({ topic: topicName, ...paging('id', 'lag') }),
     json: topicGroupPage,
   },
 
@@ -118,7 +118,7 @@ export const ROUTES: { readonly [Name in keyof Routes]: Route<RequestOf<Name>, R
   'GET /api/groups': {
     access: 'read',
     read: fieldsOf<'GET /api/groups'>({
-      ...paging('id', 'kind', 'state'),
+      ...paging('id', 'kind', 'state', 'lag'),
       kind: optional(oneOf('classic', 'consumer', 'share', 'streams')),
       state: optional(text),
     }),

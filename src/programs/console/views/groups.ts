@@ -10,8 +10,18 @@ import type { ClusterClient } from '../../../common/client/cluster/cluster-clien
 import { byTopic, comparePartitions } from '../../../common/client/cluster/topic-partition.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import type { Progress } from '../../findings/record-lag.ts';
-import type { Group, GroupKind, GroupPartitionRow, GroupRow, Lags, MemberRow, Page, Routes } from '../api.ts';
-import { counted, orRefusal, problemOf } from '../problem.ts';
+import type {
+  Group,
+  GroupKind,
+  GroupPartitionRow,
+  GroupRow,
+  Lags,
+  MemberRow,
+  Page,
+  Paging,
+  Routes,
+} from '../api.ts';
+import { counted, ifGiven, orRefusal, problemOf } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
 import { groupsOf, type KnownGroup, keyOf, progressOf, withLags } from './group-lag.ts';
 import { sumOfKnown } from './inventory.ts';
@@ -19,8 +29,10 @@ import { longOf, pageOf } from './paging.ts';
 import { topicNamed } from './topics.ts';
 
 const TOPICS_IN_ROW = 10;
-/** Finding the groups of a topic reads the offsets of all groups, so the result is kept for longer. */
+/** Finding the groups of a topic, or sorting by lag, reads the offsets of all groups. The result is kept for longer. */
 const READERS_CACHE_MS = 5_000;
+/** The order by lag knows the assignments of this many groups, those with the fewest offsets first. */
+const DESCRIBED_FOR_ORDER_MAX = 200;
 
 interface Described {
   readonly state: string;
@@ -48,12 +60,7 @@ export async function groupPage(
   const groups = (await groupsOf(session))
     .filter(({ kind }) => kind === (request.kind ?? kind))
     .filter(({ state }) => wantedState === undefined || state.toLowerCase() === wantedState);
-  const { rows, total } = pageOf(groups, request, ({ id }) => id, {
-    id: ({ id }) => id,
-    kind: ({ kind }) => kind,
-    state: ({ state }) => state,
-  });
-  return { rows: await groupRows(session, rows), total };
+  return await pageOfGroups(session, groups, request);
 }
 
 export async function topicGroupPage(
@@ -61,10 +68,58 @@ export async function topicGroupPage(
   request: Routes['GET /api/topic-groups']['request'],
 ): Promise<Page<GroupRow>> {
   await topicNamed(session, request.topic);
-  const { rows, total } = pageOf(await readersOf(session, request.topic), request, ({ id }) => id, {
+  return await pageOfGroups(session, await readersOf(session, request.topic), request, request.topic);
+}
+
+async function pageOfGroups(
+  session: UserSession,
+  groups: readonly KnownGroup[],
+  paging: Paging<'id' | 'kind' | 'state' | 'lag'>,
+  topic?: string,
+): Promise<Page<GroupRow>> {
+  const lags = paging.sort === 'lag' ? await highestLags(session, topic) : undefined;
+  const page = pageOf(groups, paging, ({ id }) => id, {
     id: ({ id }) => id,
+    kind: ({ kind }) => kind,
+    state: ({ state }) => state,
+    lag: ({ id }) => lags?.get(id) ?? -1,
   });
-  return { rows: await groupRows(session, rows, request.topic), total };
+  const rows = await groupRows(session, page.rows, topic);
+  // The rows are newer than the lags that have chosen them.
+  if (lags !== undefined)
+    rows.sort((a, b) => (highestLagOf(a) - highestLagOf(b)) * (paging.descending ? -1 : 1));
+  return { rows, total: page.total };
+}
+
+/** -1 if the lag is unknown. */
+function highestLagOf({ lag, uncommitted }: Lags): number {
+  return lag === null && uncommitted === '0' ? -1 : Number(lag) + Number(uncommitted);
+}
+
+/** The most records that each group can be behind, in all topics or in one. */
+function highestLags(session: UserSession, topic: string | undefined): Promise<Map<string, number>> {
+  const find = async (): Promise<Map<string, number>> => {
+    const groups = await (topic === undefined ? groupsOf(session) : readersOf(session, topic));
+    const progress = await progressOf(session, groups, topic);
+    const offsetCount = ({ id }: KnownGroup): number => known(progress.get(id)).length;
+    const active = groups
+      .filter(({ state }) => state !== 'Empty')
+      .sort((a, b) => offsetCount(a) - offsetCount(b))
+      .slice(0, DESCRIBED_FOR_ORDER_MAX);
+    const described = new Map(
+      await Promise.all(
+        active.map(
+          async ({ id, kind }) => [id, await ifGiven(DESCRIBERS[kind](session.client, id))] as const,
+        ),
+      ),
+    );
+    const lags = await withLags(
+      session,
+      groups.map(({ id }) => placesOf(described.get(id), progress.get(id), topic)),
+    );
+    return new Map(groups.map(({ id }, index) => [id, highestLagOf(lagsOf(lags[index]!))]));
+  };
+  return session.cached(`lags ${topic ?? ''}`, find, READERS_CACHE_MS);
 }
 
 /** The groups that have offsets in a topic. */
@@ -90,14 +145,7 @@ export async function groupRows(
   const descriptions = answers.map(each => (each instanceof KafkaError ? undefined : each));
   const lags = await withLags(
     session,
-    groups.map(({ id }, index) => {
-      const own = progress.get(id);
-      // Without the offsets, an assigned partition would seem to have none.
-      if (own instanceof KafkaError) return [];
-      return withAssigned(descriptions[index], known(own)).filter(
-        each => each.topic === (topic ?? each.topic),
-      );
-    }),
+    groups.map(({ id }, index) => placesOf(descriptions[index], progress.get(id), topic)),
   );
   return groups.map((group, index) => {
     const failure = [answers[index], progress.get(group.id)].find(each => each instanceof KafkaError);
@@ -106,14 +154,19 @@ export async function groupRows(
   });
 }
 
-/** Each partition that is assigned or has an offset. */
-function withAssigned(described: Described | undefined, committed: readonly Progress[]): Progress[] {
+/** Each partition that is assigned or has an offset, in all topics or in one. */
+function placesOf(
+  described: Described | undefined,
+  committed: Progress[] | KafkaError | undefined,
+  topic?: string,
+): Progress[] {
+  // Without the offsets, an assigned partition would seem to have none.
+  if (committed instanceof KafkaError) return [];
   const assigned = (described?.members ?? []).flatMap(({ partitions }) =>
     partitions.map(each => ({ ...each, offset: undefined })),
   );
-  return [
-    ...new Map<string, Progress>([...assigned, ...committed].map(each => [keyOf(each), each])).values(),
-  ];
+  const all = [...assigned, ...known(committed)].filter(each => each.topic === (topic ?? each.topic));
+  return [...new Map<string, Progress>(all.map(each => [keyOf(each), each])).values()];
 }
 
 function rowOf(
@@ -153,7 +206,7 @@ export function groupNamed(session: UserSession, id: string) {
     const group: KnownGroup = { id, kind, state: described.state };
     const committed = (await progressOf(session, [group])).get(id)!;
     if (committed instanceof KafkaError) throw committed;
-    const [progress] = await withLags(session, [withAssigned(described, committed)]);
+    const [progress] = await withLags(session, [placesOf(described, committed)]);
     return { group, described, progress: progress!.sort(comparePartitions) };
   });
 }

@@ -423,6 +423,8 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       expect((await api.call('GET /api/group-partitions', { group: 'kind-consumer' })).rows).toMatchObject([
         { lag: null, uncommitted: '2' },
       ]);
+      const furthest = { filter: 'kind', sort: 'lag', descending: true, limit: 1 } as const;
+      expect((await api.call('GET /api/groups', furthest)).rows).toMatchObject([{ id: 'kind-consumer' }]);
       expect((await api.call('GET /api/history', {})).note).toMatch(/never committed.*kind-consumer/);
       expect(await odradek('why', 'lag', 'kind-share', '-b', bootstrap())).toContain('1 unfinished record');
       expect((await api.call('GET /api/groups', { filter: 'kind', kind: 'share' })).total).toBe(1);
@@ -462,6 +464,13 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
         (await api.call('GET /api/groups', { filter: 'marked-' })).rows.map(({ lag }) => lag);
       await expect.poll(async () => (await api.call('GET /api/topic', { topic })).records).toBe('6');
       expect(await lags()).toEqual(['4', '2', '2', '0', '0']);
+      const byLag = { filter: 'marked-', sort: 'lag', skip: 1, limit: 2 } as const;
+      for (const { rows } of [
+        await api.call('GET /api/groups', byLag),
+        await api.call('GET /api/topic-groups', { ...byLag, topic }),
+      ]) {
+        expect(rows.map(({ id }) => id)).toEqual(['marked-6', 'marked-2']);
+      }
       expect((await api.call('GET /api/why', { question: 'lag', group: 'marked-5' })).answers).toEqual([
         'Group marked-5 has no lag in 1 partition.',
       ]);

@@ -53,7 +53,7 @@ export function doubtOf({ problem, uncommitted }: GroupRow): string | null {
   return `The group has never committed in partitions that hold ${counted(uncommitted, 'record')}. It may be stuck at its first record there.`;
 }
 
-export function groupColumns(rows: GroupRow[]): Column<GroupRow, 'id' | 'kind' | 'state'>[] {
+export function groupColumns(rows: GroupRow[]): Column<GroupRow, 'id' | 'kind' | 'state' | 'lag'>[] {
   const lag = lagCell(rows);
   const flag = (doubt: string | null): View =>
     doubt !== null &&
@@ -64,7 +64,7 @@ export function groupColumns(rows: GroupRow[]): Column<GroupRow, 'id' | 'kind' |
     { title: 'Kind', sort: 'kind', wide: true, cell: ({ kind }) => KINDS[kind] },
     { title: 'Topics', kind: 'text', wide: true, cell: topicsOf },
     { title: 'Members', kind: 'number', wide: true, cell: ({ members }) => count(members) },
-    { title: 'Lag', kind: 'number', cell: row => [flag(doubtOf(row)), lag(row)] },
+    { title: 'Lag', kind: 'number', sort: 'lag', cell: row => [flag(doubtOf(row)), lag(row)] },
   ];
 }
 

@@ -80,7 +80,7 @@ function TopicGroups({ topic }: { topic: string }): View {
       columns: rows =>
         groupColumns(rows)
           .filter(({ title }) => title !== 'Topics')
-          .map(({ sort, ...column }) => (sort === 'id' ? { ...column, sort } : column)),
+          .map(({ sort, ...column }) => (sort === 'id' || sort === 'lag' ? { ...column, sort } : column)),
       none: empty(
         'No group reads this topic',
         'A group appears here when it has committed an offset in the topic.',
