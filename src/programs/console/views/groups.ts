@@ -9,17 +9,30 @@ import { describeStreamsGroup } from '../../../common/client/admin/streams-group
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import { byTopic, comparePartitions } from '../../../common/client/cluster/topic-partition.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
-import type { Group, GroupKind, GroupPartitionRow, GroupRow, MemberRow, Page, Routes } from '../api.ts';
-import { counted, orRefusal, problemOf } from '../problem.ts';
+import type { Progress } from '../../findings/record-lag.ts';
+import type {
+  Group,
+  GroupKind,
+  GroupPartitionRow,
+  GroupRow,
+  Lags,
+  MemberRow,
+  Page,
+  Paging,
+  Routes,
+} from '../api.ts';
+import { counted, ifGiven, orRefusal, problemOf } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
-import { groupsOf, type KnownGroup, keyOf, lagMeter, type Progress, progressOf } from './group-lag.ts';
+import { groupsOf, type KnownGroup, keyOf, progressOf, withLags } from './group-lag.ts';
 import { sumOfKnown } from './inventory.ts';
 import { longOf, pageOf } from './paging.ts';
 import { topicNamed } from './topics.ts';
 
 const TOPICS_IN_ROW = 10;
-/** Finding the groups of a topic reads the offsets of all groups, so the result is kept for longer. */
+/** Finding the groups of a topic, or sorting by lag, reads the offsets of all groups. The result is kept for longer. */
 const READERS_CACHE_MS = 5_000;
+/** The order by lag knows the assignments of this many groups, those with the fewest offsets first. */
+const DESCRIBED_FOR_ORDER_MAX = 200;
 
 interface Described {
   readonly state: string;
@@ -47,12 +60,7 @@ export async function groupPage(
   const groups = (await groupsOf(session))
     .filter(({ kind }) => kind === (request.kind ?? kind))
     .filter(({ state }) => wantedState === undefined || state.toLowerCase() === wantedState);
-  const { rows, total } = pageOf(groups, request, ({ id }) => id, {
-    id: ({ id }) => id,
-    kind: ({ kind }) => kind,
-    state: ({ state }) => state,
-  });
-  return { rows: await groupRows(session, rows), total };
+  return await pageOfGroups(session, groups, request);
 }
 
 export async function topicGroupPage(
@@ -60,10 +68,58 @@ export async function topicGroupPage(
   request: Routes['GET /api/topic-groups']['request'],
 ): Promise<Page<GroupRow>> {
   await topicNamed(session, request.topic);
-  const { rows, total } = pageOf(await readersOf(session, request.topic), request, ({ id }) => id, {
+  return await pageOfGroups(session, await readersOf(session, request.topic), request, request.topic);
+}
+
+async function pageOfGroups(
+  session: UserSession,
+  groups: readonly KnownGroup[],
+  paging: Paging<'id' | 'kind' | 'state' | 'lag'>,
+  topic?: string,
+): Promise<Page<GroupRow>> {
+  const lags = paging.sort === 'lag' ? await highestLags(session, topic) : undefined;
+  const page = pageOf(groups, paging, ({ id }) => id, {
     id: ({ id }) => id,
+    kind: ({ kind }) => kind,
+    state: ({ state }) => state,
+    lag: ({ id }) => lags?.get(id) ?? -1,
   });
-  return { rows: await groupRows(session, rows, request.topic), total };
+  const rows = await groupRows(session, page.rows, topic);
+  // The rows are newer than the lags that have chosen them.
+  if (lags !== undefined)
+    rows.sort((a, b) => (highestLagOf(a) - highestLagOf(b)) * (paging.descending ? -1 : 1));
+  return { rows, total: page.total };
+}
+
+/** -1 if the lag is unknown. */
+function highestLagOf({ lag, uncommitted }: Lags): number {
+  return lag === null && uncommitted === '0' ? -1 : Number(lag) + Number(uncommitted);
+}
+
+/** The most records that each group can be behind, in all topics or in one. */
+function highestLags(session: UserSession, topic: string | undefined): Promise<Map<string, number>> {
+  const find = async (): Promise<Map<string, number>> => {
+    const groups = await (topic === undefined ? groupsOf(session) : readersOf(session, topic));
+    const progress = await progressOf(session, groups, topic);
+    const offsetCount = ({ id }: KnownGroup): number => known(progress.get(id)).length;
+    const active = groups
+      .filter(({ state }) => state !== 'Empty')
+      .sort((a, b) => offsetCount(a) - offsetCount(b))
+      .slice(0, DESCRIBED_FOR_ORDER_MAX);
+    const described = new Map(
+      await Promise.all(
+        active.map(
+          async ({ id, kind }) => [id, await ifGiven(DESCRIBERS[kind](session.client, id))] as const,
+        ),
+      ),
+    );
+    const lags = await withLags(
+      session,
+      groups.map(({ id }) => placesOf(described.get(id), progress.get(id), topic)),
+    );
+    return new Map(groups.map(({ id }, index) => [id, highestLagOf(lagsOf(lags[index]!))]));
+  };
+  return session.cached(`lags ${topic ?? ''}`, find, READERS_CACHE_MS);
 }
 
 /** The groups that have offsets in a topic. */
@@ -76,27 +132,41 @@ export function readersOf(session: UserSession, topic: string): Promise<KnownGro
   return session.cached(`readers ${topic}`, find, READERS_CACHE_MS);
 }
 
-async function groupRows(
+export async function groupRows(
   session: UserSession,
   groups: readonly KnownGroup[],
   topic?: string,
 ): Promise<GroupRow[]> {
   const { client } = session;
-  const [descriptions, progress] = await Promise.all([
+  const [answers, progress] = await Promise.all([
     Promise.all(groups.map(({ id, kind }) => orRefusal(DESCRIBERS[kind](client, id)))),
     progressOf(session, groups, topic),
   ]);
-  const measure = await lagMeter(session, [...progress.values()].flatMap(known));
+  const descriptions = answers.map(each => (each instanceof KafkaError ? undefined : each));
+  const lags = await withLags(
+    session,
+    groups.map(({ id }, index) => placesOf(descriptions[index], progress.get(id), topic)),
+  );
   return groups.map((group, index) => {
-    const [described, own] = [descriptions[index]!, progress.get(group.id)];
-    const failure = [described, own].find(each => each instanceof KafkaError);
-    const row = rowOf(
-      group,
-      described instanceof KafkaError ? undefined : described,
-      known(own).map(measure),
-    );
+    const failure = [answers[index], progress.get(group.id)].find(each => each instanceof KafkaError);
+    const row = rowOf(group, descriptions[index], lags[index]!);
     return failure === undefined ? row : { ...row, problem: problemOf(failure).message };
   });
+}
+
+/** Each partition that is assigned or has an offset, in all topics or in one. */
+function placesOf(
+  described: Described | undefined,
+  committed: Progress[] | KafkaError | undefined,
+  topic?: string,
+): Progress[] {
+  // Without the offsets, an assigned partition would seem to have none.
+  if (committed instanceof KafkaError) return [];
+  const assigned = (described?.members ?? []).flatMap(({ partitions }) =>
+    partitions.map(each => ({ ...each, offset: undefined })),
+  );
+  const all = [...assigned, ...known(committed)].filter(each => each.topic === (topic ?? each.topic));
+  return [...new Map<string, Progress>(all.map(each => [keyOf(each), each])).values()];
 }
 
 function rowOf(
@@ -114,11 +184,18 @@ function rowOf(
     members: described?.members.length ?? null,
     topics: topics.slice(0, TOPICS_IN_ROW),
     topicCount: topics.length,
-    lag: longOf(sumOfKnown(progress.map(({ lag }) => lag))),
+    ...lagsOf(progress),
     problem:
       unknown === 0
         ? null
         : `The lag leaves out ${counted(unknown, 'partition')} for which no leader answers.`,
+  };
+}
+
+function lagsOf(progress: readonly Progress[]): Lags {
+  return {
+    lag: longOf(sumOfKnown(progress.map(({ lag }) => lag))),
+    uncommitted: String(sumOfKnown(progress.map(({ uncommitted }) => uncommitted)) ?? 0),
   };
 }
 
@@ -129,13 +206,8 @@ export function groupNamed(session: UserSession, id: string) {
     const group: KnownGroup = { id, kind, state: described.state };
     const committed = (await progressOf(session, [group])).get(id)!;
     if (committed instanceof KafkaError) throw committed;
-    const assigned = described.members.flatMap(({ partitions }) =>
-      partitions.map(each => ({ ...each, offset: undefined })),
-    );
-    const all = [
-      ...new Map<string, Progress>([...assigned, ...committed].map(each => [keyOf(each), each])).values(),
-    ];
-    return { group, described, progress: all.map(await lagMeter(session, all)).sort(comparePartitions) };
+    const [progress] = await withLags(session, [placesOf(described, committed)]);
+    return { group, described, progress: progress!.sort(comparePartitions) };
   });
 }
 
@@ -164,7 +236,7 @@ export async function groupDetails(session: UserSession, request: { group: strin
     lagByTopic: Array.from(byTopic(progress), ([topic, own]) => ({
       topic,
       partitions: own.length,
-      lag: longOf(sumOfKnown(own.map(({ lag }) => lag))),
+      ...lagsOf(own),
     })),
   };
 }
@@ -183,7 +255,7 @@ export async function groupPartitionPage(
   }
   const { rows, total } = pageOf([...progress.entries()], request, ([, each]) => keyOf(each), {
     partition: ([index]) => index,
-    lag: ([, { lag }]) => lag ?? -1,
+    lag: ([, { lag, uncommitted }]) => lag ?? uncommitted ?? -1,
   });
   return {
     total,
@@ -192,7 +264,7 @@ export async function groupPartitionPage(
       partition: each.partition,
       committed: longOf(each.offset),
       endOffset: longOf(each.end),
-      lag: longOf(each.lag),
+      ...lagsOf([each]),
       member: readers.get(keyOf(each)) ?? null,
     })),
   };

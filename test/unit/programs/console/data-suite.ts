@@ -415,7 +415,7 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
         .poll(async () => (await api.call('GET /api/groups', { filter: 'kind', sort: 'kind' })).rows)
         .toMatchObject([
           { ...row, id: 'kind/../classic', kind: 'classic', state: 'Stable', lag: '1' },
-          { ...row, id: 'kind-consumer', kind: 'consumer', lag: null },
+          { ...row, id: 'kind-consumer', kind: 'consumer', lag: null, uncommitted: '2' },
           { ...row, id: 'kind-share', kind: 'share', lag: '1' },
           { ...row, id: 'kind-streams', kind: 'streams' },
         ]);
@@ -434,6 +434,13 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
           'has 1 member',
         );
       }
+      expect((await api.call('GET /api/group-partitions', { group: 'kind-consumer' })).rows).toMatchObject([
+        { lag: null, uncommitted: '2' },
+      ]);
+      const furthest = { filter: 'kind', sort: 'lag', descending: true, limit: 1 } as const;
+      expect((await api.call('GET /api/groups', furthest)).rows).toMatchObject([{ id: 'kind-consumer' }]);
+      expect((await api.call('GET /api/history', {})).note).toMatch(/never committed.*kind-consumer/);
+      expect(await odradek('why', 'lag', 'kind-share', '-b', bootstrap())).toContain('1 unfinished record');
       expect((await api.call('GET /api/groups', { filter: 'kind', kind: 'share' })).total).toBe(1);
       expect((await api.call('GET /api/topic-groups', { topic: 'kinds' })).rows.map(({ id }) => id)).toEqual([
         'kind-share',
@@ -471,6 +478,13 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
         (await api.call('GET /api/groups', { filter: 'marked-' })).rows.map(({ lag }) => lag);
       await expect.poll(async () => (await api.call('GET /api/topic', { topic })).records).toBe('6');
       expect(await lags()).toEqual(['4', '2', '2', '0', '0']);
+      const byLag = { filter: 'marked-', sort: 'lag', skip: 1, limit: 2 } as const;
+      for (const { rows } of [
+        await api.call('GET /api/groups', byLag),
+        await api.call('GET /api/topic-groups', { ...byLag, topic }),
+      ]) {
+        expect(rows.map(({ id }) => id)).toEqual(['marked-6', 'marked-2']);
+      }
       expect((await api.call('GET /api/why', { question: 'lag', group: 'marked-5' })).answers).toEqual([
         'Group marked-5 has no lag in 1 partition.',
       ]);
@@ -599,6 +613,57 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
           expect(state, shown.command).toMatchObject(expected);
         }
       }
+    });
+
+    test('of a topic is refused in its preview if the cluster would refuse it', async () => {
+      const topic = 'checked';
+      await makeTopic(client, topic);
+      for (const [name, value] of [
+        ['retention.ms', 'a month'],
+        ['retention.ms', '1m'],
+        ['retention.bytes', '30d'],
+        ['retension.ms', '1'],
+        ['cleanup.policy', 'shred'],
+      ]) {
+        const change = { action: 'alter-topic', topic, configs: [{ name, value }] };
+        expect(await api.problem('POST /api/preview', change), value).toMatchObject({ code: 'refused' });
+      }
+      const tooMany = { action: 'alter-topic', topic, partitions: 2_000_000_000 };
+      if (isOdradek)
+        expect(await api.problem('POST /api/preview', tooMany)).toMatchObject({ code: 'refused' });
+    });
+
+    test('of retention warns only if records will go sooner, and takes units of time', async () => {
+      const topic = 'kept';
+      const configsOf = (values: Record<string, string | null>) =>
+        Object.entries(values).map(([name, value]) => ({ name, value }));
+      const preview = (values: Record<string, string | null>) =>
+        api.call('POST /api/preview', { action: 'alter-topic', topic, configs: configsOf(values) });
+      const warned = async (values: Record<string, string | null>) => (await preview(values)).warnings.join();
+      await makeTopic(client, topic);
+      const records = [3, 2, 0].map(days => ({
+        timestamp: Date.now() - days * 86_400_000,
+        key: null,
+        value: null,
+      }));
+      await new RecordProducer(client, topic).send(records);
+      expect(await warned({ 'retention.ms': '2592000000' })).toBe('');
+      expect(await warned({ 'retention.ms': '-1', 'retention.bytes': '-1' })).toBe('');
+      expect(await warned({ 'retention.ms': '1d' })).toMatch(/older than 24 h .* Up to 2 records are/);
+      expect(await warned({ 'retention.ms': '5d' })).toContain('No record is that old now');
+      expect(await warned({ 'retention.bytes': '1000000' })).toContain('beyond 1000000 bytes');
+      expect(await warned({ 'cleanup.policy': 'compact', 'retention.ms': '1' })).toMatch(
+        /^Compaction [^.]*\.$/,
+      );
+
+      const month = await preview({ 'retention.ms': '30d' });
+      expect(month).toMatchObject({ changes: [{ to: '2592000000' }], warnings: [] });
+      expect(month.command).toContain('retention.ms=2592000000');
+      await api.call('POST /api/apply', { preview: month.preview });
+      expect(await warned({ 'retention.ms': null })).toContain('retention.ms');
+      await apply({ action: 'alter-topic', topic, configs: configsOf({ 'cleanup.policy': 'compact' }) });
+      expect(await warned({ 'retention.ms': '1' })).toBe('');
+      expect(await warned({ 'cleanup.policy': 'delete' })).toContain('older than 30 days');
     });
 
     test('is refused if its subject is no longer that of the preview', async () => {
