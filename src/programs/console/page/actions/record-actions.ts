@@ -55,7 +55,8 @@ export function exportDialog(request: SearchRequest, scope: string): View {
     html`<a class="button" download href=${downloadLink('GET /api/export', { search: JSON.stringify(request), format })}>
       ${icon('download')}${label}
     </a>`;
-  const body = html`<p>The file has ${scope}, not only those on this page.</p>
+  const body = html`<p>The file has ${scope}, not only those on this page.
+      If records are missing, its last lines say why.</p>
     <div class="downloads">
       ${download('jsonl', 'JSON lines')}${muted('One record in each line, for programs.')}
       ${download('csv', 'CSV')}${muted('One record in each row, for spreadsheets.')}
