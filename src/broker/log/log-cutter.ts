@@ -5,7 +5,7 @@ import type { LogDamage } from './damage/log-damage.ts';
 import type { LocalLog } from './local-log.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import type { LogOffsets } from './log-offsets.ts';
-import { replayProducerState } from './producers/log-replay.ts';
+import { replayProducerState } from './log-replay.ts';
 import type { EpochEntry, LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
 import { deletableSegments, type RetainedLog, type RetentionLimit } from './log-retention.ts';
 import type { LogRoller } from './log-roller.ts';

@@ -24,7 +24,7 @@ import {
   TIME_INDEX_SUFFIX,
   TRANSACTION_INDEX_SUFFIX,
 } from './log-file-names.ts';
-import { replaySteps, updateProducerState } from './producers/log-replay.ts';
+import { replaySteps, updateProducerState } from './log-replay.ts';
 import { reportDeletion } from './segment/deletion-report.ts';
 import { LogFile } from './segment/log-file.ts';
 import { LogSegment, NEW_SEGMENT_FILES, type ScanPlace, type SegmentFiles } from './segment/log-segment.ts';

@@ -24,8 +24,8 @@ from confluent_kafka.schema_registry.confluent.type.decimal_utils import to_prot
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from confluent_kafka.serialization import DoubleSerializer, IntegerSerializer, MessageField, SerializationContext
-from google.protobuf import any_pb2, descriptor_pb2, descriptor_pool, message_factory, struct_pb2, text_format
-from google.protobuf import timestamp_pb2
+from google.protobuf import any_pb2, struct_pb2  # noqa: F401  They put their files into the pool.
+from google.protobuf import descriptor_pb2, descriptor_pool, message_factory, text_format, timestamp_pb2
 from google.type import money_pb2
 
 bootstrap, url = sys.argv[1:3]

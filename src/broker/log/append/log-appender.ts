@@ -8,7 +8,7 @@ import { storedBatch } from '../../../common/record/stored-batch.ts';
 import type { LocalLog } from '../local-log.ts';
 import type { LogAppendInfo } from './log-append-info.ts';
 import type { LogEnvironment } from '../log-environment.ts';
-import { updateProducerState } from '../producers/log-replay.ts';
+import { updateProducerState } from '../log-replay.ts';
 import type { LogRoller } from '../log-roller.ts';
 import { MAX_RELATIVE_OFFSET } from '../segment/log-segment.ts';
 import { validateAndAssignOffsets } from './log-validator.ts';

@@ -1,7 +1,7 @@
 import type { Offset } from '../../../common/base/int64.ts';
 import type { AbortedTransaction } from './fetch-data-info.ts';
 import type { LogEnvironment } from '../log-environment.ts';
-import { replayProducerState, updateProducerState } from '../producers/log-replay.ts';
+import { replayProducerState, updateProducerState } from '../log-replay.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
 import { ProducerStateManager } from '../producers/producer-state-manager.ts';

@@ -1,7 +1,7 @@
 import type { Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { LogEnvironment } from '../log-environment.ts';
-import { replaySteps } from '../producers/log-replay.ts';
+import { replaySteps } from '../log-replay.ts';
 import { CorruptSnapshotError, ProducerSnapshotFile } from '../producers/producer-snapshot-file.ts';
 import { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import type { LogSegments } from '../segment/log-segments.ts';

@@ -194,7 +194,8 @@ describe('a truncation behind a base offset that is too high', () => {
       return content;
     });
     log.truncateTo(each.offset);
-    await runtime.settle();
+    // The replay of the producers may have a segment checked, and the cut waits for that reader.
+    await runtime.pass(100);
     expect(runtime.disk.contentOf(FIRST_SEGMENT).length).toBe(each.offset * batchBytes);
     expect(log.segments.first!.indexes.maxTimestampSoFar().offset).toBeLessThan(each.offset);
     log.appendAsLeader(batchOf({ text: 'r9' }), 1);

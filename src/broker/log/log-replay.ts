@@ -1,11 +1,11 @@
-import { INT64_MAX, max64, type Offset } from '../../../common/base/int64.ts';
-import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import { judgeSteps } from '../damage/segment-check.ts';
-import type { BatchVisitor } from '../segment/batch-scanner.ts';
-import type { LogSegment } from '../segment/log-segment.ts';
-import type { LogSegments } from '../segment/log-segments.ts';
-import type { ProducerStateManager } from './producer-state-manager.ts';
-import { type ReadSteps, runNow } from '../segment/read-steps.ts';
+import { INT64_MAX, max64, type Offset } from '../../common/base/int64.ts';
+import type { RecordBatch } from '../../common/record/record-batch.ts';
+import { judgeSteps } from './damage/segment-check.ts';
+import type { BatchVisitor } from './segment/batch-scanner.ts';
+import type { LogSegment } from './segment/log-segment.ts';
+import type { LogSegments } from './segment/log-segments.ts';
+import type { ProducerStateManager } from './producers/producer-state-manager.ts';
+import { type ReadSteps, runNow } from './segment/read-steps.ts';
 
 /**
  * Updates the producer state with a batch of `segment`. If the batch ends an aborted transaction, adds that to the
