@@ -10,7 +10,7 @@ export interface CutOffBrokerOptions {
   readonly sessionTimeoutMs: number;
   readonly isEnabled: () => boolean;
   readonly partitions: () => Iterable<Pick<Partition, 'remoteReplicas' | 'isInSync'>>;
-  readonly connections: () => Iterable<Pick<Connection, 'peerRole' | 'destroy'>>;
+  readonly connections: () => Iterable<Pick<Connection, 'peerRole' | 'openedMs' | 'destroy'>>;
 }
 
 /**
@@ -38,7 +38,10 @@ export class CutOffBroker {
     const { brokerId, sessionTimeoutMs, isEnabled, connections } = this.options;
     const nowMs = this.clock.monotonicMs();
     if (nowMs - this.closedMs < sessionTimeoutMs || !isEnabled() || !this.hasLostFollowers(nowMs)) return;
-    const clients = [...connections()].filter(({ peerRole }) => peerRole !== 'node');
+    // A young connection may be that of an operator's command.
+    const clients = [...connections()].filter(
+      ({ peerRole, openedMs }) => peerRole !== 'node' && nowMs - openedMs >= sessionTimeoutMs,
+    );
     if (clients.length === 0) return;
     this.closedMs = nowMs;
     for (const connection of clients) connection.destroy();

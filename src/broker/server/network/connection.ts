@@ -114,6 +114,8 @@ export class Connection implements Peer {
   readonly clientPort: number | undefined;
   readonly localAddress: Peer['localAddress'];
   readonly connectionId: string;
+  /** Monotonic clock, ms. */
+  readonly openedMs: number;
   software: Peer['software'];
 
   private readonly runtime: Runtime;
@@ -175,6 +177,7 @@ export class Connection implements Peer {
     const now = runtime.clock.monotonicMs();
     this.decoder = new FrameDecoder(sasl?.config.maxReceiveBytes ?? options.maxFrameBytes);
     this.authenticator = sasl && new SaslAuthenticator(sasl, this, now);
+    this.openedMs = now;
     this.lastActiveMs = now;
     this.arrivedMs = now;
     this.frameBegunMs = now;

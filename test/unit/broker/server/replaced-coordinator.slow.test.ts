@@ -66,6 +66,8 @@ async function start(): Promise<[Node, Node, Node]> {
     'broker.heartbeat.interval.ms': 200,
     'broker.session.timeout.ms': 2000,
     'replica.fetch.wait.max.ms': 50,
+    // Otherwise a broker that is cut off may close a connection before its answer.
+    'healing.handover.enable': false,
   };
   cluster = await createCluster({ brokers: 3, controllers: 1, topics: { t: 1 }, properties });
   await findCoordinator(0);

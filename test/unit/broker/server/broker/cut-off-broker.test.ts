@@ -13,16 +13,22 @@ function leader({ isr = [2, 3], isEnabled = true } = {}) {
   const fetch = (replica: Replica) => replica.reset(runtime.clock.monotonicMs(), false, true, 0);
   remoteReplicas.forEach(fetch);
   const closed: string[] = [];
+  const startMs = runtime.clock.monotonicMs();
+  const connection = (name: string, peerRole: 'client' | 'node', openedMs: number) => ({
+    peerRole,
+    openedMs,
+    destroy: () => void closed.push(name),
+  });
   const broker = new CutOffBroker(runtime.clock, silentLogger, {
     brokerId: 1,
     sessionTimeoutMs: SESSION_MS,
     isEnabled: () => isEnabled,
     partitions: () => [{ remoteReplicas, isInSync: id => isr.includes(id) }],
-    connections: () =>
-      (['client', 'node'] as const).map(peerRole => ({
-        peerRole,
-        destroy: () => void closed.push(peerRole),
-      })),
+    connections: () => [
+      connection('client', 'client', startMs),
+      connection('node', 'node', startMs),
+      connection('command', 'client', runtime.clock.monotonicMs() - 100),
+    ],
   });
   const loseSessionAfter = async (ms: number): Promise<string[]> => {
     await runtime.pass(ms);
