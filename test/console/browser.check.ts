@@ -425,11 +425,14 @@ describe('actions', () => {
   });
 
   test('send all of 250 dead letters back, whether or not the page shows them all', async () => {
-    await shop.odradek('topic', 'create', 'refunds', 'refunds.dlq', '--partitions', '1');
+    await shop.odradek('topic', 'create', 'refunds', 'refunds.failed', '--partitions', '1');
     const values = Array.from({ length: 250 }, (_, number) => `refund ${number}`);
     const headers = { '__connect.errors.topic': 'refunds' };
-    await shop.producer.send({ topic: 'refunds.dlq', messages: values.map(value => ({ value, headers })) });
-    await tab.go('/topic', { name: 'refunds.dlq' });
+    await shop.producer.send({
+      topic: 'refunds.failed',
+      messages: values.map(value => ({ value, headers })),
+    });
+    await tab.go('/topic', { name: 'refunds.failed' });
     await rowCount('Records').toBe(100);
     await tab.field('Select all').check();
     await tab.sees('Send only these 100 again');

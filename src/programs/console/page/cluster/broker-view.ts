@@ -1,4 +1,5 @@
 import type { BrokerRow, Disk } from '../../api.ts';
+import { link } from '../state/place.ts';
 import { REFRESH_MS, useAnswer } from '../state/use-answer.ts';
 import { configTable } from '../ui/config-table.ts';
 import { count, size } from '../ui/format.ts';
@@ -31,7 +32,7 @@ export function BrokerView({ broker }: { broker: number }): View {
     fact('Replicas', count(found.replicas)),
   ];
   return [
-    heading({ title: `Broker ${broker}`, parent: ['Cluster', '/'], facts }),
+    heading({ title: `Broker ${broker}`, parent: ['Cluster', link('/')], facts }),
     found && card('Disks', disks(found)),
     configTable(config),
   ];

@@ -36,7 +36,7 @@ export function GroupView({ group }: { group: string }): View {
     ],
   ];
   return [
-    heading({ title: group || '(no name)', parent: ['Groups', '/groups'], facts, actions }),
+    heading({ title: group || '(no name)', parent: ['Groups', link('/groups')], facts, actions }),
     loaded(answer, described => h(GroupBody, { group: described })),
   ];
 }

@@ -43,7 +43,7 @@ export function TopicView({ topic }: { topic: string }): View {
       { id: 'config', label: 'Configuration', view: () => h(TopicConfig, { topic }) },
     ]);
   return [
-    heading({ title: topic, parent: ['Topics', '/topics'], facts: found && factsOf(found), actions }),
+    heading({ title: topic, parent: ['Topics', link('/topics')], facts: found && factsOf(found), actions }),
     found?.tier?.problem && notice('warn', prose(found.tier.problem)),
     answer.problem?.code === 'not-found' ? missing(topic) : loaded(answer, show),
   ];

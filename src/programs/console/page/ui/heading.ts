@@ -7,7 +7,7 @@ import { icon } from './icon.ts';
 interface HeadingProps {
   /** Also becomes the title of the browser's tab. */
   readonly title: string;
-  readonly parent?: readonly [label: string, path: string];
+  readonly parent?: readonly [label: string, href: string];
   /** Short facts below the title. Those that are `false` or `undefined` are left out. */
   readonly facts?: readonly View[] | undefined;
   readonly actions?: View;
@@ -23,7 +23,7 @@ function Heading({ title, parent, facts, actions }: HeadingProps): View {
   }, [title]);
   return html`<div class="heading">
     <div class="title">
-      ${parent && html`<a class="crumb" href=${link(parent[1])}>${icon('left')}${parent[0]}</a>`}
+      ${parent && html`<a class="crumb" href=${parent[1]}>${icon('left')}${parent[0]}</a>`}
       <h1>${title}</h1>
       ${facts && html`<div class="facts">${facts.map(fact => fact && html`<span>${fact}</span>`)}</div>`}
     </div>
