@@ -24,7 +24,8 @@ export async function launchChromium(): Promise<Browser> {
   ];
   return chromium.launch({
     executablePath: await find(),
-    args: ['--disable-gpu', '--no-first-run', ...offline],
+    // `ignoreHTTPSErrors` of a page does not cover a download that opens a connection of its own.
+    args: ['--disable-gpu', '--no-first-run', '--ignore-certificate-errors', ...offline],
   });
 }
 
