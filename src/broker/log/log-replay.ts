@@ -50,30 +50,61 @@ export function* replaySteps(
       segment.damage = segment.damage.map(each =>
         each.endOffset > from ? { ...each, foundBy: 'start' } : each,
       );
-      let start = 0;
-      if (segment.baseOffset < from) {
-        yield* segment.indexes.prepareSteps();
-        start = segment.floorPosition(from);
-      }
-      const visit: BatchVisitor = (batch, _, successor) => {
-        // No checksum covers a base offset.
-        const isOutOfOrder = successor !== undefined && successor <= batch.baseOffset;
-        if (isOutOfOrder || (batch.producerId !== -1 && !batch.isValid())) segment.hasMisledReplay = true;
-        if (batch.baseOffset >= endOffset) return isOutOfOrder;
-        if (batch.lastOffset < from) return true;
-        const completed = state.update(batch);
-        if (completed !== undefined) state.completeTxn(completed);
-        return true;
-      };
-      for (;;) {
-        const { outcome, position } = yield* segment.scanSteps(start, segment.writtenBytes, visit);
-        if (outcome === 'end' || outcome === 'stopped') break;
-        segment.hasMisledReplay = true;
-        start = yield* positionBehindFault(segment, position, segments.endOf(segment, INT64_MAX));
-      }
+      yield* replaySegment(state, segment, from, endOffset, segments.endOf(segment, INT64_MAX));
     }
   }
   state.updateMapEndOffset(max64(from, endOffset));
+}
+
+/**
+ * Updates the producer state with the batches of `segment` from `from` up to `endOffset`. Bad bytes are read twice
+ * before they count: a fault that no later read finds causes no repair, so nothing would correct the state.
+ */
+function* replaySegment(
+  state: ProducerStateManager,
+  segment: LogSegment,
+  from: Offset,
+  endOffset: Offset,
+  segmentEndOffset: Offset,
+): ReadSteps<void> {
+  let start = 0;
+  if (segment.baseOffset < from) {
+    yield* segment.indexes.prepareSteps();
+    start = segment.floorPosition(from);
+  }
+  let takenPosition = -1;
+  /** The `takenPosition` from which the bytes were read again. */
+  let rereadPosition: number | undefined;
+  let isInDoubt = false;
+  const visit: BatchVisitor = (batch, position, successor) => {
+    if (position <= takenPosition) return true;
+    // No checksum covers a base offset.
+    const isOutOfOrder = successor !== undefined && successor <= batch.baseOffset;
+    const isBad = isOutOfOrder || (batch.producerId !== -1 && !batch.isValid());
+    const isBeyond = batch.baseOffset >= endOffset;
+    isInDoubt = (isBad || isBeyond) && rereadPosition !== takenPosition;
+    if (isInDoubt) return false;
+    if (isBad) segment.hasMisledReplay = true;
+    takenPosition = position;
+    if (isBeyond) return isOutOfOrder;
+    if (batch.lastOffset < from) return true;
+    const completed = state.update(batch);
+    if (completed !== undefined) state.completeTxn(completed);
+    return true;
+  };
+  for (;;) {
+    const { outcome, position } = yield* segment.scanSteps(start, segment.writtenBytes, visit);
+    if (outcome === 'end' || (outcome === 'stopped' && !isInDoubt)) return;
+    if (rereadPosition === takenPosition) {
+      segment.hasMisledReplay = true;
+      start = yield* positionBehindFault(segment, position, segmentEndOffset);
+    } else {
+      // The length of the batch before may have been the wrong part.
+      rereadPosition = takenPosition;
+      start = Math.max(start, takenPosition);
+    }
+    isInDoubt = false;
+  }
 }
 
 /** The position of the first sound batch behind the bad bytes at `position`, or the end of the segment. */

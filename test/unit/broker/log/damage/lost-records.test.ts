@@ -121,10 +121,13 @@ test('the repair of a lost segment brings back its aborted transactions', async 
   expect(await readCommitted(own.log)).toEqual(await readCommitted(other.log));
 });
 
-test.each([
+const MISLEADING_BITS = [
   ['a length', 1, 9, 0x08],
   ['the producer of a marker', 2, 50, 0x10],
-])('a truncation over unknown damage in %s leaves no transaction open', async (_, offset, at, bits) => {
+] as const;
+
+/** Two replicas with a committed and an open transaction. The first has a marker more, at offset 7. */
+async function replicasWithTransactions(): Promise<[Replica, Replica]> {
   const [own, other] = await Promise.all([Replica.open(), Replica.open()]);
   const producer = { producerId: 7, producerEpoch: 0, isTransactional: true };
   for (const replica of [own, other]) {
@@ -136,12 +139,43 @@ test.each([
   }
   // A marker cannot be undone from memory.
   own.append([markerOf(8, 0, true)]);
-  own.flip(offset, at, bits);
-  own.log.truncateTo(7);
-  await own.repairFrom(other.source);
-  expect([own.bytes, own.log.lastStableOffset]).toEqual([other.bytes, 6]);
-  expect(await readCommitted(own.log)).toEqual(await readCommitted(other.log));
-});
+  return [own, other];
+}
+
+test.each(MISLEADING_BITS)(
+  'a truncation over unknown damage in %s leaves no transaction open',
+  async (_, offset, at, bits) => {
+    const [own, other] = await replicasWithTransactions();
+    own.flip(offset, at, bits);
+    own.log.truncateTo(7);
+    await own.repairFrom(other.source);
+    expect([own.bytes, own.log.lastStableOffset]).toEqual([other.bytes, 6]);
+    expect(await readCommitted(own.log)).toEqual(await readCommitted(other.log));
+  },
+);
+
+test.each(MISLEADING_BITS)(
+  'one wrong read of %s in a truncation leaves no transaction open',
+  async (_, offset, at, bits) => {
+    for (const wrongRead of [1, 2, 3]) {
+      const [own] = await replicasWithTransactions();
+      const { disk } = own.runtime;
+      const right = Buffer.from(disk.contentOf(fileOf(0)));
+      own.flip(offset, at, bits);
+      const wrong = Buffer.from(disk.contentOf(fileOf(0)));
+      const position = wrong.findIndex((byte, slot) => byte !== right[slot]);
+      let reads = 0;
+      disk.fault = (operation, path) => {
+        if (operation !== 'read' || path !== fileOf(0)) return undefined;
+        disk.damage(path, position, (++reads === wrongRead ? wrong : right).subarray(position, position + 1));
+        return undefined;
+      };
+      own.log.truncateTo(7);
+      await own.runtime.settle();
+      expect([own.log.logEndOffset, own.log.lastStableOffset], `read ${wrongRead}`).toEqual([7, 6]);
+    }
+  },
+);
 
 test('retention does not take lost records for as old as the segment before them', async () => {
   const before = await Replica.open({ retentionMs: 600_000 });
