@@ -40,8 +40,9 @@ beforeAll(async () => {
       'offsets.topic.replication.factor': '1',
     });
     sides.push(side);
-    await beginTransactions(side);
   }
+  // A transaction times out, and the first start of Apache Kafka includes its download.
+  for (const side of sides) await beginTransactions(side);
 });
 
 afterAll(async () => {

@@ -34,6 +34,7 @@ import { apacheKafka, runKafkaTool } from '../support/apache-kafka.ts';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { launchOf, startTarget, targetName, temporaryFolder } from '../support/broker-target.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
+import { fetchKcat } from '../support/client-tools.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { QUIRKS, quirkyKeySet, quirkyToken } from '../support/provider-quirks.ts';
 import { runCommand } from '../support/run-command.ts';
@@ -230,6 +231,7 @@ describe.each([targetName(), 'apache-kafka-4.4.0'] as const)('%s', name => {
     });
 
     test('kcat', async () => {
+      await fetchKcat();
       const keys = [
         ...['security.protocol=SSL', `ssl.ca.location=${folder.path}/ca.pem`],
         ...[
