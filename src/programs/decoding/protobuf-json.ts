@@ -92,7 +92,7 @@ export function hasOwnForm({ name }: ProtobufMessage): boolean {
   );
 }
 
-/** Those of `messages` that have every field of the bytes. Throws `MalformedError`. */
+/** Returns the messages that have every field of the bytes. Throws `MalformedError`. */
 export function messagesThatFit(messages: readonly ProtobufMessage[], bytes: Buffer): ProtobufMessage[] {
   checkParsedSize(bytes.length);
   const wire = new WireReader(bytes).fields(new OutputLimit());

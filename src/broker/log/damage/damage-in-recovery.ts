@@ -90,7 +90,7 @@ export function* judgeInRecovery(
   }
 }
 
-/** It cannot if its lengths lead from batch to batch, and none of those has the size or the flag of a marker. */
+/** A range has no marker if its lengths lead from batch to batch, and no batch has the size or the flag of one. */
 function mayHoldMarker({ kind, firstOffset, endOffset }: DamagedRange, bytes: Buffer | undefined): boolean {
   if (bytes === undefined || !isFramed(kind)) return true;
   let at = 0;
@@ -108,9 +108,9 @@ function mayHoldMarker({ kind, firstOffset, endOffset }: DamagedRange, bytes: Bu
 }
 
 /**
- * Judges the last segment of a cleanly stopped log. Returns its damage if sound batches follow
- * it up to `endOffset`, the end that the stop has recorded. No write was torn then, and the stored
- * transactions and producers are right, so a recovery could only make them worse.
+ * Judges the last segment of a cleanly stopped log. Returns its damage if sound batches follow it up to `endOffset`,
+ * the end that the stop has recorded. No write was torn then, and the stored transactions and producers are right, so
+ * a recovery could only make them worse.
  */
 export function* damageBeforeEnd(
   segment: LogSegment,
