@@ -24,13 +24,13 @@ const tests = (...folders) => folders.map(folder => `test/${folder}/`);
 
 /** The code that every request passes, and that stores and replicates records. */
 const CORE = [
-  ...common('base', 'runtime', 'config', 'compression', 'protocol', 'record', 'client'),
+  ...common('base', 'runtime', 'config', 'compression', 'protocol', 'record', 'client', 'schemas'),
   ...broker('log', 'raft', 'metadata', 'controller', 'replication', 'coordinator', 'server'),
 ];
 const BROKER = [...CORE, ...common('security'), ...broker('share-delivery', 'tiered', 'backup')];
 /** The programs around the broker. */
 const PROGRAMS = [
-  ...programs('nodes', 'findings', 'decoding', 'search', 'console', 'local-cluster', 'tools'),
+  ...programs('nodes', 'findings', 'decoding', 'search', 'console', 'registry', 'local-cluster', 'tools'),
   'src/cluster/',
 ];
 const PRODUCT = [...BROKER, ...PROGRAMS, 'bin/', 'config/'];

@@ -11,7 +11,7 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const RANKS: readonly (readonly string[])[] = [
   ['common/base', 'common/runtime'],
   ['common/config', 'common/compression', 'common/protocol'],
-  ['common/record', 'common/security'],
+  ['common/record', 'common/security', 'common/schemas'],
   ['broker/log', 'broker/raft'],
   ['broker/metadata', 'common/client'],
   [
@@ -25,7 +25,7 @@ const RANKS: readonly (readonly string[])[] = [
   ['broker/share-delivery', 'broker/backup', 'programs/search'],
   ['broker/server'],
   ['programs/nodes'],
-  ['programs/console'],
+  ['programs/console', 'programs/registry'],
   ['programs/local-cluster'],
   ['programs/tools', 'cluster'],
 ];

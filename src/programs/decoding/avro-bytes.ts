@@ -1,5 +1,5 @@
 import { ByteWriter } from '../../common/base/bytes/byte-writer.ts';
-import type { AvroField, AvroType, Logical } from './avro-schema.ts';
+import type { AvroField, AvroType, Logical } from '../../common/schemas/avro-schema.ts';
 import {
   base64Of,
   booleanOf,
@@ -15,8 +15,8 @@ import {
   timeCount,
   twosComplement,
   utf8Of,
-} from './json-input.ts';
-import { checkDepth, OutputLimit } from './limits.ts';
+} from '../../common/schemas/json-input.ts';
+import { checkDepth, OutputLimit } from '../../common/schemas/limits.ts';
 import { TYPE_MEMBER } from './scalar-json.ts';
 
 type OfKind<Kind> = Extract<AvroType, { kind: Kind }>;

@@ -1,7 +1,7 @@
 import { ByteReader, MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import type { Int64 } from '../../common/base/int64.ts';
-import type { AvroType, Logical } from './avro-schema.ts';
-import { checkDepth, checkParsedSize, OutputLimit } from './limits.ts';
+import type { AvroType, Logical } from '../../common/schemas/avro-schema.ts';
+import { checkDepth, checkParsedSize, OutputLimit } from '../../common/schemas/limits.ts';
 import {
   base64Json,
   dateTimeText,

@@ -1,12 +1,13 @@
 import { isUtf8 } from 'node:buffer';
 import { ByteReader, MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import { avroJson } from './avro-json.ts';
-import type { AvroType } from './avro-schema.ts';
+import type { AvroType } from '../../common/schemas/avro-schema.ts';
 import type { Decoded, DecodedFormat } from './decoded.ts';
-import { checkedJson } from './exact-json.ts';
-import { PARSED_BYTES_MAX } from './limits.ts';
+import { checkedJson } from '../../common/schemas/exact-json.ts';
+import { PARSED_BYTES_MAX } from '../../common/schemas/limits.ts';
 import { plainTextOf } from './plain-text.ts';
-import { protobufJson, type ProtobufMessage } from './protobuf-json.ts';
+import { protobufJson } from './protobuf-json.ts';
+import type { ProtobufMessage } from '../../common/schemas/protobuf-schema.ts';
 import { doubleJson, floatJson, uuidText } from './scalar-json.ts';
 import { FRAME_BYTES, isFramed, jsonOf, messagePath, startsWithShortPath } from './schema.ts';
 import type { FileSchemas } from './schema-files.ts';

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import { parseExactJson } from './exact-json.ts';
-import { DEPTH_MAX } from './limits.ts';
+import { parseExactJson } from '../../common/schemas/exact-json.ts';
+import { DEPTH_MAX } from '../../common/schemas/limits.ts';
 
 const QUOTE = 0x22;
 const COMMA = 0x2c;

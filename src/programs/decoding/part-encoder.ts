@@ -2,10 +2,16 @@ import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import { ByteWriter } from '../../common/base/bytes/byte-writer.ts';
 import { ToolError } from '../../common/base/tool-error.ts';
 import { avroBytes } from './avro-bytes.ts';
-import { inputText, isObject, type JsonInput, Misfit, parseJsonInput } from './json-input.ts';
-import { JsonSchema } from './json-schema.ts';
+import {
+  inputText,
+  isObject,
+  type JsonInput,
+  Misfit,
+  parseJsonInput,
+} from '../../common/schemas/json-input.ts';
+import { JsonSchema } from '../../common/schemas/json-schema.ts';
 import { protobufBytes, withoutTypeName } from './protobuf-bytes.ts';
-import type { DeclaredMessage } from './protobuf-schema.ts';
+import type { DeclaredMessage } from '../../common/schemas/protobuf-schema.ts';
 import { TYPE_MEMBER } from './scalar-json.ts';
 import { type LatestSchema, RegistryAway, type SchemaRegistry } from './schema-registry.ts';
 

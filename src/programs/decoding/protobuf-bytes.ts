@@ -14,10 +14,11 @@ import {
   timeCount,
   twosComplement,
   utf8Of,
-} from './json-input.ts';
-import { checkDepth } from './limits.ts';
-import { hasOwnForm, type ProtobufField, type ProtobufMessage, WRAPPER } from './protobuf-json.ts';
-import { WireType } from './protobuf-wire.ts';
+} from '../../common/schemas/json-input.ts';
+import { checkDepth } from '../../common/schemas/limits.ts';
+import { hasOwnForm, WRAPPER } from './protobuf-json.ts';
+import type { ProtobufField, ProtobufMessage } from '../../common/schemas/protobuf-schema.ts';
+import { WireType } from '../../common/schemas/protobuf-wire.ts';
 import { TYPE_MEMBER } from './scalar-json.ts';
 
 const NANOS_PER_SECOND = 1_000_000_000n;

@@ -1,37 +1,9 @@
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
-import { checkDepth, checkParsedSize, DEPTH_MAX, OutputLimit } from './limits.ts';
+import { checkDepth, checkParsedSize, DEPTH_MAX, OutputLimit } from '../../common/schemas/limits.ts';
 import { plainTextOf } from './plain-text.ts';
-import { type WireField, WireReader, WireType } from './protobuf-wire.ts';
+import type { ProtobufField, ProtobufMessage } from '../../common/schemas/protobuf-schema.ts';
+import { type WireField, WireReader, WireType } from '../../common/schemas/protobuf-wire.ts';
 import { base64Json, dateTimeText, decimalJson, doubleJson, floatJson, withTypeName } from './scalar-json.ts';
-
-export interface ProtobufMessage {
-  /** The full name, as `shop.Order`. */
-  readonly name: string;
-  /** By number, in the order of the schema. */
-  readonly fields: ReadonlyMap<number, ProtobufField>;
-  /** The message is the key and the value of one entry of a map. */
-  readonly isMapEntry: boolean;
-  /** The number of messages in which this one is declared. */
-  readonly nesting?: number;
-  /** Only of `google.protobuf.Any`: the messages that it may hold, by their full names. */
-  readonly payloads?: ReadonlyMap<string, ProtobufMessage> | undefined;
-}
-
-export interface ProtobufField {
-  readonly name: string;
-  /** The name as JSON, and a colon. */
-  readonly label: string;
-  /** The name of a scalar type, a message, or the JSON strings of an enum by number. */
-  readonly type: string | ProtobufMessage | Map<number, string>;
-  readonly isRepeated: boolean;
-  /** These three say how the field is written. */
-  readonly isRequired: boolean;
-  readonly isPacked: boolean;
-  readonly isGroup: boolean;
-  /** False if a missing field stands for the zero of its type. */
-  readonly hasPresence: boolean;
-  readonly oneof: string | undefined;
-}
 
 type WireValue = WireField['value'];
 

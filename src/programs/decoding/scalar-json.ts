@@ -1,7 +1,7 @@
 import { floatText } from '../../common/base/text/float-text.ts';
 import type { Int64 } from '../../common/base/int64.ts';
 import { formatTime } from '../../common/base/text/time-text.ts';
-import { SCALE_MAX } from './limits.ts';
+import { SCALE_MAX } from '../../common/schemas/limits.ts';
 
 /** The seconds of the years 1 to 9999. */
 const SECONDS_MIN = -62_135_596_800n;

@@ -3,10 +3,14 @@ import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import { ToolError } from '../../common/base/tool-error.ts';
 import { decodeText } from '../../common/config/properties/text-encoding.ts';
 import type { Disk } from '../../common/runtime/runtime.ts';
-import { type AvroType, parseAvroSchema, UnknownAvroName } from './avro-schema.ts';
-import { SCHEMA_BYTES_MAX } from './limits.ts';
-import type { ProtobufMessage } from './protobuf-json.ts';
-import { type DeclaredMessage, type ProtoSource, parseProtobufSchemas } from './protobuf-schema.ts';
+import { type AvroType, parseAvroSchema, UnknownAvroName } from '../../common/schemas/avro-schema.ts';
+import { SCHEMA_BYTES_MAX } from '../../common/schemas/limits.ts';
+import {
+  type DeclaredMessage,
+  parseProtobufSchemas,
+  type ProtobufMessage,
+} from '../../common/schemas/protobuf-schema.ts';
+import type { SchemaSource } from '../../common/schemas/schema-source.ts';
 
 const EXTENSIONS = ['.avsc', '.proto'];
 const FOLDER_DEPTH_MAX = 20;
@@ -22,7 +26,7 @@ export interface FileSchemas {
 /** Reads `.avsc` and `.proto` files, and all such files below folders. Paths are absolute. Throws `ToolError`. */
 export function readSchemaFiles(disk: Disk, paths: readonly string[]): FileSchemas {
   const files = [...new Set(paths.flatMap(path => onDisk(path, () => filesAt(disk, path))))];
-  const sources = (extension: string): ProtoSource[] =>
+  const sources = (extension: string): SchemaSource[] =>
     files
       .filter(path => extname(path) === extension)
       .map(path => ({ name: path, text: onDisk(path, () => readSchema(disk, path)) }));
@@ -64,12 +68,12 @@ function readSchema(disk: Disk, path: string): string {
 }
 
 /** The files may come in any order: a file that needs a type of a later file is parsed again after it. */
-function avroTypes(sources: readonly ProtoSource[]): Omit<FileSchemas, 'protobuf'> {
+function avroTypes(sources: readonly SchemaSource[]): Omit<FileSchemas, 'protobuf'> {
   let named = new Map<string, AvroType>();
   const files = new Map<AvroType, string>();
   const twice = new Map<string, string>();
   for (let open = sources; open.length > 0; ) {
-    const waiting: ProtoSource[] = [];
+    const waiting: SchemaSource[] = [];
     for (const source of open) {
       try {
         const extended = new Map(named);
@@ -122,7 +126,7 @@ function shapeOf(root: AvroType, onUse?: (outer: AvroType, inner: NamedType) => 
   return JSON.stringify(shape(root, root));
 }
 
-function protobufMessages(sources: readonly ProtoSource[]): Map<string, ProtobufMessage> {
+function protobufMessages(sources: readonly SchemaSource[]): Map<string, ProtobufMessage> {
   if (sources.length === 0) return new Map();
   const all = ({ message, nested }: DeclaredMessage): ProtobufMessage[] => [message, ...nested.flatMap(all)];
   try {

@@ -1,8 +1,9 @@
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import type { HttpClient, Runtime, TlsSettings } from '../../common/runtime/runtime.ts';
-import { type AvroType, parseAvroSchema } from './avro-schema.ts';
-import { SCHEMA_BYTES_MAX } from './limits.ts';
-import { type ProtoSource, parseProtobufSchemas } from './protobuf-schema.ts';
+import { type AvroType, parseAvroSchema } from '../../common/schemas/avro-schema.ts';
+import { SCHEMA_BYTES_MAX } from '../../common/schemas/limits.ts';
+import { parseProtobufSchemas } from '../../common/schemas/protobuf-schema.ts';
+import type { SchemaSource } from '../../common/schemas/schema-source.ts';
 import type { Schema } from './schema.ts';
 
 const TIMEOUT_MS = 5_000;
@@ -37,7 +38,7 @@ export interface LatestSchema {
   readonly id: number;
   readonly schema: Schema;
   /** The texts of its references, and last its own. */
-  readonly sources: readonly ProtoSource[];
+  readonly sources: readonly SchemaSource[];
   /** It has rules that a writer must apply. */
   readonly hasRules: boolean;
 }
@@ -101,13 +102,13 @@ export class SchemaRegistry {
   }
 
   /** The texts of a schema's references, and last its own. */
-  private async sourcesOf(entry: Entry, subject: string): Promise<ProtoSource[]> {
-    const sources: ProtoSource[] = [];
+  private async sourcesOf(entry: Entry, subject: string): Promise<SchemaSource[]> {
+    const sources: SchemaSource[] = [];
     await this.addReferences(entry, subject, sources, new Set());
     return [...sources, { name: 'the schema', text: entry.schema }];
   }
 
-  private keep(key: string, schema: Schema, sources: readonly ProtoSource[]): void {
+  private keep(key: string, schema: Schema, sources: readonly SchemaSource[]): void {
     if (this.cache.has(key)) return;
     const characters = charactersOf(sources);
     this.cachedCharacters += characters;
@@ -126,7 +127,7 @@ export class SchemaRegistry {
   private async addReferences(
     entry: Entry,
     asked: string,
-    sources: ProtoSource[],
+    sources: SchemaSource[],
     seen: Set<string>,
   ): Promise<void> {
     const context = CONTEXT.exec(typeof entry.subject === 'string' ? entry.subject : asked)?.[0] ?? '';
@@ -185,7 +186,7 @@ export class SchemaRegistry {
   }
 }
 
-function schemaOf(entry: Entry, sources: readonly ProtoSource[]): Schema {
+function schemaOf(entry: Entry, sources: readonly SchemaSource[]): Schema {
   const { schemaType = 'AVRO' } = entry;
   const subject = typeof entry.subject === 'string' ? entry.subject : undefined;
   if (schemaType === 'JSON') return { subject, format: 'json' };
@@ -201,7 +202,7 @@ function escaped(subject: string): string {
   return encodeURIComponent(Buffer.from(subject).toString());
 }
 
-function charactersOf(sources: readonly ProtoSource[]): number {
+function charactersOf(sources: readonly SchemaSource[]): number {
   return sources.reduce((sum, { text }) => sum + text.length, 0);
 }
 

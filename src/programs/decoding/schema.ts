@@ -1,12 +1,12 @@
 import { ByteReader, MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import { avroJson, bytesJson } from './avro-json.ts';
-import type { AvroType } from './avro-schema.ts';
+import type { AvroType } from '../../common/schemas/avro-schema.ts';
 import type { Decoded } from './decoded.ts';
-import { checkedJson } from './exact-json.ts';
-import { checkDepth, checkParsedSize } from './limits.ts';
+import { checkedJson } from '../../common/schemas/exact-json.ts';
+import { checkDepth, checkParsedSize } from '../../common/schemas/limits.ts';
 import { plainTextOf } from './plain-text.ts';
-import { messagesThatFit, protobufJson, type ProtobufMessage } from './protobuf-json.ts';
-import type { DeclaredMessage } from './protobuf-schema.ts';
+import { messagesThatFit, protobufJson } from './protobuf-json.ts';
+import type { DeclaredMessage, ProtobufMessage } from '../../common/schemas/protobuf-schema.ts';
 
 /** A schema of a registry. */
 export type Schema = {

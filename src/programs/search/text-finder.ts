@@ -1,5 +1,5 @@
 import type { Decoded } from '../decoding/decoded.ts';
-import { withoutEscapes } from '../decoding/exact-json.ts';
+import { withoutEscapes } from '../../common/schemas/exact-json.ts';
 import { partOutlines, shownOutlines } from './json-outline.ts';
 
 /** Returns the first position at or after `from` at which a text may start, or -1. */

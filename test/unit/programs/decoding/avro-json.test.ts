@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
 import { ByteWriter } from '../../../../src/common/base/bytes/byte-writer.ts';
 import { avroJson } from '../../../../src/programs/decoding/avro-json.ts';
-import { parseAvroSchema } from '../../../../src/programs/decoding/avro-schema.ts';
+import { parseAvroSchema } from '../../../../src/common/schemas/avro-schema.ts';
 
 const decode = (schema: unknown, bytes: Buffer): string =>
   avroJson(parseAvroSchema(JSON.stringify(schema), new Map()), bytes);

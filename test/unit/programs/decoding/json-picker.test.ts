@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { parseExactJson } from '../../../../src/programs/decoding/exact-json.ts';
+import { parseExactJson } from '../../../../src/common/schemas/exact-json.ts';
 import { JsonPicker } from '../../../../src/programs/decoding/json-picker.ts';
 
 const picker = new JsonPicker([['a'], ['ä', 'b'], ['ä', '__proto__'], ['a', 'x']]);

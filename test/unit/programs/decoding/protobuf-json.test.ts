@@ -3,7 +3,7 @@ import protobuf from 'protobufjs';
 import { expect, test, vi } from 'vitest';
 import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
 import { protobufJson } from '../../../../src/programs/decoding/protobuf-json.ts';
-import { parseProtobufSchemas } from '../../../../src/programs/decoding/protobuf-schema.ts';
+import { parseProtobufSchemas } from '../../../../src/common/schemas/protobuf-schema.ts';
 
 const messageOf = (text: string) => parseProtobufSchemas([{ name: 'test.proto', text }])[0]![0]!.message;
 const decode = (text: string, hex: string): string =>

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseExactJson } from '../../../../src/programs/decoding/exact-json.ts';
+import { parseExactJson } from '../../../../src/common/schemas/exact-json.ts';
 import { Expression } from '../../../../src/programs/search/expression.ts';
 
 const ORDER = `{"id":9007199254740993,"low":-9223372036854775808,"n":7,"price":2.5,"name":"Ada","none":null,

@@ -2,7 +2,12 @@ import { isUtf8 } from 'node:buffer';
 import { MalformedError } from '../../../../common/base/bytes/byte-reader.ts';
 import type { RoutedRecord } from '../../../../common/client/producer/record-producer.ts';
 import type { RecordEncoder } from '../../../decoding/decoders.ts';
-import { inputText, isObject, type JsonInput, parseJsonInput } from '../../../decoding/json-input.ts';
+import {
+  inputText,
+  isObject,
+  type JsonInput,
+  parseJsonInput,
+} from '../../../../common/schemas/json-input.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 import { recordOfJson } from './record-lines.ts';
 

@@ -1,4 +1,4 @@
-import { ByteReader, MalformedError } from '../../common/base/bytes/byte-reader.ts';
+import { ByteReader, MalformedError } from '../base/bytes/byte-reader.ts';
 import { checkDepth, type OutputLimit } from './limits.ts';
 
 export const WireType = { VARINT: 0, FIXED64: 1, BYTES: 2, GROUP: 3, GROUP_END: 4, FIXED32: 5 } as const;

@@ -1,13 +1,36 @@
 import type * as Protobuf from 'protobufjs';
-import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
-import { requiredModule } from '../../common/base/optional-module.ts';
+import { MalformedError } from '../base/bytes/byte-reader.ts';
+import { requiredModule } from '../base/optional-module.ts';
 import { BUILT_IN_PACKAGES } from './protobuf-built-in.ts';
-import type { ProtobufField, ProtobufMessage } from './protobuf-json.ts';
+import type { SchemaSource } from './schema-source.ts';
 
-/** The text of a `.proto` file, and its name for messages. */
-export interface ProtoSource {
+export interface ProtobufMessage {
+  /** The full name, as `shop.Order`. */
   readonly name: string;
-  readonly text: string;
+  /** By number, in the order of the schema. */
+  readonly fields: ReadonlyMap<number, ProtobufField>;
+  /** The message is the key and the value of one entry of a map. */
+  readonly isMapEntry: boolean;
+  /** The number of messages in which this one is declared. */
+  readonly nesting?: number;
+  /** Only of `google.protobuf.Any`: the messages that it may hold, by their full names. */
+  readonly payloads?: ReadonlyMap<string, ProtobufMessage> | undefined;
+}
+
+export interface ProtobufField {
+  readonly name: string;
+  /** The name as JSON, and a colon. */
+  readonly label: string;
+  /** The name of a scalar type, a message, or the JSON strings of an enum by number. */
+  readonly type: string | ProtobufMessage | Map<number, string>;
+  readonly isRepeated: boolean;
+  /** These three say how the field is written. */
+  readonly isRequired: boolean;
+  readonly isPacked: boolean;
+  readonly isGroup: boolean;
+  /** False if a missing field stands for the zero of its type. */
+  readonly hasPresence: boolean;
+  readonly oneof: string | undefined;
 }
 
 /** A message and the messages that are declared in it, in the order of the file. */
@@ -26,7 +49,7 @@ const WELL_KNOWN = ['any', 'duration', 'empty', 'field_mask', 'struct', 'timesta
  * Parses `.proto` files that may use each other's types, and returns the top-level messages of each file. Imports are
  * never opened. Only the parser of `protobufjs` is used: its decoders generate code. Throws `MalformedError`.
  */
-export function parseProtobufSchemas(sources: readonly ProtoSource[]): DeclaredMessage[][] {
+export function parseProtobufSchemas(sources: readonly SchemaSource[]): DeclaredMessage[][] {
   const library = requiredModule<typeof Protobuf>('protobufjs');
   const root = new library.Root();
   const seen = new Set<Protobuf.Type>();
@@ -61,7 +84,7 @@ function guarded<T>(prefix: string, run: () => T): T {
 }
 
 /** For the parser's `message` about a name that `text` defines again: a sentence that names the other file. */
-function earlierDefinition(message: string, text: string, earlier: readonly ProtoSource[]): string {
+function earlierDefinition(message: string, text: string, earlier: readonly SchemaSource[]): string {
   const [, name] = /^duplicate name '(\w+)' in (?:Namespace|Root)/.exec(message) ?? [];
   const packageOf = (each: string): string | undefined => /\bpackage\s+([\w.]+)\s*;/.exec(each)?.[1];
   const definition = new RegExp(`\\b(message|enum|service)\\s+${name}\\s*\\{`);

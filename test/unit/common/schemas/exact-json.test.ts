@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { checkedJson, parseExactJson, withoutEscapes } from '../../../../src/programs/decoding/exact-json.ts';
+import { checkedJson, parseExactJson, withoutEscapes } from '../../../../src/common/schemas/exact-json.ts';
 
 test.each([2n ** 63n - 1n, -(2n ** 63n), 2n ** 64n - 1n, 2n ** 53n + 1n])('%s stays exact', integer => {
   expect(

@@ -1,7 +1,7 @@
 import { unescape as percentDecoded } from 'node:querystring';
 import type { RE2JS } from 're2js';
-import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
-import { requiredModule } from '../../common/base/optional-module.ts';
+import { MalformedError } from '../base/bytes/byte-reader.ts';
+import { requiredModule } from '../base/optional-module.ts';
 import {
   inputText,
   isList,
@@ -13,7 +13,7 @@ import {
   parseJsonInput,
 } from './json-input.ts';
 import { checkDepth, OutputLimit } from './limits.ts';
-import type { ProtoSource } from './protobuf-schema.ts';
+import type { SchemaSource } from './schema-source.ts';
 
 const UNSUPPORTED = ['unevaluatedProperties', 'unevaluatedItems', '$dynamicRef', '$recursiveRef'];
 
@@ -37,7 +37,7 @@ export class JsonSchema {
   private limit = new OutputLimit();
 
   /** `sources` are the references, and last the schema. Throws `MalformedError`. */
-  constructor(sources: readonly ProtoSource[]) {
+  constructor(sources: readonly SchemaSource[]) {
     const parsed = sources.map(({ text }) => parseJsonInput(text));
     for (const [index, document] of parsed.entries()) {
       if (isObject(document)) this.documents.set(document.get('$id') ?? document.get('id'), document);

@@ -1,4 +1,4 @@
-import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
+import { MalformedError } from '../base/bytes/byte-reader.ts';
 import { checkDepth } from './limits.ts';
 
 const INTEGER_MIN = -(2n ** 63n);

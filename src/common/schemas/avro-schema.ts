@@ -1,4 +1,4 @@
-import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
+import { MalformedError } from '../base/bytes/byte-reader.ts';
 import { checkDepth, SCALE_MAX } from './limits.ts';
 
 const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const;

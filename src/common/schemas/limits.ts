@@ -1,4 +1,4 @@
-import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
+import { MalformedError } from '../base/bytes/byte-reader.ts';
 
 /** The largest key or value that is parsed as JSON, Avro or Protobuf. Larger ones can be read as text or hex. */
 export const PARSED_BYTES_MAX = 8 * 1024 * 1024;

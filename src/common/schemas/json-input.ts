@@ -1,5 +1,5 @@
-import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
-import { parseTime } from '../../common/base/text/time-text.ts';
+import { MalformedError } from '../base/bytes/byte-reader.ts';
+import { parseTime } from '../base/text/time-text.ts';
 import { checkedJson } from './exact-json.ts';
 import { checkParsedSize } from './limits.ts';
 

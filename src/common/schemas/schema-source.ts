@@ -1,0 +1,5 @@
+/** The text of a schema, and the name of its file or reference. */
+export interface SchemaSource {
+  readonly name: string;
+  readonly text: string;
+}
