@@ -25,7 +25,8 @@ const RANKS: readonly (readonly string[])[] = [
   ['broker/share-delivery', 'broker/backup', 'programs/search'],
   ['broker/server'],
   ['programs/nodes'],
-  ['programs/console', 'programs/registry'],
+  ['programs/console'],
+  ['programs/registry'],
   ['programs/local-cluster'],
   ['programs/tools', 'cluster'],
 ];
@@ -44,7 +45,7 @@ const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['connection'],
     ['cluster'],
     ['admin', 'producer', 'consumer'],
-    ['reassignment', 'perf'],
+    ['reassignment', 'perf', 'schemas'],
   ],
   'src/programs/findings': [[OWN_FILES], ['doctor', 'migration', 'why']],
   'src/programs/nodes': [

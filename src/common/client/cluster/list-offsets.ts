@@ -71,7 +71,8 @@ export async function listOffsets(
   }
 }
 
-async function offsetsAt(
+/** Asks one leader once. */
+export async function offsetsAt(
   client: ClusterClient,
   leader: HostAndPort,
   queries: readonly OffsetQuery[],

@@ -1,0 +1,292 @@
+import { MalformedError } from '../../base/bytes/byte-reader.ts';
+import { countWhile } from '../../base/collections/count-while.ts';
+import type { Logger } from '../../base/logger.ts';
+import type { SchemaSource } from '../schema-source.ts';
+import {
+  guidOf,
+  isCount,
+  isFields,
+  isSameSchema,
+  type JsonFields,
+  metadataOf,
+  referencesOf,
+  type SchemaReference,
+} from './schema-content.ts';
+import { contextOf, DEFAULT_CONTEXT, qualified, withoutContext } from './subject-names.ts';
+import {
+  contextKey,
+  ID_MARK_KEY,
+  type SchemaVersion,
+  schemaKey,
+  subjectKey,
+  type TopicRecord,
+} from './topic-records.ts';
+
+/** The most schemas that one schema may refer to, also indirectly, and the most characters of their texts. */
+export const REFERENCES_MAX = 500;
+export const REFERRED_CHARACTERS_MAX = 4 * 1024 * 1024;
+
+const KNOWN_FIELDS = new Set(
+  'subject version id schemaType references metadata ruleSet schema deleted'.split(' '),
+);
+const NONE: readonly never[] = [];
+
+export interface StoredVersion extends SchemaVersion {
+  readonly guid: string;
+  /** The time of its record. */
+  readonly timestampMs: number;
+  deleted: boolean;
+}
+
+/** The contents of the topic `_schemas`, as of the last record that it has taken. */
+export class SchemaStore {
+  /** The contexts that have a record of their own. */
+  readonly contexts = new Set<string>();
+  /** By subject or context, without the field `subject`. */
+  readonly configs = new Map<string, JsonFields>();
+  readonly modes = new Map<string, string>();
+  /** By context. It also counts the ids of schemas that are gone. */
+  readonly highestIds = new Map<string, number>();
+  /** Of the id marks. */
+  firstId = 1;
+  home: string | undefined;
+  private readonly logger: Logger;
+  /** Sorted by version. */
+  private readonly bySubject = new Map<string, StoredVersion[]>();
+  /** By context and id, in the order of their records. */
+  private readonly byId = new Map<string, Map<number, StoredVersion[]>>();
+  private readonly byGuid = new Map<string, StoredVersion[]>();
+  /** By the key of the version that they refer to. */
+  private readonly byReference = new Map<string, StoredVersion[]>();
+  /** The forms in which other registries have written a key, by our form. */
+  private readonly otherKeys = new Map<string, Set<string>>();
+
+  constructor(logger: Logger) {
+    this.logger = logger;
+  }
+
+  /** Takes the next record. One that cannot be read is logged and passed over. */
+  apply({ key, value }: TopicRecord, timestampMs = 0): void {
+    try {
+      const ownKey = this.take(key, fieldsOf(key), value === null ? undefined : fieldsOf(value), timestampMs);
+      if (ownKey === undefined || ownKey === key) return;
+      const others = this.otherKeys.get(ownKey) ?? new Set();
+      if (value === null) others.delete(key);
+      else this.otherKeys.set(ownKey, others.add(key));
+    } catch (error) {
+      if (!(error instanceof MalformedError)) throw error;
+      const fields = { key: key.slice(0, 300), problem: error.message };
+      this.logger.warn('a record of the schemas cannot be read, and is passed over', fields);
+    }
+  }
+
+  noteId(context: string, id: number): void {
+    this.highestIds.set(context, Math.max(id, this.highestIds.get(context) ?? 0));
+  }
+
+  /** A tombstone for each form in which the topic has this key. */
+  tombstonesOf(key: string): TopicRecord[] {
+    return [key, ...(this.otherKeys.get(key) ?? NONE)].map(each => ({ key: each, value: null }));
+  }
+
+  /** All subjects, also soft-deleted ones, in no order. */
+  get subjects(): Iterable<string> {
+    return this.bySubject.keys();
+  }
+
+  /** The default context first. */
+  get allContexts(): string[] {
+    const used = [...this.byId].flatMap(([context, ids]) => (ids.size > 0 ? [context] : []));
+    return [...new Set([DEFAULT_CONTEXT, ...this.contexts, ...used])].sort();
+  }
+
+  /** Also the soft-deleted versions, in their order. */
+  versionsOf(subject: string): readonly StoredVersion[] {
+    return this.bySubject.get(subject) ?? NONE;
+  }
+
+  /** The versions of a subject, or of all subjects of a context. */
+  versionsIn(scope: string): StoredVersion[] {
+    if (withoutContext(scope) !== '') return [...this.versionsOf(scope)];
+    return [...(this.byId.get(contextOf(scope))?.values() ?? NONE)].flat();
+  }
+
+  versionOf(subject: string, version: number): StoredVersion | undefined {
+    const versions = this.versionsOf(subject);
+    const found = versions[slotOf(versions, version)];
+    return found?.version === version ? found : undefined;
+  }
+
+  /** The versions that have this id. If the topic has it for two schemas, it stands for the first. */
+  withId(context: string, id: number): readonly StoredVersion[] {
+    const versions = this.byId.get(context)?.get(id) ?? NONE;
+    return versions.length < 2 ? versions : versions.filter(each => hasSameGuid(each, versions[0]!));
+  }
+
+  /** The versions of all contexts that have this GUID. */
+  withGuid(guid: string): readonly StoredVersion[] {
+    return this.byGuid.get(guid) ?? NONE;
+  }
+
+  referrersOf({ subject, version }: SchemaVersion): readonly StoredVersion[] {
+    return this.byReference.get(schemaKey(subject, version)) ?? NONE;
+  }
+
+  /**
+   * The texts of all schemas that a schema of `subject` needs, each after those that it needs itself. Throws
+   * `MalformedError`.
+   */
+  sourcesOf(subject: string, references: readonly SchemaReference[]): SchemaSource[] {
+    const sources: SchemaSource[] = [];
+    const seen = new Set<string>();
+    let characters = 0;
+    const add = (context: string, list: readonly SchemaReference[]): void => {
+      for (const { name, subject, version } of list) {
+        if (seen.has(name)) continue;
+        const referred = this.versionOf(qualified(subject, context), version);
+        if (referred === undefined)
+          throw new MalformedError(`its reference ${name} needs version ${version} of ${subject}, which is missing`);
+        characters += referred.schema.length;
+        if (seen.add(name).size > REFERENCES_MAX || characters > REFERRED_CHARACTERS_MAX)
+          throw new MalformedError(`its references pass the limit of ${REFERENCES_MAX} schemas or 4 MiB`);
+        add(contextOf(referred.subject), referred.references);
+        sources.push({ name, text: referred.schema });
+      }
+    };
+    add(contextOf(subject), references);
+    return sources;
+  }
+
+  /** Returns our form of the key, if a tombstone can follow. */
+  private take(text: string, key: JsonFields, value: JsonFields | undefined, timestampMs: number): string | undefined {
+    const { keytype, version, context } = key;
+    const subject = key['subject'] ?? '';
+    if (typeof subject !== 'string') throw new MalformedError('its subject is no text');
+    switch (keytype) {
+      case 'SCHEMA': {
+        if (isCount(value?.['id'])) this.noteId(contextOf(subject), value['id']);
+        if (!isCount(version)) throw new MalformedError('it has no version');
+        this.replace(subject, version, value && storedVersion(subject, version, value, timestampMs));
+        return schemaKey(subject, version);
+      }
+      case 'CONFIG': {
+        const { subject: _, ...config } = value ?? {};
+        if (value === undefined) this.configs.delete(subject);
+        else this.configs.set(subject, config);
+        return subjectKey(keytype, subject);
+      }
+      case 'MODE':
+        if (typeof value?.['mode'] === 'string') this.modes.set(subject, value['mode']);
+        else this.modes.delete(subject);
+        return subjectKey(keytype, subject);
+      case 'CONTEXT':
+        if (typeof context !== 'string') throw new MalformedError('it has no context');
+        if (value === undefined) this.contexts.delete(context);
+        else this.contexts.add(context);
+        return contextKey(context);
+      case 'DELETE_SUBJECT':
+        for (const each of this.versionsOf(subject)) each.deleted ||= each.version <= Number(value?.['version']);
+        return undefined;
+      case 'CLEAR_SUBJECT':
+        for (const each of value === undefined ? NONE : this.versionsIn(subject))
+          if (each.deleted) this.replace(each.subject, each.version, undefined);
+        return undefined;
+      default:
+        if (text === ID_MARK_KEY && value !== undefined) this.takeMark(value);
+        return undefined;
+    }
+  }
+
+  private takeMark({ home, firstId, highestIds }: JsonFields): void {
+    if (typeof home === 'string') this.home = home;
+    if (isCount(firstId)) this.firstId = Math.max(this.firstId, firstId);
+    for (const [context, id] of Object.entries(isFields(highestIds) ? highestIds : {}))
+      if (isCount(id)) this.noteId(context, id);
+  }
+
+  private replace(subject: string, version: number, added: StoredVersion | undefined): void {
+    const versions = this.bySubject.get(subject) ?? [];
+    const slot = slotOf(versions, version);
+    const old = versions[slot]?.version === version ? versions[slot] : undefined;
+    if (old !== undefined && added?.id === old.id && isSameSchema(old, added)) {
+      Object.assign(old, added);
+      return;
+    }
+    versions.splice(slot, old === undefined ? 0 : 1, ...(added === undefined ? NONE : [added]));
+    if (versions.length === 0) this.bySubject.delete(subject);
+    else this.bySubject.set(subject, versions);
+    if (old !== undefined) this.index(old, removeFrom);
+    if (added === undefined) return;
+    this.index(added, addTo);
+    const first = this.byId.get(contextOf(subject))!.get(added.id)![0]!;
+    if (hasSameGuid(first, added)) return;
+    this.logger.error('the topic has one id for two schemas, and the id stands for the first', {
+      id: added.id,
+      first: `version ${first.version} of ${first.subject}`,
+      second: `version ${version} of ${subject}`,
+    });
+  }
+
+  private index(stored: StoredVersion, change: typeof addTo): void {
+    const context = contextOf(stored.subject);
+    if (!this.byId.has(context)) this.byId.set(context, new Map());
+    change(this.byId.get(context)!, stored.id, stored);
+    change(this.byGuid, stored.guid, stored);
+    for (const { subject, version } of stored.references)
+      change(this.byReference, schemaKey(qualified(subject, context), version), stored);
+  }
+}
+
+function hasSameGuid(a: StoredVersion, b: StoredVersion): boolean {
+  return a.guid === b.guid && a.schemaType === b.schemaType;
+}
+
+function addTo<Key>(index: Map<Key, StoredVersion[]>, key: Key, stored: StoredVersion): void {
+  if (index.get(key)?.push(stored) === undefined) index.set(key, [stored]);
+}
+
+function removeFrom<Key>(index: Map<Key, StoredVersion[]>, key: Key, stored: StoredVersion): void {
+  const left = index.get(key)?.filter(each => each !== stored) ?? [];
+  if (left.length === 0) index.delete(key);
+  else index.set(key, left);
+}
+
+/** The index of the first of the sorted `versions` that is not below `version`. */
+function slotOf(versions: readonly StoredVersion[], version: number): number {
+  return countWhile(versions.length, slot => versions[slot]!.version < version);
+}
+
+function fieldsOf(text: string): JsonFields {
+  try {
+    const value: unknown = JSON.parse(text);
+    if (isFields(value)) return value;
+  } catch {
+    // The error below says it.
+  }
+  throw new MalformedError('it is no JSON object');
+}
+
+function storedVersion(subject: string, version: number, value: JsonFields, timestampMs: number): StoredVersion {
+  const { id, schema } = value;
+  const schemaType = value['schemaType'] ?? 'AVRO';
+  const references = value['references'] == null ? NONE : referencesOf(value['references']);
+  if (!isCount(id) || typeof schema !== 'string' || typeof schemaType !== 'string' || references === undefined)
+    throw new MalformedError('its id, schema, type or references are missing or wrong');
+  const others = Object.keys(value).filter(name => !KNOWN_FIELDS.has(name));
+  const stored = {
+    subject,
+    version,
+    id,
+    guid: '',
+    schemaType,
+    schema,
+    references,
+    metadata: metadataOf(value['metadata']),
+    ruleSet: isFields(value['ruleSet']) ? value['ruleSet'] : undefined,
+    deleted: value['deleted'] === true,
+    timestampMs,
+    otherFields: others.length === 0 ? undefined : Object.fromEntries(others.map(name => [name, value[name]])),
+  };
+  stored.guid = guidOf(stored);
+  return stored;
+}
