@@ -155,7 +155,7 @@ export class UserSession {
 }
 
 /** Reports a refused login. The client alone would take it for a network error, and send the password again. */
-class WatchedLogin extends SaslLogin {
+export class WatchedLogin extends SaslLogin {
   /** Whether a broker has been asked to check the password. */
   wasTried = false;
   private readonly onRefused: (refusal: KafkaError) => void;

@@ -60,6 +60,8 @@ export class SchemasCopy {
   readonly topic: string;
   /** `undefined` while the leader is not known. */
   place: TopicPlace | undefined;
+  /** That of the topic from which the records come. */
+  home: string | undefined;
   /** Why the last attempt to read has failed. */
   failure: KafkaError | undefined;
   /** What has happened to the topic, if it has lost records. */
@@ -74,7 +76,6 @@ export class SchemasCopy {
   /** The last pass that has reached the end. */
   private served: Reading | undefined;
   private reading: Reading | undefined;
-  private home: string | undefined;
   private askedEnd: Promise<unknown> = Promise.resolve();
   private nextEnd: Promise<Offset | undefined> | undefined;
 

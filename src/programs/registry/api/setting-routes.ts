@@ -1,0 +1,117 @@
+import { VERSION } from '../../../common/base/version.ts';
+import { contextOf, qualified, withoutContext } from '../../../common/schemas/topic/subject-names.ts';
+import { Codes, RegistryError } from '../registry-error.ts';
+import { planContextDeletion } from '../subjects/deletions.ts';
+import {
+  configIn,
+  MODES,
+  modeIn,
+  ownConfig,
+  planConfig,
+  planConfigDeletion,
+  planMode,
+  planModeDeletion,
+} from '../subjects/subject-settings.ts';
+import { type Call, PlainAnswer, type Route } from './call.ts';
+import { checkName, configChangesOf } from './request-fields.ts';
+
+const ofScopes = (name: string, routes: readonly Omit<Route, 'path'>[]): Route[] =>
+  [name, `${name}/:subject`].flatMap(path => routes.map(route => ({ ...route, path })));
+
+/** The routes for configurations, modes and contexts, and those about the server. */
+export const SETTING_ROUTES: readonly Route[] = [
+  ...ofScopes('config', [
+    { method: 'GET', needs: 'newest', answer: config },
+    { method: 'PUT', needs: 'own', answer: changeConfig },
+    {
+      method: 'DELETE',
+      needs: 'own',
+      async answer({ rights, scope, topic }) {
+        await rights.check('configure', scope);
+        return await topic.change(store => planConfigDeletion(store, scope));
+      },
+    },
+  ]),
+  ...ofScopes('mode', [
+    { method: 'GET', needs: 'newest', answer: mode },
+    { method: 'PUT', needs: 'own', answer: changeMode },
+    {
+      method: 'DELETE',
+      needs: 'own',
+      async answer({ rights, scope, topic }) {
+        await rights.check('configure', scope);
+        return { mode: await topic.change(store => planModeDeletion(store, scope)) };
+      },
+    },
+  ]),
+  { method: 'GET', path: 'contexts', needs: 'newest', answer: call => call.page(call.store.allContexts) },
+  {
+    method: 'DELETE',
+    path: 'contexts/:context',
+    needs: 'own',
+    async answer({ rights, parts, topic }) {
+      await rights.check('delete', '');
+      await topic.change(store => planContextDeletion(store, contextNamed(parts.get('context')!)));
+      return new PlainAnswer(204, '');
+    },
+  },
+  { method: 'GET', path: '', needs: 'own', answer: () => ({}) },
+  { method: 'POST', path: '', needs: 'own', answer: () => ({}) },
+  // Confluent's serializers ask this first. Without associations they take the subject from the topic's name.
+  { method: 'GET', path: 'associations/resources/:namespace/:resource', needs: 'own', answer: () => [] },
+  { method: 'GET', path: 'v1/metadata/version', needs: 'own', answer: () => ({ version: VERSION }) },
+  {
+    method: 'GET',
+    path: 'v1/metadata/id',
+    needs: 'own',
+    answer: ({ topic }) => ({ scope: { path: [], clusters: { 'kafka-cluster': topic.clusterId } }, id: '' }),
+  },
+];
+
+/** A path may name a context as `.dev`, `dev` or `:.dev:`. */
+export function contextNamed(text: string): string {
+  return contextOf(qualified('', `.${text.replace(/^:?\.?|:$/g, '')}`));
+}
+
+/** Every user may see the settings of a context. */
+async function checkReadable({ rights, scope }: Call): Promise<void> {
+  if (withoutContext(scope) !== '') await rights.check('read', scope);
+}
+
+async function config(call: Call): Promise<unknown> {
+  await checkReadable(call);
+  const { store, scope } = call;
+  const found = call.flag('defaultToGlobal') ? configIn(store, scope) : ownConfig(store, scope);
+  if (found !== undefined) return found;
+  throw new RegistryError(Codes.NO_CONFIG, `'${scope}' has no configuration of its own. ?defaultToGlobal=true shows the one in effect.`);
+}
+
+async function changeConfig({ body, rights, scope, store, topic }: Call): Promise<unknown> {
+  checkName(scope, true);
+  const changes = configChangesOf(body);
+  // The library of kafkajs sets a level after a subject's first registration.
+  const keepsLevel = Object.entries(changes).every(([name, value]) => name === 'compatibilityLevel' && value === configIn(store, scope).compatibilityLevel);
+  if (!(keepsLevel && (await rights.allows('register', scope)))) await rights.check('configure', scope);
+  const { compatibilityLevel, ...others } = await topic.change(newest => planConfig(newest, scope, changes));
+  return { ...others, compatibility: compatibilityLevel };
+}
+
+async function mode(call: Call): Promise<unknown> {
+  await checkReadable(call);
+  const { store, scope } = call;
+  const found = call.flag('defaultToGlobal') || scope === '' ? modeIn(store, scope) : store.modes.get(scope);
+  if (found !== undefined) return { mode: found };
+  throw new RegistryError(Codes.NO_MODE, `'${scope}' has no mode of its own. ?defaultToGlobal=true shows the one in effect.`);
+}
+
+async function changeMode(call: Call): Promise<unknown> {
+  const { body, rights, scope } = call;
+  checkName(scope, true);
+  const wanted = String(body['mode']).toUpperCase();
+  if (typeof body['mode'] !== 'string' || !MODES.includes(wanted))
+    throw new RegistryError(Codes.INVALID_MODE, `The mode must be one of ${MODES.join(', ')}.`);
+  // An import removes schemas and chooses ids.
+  await rights.check('configure', wanted === 'IMPORT' ? '' : scope);
+  await call.topic.change(store => planMode(store, scope, wanted, call.flag('force')));
+  return { mode: body['mode'] };
+}

@@ -1,0 +1,98 @@
+import type { JsonFields, SchemaMetadata } from '../../../common/schemas/topic/schema-content.ts';
+import type { SchemaStore } from '../../../common/schemas/topic/schema-store.ts';
+import { contextOf, qualified, withoutContext } from '../../../common/schemas/topic/subject-names.ts';
+import { subjectKey, subjectRecord } from '../../../common/schemas/topic/topic-records.ts';
+import { Codes, noSubject, RegistryError } from '../registry-error.ts';
+import type { Plan } from '../topic/schemas-topic.ts';
+import { checkUnreferenced, tombstonesOf } from './references.ts';
+
+/* The configuration and the mode of a scope: a subject, a context, or all contexts. */
+
+export const LEVELS: readonly string[] = [
+  'NONE',
+  ...['BACKWARD', 'FORWARD', 'FULL'].flatMap(level => [level, `${level}_TRANSITIVE`]),
+];
+export const MODES: readonly string[] = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'];
+export const ALL_CONTEXTS = ':.__GLOBAL:';
+const DEFAULT_CONFIG = { compatibilityLevel: 'BACKWARD' };
+
+export interface Config extends JsonFields {
+  readonly compatibilityLevel: string;
+  readonly compatibilityGroup?: string;
+  readonly normalize?: boolean;
+  readonly defaultMetadata?: SchemaMetadata;
+  readonly overrideMetadata?: SchemaMetadata;
+  readonly defaultRuleSet?: JsonFields;
+  readonly overrideRuleSet?: JsonFields;
+}
+
+/** A scope and those above it, the narrowest first. */
+function scopesOf(scope: string): string[] {
+  return [scope, qualified('', contextOf(scope)), ALL_CONTEXTS];
+}
+
+/** Each setting comes from the narrowest scope that has it. */
+export function configIn(store: SchemaStore, scope: string): Config {
+  const settings = scopesOf(scope).flatMap(each => Object.entries(store.configs.get(each) ?? {}));
+  return { ...DEFAULT_CONFIG, ...Object.fromEntries(settings.filter(([, value]) => value !== null).reverse()) };
+}
+
+export function ownConfig(store: SchemaStore, scope: string): Config | undefined {
+  const own = store.configs.get(scope) ?? (scope === '' ? {} : undefined);
+  return own && { ...DEFAULT_CONFIG, ...own };
+}
+
+export function modeIn(store: SchemaStore, scope: string): string {
+  const modes = scopesOf(scope).flatMap(each => store.modes.get(each) ?? []);
+  const isOverridden = [...modes, store.modes.get('')].includes('READONLY_OVERRIDE');
+  return isOverridden ? 'READONLY_OVERRIDE' : (modes[0] ?? 'READWRITE');
+}
+
+/** The subject for which this one is an alias, or else itself. */
+export function aliasedSubject(store: SchemaStore, subject: string): string {
+  const alias = store.configs.get(subject)?.['alias'];
+  return typeof alias === 'string' && alias !== '' ? qualified(alias, contextOf(subject)) : subject;
+}
+
+export function checkWritable(store: SchemaStore, scope: string): void {
+  const mode = modeIn(store, scope);
+  if (mode === 'READWRITE' || mode === 'IMPORT') return;
+  throw new RegistryError(Codes.NOT_PERMITTED, `${nameOf(scope)} is in the mode ${mode}. PUT /mode changes that.`);
+}
+
+function nameOf(scope: string): string {
+  return withoutContext(scope) === '' ? `The context '${contextOf(scope)}'` : `The subject '${scope}'`;
+}
+
+/** A change of `null` removes its setting. The answer has all settings of the scope. */
+export function planConfig(store: SchemaStore, scope: string, changes: JsonFields): Plan<JsonFields> {
+  checkWritable(store, scope);
+  const settings = Object.entries({ ...store.configs.get(scope), ...changes });
+  const config = Object.fromEntries(settings.filter(([, value]) => value !== null));
+  return { records: [subjectRecord('CONFIG', scope, config)], answer: () => config };
+}
+
+export function planConfigDeletion(store: SchemaStore, scope: string): Plan<Config> {
+  const old = ownConfig(store, scope);
+  if (old === undefined) throw noSubject(scope);
+  checkWritable(store, scope);
+  return { records: store.tombstonesOf(subjectKey('CONFIG', scope)), answer: () => old };
+}
+
+/** An import begins on an empty scope, unless it is forced. Soft-deleted versions are removed for it. */
+export function planMode(store: SchemaStore, scope: string, mode: string, isForced: boolean): Plan<void> {
+  const beginsImport = mode === 'IMPORT' && modeIn(store, scope) !== 'IMPORT' && !isForced;
+  const versions = beginsImport ? store.versionsIn(scope) : [];
+  if (versions.some(({ deleted }) => !deleted)) {
+    const message = `${nameOf(scope)} has schemas, which an import could replace. To import all the same, add ?force=true.`;
+    throw new RegistryError(Codes.NOT_PERMITTED, message);
+  }
+  checkUnreferenced(store, versions, true);
+  return { records: [...tombstonesOf(store, versions), subjectRecord('MODE', scope, { mode })], answer() {} };
+}
+
+export function planModeDeletion(store: SchemaStore, scope: string): Plan<string> {
+  const old = store.modes.get(scope) ?? (scope === '' ? 'READWRITE' : undefined);
+  if (old === undefined) throw noSubject(scope);
+  return { records: store.tombstonesOf(subjectKey('MODE', scope)), answer: () => old };
+}

@@ -1,0 +1,261 @@
+import { Backoff } from '../../../common/base/backoff.ts';
+import { silentLogger } from '../../../common/base/logger.ts';
+import { ToolError } from '../../../common/base/tool-error.ts';
+import { ClusterClient, hasCode } from '../../../common/client/cluster/cluster-client.ts';
+import { RetryTimer } from '../../../common/client/cluster/retry-timer.ts';
+import { SchemasCopy } from '../../../common/client/schemas/schemas-copy.ts';
+import { ApiKeys } from '../../../common/protocol/api-keys.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { sleep } from '../../../common/runtime/waits.ts';
+import type { SchemaStore } from '../../../common/schemas/topic/schema-store.ts';
+import { idMarkRecord, SCHEMAS_TOPIC, type TopicRecord } from '../../../common/schemas/topic/topic-records.ts';
+import { Codes, RegistryError } from '../registry-error.ts';
+import type { RegistrySettings } from '../registry-settings.ts';
+import { membersOf, setUpTopic } from './topic-setup.ts';
+import { TopicWriter } from './topic-writer.ts';
+
+/** The time of a change, with its wait for earlier ones. */
+const CHANGE_MS = 20_000;
+const READ_MS = 5_000;
+const WAITING_CHANGES_MAX = 256;
+/** A plan with more records is written in parts, and made again after each. */
+const BATCH_RECORDS_MAX = 500;
+/** Where ids may have been lost, new ones begin this much higher, and up to ten times as much. */
+export const ID_GAP = 100_000;
+export const ID_MAX = 2 ** 31 - 1;
+const WATCH_MS = 1_000;
+const START_RETRY = new Backoff(100, 5_000);
+
+const TOO_LARGE: ReadonlySet<number> = new Set([Errors.MESSAGE_TOO_LARGE, Errors.RECORD_LIST_TOO_LARGE]);
+const FATAL: ReadonlySet<number> = new Set([
+  Errors.TOPIC_AUTHORIZATION_FAILED,
+  Errors.INVALID_TOPIC_EXCEPTION,
+  Errors.POLICY_VIOLATION,
+  Errors.UNSUPPORTED_VERSION,
+]);
+
+/** A change of the topic. Nothing is written if it has neither records nor an id. */
+export interface Plan<Answer> {
+  readonly records: readonly TopicRecord[];
+  /** An id that is never given again. */
+  readonly usedId?: readonly [context: string, id: number];
+  /** Runs when the store has the records. */
+  answer(store: SchemaStore): Answer;
+}
+
+export type Planner<Answer> = (store: SchemaStore) => Plan<Answer> | Promise<Plan<Answer>>;
+
+/** The registry's state: a copy of the topic, and changes that are made on its newest contents, one at a time. */
+export class SchemasTopic {
+  readonly name: string;
+  private readonly settings: RegistrySettings;
+  private readonly client: ClusterClient;
+  private readonly copy: SchemasCopy;
+  private readonly writer: TopicWriter;
+  private readonly closed = new AbortController();
+  /** Why the topic is not loaded yet. */
+  private startFailure: Error | undefined;
+  private lastChange: Promise<unknown> = Promise.resolve();
+  private waitingChanges = 0;
+  /** Tells a topic that has lost records which ids this instance has seen. */
+  private successor: SchemasTopic | undefined;
+
+  constructor(settings: RegistrySettings) {
+    const { runtime, bootstrap, security, logger, topic = SCHEMAS_TOPIC } = settings;
+    this.name = topic;
+    this.settings = settings;
+    this.client = new ClusterClient(runtime, silentLogger, bootstrap, security, {
+      retryTimeoutMs: READ_MS,
+      separateApis: [ApiKeys.FETCH, ApiKeys.PRODUCE],
+    });
+    this.copy = new SchemasCopy(this.client, logger, topic);
+    this.writer = new TopicWriter(this.client, this.copy);
+  }
+
+  get isLoaded(): boolean {
+    return this.copy.isLoaded;
+  }
+
+  /** Only if {@link isLoaded}. */
+  get store(): SchemaStore {
+    return this.copy.store;
+  }
+
+  get clusterId(): string | undefined {
+    return this.copy.place?.home.split('/')[0];
+  }
+
+  /** Resolves when the topic is read, or this is closed. Waits for the brokers. Rejects with `ToolError`. */
+  async load(): Promise<void> {
+    const { logger, replicationFactor } = this.settings;
+    await this.persist(() => setUpTopic(this.client, logger, this.name, replicationFactor));
+    await this.read();
+    if (this.closed.signal.aborted) return;
+    void this.watch();
+    // A backup must have a mark from the start on, so that its restore is noticed.
+    await this.mark().catch((error: Error) => logger.warn('the registry cannot write now', { problem: error.message }));
+  }
+
+  close(): void {
+    this.closed.abort();
+    this.copy.close();
+    this.successor?.close();
+  }
+
+  /** Whether the store has all that was committed before this call. It does not wait for brokers that have failed. */
+  async isCurrent(limitMs: number): Promise<boolean> {
+    return this.copy.failure === undefined && (await this.copy.catchUp(limitMs));
+  }
+
+  /** Rejects unless the store has all that was committed before this call. */
+  async catchUp(): Promise<void> {
+    if (await this.copy.catchUp(READ_MS)) return;
+    const { loss, failure = this.startFailure } = this.copy;
+    const cause =
+      loss === undefined
+        ? `${failure?.message ?? 'its leader does not answer, or it is still being read'}. Try again`
+        : `${loss}. This instance serves the schemas that it had read. Save them with GET /schemas, then restart it`;
+    throw new RegistryError(Codes.STORE_FAILED, `The registry cannot read the topic ${this.name}: ${cause}.`);
+  }
+
+  /** Makes a plan on the newest contents and writes it. It plans again if another instance was first. */
+  async change<Answer>(planner: Planner<Answer>): Promise<Answer> {
+    if (this.waitingChanges >= WAITING_CHANGES_MAX)
+      throw new RegistryError(Codes.TOO_MANY, `${WAITING_CHANGES_MAX} changes are waiting. Try again.`);
+    const retry = new RetryTimer(this.settings.runtime, CHANGE_MS);
+    this.waitingChanges++;
+    const changed = this.lastChange.then(() => this.planAndWrite(planner, retry));
+    this.lastChange = changed.catch(() => {}).finally(() => this.waitingChanges--);
+    try {
+      return await changed;
+    } catch (error) {
+      throw error instanceof KafkaError ? this.refusalOf(error) : error;
+    }
+  }
+
+  private async planAndWrite<Answer>(planner: Planner<Answer>, retry: RetryTimer): Promise<Answer> {
+    let begun: Plan<Answer> | undefined;
+    while (!retry.isExpired) {
+      await this.catchUp();
+      const { store, head } = this.copy;
+      const firstId = this.firstIdToMark();
+      const plan = firstId === undefined ? await planner(store) : undefined;
+      if (plan?.records.length === 0 && plan.usedId === undefined) return (begun ?? plan).answer(store);
+      await this.checkOtherRegistry();
+      const highestIds = new Map(store.highestIds);
+      const [context, id] = plan?.usedId ?? [];
+      if (context !== undefined) highestIds.set(context, Math.max(id!, highestIds.get(context) ?? 0));
+      // Each batch ends with a mark, so compaction keeps the last batch, which has the producer's sequence.
+      const mark = idMarkRecord({
+        home: this.copy.home!,
+        firstId: firstId ?? store.firstId,
+        highestIds: Object.fromEntries(highestIds),
+        write: this.settings.runtime.random.bytes(12).toString('base64url'),
+      });
+      const records = [...(plan?.records.slice(0, BATCH_RECORDS_MAX) ?? []), mark];
+      if ((await this.writer.append(head, records, retry)) === 'overtaken') continue;
+      if (firstId !== undefined && firstId > store.firstId) this.settings.logger.warn('new schemas get ids from here on', { firstId });
+      if (plan === undefined) continue;
+      begun ??= plan;
+      if (plan.records.length <= BATCH_RECORDS_MAX) return begun.answer(this.store);
+    }
+    throw new KafkaError(Errors.REQUEST_TIMED_OUT, 'other changes have taken all the time');
+  }
+
+  private mark(): Promise<void> {
+    return this.change(() => ({ records: [], answer() {} }));
+  }
+
+  /** The `firstId` of a mark that the topic needs before any other change; `undefined` if it needs none. */
+  private firstIdToMark(): number | undefined {
+    const { store, home, startOffset } = this.copy;
+    const wanted = Math.max(store.firstId, this.settings.firstId ?? 1);
+    if (store.home === home) return wanted > store.firstId ? wanted : undefined;
+    if (store.home === undefined && startOffset === 0) return wanted;
+    const { logger } = this.settings;
+    logger.warn('the topic of the schemas was restored, copied or cut, and may lack the newest ids', { topic: this.name });
+    return Math.max(wanted, this.idBeyondLoss());
+  }
+
+  /** The random part keeps two restores of one backup apart. */
+  private idBeyondLoss(): number {
+    const { firstId, highestIds } = this.store;
+    const random = this.settings.runtime.random.bytes(4).readUInt32BE() % (9 * ID_GAP);
+    return Math.min(ID_MAX, Math.max(firstId, ...highestIds.values()) + ID_GAP + random);
+  }
+
+  private async checkOtherRegistry(): Promise<void> {
+    const { otherGroup = 'schema-registry' } = this.settings;
+    const hosts = await membersOf(this.client, otherGroup);
+    if (hosts.length === 0) return;
+    throw new RegistryError(
+      Codes.NOT_PERMITTED,
+      `This registry only reads while another one runs: the group ${otherGroup} has members at ${hosts.join(', ')}. ` +
+        'Stop that registry. If it has another topic, start this one with another --other-group.',
+    );
+  }
+
+  private refusalOf(error: KafkaError): RegistryError {
+    if (hasCode(error, TOO_LARGE))
+      return new RegistryError(Codes.TOO_LARGE, `The record is larger than max.message.bytes of the topic ${this.name}.`);
+    if (error.code !== Errors.REQUEST_TIMED_OUT)
+      return new RegistryError(Codes.STORE_FAILED, `The registry ${error.message}.`);
+    return new RegistryError(Codes.TIMED_OUT, `The change may or may not be stored: ${error.message}. Send it again.`);
+  }
+
+  private async read(): Promise<void> {
+    this.copy.follow().catch((error: unknown) => {
+      this.copy.loss = 'a fault of the registry has stopped its reading';
+      this.settings.logger.error('the registry has stopped reading its topic', { error });
+    });
+    await this.persist(async () => {
+      if (!(await this.copy.catchUp(READ_MS)))
+        throw this.copy.failure ?? new KafkaError(Errors.REQUEST_TIMED_OUT, `the topic ${this.name} is being read`);
+    });
+  }
+
+  /** Repeats `work` until it succeeds, or this is closed. */
+  private async persist(work: () => Promise<void>): Promise<void> {
+    const { logger, runtime } = this.settings;
+    for (let failures = 0; !this.closed.signal.aborted; failures++) {
+      try {
+        return await work();
+      } catch (error) {
+        if (this.closed.signal.aborted) return;
+        if (!(error instanceof KafkaError)) throw error;
+        if (hasCode(error, FATAL))
+          throw new ToolError(`${error.message}. The registry's login must create, read and write ${this.name}, and describe its configuration`);
+        if (error.message !== this.startFailure?.message) logger.warn('the registry waits', { problem: error.message });
+        this.startFailure = error;
+      }
+      await sleep(runtime.timers, START_RETRY.delayMs(failures), this.closed.signal);
+    }
+  }
+
+  /** Logs the failures of the copy. After a loss, it keeps the ids that this instance has seen from being given again. */
+  private async watch(): Promise<void> {
+    const { logger, runtime } = this.settings;
+    const { copy, name: topic } = this;
+    for (let logged: number | undefined; copy.loss === undefined; logged = copy.failure?.code) {
+      await sleep(runtime.timers, WATCH_MS, this.closed.signal);
+      if (this.closed.signal.aborted) return;
+      if (copy.failure === undefined || copy.failure.code === logged) continue;
+      const fields = { problem: copy.failure.message, highestId: Math.max(0, ...this.store.highestIds.values()) };
+      logger.warn('the registry cannot read its topic, and serves the schemas that it has', fields);
+    }
+    logger.error(
+      'the topic lacks records that this instance has read. It serves its schemas, and takes no changes until it is restarted',
+      { topic, cause: copy.loss },
+    );
+    const successor = new SchemasTopic({ ...this.settings, firstId: this.idBeyondLoss() });
+    this.successor = successor;
+    try {
+      await successor.read();
+      await successor.mark();
+    } catch (error) {
+      const fields = { firstId: successor.settings.firstId, problem: (error as Error).message };
+      if (!this.closed.signal.aborted) logger.error('restart the registry with --first-id, or it may give an id again', fields);
+    }
+    successor.close();
+  }
+}

@@ -1,0 +1,89 @@
+import type { Logger } from '../../../common/base/logger.ts';
+import { ToolError } from '../../../common/base/tool-error.ts';
+import { ConfigType, describeConfigs } from '../../../common/client/admin/configs.ts';
+import { describeClassicGroup, isOfOtherType } from '../../../common/client/admin/groups.ts';
+import { createTopics } from '../../../common/client/admin/topics.ts';
+import { type ClusterClient, failOn, hasCode, topLevel } from '../../../common/client/cluster/cluster-client.ts';
+import { Errors } from '../../../common/protocol/errors.ts';
+import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
+
+const REPLICAS = 3;
+const EXISTS: ReadonlySet<number> = new Set([Errors.TOPIC_ALREADY_EXISTS]);
+
+/** Creates the topic if it is missing. Throws `ToolError` if it cannot hold schemas, and otherwise `KafkaError`. */
+export async function setUpTopic(
+  client: ClusterClient,
+  logger: Logger,
+  topic: string,
+  wantedReplicas: number | undefined,
+): Promise<void> {
+  const { found, brokers } = await look(client, topic);
+  if (found.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION) {
+    if (await create(client, topic, wantedReplicas ?? Math.min(REPLICAS, brokers))) {
+      logger.warn(
+        'the topic of the schemas is new, so ids begin at 1. If records have ids of an earlier registry, restore its topic or give --first-id',
+        { topic },
+      );
+      return;
+    }
+    // Another program has created it meanwhile.
+    return await setUpTopic(client, logger, topic, wantedReplicas);
+  }
+  failOn(`use topic ${topic}`, found);
+  if (found.partitions.length > 1) {
+    throw new ToolError(
+      `the topic ${topic} has ${found.partitions.length} partitions, but the order of schemas needs one. ` +
+        'If it is empty, delete it. Otherwise copy its records into a compacted topic with one partition, and name that with --topic',
+    );
+  }
+  const configs = await describeConfigs(client, ConfigType.topic, [topic], { keys: ['cleanup.policy'] });
+  const policy = configs.get(topic)?.find(({ name }) => name === 'cleanup.policy')?.value?.trim();
+  if (policy !== 'compact') {
+    throw new ToolError(
+      `the topic ${topic} has cleanup.policy=${policy}, under which schemas expire. ` +
+        `Change that with: odradek topic alter ${topic} --config cleanup.policy=compact`,
+    );
+  }
+}
+
+/** The hosts of the members of the group in which another registry elects its writer. */
+export async function membersOf(client: ClusterClient, group: string): Promise<string[]> {
+  // A question for a group would create this topic.
+  const { found } = await look(client, '__consumer_offsets');
+  if (found.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION) return [];
+  try {
+    return (await describeClassicGroup(client, group)).members.map(({ host }) => host);
+  } catch (error) {
+    if (isOfOtherType(error)) return [];
+    throw error;
+  }
+}
+
+async function look(client: ClusterClient, name: string) {
+  const { topics, brokers } = await client.ask(
+    `use topic ${name}`,
+    { request: MetadataRequest, response: MetadataResponse },
+    { topics: [{ name }], allowAutoTopicCreation: false },
+    topLevel,
+  );
+  return { found: topics[0]!, brokers: brokers.length };
+}
+
+/** Returns false if the topic exists. */
+async function create(client: ClusterClient, name: string, replicationFactor: number): Promise<boolean> {
+  const configs = new Map([
+    ['cleanup.policy', 'compact'],
+    // An id that was given must survive a power failure and the loss of a replica.
+    ['flush.messages', '1'],
+    ['min.insync.replicas', replicationFactor >= REPLICAS ? '2' : '1'],
+    ['unclean.leader.election.enable', 'false'],
+  ]);
+  try {
+    await createTopics(client, [{ name, partitions: 1, replicationFactor, configs }]);
+    return true;
+  } catch (error) {
+    if (!hasCode(error, EXISTS)) throw error;
+    await client.pause(100);
+    return false;
+  }
+}
