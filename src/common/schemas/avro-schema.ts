@@ -1,7 +1,7 @@
 import { MalformedError } from '../base/bytes/byte-reader.ts';
 import { checkDepth, SCALE_MAX } from './limits.ts';
 
-const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const;
+export const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const;
 /** A string, or a comment. Java's Avro allows comments in a schema. */
 const STRING_OR_COMMENT = /"[^"\\]*(?:\\.[^"\\]*)*"?|\/\/[^\r\n]*|\/\*.*?(?:\*\/|$)/gs;
 
@@ -42,13 +42,17 @@ export class UnknownAvroName extends MalformedError {}
 export function parseAvroSchema(text: string, named: Map<string, AvroType>): AvroType {
   let definition: unknown;
   try {
-    definition = JSON.parse(
-      text.replace(STRING_OR_COMMENT, each => (each[0] === '"' ? each : each.replace(/./g, ' '))),
-    );
+    definition = JSON.parse(withoutComments(text));
   } catch (error) {
     throw new MalformedError(`it is not JSON: ${(error as Error).message}`);
   }
   return typeOf(definition, '', named, 0);
+}
+
+/** Replaces the comments of a schema by as many spaces. */
+export function withoutComments(text: string): string {
+  if (!text.includes('/')) return text;
+  return text.replace(STRING_OR_COMMENT, each => (each[0] === '"' ? each : each.replace(/./g, ' ')));
 }
 
 function typeOf(
@@ -123,7 +127,7 @@ function namedType(
   return record;
 }
 
-function fullName(name: string, namespace: string): string {
+export function fullName(name: string, namespace: string): string {
   return name.includes('.') || namespace === '' ? name : `${namespace}.${name}`;
 }
 

@@ -1,0 +1,49 @@
+import { withoutComments } from '../../../../common/schemas/avro-schema.ts';
+import type { Break, ParsedSchema, SchemaParser } from '../schema-format.ts';
+import { inReference, SchemaJsonReader, storable } from '../schema-json.ts';
+import type { AvroDefinition, NamedDefinition } from './avro-definition.ts';
+import { AvroParser } from './avro-parser.ts';
+import { avroBreaks } from './avro-rules.ts';
+import { avroText } from './avro-text.ts';
+
+export const parseAvro: SchemaParser = (text, { references, isNew }) => {
+  const reader = new SchemaJsonReader(text, references);
+  const named = new Map<string, NamedDefinition>();
+  const parse = (source: string, isChecked: boolean): AvroDefinition =>
+    new AvroParser(named, isChecked).parse(
+      reader.read(withoutComments(source), isChecked ? 'refused' : 'ignored'),
+    );
+  for (const each of references) inReference(each.name, () => parse(each.text, false));
+  const referred = [...named.values()];
+  const root = parse(text, isNew);
+  const known = referred.filter(each => named.get(each.fullName) === each).map(each => each.fullName);
+  const schema = new AvroSchema(root, known);
+  if (isNew) storable(schema.text);
+  return schema;
+};
+
+class AvroSchema implements ParsedSchema {
+  readonly text: string;
+  private readonly root: AvroDefinition;
+  /** The full names of the types that the references define. */
+  private readonly known: readonly string[];
+
+  constructor(root: AvroDefinition, known: readonly string[]) {
+    this.root = root;
+    this.known = known;
+    this.text = avroText(root, { known });
+  }
+
+  normalized(): string {
+    return storable(avroText(this.root, { known: this.known, normalizes: true }));
+  }
+
+  /** `resolved` has the definitions of the references in place of their names. */
+  formatted(format: string): string {
+    return format.toLowerCase() === 'resolved' ? avroText(this.root, {}) : this.text;
+  }
+
+  breaksWith(writer: this): Break[] {
+    return avroBreaks(this.root, writer.root);
+  }
+}

@@ -1,0 +1,266 @@
+import { MalformedError } from '../../../../common/base/bytes/byte-reader.ts';
+import { fullName, PRIMITIVES } from '../../../../common/schemas/avro-schema.ts';
+import {
+  isList,
+  isObject,
+  type JsonInput,
+  JsonNumber,
+  type JsonObject,
+} from '../../../../common/schemas/json-input.ts';
+import { isWhole } from '../schema-json.ts';
+import { clipped, NAME_LENGTH_MAX } from '../schema-work.ts';
+import { AvroDefaults } from './avro-defaults.ts';
+import {
+  type AvroDefinition,
+  type AvroName,
+  type FieldDefinition,
+  isNamed,
+  type Named,
+  type NamedDefinition,
+} from './avro-definition.ts';
+import { avroText } from './avro-text.ts';
+
+const OF_TYPES = 'type name namespace doc aliases fields items values size symbols'.split(' ');
+const OF_ENUMS = [...OF_TYPES, 'default'];
+const OF_FIELDS = ['name', 'type', 'doc', 'default', 'order', 'aliases'];
+const NAME = /^[\p{L}_][\p{L}\p{Nd}_]*$/u;
+const NONE = new Map<string, never>();
+const BARE = new Map<JsonInput | undefined, AvroDefinition>(
+  PRIMITIVES.map(kind => [kind, { kind, properties: NONE }]),
+);
+/** Stands for a type until its name is resolved. */
+const UNRESOLVED = BARE.get('null')!;
+
+/** Where a type stands: `path` names the place in errors. */
+interface Place {
+  readonly namespace: string;
+  readonly path: string;
+}
+
+/** Parses one text by the rules of Java's Avro 1.12. Throws `MalformedError`. */
+export class AvroParser {
+  private readonly named: Map<string, NamedDefinition>;
+  private readonly isNew: boolean;
+  private readonly defaults = new AvroDefaults();
+  /** A name may be used before its definition, so these steps wait for the end of the text. */
+  private readonly resolutions: (() => void)[] = [];
+  private readonly checks: (() => void)[] = [];
+
+  /**
+   * `named` has the types of earlier texts by their full names, and gets the types of this text. Unless the text
+   * `isNew`, its names and defaults are not checked, and it may define a name again.
+   */
+  constructor(named: Map<string, NamedDefinition>, isNew: boolean) {
+    this.named = named;
+    this.isNew = isNew;
+  }
+
+  parse(json: JsonInput): AvroDefinition {
+    const root = { type: UNRESOLVED };
+    this.fill(root, 'type', json, { namespace: '', path: 'the schema' });
+    for (const resolve of this.resolutions) resolve();
+    if (this.isNew) for (const check of this.checks) check();
+    return root.type;
+  }
+
+  /** Sets `holder[key]` to the type that `json` defines or names. */
+  private fill<Key extends string | number>(
+    holder: Record<Key, AvroDefinition>,
+    key: Key,
+    json: JsonInput | undefined,
+    place: Place,
+  ): void {
+    if (typeof json !== 'string') {
+      holder[key] = isList(json) ? this.union(json, place) : this.defined(json, place);
+      return;
+    }
+    const known = BARE.get(json);
+    holder[key] = known ?? UNRESOLVED;
+    if (known !== undefined) return;
+    const name = nameOf(json, place.namespace, place.path).fullName;
+    const earlier = this.named.get(name) ?? this.named.get(json);
+    this.resolutions.push(() => {
+      holder[key] =
+        earlier ??
+        this.named.get(name) ??
+        fail(place.path, `has the type ${clipped(json)}, which neither the schema nor a reference defines`);
+    });
+  }
+
+  private union(list: readonly JsonInput[], place: Place): AvroDefinition {
+    const branches: AvroDefinition[] = [];
+    for (const [index, each] of list.entries()) {
+      if (isList(each)) fail(place.path, 'has a union directly in a union');
+      this.fill(branches, index, each, place);
+    }
+    this.checks.push(() => {
+      const twice = repeated(branches.map(each => (isNamed(each) ? `type ${each.fullName}` : each.kind)));
+      if (twice !== undefined) fail(place.path, `has a union with more than one ${twice}`);
+    });
+    return { kind: 'union', branches };
+  }
+
+  private defined(json: JsonInput | undefined, place: Place): AvroDefinition {
+    if (!isObject(json)) fail(place.path, 'needs a type: a name, an object or a list');
+    const type = textOf(json, 'type') ?? fail(place.path, 'needs a string as "type" of its object');
+    const properties = propertiesOf(json, type === 'enum' ? OF_ENUMS : OF_TYPES);
+    const kind = PRIMITIVES.find(each => each === type);
+    if (kind !== undefined) return { kind, properties };
+    if (type === 'array' || type === 'map') {
+      const key = type === 'array' ? 'items' : 'values';
+      if (!json.has(key)) fail(place.path, `needs "${key}" for its ${type}`);
+      const result: AvroDefinition = { kind: type, items: UNRESOLVED, properties };
+      this.fill(result, 'items', json.get(key), place);
+      return result;
+    }
+    if (type === 'record' || type === 'error') return this.record(json, this.head(json, place, properties));
+    if (type === 'enum') return this.enum(json, this.head(json, place, properties));
+    if (type === 'fixed') return this.fixed(json, this.head(json, place, properties));
+    // Older versions of Avro take {"type": "Name"} for the name.
+    const named = this.named.get(nameOf(type, place.namespace, place.path).fullName) ?? this.named.get(type);
+    if (named !== undefined && !this.isNew) return named;
+    const advice = 'Write the name of a defined type without an object around it';
+    return fail(place.path, `has the "type" ${clipped(type)}, which is no kind of type. ${advice}`);
+  }
+
+  private head(json: JsonObject, { namespace, path }: Place, properties: JsonObject): Named {
+    const given = textOf(json, 'name') ?? fail(path, `needs a "name" for its ${json.get('type')}`);
+    const own = nameOf(given, textOf(json, 'namespace') ?? namespace, path);
+    this.checkName(own.name, path);
+    if (own.namespace !== '' && own.namespace !== namespace) {
+      for (const part of own.namespace.split('.')) this.checkName(part, `the namespace of ${own.fullName}`);
+    }
+    if (BARE.has(own.fullName)) fail(path, `names a type ${own.name}, which is the name of a primitive type`);
+    const aliases = textsOf(json, 'aliases', own.fullName).map(each => nameOf(each, own.namespace, path));
+    return {
+      name: own.name,
+      namespace: own.namespace,
+      fullName: own.fullName,
+      doc: textOf(json, 'doc'),
+      aliases: aliases.length === 0 ? NONE : new Map(aliases.map(each => [each.fullName, each])),
+      properties,
+    };
+  }
+
+  private record(json: JsonObject, head: Named): AvroDefinition {
+    const list = json.get('fields');
+    if (!isList(list)) fail(head.fullName, 'needs a list as "fields"');
+    const fields = new Map<string, FieldDefinition>();
+    const record = this.define({ kind: 'record', isError: json.get('type') === 'error', fields, ...head });
+    for (const each of list) {
+      const field = this.field(each, head);
+      if (fields.has(field.name)) fail(head.fullName, `has two fields named ${clipped(field.name)}`);
+      fields.set(field.name, field);
+    }
+    return record;
+  }
+
+  private field(json: JsonInput, record: Named): FieldDefinition {
+    const name = isObject(json) ? textOf(json, 'name') : undefined;
+    if (!isObject(json) || name === undefined) fail(record.fullName, 'has a field without a "name"');
+    this.checkName(name, record.fullName);
+    const path = `${record.fullName}.${clipped(name)}`;
+    const order = json.has('order') ? (textOf(json, 'order')?.toLowerCase() ?? '') : 'ascending';
+    if (!['ascending', 'descending', 'ignore'].includes(order)) {
+      fail(path, 'needs ascending, descending or ignore as "order"');
+    }
+    const field = {
+      name,
+      type: UNRESOLVED,
+      doc: textOf(json, 'doc'),
+      fallback: json.get('default'),
+      order,
+      aliases: [...new Set(textsOf(json, 'aliases', path))],
+      properties: propertiesOf(json, OF_FIELDS),
+    };
+    this.fill(field, 'type', json.get('type'), { namespace: record.namespace, path });
+    const { fallback, type } = field;
+    if (typeof fallback === 'string' && (type.kind === 'float' || type.kind === 'double')) {
+      if (/^(NaN|-?Infinity)$/.test(fallback)) return field;
+      const number = JsonNumber.of(fallback);
+      if (number !== undefined) field.fallback = isWhole(number) ? new JsonNumber(`${fallback}.0`) : number;
+    }
+    if (fallback === undefined) return field;
+    this.checks.push(() => {
+      if (this.defaults.fits(field.type, field.fallback)) return;
+      fail(path, `has a default that is no value of its ${field.type.kind} type`);
+    });
+    return field;
+  }
+
+  private enum(json: JsonObject, head: Named): AvroDefinition {
+    const path = head.fullName;
+    if (!json.has('symbols')) fail(path, 'needs a list of strings as "symbols"');
+    const list = textsOf(json, 'symbols', path);
+    for (const each of list) this.checkName(each, path);
+    const symbols = new Set(list);
+    if (symbols.size < list.length) fail(path, `has the symbol ${clipped(repeated(list)!)} twice`);
+    const fallback = textOf(json, 'default');
+    if (this.isNew && fallback !== undefined && !symbols.has(fallback)) {
+      fail(path, `has the default ${clipped(fallback)}, which is none of its symbols`);
+    }
+    return this.define({ kind: 'enum', symbols, fallback, ...head });
+  }
+
+  private fixed(json: JsonObject, head: Named): AvroDefinition {
+    const given = json.get('size');
+    const size = given instanceof JsonNumber && isWhole(given) ? Number(given.text) : -1;
+    if (size < 0 || size > 2 ** 31 - 9) fail(head.fullName, 'needs a number of bytes as "size"');
+    return this.define({ kind: 'fixed', size, ...head });
+  }
+
+  private define(type: NamedDefinition): NamedDefinition {
+    const earlier = this.named.get(type.fullName);
+    if (earlier !== undefined && this.isNew) {
+      const plain = (each: NamedDefinition) => avroText({ ...each, doc: undefined, aliases: NONE }, {});
+      // Java's Avro takes an equal copy of an enum or a fixed for its name.
+      if (type.kind !== 'record' && earlier.kind === type.kind && plain(earlier) === plain(type))
+        return earlier;
+      fail(type.fullName, 'is defined twice. After its definition, write only its name');
+    }
+    this.named.set(type.fullName, type);
+    return type;
+  }
+
+  private checkName(name: string, path: string): void {
+    if (!this.isNew || NAME.test(name)) return;
+    const rule = 'A name has only letters, digits and _, and does not start with a digit';
+    fail(path, `has the name "${clipped(name)}". ${rule}`);
+  }
+}
+
+function fail(path: string, fault: string): never {
+  throw new MalformedError(`${path} ${fault}`);
+}
+
+function nameOf(given: string, outerNamespace: string, path: string): AvroName {
+  const dot = given.lastIndexOf('.');
+  const [name, namespace] = [given.slice(dot + 1), dot < 0 ? outerNamespace : given.slice(0, dot)];
+  const full = fullName(name, namespace);
+  if (full.length > NAME_LENGTH_MAX) fail(path, `has a name of more than ${NAME_LENGTH_MAX} characters`);
+  return { name, namespace, fullName: full };
+}
+
+function textOf(json: JsonObject, key: string): string | undefined {
+  const value = json.get(key);
+  return typeof value === 'string' ? value : undefined;
+}
+
+function textsOf(json: JsonObject, key: string, path: string): readonly string[] {
+  const value = json.has(key) ? json.get(key) : [];
+  if (isList(value) && value.every(each => typeof each === 'string')) return value;
+  return fail(path, `needs a list of strings as "${key}"`);
+}
+
+function propertiesOf(json: JsonObject, reserved: readonly string[]): JsonObject {
+  let properties: Map<string, JsonInput> | undefined;
+  for (const key of json.keys()) {
+    if (!reserved.includes(key)) properties = (properties ?? new Map()).set(key, json.get(key)!);
+  }
+  return properties ?? NONE;
+}
+
+function repeated(names: readonly string[]): string | undefined {
+  const seen = new Set<string>();
+  return names.find(name => seen.size === seen.add(name).size);
+}

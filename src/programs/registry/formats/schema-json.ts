@@ -1,0 +1,119 @@
+import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
+import {
+  isList,
+  isObject,
+  type JsonInput,
+  JsonNumber,
+  parseJsonInput,
+} from '../../../common/schemas/json-input.ts';
+import { checkDepth, SCHEMA_BYTES_MAX } from '../../../common/schemas/limits.ts';
+import type { SchemaSource } from '../../../common/schemas/schema-source.ts';
+import { clipped, SCHEMA_SET_CHARACTERS_MAX, SCHEMA_SET_VALUES_MAX, SchemaWork } from './schema-work.ts';
+
+/** Parsing one more text costs about as much as this many values. */
+const VALUES_PER_TEXT = 10;
+
+/** Parses the JSON of a schema and of its references, within limits for all of them together. */
+export class SchemaJsonReader {
+  private readonly values = new SchemaWork(
+    SCHEMA_SET_VALUES_MAX,
+    `the schema and its references have more than ${SCHEMA_SET_VALUES_MAX} JSON values`,
+  );
+
+  constructor(text: string, references: readonly SchemaSource[]) {
+    if (references.reduce((sum, each) => sum + each.text.length, text.length) > SCHEMA_SET_CHARACTERS_MAX) {
+      throw new MalformedError(
+        `the schema and its references have more than ${SCHEMA_SET_CHARACTERS_MAX} characters`,
+      );
+    }
+  }
+
+  /** `rest` says what happens to text after the first object or list. */
+  read(text: string, rest: 'ignored' | 'refused'): JsonInput {
+    this.values.spend(VALUES_PER_TEXT);
+    const json = text.slice(0, this.endOfValue(text));
+    if (rest === 'refused' && text.slice(json.length).trim() !== '') {
+      throw new MalformedError(`it has more text after its end, at position ${json.length}`);
+    }
+    try {
+      return parseJsonInput(json);
+    } catch (error) {
+      throw syntaxErrorOf(json) ?? error;
+    }
+  }
+
+  /** Counts the values and levels before anything is built. */
+  private endOfValue(text: string): number {
+    let depth = 0;
+    for (let at = 0; at < text.length; at++) {
+      const character = text[at];
+      if (character === '"') {
+        for (at++; at < text.length && text[at] !== '"'; at++) if (text[at] === '\\') at++;
+      } else if (character === ',') this.values.spend();
+      else if (character === '{' || character === '[') {
+        this.values.spend();
+        checkDepth(++depth);
+      } else if ((character === '}' || character === ']') && --depth === 0) return at + 1;
+    }
+    return text.length;
+  }
+}
+
+function syntaxErrorOf(json: string): MalformedError | undefined {
+  try {
+    JSON.parse(json);
+    return undefined;
+  } catch (error) {
+    return new MalformedError(`it is not JSON: ${(error as Error).message}`);
+  }
+}
+
+/** Names the reference in the errors of `read`. */
+export function inReference<T>(name: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof MalformedError)) throw error;
+    throw new MalformedError(`in the reference ${clipped(name)}, ${error.message}`);
+  }
+}
+
+/** Returns a text that is to be stored. The printed form of a schema can be longer than the form that was given. */
+export function storable(text: string): string {
+  if (Buffer.byteLength(text) <= SCHEMA_BYTES_MAX) return text;
+  throw new MalformedError(`its stored text would have more than ${SCHEMA_BYTES_MAX} bytes`);
+}
+
+/** Whether a number is written without a point and an exponent. Java keeps all digits of such a number. */
+export function isWhole(number: JsonNumber): boolean {
+  return !/[.eE]/.test(number.text);
+}
+
+export interface JsonStyle {
+  /** Prints a number that has a point or an exponent. */
+  readonly fraction: (number: JsonNumber) => string;
+  readonly sortsKeys: boolean;
+}
+
+/** JSON without spaces, as Java's Jackson prints it. */
+export function javaJson(value: JsonInput, style: JsonStyle): string {
+  if (typeof value === 'string') return javaString(value);
+  if (value instanceof JsonNumber) {
+    return value.text === '-0' ? '0' : isWhole(value) ? value.text : style.fraction(value);
+  }
+  if (isList(value))
+    return `[${value.reduce<string>((text, each) => `${text}${text && ','}${javaJson(each, style)}`, '')}]`;
+  if (!isObject(value)) return String(value);
+  const keys = style.sortsKeys ? [...value.keys()].sort() : [...value.keys()];
+  let members = '';
+  for (const key of keys)
+    members += `${members && ','}${javaString(key)}:${javaJson(value.get(key)!, style)}`;
+  return `{${members}}`;
+}
+
+/** Jackson writes the digits of an escape in upper case. */
+function javaString(text: string): string {
+  const json = JSON.stringify(text);
+  if (!json.includes('\\u')) return json;
+  return json.replace(/\\\\|\\u(....)/g, (all, digits) => (digits ? `\\u${digits.toUpperCase()}` : all));
+}
