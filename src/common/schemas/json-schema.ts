@@ -98,11 +98,8 @@ export class JsonSchema {
   private follow(reference: string, place: Place): void {
     const [name = '', pointer = ''] = reference.split('#');
     const document = name === '' ? place.document : this.documents.get(name);
-    let target = pointer === '' || pointer.startsWith('/') ? document : undefined;
-    for (const step of percentDecoded(pointer).split('/').slice(1)) {
-      const key = step.replaceAll('~1', '/').replaceAll('~0', '~');
-      target = isObject(target) ? target.get(key) : isList(target) ? target[Number(key)] : undefined;
-    }
+    const target =
+      pointer === '' || pointer.startsWith('/') ? pointedValues(document, pointer).at(-1) : undefined;
     if (target === undefined) throw uncheckable(`the $ref ${reference}`);
     this.apply(target, { ...place, document: document! });
   }
@@ -184,20 +181,33 @@ export class JsonSchema {
     checkCount(schema, 'Properties', object.size, path, 'members');
   }
 
-  /** RE2 runs in linear time, and has no look-ahead. */
   private matches(pattern: string, text: string): boolean {
-    let compiled = this.patterns.get(pattern);
-    if (compiled === undefined) {
-      const regexes = requiredModule<typeof import('re2js')>('re2js').RE2JS;
-      try {
-        compiled = regexes.compile(regexes.translateRegExp(pattern));
-      } catch {
-        throw uncheckable(`the pattern ${pattern}`);
-      }
-      this.patterns.set(pattern, compiled);
-    }
+    const compiled = this.patterns.get(pattern) ?? compiledPattern(pattern);
+    if (compiled === undefined) throw uncheckable(`the pattern ${pattern}`);
+    this.patterns.set(pattern, compiled);
     return compiled.matcher(text).find();
   }
+}
+
+/** RE2 runs in linear time, and has no look-ahead. Returns `undefined` for a pattern that it cannot run. */
+export function compiledPattern(pattern: string): RE2JS | undefined {
+  const regexes = requiredModule<typeof import('re2js')>('re2js').RE2JS;
+  try {
+    return regexes.compile(regexes.translateRegExp(pattern));
+  } catch {
+    return undefined;
+  }
+}
+
+/** The values on the way of a JSON pointer, from `document` to the target. A missing value is `undefined`. */
+export function pointedValues(document: JsonInput | undefined, pointer: string): (JsonInput | undefined)[] {
+  const values = [document];
+  for (const step of percentDecoded(pointer).split('/').slice(1)) {
+    const key = step.replaceAll('~1', '/').replaceAll('~0', '~');
+    const outer = values.at(-1);
+    values.push(isObject(outer) ? outer.get(key) : isList(outer) ? outer[Number(key)] : undefined);
+  }
+  return values;
 }
 
 function uncheckable(what: string): MalformedError {
@@ -221,10 +231,10 @@ function hasType(value: JsonInput, type: JsonInput): boolean {
 }
 
 /** A text that is equal for equal values. */
-function canonical(value: JsonInput): string {
+export function canonical(value: JsonInput): string {
   if (value instanceof JsonNumber) {
     const digits = String(value.unscaled);
-    const short = digits.replace(/0+$/, '');
+    const short = digits.replace(/(?<!0)0+$/, '');
     return short === '' ? '0' : `${short}e${digits.length - short.length - value.scale}`;
   }
   if (isList(value)) return `[${value.map(canonical)}]`;
