@@ -80,7 +80,11 @@ export class RegistryServer {
     } catch (error) {
       const { status, code, message } = this.refusalOf(error);
       const challenge = code === Codes.NO_LOGIN ? { 'www-authenticate': 'Basic realm="schemas"' } : {};
-      return { status, headers: { ...headers, ...challenge }, body: JSON.stringify({ error_code: code, message }) };
+      return {
+        status,
+        headers: { ...headers, ...challenge },
+        body: JSON.stringify({ error_code: code, message }),
+      };
     }
   }
 
@@ -90,13 +94,17 @@ export class RegistryServer {
     guard.checkPeer(request);
     guard.checkHost(request);
     guard.checkOrigin(request);
-    const rights = await this.logins.rightsOf(request.header('authorization'), () => guard.proxies.clientOf(request));
+    const rights = await this.logins.rightsOf(request.header('authorization'), () =>
+      guard.proxies.clientOf(request),
+    );
     const [, path = '', search] = /^([^?]*)(.*)$/s.exec(request.target)!;
     const base = publicUrl !== undefined && path.startsWith(`${publicUrl.path}/`) ? publicUrl.path : '';
     const { route, context, parts } = matchRoute(request.method, path.slice(base.length));
-    if (type === undefined) throw new RegistryError(Codes.NOT_ACCEPTABLE, `The registry answers only in ${OWN_TYPE}.`);
+    if (type === undefined)
+      throw new RegistryError(Codes.NOT_ACCEPTABLE, `The registry answers only in ${OWN_TYPE}.`);
     const weight = request.method === 'POST' || request.method === 'PUT' ? 1 : 0;
-    if (this.bodies + weight > BODIES_MAX) throw new RegistryError(Codes.TOO_MANY, `${BODIES_MAX} requests are running. Try again.`);
+    if (this.bodies + weight > BODIES_MAX)
+      throw new RegistryError(Codes.TOO_MANY, `${BODIES_MAX} requests are running. Try again.`);
     this.bodies += weight;
     try {
       const body = await bodyOf(request);
@@ -113,7 +121,8 @@ export class RegistryServer {
     try {
       return await answer(call);
     } catch (error) {
-      const mayBeMissing = error instanceof RegistryError && (error.status === 404 || error.code === Codes.INVALID_SCHEMA);
+      const mayBeMissing =
+        error instanceof RegistryError && (error.status === 404 || error.code === Codes.INVALID_SCHEMA);
       if (isCurrent || !mayBeMissing) throw error;
     }
     await this.topic.catchUp();
@@ -122,12 +131,16 @@ export class RegistryServer {
 
   private refusalOf(error: unknown): RegistryError {
     if (error instanceof RegistryError) return error;
-    if (error instanceof KafkaError) return new RegistryError(Codes.STORE_FAILED, `The registry ${error.message}.`);
+    if (error instanceof KafkaError)
+      return new RegistryError(Codes.STORE_FAILED, `The registry ${error.message}.`);
     if (error instanceof ProblemError) {
       const { code, message, advice } = error.problem;
       return new RegistryError(STATUS_OF[code], `${message} ${advice ?? ''}`.trim());
     }
     this.settings.logger.error('a request to the registry has failed', { error });
-    return new RegistryError(Codes.INTERNAL, "The request has failed for an unexpected reason. The registry's log has the details.");
+    return new RegistryError(
+      Codes.INTERNAL,
+      "The request has failed for an unexpected reason. The registry's log has the details.",
+    );
   }
 }

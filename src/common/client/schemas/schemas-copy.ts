@@ -140,7 +140,8 @@ export class SchemasCopy {
       const isAsking = end === undefined && this.place !== undefined;
       if (isAsking) end = await within(timers, leftMs, this.endOffset());
       const { served } = this;
-      if (end !== undefined && served !== undefined && served.head.offset >= end) return this.loss === undefined;
+      if (end !== undefined && served !== undefined && served.head.offset >= end)
+        return this.loss === undefined;
       await this.waiting.sleep(Math.min(untilMs - clock.monotonicMs(), 100));
     }
     return false;
@@ -253,7 +254,9 @@ export class SchemasCopy {
 
   private take(reading: Reading, batch: RecordBatch): void {
     if (!batch.isValid())
-      throw new MalformedError(`the batch at offset ${batch.baseOffset} of ${this.topic} has a wrong checksum`);
+      throw new MalformedError(
+        `the batch at offset ${batch.baseOffset} of ${this.topic} has a wrong checksum`,
+      );
     for (const { key, value, offset, timestamp } of batch.isControlBatch ? [] : [...batch.records()]) {
       if (key === null || offset < reading.head.offset) continue;
       const record = { key: key.toString(), value: value?.toString() ?? null };

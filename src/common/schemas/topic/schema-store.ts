@@ -145,7 +145,9 @@ export class SchemaStore {
         if (seen.has(name)) continue;
         const referred = this.versionOf(qualified(subject, context), version);
         if (referred === undefined)
-          throw new MalformedError(`its reference ${name} needs version ${version} of ${subject}, which is missing`);
+          throw new MalformedError(
+            `its reference ${name} needs version ${version} of ${subject}, which is missing`,
+          );
         characters += referred.schema.length;
         if (seen.add(name).size > REFERENCES_MAX || characters > REFERRED_CHARACTERS_MAX)
           throw new MalformedError(`its references pass the limit of ${REFERENCES_MAX} schemas or 4 MiB`);
@@ -158,7 +160,12 @@ export class SchemaStore {
   }
 
   /** Returns our form of the key, if a tombstone can follow. */
-  private take(text: string, key: JsonFields, value: JsonFields | undefined, timestampMs: number): string | undefined {
+  private take(
+    text: string,
+    key: JsonFields,
+    value: JsonFields | undefined,
+    timestampMs: number,
+  ): string | undefined {
     const { keytype, version, context } = key;
     const subject = key['subject'] ?? '';
     if (typeof subject !== 'string') throw new MalformedError('its subject is no text');
@@ -185,7 +192,8 @@ export class SchemaStore {
         else this.contexts.add(context);
         return contextKey(context);
       case 'DELETE_SUBJECT':
-        for (const each of this.versionsOf(subject)) each.deleted ||= each.version <= Number(value?.['version']);
+        for (const each of this.versionsOf(subject))
+          each.deleted ||= each.version <= Number(value?.['version']);
         return undefined;
       case 'CLEAR_SUBJECT':
         for (const each of value === undefined ? NONE : this.versionsIn(subject))
@@ -266,11 +274,21 @@ function fieldsOf(text: string): JsonFields {
   throw new MalformedError('it is no JSON object');
 }
 
-function storedVersion(subject: string, version: number, value: JsonFields, timestampMs: number): StoredVersion {
+function storedVersion(
+  subject: string,
+  version: number,
+  value: JsonFields,
+  timestampMs: number,
+): StoredVersion {
   const { id, schema } = value;
   const schemaType = value['schemaType'] ?? 'AVRO';
   const references = value['references'] == null ? NONE : referencesOf(value['references']);
-  if (!isCount(id) || typeof schema !== 'string' || typeof schemaType !== 'string' || references === undefined)
+  if (
+    !isCount(id) ||
+    typeof schema !== 'string' ||
+    typeof schemaType !== 'string' ||
+    references === undefined
+  )
     throw new MalformedError('its id, schema, type or references are missing or wrong');
   const others = Object.keys(value).filter(name => !KNOWN_FIELDS.has(name));
   const stored = {
@@ -285,7 +303,8 @@ function storedVersion(subject: string, version: number, value: JsonFields, time
     ruleSet: isFields(value['ruleSet']) ? value['ruleSet'] : undefined,
     deleted: value['deleted'] === true,
     timestampMs,
-    otherFields: others.length === 0 ? undefined : Object.fromEntries(others.map(name => [name, value[name]])),
+    otherFields:
+      others.length === 0 ? undefined : Object.fromEntries(others.map(name => [name, value[name]])),
   };
   stored.guid = guidOf(stored);
   return stored;

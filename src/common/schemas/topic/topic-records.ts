@@ -59,7 +59,10 @@ export function schemaRecord(stored: SchemaVersion): TopicRecord {
 }
 
 export function subjectRecord(keytype: SubjectKeyType, subject: string, fields: JsonFields): TopicRecord {
-  return { key: subjectKey(keytype, subject), value: JSON.stringify({ subject: subject || undefined, ...fields }) };
+  return {
+    key: subjectKey(keytype, subject),
+    value: JSON.stringify({ subject: subject || undefined, ...fields }),
+  };
 }
 
 export function contextRecord(context: string): TopicRecord {

@@ -33,7 +33,13 @@ class Login {
       this.refusal = refusal;
       this.client.close();
     });
-    this.client = new ClusterClient(runtime, silentLogger, bootstrap, { tls: security.tls, sasl: this.sasl }, { retryTimeoutMs: RETRY_TIMEOUT_MS });
+    this.client = new ClusterClient(
+      runtime,
+      silentLogger,
+      bootstrap,
+      { tls: security.tls, sasl: this.sasl },
+      { retryTimeoutMs: RETRY_TIMEOUT_MS },
+    );
     this.known = new ExpiringMap(runtime.clock, KNOWN_TOPICS_MAX);
     this.rights = new Rights(topic, topics => this.operationsOn(topics));
   }
@@ -101,8 +107,14 @@ export class Logins {
     let entry = this.current.get(digest);
     if (entry === undefined) {
       if (this.current.size >= LOGINS_MAX)
-        throw new RegistryError(Codes.TOO_MANY, `${LOGINS_MAX} users have logged in within a minute. Try again.`);
-      entry = { login: this.logIn(passwordOf(header), address()), sinceMs: this.settings.runtime.clock.monotonicMs() };
+        throw new RegistryError(
+          Codes.TOO_MANY,
+          `${LOGINS_MAX} users have logged in within a minute. Try again.`,
+        );
+      entry = {
+        login: this.logIn(passwordOf(header), address()),
+        sinceMs: this.settings.runtime.clock.monotonicMs(),
+      };
       this.current.set(digest, entry);
       entry.login.catch(() => this.current.delete(digest));
     }
@@ -143,7 +155,8 @@ export class Logins {
   private sweep(): void {
     const nowMs = this.settings.runtime.clock.monotonicMs();
     this.limits.sweep();
-    for (const [digest, { sinceMs }] of this.current) if (nowMs - sinceMs >= LOGIN_MS) this.current.delete(digest);
+    for (const [digest, { sinceMs }] of this.current)
+      if (nowMs - sinceMs >= LOGIN_MS) this.current.delete(digest);
     for (const [login, sinceMs] of this.open) {
       if (nowMs - sinceMs < 2 * LOGIN_MS) continue;
       login.client.close();

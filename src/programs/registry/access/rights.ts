@@ -37,10 +37,15 @@ export class Rights {
     this.operationsOn = operationsOn;
   }
 
-  async filter<Item>(action: Action, items: readonly Item[], subjectOf: (item: Item) => string): Promise<readonly Item[]> {
+  async filter<Item>(
+    action: Action,
+    items: readonly Item[],
+    subjectOf: (item: Item) => string,
+  ): Promise<readonly Item[]> {
     if (this.operationsOn === undefined) return items;
     const own = (await this.operationsOn([this.schemasTopic])).get(this.schemasTopic) ?? 0;
-    if (has(own, AclOperationCode.WRITE) || (action === 'read' && has(own, AclOperationCode.READ))) return items;
+    if (has(own, AclOperationCode.WRITE) || (action === 'read' && has(own, AclOperationCode.READ)))
+      return items;
     const topics = items.map(item => topicOf(subjectOf(item)));
     const operations = await this.operationsOn([...new Set(topics)].filter(topic => topic !== undefined));
     return items.filter((_, slot) => has(operations.get(topics[slot]!) ?? 0, OPERATIONS[action][1]));
@@ -74,7 +79,10 @@ export class Rights {
       ...(topic === undefined ? [] : [`${OPERATIONS[action][0]} on the topic ${topic}`]),
       `${action === 'read' ? 'Read' : 'Write'} on the topic ${this.schemasTopic}`,
     ];
-    return new RegistryError(Codes.DENIED, `Your login lacks the right. It needs an ACL for ${ways.join(', or for ')}.`);
+    return new RegistryError(
+      Codes.DENIED,
+      `Your login lacks the right. It needs an ACL for ${ways.join(', or for ')}.`,
+    );
   }
 }
 

@@ -6,7 +6,14 @@ import type { Call } from './call.ts';
 export function schemaAnswer(call: Call, stored: StoredVersion, format = call.format) {
   const { guid, schemaType, references, metadata, ruleSet } = stored;
   const schema = formattedText(call.store, stored, format);
-  return { guid, schemaType, references: references.length > 0 ? references : undefined, metadata, ruleSet, schema };
+  return {
+    guid,
+    schemaType,
+    references: references.length > 0 ? references : undefined,
+    metadata,
+    ruleSet,
+    schema,
+  };
 }
 
 export function versionAnswer(call: Call, stored: StoredVersion, format = call.format) {

@@ -29,9 +29,13 @@ export function answerType(accept: string | undefined): string | undefined {
 export async function bodyOf(request: IncomingRequest): Promise<JsonFields> {
   if (request.method !== 'POST' && request.method !== 'PUT') return {};
   if (!BODY_TYPES.includes(typeOf(request.header('content-type') ?? '')))
-    throw new RegistryError(Codes.WRONG_CONTENT_TYPE, `The Content-Type must be ${OWN_TYPE} or application/json.`);
+    throw new RegistryError(
+      Codes.WRONG_CONTENT_TYPE,
+      `The Content-Type must be ${OWN_TYPE} or application/json.`,
+    );
   const bytes = await request.body(BODY_BYTES_MAX);
-  if (bytes === undefined) throw new RegistryError(Codes.TOO_LARGE, `The body has more than ${BODY_BYTES_MAX} bytes.`);
+  if (bytes === undefined)
+    throw new RegistryError(Codes.TOO_LARGE, `The body has more than ${BODY_BYTES_MAX} bytes.`);
   if (bytes.length === 0) throw new RegistryError(Codes.NO_BODY, 'The request needs a body in JSON.');
   try {
     if (!isUtf8(bytes)) throw new MalformedError('it is not UTF-8');
@@ -45,7 +49,9 @@ export async function bodyOf(request: IncomingRequest): Promise<JsonFields> {
 }
 
 export function jsonBody(runtime: Runtime, answer: unknown): string | AsyncIterable<string> {
-  return Array.isArray(answer) && answer.length > ITEMS_AT_ONCE ? listInParts(runtime, answer) : JSON.stringify(answer);
+  return Array.isArray(answer) && answer.length > ITEMS_AT_ONCE
+    ? listInParts(runtime, answer)
+    : JSON.stringify(answer);
 }
 
 async function* listInParts({ turns }: Runtime, items: readonly unknown[]): AsyncGenerator<string> {

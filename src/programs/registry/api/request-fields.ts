@@ -17,8 +17,12 @@ const CONTEXT = /^\.[\w.-]{0,127}$/;
 
 /** The settings of a configuration, with a function that returns `undefined` for a wrong value. */
 const SETTINGS = new Map<string, (value: unknown) => unknown>([
-  ...['alias', 'aliasForDeks', 'compatibilityGroup', 'compatibilityPolicy'].map(name => [name, textOf] as const),
-  ...['normalize', 'validateFields', 'validateNewSchemas', 'validateRules'].map(name => [name, booleanOf] as const),
+  ...['alias', 'aliasForDeks', 'compatibilityGroup', 'compatibilityPolicy'].map(
+    name => [name, textOf] as const,
+  ),
+  ...['normalize', 'validateFields', 'validateNewSchemas', 'validateRules'].map(
+    name => [name, booleanOf] as const,
+  ),
   ...['defaultMetadata', 'overrideMetadata'].map(name => [name, metadataOf] as const),
   ...['defaultRuleSet', 'overrideRuleSet'].map(name => [name, fieldsOf] as const),
 ]);
@@ -42,7 +46,11 @@ function numberOf(value: unknown): number | undefined {
 }
 
 /** A field that is missing or `null` is `undefined`. */
-function field<Value>(body: JsonFields, name: string, read: (value: unknown) => Value | undefined): Value | undefined {
+function field<Value>(
+  body: JsonFields,
+  name: string,
+  read: (value: unknown) => Value | undefined,
+): Value | undefined {
   const given = body[name] ?? undefined;
   const value = given === undefined ? undefined : read(given);
   if (given !== undefined && value === undefined)
@@ -53,8 +61,13 @@ function field<Value>(body: JsonFields, name: string, read: (value: unknown) => 
 export function schemaRequestOf(call: Call, subject = call.subject): SchemaRequest {
   const { body } = call;
   const schema = field(body, 'schema', textOf) ?? '';
-  if (schema.trim() === '') throw new RegistryError(Codes.INVALID_SCHEMA, "The body needs the field 'schema', with the schema as a string.");
-  if (/\p{Cs}/u.test(schema)) throw new RegistryError(Codes.INVALID_SCHEMA, 'Invalid schema: it has half of a surrogate pair.');
+  if (schema.trim() === '')
+    throw new RegistryError(
+      Codes.INVALID_SCHEMA,
+      "The body needs the field 'schema', with the schema as a string.",
+    );
+  if (/\p{Cs}/u.test(schema))
+    throw new RegistryError(Codes.INVALID_SCHEMA, 'Invalid schema: it has half of a surrogate pair.');
   const id = field(body, 'id', numberOf) ?? 0;
   return {
     subject,
@@ -88,7 +101,10 @@ export function checkName(scope: string, isSetting: boolean): void {
   const problem = [
     [['__GLOBAL', '__EMPTY'].includes(name) || name.startsWith(':*:'), 'This name is reserved.'],
     [name === '' && !isSetting, 'The subject needs a name.'],
-    [name !== '' && qualified('', contextOf(scope)) === ALL_CONTEXTS, `The context ${ALL_CONTEXTS} has only settings.`],
+    [
+      name !== '' && qualified('', contextOf(scope)) === ALL_CONTEXTS,
+      `The context ${ALL_CONTEXTS} has only settings.`,
+    ],
     [withoutContext(name) !== name, 'The subject names two contexts.'],
     [name.length > SUBJECT_CHARACTERS_MAX, `A subject has at most ${SUBJECT_CHARACTERS_MAX} characters.`],
     [!CONTEXT.test(contextOf(scope)), 'A context has at most 128 letters, digits and . _ -.'],

@@ -18,18 +18,27 @@ export interface Match {
 
 /** Finds the route of a path without its query. Throws {@link RegistryError}. */
 export function matchRoute(method: string, path: string): Match {
-  const all = path.split('/').filter(part => part !== '').map(decoded);
+  const all = path
+    .split('/')
+    .filter(part => part !== '')
+    .map(decoded);
   const hasContext = all[0] === 'contexts' && all.length > 2;
   const given = hasContext ? all.slice(2) : all;
   const matching = ROUTES.filter(
-    ({ pattern }) => pattern.length === given.length && pattern.every((part, slot) => part[0] === ':' || part === given[slot]),
+    ({ pattern }) =>
+      pattern.length === given.length &&
+      pattern.every((part, slot) => part[0] === ':' || part === given[slot]),
   );
   if (matching.length === 0) throw new RegistryError(Codes.NO_PATH, 'The registry has no such path.');
   const found = matching.find(({ route }) => route.method === (method === 'HEAD' ? 'GET' : method));
   if (found === undefined)
-    throw new RegistryError(Codes.WRONG_METHOD, `This path takes ${matching.map(({ route }) => route.method).join(' and ')}.`);
+    throw new RegistryError(
+      Codes.WRONG_METHOD,
+      `This path takes ${matching.map(({ route }) => route.method).join(' and ')}.`,
+    );
   const parts = new Map<string, string>();
-  for (const [slot, part] of found.pattern.entries()) if (part[0] === ':') parts.set(part.slice(1), given[slot]!);
+  for (const [slot, part] of found.pattern.entries())
+    if (part[0] === ':') parts.set(part.slice(1), given[slot]!);
   return { route: found.route, context: hasContext ? contextNamed(all[1]!) : DEFAULT_CONTEXT, parts };
 }
 
@@ -40,5 +49,8 @@ function decoded(part: string): string {
   } catch {
     // The error below says it.
   }
-  throw new RegistryError(Codes.BAD_REQUEST, 'The path has a control character, or a % that is not followed by UTF-8.');
+  throw new RegistryError(
+    Codes.BAD_REQUEST,
+    'The path has a control character, or a % that is not followed by UTF-8.',
+  );
 }

@@ -33,7 +33,9 @@ export const SCHEMA_ROUTES: readonly Route[] = [
     needs: 'any',
     async answer(call) {
       const stored = best(await withId(call));
-      const maxId = call.flag('fetchMaxId') ? call.store.highestIds.get(contextOf(stored.subject)) : undefined;
+      const maxId = call.flag('fetchMaxId')
+        ? call.store.highestIds.get(contextOf(stored.subject))
+        : undefined;
       return { ...versionAnswer(call, stored), id: undefined, maxId };
     },
   },
@@ -53,7 +55,8 @@ export const SCHEMA_ROUTES: readonly Route[] = [
     method: 'GET',
     path: 'schemas/ids/:id/versions',
     needs: 'newest',
-    answer: async call => call.page((await usesOfId(call)).map(({ subject, version }) => ({ subject, version }))),
+    answer: async call =>
+      call.page((await usesOfId(call)).map(({ subject, version }) => ({ subject, version }))),
   },
   {
     method: 'GET',
@@ -86,7 +89,8 @@ function askedSubject({ query, context, store }: Call): string {
 async function withId(call: Call): Promise<readonly StoredVersion[]> {
   const { store } = call;
   const id = Number(call.parts.get('id'));
-  if (!/^-?\d+$/.test(call.parts.get('id')!)) throw new RegistryError(Codes.NO_PATH, 'The id of a schema is a number.');
+  if (!/^-?\d+$/.test(call.parts.get('id')!))
+    throw new RegistryError(Codes.NO_PATH, 'The id of a schema is a number.');
   const asked = askedSubject(call);
   const inContext = (context: string): StoredVersion[] => {
     const [subject, versions] = [qualified(asked, context), store.withId(context, id)];
@@ -95,7 +99,8 @@ async function withId(call: Call): Promise<readonly StoredVersion[]> {
   };
   let found: readonly StoredVersion[] = inContext(contextOf(asked));
   if (asked !== '' && contextOf(asked) === DEFAULT_CONTEXT)
-    for (const context of found.length > 0 ? [] : store.allContexts) if (found.length === 0) found = inContext(context);
+    for (const context of found.length > 0 ? [] : store.allContexts)
+      if (found.length === 0) found = inContext(context);
   return await readable(call, found.length > 0 ? found : store.withId(contextOf(asked), id), id);
 }
 
@@ -104,11 +109,18 @@ function withGuid(call: Call): Promise<readonly StoredVersion[]> {
   return readable(call, call.store.withGuid(guid.toLowerCase()), guid);
 }
 
-async function readable(call: Call, versions: readonly StoredVersion[], id: string | number): Promise<readonly StoredVersion[]> {
+async function readable(
+  call: Call,
+  versions: readonly StoredVersion[],
+  id: string | number,
+): Promise<readonly StoredVersion[]> {
   if (versions.length === 0) throw new RegistryError(Codes.NO_SCHEMA, `Schema ${id} not found.`);
   const allowed = await call.rights.readable(call.store, versions);
   if (allowed.length > 0) return allowed;
-  throw new RegistryError(Codes.DENIED, `Your login lacks the right. It needs an ACL for a topic that has the schema ${id}.`);
+  throw new RegistryError(
+    Codes.DENIED,
+    `Your login lacks the right. It needs an ACL for a topic that has the schema ${id}.`,
+  );
 }
 
 /** The version by which an answer names a schema. */

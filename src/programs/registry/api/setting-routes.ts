@@ -83,14 +83,19 @@ async function config(call: Call): Promise<unknown> {
   const { store, scope } = call;
   const found = call.flag('defaultToGlobal') ? configIn(store, scope) : ownConfig(store, scope);
   if (found !== undefined) return found;
-  throw new RegistryError(Codes.NO_CONFIG, `'${scope}' has no configuration of its own. ?defaultToGlobal=true shows the one in effect.`);
+  throw new RegistryError(
+    Codes.NO_CONFIG,
+    `'${scope}' has no configuration of its own. ?defaultToGlobal=true shows the one in effect.`,
+  );
 }
 
 async function changeConfig({ body, rights, scope, store, topic }: Call): Promise<unknown> {
   checkName(scope, true);
   const changes = configChangesOf(body);
   // The library of kafkajs sets a level after a subject's first registration.
-  const keepsLevel = Object.entries(changes).every(([name, value]) => name === 'compatibilityLevel' && value === configIn(store, scope).compatibilityLevel);
+  const keepsLevel = Object.entries(changes).every(
+    ([name, value]) => name === 'compatibilityLevel' && value === configIn(store, scope).compatibilityLevel,
+  );
   if (!(keepsLevel && (await rights.allows('register', scope)))) await rights.check('configure', scope);
   const { compatibilityLevel, ...others } = await topic.change(newest => planConfig(newest, scope, changes));
   return { ...others, compatibility: compatibilityLevel };
@@ -101,7 +106,10 @@ async function mode(call: Call): Promise<unknown> {
   const { store, scope } = call;
   const found = call.flag('defaultToGlobal') || scope === '' ? modeIn(store, scope) : store.modes.get(scope);
   if (found !== undefined) return { mode: found };
-  throw new RegistryError(Codes.NO_MODE, `'${scope}' has no mode of its own. ?defaultToGlobal=true shows the one in effect.`);
+  throw new RegistryError(
+    Codes.NO_MODE,
+    `'${scope}' has no mode of its own. ?defaultToGlobal=true shows the one in effect.`,
+  );
 }
 
 async function changeMode(call: Call): Promise<unknown> {

@@ -1,5 +1,10 @@
 import type { StoredVersion } from '../../../common/schemas/topic/schema-store.ts';
-import { contextOf, DEFAULT_CONTEXT, qualified, withoutContext } from '../../../common/schemas/topic/subject-names.ts';
+import {
+  contextOf,
+  DEFAULT_CONTEXT,
+  qualified,
+  withoutContext,
+} from '../../../common/schemas/topic/subject-names.ts';
 import { Codes, noSubject, noVersion, RegistryError } from '../registry-error.ts';
 import { problemsOf } from '../subjects/compatibility.ts';
 import { planSubjectDeletion, planVersionDeletion } from '../subjects/deletions.ts';
@@ -24,7 +29,9 @@ export const SUBJECT_ROUTES: readonly Route[] = [
     needs: 'newest',
     async answer(call) {
       const subjects = await subjectsWithPrefix(call, call.context === DEFAULT_CONTEXT ? ANY_CONTEXT : '');
-      return call.page(subjects.filter(each => call.wants(call.store.versionsOf(each).every(({ deleted }) => deleted))));
+      return call.page(
+        subjects.filter(each => call.wants(call.store.versionsOf(each).every(({ deleted }) => deleted))),
+      );
     },
   },
   {
@@ -40,7 +47,12 @@ export const SUBJECT_ROUTES: readonly Route[] = [
       return call.page(versions.map(({ version }) => version));
     },
   },
-  { method: 'GET', path: VERSION, needs: 'newest', answer: async call => versionAnswer(call, await versionOf(call)) },
+  {
+    method: 'GET',
+    path: VERSION,
+    needs: 'newest',
+    answer: async call => versionAnswer(call, await versionOf(call)),
+  },
   {
     method: 'GET',
     path: `${VERSION}/schema`,
@@ -65,9 +77,12 @@ export const SUBJECT_ROUTES: readonly Route[] = [
       await call.rights.check('read', subject);
       const values = query.getAll('value');
       const found = visibleVersions(call, subject).findLast(({ metadata }) =>
-        query.getAll('key').every((key, slot) => slot < values.length && metadata?.properties?.[key] === values[slot]),
+        query
+          .getAll('key')
+          .every((key, slot) => slot < values.length && metadata?.properties?.[key] === values[slot]),
       );
-      if (found === undefined) throw new RegistryError(Codes.NO_SCHEMA, `No version of '${subject}' has this metadata.`);
+      if (found === undefined)
+        throw new RegistryError(Codes.NO_SCHEMA, `No version of '${subject}' has this metadata.`);
       return versionAnswer(call, found);
     },
   },
@@ -89,7 +104,9 @@ export const SUBJECT_ROUTES: readonly Route[] = [
     async answer(call) {
       const { scope, version } = call;
       await call.rights.check('delete', scope);
-      return await call.topic.change(store => planVersionDeletion(store, scope, version, call.flag('permanent')));
+      return await call.topic.change(store =>
+        planVersionDeletion(store, scope, version, call.flag('permanent')),
+      );
     },
   },
   { method: 'POST', path: 'compatibility/subjects/:subject/versions', needs: 'own', answer: verdict },
@@ -114,7 +131,9 @@ function visibleVersions(call: Call, subject: string): readonly StoredVersion[] 
 
 /** The subject of the path. If it names no context, then also the subjects of that name in the other contexts. */
 function namesakes({ subject, store }: Call): string[] {
-  return contextOf(subject) === DEFAULT_CONTEXT ? store.allContexts.map(context => qualified(subject, context)) : [subject];
+  return contextOf(subject) === DEFAULT_CONTEXT
+    ? store.allContexts.map(context => qualified(subject, context))
+    : [subject];
 }
 
 function pick(versions: readonly StoredVersion[], version: number | 'latest'): StoredVersion | undefined {
@@ -137,7 +156,8 @@ async function versionOf(call: Call): Promise<StoredVersion> {
 async function checkReferences({ store, rights }: Call, { subject, content }: SchemaRequest): Promise<void> {
   for (const reference of pinnedReferences(store, subject, content.references, true)) {
     const referred = store.versionOf(qualified(reference.subject, contextOf(subject)), reference.version)!;
-    if ((await rights.readable(store, [referred])).length === 0) throw rights.denial('read', referred.subject);
+    if ((await rights.readable(store, [referred])).length === 0)
+      throw rights.denial('read', referred.subject);
   }
 }
 
@@ -151,7 +171,12 @@ async function lookUp(call: Call): Promise<unknown> {
     await checkReferences(call, request);
     const found = await findAmong(store, request, candidateOf(store, request, false).content, versions);
     if (found === undefined) continue;
-    return { subject: each, version: found.version, id: checkedId(store, found).id, ...schemaAnswer(call, found) };
+    return {
+      subject: each,
+      version: found.version,
+      id: checkedId(store, found).id,
+      ...schemaAnswer(call, found),
+    };
   }
   if (visibleVersions(call, subject).length === 0) throw noSubject(subject);
   throw new RegistryError(Codes.NO_SCHEMA, `Schema not found in subject '${subject}'. Register it first.`);

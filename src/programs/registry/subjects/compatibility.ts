@@ -22,13 +22,16 @@ export async function problemsOf(
 ): Promise<string[]> {
   const level = String(compatibilityLevel).toUpperCase();
   if (level === 'NONE') return [];
-  const groupOf = ({ metadata }: SchemaContent): unknown => (group === undefined ? undefined : metadata?.properties?.[group]);
+  const groupOf = ({ metadata }: SchemaContent): unknown =>
+    group === undefined ? undefined : metadata?.properties?.[group];
   const ofGroup = versions.filter(each => groupOf(each) === groupOf(content));
   for (const stored of level.endsWith('_TRANSITIVE') ? ofGroup.reverse() : ofGroup.slice(-1)) {
     await pace();
     const old = `version ${stored.version}`;
     if (stored.schemaType !== content.schemaType)
-      return [`The new schema is ${content.schemaType}, and ${old} is ${stored.schemaType}. Use another subject, or the level NONE.`];
+      return [
+        `The new schema is ${content.schemaType}, and ${old} is ${stored.schemaType}. Use another subject, or the level NONE.`,
+      ];
     const problems = orInvalid(`The schema cannot be compared with ${old}`, () => {
       const other = parseSchema(store, stored.subject, stored, false);
       return [
@@ -41,8 +44,16 @@ export async function problemsOf(
   return [];
 }
 
-function sentences(reader: ParsedSchema, readerName: string, writer: ParsedSchema, writerName: string): string[] {
+function sentences(
+  reader: ParsedSchema,
+  readerName: string,
+  writer: ParsedSchema,
+  writerName: string,
+): string[] {
   return reader
     .breaksWith(writer)
-    .map(({ path, problem, remedy }) => `A reader with ${readerName} cannot read a writer with ${writerName}, at ${path}: ${problem}. To be compatible, ${remedy}.`);
+    .map(
+      ({ path, problem, remedy }) =>
+        `A reader with ${readerName} cannot read a writer with ${writerName}, at ${path}: ${problem}. To be compatible, ${remedy}.`,
+    );
 }

@@ -15,12 +15,18 @@ import { checkWritable } from './subject-settings.ts';
 const SOFT_FIRST = 'must be deleted without ?permanent=true first.';
 const DELETED = 'is soft-deleted already. ?permanent=true removes it for good.';
 
-export function planSubjectDeletion(store: SchemaStore, subject: string, isPermanent: boolean): Plan<number[]> {
+export function planSubjectDeletion(
+  store: SchemaStore,
+  subject: string,
+  isPermanent: boolean,
+): Plan<number[]> {
   const all = [...store.versionsOf(subject)];
   const live = liveVersions(store, subject);
   if (all.length === 0) throw noSubject(subject);
-  if (isPermanent && live.length > 0) throw new RegistryError(Codes.SUBJECT_NOT_DELETED, `Subject '${subject}' ${SOFT_FIRST}`);
-  if (!isPermanent && live.length === 0) throw new RegistryError(Codes.SUBJECT_DELETED, `Subject '${subject}' ${DELETED}`);
+  if (isPermanent && live.length > 0)
+    throw new RegistryError(Codes.SUBJECT_NOT_DELETED, `Subject '${subject}' ${SOFT_FIRST}`);
+  if (!isPermanent && live.length === 0)
+    throw new RegistryError(Codes.SUBJECT_DELETED, `Subject '${subject}' ${DELETED}`);
   checkWritable(store, subject);
   const versions = isPermanent ? all : live;
   checkUnreferenced(store, versions, isPermanent);
@@ -38,10 +44,13 @@ export function planVersionDeletion(
   version: number | 'latest',
   isPermanent: boolean,
 ): Plan<number> {
-  const found = version === 'latest' ? liveVersions(store, subject).at(-1) : store.versionOf(subject, version);
-  if (found === undefined) throw store.versionsOf(subject).length === 0 ? noSubject(subject) : noVersion(subject, version);
+  const found =
+    version === 'latest' ? liveVersions(store, subject).at(-1) : store.versionOf(subject, version);
+  if (found === undefined)
+    throw store.versionsOf(subject).length === 0 ? noSubject(subject) : noVersion(subject, version);
   const name = `Version ${found.version} of '${subject}'`;
-  if (isPermanent && !found.deleted) throw new RegistryError(Codes.VERSION_NOT_DELETED, `${name} ${SOFT_FIRST}`);
+  if (isPermanent && !found.deleted)
+    throw new RegistryError(Codes.VERSION_NOT_DELETED, `${name} ${SOFT_FIRST}`);
   if (!isPermanent && found.deleted) throw new RegistryError(Codes.VERSION_DELETED, `${name} ${DELETED}`);
   checkWritable(store, subject);
   checkUnreferenced(store, [found], isPermanent);

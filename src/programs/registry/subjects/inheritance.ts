@@ -14,7 +14,11 @@ const VERSION_PROPERTY = 'confluent:version';
  * The schema with the metadata and rules that it gets as a new version: its own or else those of the `previous` version,
  * between the defaults and the overrides of the configuration.
  */
-export function withInherited(content: SchemaContent, previous: SchemaContent | undefined, config: Config): SchemaContent {
+export function withInherited(
+  content: SchemaContent,
+  previous: SchemaContent | undefined,
+  config: Config,
+): SchemaContent {
   const metadata = content.metadata ?? (previous && withoutVersion(previous).metadata);
   const ruleSets = [config.defaultRuleSet, content.ruleSet ?? previous?.ruleSet, config.overrideRuleSet];
   return {

@@ -30,7 +30,10 @@ export function candidateOf(store: SchemaStore, request: SchemaRequest, isNew: b
   return orInvalid('Invalid schema', () => {
     const content = { ...request.content, references };
     const parsed = parseSchema(store, subject, content, isStrict);
-    return { content: { ...content, schema: isNormalizing(store, request) ? parsed.normalized() : parsed.text }, parsed };
+    return {
+      content: { ...content, schema: isNormalizing(store, request) ? parsed.normalized() : parsed.text },
+      parsed,
+    };
   });
 }
 
@@ -46,7 +49,9 @@ export async function findAmong(
   versions: readonly StoredVersion[],
 ): Promise<StoredVersion | undefined> {
   const { subject, id, version } = request;
-  const wanted = versions.filter(each => (id ?? each.id) === each.id && (version ?? each.version) === each.version).reverse();
+  const wanted = versions
+    .filter(each => (id ?? each.id) === each.id && (version ?? each.version) === each.version)
+    .reverse();
   const inherited = withInherited(content, liveVersions(store, subject).at(-1), configIn(store, subject));
   const pick = (found: readonly StoredVersion[]): StoredVersion | undefined =>
     found.find(each => hasSameAdditions(each, content)) ??

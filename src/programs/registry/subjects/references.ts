@@ -17,8 +17,12 @@ export function pinnedReferences(
 ): SchemaReference[] {
   return references.map(reference => {
     const other = qualified(reference.subject, contextOf(subject));
-    const found = reference.version === -1 ? liveVersions(store, other).at(-1) : store.versionOf(other, reference.version);
-    if (found !== undefined && (takesDeleted || !found.deleted)) return { ...reference, version: found.version };
+    const found =
+      reference.version === -1
+        ? liveVersions(store, other).at(-1)
+        : store.versionOf(other, reference.version);
+    if (found !== undefined && (takesDeleted || !found.deleted))
+      return { ...reference, version: found.version };
     throw new RegistryError(
       Codes.INVALID_SCHEMA,
       `Invalid schema: its reference ${reference.name} needs version ${reference.version} of the subject '${other}', ` +
@@ -28,10 +32,16 @@ export function pinnedReferences(
 }
 
 /** Throws if a schema that stays refers to one of `versions`. A soft-deleted one counts only for a removal. */
-export function checkUnreferenced(store: SchemaStore, versions: readonly StoredVersion[], isRemoval: boolean): void {
+export function checkUnreferenced(
+  store: SchemaStore,
+  versions: readonly StoredVersion[],
+  isRemoval: boolean,
+): void {
   const leaving = new Set(versions);
   for (const each of versions) {
-    const referrer = store.referrersOf(each).find(other => !leaving.has(other) && (isRemoval || !other.deleted));
+    const referrer = store
+      .referrersOf(each)
+      .find(other => !leaving.has(other) && (isRemoval || !other.deleted));
     if (referrer === undefined) continue;
     throw new RegistryError(
       Codes.REFERENCED,
@@ -43,5 +53,7 @@ export function checkUnreferenced(store: SchemaStore, versions: readonly StoredV
 
 /** The newest versions come first, because they may refer to older ones. */
 export function tombstonesOf(store: SchemaStore, versions: readonly StoredVersion[]): TopicRecord[] {
-  return versions.toReversed().flatMap(({ subject, version }) => store.tombstonesOf(schemaKey(subject, version)));
+  return versions
+    .toReversed()
+    .flatMap(({ subject, version }) => store.tombstonesOf(schemaKey(subject, version)));
 }

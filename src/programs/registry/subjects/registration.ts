@@ -16,21 +16,30 @@ export const RECORD_BYTES_MAX = 1_000_000;
 export const CONTEXTS_MAX = 1_000;
 
 /** The version that has the schema of a request already. */
-export async function registered(store: SchemaStore, request: SchemaRequest): Promise<StoredVersion | undefined> {
+export async function registered(
+  store: SchemaStore,
+  request: SchemaRequest,
+): Promise<StoredVersion | undefined> {
   const live = liveVersions(store, request.subject);
   if (live.length === 0 || isTooLarge(request.content.schema)) return undefined;
   const found = await findAmong(store, request, candidateOf(store, request, false).content, live);
   return found && checkedId(store, found);
 }
 
-export async function planRegistration(store: SchemaStore, request: SchemaRequest): Promise<Plan<StoredVersion>> {
+export async function planRegistration(
+  store: SchemaStore,
+  request: SchemaRequest,
+): Promise<Plan<StoredVersion>> {
   const { subject } = request;
   const existing = await registered(store, request);
   if (existing !== undefined) return { records: [], answer: () => existing };
   checkWritable(store, subject);
   const context = contextOf(subject);
   if (!store.highestIds.has(context) && store.highestIds.size >= CONTEXTS_MAX)
-    throw new RegistryError(Codes.INVALID_SUBJECT, `The registry has had ${CONTEXTS_MAX} contexts, which is its limit.`);
+    throw new RegistryError(
+      Codes.INVALID_SUBJECT,
+      `The registry has had ${CONTEXTS_MAX} contexts, which is its limit.`,
+    );
   if (isTooLarge(request.content.schema)) return planTooLarge(store, context);
   const isImport = modeIn(store, subject) === 'IMPORT';
   const { content, id, version } = isImport ? imported(store, request) : await following(store, request);
@@ -38,7 +47,10 @@ export async function planRegistration(store: SchemaStore, request: SchemaReques
   if (isTooLarge(record.value!)) return planTooLarge(store, context);
   const earlier = store
     .versionsOf(subject)
-    .filter(each => each.deleted && each.id === id && each.version < version && store.referrersOf(each).length === 0);
+    .filter(
+      each =>
+        each.deleted && each.id === id && each.version < version && store.referrersOf(each).length === 0,
+    );
   const isNewContext = context !== DEFAULT_CONTEXT && !store.contexts.has(context);
   return {
     records: [...(isNewContext ? [contextRecord(context)] : []), record, ...tombstonesOf(store, earlier)],
@@ -46,7 +58,10 @@ export async function planRegistration(store: SchemaStore, request: SchemaReques
     answer(after) {
       const stored = after.versionOf(subject, version);
       if (stored?.id === id) return checkedId(after, stored);
-      throw new RegistryError(Codes.STORE_FAILED, 'Another writer has changed this version at the same time. Try again.');
+      throw new RegistryError(
+        Codes.STORE_FAILED,
+        'Another writer has changed this version at the same time. Try again.',
+      );
     },
   };
 }
@@ -60,11 +75,17 @@ interface NewVersion {
 async function following(store: SchemaStore, request: SchemaRequest): Promise<NewVersion> {
   const { subject } = request;
   if (request.id !== undefined)
-    throw new RegistryError(Codes.NOT_PERMITTED, `A schema can bring its own id only in the mode IMPORT, which '${subject}' is not in.`);
+    throw new RegistryError(
+      Codes.NOT_PERMITTED,
+      `A schema can bring its own id only in the mode IMPORT, which '${subject}' is not in.`,
+    );
   const { content: sent, parsed } = candidateOf(store, request, true);
   const version = nextVersion(store, subject);
   if (request.version !== undefined && request.version !== -1 && request.version !== version)
-    throw new RegistryError(Codes.INVALID_SCHEMA, `The next version of '${subject}' is ${version}, not ${request.version}.`);
+    throw new RegistryError(
+      Codes.INVALID_SCHEMA,
+      `The next version of '${subject}' is ${version}, not ${request.version}.`,
+    );
   const [live, config] = [liveVersions(store, subject), configIn(store, subject)];
   const inherited = withInherited(sent, live.at(-1), config);
   const content = request.version === undefined ? inherited : withVersion(inherited, version);
@@ -76,19 +97,25 @@ async function following(store: SchemaStore, request: SchemaRequest): Promise<Ne
   const context = contextOf(subject);
   const known = store
     .withGuid(guidOf(content))
-    .findLast(each => contextOf(each.subject) === context && isSameSchema(each, content) && ownsId(store, each));
+    .findLast(
+      each => contextOf(each.subject) === context && isSameSchema(each, content) && ownsId(store, each),
+    );
   return { content, id: known?.id ?? nextId(store, context), version };
 }
 
 function imported(store: SchemaStore, request: SchemaRequest): NewVersion {
   const { subject, id } = request;
   if (id === undefined)
-    throw new RegistryError(Codes.NOT_PERMITTED, `The subject '${subject}' is in the mode IMPORT, in which a schema needs an id.`);
+    throw new RegistryError(
+      Codes.NOT_PERMITTED,
+      `The subject '${subject}' is in the mode IMPORT, in which a schema needs an id.`,
+    );
   const { content } = candidateOf(store, request, true);
   const [owner] = store.withId(contextOf(subject), id);
   if (owner !== undefined && !isSameSchema(owner, content))
     throw new RegistryError(Codes.NOT_PERMITTED, `The id ${id} belongs to another schema.`);
-  const version = request.version === undefined || request.version === -1 ? nextVersion(store, subject) : request.version;
+  const version =
+    request.version === undefined || request.version === -1 ? nextVersion(store, subject) : request.version;
   const replaced = store.versionOf(subject, version);
   if (replaced !== undefined && replaced.id !== id) checkUnreferenced(store, [replaced], true);
   return { content, id, version };
@@ -97,13 +124,19 @@ function imported(store: SchemaStore, request: SchemaRequest): NewVersion {
 function nextVersion(store: SchemaStore, subject: string): number {
   const version = (store.versionsOf(subject).at(-1)?.version ?? 0) + 1;
   if (version <= ID_MAX) return version;
-  throw new RegistryError(Codes.INVALID_VERSION, `The subject '${subject}' has the highest possible version. Use another subject.`);
+  throw new RegistryError(
+    Codes.INVALID_VERSION,
+    `The subject '${subject}' has the highest possible version. Use another subject.`,
+  );
 }
 
 function nextId(store: SchemaStore, context: string): number {
   const id = Math.max(store.firstId, (store.highestIds.get(context) ?? 0) + 1);
   if (id <= ID_MAX) return id;
-  throw new RegistryError(Codes.NOT_PERMITTED, `The context '${context}' has given the highest possible id. Use another context.`);
+  throw new RegistryError(
+    Codes.NOT_PERMITTED,
+    `The context '${context}' has given the highest possible id. Use another context.`,
+  );
 }
 
 function ownsId(store: SchemaStore, stored: StoredVersion): boolean {
@@ -131,7 +164,10 @@ function planTooLarge(store: SchemaStore, context: string): Plan<never> {
     usedId: [context, nextId(store, context)],
     answer() {
       const advice = 'Move parts of it into schemas of their own, and refer to them.';
-      throw new RegistryError(Codes.TOO_LARGE, `The schema needs more than ${RECORD_BYTES_MAX} bytes. ${advice}`);
+      throw new RegistryError(
+        Codes.TOO_LARGE,
+        `The schema needs more than ${RECORD_BYTES_MAX} bytes. ${advice}`,
+      );
     },
   };
 }

@@ -18,7 +18,12 @@ export const PARSERS: ReadonlyMap<string, SchemaParser> = new Map([
 export const WORK_MS = 10_000;
 
 /** Throws `MalformedError`. */
-export function parseSchema(store: SchemaStore, subject: string, content: SchemaContent, isNew: boolean): ParsedSchema {
+export function parseSchema(
+  store: SchemaStore,
+  subject: string,
+  content: SchemaContent,
+  isNew: boolean,
+): ParsedSchema {
   const parser = PARSERS.get(content.schemaType);
   if (parser === undefined) throw new MalformedError('its schemaType must be AVRO, JSON or PROTOBUF');
   return parser(content.schema, { references: store.sourcesOf(subject, content.references), isNew });

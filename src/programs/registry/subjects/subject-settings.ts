@@ -34,7 +34,10 @@ function scopesOf(scope: string): string[] {
 /** Each setting comes from the narrowest scope that has it. */
 export function configIn(store: SchemaStore, scope: string): Config {
   const settings = scopesOf(scope).flatMap(each => Object.entries(store.configs.get(each) ?? {}));
-  return { ...DEFAULT_CONFIG, ...Object.fromEntries(settings.filter(([, value]) => value !== null).reverse()) };
+  return {
+    ...DEFAULT_CONFIG,
+    ...Object.fromEntries(settings.filter(([, value]) => value !== null).reverse()),
+  };
 }
 
 export function ownConfig(store: SchemaStore, scope: string): Config | undefined {
@@ -57,7 +60,10 @@ export function aliasedSubject(store: SchemaStore, subject: string): string {
 export function checkWritable(store: SchemaStore, scope: string): void {
   const mode = modeIn(store, scope);
   if (mode === 'READWRITE' || mode === 'IMPORT') return;
-  throw new RegistryError(Codes.NOT_PERMITTED, `${nameOf(scope)} is in the mode ${mode}. PUT /mode changes that.`);
+  throw new RegistryError(
+    Codes.NOT_PERMITTED,
+    `${nameOf(scope)} is in the mode ${mode}. PUT /mode changes that.`,
+  );
 }
 
 function nameOf(scope: string): string {

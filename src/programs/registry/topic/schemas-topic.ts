@@ -8,7 +8,11 @@ import { ApiKeys } from '../../../common/protocol/api-keys.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import type { SchemaStore } from '../../../common/schemas/topic/schema-store.ts';
-import { idMarkRecord, SCHEMAS_TOPIC, type TopicRecord } from '../../../common/schemas/topic/topic-records.ts';
+import {
+  idMarkRecord,
+  SCHEMAS_TOPIC,
+  type TopicRecord,
+} from '../../../common/schemas/topic/topic-records.ts';
 import { Codes, RegistryError } from '../registry-error.ts';
 import type { RegistrySettings } from '../registry-settings.ts';
 import { membersOf, setUpTopic } from './topic-setup.ts';
@@ -93,7 +97,9 @@ export class SchemasTopic {
     if (this.closed.signal.aborted) return;
     void this.watch();
     // A backup must have a mark from the start on, so that its restore is noticed.
-    await this.mark().catch((error: Error) => logger.warn('the registry cannot write now', { problem: error.message }));
+    await this.mark().catch((error: Error) =>
+      logger.warn('the registry cannot write now', { problem: error.message }),
+    );
   }
 
   close(): void {
@@ -154,7 +160,8 @@ export class SchemasTopic {
       });
       const records = [...(plan?.records.slice(0, BATCH_RECORDS_MAX) ?? []), mark];
       if ((await this.writer.append(head, records, retry)) === 'overtaken') continue;
-      if (firstId !== undefined && firstId > store.firstId) this.settings.logger.warn('new schemas get ids from here on', { firstId });
+      if (firstId !== undefined && firstId > store.firstId)
+        this.settings.logger.warn('new schemas get ids from here on', { firstId });
       if (plan === undefined) continue;
       begun ??= plan;
       if (plan.records.length <= BATCH_RECORDS_MAX) return begun.answer(this.store);
@@ -173,7 +180,9 @@ export class SchemasTopic {
     if (store.home === home) return wanted > store.firstId ? wanted : undefined;
     if (store.home === undefined && startOffset === 0) return wanted;
     const { logger } = this.settings;
-    logger.warn('the topic of the schemas was restored, copied or cut, and may lack the newest ids', { topic: this.name });
+    logger.warn('the topic of the schemas was restored, copied or cut, and may lack the newest ids', {
+      topic: this.name,
+    });
     return Math.max(wanted, this.idBeyondLoss());
   }
 
@@ -197,10 +206,16 @@ export class SchemasTopic {
 
   private refusalOf(error: KafkaError): RegistryError {
     if (hasCode(error, TOO_LARGE))
-      return new RegistryError(Codes.TOO_LARGE, `The record is larger than max.message.bytes of the topic ${this.name}.`);
+      return new RegistryError(
+        Codes.TOO_LARGE,
+        `The record is larger than max.message.bytes of the topic ${this.name}.`,
+      );
     if (error.code !== Errors.REQUEST_TIMED_OUT)
       return new RegistryError(Codes.STORE_FAILED, `The registry ${error.message}.`);
-    return new RegistryError(Codes.TIMED_OUT, `The change may or may not be stored: ${error.message}. Send it again.`);
+    return new RegistryError(
+      Codes.TIMED_OUT,
+      `The change may or may not be stored: ${error.message}. Send it again.`,
+    );
   }
 
   private async read(): Promise<void> {
@@ -210,7 +225,10 @@ export class SchemasTopic {
     });
     await this.persist(async () => {
       if (!(await this.copy.catchUp(READ_MS)))
-        throw this.copy.failure ?? new KafkaError(Errors.REQUEST_TIMED_OUT, `the topic ${this.name} is being read`);
+        throw (
+          this.copy.failure ??
+          new KafkaError(Errors.REQUEST_TIMED_OUT, `the topic ${this.name} is being read`)
+        );
     });
   }
 
@@ -224,8 +242,11 @@ export class SchemasTopic {
         if (this.closed.signal.aborted) return;
         if (!(error instanceof KafkaError)) throw error;
         if (hasCode(error, FATAL))
-          throw new ToolError(`${error.message}. The registry's login must create, read and write ${this.name}, and describe its configuration`);
-        if (error.message !== this.startFailure?.message) logger.warn('the registry waits', { problem: error.message });
+          throw new ToolError(
+            `${error.message}. The registry's login must create, read and write ${this.name}, and describe its configuration`,
+          );
+        if (error.message !== this.startFailure?.message)
+          logger.warn('the registry waits', { problem: error.message });
         this.startFailure = error;
       }
       await sleep(runtime.timers, START_RETRY.delayMs(failures), this.closed.signal);
@@ -240,7 +261,10 @@ export class SchemasTopic {
       await sleep(runtime.timers, WATCH_MS, this.closed.signal);
       if (this.closed.signal.aborted) return;
       if (copy.failure === undefined || copy.failure.code === logged) continue;
-      const fields = { problem: copy.failure.message, highestId: Math.max(0, ...this.store.highestIds.values()) };
+      const fields = {
+        problem: copy.failure.message,
+        highestId: Math.max(0, ...this.store.highestIds.values()),
+      };
       logger.warn('the registry cannot read its topic, and serves the schemas that it has', fields);
     }
     logger.error(
@@ -254,7 +278,8 @@ export class SchemasTopic {
       await successor.mark();
     } catch (error) {
       const fields = { firstId: successor.settings.firstId, problem: (error as Error).message };
-      if (!this.closed.signal.aborted) logger.error('restart the registry with --first-id, or it may give an id again', fields);
+      if (!this.closed.signal.aborted)
+        logger.error('restart the registry with --first-id, or it may give an id again', fields);
     }
     successor.close();
   }

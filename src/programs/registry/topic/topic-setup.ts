@@ -3,7 +3,12 @@ import { ToolError } from '../../../common/base/tool-error.ts';
 import { ConfigType, describeConfigs } from '../../../common/client/admin/configs.ts';
 import { describeClassicGroup, isOfOtherType } from '../../../common/client/admin/groups.ts';
 import { createTopics } from '../../../common/client/admin/topics.ts';
-import { type ClusterClient, failOn, hasCode, topLevel } from '../../../common/client/cluster/cluster-client.ts';
+import {
+  type ClusterClient,
+  failOn,
+  hasCode,
+  topLevel,
+} from '../../../common/client/cluster/cluster-client.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
 
@@ -37,7 +42,10 @@ export async function setUpTopic(
     );
   }
   const configs = await describeConfigs(client, ConfigType.topic, [topic], { keys: ['cleanup.policy'] });
-  const policy = configs.get(topic)?.find(({ name }) => name === 'cleanup.policy')?.value?.trim();
+  const policy = configs
+    .get(topic)
+    ?.find(({ name }) => name === 'cleanup.policy')
+    ?.value?.trim();
   if (policy !== 'compact') {
     throw new ToolError(
       `the topic ${topic} has cleanup.policy=${policy}, under which schemas expire. ` +

@@ -1,5 +1,5 @@
 import { type ClusterClient, failOn, hasCode } from '../../../common/client/cluster/cluster-client.ts';
-import { RetryTimer } from '../../../common/client/cluster/retry-timer.ts';
+import type { RetryTimer } from '../../../common/client/cluster/retry-timer.ts';
 import type { SchemasCopy, TopicHead } from '../../../common/client/schemas/schemas-copy.ts';
 import { Errors, isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
 import { ProduceRequest, ProduceResponse } from '../../../common/protocol/messages/00-produce.ts';
@@ -39,7 +39,11 @@ export class TopicWriter {
    * to `overtaken` if the batch can never be stored. Rejects with `KafkaError`; after REQUEST_TIMED_OUT, the batch may
    * still be stored.
    */
-  async append(head: TopicHead, records: readonly TopicRecord[], retry: RetryTimer): Promise<'stored' | 'overtaken'> {
+  async append(
+    head: TopicHead,
+    records: readonly TopicRecord[],
+    retry: RetryTimer,
+  ): Promise<'stored' | 'overtaken'> {
     const { copy } = this;
     const batch = this.batchOf(head, records);
     let isStored = false;
@@ -53,10 +57,14 @@ export class TopicWriter {
       const isCurrent = await copy.catchUp(ATTEMPT_MS);
       if (isStored) return 'stored';
       const { producerEpoch, sequence } = copy.head;
-      if (isCurrent && (producerEpoch !== head.producerEpoch || sequence !== head.sequence)) return 'overtaken';
+      if (isCurrent && (producerEpoch !== head.producerEpoch || sequence !== head.sequence))
+        return 'overtaken';
       if (!isConflict && !isRetriable(failure.code)) throw failure;
       if (retry.isExpired || this.client.isClosed || copy.loss !== undefined)
-        throw new KafkaError(Errors.REQUEST_TIMED_OUT, (failure ?? copy.failure)?.message ?? 'no broker has confirmed it');
+        throw new KafkaError(
+          Errors.REQUEST_TIMED_OUT,
+          (failure ?? copy.failure)?.message ?? 'no broker has confirmed it',
+        );
       if (isConflict && isCurrent) conflicts++;
       await retry.pause();
     }
@@ -69,7 +77,11 @@ export class TopicWriter {
   }
 
   private batchOf({ producerEpoch, sequence }: TopicHead, records: readonly TopicRecord[]): Buffer {
-    const builder = new RecordBatchBuilder({ producerId: REGISTRY_PRODUCER_ID, producerEpoch, baseSequence: sequence });
+    const builder = new RecordBatchBuilder({
+      producerId: REGISTRY_PRODUCER_ID,
+      producerEpoch,
+      baseSequence: sequence,
+    });
     const timestamp = this.client.runtime.clock.wallMs();
     for (const { key, value } of records) {
       const bytes = value === null ? null : Buffer.from(value);
@@ -86,7 +98,12 @@ export class TopicWriter {
         what,
         (this.copy.place ?? (await this.copy.locate())).leader,
         { request: ProduceRequest, response: ProduceResponse },
-        { transactionalId: null, acks: -1, timeoutMs: ATTEMPT_MS, topicData: [{ name, partitionData: [{ index: 0, records }] }] },
+        {
+          transactionalId: null,
+          acks: -1,
+          timeoutMs: ATTEMPT_MS,
+          topicData: [{ name, partitionData: [{ index: 0, records }] }],
+        },
         { minVersion: 3, maxVersion: LAST_VERSION_WITH_NAMES, timeoutMs: ATTEMPT_MS + 1_000 },
       );
       failOn(what, responses[0]?.partitionResponses[0] ?? { errorCode: Errors.UNKNOWN_SERVER_ERROR });
