@@ -35,7 +35,7 @@ beforeAll(async () => {
     auditor: { allow: { topic: '_schemas', operation: 'Read' } },
     stranger: {},
   } as const;
-  cluster = await createCluster({ security: { users } });
+  cluster = await createCluster({ brokers: 1, security: { users } });
   const properties = new Map(Object.entries(cluster.clientSettings('registry').java));
   const security = parseConnectionSecurity(new NodeRuntime(), properties, { name: 'test', directory: '/' });
   if (!security.ok) throw new Error(security.problem);

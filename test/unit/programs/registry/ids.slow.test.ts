@@ -354,7 +354,7 @@ test('a subject with more versions than a batch holds is removed in parts', asyn
 });
 
 test('without brokers, known schemas are served, and unknown ones are not called missing', async () => {
-  const single = await createCluster();
+  const single = await createCluster({ brokers: 1 });
   onTestFinished(() => single.close());
   const registry = await start('_schemas', {}, single.bootstrapServers);
   await registry.register('s', '"int"');

@@ -10,7 +10,7 @@ import { clientOf, TestRegistry, writeRecords } from '../../../support/test-regi
 let cluster: Cluster;
 
 beforeAll(async () => {
-  cluster = await createCluster({ topics: { takeover: { configs: { 'cleanup.policy': 'compact' } } } });
+  cluster = await createCluster({ brokers: 1, topics: { takeover: { configs: { 'cleanup.policy': 'compact' } } } });
 });
 
 afterAll(() => cluster.close());
