@@ -1,3 +1,6 @@
+import type * as Protobuf from 'protobufjs';
+import { requiredModule } from '../base/optional-module.ts';
+
 /** The bare name would count as a use of the clock in test/tidy.test.ts. */
 const DATE = 'Date';
 
@@ -46,3 +49,21 @@ message Variant { bytes metadata = 1; bytes value = 2; }`;
 
 /** The packages that a registry knows without a reference, and that `protobufjs` lacks. The syntax is proto3. */
 export const BUILT_IN_PACKAGES = { 'google.type': GOOGLE_TYPES, 'confluent.type': CONFLUENT_TYPES } as const;
+
+/** The types of the package `google.protobuf`, by the names of their files without `.proto`. */
+export function wellKnownFiles(library: typeof Protobuf): [name: string, types: Protobuf.INamespace][] {
+  const common = ['any', 'duration', 'empty', 'field_mask', 'struct', 'timestamp', 'wrappers'];
+  const known = new Set<string>();
+  return [...common, 'source_context', 'type', 'api', 'descriptor'].map(name => {
+    const file = common.includes(name)
+      ? library.common.get(`google/protobuf/${name}.proto`)!
+      : requiredModule<Protobuf.INamespace>(`protobufjs/google/protobuf/${name}.json`);
+    const { nested } = (file.nested!['google'] as Protobuf.INamespace).nested![
+      'protobuf'
+    ] as Protobuf.INamespace;
+    // A JSON file repeats the types of its imports.
+    const own = Object.entries(nested!).filter(([type]) => !known.has(type));
+    for (const [type] of own) known.add(type);
+    return [name, { nested: Object.fromEntries(own) }];
+  });
+}

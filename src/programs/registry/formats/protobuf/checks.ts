@@ -1,0 +1,58 @@
+import { MalformedError } from '../../../../common/base/bytes/byte-reader.ts';
+import {
+  type Field,
+  fieldsOf,
+  joinName,
+  type Message,
+  messagesOf,
+  type ProtoFile,
+  SCALARS,
+  type Scope,
+} from '../../../../common/schemas/protobuf-syntax.ts';
+import type { Symbols } from './symbols.ts';
+
+/**
+ * Checks a new schema: its top-level names differ, and each type that it uses exists. Like Confluent's registry, it
+ * accepts more than `protoc`, such as a number that is used twice. `imports` are the paths that the schema and its
+ * references import. Throws `MalformedError`.
+ */
+export function checkFile(file: ProtoFile, symbols: Symbols, imports: ReadonlySet<string>): void {
+  const names = new Set<string>();
+  for (const { name } of [...file.messages, ...file.enums, ...file.services]) {
+    if (names.has(name))
+      throw new MalformedError(`${shortened(name)} is declared twice. Rename or remove one`);
+    names.add(name);
+  }
+  const checkType = (name: string, scope: string, user: string, needsMessage: boolean): void => {
+    const refuse = (problem: string): never => {
+      throw new MalformedError(`${shortened(joinName(scope, user))}: the type ${shortened(name)} ${problem}`);
+    };
+    const type = symbols.type(name, scope);
+    if (type === undefined && !SCALARS.has(name)) {
+      refuse('is unknown. Declare it, or import its file and give a reference for that file');
+    }
+    if (needsMessage && type?.message === undefined) refuse('must be a message');
+    if (type?.importPath !== undefined && !imports.has(type.importPath))
+      refuse(`needs import "${type.importPath}";`);
+  };
+  const checkScope = (scope: string, declarations: Scope | Message): void => {
+    const checkField = ({ type, name }: Field): void => checkType(type, scope, name, false);
+    if ('fields' in declarations) fieldsOf(declarations).forEach(checkField);
+    for (const { type, fields } of declarations.extends) {
+      checkType(type, scope, 'extend', true);
+      fields.forEach(checkField);
+    }
+    for (const message of messagesOf(declarations)) checkScope(joinName(scope, message.name), message);
+  };
+  checkScope(file.package, file);
+  for (const service of file.services) {
+    for (const { name, input, output } of service.methods) {
+      for (const { type } of [input, output]) checkType(type, file.package, `${service.name}.${name}`, true);
+    }
+  }
+}
+
+/** A name for a message to the user. A very long name loses its beginning. */
+export function shortened(name: string): string {
+  return name.length > 200 ? `…${name.slice(-200)}` : name;
+}

@@ -1,0 +1,232 @@
+import type * as Protobuf from 'protobufjs';
+import { requiredModule } from '../../../../common/base/optional-module.ts';
+import type { OutputLimit } from '../../../../common/schemas/limits.ts';
+import {
+  addValue,
+  checkNesting,
+  entryMessage,
+  featureOf,
+  integerOf,
+  type Option,
+  SCALARS,
+  type Value,
+} from '../../../../common/schemas/protobuf-syntax.ts';
+import { type WireField, WireReader, WireType } from '../../../../common/schemas/protobuf-wire.ts';
+import { fullOptionName, optionTree } from './option-tree.ts';
+import type { Member, Symbols, Type } from './symbols.ts';
+
+/** The message `google.protobuf.<kind>Options` holds the options of a declaration. */
+export type OptionsKind =
+  | 'File'
+  | 'Message'
+  | 'Field'
+  | 'Oneof'
+  | 'ExtensionRange'
+  | 'Enum'
+  | 'EnumValue'
+  | 'Service'
+  | 'Method';
+
+const BOOLEANS = new Map<Value, boolean>([
+  ...['true', 'True', 't', '1'].map(word => [word, true] as const),
+  ...['false', 'False', 'f', '0'].map(word => [word, false] as const),
+]);
+
+/**
+ * Converts options between text and the bytes in a descriptor. An option is left out if neither the schema nor a
+ * reference declares it, or if its value does not fit its type.
+ */
+export class OptionCodec {
+  private readonly symbols: Symbols;
+  private readonly library = requiredModule<typeof Protobuf>('protobufjs');
+  private readonly entries = new Map<Member, Type>();
+  /** The values of each enum, both by name and by number. */
+  private readonly enums = new Map<Type, Map<string | number, { name: string; number: number }>>();
+
+  constructor(symbols: Symbols) {
+    this.symbols = symbols;
+  }
+
+  encode(kind: OptionsKind, options: readonly Option[], scope: string): Buffer | undefined {
+    if (options.length === 0) return undefined;
+    const bytes = this.encodeMessage(this.optionsType(kind), optionTree(options, scope, this.symbols), scope);
+    return bytes.length === 0 ? undefined : bytes;
+  }
+
+  decode(kind: OptionsKind, bytes: Buffer, scope: string, limit: OutputLimit): Option[] {
+    return [...this.decodeMessage(this.optionsType(kind), bytes, limit, 1)].flatMap(([key, value]) => {
+      const name = key.startsWith('[') ? fullOptionName(`[.${key.slice(1)}`, scope, this.symbols) : key;
+      if (name === 'features' && value instanceof Map) {
+        return [...value].map(([feature, value]) => ({ path: [name, feature], value }));
+      }
+      return [value].flat().map(value => ({ path: [name], value }));
+    });
+  }
+
+  private optionsType(kind: OptionsKind): Type {
+    return this.symbols.type(`.google.protobuf.${kind}Options`, '')!;
+  }
+
+  /** The type of a member's values. For a map it is a message with a key and a value. */
+  private typeOf(member: Member): Type | undefined {
+    const { field, scope, file } = member;
+    if (field.key === undefined) return this.symbols.type(field.type, scope);
+    if (!this.entries.has(member)) {
+      this.entries.set(member, {
+        name: scope,
+        file,
+        message: entryMessage(field, ''),
+        importPath: undefined,
+      });
+    }
+    return this.entries.get(member);
+  }
+
+  private enumValue(type: Type, key: string | number): { name: string; number: number } | undefined {
+    if (!this.enums.has(type)) {
+      const values = type.enum!.values.toReversed();
+      this.enums.set(
+        type,
+        new Map(values.flatMap(each => [each.name, each.number].map(key => [key, each] as const))),
+      );
+    }
+    return this.enums.get(type)!.get(key);
+  }
+
+  private wireTypeOf(scalar: string): number {
+    return (this.library.types.basic as Record<string, number>)[scalar]!;
+  }
+
+  private encodeMessage(type: Type, fields: ReadonlyMap<string, Value>, scope: string): Buffer {
+    const members = this.symbols.members(type);
+    const entries = type.name === 'google.protobuf.Any' ? this.packed(fields, scope) : fields;
+    const known = [...entries].flatMap(([name, value]) => {
+      const member = members.get(
+        name.startsWith('[') ? (this.symbols.extension(name, scope)?.name ?? '') : name,
+      );
+      return member === undefined ? [] : [{ member, value }];
+    });
+    const parts: Uint8Array[] = [];
+    for (const { member, value } of known.sort((a, b) => a.member.field.number - b.member.field.number)) {
+      for (const item of [value].flat()) parts.push(this.encodeField(member, item, scope));
+    }
+    return Buffer.concat(parts);
+  }
+
+  /** The fields of an `Any` that is written as `[host/full.Name] { ... }`. */
+  private packed(fields: ReadonlyMap<string, Value>, scope: string): ReadonlyMap<string, Value> {
+    const [key = '', value] = [...fields][0] ?? [];
+    const type = key.includes('/') && this.symbols.type(key.slice(key.lastIndexOf('/') + 1, -1), '');
+    if (!type || !(value instanceof Map)) return fields;
+    const bytes = this.encodeMessage(type, value, scope);
+    return new Map(Object.entries({ type_url: Buffer.from(key.slice(1, -1)), value: bytes }));
+  }
+
+  private encodeField(member: Member, value: Value, scope: string): Uint8Array {
+    const { field } = member;
+    const type = this.typeOf(member);
+    const writer = this.library.Writer.create();
+    const tag = (wireType: number): Protobuf.Writer => writer.uint32((field.number << 3) | wireType);
+    if (type?.message && value instanceof Map) {
+      const bytes = this.encodeMessage(type, value, scope);
+      if (!field.group && featureOf(field.options, 'message_encoding') !== 'DELIMITED')
+        return tag(WireType.BYTES).bytes(bytes).finish();
+      const end = this.library.Writer.create().uint32((field.number << 3) | WireType.GROUP_END);
+      return Buffer.concat([tag(WireType.GROUP).finish(), bytes, end.finish()]);
+    }
+    if (type?.enum && typeof value === 'string') {
+      const number = this.enumValue(type, value)?.number ?? integerOf(value);
+      if (number !== undefined) tag(WireType.VARINT).int32(Number(number));
+    } else if (type === undefined && SCALARS.has(field.type)) {
+      const scalar = scalarOf(field.type, value);
+      const method = (field.type === 'string' ? 'bytes' : field.type) as 'bytes';
+      if (scalar !== undefined) tag(this.wireTypeOf(field.type))[method](scalar as Buffer);
+    }
+    return writer.finish();
+  }
+
+  private decodeMessage(type: Type, bytes: Buffer, limit: OutputLimit, depth: number): Map<string, Value> {
+    checkNesting(depth);
+    const members = this.symbols.members(type);
+    const fields = new Map<string, Value>();
+    for (const wire of new WireReader(bytes).fields(limit)) {
+      const member = members.get(wire.number);
+      if (member === undefined) continue;
+      const items = this.decodeField(member, wire, limit, depth);
+      const [earlier, last] = [fields.get(member.name), items.at(-1)];
+      if (last === undefined) continue;
+      if (member.field.label === 'repeated' || member.field.key)
+        addValue(fields, limit.counted(member.name), items);
+      else if (earlier instanceof Map && last instanceof Map) {
+        for (const [name, value] of last) addValue(earlier, name, value);
+      } else fields.set(limit.counted(member.name), last);
+    }
+    return fields;
+  }
+
+  private decodeField(
+    member: Member,
+    { wireType, value }: WireField,
+    limit: OutputLimit,
+    depth: number,
+  ): Value[] {
+    const type = this.typeOf(member);
+    if (type?.message) {
+      const isMessage = wireType === WireType.BYTES || wireType === WireType.GROUP;
+      return isMessage ? [this.decodeMessage(type, value as Buffer, limit, depth + 1)] : [];
+    }
+    const scalar = type?.enum ? 'int32' : member.field.type;
+    if (!SCALARS.has(scalar)) return [];
+    const expected = this.wireTypeOf(scalar);
+    const values = wireType === expected ? [value] : [];
+    if (wireType !== expected && wireType === WireType.BYTES) {
+      for (const packed = new WireReader(value as Buffer); packed.remaining > 0; limit.countValue()) {
+        values.push(packed.value(expected));
+      }
+    }
+    return values.map(each => {
+      const word = scalarValue(scalar, each);
+      return (type?.enum && this.enumValue(type, Number(word))?.name) ?? word;
+    });
+  }
+}
+
+/** A value in the form that the writer of `protobufjs` takes for the type. */
+function scalarOf(type: string, value: Value): Buffer | boolean | number | string | undefined {
+  if (type === 'string' || type === 'bytes') return Buffer.isBuffer(value) ? value : undefined;
+  if (type === 'bool') return BOOLEANS.get(value);
+  const integer = integerOf(value);
+  if (type.endsWith('64')) return integer?.toString();
+  if (type.endsWith('32')) return integer === undefined ? undefined : Number(integer);
+  if (typeof value !== 'string') return undefined;
+  if (/^-?nan$/i.test(value)) return Number.NaN;
+  // A zero is read from its text, which has the sign.
+  const number = Number(integer || value.replace(/inf(inity)?$/i, 'Infinity').replace(/(?<=[\d.])f$/i, ''));
+  return Number.isNaN(number) ? undefined : number;
+}
+
+/** The value of a scalar whose wire type is the right one. */
+function scalarValue(type: string, value: WireField['value']): Value {
+  if (type === 'string' || type === 'bytes') return value as Buffer;
+  if (type === 'float') return floatText((value as Buffer).readFloatLE(), Math.fround);
+  if (type === 'double') return floatText((value as Buffer).readDoubleLE(), Number);
+  const bits = type.endsWith('32') ? 32 : 64;
+  const raw = Buffer.isBuffer(value)
+    ? BigInt(`0x${Buffer.from(value).reverse().toString('hex')}`)
+    : BigInt(value);
+  const unsigned = BigInt.asUintN(bits, raw);
+  if (type === 'bool') return String(raw !== 0n);
+  if (type.startsWith('sint')) return String((unsigned >> 1n) ^ -(unsigned & 1n));
+  return String(/^(uint|fixed)/.test(type) ? unsigned : BigInt.asIntN(bits, raw));
+}
+
+/** The shortest text that `round` turns into the same number again. */
+function floatText(value: number, round: (value: number) => number): string {
+  if (!Number.isFinite(value)) return String(value).toLowerCase().replace('infinity', 'inf');
+  if (Object.is(value, -0)) return '-0.0';
+  for (let digits = 6; digits < 10; digits++) {
+    const short = Number(value.toPrecision(digits));
+    if (round(short) === value) return String(short);
+  }
+  return String(value);
+}
