@@ -1,108 +1,43 @@
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { type Cluster, createCluster } from '../../src/cluster/create-cluster.ts';
-import { temporaryFolder } from '../support/broker-target.ts';
-import { CertificateAuthority } from '../support/certificate-authority.ts';
-import { fetchNginx } from '../support/client-tools.ts';
 import { ConsoleClient } from '../support/console-client.ts';
-import { snippetWith } from '../support/document-snippets.ts';
 import { freePorts } from '../support/free-ports.ts';
-import { projectRoot } from '../support/project.ts';
-import { type RunningCommand, startCommand } from '../support/run-command.ts';
 import { launchChromium, Tab } from './browser-tab.ts';
+import { PROXY_ADDRESS, ProxiedConsoles, type Site } from './proxied-console.ts';
 
 /*
- * `odradek console` behind Debian's nginx, which ends TLS. One server of nginx has the block of the manual. The other has
- * nginx's defaults, and takes the sub-path away. nginx connects from an address that differs from the browsers'.
+ * `odradek console` behind Debian's nginx. One server of nginx has the block of the manual. The other has nginx's
+ * defaults, and takes the sub-path away.
  */
 
-const PROXY_ADDRESS = '127.0.0.2';
-const folder = temporaryFolder('console-proxy');
-const authority = new CertificateAuthority();
-const running: RunningCommand[] = [];
+const proxied = new ProxiedConsoles();
 let cluster: Cluster;
 let manual: Site;
 let plain: Site;
 
-interface Site {
-  readonly url: string;
-  /** The console's own address. */
-  readonly direct: string;
-  readonly process: RunningCommand;
-}
-
-function written(name: string, text: string): string {
-  writeFileSync(join(folder.path, name), text);
-  return join(folder.path, name);
-}
-
-async function startConsole(publicPort: number): Promise<Site> {
-  const url = `https://localhost:${publicPort}/kafka/`;
-  const lines: string[] = [];
-  const args = [
-    ...[join(projectRoot, 'bin/odradek.mjs'), 'console', '--port', '0', '-b', cluster.bootstrapServers],
-    ...['--command-config', join(folder.path, 'client.properties'), '--login'],
-    ...['--public-url', url, '--trusted-proxy', PROXY_ADDRESS],
-  ];
-  const started = startCommand(process.execPath, args, {
-    timeoutMs: 900_000,
-    onLine: line => void lines.push(line),
-  });
-  running.push(started);
-  await Promise.race([started.result, vi.waitUntil(() => lines.length >= 2, 120_000)]);
-  expect(lines[0]).toBe(`The console is at ${url}`);
-  return { url, direct: /http:\S+/.exec(lines[1]!)![0], process: started };
-}
-
 beforeAll(async () => {
-  const nginx = await fetchNginx();
   cluster = await createCluster({
     brokers: 1,
     security: { users: { clumsy: {}, guessed: {} } },
     topics: { orders: { partitions: 1 } },
     properties: { 'connection.failed.authentication.delay.ms': 0 },
   });
-  const settings = Object.entries(cluster.clientSettings().java);
-  written(
-    'client.properties',
-    settings.map(([key, value]) => `${key}=${value.replaceAll('\n', '\\n')}`).join('\n'),
-  );
+  const settings = proxied.properties('client.properties', cluster.clientSettings().java);
+  const options = ['-b', cluster.bootstrapServers, '--command-config', settings, '--login'];
   const [manualPort, plainPort] = (await freePorts(2)) as [number, number];
-  manual = await startConsole(manualPort);
-  plain = await startConsole(plainPort);
-  const { certificate, privateKey } = authority.issue({ subject: [['CN', 'proxy']], hosts: ['localhost'] });
-  const config = `daemon off; master_process off; pid nginx.pid; events {}
-    http {
-      access_log off;
-      ${['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(name => `${name}_temp_path ${name};`).join(' ')}
-      ssl_certificate ${written('proxy.pem', certificate)};
-      ssl_certificate_key ${written('proxy.key', privateKey)};
-      proxy_bind ${PROXY_ADDRESS};
-      server {
-        listen 127.0.0.1:${manualPort} ssl;
-        ${snippetWith('location /kafka/').replace('http://127.0.0.1:9080', manual.direct)}
-      }
-      server {
-        listen 127.0.0.1:${plainPort} ssl;
-        location /kafka/ { proxy_pass ${plain.direct}/; }
-      }
-    }`;
-  const args = ['-p', folder.path, '-e', 'stderr', '-c', written('nginx.conf', config)];
-  const proxy = startCommand(nginx, args, { timeoutMs: 900_000 });
-  running.push(proxy);
-  await Promise.race([proxy.result, vi.waitFor(() => clientOf(plain).call('GET /api/session', {}), 60_000)]);
+  manual = await proxied.startConsole(manualPort, ...options);
+  plain = await proxied.startConsole(plainPort, ...options);
+  await proxied.startNginx([manual], [plain, `location /kafka/ { proxy_pass ${plain.direct}/; }`]);
 });
 
 afterAll(async () => {
-  for (const { child } of running) child.kill();
-  await Promise.allSettled(running.map(({ result }) => result));
+  await proxied.close();
   await cluster?.close();
-  folder.remove();
 });
 
-const clientOf = ({ url }: Site): ConsoleClient => new ConsoleClient(url, authority.certificate);
+const clientOf = (site: Site): ConsoleClient => proxied.clientOf(site);
 
 async function loggedIn(site: Site, user = 'admin'): Promise<ConsoleClient> {
   const api = clientOf(site);

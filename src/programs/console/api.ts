@@ -16,6 +16,8 @@ export interface Routes {
   'GET /api/session': { request: Nothing; response: Session };
   /** Needs no session. Sets the session's cookie. */
   'POST /api/login': { request: Login; response: Session };
+  /** Needs no session. Begins a single sign-on: the browser goes to `url`, and comes back to `/signed-on`. */
+  'POST /api/sign-on': { request: Nothing; response: { url: string } };
   /** Needs no session. Makes the console print a new link with a token where it was started. */
   'POST /api/new-link': { request: Nothing; response: Nothing };
   'POST /api/logout': { request: Nothing; response: Nothing };
@@ -135,8 +137,9 @@ export interface Page<Row> {
 export interface Session {
   /**
    * `token`: the printed link ends in `#token=...`, and the page sends that to `/api/login`. `password`: a Kafka login.
+   * `sign-on`: a login at an identity provider, which `/api/sign-on` begins.
    */
-  login: 'token' | 'password';
+  login: 'token' | 'password' | 'sign-on';
   /** The mechanisms that the user may choose; empty for `token`. */
   mechanisms: string[];
   readOnly: boolean;
@@ -152,8 +155,12 @@ export interface Session {
   } | null;
 }
 
-/** Without `mechanism`, the first of {@link Session.mechanisms} is used. */
-export type Login = { token: string } | { user: string; password: string; mechanism?: string };
+export type Login =
+  | { token: string }
+  /** Without `mechanism`, the first of {@link Session.mechanisms} is used. */
+  | { user: string; password: string; mechanism?: string }
+  /** The query with which the identity provider has sent the browser to `/signed-on`. */
+  | { callback: string };
 
 export interface Cluster {
   clusterId: string;

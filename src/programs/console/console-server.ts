@@ -4,13 +4,13 @@ import type { HttpResponse, IncomingRequest, ServerSocket } from '../../common/r
 import type { Problem, Session } from './api.ts';
 import type { ConsoleSettings } from './console-settings.ts';
 import { HTTP_LIMITS, inputOf, JSON_TYPE } from './http-requests.ts';
-import { wrong } from './input.ts';
 import { PageFiles } from './page-files.ts';
 import { ProblemError, problemOf, STATUS_OF } from './problem.ts';
 import { RequestGuard, SECURITY_HEADERS } from './request-guard.ts';
 import type { Entrance, Route } from './route.ts';
 import { ROUTES } from './routes.ts';
 import { Sessions } from './sessions.ts';
+import { ATTEMPT_MS } from './sign-on/attempts.ts';
 import type { UserSession } from './user-session.ts';
 
 const BODY_MAX_BYTES = 8 * 1024 * 1024;
@@ -23,6 +23,8 @@ const BROWSER_STREAMS_MAX = 5;
 const ALL_STREAMS_MAX = 32;
 /** Anybody on the machine can ask for a link, and must not be able to flood the terminal. */
 const LINK_PAUSE_MS = 2_000;
+/** The page to which an identity provider sends a browser back. */
+const SIGNED_ON_PATH = '/signed-on';
 
 const ROUTE_TABLE = new Map(Object.entries(ROUTES) as [string, Route<unknown, unknown>][]);
 
@@ -63,8 +65,16 @@ export class ConsoleServer {
   /** The address to open in a browser. Without logins it has a token, and changes when that token has been used. */
   get link(): string {
     const { token } = this.sessions;
-    const origin = this.settings.publicUrl?.origin ?? this.ownOrigin;
-    return `${origin}${this.basePath}/${token === undefined ? '' : `#token=${token}`}`;
+    return `${this.urlAt(this.ownOrigin)}/${token === undefined ? '' : `#token=${token}`}`;
+  }
+
+  /** The address that an identity provider must know. Without a public URL, it has the host that the browser uses. */
+  redirectUri(directOrigin = this.ownOrigin): string {
+    return this.urlAt(directOrigin) + SIGNED_ON_PATH;
+  }
+
+  private urlAt(directOrigin: string): string {
+    return (this.settings.publicUrl?.origin ?? directOrigin) + this.basePath;
   }
 
   /** The address at which the console listens, and to which a proxy connects. */
@@ -112,14 +122,15 @@ export class ConsoleServer {
         'docs/operators/CONSOLE.md lists the routes.',
       );
     }
-    const session = this.sessions.find(this.secretOf(request));
+    const secret = cookieOf(request, this.cookieName);
+    const session = this.sessions.find(secret);
     if (route.access === 'public') {
       const headers: Record<string, string> = { ...JSON_TYPE };
       const input = route.read(await inputOf(request, PUBLIC_BODY_MAX_BYTES), '');
       const body = JSON.stringify(await route.json(this.entrance(request, session, headers), input));
       return { status: 200, headers, body };
     }
-    if (session === undefined) throw noSession();
+    if (session === undefined) throw noSession(this.sessions.endingOf(secret));
     if (route.access === 'change' && this.settings.readOnly) {
       throw new ProblemError(
         'read-only',
@@ -130,9 +141,10 @@ export class ConsoleServer {
     if (session.load.requests >= REQUESTS_MAX) throw tooMany('requests');
     session.load.requests++;
     try {
+      await session.checkToken();
       return await this.run(route, request, session);
     } catch (error) {
-      throw session.isClosed ? noSession() : error;
+      throw session.isClosed ? noSession(session.ending) : error;
     } finally {
       session.load.requests--;
     }
@@ -196,11 +208,13 @@ export class ConsoleServer {
   private async *jsonLines(lines: AsyncIterable<unknown>, session: UserSession): AsyncGenerator<string> {
     try {
       for await (const line of lines) {
+        await session.checkToken();
         if (session.isClosed) throw noSession();
         yield `${JSON.stringify(line)}\n`;
       }
     } catch (error) {
-      yield `${JSON.stringify({ type: 'error', error: this.problemOf(session.isClosed ? noSession() : error) })}\n`;
+      const problem = this.problemOf(session.isClosed ? noSession(session.ending) : error);
+      yield `${JSON.stringify({ type: 'error', error: problem })}\n`;
     }
   }
 
@@ -210,25 +224,47 @@ export class ConsoleServer {
     present: UserSession | undefined,
     headers: Record<string, string>,
   ): Entrance {
-    const { runtime } = this.settings;
-    const setCookie = (value: string): void => {
+    const { runtime, publicUrl, provider } = this.settings;
+    const setCookie = (name: string, value: string, seconds?: number): void => {
       const flags = `Path=${this.basePath || '/'}; HttpOnly; SameSite=Strict${this.isSecure ? '; Secure' : ''}`;
-      headers['set-cookie'] = `${this.cookieName}=${value}; ${flags}${value === '' ? '; Max-Age=0' : ''}`;
+      headers['set-cookie'] =
+        `${name}=${value}; ${flags}${seconds === undefined ? '' : `; Max-Age=${seconds}`}`;
+    };
+    const address = this.guard.proxies.clientOf(request);
+    const signOnCookie = `${this.cookieName}-sign-on`;
+    const visitor = {
+      // The tabs of a browser share the secret, so each of them can finish its login.
+      secret: cookieOf(request, signOnCookie) || this.sessions.newSecret(),
+      redirectUri: this.redirectUri(this.guard.directOrigin(request)),
     };
     return {
       describeSession: () => this.describe(present),
+      beginSignOn: async () => {
+        const origin = request.header('origin');
+        if (
+          provider !== undefined &&
+          publicUrl !== undefined &&
+          (origin ?? publicUrl.origin) !== publicUrl.origin
+        ) {
+          const message = `The identity provider sends you back to ${publicUrl.origin}, but this page is at ${origin}.`;
+          throw new ProblemError('login-failed', message, `Log in at ${this.link}`);
+        }
+        const url = await this.sessions.beginSignOn(visitor, address);
+        setCookie(signOnCookie, visitor.secret, ATTEMPT_MS / 1000);
+        return url;
+      },
       logIn: async login => {
-        const { secret, session } = await this.sessions.logIn(login, this.guard.proxies.clientOf(request));
+        const { secret, session } = await this.sessions.logIn(login, address, visitor);
         present?.close();
-        setCookie(secret);
+        setCookie(this.cookieName, secret);
         return this.describe(session);
       },
       logOut: () => {
         present?.close();
-        setCookie('');
+        setCookie(this.cookieName, '', 0);
       },
       showNewLink: () => {
-        if (this.sessions.token === undefined) throw wrong('A login', 'a user and a password');
+        if (this.sessions.token === undefined) throw this.sessions.otherLogin();
         const nowMs = runtime.clock.monotonicMs();
         if (nowMs - this.linkShownMs < LINK_PAUSE_MS) {
           throw new ProblemError(
@@ -244,14 +280,15 @@ export class ConsoleServer {
   }
 
   private describe(session: UserSession | undefined): Session {
-    const { mechanisms, readOnly, bootstrap, decoders } = this.settings;
+    const { mechanisms, readOnly, bootstrap, decoders, provider } = this.settings;
     const active = session && {
       user: session.user,
       bootstrap: bootstrap.map(formatHostAndPort).join(','),
       version: VERSION,
       formats: [...decoders.formats],
     };
-    const login = mechanisms.length === 0 ? 'token' : 'password';
+    const own = provider === undefined ? 'password' : 'sign-on';
+    const login = mechanisms.length === 0 ? 'token' : own;
     return { login, mechanisms: [...mechanisms], readOnly, active: active ?? null };
   }
 
@@ -267,15 +304,6 @@ export class ConsoleServer {
   private get cookieName(): string {
     const prefix = this.basePath === '' ? '__Host-' : '__Secure-';
     return `${this.isSecure ? prefix : ''}odradek-${this.settings.publicUrl?.port ?? this.socket!.port}`;
-  }
-
-  private secretOf(request: IncomingRequest): string | undefined {
-    const start = `${this.cookieName}=`;
-    const cookies = request
-      .header('cookie')
-      ?.split(';')
-      .map(each => each.trim());
-    return cookies?.find(each => each.startsWith(start))?.slice(start.length);
   }
 
   private problemOf(error: unknown): Problem {
@@ -299,8 +327,18 @@ async function started<T>(items: AsyncGenerator<T>): Promise<AsyncIterable<T>> {
   })();
 }
 
-function noSession(): ProblemError {
-  return new ProblemError('no-session', 'You have no session, or it has ended.', 'Log in again.');
+function cookieOf(request: IncomingRequest, name: string): string | undefined {
+  const cookies = request
+    .header('cookie')
+    ?.split(';')
+    .map(each => each.trim());
+  return cookies?.find(each => each.startsWith(`${name}=`))?.slice(name.length + 1);
+}
+
+/** `ending` is the reason why the session has ended, if there is more to say than that. */
+function noSession(ending?: ProblemError): ProblemError {
+  const advice = [ending?.message, ending?.problem.advice, 'Log in again.'].filter(Boolean).join(' ');
+  return new ProblemError('no-session', 'You have no session, or it has ended.', advice);
 }
 
 function tooMany(what: string): ProblemError {

@@ -3,7 +3,7 @@ import { ToolError } from '../../common/base/tool-error.ts';
 import type { HttpAddress, IncomingRequest } from '../../common/runtime/runtime.ts';
 import type { ConsoleSettings } from './console-settings.ts';
 import { ProblemError } from './problem.ts';
-import { type PublicUrl, TrustedProxies } from './reverse-proxy.ts';
+import { isLoopback, type PublicUrl, TrustedProxies } from './reverse-proxy.ts';
 
 /** The headers of every response. */
 export const SECURITY_HEADERS: Readonly<Record<string, string>> = {
@@ -24,11 +24,6 @@ export const SECURITY_HEADERS: Readonly<Record<string, string>> = {
   'cross-origin-resource-policy': 'same-origin',
   'cache-control': 'no-store',
 };
-
-/** Whether a host is this machine, whatever a name server says. */
-function isLoopback(host: string): boolean {
-  return /^(localhost|127(\.\d{1,3}){3}|::1)$/.test(host);
-}
 
 /** Refuses the requests that another site can make a browser send, and those that go around the proxy. */
 export class RequestGuard {
@@ -94,7 +89,7 @@ export class RequestGuard {
 
   /** A cookie with SameSite is still sent by the pages of other ports, and of sibling domains. */
   checkOrigin(request: IncomingRequest): void {
-    const own = `${this.certificate === undefined ? 'http' : 'https'}://${hostOf(request)}`;
+    const own = this.directOrigin(request);
     const origin = request.header('origin');
     const isOwn =
       origin === undefined ||
@@ -105,6 +100,11 @@ export class RequestGuard {
     const advice =
       site === 'same-origin' ? 'Behind a proxy, --public-url must be the address in the browser.' : null;
     throw new ProblemError('forbidden', 'The request comes from a page of another site.', advice);
+  }
+
+  /** The origin of a browser that has sent the request to the console itself. */
+  directOrigin(request: IncomingRequest): string {
+    return `${this.certificate === undefined ? 'http' : 'https'}://${hostOf(request)}`;
   }
 
   private hasOwnHost(request: IncomingRequest): boolean {

@@ -82,14 +82,17 @@ export const searchRequest = object<SearchRequest>({
 });
 
 const byToken = object<{ token: string }>({ token: text });
-const byPassword = object<Exclude<Login, { token: string }>>({
+const byCallback = object<{ callback: string }>({ callback: text });
+const byPassword = object<Extract<Login, { user: string }>>({
   user: textUpTo(1_000),
   password: textUpTo(1_000),
   mechanism: optional(text),
 });
 
-export const login: Reader<Login> = (value, name) =>
-  fieldOf(value, 'token') === undefined ? byPassword(value, name) : byToken(value, name);
+export const login: Reader<Login> = (value, name) => {
+  if (fieldOf(value, 'callback') !== undefined) return byCallback(value, name);
+  return fieldOf(value, 'token') === undefined ? byPassword(value, name) : byToken(value, name);
+};
 
 type Asking<Name> = Extract<Question, { question: Name }>;
 const aboutGroup = object<Asking<'group' | 'lag'>>({ question: oneOf('group', 'lag'), group: text });

@@ -13,6 +13,8 @@ export interface Download {
 /** The operations of the routes that need no session. */
 export interface Entrance {
   describeSession(): Session;
+  /** Resolves to the address of the provider's login page. */
+  beginSignOn(): Promise<string>;
   logIn(login: Login): Promise<Session>;
   logOut(): void;
   showNewLink(): void;

@@ -40,6 +40,11 @@ export const ROUTES: { readonly [Name in keyof Routes]: Route<RequestOf<Name>, R
     read: requests.login,
     json: (entrance, login) => entrance.logIn(login),
   },
+  'POST /api/sign-on': {
+    access: 'public',
+    read: nothing,
+    json: async entrance => ({ url: await entrance.beginSignOn() }),
+  },
   'POST /api/new-link': {
     access: 'public',
     read: nothing,

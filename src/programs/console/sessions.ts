@@ -3,9 +3,13 @@ import { Errors } from '../../common/protocol/errors.ts';
 import { Scheduler } from '../../common/runtime/scheduler.ts';
 import type { Login } from './api.ts';
 import type { ConsoleSettings } from './console-settings.ts';
+import { ExpiringMap } from './expiring-map.ts';
 import { wrong } from './input.ts';
 import { LoginLimits } from './login-limits.ts';
 import { ProblemError } from './problem.ts';
+import { Attempts, type Visitor } from './sign-on/attempts.ts';
+import type { IdentityProvider } from './sign-on/identity-provider.ts';
+import { UserToken } from './sign-on/user-token.ts';
 import { UserSession } from './user-session.ts';
 
 const SECRET_BYTES = 32;
@@ -23,19 +27,24 @@ export class Sessions {
   /** By the digest of the secret, so that the time of a look-up tells nothing of it. */
   private readonly open = new Map<string, UserSession>();
   private readonly loggingIn = new Set<UserSession>();
+  /** Why sessions have ended, for their next request. The keys are those of `open`. */
+  private readonly endings: ExpiringMap<ProblemError>;
   private readonly limits: LoginLimits;
+  private readonly attempts: Attempts;
   private readonly scheduler: Scheduler;
   private unspentToken: string;
 
   constructor(settings: ConsoleSettings) {
     this.settings = settings;
     this.limits = new LoginLimits(settings.runtime.clock);
+    this.endings = new ExpiringMap(settings.runtime.clock, SESSIONS_MAX);
+    this.attempts = new Attempts(settings.runtime);
     this.unspentToken = this.newSecret();
     this.scheduler = new Scheduler(settings.runtime.timers);
     this.scheduler.every(SWEEP_MS, () => this.sweep());
   }
 
-  /** The token that opens the next session; `undefined` if users log in with passwords. */
+  /** The token that opens the next session; `undefined` if users log in. */
   get token(): string | undefined {
     return this.settings.mechanisms.length === 0 ? this.unspentToken : undefined;
   }
@@ -47,9 +56,27 @@ export class Sessions {
     return session;
   }
 
+  /** Why a token of single sign-on has ended the session with this secret. */
+  endingOf(secret: string | undefined): ProblemError | undefined {
+    const digest = digestOf(secret ?? '');
+    return this.open.get(digest)?.ending ?? this.endings.get(digest);
+  }
+
+  /** Resolves to the address of the provider's login page. Rejects with {@link ProblemError}. */
+  beginSignOn(visitor: Visitor, address: string): Promise<string> {
+    return this.withProvider(address, provider => provider.begin(() => this.attempts.begin(visitor)));
+  }
+
   /** Rejects with {@link ProblemError}, or with `KafkaError` if no broker answers. */
-  async logIn(login: Login, address: string): Promise<{ secret: string; session: UserSession }> {
-    const session = 'token' in login ? this.spend(login.token) : await this.askBrokers(login, address);
+  async logIn(
+    login: Login,
+    address: string,
+    visitor: Visitor,
+  ): Promise<{ secret: string; session: UserSession }> {
+    let session: UserSession;
+    if ('token' in login) session = this.spend(login.token);
+    else if ('callback' in login) session = await this.finishSignOn(login.callback, visitor, address);
+    else session = await this.askBrokers(login, address);
     this.sweep();
     const own = [...this.open.values()].filter(({ user }) => user === session.user);
     if (own.length >= SESSIONS_OF_USER_MAX) {
@@ -73,8 +100,18 @@ export class Sessions {
     this.open.clear();
   }
 
+  /** The error for a login of a kind that this console does not have. */
+  otherLogin(): ProblemError {
+    if (this.settings.provider !== undefined) return wrong('A login', 'by single sign-on');
+    return wrong('A login', this.token === undefined ? 'a user and a password' : 'the token of a link');
+  }
+
+  newSecret(): string {
+    return this.settings.runtime.random.bytes(SECRET_BYTES).toString('base64url');
+  }
+
   private spend(token: string): UserSession {
-    if (this.token === undefined) throw wrong('A login', 'a user and a password');
+    if (this.token === undefined) throw this.otherLogin();
     if (digestOf(token) !== digestOf(this.token)) {
       throw new ProblemError(
         'login-failed',
@@ -86,10 +123,44 @@ export class Sessions {
     return new UserSession(this.settings, undefined);
   }
 
-  private async askBrokers(login: Exclude<Login, { token: string }>, address: string): Promise<UserSession> {
-    const { mechanisms } = this.settings;
+  private finishSignOn(callback: string, visitor: Visitor, address: string): Promise<UserSession> {
+    return this.withProvider(address, async provider => {
+      const attempt = this.attempts.resume(visitor, new URLSearchParams(callback).get('state') ?? '');
+      const grant = await provider.redeem(callback, attempt);
+      const token = new UserToken(provider, this.settings.runtime.clock, grant);
+      const session = new UserSession(this.settings, token);
+      this.loggingIn.add(session);
+      try {
+        await session.checkLogin();
+        return session;
+      } catch (error) {
+        session.close();
+        throw session.ending ?? error;
+      } finally {
+        this.loggingIn.delete(session);
+      }
+    });
+  }
+
+  /** A code cannot be guessed, so failures do not count. Only the number of running logins is limited. */
+  private async withProvider<T>(
+    address: string,
+    work: (provider: IdentityProvider) => Promise<T>,
+  ): Promise<T> {
+    const { provider } = this.settings;
+    if (provider === undefined) throw this.otherLogin();
+    const end = this.limits.begin(address, '');
+    try {
+      return await work(provider);
+    } finally {
+      end('untried');
+    }
+  }
+
+  private async askBrokers(login: Extract<Login, { user: string }>, address: string): Promise<UserSession> {
+    const { mechanisms, provider } = this.settings;
     const { user, password, mechanism = mechanisms[0] } = login;
-    if (mechanism === undefined || mechanisms.length === 0) throw wrong('A login', 'the token of a link');
+    if (mechanism === undefined || mechanisms.length === 0 || provider !== undefined) throw this.otherLogin();
     if (!mechanisms.includes(mechanism)) throw wrong('mechanism', `one of ${mechanisms.join(', ')}`);
     // PLAIN separates its fields by this character.
     if (user === '' || `${user}${password}`.includes('\0')) throw wrong('A login', 'a user and a password');
@@ -122,11 +193,8 @@ export class Sessions {
       if (!this.isOver(session)) continue;
       session.close();
       this.open.delete(digest);
+      if (session.ending !== undefined) this.endings.set(digest, session.ending, IDLE_MS);
     }
-  }
-
-  private newSecret(): string {
-    return this.settings.runtime.random.bytes(SECRET_BYTES).toString('base64url');
   }
 }
 

@@ -10,11 +10,15 @@ import { formatHostAndPort } from '../../common/config/listeners.ts';
 import { type Suggest, suggestFor } from '../findings/suggest.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
+import { OAuthBearerClient } from '../../common/security/oauth/oauth-bearer.ts';
+import type { SaslClient } from '../../common/security/sasl/sasl-mechanism.ts';
 import type { Done, History } from './api.ts';
 import { BrokerWatch } from './broker-watch.ts';
-import type { ConsoleSettings } from './console-settings.ts';
+import { type ConsoleSettings, TOKEN_MECHANISM } from './console-settings.ts';
 import { ExpiringMap } from './expiring-map.ts';
+import { ProblemError } from './problem.ts';
 import { SessionClient } from './session-client.ts';
+import { UserToken } from './sign-on/user-token.ts';
 
 /** A person waits for a page, so a cluster that does not answer is reported soon. */
 const RETRY_TIMEOUT_MS = 5_000;
@@ -54,6 +58,9 @@ export class UserSession {
   readonly load = { requests: 0, streams: 0 };
   /** Set if a broker has refused the login, which ends the session. */
   refusal: KafkaError | undefined;
+  /** Why the token of single sign-on has ended the session. */
+  ending: ProblemError | undefined;
+  private readonly token: UserToken | undefined;
   private readonly login: WatchedLogin | undefined;
   private readonly security: ConnectionSecurity;
   private readonly probeClient: ClusterClient;
@@ -61,7 +68,7 @@ export class UserSession {
   private readonly cache: ExpiringMap<Promise<unknown>>;
   private readonly streamClients = new Set<ClusterClient>();
 
-  constructor(settings: ConsoleSettings, credentials: SaslCredentials | undefined) {
+  constructor(settings: ConsoleSettings, credentials: SaslCredentials | UserToken | undefined) {
     const { runtime, bootstrap, security } = settings;
     this.settings = settings;
     this.suggest = suggestFor({
@@ -69,10 +76,12 @@ export class UserSession {
       commandConfig: settings.mechanisms.length > 0 ? OWN_PROPERTIES : settings.commandConfig,
     });
     this.user = credentials?.user ?? null;
+    this.token = credentials instanceof UserToken ? credentials : undefined;
     this.login =
       credentials &&
       new WatchedLogin(runtime, credentials, refusal => {
         this.refusal = refusal;
+        this.ending = this.token && tokenRefusal(refusal, this.token);
         this.close();
       });
     this.security = { ...security, sasl: this.login ?? security.sasl };
@@ -100,6 +109,22 @@ export class UserSession {
   /** Rejects unless a broker accepts the login. The watch stays out: it would take a delayed refusal for silence. */
   async checkLogin(): Promise<void> {
     await describeCluster(this.probeClient);
+  }
+
+  /**
+   * Renews the token of single sign-on if that is due, and rejects if there is no valid one. A broker may keep a
+   * connection beyond the life of its token, so the console itself ends the session of a person who has lost access.
+   */
+  async checkToken(): Promise<void> {
+    try {
+      await this.token?.current();
+    } catch (error) {
+      if (error instanceof ProblemError && error.problem.code === 'login-failed') {
+        this.ending = error;
+        this.close();
+      }
+      throw error;
+    }
   }
 
   /** Shares one run of `load` among the callers that come while it runs, or within `lifetimeMs` after it. */
@@ -159,10 +184,26 @@ class WatchedLogin extends SaslLogin {
   /** Whether a broker has been asked to check the password. */
   wasTried = false;
   private readonly onRefused: (refusal: KafkaError) => void;
+  private readonly token: UserToken | undefined;
 
-  constructor(runtime: Runtime, credentials: SaslCredentials, onRefused: (refusal: KafkaError) => void) {
-    super(runtime, silentLogger, credentials);
+  constructor(
+    runtime: Runtime,
+    given: SaslCredentials | UserToken,
+    onRefused: (refusal: KafkaError) => void,
+  ) {
+    const isToken = given instanceof UserToken;
+    super(
+      runtime,
+      silentLogger,
+      isToken ? { mechanism: TOKEN_MECHANISM, user: given.user, password: '' } : given,
+    );
+    this.token = isToken ? given : undefined;
     this.onRefused = onRefused;
+  }
+
+  protected override async createClient(): Promise<SaslClient> {
+    if (this.token === undefined) return await super.createClient();
+    return new OAuthBearerClient(await this.token.current(), new Map());
   }
 
   override async logIn(to: HostAndPort, ask: AskOnConnection): Promise<number> {
@@ -174,6 +215,14 @@ class WatchedLogin extends SaslLogin {
       throw error;
     }
   }
+}
+
+function tokenRefusal({ code, message }: KafkaError, token: UserToken): ProblemError {
+  if (code === Errors.SASL_AUTHENTICATION_FAILED) {
+    return new ProblemError('login-failed', 'The cluster has refused your token.', token.refusalAdvice);
+  }
+  const advice = `The console's operator must give it the address of a listener with ${TOKEN_MECHANISM}.`;
+  return new ProblemError('login-failed', `The broker takes no tokens here: ${message}.`, advice);
 }
 
 const UNANSWERED: ReadonlySet<number> = new Set([Errors.NETWORK_EXCEPTION, Errors.REQUEST_TIMED_OUT]);

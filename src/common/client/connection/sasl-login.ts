@@ -115,7 +115,7 @@ export class SaslLogin {
     }
   }
 
-  private async createClient(): Promise<SaslClient> {
+  protected async createClient(): Promise<SaslClient> {
     const { user, password, isDelegationToken, tokenLogin } = this.credentials;
     if (tokenLogin !== undefined) {
       const token = await tokenSourceOf(this.runtime, tokenLogin).token();

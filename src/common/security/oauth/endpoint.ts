@@ -16,6 +16,8 @@ export interface Endpoint {
   readonly timeoutMs: number;
   /** The `ssl.*` values for `https:`; empty for Node's defaults. */
   readonly tlsValues: ReadonlyMap<string, string>;
+  /** Whether a GET returns a redirect like any other answer. */
+  readonly stopsAtRedirect?: boolean;
 }
 
 /** The path of a `file:` URL; `undefined` for others. */
@@ -52,7 +54,8 @@ export async function askServer(
     const tls = url.startsWith('https:') && tlsValues.size > 0 ? tlsOf(runtime, url, tlsValues) : undefined;
     const question = { ...request, headers, url, timeoutMs, maxBytes: ANSWER_MAX_BYTES, tls };
     const { status, location, body } = await http.ask(question);
-    if (request.method !== 'GET' || !REDIRECT_STATUSES.has(status) || location === undefined) {
+    const follows = request.method === 'GET' && endpoint.stopsAtRedirect !== true;
+    if (!follows || !REDIRECT_STATUSES.has(status) || location === undefined) {
       return { status, text: body.toString('utf8') };
     }
     url = redirectTarget(url, location);

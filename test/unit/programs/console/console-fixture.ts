@@ -47,7 +47,8 @@ const place = { topic, partition: 0, offset: '0' };
 /** Valid requests for every route. The compiler demands an entry for a new route. */
 export const SAMPLES: { readonly [Name in keyof Routes]: readonly Routes[Name]['request'][] } = {
   'GET /api/session': [{}],
-  'POST /api/login': [{ token: 'none' }],
+  'POST /api/login': [{ token: 'none' }, { callback: 'code=none' }],
+  'POST /api/sign-on': [{}],
   'POST /api/new-link': [{}],
   'POST /api/logout': [{}],
   'GET /api/cluster': [{}],

@@ -38,11 +38,12 @@ async function lonely(settings: Partial<Omit<ConsoleSettings, 'bootstrap'>> = {}
 }
 
 describe('a session', () => {
-  test('is needed by every route but four, which ask no broker', async () => {
+  test('is needed by every route but five, which ask no broker', async () => {
     const { served, state } = await lonely();
     expect(NAMES.filter(name => ROUTES[name].access === 'public')).toEqual([
       'GET /api/session',
       'POST /api/login',
+      'POST /api/sign-on',
       'POST /api/new-link',
       'POST /api/logout',
     ]);

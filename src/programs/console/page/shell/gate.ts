@@ -4,15 +4,16 @@ import type { Problem, Session } from '../../api.ts';
 import { ask, problemOf, SESSION_ENDED } from '../state/requests.ts';
 import { field, submitted, type Values } from '../ui/fields.ts';
 import { html, type View } from '../ui/html.ts';
-import { button, notice } from '../ui/parts.ts';
+import { button, muted, notice } from '../ui/parts.ts';
 import { failure } from '../ui/states.ts';
 import { brand, Shell } from './shell.ts';
+import { leaveForProvider, takeCallback } from './sign-on.ts';
 
 /** Shows the console if there is a session, and otherwise the way to get one. The URL stays as it is meanwhile. */
 export function Gate(): View {
   const [session, setSession] = useState<Session>();
   const [problem, setProblem] = useState<Problem>();
-  const [hasEnded, setEnded] = useState(false);
+  const [ending, setEnding] = useState<Problem>();
   const [isLinkPrinted, setLinkPrinted] = useState(false);
   const [isBusy, setBusy] = useState(false);
 
@@ -26,9 +27,11 @@ export function Gate(): View {
     attempt(async () => {
       const token = new URLSearchParams(location.hash.slice(1)).get('token');
       if (token !== null) history.replaceState(null, '', location.pathname + location.search);
+      const callback = takeCallback();
       let found = await ask('GET /api/session', {});
       try {
         if (found.active === null && token !== null) found = await ask('POST /api/login', { token });
+        if (found.active === null && callback) found = await ask('POST /api/login', { callback });
       } finally {
         setSession(found);
       }
@@ -43,7 +46,7 @@ export function Gate(): View {
       // Closing the views cancels their requests, which may hold all the connections that the browser opens.
       setSession(undefined);
       await ask('POST /api/logout', {});
-      setEnded(false);
+      setEnding(undefined);
       setLinkPrinted(false);
       setSession(await ask('GET /api/session', {}));
     });
@@ -54,8 +57,8 @@ export function Gate(): View {
     });
 
   useEffect(() => {
-    const onEnded = (): void => {
-      setEnded(true);
+    const onEnded = (event: Event): void => {
+      setEnding((event as CustomEvent<Problem | null>).detail ?? undefined);
       setLinkPrinted(false);
       setSession(old => old && { ...old, active: null });
     };
@@ -75,7 +78,16 @@ export function Gate(): View {
 
   if (session === undefined) return problem && framed(html`<h1>No connection</h1>${failure(problem, enter)}`);
   if (session.active !== null) return h(Shell, { ...session.active, readOnly: session.readOnly, logOut });
-  const remark = problem ? failure(problem) : hasEnded && notice('info', 'Your session has ended.');
+  const remark = problem
+    ? failure(problem)
+    : ending &&
+      notice('info', ['Your session has ended.', session.login === 'sign-on' && muted(ending.advice)]);
+  if (session.login === 'sign-on') {
+    return framed(html`<h1>Log in</h1>
+      <p class="muted">Use your organization's account. The cluster's ACLs decide what you can see and do.</p>
+      ${remark}
+      ${button('Log in with single sign-on', () => attempt(leaveForProvider), { kind: 'primary', disabled: isBusy })}`);
+  }
   if (session.login === 'password') return framed(loginForm(session.mechanisms, remark, isBusy, logIn));
   return framed(html`<h1>Open the printed link</h1>
     <p class="muted">The console has printed a link in the terminal where it was started. Each link works once.</p>

@@ -10,7 +10,7 @@ export type JsonRoute = RouteWith<'response'>;
 export type RequestOf<Route extends keyof Routes> = Routes[Route]['request'];
 export type ResponseOf<Route extends JsonRoute> = Routes[Route]['response'];
 
-/** The event on `window` that tells that the server no longer knows the session. */
+/** The event on `window` that tells that the server no longer knows the session. Its detail is the problem. */
 export const SESSION_ENDED = 'session-ended';
 
 class ApiError extends Error {
@@ -72,7 +72,7 @@ async function send(route: keyof Routes, request: object, signal: AbortSignal | 
   const { error = problemOfProxy(response.status) } = (await response.json().catch(() => ({}))) as {
     error?: Problem;
   };
-  if (error.code === 'no-session') dispatchEvent(new Event(SESSION_ENDED));
+  if (error.code === 'no-session') dispatchEvent(new CustomEvent(SESSION_ENDED, { detail: error }));
   throw new ApiError(error);
 }
 

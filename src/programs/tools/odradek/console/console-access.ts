@@ -1,29 +1,46 @@
-import { type ConsoleSettings, PASSWORD_MECHANISMS } from '../../../console/console-settings.ts';
+import { dirname, resolve } from 'node:path';
+import {
+  type ConsoleSettings,
+  PASSWORD_MECHANISMS,
+  TOKEN_MECHANISM,
+} from '../../../console/console-settings.ts';
+import type { IdentityProvider } from '../../../console/sign-on/identity-provider.ts';
+import { parseSignOnConfig } from '../../../console/sign-on/sign-on-config.ts';
 import type { TlsSettings } from '../../../../common/runtime/runtime.ts';
 import { readListenerTls, TlsProblem } from '../../../../common/security/tls/listener-tls.ts';
-import { connectionSecurity } from '../../frame/command-config.ts';
+import { connectionSecurity, readClientProperties } from '../../frame/command-config.ts';
 import { readTextFile, type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
-/** How the console reaches the brokers. With `login`, a user or password among the properties is not used. */
+/** How the console reaches the brokers. Where users log in, a user or password among the properties is not used. */
 export function brokerAccess(
   context: ToolContext,
   origin: string,
   properties: ReadonlyMap<string, string>,
-  login: boolean,
+  { login, oidcConfig }: { readonly login: boolean; readonly oidcConfig: string | undefined },
 ): Pick<ConsoleSettings, 'security' | 'mechanisms'> {
-  if (!login) return { security: connectionSecurity(context, origin, properties), mechanisms: [] };
+  const option = oidcConfig === undefined ? '--login' : '--oidc-config';
+  if (!login && oidcConfig === undefined) {
+    return { security: connectionSecurity(context, origin, properties), mechanisms: [] };
+  }
   const protocol = properties.get('security.protocol')?.toUpperCase() ?? 'SASL_PLAINTEXT';
   if (protocol !== 'SASL_PLAINTEXT' && protocol !== 'SASL_SSL') {
-    throw new ToolError(`${origin}: for --login, security.protocol must be SASL_SSL or SASL_PLAINTEXT`);
+    throw new ToolError(`${origin}: for ${option}, security.protocol must be SASL_SSL or SASL_PLAINTEXT`);
   }
-  const mechanisms = properties.get('sasl.mechanism')?.split(/\s*,\s*/) ?? PASSWORD_MECHANISMS;
-  if (!mechanisms.every(each => PASSWORD_MECHANISMS.includes(each))) {
-    throw new ToolError(
-      `${origin}: for --login, sasl.mechanism must be of ${PASSWORD_MECHANISMS.join(', ')}`,
-    );
+  const possible = oidcConfig === undefined ? PASSWORD_MECHANISMS : [TOKEN_MECHANISM];
+  const mechanisms = properties.get('sasl.mechanism')?.split(/\s*,\s*/) ?? possible;
+  if (!mechanisms.every(each => possible.includes(each))) {
+    throw new ToolError(`${origin}: for ${option}, sasl.mechanism must be of ${possible.join(', ')}`);
   }
   const transport = new Map([...properties, ['security.protocol', protocol.replace('SASL_', '')]]);
   return { security: connectionSecurity(context, origin, transport), mechanisms };
+}
+
+/** The provider that the file of `--oidc-config` names. A console without one does not load `openid-client`. */
+export async function identityProvider(context: ToolContext, path: string): Promise<IdentityProvider> {
+  const directory = dirname(resolve(context.workingDirectory, path));
+  const config = parseSignOnConfig(path, directory, readClientProperties(context, path));
+  const { IdentityProvider } = await import('../../../console/sign-on/identity-provider.ts');
+  return new IdentityProvider(context.runtime, config);
 }
 
 /** The console's own TLS, from two PEM files; `undefined` if neither is given. */

@@ -7,7 +7,7 @@ import { streamsOf } from '../../frame/process-streams.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { ADMIN_OPTIONS } from '../../frame/with-cluster.ts';
 import { DECODER_OPTIONS, loadDecoders } from '../records/decoder-options.ts';
-import { brokerAccess, consoleTls } from './console-access.ts';
+import { brokerAccess, consoleTls, identityProvider } from './console-access.ts';
 import { BESIDE_VARIABLE } from './console-beside.ts';
 
 const PORT = 9080;
@@ -28,6 +28,10 @@ export const consoleCommand = command({
       describe: 'The address to listen at. One that other machines can reach needs --login and TLS',
     },
     login: { type: 'boolean', default: false, describe: 'Users log in with their Kafka user and password' },
+    'oidc-config': {
+      type: 'string',
+      describe: 'In place of --login: properties file with the OpenID Connect provider at which users log in',
+    },
     'tls-certificate': {
       type: 'string',
       describe: 'PEM file with the certificate for HTTPS, and those of its issuers',
@@ -62,12 +66,15 @@ export const consoleCommand = command({
         : readClientProperties(context, commandConfig);
     const tls = consoleTls(context, args);
     const publicUrl = args.publicUrl === undefined ? undefined : parsePublicUrl(args.publicUrl);
+    const provider =
+      args.oidcConfig === undefined ? undefined : await identityProvider(context, args.oidcConfig);
     const settings = {
       runtime: context.runtime,
       publicUrl,
       proxies: new TrustedProxies(args.trustedProxy),
       bootstrap: bootstrap.value,
-      ...brokerAccess(context, commandConfig ?? "the broker's listener", properties, args.login),
+      ...brokerAccess(context, commandConfig ?? "the broker's listener", properties, args),
+      provider,
       commandConfig,
       readOnly: args.readOnly,
       decoders: await loadDecoders(context, args),
@@ -76,13 +83,15 @@ export const consoleCommand = command({
         for (const line of String((error as Error).stack ?? error).split('\n')) context.complain(line);
       },
     };
-    // A proxy would not find the console at another port.
-    const server = await atFreePort(port ?? (publicUrl && PORT), each =>
+    // A proxy or an identity provider would not find the console at another port.
+    const server = await atFreePort(port ?? ((publicUrl ?? provider) && PORT), each =>
       ConsoleServer.start({ ...settings, listen: { host, port: each, tls } }),
     );
     const ended = untilEnd(context, beside !== undefined);
     context.print(`The console${args.readOnly ? ' (read-only)' : ''} is at ${server.link}`);
     if (publicUrl !== undefined) context.print(`Its proxy connects to ${server.ownOrigin}`);
+    if (provider !== undefined)
+      context.print(`Its redirect address at the provider is ${server.redirectUri()}`);
     await ended;
     await server.close();
     return 0;
