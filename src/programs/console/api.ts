@@ -517,6 +517,42 @@ export interface Done {
   message: string;
   /** The `odradek` command that does the same. */
   command: string;
+  /** Only after `give-rights`. */
+  service?: ServiceSettings;
+}
+
+/** The settings with which a service logs in. No other answer has its password, and the console does not keep it. */
+export interface ServiceSettings {
+  /** The texts to copy: `Java`, `librdkafka`, `kafkajs` and, for a private authority, `ca.pem`. */
+  files: { name: string; text: string }[];
+  /** `false` if the user has kept a password. The settings then have a placeholder. */
+  hasPassword: boolean;
+  /** Why the settings may not work as they are. */
+  warnings: string[];
+}
+
+/** A name, or with `prefixed` all names that begin with it. The name `*` stands for all. */
+export interface NamePattern {
+  name: string;
+  prefixed?: boolean;
+}
+
+/** A SCRAM user with its ACLs and quotas. Nothing is taken away from a user that exists. */
+export interface ServiceRights {
+  user: string;
+  /** Default: `SCRAM-SHA-512`. */
+  mechanism?: 'SCRAM-SHA-512' | 'SCRAM-SHA-256';
+  /** Without it, a user that exists keeps its password. */
+  replacePassword?: boolean;
+  writes?: NamePattern[];
+  /** The service may also create the topics of `writes`. */
+  createsTopics?: boolean;
+  reads?: NamePattern[];
+  groups?: NamePattern[];
+  transactionalIds?: NamePattern[];
+  /** Bytes a second, at each broker. */
+  producerByteRate?: number;
+  consumerByteRate?: number;
 }
 
 /** Text as UTF-8, no value at all, or any bytes. */
@@ -543,6 +579,7 @@ export interface Resend {
 }
 
 export type Change =
+  | ({ action: 'give-rights' } & ServiceRights)
   | { action: 'delete-topic'; topic: string }
   | {
       action: 'alter-topic';

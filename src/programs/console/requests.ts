@@ -2,6 +2,7 @@ import type {
   Change,
   Formats,
   Login,
+  NamePattern,
   NewTopic,
   Paging,
   Produce,
@@ -28,6 +29,7 @@ import {
   textUpTo,
   topicName,
   variants,
+  wrong,
 } from './input.ts';
 
 /* The readers of the API's larger requests. */
@@ -35,6 +37,7 @@ import {
 const ROWS_MAX = 500;
 const PARTITIONS_MAX = 100_000;
 const CONFIGS_MAX = 200;
+const PATTERNS_MAX = 100;
 
 const partition = integer(0);
 const partitions = optional(list(partition, 1, PARTITIONS_MAX));
@@ -148,7 +151,38 @@ export type ChangeOf<Action> = Extract<Change, { action: Action }>;
 const setting = object<{ name: string; value: string | null }>({ name: text, value: nullable(text) });
 const resetTopic = object<{ topic: string; partitions?: number[] }>({ topic: topicName, partitions });
 
+/** These names need no quotes in the settings of any client. */
+const userName: Reader<string> = (value, name) => {
+  if (typeof value === 'string' && /^\w[\w.@-]{0,199}$/.test(value)) return value;
+  throw wrong(name, 'a name of up to 200 letters, digits and . _ @ -, which begins with a letter or digit');
+};
+const patterns = (read: Reader<string>) =>
+  optional(
+    list(
+      object<NamePattern>({
+        name: (value, name) => (value === '*' ? value : read(value, name)),
+        prefixed: optional(flag),
+      }),
+      0,
+      PATTERNS_MAX,
+    ),
+  );
+const byteRate = optional(integer(1, Number.MAX_SAFE_INTEGER));
+
 export const change = variants<Change>('action', {
+  'give-rights': object<ChangeOf<'give-rights'>>({
+    action: oneOf('give-rights'),
+    user: userName,
+    mechanism: optional(oneOf('SCRAM-SHA-512', 'SCRAM-SHA-256')),
+    replacePassword: optional(flag),
+    writes: patterns(topicName),
+    createsTopics: optional(flag),
+    reads: patterns(topicName),
+    groups: patterns(text),
+    transactionalIds: patterns(text),
+    producerByteRate: byteRate,
+    consumerByteRate: byteRate,
+  }),
   'delete-topic': object<ChangeOf<'delete-topic'>>({ action: oneOf('delete-topic'), topic: topicName }),
   'alter-topic': object<ChangeOf<'alter-topic'>>({
     action: oneOf('alter-topic'),

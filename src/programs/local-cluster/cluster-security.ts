@@ -1,12 +1,6 @@
-import type { AlterUserScramCredentialsRequest } from '../../common/protocol/messages/51-alter-user-scram-credentials.ts';
+import { type ScramUpsertion, scramUpsertion } from '../../common/client/admin/scram-users.ts';
 import type { Acl } from '../../common/security/acl/acl.ts';
-import {
-  SALT_SEED_BYTES,
-  SCRAM_ITERATIONS_MIN,
-  saltedPassword,
-  scramMechanism,
-  scramText,
-} from '../../common/security/sasl/scram-credential.ts';
+import { scramMechanism } from '../../common/security/sasl/scram-credential.ts';
 import { createAuthority, issueCertificate } from '../../common/security/tls/certificate-authority.ts';
 import {
   type ClientAccess,
@@ -32,8 +26,6 @@ const MECHANISMS: readonly LoginMechanism[] = ['SCRAM-SHA-512', 'SCRAM-SHA-256',
 const USER_OPTIONS: readonly (keyof UserOptions)[] = ['password', 'mechanism', 'allow', 'deny'];
 /** The user names that need no quotes in Kafka's configuration syntax. */
 const USER_NAME = /^[\w.@-]+$/;
-
-export type ScramUpsertion = AlterUserScramCredentialsRequest['upsertions'][number];
 
 interface User extends Login {
   readonly mechanism: LoginMechanism;
@@ -97,13 +89,9 @@ export class ClusterSecurity {
 
   /** The credentials of the SCRAM users, for AlterUserScramCredentials. */
   credentials(): ScramUpsertion[] {
-    return [...this.users.values()].flatMap(({ user: name, password, mechanism: mechanismName }) => {
-      const mechanism = scramMechanism(mechanismName);
-      if (mechanism === undefined) return [];
-      const salt = Buffer.from(scramText(this.randomBytes(SALT_SEED_BYTES)), 'utf8');
-      const iterations = SCRAM_ITERATIONS_MIN;
-      const salted = saltedPassword(mechanism, password, salt, iterations);
-      return [{ name, mechanism: mechanism.type, iterations, salt, saltedPassword: salted }];
+    return [...this.users.values()].flatMap(user => {
+      const mechanism = scramMechanism(user.mechanism);
+      return mechanism === undefined ? [] : [scramUpsertion(user, mechanism, this.randomBytes)];
     });
   }
 

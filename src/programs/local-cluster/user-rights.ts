@@ -1,3 +1,4 @@
+import { CONSUMER_OPERATIONS, PRODUCER_OPERATIONS } from '../../common/client/admin/acl-names.ts';
 import {
   type Acl,
   AclOperationCode,
@@ -11,7 +12,7 @@ import { OPERATION_CODES } from '../../broker/server/handlers/authorized-operati
 import type { Rights, UserOptions } from './cluster.ts';
 import { checkOneOf, checkOptions, shown } from './option-check.ts';
 
-const { ALL, READ, WRITE, CREATE, DESCRIBE } = AclOperationCode;
+const { ALL } = AclOperationCode;
 const { TOPIC, GROUP, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER, CLUSTER } = AclResourceType;
 
 const OPERATIONS: ReadonlyMap<string, number> = new Map([['All', ALL], ...Object.entries(OPERATION_CODES)]);
@@ -31,16 +32,6 @@ const OPTIONS: readonly (keyof Rights)[] = [
   ...(['producer', 'consumer', 'operation', 'cluster', 'resourcePatternType', 'host'] as const),
   ...RESOURCE_OPTIONS,
 ];
-
-/** The operations that `--producer` and `--consumer` of kafka-acls stand for, by type of resource. */
-const PRODUCER: ReadonlyMap<number, readonly number[]> = new Map([
-  [TOPIC, [WRITE, DESCRIBE, CREATE]],
-  [TRANSACTIONAL_ID, [WRITE, DESCRIBE]],
-]);
-const CONSUMER: ReadonlyMap<number, readonly number[]> = new Map([
-  [TOPIC, [READ, DESCRIBE]],
-  [GROUP, [READ]],
-]);
 
 /** The ACLs of a user. `owner` names its options in errors. Throws RangeError. */
 export function aclsOf(owner: string, user: string, { allow = [], deny = [] }: UserOptions): Acl[] {
@@ -71,8 +62,8 @@ function aclsFor(owner: string, rights: Rights): Omit<Acl, 'principal' | 'permis
   return resources.flatMap(({ type, name }) => {
     const codes = new Set([
       ...operations,
-      ...((producer && PRODUCER.get(type)) || []),
-      ...((consumer && CONSUMER.get(type)) || []),
+      ...((producer && PRODUCER_OPERATIONS.get(type)) || []),
+      ...((consumer && CONSUMER_OPERATIONS.get(type)) || []),
     ]);
     if (codes.size === 0) {
       const option = RESOURCE_OPTIONS.find(each => RESOURCES[each] === type) ?? 'cluster';

@@ -32,6 +32,16 @@ export function operationNamed(name: string): number | undefined {
 
 const { READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS } = AclOperationCode;
 
+/** The operations that `--producer` and `--consumer` of kafka-acls stand for, by type of resource. */
+export const PRODUCER_OPERATIONS: ReadonlyMap<number, readonly number[]> = new Map([
+  [AclResourceType.TOPIC, [WRITE, DESCRIBE, CREATE]],
+  [AclResourceType.TRANSACTIONAL_ID, [WRITE, DESCRIBE]],
+]);
+export const CONSUMER_OPERATIONS: ReadonlyMap<number, readonly number[]> = new Map([
+  [AclResourceType.TOPIC, [READ, DESCRIBE]],
+  [AclResourceType.GROUP, [READ]],
+]);
+
 /** The operations that apply to each resource type. ALL applies to every type. */
 export const OPERATIONS_OF: ReadonlyMap<number, readonly number[]> = new Map([
   [

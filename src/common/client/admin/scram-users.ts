@@ -7,6 +7,12 @@ import {
   AlterUserScramCredentialsRequest,
   AlterUserScramCredentialsResponse,
 } from '../../protocol/messages/51-alter-user-scram-credentials.ts';
+import {
+  SCRAM_ITERATIONS_MIN,
+  type ScramMechanism,
+  saltedPassword,
+  scramSalt,
+} from '../../security/sasl/scram-credential.ts';
 import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.ts';
 
 export interface ScramUserDescription {
@@ -31,6 +37,20 @@ export async function describeScramUsers(
     failOn(`describe the SCRAM credentials of ${user}`, { errorCode, errorMessage });
     return [{ user, credentials: credentialInfos }];
   });
+}
+
+export type ScramUpsertion = AlterUserScramCredentialsRequest['upsertions'][number];
+
+/** The credential for a password, with a new salt. */
+export function scramUpsertion(
+  { user: name, password }: { readonly user: string; readonly password: string },
+  mechanism: ScramMechanism,
+  randomBytes: (size: number) => Buffer,
+): ScramUpsertion {
+  const salt = scramSalt(randomBytes);
+  const iterations = SCRAM_ITERATIONS_MIN;
+  const salted = saltedPassword(mechanism, password, salt, iterations);
+  return { name, mechanism: mechanism.type, iterations, salt, saltedPassword: salted };
 }
 
 /** Creates, replaces or deletes SCRAM credentials. */

@@ -3,6 +3,7 @@ import { ProblemError } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
 import { planGroupDeletion, planOffsetReset } from './group-changes.ts';
 import type { Plan } from './plan.ts';
+import { planServiceRights } from './service-rights.ts';
 import { planTopicChange, planTopicDeletion } from './topic-changes.ts';
 
 const PREVIEW_MS = 10 * 60_000;
@@ -12,7 +13,11 @@ const SHOWN_CHANGES_MAX = 1_000;
 export async function previewChange(session: UserSession, change: Change): Promise<Preview> {
   const { apply, changes, ...shown } = await planOf(session, change);
   const preview = session.settings.runtime.random.bytes(16).toString('base64url');
-  session.previews.set(preview, async () => ({ message: await apply(), command: shown.command }), PREVIEW_MS);
+  const run = async (): Promise<Done> => {
+    const done = await apply();
+    return { ...(typeof done === 'string' ? { message: done } : done), command: shown.command };
+  };
+  session.previews.set(preview, run, PREVIEW_MS);
   return { ...shown, preview, changes: changes.slice(0, SHOWN_CHANGES_MAX), changeCount: changes.length };
 }
 
@@ -34,6 +39,8 @@ export async function applyPreview(
 
 function planOf(session: UserSession, change: Change): Promise<Plan> {
   switch (change.action) {
+    case 'give-rights':
+      return planServiceRights(session, change);
     case 'delete-topic':
       return planTopicDeletion(session, change.topic);
     case 'alter-topic':

@@ -1,12 +1,20 @@
 import { LOGIN_MECHANISM, type Login, loginEntry, type LoginMechanism } from './secured-configuration.ts';
 
-/** How clients reach a secured cluster. */
-export interface ClientAccess {
+/** How clients reach a listener with logins. */
+export interface ListenerAccess {
   /** `host:port` of each broker. */
   readonly brokers: readonly string[];
   readonly login: Login;
   /** {@link LOGIN_MECHANISM} if left out. */
   readonly mechanism?: LoginMechanism;
+  /** The listener has no TLS. */
+  readonly isPlain?: boolean;
+  /** The file with the certificate of the authority. Left out for a public authority. */
+  readonly authorityPath?: string | undefined;
+}
+
+/** How clients reach a secured cluster that has an authority of its own. */
+export interface ClientAccess extends ListenerAccess {
   /** Absolute path of the certificate of the authority, and the certificate itself (PEM). */
   readonly authorityPath: string;
   readonly authority: string;
@@ -43,24 +51,28 @@ export function kafkajsSettings(access: ClientAccess): KafkajsSettings {
 }
 
 /** The lines of a program that makes a client with kafkajs. */
-export function kafkajsProgram({ brokers, login, authorityPath }: ClientAccess): string[] {
+export function kafkajsProgram(access: ListenerAccess): string[] {
+  const { brokers, login, authorityPath, isPlain, mechanism = LOGIN_MECHANISM } = access;
+  const quoted = JSON.stringify;
+  const ssl =
+    authorityPath === undefined ? 'true' : `{ ca: [readFileSync(${quoted(authorityPath)}, "utf8")] }`;
   return [
-    'import { readFileSync } from "node:fs";',
+    ...(authorityPath === undefined ? [] : ['import { readFileSync } from "node:fs";']),
     'import { Kafka } from "kafkajs";',
     'const kafka = new Kafka({',
-    `  brokers: ${JSON.stringify(brokers)},`,
-    `  ssl: { ca: [readFileSync(${JSON.stringify(authorityPath)}, "utf8")] },`,
-    `  sasl: { mechanism: "${LOGIN_MECHANISM.toLowerCase()}", username: "${login.user}", password: "${login.password}" },`,
+    `  brokers: ${quoted(brokers)},`,
+    ...(isPlain ? [] : [`  ssl: ${ssl},`]),
+    `  sasl: { mechanism: "${mechanism.toLowerCase()}", username: ${quoted(login.user)}, password: ${quoted(login.password)} },`,
     '});',
   ];
 }
 
 /** The settings for librdkafka and its users: kcat, and Confluent's clients for Python, Go and .NET. */
-export function librdkafkaSettings(access: ClientAccess): Record<string, string> {
+export function librdkafkaSettings(access: ListenerAccess): Record<string, string> {
   return {
     'bootstrap.servers': access.brokers.join(','),
-    'security.protocol': 'sasl_ssl',
-    'ssl.ca.location': access.authorityPath,
+    'security.protocol': access.isPlain ? 'sasl_plaintext' : 'sasl_ssl',
+    ...(access.authorityPath !== undefined && { 'ssl.ca.location': access.authorityPath }),
     'sasl.mechanisms': access.mechanism ?? LOGIN_MECHANISM,
     'sasl.username': access.login.user,
     'sasl.password': access.login.password,
@@ -68,12 +80,14 @@ export function librdkafkaSettings(access: ClientAccess): Record<string, string>
 }
 
 /** For Java, and for `--command-config` of Kafka's tools. */
-export function javaSettings(access: ClientAccess): Record<string, string> {
+export function javaSettings(access: ListenerAccess): Record<string, string> {
   return {
     'bootstrap.servers': access.brokers.join(','),
-    'security.protocol': 'SASL_SSL',
-    'ssl.truststore.type': 'PEM',
-    'ssl.truststore.location': access.authorityPath,
+    'security.protocol': access.isPlain ? 'SASL_PLAINTEXT' : 'SASL_SSL',
+    ...(access.authorityPath !== undefined && {
+      'ssl.truststore.type': 'PEM',
+      'ssl.truststore.location': access.authorityPath,
+    }),
     'sasl.mechanism': access.mechanism ?? LOGIN_MECHANISM,
     'sasl.jaas.config': loginEntry(access.login, access.mechanism),
   };

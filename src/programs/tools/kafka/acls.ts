@@ -8,7 +8,13 @@ import {
   PatternType,
   WILDCARD,
 } from '../../../common/security/acl/acl.ts';
-import { operationNamed, operationNames, OPERATIONS_OF } from '../../../common/client/admin/acl-names.ts';
+import {
+  CONSUMER_OPERATIONS,
+  operationNamed,
+  operationNames,
+  OPERATIONS_OF,
+  PRODUCER_OPERATIONS,
+} from '../../../common/client/admin/acl-names.ts';
 import {
   ANY_ACL,
   type AclFilter,
@@ -170,7 +176,6 @@ function rulesOf(options: Options): [Resource, AccessRule[]][] {
         '--delegation-token <Delegation Token ID>',
     );
   }
-  const { READ, WRITE, DESCRIBE, CREATE, IDEMPOTENT_WRITE } = AclOperationCode;
   const isProducer = options.has('producer');
   const isConsumer = options.has('consumer');
   const given = options.values('operation').map(name => {
@@ -179,19 +184,12 @@ function rulesOf(options: Options): [Resource, AccessRule[]][] {
   });
   const operationsOn = (resourceType: number): readonly number[] => {
     if (!isProducer && !isConsumer) return given.length === 0 ? [AclOperationCode.ALL] : given;
-    const ofProducer: Readonly<Record<number, readonly number[]>> = {
-      [AclResourceType.TOPIC]: [WRITE, DESCRIBE, CREATE],
-      [AclResourceType.TRANSACTIONAL_ID]: [WRITE, DESCRIBE],
-      [AclResourceType.CLUSTER]: options.has('idempotent') ? [IDEMPOTENT_WRITE] : [],
-    };
-    const ofConsumer: Readonly<Record<number, readonly number[]>> = {
-      [AclResourceType.TOPIC]: [READ, DESCRIBE],
-      [AclResourceType.GROUP]: [READ],
-    };
+    if (resourceType === AclResourceType.CLUSTER)
+      return options.has('idempotent') ? [AclOperationCode.IDEMPOTENT_WRITE] : [];
     return [
       ...new Set([
-        ...((isConsumer && ofConsumer[resourceType]) || []),
-        ...((isProducer && ofProducer[resourceType]) || []),
+        ...((isConsumer && CONSUMER_OPERATIONS.get(resourceType)) || []),
+        ...((isProducer && PRODUCER_OPERATIONS.get(resourceType)) || []),
       ]),
     ];
   };

@@ -92,6 +92,7 @@ export const SAMPLES: { readonly [Name in keyof Routes]: readonly Routes[Name]['
     { action: 'alter-topic', topic, partitions: 2, configs: [{ name: 'retention.ms', value: '1000000' }] },
     { action: 'reset-offsets', group, to: 'beginning' },
     { action: 'delete-group', group },
+    { action: 'give-rights', user: 'intruder', reads: [{ name: topic }], consumerByteRate: 1_000 },
   ],
   'POST /api/apply': [{ preview: 'none' }],
 };

@@ -1,6 +1,6 @@
 import { h } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { Change, Preview, Problem } from '../../api.ts';
+import type { Change, Done, Preview, Problem } from '../../api.ts';
 import { useFrame } from '../state/frame.ts';
 import { link, navigate } from '../state/place.ts';
 import { ask, badInput, problemOf } from '../state/requests.ts';
@@ -23,6 +23,8 @@ interface ChangeDialogProps {
   readonly confirmation?: string;
   /** The page to go to after the change, if it removes the present one. */
   readonly next?: string;
+  /** The dialog that shows the result of the change. */
+  readonly result?: (done: Done) => View;
 }
 
 /** A change of the cluster in two steps: the server's preview with the equal command, and then the change itself. */
@@ -30,8 +32,8 @@ export function changeDialog(props: ChangeDialogProps): View {
   return h(ChangeDialog, props);
 }
 
-function ChangeDialog({ title, verb, form, change, confirmation, next }: ChangeDialogProps): View {
-  const { done } = useFrame();
+function ChangeDialog({ title, verb, form, change, confirmation, next, result }: ChangeDialogProps): View {
+  const { done, open } = useFrame();
   const [preview, setPreview] = useState<Preview>();
   const [problem, setProblem] = useState<Problem>();
   const steps = useRef<HTMLElement>(null);
@@ -55,13 +57,14 @@ function ChangeDialog({ title, verb, form, change, confirmation, next }: ChangeD
     if (confirmation !== undefined && values.confirmation !== confirmation) {
       throw badInput(`Nothing was changed. Type ${confirmation} to confirm.`);
     }
-    const { message } = await ask('POST /api/apply', { preview: shown.preview }).catch(async error => {
+    const applied = await ask('POST /api/apply', { preview: shown.preview }).catch(async error => {
       // A preview works once, so the next attempt needs a new one.
       await look(values).catch(() => setPreview(shown));
       throw error;
     });
     if (next !== undefined) navigate(link(next), 'replace');
-    done(message);
+    done(applied.message);
+    if (result !== undefined) open(result(applied));
   };
   let submit: Submit | undefined = form === undefined ? undefined : { label: 'Preview', run: look };
   if (preview !== undefined) {
@@ -93,10 +96,11 @@ const COLUMNS: readonly Column<Preview['changes'][number]>[] = [
 
 function previewed(preview: Preview, confirmation: string | undefined): View {
   const { summary, warnings, changes, changeCount } = preview;
+  const same = preview.command.includes('\n') ? 'These commands do the same:' : 'This command does the same:';
   return html`${prose(summary)}
     ${warnings.length > 0 && notice('warn', warnings.map(prose))}
     ${changes.length > 0 && html`<div class="card changes" tabindex="0">${table('Changes', COLUMNS, changes)}</div>`}
     ${changeCount > changes.length && muted(`And ${count(changeCount - changes.length)} more.`)}
-    <div class="stack tight">${muted('This command does the same:')}${command(preview.command)}</div>
+    ${preview.command !== '' && html`<div class="stack tight">${muted(same)}${command(preview.command)}</div>`}
     ${confirmation !== undefined && field({ name: 'confirmation', label: `Type ${confirmation} to confirm` })}`;
 }

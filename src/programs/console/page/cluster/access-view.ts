@@ -1,18 +1,23 @@
 import { h } from 'preact';
 import type { AclRow, QuotaRow, UserRow } from '../../api.ts';
+import { rightsDialog } from '../actions/rights-dialog.ts';
+import { useFrame } from '../state/frame.ts';
 import { count, size } from '../ui/format.ts';
 import { heading, tabs } from '../ui/heading.ts';
 import { html, type View } from '../ui/html.ts';
 import { usePagedTable } from '../ui/paged-table.ts';
-import { badge, command, listed, muted } from '../ui/parts.ts';
+import { badge, button, command, listed, muted } from '../ui/parts.ts';
 import { empty } from '../ui/states.ts';
 import type { Column } from '../ui/table.ts';
 import { whyButton } from '../ui/why.ts';
 
-/** ACLs, SCRAM users and quotas. The command line changes them. */
+/** ACLs, SCRAM users and quotas. A dialog adds them for a service, and the command line makes other changes. */
 export function AccessView(): View {
+  const { readOnly, open } = useFrame();
+  const actions =
+    !readOnly && button('Add a service', () => open(rightsDialog()), { icon: 'plus', kind: 'primary' });
   return [
-    heading({ title: 'Access' }),
+    heading({ title: 'Access', actions }),
     tabs({}, [
       { id: 'acls', label: 'ACLs', view: () => h(Acls, {}) },
       { id: 'users', label: 'Users', view: () => h(Users, {}) },

@@ -20,6 +20,8 @@ interface DialogProps {
   readonly body: View;
   /** Without it, the dialog only shows something, and a click beside it closes it. */
   readonly submit?: Submit | undefined;
+  /** A click beside the dialog leaves it open, because its content cannot be shown again. */
+  readonly isOnlyOnce?: boolean;
   /** Further buttons. */
   readonly buttons?: View;
 }
@@ -29,7 +31,7 @@ export function dialog(props: DialogProps): View {
   return h(Dialog, props);
 }
 
-function Dialog({ title, body, submit, buttons }: DialogProps): View {
+function Dialog({ title, body, submit, isOnlyOnce, buttons }: DialogProps): View {
   const { close } = useFrame();
   const element = useRef<HTMLDialogElement>(null);
   const id = useId();
@@ -61,7 +63,7 @@ function Dialog({ title, body, submit, buttons }: DialogProps): View {
     setBusy(false);
   };
   const onClick = (event: Event): void => {
-    if (event.target === element.current && submit === undefined) close();
+    if (event.target === element.current && submit === undefined && !isOnlyOnce) close();
   };
   return html`<dialog ref=${element} aria-labelledby=${id} onClick=${onClick}>
     <form onSubmit=${submitted(run)}>
