@@ -27,6 +27,11 @@ test('the first page shows what a separate controller has healed, and what it ca
   await expect
     .poll(() => troubles.innerText())
     .toMatch(/Blocked, broker 3: no other broker can take.*everywhere-0[\s\S]*add one/);
+  // The dead broker is one finding, and all that follows from it stands below it.
+  const findings = await tab.page.locator('.problems > li').allInnerTexts();
+  expect(findings.filter(text => !text.includes('% free'))).toEqual([
+    expect.stringMatching(/Broker 3 does not run.*Topic everywhere has 1 partition.*Blocked, broker 3/s),
+  ]);
   await tab.page.getByText('journals, newest first').click();
   await tab.sees(/node 101 · pairs · healing: replacement/);
   await tab.inspect();

@@ -168,7 +168,7 @@ export interface Cluster {
   quorum: Quorum | Absent;
   topics: number;
   partitions: { total: number; offline: number; underReplicated: number; reassigning: number | null };
-  /** Errors first. Empty if nothing is wrong. */
+  /** Brokers that do not run with their consequences, then other errors, then warnings. Empty if nothing is wrong. */
   troubles: Trouble[];
 }
 
@@ -209,6 +209,8 @@ export interface Trouble {
   advice: string | null;
   /** The question for `/api/why` that tells more. */
   why: Question | null;
+  /** Brokers that do not run are the cause. The first trouble names them, and its consequences follow it directly. */
+  consequence: boolean;
 }
 
 /**
@@ -229,7 +231,7 @@ export interface History {
   /** Says what the samples leave out, such as the groups beyond a limit. */
   note: string | null;
   /** The groups with the most lag in the newest sample. */
-  laggards: { group: string; lag: Long }[];
+  laggards: { group: string; lag: Long; lagTime: LagTime | null }[];
 }
 
 export type Health = 'ok' | 'under-replicated' | 'offline';
@@ -409,6 +411,15 @@ export interface Lags {
   lag: Long | null;
   /** The records of the assigned partitions in which the group has never committed. The lag may be that much larger. */
   uncommitted: Long;
+  /** `null` without a lag, and if no unread record could be read. */
+  lagTime: LagTime | null;
+}
+
+/** The age of the oldest unread record, by its timestamp. */
+export interface LagTime {
+  ms: number;
+  /** `at-least`: some partitions are not counted. `up-to`: the group has never committed in the partitions. */
+  bound: 'exact' | 'at-least' | 'up-to';
 }
 
 export interface GroupRow extends Lags {
@@ -435,6 +446,8 @@ export interface GroupPartitionRow extends Lags {
   topic: string;
   partition: number;
   committed: Long | null;
+  /** The offset of the oldest unread record. Markers and removed records may lie between it and `committed`. */
+  nextRecord: Long | null;
   endOffset: Long | null;
   member: { memberId: string; clientId: string; host: string } | null;
 }
@@ -499,7 +512,7 @@ export interface Explanation {
   answers: string[];
   advice: string[];
   /** The healing that needs an operator. Only the questions `healing` and `topic` tell it. */
-  blocked: { message: string; advice: string | null }[];
+  blocked: { message: string; advice: string | null; broker: number | null }[];
   /** The newest 200 entries of the brokers' journals, the oldest first. */
   causes: { time: number; broker: number; subject: string; message: string; details: [string, string][] }[];
   /** Why a journal is missing, such as on Apache Kafka. */

@@ -7,6 +7,7 @@ import type { HostAndPort } from '../../common/client/connection/network-client.
 import { type AskOnConnection, SaslLogin } from '../../common/client/connection/sasl-login.ts';
 import type { SaslCredentials } from '../../common/config/login/sasl-config.ts';
 import { formatHostAndPort } from '../../common/config/listeners.ts';
+import type { FirstRecord } from '../findings/markers.ts';
 import { type Suggest, suggestFor } from '../findings/suggest.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
@@ -27,6 +28,7 @@ const CACHE_MS = 1_000;
 const CACHE_MAX = 32;
 const PREVIEWS_MAX = 16;
 const HISTORIES_MAX = 16;
+const OLDEST_UNREAD_MAX = 2_000;
 /** The file that the shown commands name where users log in: each user has a file with the own login. */
 const OWN_PROPERTIES = 'client.properties';
 
@@ -52,6 +54,8 @@ export class UserSession {
   /** The changes that were previewed, by the id of their preview. */
   readonly previews: ExpiringMap<() => Promise<Done>>;
   readonly histories: ExpiringMap<Series>;
+  /** The look-ups for the lag as a time. */
+  readonly oldestUnread: ExpiringMap<FirstRecord>;
   readonly startedMs: number;
   usedMs: number;
   /** The number of requests that are being answered, and of streams among them. */
@@ -93,6 +97,7 @@ export class UserSession {
     this.cache = new ExpiringMap(runtime.clock, CACHE_MAX);
     this.previews = new ExpiringMap(runtime.clock, PREVIEWS_MAX);
     this.histories = new ExpiringMap(runtime.clock, HISTORIES_MAX);
+    this.oldestUnread = new ExpiringMap(runtime.clock, OLDEST_UNREAD_MAX);
     this.startedMs = runtime.clock.monotonicMs();
     this.usedMs = this.startedMs;
   }
@@ -147,6 +152,7 @@ export class UserSession {
   async afterChange(): Promise<void> {
     await awaitPropagation(this.client);
     this.cache.clear();
+    this.oldestUnread.clear();
   }
 
   /**
@@ -171,7 +177,7 @@ export class UserSession {
   }
 
   sweep(): void {
-    for (const map of [this.cache, this.previews, this.histories]) map.sweep();
+    for (const map of [this.cache, this.previews, this.histories, this.oldestUnread]) map.sweep();
   }
 
   close(): void {

@@ -1,3 +1,4 @@
+import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import { diff64, type Offset } from '../../common/base/int64.ts';
 import type { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
 import type { Position } from '../../common/client/cluster/list-offsets.ts';
@@ -5,6 +6,7 @@ import { TopicLeaders } from '../../common/client/cluster/topic-leaders.ts';
 import { byTopic, partitionKey, type TopicPartition } from '../../common/client/cluster/topic-partition.ts';
 import type { HostAndPort } from '../../common/client/connection/network-client.ts';
 import { BatchFilter, type FetchedPartition } from '../../common/client/consumer/fetched-records.ts';
+import { Errors } from '../../common/protocol/errors.ts';
 import { FetchRequest, FetchResponse } from '../../common/protocol/messages/01-fetch.ts';
 import {
   HEADER_SIZE_UP_TO_MAGIC,
@@ -22,6 +24,8 @@ const PARTITION_MIN_BYTES = 1024;
 /** A fetch names a partition once, so groups at different offsets of a partition may need further rounds. */
 const ROUNDS = 3;
 const LAST_VERSION_WITH_NAMES = 12;
+/** A batch that holds more is not decompressed to find one record. */
+const DECOMPRESSED_MAX_BYTES = 16 * 1024 * 1024;
 
 /** The offsets from `offset` up to `end`, which a group has not read. */
 export interface Unread extends Position {
@@ -84,7 +88,7 @@ export async function findCommitted(
     const answers = await Promise.all(
       leaders
         .group([...open.values()])
-        .groups.map(({ leader, items }) => fetchOnce(client, leader, items, true)),
+        .groups.map(({ leader, items }) => fetchOnce(client, leader, items, { onlyCommitted: true })),
     );
     for (const fetched of answers.flat()) {
       const key = keyOf(fetched);
@@ -105,13 +109,60 @@ export async function findCommitted(
   return found;
 }
 
+/** The result of {@link findFirstRecord}. */
+export interface FirstRecord {
+  /** `undefined` if no record was found. The timestamp is -1 if the record has none. */
+  readonly record: { readonly offset: Offset; readonly timestamp: number } | undefined;
+  /** The user may not read the topic. */
+  readonly isDenied: boolean;
+  /** The bytes that were fetched. */
+  readonly bytes: number;
+}
+
+/** Finds the first record at or after a position. It fetches little more than the batch of that record. */
+export async function findFirstRecord(
+  client: ClusterClient,
+  leader: HostAndPort,
+  position: Position,
+): Promise<FirstRecord> {
+  let { offset } = position;
+  let bytes = 0;
+  for (let round = 1; round <= ROUNDS; round++) {
+    // A broker gives the first batch whole, however small the limit is.
+    const [fetched] = await fetchOnce(client, leader, [{ ...position, offset }], {
+      maxBytes: PARTITION_MIN_BYTES,
+    });
+    if (fetched === undefined || fetched.bytes.length === 0) {
+      return { record: undefined, isDenied: fetched?.errorCode === Errors.TOPIC_AUTHORIZATION_FAILED, bytes };
+    }
+    bytes += fetched.bytes.length;
+    try {
+      for (const batch of batchesOf(fetched.bytes)) {
+        for (const each of batch.isControlBatch ? [] : batch.records(DECOMPRESSED_MAX_BYTES)) {
+          if (each.offset < position.offset) continue;
+          return {
+            record: { offset: each.offset, timestamp: Number(each.timestamp) },
+            isDenied: false,
+            bytes,
+          };
+        }
+        offset = batch.nextOffset;
+      }
+    } catch (error) {
+      if (!(error instanceof MalformedError)) throw error;
+      break;
+    }
+  }
+  return { record: undefined, isDenied: false, bytes };
+}
+
 async function fetchOnce(
   client: ClusterClient,
   leader: HostAndPort,
-  ranges: readonly Unread[],
-  onlyCommitted = false,
-): Promise<FetchedPartition[]> {
-  const partitionMaxBytes = Math.max(PARTITION_MIN_BYTES, Math.floor(ANSWER_BYTES / ranges.length));
+  ranges: readonly Position[],
+  { onlyCommitted = false, maxBytes = ANSWER_BYTES } = {},
+): Promise<(FetchedPartition & { readonly errorCode: number })[]> {
+  const partitionMaxBytes = Math.max(PARTITION_MIN_BYTES, Math.floor(maxBytes / ranges.length));
   const answer = await ifGiven(
     client.send(
       'look for transaction markers',
@@ -120,7 +171,7 @@ async function fetchOnce(
       {
         maxWaitMs: 0,
         minBytes: 0,
-        maxBytes: ANSWER_BYTES,
+        maxBytes,
         isolationLevel: onlyCommitted ? 1 : 0,
         topics: Array.from(byTopic(ranges), ([topic, own]) => ({
           topic,
@@ -136,9 +187,13 @@ async function fetchOnce(
     ),
   );
   return (answer?.responses ?? []).flatMap(({ topic, partitions }) =>
-    partitions.flatMap(({ partitionIndex: partition, records: bytes, abortedTransactions }) =>
-      bytes === null ? [] : [{ topic, partition, bytes, abortedTransactions }],
-    ),
+    partitions.map(({ partitionIndex: partition, records, abortedTransactions, errorCode }) => ({
+      topic,
+      partition,
+      bytes: records ?? Buffer.alloc(0),
+      abortedTransactions,
+      errorCode,
+    })),
   );
 }
 

@@ -3,7 +3,7 @@ import { versionOf } from '../../../common/client/admin/describe-broker.ts';
 import type { LogDirDescription } from '../../../common/client/admin/log-dirs.ts';
 import { isSilent, type QuorumHealth, quorumHealth } from '../../../common/client/admin/quorum-health.ts';
 import { listReassignments, type Reassignment } from '../../../common/client/admin/reassignments.ts';
-import type { TopicState } from '../../../common/client/admin/topics.ts';
+import type { TopicPartitionState, TopicState } from '../../../common/client/admin/topics.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
 import { within } from '../../../common/runtime/waits.ts';
 import type { BrokerRow, Cluster, Disk, Health, Quorum, Trouble } from '../api.ts';
@@ -42,12 +42,21 @@ export async function clusterOverview(session: UserSession): Promise<Cluster> {
           : (own?.map(diskOf) ?? { absent: 'The broker does not run.' }),
     };
   });
-  const troubles = [
-    ...brokers.flatMap(brokerTroubles),
-    ...quorumTroubles(health),
-    ...topicTroubles(topics, 'offline'),
-    ...topicTroubles(topics, 'under-replicated'),
-  ];
+  const down = brokers.filter(({ fenced }) => fenced).map(({ id }) => id);
+  const troublesWhere = (isDue: boolean): Trouble[] => {
+    const chosen = topics.map(topic => ({
+      ...topic,
+      partitions: topic.partitions.filter(each => isDueTo(down, each) === isDue),
+    }));
+    return [
+      ...(isDue ? [] : [...brokers.flatMap(diskTroubles), ...leaderTroubles(health)]),
+      ...voterTroubles(health, id => down.includes(id) === isDue),
+      ...topicTroubles(chosen, 'offline'),
+      ...topicTroubles(chosen, 'under-replicated'),
+    ]
+      .map(each => ({ ...each, consequence: isDue }))
+      .sort((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'));
+  };
   return {
     clusterId: cluster.clusterId,
     brokers,
@@ -59,7 +68,7 @@ export async function clusterOverview(session: UserSession): Promise<Cluster> {
       underReplicated: partitions.filter(({ isr, replicas }) => isr.length < replicas.length).length,
       reassigning: reassigning?.length ?? null,
     },
-    troubles: troubles.sort((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error')),
+    troubles: [...downTroubles(down), ...troublesWhere(true), ...troublesWhere(false)],
   };
 }
 
@@ -100,11 +109,24 @@ function quorumOf({ leaderId, leaderEpoch, voters }: QuorumHealth): Quorum {
 }
 
 function trouble(severity: Trouble['severity'], message: string, advice: string | null): Trouble {
-  return { severity, message, advice, why: null };
+  return { severity, message, advice, why: null, consequence: false };
 }
 
-function brokerTroubles({ id, fenced, disks }: BrokerRow): Trouble[] {
-  if (fenced) return [trouble('error', `Broker ${id} does not run.`, 'Start it, or look at its log.')];
+function downTroubles(down: readonly number[]): Trouble[] {
+  if (down.length === 0) return [];
+  if (down.length === 1)
+    return [trouble('error', `Broker ${down[0]} does not run.`, 'Start it, or look at its log.')];
+  const names = `${down.slice(0, -1).join(', ')} and ${down.at(-1)}`;
+  return [trouble('error', `Brokers ${names} do not run.`, 'Start them, or look at their logs.')];
+}
+
+/** Whether the brokers that are down explain all that is wrong with a partition. */
+function isDueTo(down: readonly number[], { leader, replicas, isr }: TopicPartitionState): boolean {
+  if (leader < 0) return replicas.some(id => down.includes(id)) && isr.every(id => down.includes(id));
+  return replicas.every(id => isr.includes(id) || down.includes(id));
+}
+
+function diskTroubles({ id, disks }: BrokerRow): Trouble[] {
   if (!Array.isArray(disks)) return [];
   return disks.flatMap(({ path, error, totalBytes, usableBytes }) => {
     if (error !== null) {
@@ -123,15 +145,17 @@ function brokerTroubles({ id, fenced, disks }: BrokerRow): Trouble[] {
   });
 }
 
-function quorumTroubles(health: QuorumHealth | KafkaError): Trouble[] {
-  if (health instanceof KafkaError) {
-    if (problemOf(health).code !== 'unreachable') return [];
-    const advice =
-      'A majority of the controllers must run. Until then no leader is elected and no topic is changed.';
-    return [trouble('error', 'No active controller answers.', advice)];
-  }
+function leaderTroubles(health: QuorumHealth | KafkaError): Trouble[] {
+  if (!(health instanceof KafkaError) || problemOf(health).code !== 'unreachable') return [];
+  const advice =
+    'A majority of the controllers must run. Until then no leader is elected and no topic is changed.';
+  return [trouble('error', 'No active controller answers.', advice)];
+}
+
+function voterTroubles(health: QuorumHealth | KafkaError, isChosen: (id: number) => boolean): Trouble[] {
+  if (health instanceof KafkaError) return [];
   return health.voters
-    .filter(isSilent)
+    .filter(voter => isSilent(voter) && isChosen(voter.id))
     .map(({ id, silentMs }) =>
       trouble(
         'warning',

@@ -28,7 +28,11 @@ export async function explain(session: UserSession, question: Question): Promise
     blocked: open
       .filter(({ state }) => state === 'blocked')
       .slice(0, LINES_MAX)
-      .map(each => ({ message: healingText(each), advice: each.advice })),
+      .map(each => ({
+        message: healingText(each),
+        advice: each.advice,
+        broker: each.subjectType === 'broker' ? Number(each.subject) : null,
+      })),
     causes: (history?.causes ?? []).slice(-LINES_MAX).map(({ timestamp, details, ...cause }) => ({
       ...cause,
       time: timestamp,

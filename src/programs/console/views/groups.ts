@@ -25,6 +25,7 @@ import { counted, ifGiven, orRefusal, problemOf } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
 import { groupsOf, type KnownGroup, keyOf, progressOf, withLags } from './group-lag.ts';
 import { sumOfKnown } from './inventory.ts';
+import { findOldestUnread, lagTimeOf, oldestUnreadOf } from './lag-time.ts';
 import { longOf, pageOf } from './paging.ts';
 import { topicNamed } from './topics.ts';
 
@@ -92,7 +93,7 @@ async function pageOfGroups(
 }
 
 /** -1 if the lag is unknown. */
-function highestLagOf({ lag, uncommitted }: Lags): number {
+function highestLagOf({ lag, uncommitted }: Omit<Lags, 'lagTime'>): number {
   return lag === null && uncommitted === '0' ? -1 : Number(lag) + Number(uncommitted);
 }
 
@@ -117,7 +118,7 @@ function highestLags(session: UserSession, topic: string | undefined): Promise<M
       session,
       groups.map(({ id }) => placesOf(described.get(id), progress.get(id), topic)),
     );
-    return new Map(groups.map(({ id }, index) => [id, highestLagOf(lagsOf(lags[index]!))]));
+    return new Map(groups.map(({ id }, index) => [id, highestLagOf(countsOf(lags[index]!))]));
   };
   return session.cached(`lags ${topic ?? ''}`, find, READERS_CACHE_MS);
 }
@@ -147,9 +148,10 @@ export async function groupRows(
     session,
     groups.map(({ id }, index) => placesOf(descriptions[index], progress.get(id), topic)),
   );
+  await findOldestUnread(session, lags);
   return groups.map((group, index) => {
     const failure = [answers[index], progress.get(group.id)].find(each => each instanceof KafkaError);
-    const row = rowOf(group, descriptions[index], lags[index]!);
+    const row = rowOf(session, group, descriptions[index], lags[index]!);
     return failure === undefined ? row : { ...row, problem: problemOf(failure).message };
   });
 }
@@ -170,6 +172,7 @@ function placesOf(
 }
 
 function rowOf(
+  session: UserSession,
   { id, kind, state }: KnownGroup,
   described: Described | undefined,
   progress: readonly Progress[],
@@ -184,7 +187,7 @@ function rowOf(
     members: described?.members.length ?? null,
     topics: topics.slice(0, TOPICS_IN_ROW),
     topicCount: topics.length,
-    ...lagsOf(progress),
+    ...lagsOf(session, progress),
     problem:
       unknown === 0
         ? null
@@ -192,7 +195,11 @@ function rowOf(
   };
 }
 
-function lagsOf(progress: readonly Progress[]): Lags {
+function lagsOf(session: UserSession, progress: readonly Progress[]): Lags {
+  return { ...countsOf(progress), lagTime: lagTimeOf(session, progress) };
+}
+
+function countsOf(progress: readonly Progress[]): Omit<Lags, 'lagTime'> {
   return {
     lag: longOf(sumOfKnown(progress.map(({ lag }) => lag))),
     uncommitted: String(sumOfKnown(progress.map(({ uncommitted }) => uncommitted)) ?? 0),
@@ -229,14 +236,15 @@ export async function describeAnyGroup(
 
 export async function groupDetails(session: UserSession, request: { group: string }): Promise<Group> {
   const { group, described, progress } = await groupNamed(session, request.group);
+  await findOldestUnread(session, [...byTopic(progress).values()]);
   return {
-    ...rowOf(group, described, progress),
+    ...rowOf(session, group, described, progress),
     assignor: described.assignor || null,
     epoch: described.epoch ?? null,
     lagByTopic: Array.from(byTopic(progress), ([topic, own]) => ({
       topic,
       partitions: own.length,
-      ...lagsOf(own),
+      ...lagsOf(session, own),
     })),
   };
 }
@@ -257,6 +265,7 @@ export async function groupPartitionPage(
     partition: ([index]) => index,
     lag: ([, { lag, uncommitted }]) => lag ?? uncommitted ?? -1,
   });
+  await findOldestUnread(session, [rows.map(([, each]) => each)]);
   return {
     total,
     rows: rows.map(([, each]) => ({
@@ -264,7 +273,8 @@ export async function groupPartitionPage(
       partition: each.partition,
       committed: longOf(each.offset),
       endOffset: longOf(each.end),
-      ...lagsOf([each]),
+      nextRecord: longOf(oldestUnreadOf(session, each)?.offset),
+      ...lagsOf(session, [each]),
       member: readers.get(keyOf(each)) ?? null,
     })),
   };

@@ -9,6 +9,7 @@ import type { UserSession } from '../user-session.ts';
 import { groupsOf, keyOf, progressOf, withLags } from './group-lag.ts';
 import { groupNamed, groupRows, known, readersOf } from './groups.ts';
 import { offsetsOf, partitionsOf, sizesOf, sumOfKnown, topicsOf } from './inventory.ts';
+import { findOldestUnread, lagTimeOf } from './lag-time.ts';
 import { numberOf } from './paging.ts';
 import { topicNamed } from './topics.ts';
 
@@ -120,8 +121,16 @@ async function readTopics(session: UserSession, topic: string | undefined): Prom
   const stuck = rows.filter(({ uncommitted }) => uncommitted !== '0').map(({ id }) => id);
   const lags = [...progress.keys()].flatMap((group, index) => {
     const lag = sumOfKnown(measured[index]!.map(each => each.lag));
-    return lag === undefined ? [] : [{ group, lag }];
+    return lag === undefined ? [] : [{ group, lag, places: measured[index]! }];
   });
+  const laggards = lags
+    .filter(({ lag }) => lag > 0)
+    .sort((a, b) => compare64(b.lag, a.lag))
+    .slice(0, LAGGARDS);
+  await findOldestUnread(
+    session,
+    laggards.map(({ places }) => places),
+  );
   return {
     offsets: new Map(Array.from(ends, ([key, offset]) => [key, Number(offset)])),
     bytes: sumOfKnown(partitions.map(each => sizes.get(keyOf(each))?.all)),
@@ -132,11 +141,11 @@ async function readTopics(session: UserSession, topic: string | undefined): Prom
       [...progress.values()].filter(each => each instanceof KafkaError).length,
       stuck,
     ),
-    laggards: lags
-      .filter(({ lag }) => lag > 0)
-      .sort((a, b) => compare64(b.lag, a.lag))
-      .slice(0, LAGGARDS)
-      .map(({ group, lag }) => ({ group, lag: String(lag) })),
+    laggards: laggards.map(({ group, lag, places }) => ({
+      group,
+      lag: String(lag),
+      lagTime: lagTimeOf(session, places),
+    })),
   };
 }
 

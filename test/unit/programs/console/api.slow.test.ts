@@ -107,9 +107,9 @@ test('the console of a cluster shows what is wrong when a broker and the control
       { interval: 200 },
     )
     .toMatchObject([
-      { severity: 'error', message: 'Broker 2 does not run.' },
-      { severity: 'error', message: 'Topic single has 1 partition without a leader.' },
-      { severity: 'warning', why: { question: 'isr', topic: 'copied' } },
+      { severity: 'error', message: 'Broker 2 does not run.', consequence: false },
+      { severity: 'error', message: 'Topic single has 1 partition without a leader.', consequence: true },
+      { severity: 'warning', why: { question: 'isr', topic: 'copied' }, consequence: true },
     ]);
   expect((await api.call('GET /api/why', { question: 'isr', topic: 'copied' })).advice).toContain(
     'Start broker 2.',

@@ -1,7 +1,7 @@
 /* The dialogs that change a group. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Group } from '../../api.ts';
+import type { Group, RecordPlace } from '../../api.ts';
 import { badInput } from '../state/requests.ts';
 import { type Choices, DIGITS, field, numberList, PARTITIONS, TIME, type Values } from '../ui/fields.ts';
 
@@ -57,6 +57,15 @@ function ResetForm({ topics }: { topics: string[] }): View {
       })}
       ${field({ name: 'partitions', label: 'Partitions', input: PARTITIONS })}
     </div>`;
+}
+
+export function skipRecordDialog(group: string, { topic, partition, offset }: RecordPlace): View {
+  const to = String(BigInt(offset) + 1n);
+  return changeDialog({
+    title: `Skip record ${offset} of ${topic}-${partition}`,
+    verb: 'Skip the record',
+    change: () => ({ action: 'reset-offsets', group, to, topics: [{ topic, partitions: [partition] }] }),
+  });
 }
 
 export function deleteGroupDialog(group: string): View {

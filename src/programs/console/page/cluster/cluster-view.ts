@@ -1,4 +1,5 @@
 import type { BrokerRow, Cluster, Disk, History, Quorum, Trouble } from '../../api.ts';
+import { LAG_TIME_COLUMN } from '../groups/groups-view.ts';
 import { groupLink, link } from '../state/place.ts';
 import { REFRESH_MS, useAnswer } from '../state/use-answer.ts';
 import { chart, useHistory } from '../ui/chart.ts';
@@ -18,12 +19,16 @@ export function ClusterView(): View {
   const answer = useAnswer('GET /api/cluster', {}, REFRESH_MS);
   const history = useHistory({});
   const healing = useWhy(HEALING);
-  const blocked = (healing.data?.blocked ?? []).map(
-    (each): Trouble => ({ ...each, severity: 'warning', why: HEALING }),
-  );
+  const blocked = ({ brokers }: Cluster): Trouble[] =>
+    (healing.data?.blocked ?? []).map(({ broker, ...each }) => ({
+      ...each,
+      severity: 'warning',
+      why: HEALING,
+      consequence: brokers.some(({ id, fenced }) => fenced && id === broker),
+    }));
   const show = (
     cluster: Cluster,
-  ): View => html`${troubles([...cluster.troubles, ...blocked])}${totals(cluster)}
+  ): View => html`${troubles([...cluster.troubles, ...blocked(cluster)])}${totals(cluster)}
     <div class="columns">
       ${chart({ title: 'Throughput', measure: 'recordsPerSecond', history })}
       ${chart({ title: 'Lag of all groups', measure: 'lag', history })}
@@ -48,16 +53,24 @@ function troubles(all: readonly Trouble[]): View {
       html`<p><b>Nothing is wrong.</b> Every partition that you can see has a leader and all its replicas in sync.</p>`,
     );
   }
-  const items = all.map(({ severity, message, advice, why }) => {
-    const tone = severity === 'error' ? 'bad' : 'warn';
-    return html`<li>
-      ${icon(tone, tone)}<span class="unseen">${severity}</span>
-      <div>${prose(message)}${advice !== null && html`<div class="muted">${prose(advice)}</div>`}</div>
-      ${why !== null && html`<div class="push">${whyButton(why, 'Why?', 'quiet')}</div>`}
-    </li>`;
-  });
+  const consequences = firstFew(
+    all.filter(({ consequence }) => consequence).map(each => troubleItem(each)),
+    some => some.length > 0 && html`<ul class="consequences" aria-label="Consequences">${some}</ul>`,
+  );
+  const items = all
+    .filter(({ consequence }) => !consequence)
+    .map((each, index) => troubleItem(each, index === 0 && consequences));
   const list = (some: View[]): View => html`<ul class="problems">${some}</ul>`;
   return card('Needs attention', firstFew(items, list));
+}
+
+function troubleItem({ severity, message, advice, why }: Trouble, below?: View): View {
+  const tone = severity === 'error' ? 'bad' : 'warn';
+  return html`<li>
+    ${icon(tone, tone)}<span class="unseen">${severity}</span>
+    <div class="finding">${prose(message)}${advice !== null && html`<div class="muted">${prose(advice)}</div>`}${below}</div>
+    ${why !== null && html`<div>${whyButton(why, 'Why?', 'quiet')}</div>`}
+  </li>`;
 }
 
 function totals({ brokers, topics, partitions }: Cluster): View {
@@ -146,7 +159,8 @@ function laggards(history: History): View {
   const most = Number(behind[0]!.lag);
   const columns: Column<(typeof behind)[number]>[] = [
     { title: 'Group', kind: 'text', cell: ({ group }) => rowLink(groupLink(group), group) },
-    { title: 'Lag', kind: 'number', cell: ({ lag }) => meter(count(lag), Number(lag) / most) },
+    { title: 'Lag', kind: 'number', cell: ({ lag }) => meter(count(lag), Number(lag) / most, 'violet') },
+    LAG_TIME_COLUMN,
   ];
   return table('Groups with the most lag', columns, behind);
 }

@@ -1,7 +1,7 @@
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Group, GroupPartitionRow, MemberRow } from '../../api.ts';
-import { deleteGroupDialog, resetOffsetsDialog } from '../actions/group-actions.ts';
+import { deleteGroupDialog, resetOffsetsDialog, skipRecordDialog } from '../actions/group-actions.ts';
 import { useFrame } from '../state/frame.ts';
 import { link, topicLink } from '../state/place.ts';
 import { REFRESH_MS, useAnswer } from '../state/use-answer.ts';
@@ -14,7 +14,16 @@ import { anchor, button, muted, notice, prose } from '../ui/parts.ts';
 import { empty, loaded } from '../ui/states.ts';
 import { type Column, rowLink, table } from '../ui/table.ts';
 import { WhyCard, whyButton } from '../ui/why.ts';
-import { doubtOf, highestLag, KINDS, lagCell, lagText, stateBadge } from './groups-view.ts';
+import {
+  doubtOf,
+  highestLag,
+  KINDS,
+  LAG_TIME_COLUMN,
+  lagCell,
+  lagText,
+  lagTimeText,
+  stateBadge,
+} from './groups-view.ts';
 
 export function GroupView({ group }: { group: string }): View {
   const { readOnly, open } = useFrame();
@@ -23,6 +32,7 @@ export function GroupView({ group }: { group: string }): View {
   const facts = found && [
     stateBadge(found.state),
     fact('Lag', lagText(found)),
+    found.lagTime !== null && fact('Oldest unread', lagTimeText(found)),
     fact('Members', count(found.members)),
     fact('Kind', KINDS[found.kind]),
     found.assignor && fact('Assignor', found.assignor),
@@ -49,22 +59,31 @@ function GroupBody({ group }: { group: Group }): View {
   const [wasBehind, setBehind] = useState(false);
   if (!wasBehind && highestLag(group) > 0) setBehind(true);
   return html`${doubt !== null && notice('warn', prose(doubt))}
+    ${wasBehind && h(WhyCard, { question: { question: 'lag', group: id } })}
     <div class="columns">
       ${chart({ title: 'Committed', measure: 'recordsPerSecond', history })}
       ${chart({ title: 'Lag', measure: 'lag', history })}
     </div>
     ${tabs({ id }, [
-      { id: 'partitions', label: 'Partitions', view: () => h(GroupPartitions, { group: id }) },
+      { id: 'partitions', label: 'Partitions', view: () => h(GroupPartitions, group) },
       { id: 'topics', label: 'Topics', view: () => groupTopics(group) },
       { id: 'members', label: 'Members', view: () => h(GroupMembers, { group: id }) },
-    ])}
-    ${wasBehind && h(WhyCard, { question: { question: 'lag', group: id } })}`;
+    ])}`;
 }
 
 const noOffsets = (): View =>
   empty('No offsets', 'The group has no partition assigned, and has committed nothing.');
 
-function GroupPartitions({ group }: { group: string }): View {
+function GroupPartitions({ id: group, kind }: Group): View {
+  const { readOnly, open } = useFrame();
+  const skip = ({ topic, partition, nextRecord: offset }: GroupPartitionRow): View =>
+    offset !== null &&
+    button('Skip a record', () => open(skipRecordDialog(group, { topic, partition, offset })), {
+      kind: 'quiet',
+    });
+  // A share group gives up a record by itself, after some deliveries.
+  const actions =
+    readOnly || kind === 'share' ? [] : [{ title: 'Actions', untitled: true, wide: true, cell: skip }];
   const columns = (rows: GroupPartitionRow[]): Column<GroupPartitionRow, 'partition' | 'lag'>[] => [
     {
       title: 'Partition',
@@ -92,6 +111,8 @@ function GroupPartitions({ group }: { group: string }): View {
     { title: 'Committed', kind: 'number', cell: ({ committed }) => count(committed) },
     { title: 'End offset', kind: 'number', wide: true, cell: ({ endOffset }) => count(endOffset) },
     { title: 'Lag', kind: 'number', sort: 'lag', cell: lagCell(rows) },
+    LAG_TIME_COLUMN,
+    ...actions,
   ];
   return usePagedTable(
     'GET /api/group-partitions',
@@ -105,6 +126,7 @@ function groupTopics({ lagByTopic }: Group): View {
     { title: 'Topic', kind: 'text', cell: ({ topic }) => rowLink(topicLink(topic), topic) },
     { title: 'Partitions', kind: 'number', cell: ({ partitions }) => count(partitions) },
     { title: 'Lag', kind: 'number', cell: lagCell(lagByTopic) },
+    LAG_TIME_COLUMN,
   ];
   return html`<div class="card">${lagByTopic.length === 0 ? noOffsets() : table('Topics', columns, lagByTopic)}</div>`;
 }

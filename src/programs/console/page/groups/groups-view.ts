@@ -1,7 +1,7 @@
 import type { GroupKind, GroupRow, Lags } from '../../api.ts';
 import { groupLink, parameter, topicLink } from '../state/place.ts';
 import { queryPicker } from '../ui/fields.ts';
-import { count, counted, UNKNOWN } from '../ui/format.ts';
+import { count, counted, duration, UNKNOWN } from '../ui/format.ts';
 import { heading } from '../ui/heading.ts';
 import { html, type View } from '../ui/html.ts';
 import { icon } from '../ui/icon.ts';
@@ -44,8 +44,21 @@ export function lagText(lags: Lags): string {
 /** A lag with a bar that compares it with the lags of the given rows. */
 export function lagCell(rows: readonly Lags[]): (row: Lags) => View {
   const most = Math.max(...rows.map(row => Number(highestLag(row))));
-  return row => meter(lagText(row), Number(highestLag(row)) / most);
+  return row => meter(lagText(row), Number(highestLag(row)) / most, 'violet');
 }
+
+const BOUNDS = { exact: '', 'at-least': 'at least ', 'up-to': 'up to ' };
+
+export function lagTimeText({ lagTime }: Pick<Lags, 'lagTime'>): string {
+  return lagTime === null ? UNKNOWN : BOUNDS[lagTime.bound] + duration(lagTime.ms);
+}
+
+export const LAG_TIME_COLUMN = {
+  title: 'Oldest unread',
+  kind: 'number',
+  wide: true,
+  cell: lagTimeText,
+} as const;
 
 /** Why the members or the lag of a group are not exactly known; `null` if they are. */
 export function doubtOf({ problem, uncommitted }: GroupRow): string | null {
@@ -65,6 +78,7 @@ export function groupColumns(rows: GroupRow[]): Column<GroupRow, 'id' | 'kind' |
     { title: 'Topics', kind: 'text', wide: true, cell: topicsOf },
     { title: 'Members', kind: 'number', wide: true, cell: ({ members }) => count(members) },
     { title: 'Lag', kind: 'number', sort: 'lag', cell: row => [flag(doubtOf(row)), lag(row)] },
+    LAG_TIME_COLUMN,
   ];
 }
 

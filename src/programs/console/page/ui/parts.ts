@@ -99,7 +99,7 @@ export function figures(entries: readonly { label: string; value: View; note: Vi
 }
 
 /** A text with a small bar for a share between 0 and 1. The bar only repeats the text. */
-export function meter(text: View, share: number, tone?: Tone): View {
+export function meter(text: View, share: number, tone?: Tone | 'violet'): View {
   return html`<span class="meter">${text}<progress class=${tone} value=${share || 0} aria-hidden="true" /></span>`;
 }
 

@@ -1,0 +1,90 @@
+import { max64, type Offset } from '../../../common/base/int64.ts';
+import { EARLIEST } from '../../../common/client/cluster/list-offsets.ts';
+import { TopicLeaders } from '../../../common/client/cluster/topic-leaders.ts';
+import { within } from '../../../common/runtime/waits.ts';
+import { type FirstRecord, findFirstRecord } from '../../findings/markers.ts';
+import { mayLag, type Progress } from '../../findings/record-lag.ts';
+import type { LagTime } from '../api.ts';
+import { ifGiven } from '../problem.ts';
+import type { UserSession } from '../user-session.ts';
+import { keyOf } from './group-lag.ts';
+import { offsetsOf } from './inventory.ts';
+
+/** One answer looks up at most this many partitions, and starts no look-up after this many bytes or this time. */
+const LOOKUPS_MAX = 100;
+const BYTES_MAX = 4 * 1024 * 1024;
+const PATIENCE_MS = 1_500;
+const AT_ONCE = 4;
+/** A result is kept this long. Retention or compaction may remove its record meanwhile. */
+const KEEP_MS = 60_000;
+
+/**
+ * Looks up the oldest unread records of some groups, within the limits above. The groups take turns, each with its
+ * largest lag first. Known results cost nothing, so the next answer goes on with the partitions that are left.
+ */
+export async function findOldestUnread(
+  session: UserSession,
+  groups: readonly (readonly Progress[])[],
+): Promise<void> {
+  const { client, oldestUnread: known } = session;
+  // The key of a denied topic is its name.
+  const isOpen = (each: Progress): boolean => !known.get(placeOf(each)) && !known.get(each.topic);
+  const queue = groups
+    .flatMap(own =>
+      own
+        .filter(each => each.end !== undefined && mayLag(each) && isOpen(each))
+        .sort((a, b) => Number(b.lag ?? 0) - Number(a.lag ?? 0))
+        .map((each, rank) => ({ each, rank })),
+    )
+    .sort((a, b) => a.rank - b.rank)
+    .slice(0, LOOKUPS_MAX)
+    .map(({ each }) => each);
+  if (queue.length === 0) return;
+  const leaders = new TopicLeaders(client, [...new Set(queue.map(({ topic }) => topic))]);
+  const partitions = [...new Map(queue.map(each => [keyOf(each), each])).values()];
+  let bytes = 0;
+  const work = async (starts: ReadonlyMap<string, Offset>): Promise<void> => {
+    while (queue.length > 0 && bytes < BYTES_MAX) {
+      const each = queue.shift()!;
+      const [leader, start] = [leaders.leaderOf(each), starts.get(keyOf(each))];
+      if (leader === undefined || start === undefined || !isOpen(each)) continue;
+      // A slow look-up, such as one in the remote tier, is not begun again while it runs.
+      known.set(placeOf(each), { record: undefined, isDenied: false, bytes: 0 }, KEEP_MS);
+      const found = await findFirstRecord(client, leader, {
+        ...each,
+        offset: max64(each.offset ?? start, start),
+      });
+      bytes += found.bytes;
+      known.set(found.isDenied ? each.topic : placeOf(each), found, KEEP_MS);
+    }
+  };
+  const all = Promise.all([offsetsOf(session, partitions, EARLIEST), ifGiven(leaders.refresh())]).then(
+    ([starts]) => Promise.all(Array.from({ length: AT_ONCE }, () => work(starts))),
+  );
+  await within(client.runtime.timers, PATIENCE_MS, all);
+  queue.length = 0;
+}
+
+/** The oldest unread record of a partition, if {@link findOldestUnread} has found it. */
+export function oldestUnreadOf({ oldestUnread }: UserSession, progress: Progress): FirstRecord['record'] {
+  return mayLag(progress) ? oldestUnread.get(placeOf(progress))?.record : undefined;
+}
+
+/** The age of the oldest unread record in these partitions, from the results of {@link findOldestUnread}. */
+export function lagTimeOf(session: UserSession, progress: readonly Progress[]): LagTime | null {
+  const behind = progress.filter(mayLag);
+  // Without an offset, a consumer may have begun at the end. Such partitions count only if no other one lags.
+  const begun = behind.filter(({ offset }) => offset !== undefined);
+  const times = (begun.length > 0 ? begun : behind)
+    .map(each => oldestUnreadOf(session, each)?.timestamp ?? -1)
+    .filter(time => time >= 0);
+  const isWhole = times.length === behind.length;
+  if (times.length === 0 || (begun.length === 0 && !isWhole)) return null;
+  const ms = Math.max(0, session.settings.runtime.clock.wallMs() - times.reduce((a, b) => Math.min(a, b)));
+  if (begun.length === 0) return { ms, bound: 'up-to' };
+  return { ms, bound: isWhole ? 'exact' : 'at-least' };
+}
+
+function placeOf(progress: Progress): string {
+  return `${keyOf(progress)} ${progress.offset}`;
+}
