@@ -16,6 +16,8 @@ export interface Routes {
   'GET /api/session': { request: Nothing; response: Session };
   /** Needs no session. Sets the session's cookie. */
   'POST /api/login': { request: Login; response: Session };
+  /** Needs no session. Begins a single sign-on: the browser goes to `url`, and comes back to `/signed-on`. */
+  'POST /api/sign-on': { request: Nothing; response: { url: string } };
   /** Needs no session. Makes the console print a new link with a token where it was started. */
   'POST /api/new-link': { request: Nothing; response: Nothing };
   'POST /api/logout': { request: Nothing; response: Nothing };
@@ -135,8 +137,9 @@ export interface Page<Row> {
 export interface Session {
   /**
    * `token`: the printed link ends in `#token=...`, and the page sends that to `/api/login`. `password`: a Kafka login.
+   * `sign-on`: a login at an identity provider, which `/api/sign-on` begins.
    */
-  login: 'token' | 'password';
+  login: 'token' | 'password' | 'sign-on';
   /** The mechanisms that the user may choose; empty for `token`. */
   mechanisms: string[];
   readOnly: boolean;
@@ -152,8 +155,12 @@ export interface Session {
   } | null;
 }
 
-/** Without `mechanism`, the first of {@link Session.mechanisms} is used. */
-export type Login = { token: string } | { user: string; password: string; mechanism?: string };
+export type Login =
+  | { token: string }
+  /** Without `mechanism`, the first of {@link Session.mechanisms} is used. */
+  | { user: string; password: string; mechanism?: string }
+  /** The query with which the identity provider has sent the browser to `/signed-on`. */
+  | { callback: string };
 
 export interface Cluster {
   clusterId: string;
@@ -161,7 +168,7 @@ export interface Cluster {
   quorum: Quorum | Absent;
   topics: number;
   partitions: { total: number; offline: number; underReplicated: number; reassigning: number | null };
-  /** Errors first. Empty if nothing is wrong. */
+  /** Brokers that do not run with their consequences, then other errors, then warnings. Empty if nothing is wrong. */
   troubles: Trouble[];
 }
 
@@ -202,6 +209,8 @@ export interface Trouble {
   advice: string | null;
   /** The question for `/api/why` that tells more. */
   why: Question | null;
+  /** Brokers that do not run are the cause. The first trouble names them, and its consequences follow it directly. */
+  consequence: boolean;
 }
 
 /**
@@ -222,7 +231,7 @@ export interface History {
   /** Says what the samples leave out, such as the groups beyond a limit. */
   note: string | null;
   /** The groups with the most lag in the newest sample. */
-  laggards: { group: string; lag: Long }[];
+  laggards: { group: string; lag: Long; lagTime: LagTime | null }[];
 }
 
 export type Health = 'ok' | 'under-replicated' | 'offline';
@@ -402,6 +411,15 @@ export interface Lags {
   lag: Long | null;
   /** The records of the assigned partitions in which the group has never committed. The lag may be that much larger. */
   uncommitted: Long;
+  /** `null` without a lag, and if no unread record could be read. */
+  lagTime: LagTime | null;
+}
+
+/** The age of the oldest unread record, by its timestamp. */
+export interface LagTime {
+  ms: number;
+  /** `at-least`: some partitions are not counted. `up-to`: the group has never committed in the partitions. */
+  bound: 'exact' | 'at-least' | 'up-to';
 }
 
 export interface GroupRow extends Lags {
@@ -428,6 +446,8 @@ export interface GroupPartitionRow extends Lags {
   topic: string;
   partition: number;
   committed: Long | null;
+  /** The offset of the oldest unread record. Markers and removed records may lie between it and `committed`. */
+  nextRecord: Long | null;
   endOffset: Long | null;
   member: { memberId: string; clientId: string; host: string } | null;
 }
@@ -492,7 +512,7 @@ export interface Explanation {
   answers: string[];
   advice: string[];
   /** The healing that needs an operator. Only the questions `healing` and `topic` tell it. */
-  blocked: { message: string; advice: string | null }[];
+  blocked: { message: string; advice: string | null; broker: number | null }[];
   /** The newest 200 entries of the brokers' journals, the oldest first. */
   causes: { time: number; broker: number; subject: string; message: string; details: [string, string][] }[];
   /** Why a journal is missing, such as on Apache Kafka. */
@@ -510,6 +530,42 @@ export interface Done {
   message: string;
   /** The `odradek` command that does the same. */
   command: string;
+  /** Only after `give-rights`. */
+  service?: ServiceSettings;
+}
+
+/** The settings with which a service logs in. No other answer has its password, and the console does not keep it. */
+export interface ServiceSettings {
+  /** The texts to copy: `Java`, `librdkafka`, `kafkajs` and, for a private authority, `ca.pem`. */
+  files: { name: string; text: string }[];
+  /** `false` if the user has kept a password. The settings then have a placeholder. */
+  hasPassword: boolean;
+  /** Why the settings may not work as they are. */
+  warnings: string[];
+}
+
+/** A name, or with `prefixed` all names that begin with it. The name `*` stands for all. */
+export interface NamePattern {
+  name: string;
+  prefixed?: boolean;
+}
+
+/** A SCRAM user with its ACLs and quotas. Nothing is taken away from a user that exists. */
+export interface ServiceRights {
+  user: string;
+  /** Default: `SCRAM-SHA-512`. */
+  mechanism?: 'SCRAM-SHA-512' | 'SCRAM-SHA-256';
+  /** Without it, a user that exists keeps its password. */
+  replacePassword?: boolean;
+  writes?: NamePattern[];
+  /** The service may also create the topics of `writes`. */
+  createsTopics?: boolean;
+  reads?: NamePattern[];
+  groups?: NamePattern[];
+  transactionalIds?: NamePattern[];
+  /** Bytes a second, at each broker. */
+  producerByteRate?: number;
+  consumerByteRate?: number;
 }
 
 /** Text as UTF-8, no value at all, or any bytes. */
@@ -536,6 +592,7 @@ export interface Resend {
 }
 
 export type Change =
+  | ({ action: 'give-rights' } & ServiceRights)
   | { action: 'delete-topic'; topic: string }
   | {
       action: 'alter-topic';
