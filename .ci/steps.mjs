@@ -239,6 +239,13 @@ const FULL = [
     ),
   },
   {
+    name: 'registry',
+    summary: "the schema registry with real serializers, Java's Avro and Google's Protobuf as judges",
+    limitMinutes: 15,
+    concerns: [...PROGRAMS, ...common('client', 'schemas'), ...broker('server'), ...tests('registry')],
+    ...checks({ paths: ['test/registry/'] }),
+  },
+  {
     name: 'more-simulation',
     summary: `${FULL_SIMULATION_SEEDS} more seeds of the simulator, and ${REPLACEMENT_SEEDS} with automatic replacement`,
     limitMinutes: 20,

@@ -83,7 +83,7 @@ export class RequestGuard {
     throw new ProblemError(
       'forbidden',
       'This server does not answer to the host name in the address.',
-      `${direct} Behind a proxy, the console needs --public-url and --trusted-proxy.`,
+      `${direct} Behind a proxy, the server needs --public-url and --trusted-proxy.`,
     );
   }
 

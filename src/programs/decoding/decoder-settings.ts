@@ -61,7 +61,8 @@ function listOf(text = ''): string[] {
   return text.split(',').flatMap(each => (each.trim() === '' ? [] : [each.trim()]));
 }
 
-function registryOf(
+/** `undefined` if `properties` name no registry. Throws `ToolError`. */
+export function registryOf(
   runtime: Runtime,
   properties: ReadonlyMap<string, string>,
   origin: PropertiesOrigin,

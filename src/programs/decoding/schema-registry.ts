@@ -1,5 +1,5 @@
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
-import type { HttpClient, Runtime, TlsSettings } from '../../common/runtime/runtime.ts';
+import type { HttpAnswer, HttpClient, HttpRequest, Runtime, TlsSettings } from '../../common/runtime/runtime.ts';
 import { type AvroType, parseAvroSchema } from '../../common/schemas/avro-schema.ts';
 import { SCHEMA_BYTES_MAX } from '../../common/schemas/limits.ts';
 import { parseProtobufSchemas } from '../../common/schemas/protobuf-schema.ts';
@@ -7,6 +7,9 @@ import type { SchemaSource } from '../../common/schemas/schema-source.ts';
 import type { Schema } from './schema.ts';
 
 const TIMEOUT_MS = 5_000;
+/** A registration may wait for others, and a list may be long. */
+const CALL_MS = 30_000;
+const CALL_BYTES_MAX = 256 * 1024 * 1024;
 const REFERENCES_MAX = 100;
 /** The start of a subject that names its context, as `:.dev:orders-value`. */
 const CONTEXT = /^:\.[^:]*:/;
@@ -53,7 +56,7 @@ interface Entry {
   readonly references?: unknown;
 }
 
-/** Reads schemas from a registry with Confluent's API, and caches them. It never writes. */
+/** Reads schemas from a registry with Confluent's API, and caches them. */
 export class SchemaRegistry {
   readonly runtime: Runtime;
   private readonly http: HttpClient;
@@ -151,33 +154,49 @@ export class SchemaRegistry {
     }
   }
 
+  /** Sends any request of the API. Only a registry that gives no answer is followed by the next. */
+  call(method: 'GET' | 'POST', path: string, body?: unknown): Promise<{ status: number; json: unknown }> {
+    const request = { method, path, body: JSON.stringify(body), timeoutMs: CALL_MS, maxBytes: CALL_BYTES_MAX };
+    return this.ask(request, ({ status, body }) => ({ status, json: jsonOf(body) }));
+  }
+
   /** Resolves to `undefined` if the registry has nothing at the path. */
   private async get(path: string): Promise<Entry | undefined> {
+    const request = { method: 'GET', path, timeoutMs: TIMEOUT_MS, maxBytes: SCHEMA_BYTES_MAX } as const;
+    const { entry } = await this.ask(request, ({ status, body }) => {
+      if (status === 404) return { entry: undefined };
+      const json = jsonOf(body) as Entry | undefined;
+      return status === 200 && typeof json?.schema === 'string' ? { entry: json } : undefined;
+    });
+    return entry;
+  }
+
+  /** Tries the URLs until `read` can use an answer. */
+  private async ask<Result>(
+    { path, ...request }: Pick<HttpRequest, 'method' | 'body' | 'timeoutMs' | 'maxBytes'> & { readonly path: string },
+    read: (answer: HttpAnswer) => Result | undefined,
+  ): Promise<Result> {
     const { urls, authorization, tls } = this.settings;
-    const headers = { accept: 'application/json', ...(authorization === undefined ? {} : { authorization }) };
+    const headers = {
+      accept: 'application/json',
+      ...(request.body === undefined ? {} : { 'content-type': 'application/json' }),
+      ...(authorization === undefined ? {} : { authorization }),
+    };
     const first = this.preferred;
     let failure = '';
     for (let attempt = 0; attempt < urls.length; attempt++) {
       const index = (first + attempt) % urls.length;
-      const request = {
-        method: 'GET',
-        headers,
-        timeoutMs: TIMEOUT_MS,
-        maxBytes: SCHEMA_BYTES_MAX,
-        tls,
-      } as const;
       const answer = await this.http
-        .ask({ ...request, url: urls[index] + path })
+        .ask({ ...request, headers, tls, url: urls[index] + path })
         .catch((error: Error) => error);
       if (answer instanceof Error) {
         failure = `${urls[index]} gave no answer: ${answer.message}`;
         continue;
       }
-      if (answer.status === 404) return undefined;
-      const entry = answer.status === 200 ? entryOf(answer.body) : undefined;
-      if (entry !== undefined) {
+      const result = read(answer);
+      if (result !== undefined) {
         this.preferred = index;
-        return entry;
+        return result;
       }
       const advice = [401, 403].includes(answer.status) ? '; check basic.auth.user.info' : '';
       failure = `${urls[index]} answered with status ${answer.status} and no schema${advice}`;
@@ -198,7 +217,7 @@ function schemaOf(entry: Entry, sources: readonly SchemaSource[]): Schema {
 }
 
 /** The round trip through bytes replaces lone surrogates, which a URL cannot hold. */
-function escaped(subject: string): string {
+export function escaped(subject: string): string {
   return encodeURIComponent(Buffer.from(subject).toString());
 }
 
@@ -206,10 +225,9 @@ function charactersOf(sources: readonly SchemaSource[]): number {
   return sources.reduce((sum, { text }) => sum + text.length, 0);
 }
 
-function entryOf(body: Buffer): Entry | undefined {
+function jsonOf(body: Buffer): unknown {
   try {
-    const entry = JSON.parse(body.toString());
-    return typeof entry.schema === 'string' ? entry : undefined;
+    return JSON.parse(body.toString());
   } catch {
     return undefined;
   }

@@ -3,16 +3,17 @@ import { parseConnectionSecurity } from '../../common/client/connection/connecti
 import type { HostAndPort } from '../../common/config/listeners.ts';
 import { ConsoleServer } from '../console/console-server.ts';
 import { PASSWORD_MECHANISMS } from '../console/console-settings.ts';
-import { Decoders } from '../decoding/decoders.ts';
+import { decodersOf, REGISTRY_URL_KEY } from '../decoding/decoder-settings.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
 import { HOST } from './node-plan.ts';
 
 /** Starts the console of a cluster in this process, at a free port. With `ca`, the cluster's users log in. */
-export function startClusterConsole(
+export async function startClusterConsole(
   runtime: Runtime,
   logger: Logger,
   brokers: readonly HostAndPort[],
   ca: string | undefined,
+  registryUrl: string | undefined,
 ): Promise<ConsoleServer> {
   const trust: [string, string][] = [
     ['security.protocol', 'SSL'],
@@ -22,14 +23,16 @@ export function startClusterConsole(
   const origin = { name: 'console', directory: '/' };
   const security = parseConnectionSecurity(runtime, new Map(ca === undefined ? [] : trust), origin);
   if (!security.ok) throw new Error(security.problem);
-  return ConsoleServer.start({
+  // The console's decoders serve all users, so they get no login at the registry.
+  const decoding = new Map(registryUrl === undefined || ca !== undefined ? [] : [[REGISTRY_URL_KEY, registryUrl]]);
+  return await ConsoleServer.start({
     runtime,
     listen: { host: HOST, port: 0 },
     bootstrap: brokers.map(({ host, port }) => ({ host, port })),
     security: security.value,
     mechanisms: ca === undefined ? [] : PASSWORD_MECHANISMS,
     readOnly: false,
-    decoders: new Decoders(),
+    decoders: await decodersOf(runtime, decoding, origin),
     showLink: link => logger.info('a new link to the console', { link }),
     reportError: error => logger.error('a request to the console has failed', { error }),
   });

@@ -124,6 +124,8 @@ export interface ClusterOptions {
   readonly directory?: string;
   /** Also serves the web page at {@link Cluster.consoleUrl}, on a free port. Default: false. */
   readonly console?: boolean;
+  /** Also serves a schema registry at {@link Cluster.registryUrl}, on a free port. Default: false. */
+  readonly registry?: boolean;
 }
 
 /** A node of a cluster that runs in this process. */
@@ -167,6 +169,8 @@ export interface Cluster {
    * address has a token for one use, and this property then gives a new address.
    */
   readonly consoleUrl: string | undefined;
+  /** For `schema.registry.url`; `undefined` without the option `registry`. With `security`, users log in. */
+  readonly registryUrl: string | undefined;
   /** The directory that stands in for the bucket; `undefined` without `tiered`. All brokers share it. */
   readonly tierDirectory: string | undefined;
   /**

@@ -5,6 +5,7 @@ import { randomUuid } from '../../common/base/uuid.ts';
 import { loadKafkaConfig } from '../../common/config/loader/config-loader.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import type { ConsoleServer } from '../console/console-server.ts';
+import type { RegistryServer } from '../registry/registry-server.ts';
 import { readMetaProperties } from '../../broker/log/directories/meta-properties.ts';
 import type { ForcedChange } from '../../broker/coordinator/group/forced-changes.ts';
 import { coordinatorPartitionOf } from '../../broker/coordinator/runtime/coordinator-partition.ts';
@@ -15,7 +16,7 @@ import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import { runFakeTicks } from '../../common/runtime/node/fake-ticks.ts';
 import { NodeRuntime } from '../../common/runtime/node/node-runtime.ts';
 import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
-import { sleep } from '../../common/runtime/waits.ts';
+import { sleep, within } from '../../common/runtime/waits.ts';
 import { WORKER_TASKS } from '../../broker/server/worker-tasks.ts';
 import { loadPolicies } from '../nodes/policy-loader.ts';
 import { formatStorage } from '../nodes/format/storage-formatter.ts';
@@ -67,6 +68,7 @@ export class LocalCluster implements Cluster {
   private readonly security: ClusterSecurity | undefined;
   private nodes: readonly ClusterNode[] = [];
   private consoleServer: ConsoleServer | undefined;
+  private registryServer: RegistryServer | undefined;
   private fakeTicks: Timer | undefined;
   private closing: Promise<void> | undefined;
 
@@ -103,9 +105,20 @@ export class LocalCluster implements Cluster {
     return this.consoleServer?.link;
   }
 
+  get registryUrl(): string | undefined {
+    return this.registryServer?.url;
+  }
+
+  private async startRegistry(): Promise<void> {
+    const { startClusterRegistry } = await import('./cluster-registry.ts');
+    this.registryServer = await startClusterRegistry(this.runtime, this.logger, this.brokers, this.clientSettings());
+    if ((await within(this.runtime.timers, PATIENCE_MS, this.registryServer.loaded.then(() => true))) === undefined)
+      throw new Error(`the registry has no topic after ${PATIENCE_MS / 1000} s: the option logger shows why`);
+  }
+
   private async startConsole(): Promise<void> {
     const { startClusterConsole } = await import('./cluster-console.ts');
-    this.consoleServer = await startClusterConsole(this.runtime, this.logger, this.brokers, this.ca);
+    this.consoleServer = await startClusterConsole(this.runtime, this.logger, this.brokers, this.ca, this.registryUrl);
   }
 
   clientSettings(user?: string): ClientSettings {
@@ -148,6 +161,7 @@ export class LocalCluster implements Cluster {
     this.fakeTicks = runFakeTicks(this.runtime.timers);
     try {
       await this.startNodes();
+      if (this.options.registry === true) await this.startRegistry();
       if (this.options.console === true) await this.startConsole();
     } catch (error) {
       await this.close();
@@ -348,6 +362,7 @@ export class LocalCluster implements Cluster {
 
   private async closeParts(): Promise<void> {
     await this.consoleServer?.close();
+    await this.registryServer?.close();
     this.network.heal();
     this.network.delay(0);
     // A temporary directory is removed, so its nodes need no clean stop.

@@ -28,6 +28,7 @@ const OPTIONS: readonly (keyof ClusterOptions)[] = [
   'logger',
   'directory',
   'console',
+  'registry',
 ];
 
 /** Short timeouts and intervals for a local cluster: a failure is noticed within about a second. */

@@ -19,7 +19,7 @@ export interface RegistrySettings {
   readonly mechanisms: readonly string[];
   /** Default: `_schemas`. */
   readonly topic?: string | undefined;
-  /** For a topic that the registry creates. Default: 3, or the number of brokers if that is lower. */
+  /** For a topic that the registry creates. Default: that of the consumers' offsets. */
   readonly replicationFactor?: number | undefined;
   /** The group in which the nodes of another registry elect their writer. Default: `schema-registry`. */
   readonly otherGroup?: string | undefined;

@@ -14,6 +14,7 @@ export function describeCluster(cluster: Cluster, controlUrl: string) {
     controlUrl,
     clusterId,
     consoleUrl,
+    registryUrl: cluster.registryUrl ?? null,
     tierDirectory,
     ca,
     clientSettings: cluster.clientSettings(),

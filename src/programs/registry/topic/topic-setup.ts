@@ -9,7 +9,7 @@ import {
   hasCode,
   topLevel,
 } from '../../../common/client/cluster/cluster-client.ts';
-import { Errors } from '../../../common/protocol/errors.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
 
 const REPLICAS = 3;
@@ -24,7 +24,7 @@ export async function setUpTopic(
 ): Promise<void> {
   const { found, brokers } = await look(client, topic);
   if (found.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION) {
-    if (await create(client, topic, wantedReplicas ?? Math.min(REPLICAS, brokers))) {
+    if (await create(client, topic, wantedReplicas ?? (await usualReplicas(client, brokers)))) {
       logger.warn(
         'the topic of the schemas is new, so ids begin at 1. If records have ids of an earlier registry, restore its topic or give --first-id',
         { topic },
@@ -74,7 +74,16 @@ async function look(client: ClusterClient, name: string) {
     { topics: [{ name }], allowAutoTopicCreation: false },
     topLevel,
   );
-  return { found: topics[0]!, brokers: brokers.length };
+  return { found: topics[0]!, brokers };
+}
+
+/** As many as the consumers' offsets have. The number of brokers tells less, because some may still be starting. */
+async function usualReplicas(client: ClusterClient, brokers: MetadataResponse['brokers']): Promise<number> {
+  const [from] = brokers;
+  if (from === undefined) throw new KafkaError(Errors.BROKER_NOT_AVAILABLE, 'no broker serves yet');
+  const options = { from, keys: ['offsets.topic.replication.factor'], skipsRefused: true };
+  const [entries] = (await describeConfigs(client, ConfigType.broker, [String(from.nodeId)], options)).values();
+  return Number(entries?.[0]?.value ?? Math.min(REPLICAS, brokers.length));
 }
 
 /** Returns false if the topic exists. */
@@ -90,6 +99,8 @@ async function create(client: ClusterClient, name: string, replicationFactor: nu
     await createTopics(client, [{ name, partitions: 1, replicationFactor, configs }]);
     return true;
   } catch (error) {
+    if (error instanceof KafkaError && error.code === Errors.INVALID_REPLICATION_FACTOR)
+      throw new KafkaError(error.code, `${error.message} Start more brokers, or give a lower --replication-factor`);
     if (!hasCode(error, EXISTS)) throw error;
     await client.pause(100);
     return false;

@@ -173,6 +173,21 @@ export const VERBS: ReadonlyMap<string, Verb> = new Map([
     },
   ],
   [
+    'registry',
+    {
+      usage: 'registry',
+      summary: "serve a schema registry with Confluent's API",
+      load: async () => (await import('./registry/registry-command.ts')).registryCommand,
+    },
+  ],
+  [
+    'schema',
+    {
+      summary: 'list, show, compare, check and register schemas',
+      load: async () => (await import('./registry/schema-commands.ts')).SCHEMA_COMMANDS,
+    },
+  ],
+  [
     'dev',
     {
       usage: 'dev [command..]',

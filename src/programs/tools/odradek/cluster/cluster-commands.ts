@@ -3,7 +3,7 @@ import { checkLimits, MOVE_OPTIONS } from './move-limits.ts';
 import { rebalance } from './rebalance.ts';
 import { printStatus } from './status.ts';
 import { startCluster } from './cluster-start.ts';
-import { CONSOLE_OPTION } from '../server/console-option.ts';
+import { BESIDE_OPTIONS } from '../server/beside-options.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { ADMIN_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
@@ -26,7 +26,7 @@ const start = command({
       default: false,
       describe: 'Start another cluster from them, with TLS and logins; it is kept in data/secure',
     },
-    console: CONSOLE_OPTION,
+    ...BESIDE_OPTIONS,
   },
   run: (context, args) => startCluster(context, args),
 });

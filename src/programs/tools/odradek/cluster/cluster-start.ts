@@ -6,7 +6,7 @@ import { printSecuredCluster } from '../security/secured-cluster-report.ts';
 import { ADMIN_FILE } from '../../../nodes/security/secured-files.ts';
 import { initSecurity } from '../../../nodes/security/security-init.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import { runConsoleBeside } from '../server/console-option.ts';
+import { runBeside } from '../server/beside-options.ts';
 import { supervise } from '../server/supervise.ts';
 
 /** The directory of the cluster that `--secure` starts. */
@@ -20,7 +20,7 @@ const SECURE_DIRECTORY = 'data/secure';
  */
 export async function startCluster(
   context: ToolContext,
-  options: { readonly directory: string; readonly secure: boolean; readonly console: boolean },
+  options: { readonly directory: string; readonly secure: boolean; readonly console: boolean; readonly registry: boolean },
 ): Promise<number> {
   const directory = options.secure ? securedDirectory(context, options.directory) : options.directory;
   if (context.runtime.disk.statSync(resolve(context.workingDirectory, directory))?.isDirectory !== true)
@@ -31,11 +31,8 @@ export async function startCluster(
   context.print(
     `Starting ${nodes.length} nodes; clients: ${brokers.map(at => `${at.host}:${at.port}`).join(',')}`,
   );
-  if (options.console)
-    runConsoleBeside(
-      context,
-      nodes.map(({ config }) => config),
-    );
+  const commandConfig = options.secure ? join(SECURE_DIRECTORY, ADMIN_FILE) : undefined;
+  runBeside(context, nodes.map(({ config }) => config), { ...options, commandConfig });
   const output = prefixedOutput(context, context.terminal ? 'text' : 'json');
   return await supervise(context, nodes, { restartsAll: false, sharers: 1, output }).ended();
 }

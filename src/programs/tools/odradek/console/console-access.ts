@@ -43,7 +43,7 @@ export async function identityProvider(context: ToolContext, path: string): Prom
   return new IdentityProvider(context.runtime, config);
 }
 
-/** The console's own TLS, from two PEM files; `undefined` if neither is given. */
+/** A server's own TLS, from two PEM files; `undefined` if neither is given. */
 export function consoleTls(
   context: ToolContext,
   {
@@ -61,7 +61,7 @@ export function consoleTls(
     ['ssl.keystore.key', readTextFile(context, tlsKey)],
   ]);
   const { clock, disk } = context.runtime;
-  const owner = `the console, with ${tlsCertificate} and ${tlsKey},`;
+  const owner = `the server, with ${tlsCertificate} and ${tlsKey},`;
   try {
     const input = { owner, isServer: true, host: undefined, values, nowMs: clock.wallMs() };
     return readListenerTls(input, path => disk.readFileSync(path)).settings;

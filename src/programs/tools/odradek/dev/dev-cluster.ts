@@ -61,6 +61,7 @@ export async function runDevCluster(context: ToolContext, settings: DevSettings)
     if (cluster.consoleUrl !== undefined) say(`the console is at ${cluster.consoleUrl}`);
     const variables = {
       KAFKA_BOOTSTRAP_SERVERS: cluster.bootstrapServers,
+      ...(cluster.registryUrl !== undefined && { SCHEMA_REGISTRY_URL: cluster.registryUrl }),
       ODRADEK_CONTROL_URL: server.url,
       ODRADEK_CLUSTER: line,
     };

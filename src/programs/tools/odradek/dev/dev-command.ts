@@ -34,6 +34,7 @@ export const devCommand = command({
     },
     tiered: { type: 'boolean', default: false, describe: 'Tiered storage, with a directory as the store' },
     console: { type: 'boolean', default: false, describe: 'Serve the console too' },
+    registry: { type: 'boolean', default: false, describe: 'Serve a schema registry too' },
     override: { ...OVERRIDE_OPTION, describe: 'key=value of server.properties, for every node' },
     faults: {
       type: 'number',
@@ -60,6 +61,7 @@ export const devCommand = command({
       security: args.secure,
       tiered: args.tiered,
       console: args.console,
+      registry: args.registry,
       properties: Object.fromEntries(keyValues('--override', args.override)),
     };
     const done = new AbortController();

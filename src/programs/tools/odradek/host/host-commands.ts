@@ -4,7 +4,7 @@ import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
 import { formatHostAndPort } from '../../../../common/config/listeners.ts';
 import { checkLimits, MOVE_OPTIONS } from '../cluster/move-limits.ts';
 import { type Command, command } from '../../frame/command.ts';
-import { CONSOLE_OPTION, runConsoleBeside } from '../server/console-option.ts';
+import { BESIDE_OPTIONS, runBeside } from '../server/beside-options.ts';
 import { LOG_FORMAT_OPTION, LOG_LEVEL_OPTION } from '../server/log-options.ts';
 import { loadConfig } from '../../../nodes/configuration-files.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
@@ -83,7 +83,7 @@ const start = command({
     },
     'log-level': LOG_LEVEL_OPTION,
     'log-format': { ...LOG_FORMAT_OPTION, defaultDescription: 'text on a terminal, else json' },
-    console: CONSOLE_OPTION,
+    ...BESIDE_OPTIONS,
     ...MOVE_OPTIONS,
   },
   async run(plain, args) {
@@ -121,11 +121,7 @@ const start = command({
       logLevel: args.logLevel,
       output,
     });
-    if (args.console)
-      runConsoleBeside(
-        context,
-        nodes.map(node => node.config),
-      );
+    runBeside(context, nodes.map(node => node.config), args);
     if (args.resize) {
       resizeHost(context, supervisor, { nodes, surplus }, args).then(
         () => context.print('The host has its new size'),

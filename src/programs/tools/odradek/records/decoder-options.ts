@@ -1,5 +1,6 @@
 import { dirname, resolve } from 'node:path';
 import type { Decoders } from '../../../decoding/decoders.ts';
+import type { SchemaRegistry } from '../../../decoding/schema-registry.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
 /** The options that say where schemas come from. */
@@ -35,11 +36,24 @@ export interface DecoderArguments {
 }
 
 /** Rejects with {@link ToolError} if a file or a setting is wrong. */
-export async function loadDecoders(
-  context: ToolContext,
-  { decoderConfig, schemaRegistry, schema = [] }: DecoderArguments,
-): Promise<Decoders> {
-  const { decodersOf, REGISTRY_URL_KEY } = await import('../../../decoding/decoder-settings.ts');
+export async function loadDecoders(context: ToolContext, args: DecoderArguments): Promise<Decoders> {
+  const { decodersOf } = await import('../../../decoding/decoder-settings.ts');
+  const { properties, origin } = await readSettings(context, args);
+  const paths = (args.schema ?? []).map(path => resolve(context.workingDirectory, path));
+  return decodersOf(context.runtime, properties, origin, paths);
+}
+
+/** The registry that the options name, or else the one at `defaultUrl`. Rejects as {@link loadDecoders} does. */
+export async function loadRegistry(context: ToolContext, args: DecoderArguments, defaultUrl: string): Promise<SchemaRegistry> {
+  const { registryOf, REGISTRY_URL_KEY } = await import('../../../decoding/decoder-settings.ts');
+  const { properties, origin } = await readSettings(context, args);
+  const registry = registryOf(context.runtime, new Map([[REGISTRY_URL_KEY, defaultUrl], ...properties]), origin);
+  if (registry === undefined) throw new ToolError(`The address of the schema registry is empty. Write it as ${defaultUrl}`);
+  return registry;
+}
+
+async function readSettings(context: ToolContext, { decoderConfig, schemaRegistry }: DecoderArguments) {
+  const { REGISTRY_URL_KEY } = await import('../../../decoding/decoder-settings.ts');
   const { workingDirectory } = context;
   const properties = new Map<string, string>();
   if (decoderConfig !== undefined) {
@@ -52,6 +66,5 @@ export async function loadDecoders(
   if (schemaRegistry !== undefined) properties.set(REGISTRY_URL_KEY, schemaRegistry);
   const directory =
     decoderConfig === undefined ? workingDirectory : dirname(resolve(workingDirectory, decoderConfig));
-  const paths = schema.map(path => resolve(workingDirectory, path));
-  return decodersOf(context.runtime, properties, { name: decoderConfig ?? 'the options', directory }, paths);
+  return { properties, origin: { name: decoderConfig ?? 'the options', directory } };
 }

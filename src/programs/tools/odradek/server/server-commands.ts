@@ -1,5 +1,5 @@
 import { type Command, command } from '../../frame/command.ts';
-import { CONSOLE_OPTION, runConsoleBeside } from './console-option.ts';
+import { BESIDE_OPTIONS, runBeside } from './beside-options.ts';
 import { LOG_FORMAT_OPTION, LOG_LEVEL_OPTION } from './log-options.ts';
 import { loadConfig } from '../../../nodes/configuration-files.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
@@ -20,17 +20,16 @@ function startCommand(terminal: boolean): Command {
       },
       'log-level': LOG_LEVEL_OPTION,
       'log-format': { ...LOG_FORMAT_OPTION, default: terminal ? 'text' : 'json' },
-      console: CONSOLE_OPTION,
+      ...BESIDE_OPTIONS,
     },
     async run(context, args, exit) {
       const file = { path: args.config, overrides: args.override };
       const loaded = loadConfig(context, file.path, file.overrides);
       const isRunning = await startServer(context, loaded, { ...args, file }, exit);
-      if (isRunning && args.console) {
+      if (isRunning && (args.console || args.registry)) {
         const { jsonContext } = await import('../../frame/json-log.ts');
-        runConsoleBeside(args.logFormat === 'json' ? jsonContext(context, 'console') : context, [
-          loaded.config,
-        ]);
+        const name = args.console ? 'console' : 'registry';
+        runBeside(args.logFormat === 'json' ? jsonContext(context, name) : context, [loaded.config], args);
       }
       return 'running';
     },

@@ -123,7 +123,7 @@ function configOf(context: ToolContext, pid: number, words: readonly string[]): 
   const { _: paths, override } = yargs([...words])
     .help(false)
     .version(false)
-    .boolean(['format-if-new', 'console'])
+    .boolean(['format-if-new', 'console', 'registry'])
     .option('override', OVERRIDE_OPTION)
     .parseSync();
   // The working directory of the server's process.

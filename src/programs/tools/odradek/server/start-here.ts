@@ -6,7 +6,7 @@ import { formatConfigMessage } from '../../../../common/config/config-message.ts
 import { META_PROPERTIES_FILE } from '../../../../broker/log/directories/meta-properties.ts';
 import { command, quickArguments, type Exit } from '../../frame/command.ts';
 import { heading } from '../../frame/output.ts';
-import { runConsoleBeside } from './console-option.ts';
+import { BESIDE_OPTIONS, runBeside } from './beside-options.ts';
 import { startServer } from './start-server.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
@@ -23,13 +23,14 @@ const OPTIONS = {
   'data-dir': { alias: 'd', type: 'string', describe: `Where the data is kept; ./${DATA} if left out` },
   memory: { type: 'boolean', default: false, describe: 'Keep nothing afterwards' },
   'no-console': { type: 'boolean', default: false, describe: 'Run no web page beside the broker' },
+  registry: BESIDE_OPTIONS.registry,
 } as const;
 
 const startHere = command({
   usage: 'here',
   summary: 'start a broker',
   options: OPTIONS,
-  async run(context, { port, memory, dataDir, noConsole }, exit) {
+  async run(context, { port, memory, dataDir, noConsole, registry }, exit) {
     if (!Number.isInteger(port) || port < 1 || port > 65_534) {
       throw new ToolError('--port: it must be a number from 1 to 65534');
     }
@@ -53,7 +54,7 @@ const startHere = command({
       throw error;
     }
     if (isRunning) greet(context, port, memory ? undefined : directory);
-    if (isRunning && !noConsole) runConsoleBeside(context, [loaded.config]);
+    if (isRunning) runBeside(context, [loaded.config], { console: !noConsole, registry });
     return 'running';
   },
 });
@@ -66,7 +67,7 @@ export async function runHere(context: ToolContext, args: readonly string[], exi
   const given = quickArguments(startHere, args);
   if (given === undefined) {
     throw new ToolError(
-      'wrong options: odradek takes --port NUMBER, --data-dir DIRECTORY, --memory and --no-console',
+      'wrong options: odradek takes --port NUMBER, --data-dir DIRECTORY, --memory, --registry and --no-console',
     );
   }
   if (args.length === 0) checkEmpty(context);

@@ -6,14 +6,39 @@ import { PASSWORD_MECHANISMS } from '../../../console/console-settings.ts';
 import { endOf, nodeArguments, printLines } from '../../../nodes/node-supervisor.ts';
 import { tlsValuesOf } from '../../../../common/security/tls/listener-tls.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { BESIDE_VARIABLE } from './beside-variable.ts';
 
-/** Set for a console that ends with its parent. It holds the client properties, as JSON pairs. */
-export const BESIDE_VARIABLE = 'ODRADEK_CONSOLE_BESIDE';
+export interface ServersBeside {
+  readonly console: boolean;
+  readonly registry: boolean;
+  /** The file with a login for the registry, which it needs at a listener with SASL. */
+  readonly commandConfig?: string | undefined;
+}
 
-/** Runs `odradek console` for the given nodes as a child, which ends with this process. A failure is only reported. */
-export function startConsoleBeside(context: ToolContext, configs: readonly KafkaConfig[]): void {
+/** Runs `odradek registry` and `odradek console` for the given nodes, as children that end with this process. */
+export async function startBeside(context: ToolContext, configs: readonly KafkaConfig[], wanted: ServersBeside): Promise<void> {
+  const { commandConfig } = wanted;
+  const registryArguments = (hasLogin: boolean): string[] => {
+    if (!hasLogin) return [];
+    if (commandConfig === undefined) throw new ToolError('it needs a login of its own, which --command-config can name');
+    return ['--login', '--command-config', commandConfig];
+  };
+  const line = wanted.registry ? await startChild(context, configs, 'registry', registryArguments) : undefined;
+  const url = /https?:\S+/.exec(line ?? '')?.[0];
+  const consoleArguments = (hasLogin: boolean): string[] =>
+    hasLogin ? ['--login'] : url === undefined ? [] : ['--schema-registry', url];
+  if (wanted.console) await startChild(context, configs, 'console', consoleArguments);
+}
+
+/** Resolves to the first line that the child prints. A failure is only reported. */
+async function startChild(
+  context: ToolContext,
+  configs: readonly KafkaConfig[],
+  name: string,
+  argumentsOf: (hasLogin: boolean) => string[],
+): Promise<string | undefined> {
   const report = (problem: string): void =>
-    context.complain(`The console ${problem}. The brokers go on, and 'odradek console' starts another one`);
+    context.complain(`The ${name} ${problem}. The brokers go on, and 'odradek ${name}' starts another one`);
   try {
     const brokers = configs.filter(({ processRoles }) => processRoles.has('broker'));
     if (brokers.length === 0)
@@ -22,10 +47,8 @@ export function startConsoleBeside(context: ToolContext, configs: readonly Kafka
     const properties = clientProperties(brokers[0]!);
     const args = [
       ...nodeArguments(context.programPath ?? process.argv[1]!),
-      'console',
-      '-b',
-      addresses.join(','),
-      ...(properties.has('sasl.mechanism') ? ['--login'] : []),
+      ...[name, '-b', addresses.join(',')],
+      ...argumentsOf(properties.has('sasl.mechanism')),
     ];
     const child = spawn(process.execPath, args, {
       cwd: context.workingDirectory,
@@ -34,11 +57,20 @@ export function startConsoleBeside(context: ToolContext, configs: readonly Kafka
       // A Ctrl-C reaches only this process, so the child cannot be interrupted in its start.
       detached: true,
     });
-    void endOf(child).then(({ code, how }) => code === 0 || report(how));
-    printLines(child.stdout, context.print);
-    printLines(child.stderr, line => context.complain(`console: ${line}`));
+    printLines(child.stderr, line => context.complain(`${name}: ${line}`));
+    return await new Promise(resolve => {
+      printLines(child.stdout, line => {
+        context.print(line);
+        resolve(line);
+      });
+      void endOf(child).then(({ code, how }) => {
+        if (code !== 0) report(how);
+        resolve(undefined);
+      });
+    });
   } catch (error) {
     report(`was not started: ${(error as Error).message}`);
+    return undefined;
   }
 }
 
@@ -46,7 +78,7 @@ function listenerOf({ advertisedListeners, controllerListenerNames }: KafkaConfi
   return advertisedListeners.find(({ listenerName }) => !controllerListenerNames.includes(listenerName))!;
 }
 
-/** The console gets the listener's trust store, and never the key or the login of the broker. */
+/** A child gets the listener's trust store, and never the key or the login of the broker. */
 function clientProperties(config: KafkaConfig): Map<string, string> {
   const { listenerName, securityProtocol } = listenerOf(config);
   const tlsValues = securityProtocol.endsWith('SSL')

@@ -1,0 +1,77 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { type Cluster, createCluster } from '../../../../src/cluster/create-cluster.ts';
+import { temporaryFolder } from '../../../support/broker-target.ts';
+import { snippetWith } from '../../../support/document-snippets.ts';
+import { freePorts } from '../../../support/free-ports.ts';
+import { recordSchema } from '../../../support/test-registry.ts';
+import { runTool } from '../../../support/tool-runner.ts';
+
+const folder = temporaryFolder('schemas');
+let cluster: Cluster;
+
+function write(name: string, text: string | Buffer): void {
+  writeFileSync(join(folder.path, name), text);
+}
+
+function run(line: string, url = cluster.registryUrl!) {
+  return runTool([...line.split(' ').slice(1), '--schema-registry', url], { workingDirectory: folder.path });
+}
+
+async function printed(line: string, exitCode = 0): Promise<string> {
+  const result = await run(line);
+  expect(result.exitCode, result.stdout + result.stderr).toBe(exitCode);
+  return result.stdout + result.stderr;
+}
+
+beforeAll(async () => {
+  cluster = await createCluster({ brokers: 1, registry: true });
+});
+
+afterAll(async () => {
+  await cluster.close();
+  folder.remove();
+});
+
+test("the manual's commands register, check, list, show and compare", async () => {
+  const [register, check, list, show, diff] = snippetWith('odradek schema register').trim().split('\n') as [string, string, string, string, string];
+  write('order.avsc', recordSchema('Order', 'id'));
+  expect(await printed(check)).toContain('nothing was compared');
+  expect(await printed(register)).toContain('has the id 1, and is version 1');
+  expect(await printed(check)).toContain('is version 1 of orders-value');
+  write('order.avsc', recordSchema('Order', 'id', 'note').replace(/,"default":""}]/, '}]'));
+  expect(await printed(check, 3)).toMatch(/not compatible[^]*version 1, at Order\.note: .*default/);
+  expect(await printed(register, 1)).toContain('Order.note');
+  write('order.avsc', Buffer.from(`\ufeff${recordSchema('Order', 'id', 'note')}\r\n`, 'utf16le'));
+  expect(JSON.parse(await printed(`${check} --json`))).toMatchObject({ isCompatible: true, isNewSubject: false });
+  await printed(register);
+  expect(await printed(list)).toMatch(/orders-value +AVRO +2 +2/);
+  expect(await printed(show)).toContain('version 2 (of 1, 2): id 2, AVRO\n\n{\n  "type": "record",\n');
+  const changed = (await printed(diff)).split('\n').filter(line => /^[-+] /.test(line));
+  expect(changed.join('').replace(/[+ ]/g, '')).toMatch(/^[^-]*"name":"note"[^-]*$/);
+});
+
+test('a schema can refer to others', async () => {
+  write('money.proto', 'syntax = "proto3"; message Money { int64 cents = 1; }');
+  write('bill.txt', 'syntax = "proto3"; import "money.proto"; message Bill { Money sum = 1; }');
+  await printed('odradek schema register money money.proto');
+  expect(await printed('odradek schema register bills bill.txt', 1)).toContain('--format');
+  expect(await printed('odradek schema check bills bill.txt --format protobuf', 1)).toContain('Money');
+  await printed('odradek schema register bills bill.txt --format protobuf --reference money.proto=money');
+  expect(await printed('odradek schema show bills 1')).toContain('Reference: money.proto=money@1');
+  expect(await printed('odradek schema diff bills', 1)).toContain('only version 1');
+});
+
+test('a registry that is away or needs a login is no verdict', async () => {
+  write('a.avsc', '"int"');
+  const [port] = await freePorts(1);
+  const away = await run('odradek schema check a a.avsc', `http://127.0.0.1:${port}`);
+  expect([away.exitCode, away.stderr]).toEqual([1, expect.stringContaining("'odradek registry'")]);
+  const secured = await createCluster({ brokers: 1, registry: true, security: true });
+  onTestFinished(() => secured.close());
+  const refused = await run('odradek schema check a a.avsc', secured.registryUrl);
+  expect([refused.exitCode, refused.stderr]).toEqual([1, expect.stringContaining('--decoder-config')]);
+  write('login.properties', 'basic.auth.user.info=admin:admin-secret');
+  expect(await run('odradek schema register a a.avsc --decoder-config login.properties', secured.registryUrl)).toMatchObject({ exitCode: 0 });
+});
