@@ -1,5 +1,11 @@
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
-import type { HttpAnswer, HttpClient, HttpRequest, Runtime, TlsSettings } from '../../common/runtime/runtime.ts';
+import type {
+  HttpAnswer,
+  HttpClient,
+  HttpRequest,
+  Runtime,
+  TlsSettings,
+} from '../../common/runtime/runtime.ts';
 import { type AvroType, parseAvroSchema } from '../../common/schemas/avro-schema.ts';
 import { SCHEMA_BYTES_MAX } from '../../common/schemas/limits.ts';
 import { parseProtobufSchemas } from '../../common/schemas/protobuf-schema.ts';
@@ -156,7 +162,13 @@ export class SchemaRegistry {
 
   /** Sends any request of the API. Only a registry that gives no answer is followed by the next. */
   call(method: 'GET' | 'POST', path: string, body?: unknown): Promise<{ status: number; json: unknown }> {
-    const request = { method, path, body: JSON.stringify(body), timeoutMs: CALL_MS, maxBytes: CALL_BYTES_MAX };
+    const request = {
+      method,
+      path,
+      body: JSON.stringify(body),
+      timeoutMs: CALL_MS,
+      maxBytes: CALL_BYTES_MAX,
+    };
     return this.ask(request, ({ status, body }) => ({ status, json: jsonOf(body) }));
   }
 
@@ -173,7 +185,10 @@ export class SchemaRegistry {
 
   /** Tries the URLs until `read` can use an answer. */
   private async ask<Result>(
-    { path, ...request }: Pick<HttpRequest, 'method' | 'body' | 'timeoutMs' | 'maxBytes'> & { readonly path: string },
+    {
+      path,
+      ...request
+    }: Pick<HttpRequest, 'method' | 'body' | 'timeoutMs' | 'maxBytes'> & { readonly path: string },
     read: (answer: HttpAnswer) => Result | undefined,
   ): Promise<Result> {
     const { urls, authorization, tls } = this.settings;

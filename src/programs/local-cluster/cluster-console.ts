@@ -24,7 +24,9 @@ export async function startClusterConsole(
   const security = parseConnectionSecurity(runtime, new Map(ca === undefined ? [] : trust), origin);
   if (!security.ok) throw new Error(security.problem);
   // The console's decoders serve all users, so they get no login at the registry.
-  const decoding = new Map(registryUrl === undefined || ca !== undefined ? [] : [[REGISTRY_URL_KEY, registryUrl]]);
+  const decoding = new Map(
+    registryUrl === undefined || ca !== undefined ? [] : [[REGISTRY_URL_KEY, registryUrl]],
+  );
   return await ConsoleServer.start({
     runtime,
     listen: { host: HOST, port: 0 },

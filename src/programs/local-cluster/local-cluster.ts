@@ -111,14 +111,31 @@ export class LocalCluster implements Cluster {
 
   private async startRegistry(): Promise<void> {
     const { startClusterRegistry } = await import('./cluster-registry.ts');
-    this.registryServer = await startClusterRegistry(this.runtime, this.logger, this.brokers, this.clientSettings());
-    if ((await within(this.runtime.timers, PATIENCE_MS, this.registryServer.loaded.then(() => true))) === undefined)
+    this.registryServer = await startClusterRegistry(
+      this.runtime,
+      this.logger,
+      this.brokers,
+      this.clientSettings(),
+    );
+    if (
+      (await within(
+        this.runtime.timers,
+        PATIENCE_MS,
+        this.registryServer.loaded.then(() => true),
+      )) === undefined
+    )
       throw new Error(`the registry has no topic after ${PATIENCE_MS / 1000} s: the option logger shows why`);
   }
 
   private async startConsole(): Promise<void> {
     const { startClusterConsole } = await import('./cluster-console.ts');
-    this.consoleServer = await startClusterConsole(this.runtime, this.logger, this.brokers, this.ca, this.registryUrl);
+    this.consoleServer = await startClusterConsole(
+      this.runtime,
+      this.logger,
+      this.brokers,
+      this.ca,
+      this.registryUrl,
+    );
   }
 
   clientSettings(user?: string): ClientSettings {

@@ -82,7 +82,9 @@ async function usualReplicas(client: ClusterClient, brokers: MetadataResponse['b
   const [from] = brokers;
   if (from === undefined) throw new KafkaError(Errors.BROKER_NOT_AVAILABLE, 'no broker serves yet');
   const options = { from, keys: ['offsets.topic.replication.factor'], skipsRefused: true };
-  const [entries] = (await describeConfigs(client, ConfigType.broker, [String(from.nodeId)], options)).values();
+  const [entries] = (
+    await describeConfigs(client, ConfigType.broker, [String(from.nodeId)], options)
+  ).values();
   return Number(entries?.[0]?.value ?? Math.min(REPLICAS, brokers.length));
 }
 
@@ -100,7 +102,10 @@ async function create(client: ClusterClient, name: string, replicationFactor: nu
     return true;
   } catch (error) {
     if (error instanceof KafkaError && error.code === Errors.INVALID_REPLICATION_FACTOR)
-      throw new KafkaError(error.code, `${error.message} Start more brokers, or give a lower --replication-factor`);
+      throw new KafkaError(
+        error.code,
+        `${error.message} Start more brokers, or give a lower --replication-factor`,
+      );
     if (!hasCode(error, EXISTS)) throw error;
     await client.pause(100);
     return false;

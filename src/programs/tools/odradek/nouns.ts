@@ -53,6 +53,13 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
     },
   ],
   [
+    'schema',
+    {
+      summary: 'list, show, compare, check and register schemas',
+      load: async () => (await import('./registry/schema-commands.ts')).SCHEMA_COMMANDS,
+    },
+  ],
+  [
     'group',
     {
       summary: 'list groups, show their lag, change where they go on, delete them',
@@ -178,13 +185,6 @@ export const VERBS: ReadonlyMap<string, Verb> = new Map([
       usage: 'registry',
       summary: "serve a schema registry with Confluent's API",
       load: async () => (await import('./registry/registry-command.ts')).registryCommand,
-    },
-  ],
-  [
-    'schema',
-    {
-      summary: 'list, show, compare, check and register schemas',
-      load: async () => (await import('./registry/schema-commands.ts')).SCHEMA_COMMANDS,
     },
   ],
   [

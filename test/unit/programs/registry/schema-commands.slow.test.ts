@@ -35,16 +35,25 @@ afterAll(async () => {
 });
 
 test("the manual's commands register, check, list, show and compare", async () => {
-  const [register, check, list, show, diff] = snippetWith('odradek schema register').trim().split('\n') as [string, string, string, string, string];
+  const [register, check, list, show, diff] = snippetWith('odradek schema register').trim().split('\n') as [
+    string,
+    string,
+    string,
+    string,
+    string,
+  ];
   write('order.avsc', recordSchema('Order', 'id'));
   expect(await printed(check)).toContain('nothing was compared');
   expect(await printed(register)).toContain('has the id 1, and is version 1');
   expect(await printed(check)).toContain('is version 1 of orders-value');
   write('order.avsc', recordSchema('Order', 'id', 'note').replace(/,"default":""}]/, '}]'));
-  expect(await printed(check, 3)).toMatch(/not compatible[^]*version 1, at Order\.note: .*default/);
+  expect(await printed(check, 3)).toMatch(/not compatible.*version 1, at Order\.note: .*default/s);
   expect(await printed(register, 1)).toContain('Order.note');
   write('order.avsc', Buffer.from(`\ufeff${recordSchema('Order', 'id', 'note')}\r\n`, 'utf16le'));
-  expect(JSON.parse(await printed(`${check} --json`))).toMatchObject({ isCompatible: true, isNewSubject: false });
+  expect(JSON.parse(await printed(`${check} --json`))).toMatchObject({
+    isCompatible: true,
+    isNewSubject: false,
+  });
   await printed(register);
   expect(await printed(list)).toMatch(/orders-value +AVRO +2 +2/);
   expect(await printed(show)).toContain('version 2 (of 1, 2): id 2, AVRO\n\n{\n  "type": "record",\n');
@@ -73,5 +82,7 @@ test('a registry that is away or needs a login is no verdict', async () => {
   const refused = await run('odradek schema check a a.avsc', secured.registryUrl);
   expect([refused.exitCode, refused.stderr]).toEqual([1, expect.stringContaining('--decoder-config')]);
   write('login.properties', 'basic.auth.user.info=admin:admin-secret');
-  expect(await run('odradek schema register a a.avsc --decoder-config login.properties', secured.registryUrl)).toMatchObject({ exitCode: 0 });
+  expect(
+    await run('odradek schema register a a.avsc --decoder-config login.properties', secured.registryUrl),
+  ).toMatchObject({ exitCode: 0 });
 });

@@ -192,15 +192,13 @@ class DescriptorReader {
     const name = part.name(MESSAGE.name);
     const scope = joinName(outer, name);
     const messages = this.messages(part.parts(MESSAGE.message), scope, depth + 1);
-    const oneofs = part
-      .parts(MESSAGE.oneof)
-      .map(
-        (each): Oneof => ({
-          name: each.name(ONEOF.name),
-          options: this.options('Oneof', each, ONEOF.options, scope),
-          fields: [],
-        }),
-      );
+    const oneofs = part.parts(MESSAGE.oneof).map(
+      (each): Oneof => ({
+        name: each.name(ONEOF.name),
+        options: this.options('Oneof', each, ONEOF.options, scope),
+        fields: [],
+      }),
+    );
     const fields: Field[] = [];
     for (const each of part.parts(MESSAGE.field)) {
       const field = this.field(each, scope, messages);

@@ -20,7 +20,12 @@ const SECURE_DIRECTORY = 'data/secure';
  */
 export async function startCluster(
   context: ToolContext,
-  options: { readonly directory: string; readonly secure: boolean; readonly console: boolean; readonly registry: boolean },
+  options: {
+    readonly directory: string;
+    readonly secure: boolean;
+    readonly console: boolean;
+    readonly registry: boolean;
+  },
 ): Promise<number> {
   const directory = options.secure ? securedDirectory(context, options.directory) : options.directory;
   if (context.runtime.disk.statSync(resolve(context.workingDirectory, directory))?.isDirectory !== true)
@@ -32,7 +37,11 @@ export async function startCluster(
     `Starting ${nodes.length} nodes; clients: ${brokers.map(at => `${at.host}:${at.port}`).join(',')}`,
   );
   const commandConfig = options.secure ? join(SECURE_DIRECTORY, ADMIN_FILE) : undefined;
-  runBeside(context, nodes.map(({ config }) => config), { ...options, commandConfig });
+  runBeside(
+    context,
+    nodes.map(({ config }) => config),
+    { ...options, commandConfig },
+  );
   const output = prefixedOutput(context, context.terminal ? 'text' : 'json');
   return await supervise(context, nodes, { restartsAll: false, sharers: 1, output }).ended();
 }

@@ -85,6 +85,7 @@ export function untilEnd(context: ToolContext): Promise<void> {
   return new Promise(resolve => {
     const end = (): void => resolve();
     streams.onInterrupt(end);
-    if (context.environment[BESIDE_VARIABLE] !== undefined) streams.input[Symbol.asyncIterator]().next().then(end, end);
+    if (context.environment[BESIDE_VARIABLE] !== undefined)
+      streams.input[Symbol.asyncIterator]().next().then(end, end);
   });
 }

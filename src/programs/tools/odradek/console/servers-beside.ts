@@ -16,14 +16,21 @@ export interface ServersBeside {
 }
 
 /** Runs `odradek registry` and `odradek console` for the given nodes, as children that end with this process. */
-export async function startBeside(context: ToolContext, configs: readonly KafkaConfig[], wanted: ServersBeside): Promise<void> {
+export async function startBeside(
+  context: ToolContext,
+  configs: readonly KafkaConfig[],
+  wanted: ServersBeside,
+): Promise<void> {
   const { commandConfig } = wanted;
   const registryArguments = (hasLogin: boolean): string[] => {
     if (!hasLogin) return [];
-    if (commandConfig === undefined) throw new ToolError('it needs a login of its own, which --command-config can name');
+    if (commandConfig === undefined)
+      throw new ToolError('it needs a login of its own, which --command-config can name');
     return ['--login', '--command-config', commandConfig];
   };
-  const line = wanted.registry ? await startChild(context, configs, 'registry', registryArguments) : undefined;
+  const line = wanted.registry
+    ? await startChild(context, configs, 'registry', registryArguments)
+    : undefined;
   const url = /https?:\S+/.exec(line ?? '')?.[0];
   const consoleArguments = (hasLogin: boolean): string[] =>
     hasLogin ? ['--login'] : url === undefined ? [] : ['--schema-registry', url];

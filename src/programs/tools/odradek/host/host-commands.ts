@@ -121,7 +121,11 @@ const start = command({
       logLevel: args.logLevel,
       output,
     });
-    runBeside(context, nodes.map(node => node.config), args);
+    runBeside(
+      context,
+      nodes.map(node => node.config),
+      args,
+    );
     if (args.resize) {
       resizeHost(context, supervisor, { nodes, surplus }, args).then(
         () => context.print('The host has its new size'),

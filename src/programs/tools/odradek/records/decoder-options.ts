@@ -44,11 +44,20 @@ export async function loadDecoders(context: ToolContext, args: DecoderArguments)
 }
 
 /** The registry that the options name, or else the one at `defaultUrl`. Rejects as {@link loadDecoders} does. */
-export async function loadRegistry(context: ToolContext, args: DecoderArguments, defaultUrl: string): Promise<SchemaRegistry> {
+export async function loadRegistry(
+  context: ToolContext,
+  args: DecoderArguments,
+  defaultUrl: string,
+): Promise<SchemaRegistry> {
   const { registryOf, REGISTRY_URL_KEY } = await import('../../../decoding/decoder-settings.ts');
   const { properties, origin } = await readSettings(context, args);
-  const registry = registryOf(context.runtime, new Map([[REGISTRY_URL_KEY, defaultUrl], ...properties]), origin);
-  if (registry === undefined) throw new ToolError(`The address of the schema registry is empty. Write it as ${defaultUrl}`);
+  const registry = registryOf(
+    context.runtime,
+    new Map([[REGISTRY_URL_KEY, defaultUrl], ...properties]),
+    origin,
+  );
+  if (registry === undefined)
+    throw new ToolError(`The address of the schema registry is empty. Write it as ${defaultUrl}`);
   return registry;
 }
 

@@ -14,18 +14,27 @@ export const registryCommand = command({
   summary: "serve a schema registry with Confluent's API",
   options: {
     ...SERVER_OPTIONS,
-    port: { alias: 'p', type: 'number', default: PORT, describe: 'Where clients connect; 0 for any free port' },
+    port: {
+      alias: 'p',
+      type: 'number',
+      default: PORT,
+      describe: 'Where clients connect; 0 for any free port',
+    },
     topic: { type: 'string', default: '_schemas', describe: 'The topic that holds the schemas' },
     'replication-factor': {
       type: 'number',
-      describe: "Of that topic, if the registry creates it. Default: the brokers' offsets.topic.replication.factor",
+      describe:
+        "Of that topic, if the registry creates it. Default: the brokers' offsets.topic.replication.factor",
     },
     'other-group': {
       type: 'string',
       default: 'schema-registry',
       describe: "The group of Confluent's registry. While it has members, this registry only reads",
     },
-    'first-id': { type: 'number', describe: 'No new schema gets a lower id. For a topic that has lost schemas' },
+    'first-id': {
+      type: 'number',
+      describe: 'No new schema gets a lower id. For a topic that has lost schemas',
+    },
   },
   async run(context, args) {
     const { host, topic, otherGroup, replicationFactor, firstId } = args;
@@ -40,13 +49,28 @@ export const registryCommand = command({
     const { origin, properties, tls, ...shared } = readServerOptions(context, args);
     const security = connectionSecurity(context, origin, properties);
     if (args.login && security.sasl === undefined) {
-      throw new ToolError("--login: the registry needs a login of its own at a listener with SASL. Name it in --command-config");
+      throw new ToolError(
+        '--login: the registry needs a login of its own at a listener with SASL. Name it in --command-config',
+      );
     }
     // The mechanism of the registry's own login says nothing of those of its users.
     const transport = new Map([...properties].filter(([key]) => key !== 'sasl.mechanism'));
-    const mechanisms = args.login ? brokerAccess(context, origin, transport, { login: true, oidcConfig: undefined }).mechanisms : [];
-    const settings = { ...shared, logger: loggerOf(context), security, mechanisms, topic, otherGroup, replicationFactor, firstId };
-    const server = await atFreePort(args.port, PORT, port => RegistryServer.start({ ...settings, listen: { host, port, tls } }));
+    const mechanisms = args.login
+      ? brokerAccess(context, origin, transport, { login: true, oidcConfig: undefined }).mechanisms
+      : [];
+    const settings = {
+      ...shared,
+      logger: loggerOf(context),
+      security,
+      mechanisms,
+      topic,
+      otherGroup,
+      replicationFactor,
+      firstId,
+    };
+    const server = await atFreePort(args.port, PORT, port =>
+      RegistryServer.start({ ...settings, listen: { host, port, tls } }),
+    );
     try {
       const ended = untilEnd(context);
       context.print(`The registry is at ${server.url}`);

@@ -1,5 +1,11 @@
 import { extname } from 'node:path';
-import { isCount, isFields, type JsonFields, referencesOf, type SchemaReference } from '../../../../common/schemas/topic/schema-content.ts';
+import {
+  isCount,
+  isFields,
+  type JsonFields,
+  referencesOf,
+  type SchemaReference,
+} from '../../../../common/schemas/topic/schema-content.ts';
 import { escaped, RegistryAway } from '../../../decoding/schema-registry.ts';
 import { differences, schemaLines } from '../../../decoding/schema-text.ts';
 import { type Command, command } from '../../frame/command.ts';
@@ -12,25 +18,44 @@ const DEFAULT_URL = 'http://localhost:8081';
 const PAGE = 1_000;
 /** The exit code of a schema that is valid, but may not follow the subject's versions. */
 const INCOMPATIBLE = 3;
-const TYPE_OF_ENDING = new Map([['.avsc', 'avro'], ['.proto', 'protobuf'], ['.json', 'json']]);
+const TYPE_OF_ENDING = new Map([
+  ['.avsc', 'avro'],
+  ['.proto', 'protobuf'],
+  ['.json', 'json'],
+]);
 
 const OPTIONS = {
-  'schema-registry': { type: 'string', describe: `URL of the registry. Default: that of --decoder-config, or ${DEFAULT_URL}` },
+  'schema-registry': {
+    type: 'string',
+    describe: `URL of the registry. Default: that of --decoder-config, or ${DEFAULT_URL}`,
+  },
   'decoder-config': DECODER_OPTIONS['decoder-config'],
   json: { type: 'boolean', default: false, describe: 'Print JSON' },
 } as const;
 
-const SUBJECT = { type: 'string', demandOption: true, describe: 'As orders-value, for the values of the topic orders' } as const;
-const FILE_POSITIONALS = { subject: SUBJECT, file: { type: 'string', demandOption: true, describe: 'The file with the schema' } } as const;
+const SUBJECT = {
+  type: 'string',
+  demandOption: true,
+  describe: 'As orders-value, for the values of the topic orders',
+} as const;
+const FILE_POSITIONALS = {
+  subject: SUBJECT,
+  file: { type: 'string', demandOption: true, describe: 'The file with the schema' },
+} as const;
 const FILE_OPTIONS = {
   ...OPTIONS,
-  format: { type: 'string', choices: [...TYPE_OF_ENDING.values()], describe: 'Default: by the ending .avsc, .proto or .json' },
+  format: {
+    type: 'string',
+    choices: [...TYPE_OF_ENDING.values()],
+    describe: 'Default: by the ending .avsc, .proto or .json',
+  },
   reference: {
     type: 'string',
     array: true,
     nargs: 1,
     default: [] as string[],
-    describe: 'NAME=SUBJECT or NAME=SUBJECT@VERSION: a schema that this one imports or uses; any number of times',
+    describe:
+      'NAME=SUBJECT or NAME=SUBJECT@VERSION: a schema that this one imports or uses; any number of times',
   },
   normalize: { type: 'boolean', default: false, describe: 'Normalise the schema first' },
 } as const;
@@ -53,7 +78,9 @@ class Refusal extends ToolError {
   constructor(status: number, answer: unknown) {
     const { message, error_code: code = status } = isFields(answer) ? answer : ({} as JsonFields);
     const advice = status === 401 ? ' Put that key into a file, and name it with --decoder-config.' : '';
-    super(`the registry has refused it with ${code}: ${typeof message === 'string' ? message : 'no reason is given.'}${advice}`);
+    super(
+      `the registry has refused it with ${code}: ${typeof message === 'string' ? message : 'no reason is given.'}${advice}`,
+    );
     this.code = code;
   }
 }
@@ -63,7 +90,9 @@ async function registryOf(context: ToolContext, args: DecoderArguments): Promise
   return async (method, path, body) => {
     const { status, json } = await registry.call(method, path, body).catch((error: unknown) => {
       if (!(error instanceof RegistryAway)) throw error;
-      throw new ToolError(`${error.message}. Start one with 'odradek registry', or name another with --schema-registry`);
+      throw new ToolError(
+        `${error.message}. Start one with 'odradek registry', or name another with --schema-registry`,
+      );
     });
     if (status !== 200) throw new Refusal(status, json);
     return json;
@@ -75,9 +104,24 @@ function noRegistry(): ToolError {
 }
 
 function versionIn(answer: unknown): Version {
-  const { subject, version, id, schemaType = 'AVRO', schema, references = [] } = isFields(answer) ? answer : ({} as JsonFields);
-  if (typeof subject !== 'string' || !isCount(version) || !isCount(id) || typeof schema !== 'string') throw noRegistry();
-  return { subject, version, id, schemaType: String(schemaType), references: referencesOf(references) ?? [], schema };
+  const {
+    subject,
+    version,
+    id,
+    schemaType = 'AVRO',
+    schema,
+    references = [],
+  } = isFields(answer) ? answer : ({} as JsonFields);
+  if (typeof subject !== 'string' || !isCount(version) || !isCount(id) || typeof schema !== 'string')
+    throw noRegistry();
+  return {
+    subject,
+    version,
+    id,
+    schemaType: String(schemaType),
+    references: referencesOf(references) ?? [],
+    schema,
+  };
 }
 
 async function readVersion(ask: Ask, subject: string, version: string | number = 'latest'): Promise<Version> {
@@ -94,12 +138,17 @@ function referenceLines({ references }: Version): string[] {
   return references.map(({ name, subject, version }) => `Reference: ${name}=${subject}@${version}`);
 }
 
-function bodyOf(context: ToolContext, args: { file: string; format: string | undefined; reference: readonly string[] }) {
+function bodyOf(
+  context: ToolContext,
+  args: { file: string; format: string | undefined; reference: readonly string[] },
+) {
   const format = args.format ?? TYPE_OF_ENDING.get(extname(args.file).toLowerCase());
-  if (format === undefined) throw new ToolError(`${args.file}: its ending names no format. Give --format avro, protobuf or json`);
+  if (format === undefined)
+    throw new ToolError(`${args.file}: its ending names no format. Give --format avro, protobuf or json`);
   const references = args.reference.map(text => {
     const [, name, subject, version = -1] = /^([^=]+)=(.+?)(?:@(\d{1,9}))?$/.exec(text) ?? [];
-    if (name === undefined) throw new ToolError(`--reference ${text}: write it as NAME=SUBJECT or NAME=SUBJECT@VERSION`);
+    if (name === undefined)
+      throw new ToolError(`--reference ${text}: write it as NAME=SUBJECT or NAME=SUBJECT@VERSION`);
     return { name, subject, version: Number(version) };
   });
   return { schemaType: format.toUpperCase(), schema: readTextFile(context, args.file), references };
@@ -108,21 +157,33 @@ function bodyOf(context: ToolContext, args: { file: string; format: string | und
 const list = command({
   usage: 'list [prefix]',
   summary: 'list the subjects with their latest versions',
-  positionals: { prefix: { type: 'string', describe: 'Only subjects that begin with this; :.dev: for a context' } },
+  positionals: {
+    prefix: { type: 'string', describe: 'Only subjects that begin with this; :.dev: for a context' },
+  },
   options: OPTIONS,
   async run(context, args) {
     const ask = await registryOf(context, args);
     const prefix = args.prefix?.startsWith(':') === true ? args.prefix : `:*:${args.prefix ?? ''}`;
     const latest = new Map<string, Omit<Version, 'schema' | 'references'>>();
     for (let offset = 0; latest.size === offset; offset += PAGE) {
-      const page = await ask('GET', `/schemas?latestOnly=true&subjectPrefix=${escaped(prefix)}&offset=${offset}&limit=${PAGE}`);
+      const page = await ask(
+        'GET',
+        `/schemas?latestOnly=true&subjectPrefix=${escaped(prefix)}&offset=${offset}&limit=${PAGE}`,
+      );
       if (!Array.isArray(page)) throw noRegistry();
-      for (const { subject, schemaType, version, id } of page.map(versionIn)) latest.set(subject, { subject, schemaType, version, id });
+      for (const { subject, schemaType, version, id } of page.map(versionIn))
+        latest.set(subject, { subject, schemaType, version, id });
     }
     const rows = [...latest.values()];
     if (args.json) printJson(context, rows);
-    else if (rows.length === 0) context.print("There are no such subjects. 'odradek schema register' adds one");
-    else printTable(context, ['subject', 'format', 'version', 'id'], rows.map(each => Object.values(each)));
+    else if (rows.length === 0)
+      context.print("There are no such subjects. 'odradek schema register' adds one");
+    else
+      printTable(
+        context,
+        ['subject', 'format', 'version', 'id'],
+        rows.map(each => Object.values(each)),
+      );
     return 0;
   },
 });
@@ -139,7 +200,12 @@ const show = command({
     if (args.json) printJson(context, { ...found, versions });
     else {
       const title = `${found.subject}, version ${found.version} (of ${versions.join(', ')}): id ${found.id}, ${found.schemaType}`;
-      printLines(context, [title, ...referenceLines(found), '', ...schemaLines(found.schemaType, found.schema)]);
+      printLines(context, [
+        title,
+        ...referenceLines(found),
+        '',
+        ...schemaLines(found.schemaType, found.schema),
+      ]);
     }
     return 0;
   },
@@ -160,11 +226,20 @@ const diff = command({
     const earlier = args.from ?? (await versionsOf(ask, to.subject)).at(-2);
     if (earlier === undefined) throw new ToolError(`${to.subject} has only version ${to.version}`);
     const from = await readVersion(ask, to.subject, earlier);
-    const linesOf = (each: Version): string[] => [...referenceLines(each), ...schemaLines(each.schemaType, each.schema)];
+    const linesOf = (each: Version): string[] => [
+      ...referenceLines(each),
+      ...schemaLines(each.schemaType, each.schema),
+    ];
     const lines = differences(linesOf(from), linesOf(to));
     if (args.json) printJson(context, { subject: to.subject, from: from.version, to: to.version, lines });
-    else if (lines.length === 0) context.print(`Versions ${from.version} and ${to.version} have the same text and references`);
-    else printLines(context, [`--- version ${from.version}, id ${from.id}`, `+++ version ${to.version}, id ${to.id}`, ...lines]);
+    else if (lines.length === 0)
+      context.print(`Versions ${from.version} and ${to.version} have the same text and references`);
+    else
+      printLines(context, [
+        `--- version ${from.version}, id ${from.id}`,
+        `+++ version ${to.version}, id ${to.id}`,
+        ...lines,
+      ]);
     return 0;
   },
 });
@@ -184,15 +259,23 @@ const check = command({
     };
     // An old version can be registered again, even if it could not follow the latest.
     const known = await ask('POST', `/subjects/${escaped(subject)}${query}`, body).then(versionIn, orMissing);
-    const verdict = known ? { is_compatible: true } : await ask('POST', `/compatibility/subjects/${escaped(subject)}/versions${query}`, body);
+    const verdict = known
+      ? { is_compatible: true }
+      : await ask('POST', `/compatibility/subjects/${escaped(subject)}/versions${query}`, body);
     if (!isFields(verdict) || typeof verdict['is_compatible'] !== 'boolean') throw noRegistry();
     const isCompatible = verdict['is_compatible'];
     const isNewSubject = (await versionsOf(ask, known?.subject ?? subject).catch(orMissing)) === undefined;
     const problems = Array.isArray(verdict['messages']) ? verdict['messages'].map(String) : [];
-    if (args.json) printJson(context, { subject, isCompatible, isNewSubject, version: known?.version ?? null, problems });
+    if (args.json)
+      printJson(context, { subject, isCompatible, isNewSubject, version: known?.version ?? null, problems });
     else if (known !== undefined) context.print(`${file} is version ${known.version} of ${known.subject}`);
-    else if (isNewSubject && isCompatible) context.print(`${file} is valid. There is no subject ${subject} yet, so nothing was compared`);
-    else printLines(context, [`${file} is ${isCompatible ? '' : 'not '}compatible with ${subject}`, ...problems.map(each => `- ${each}`)]);
+    else if (isNewSubject && isCompatible)
+      context.print(`${file} is valid. There is no subject ${subject} yet, so nothing was compared`);
+    else
+      printLines(context, [
+        `${file} is ${isCompatible ? '' : 'not '}compatible with ${subject}`,
+        ...problems.map(each => `- ${each}`),
+      ]);
     return isCompatible ? 0 : INCOMPATIBLE;
   },
 });
@@ -205,12 +288,19 @@ const register = command({
   async run(context, args) {
     const body = bodyOf(context, args);
     const ask = await registryOf(context, args);
-    const answer = await ask('POST', `/subjects/${escaped(args.subject)}/versions?normalize=${args.normalize}`, body);
+    const answer = await ask(
+      'POST',
+      `/subjects/${escaped(args.subject)}/versions?normalize=${args.normalize}`,
+      body,
+    );
     if (!isFields(answer) || !isCount(answer['id'])) throw noRegistry();
     // Older registries answer only the id.
     const { id, version = null } = answer;
     if (args.json) printJson(context, { subject: args.subject, version, id });
-    else context.print(`${args.file} has the id ${id}${isCount(version) ? `, and is version ${version} of ${args.subject}` : ''}`);
+    else
+      context.print(
+        `${args.file} has the id ${id}${isCount(version) ? `, and is version ${version} of ${args.subject}` : ''}`,
+      );
     return 0;
   },
 });

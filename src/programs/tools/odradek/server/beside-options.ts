@@ -17,9 +17,15 @@ export const BESIDE_OPTIONS = {
 } as const;
 
 /** Starts the wanted servers beside nodes. Their code is loaded only now, and no failure of it reaches the nodes. */
-export function runBeside(context: ToolContext, configs: readonly KafkaConfig[], wanted: ServersBeside): void {
+export function runBeside(
+  context: ToolContext,
+  configs: readonly KafkaConfig[],
+  wanted: ServersBeside,
+): void {
   if (!wanted.console && !wanted.registry) return;
   import('../console/servers-beside.ts')
     .then(({ startBeside }) => startBeside(context, configs, wanted))
-    .catch((error: Error) => context.complain(`The ${wanted.console ? 'console' : 'registry'} was not started: ${error.message}`));
+    .catch((error: Error) =>
+      context.complain(`The ${wanted.console ? 'console' : 'registry'} was not started: ${error.message}`),
+    );
 }
