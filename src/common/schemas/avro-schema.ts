@@ -51,8 +51,10 @@ export function parseAvroSchema(text: string, named: Map<string, AvroType>): Avr
 
 /** Replaces the comments of a schema by as many spaces. */
 export function withoutComments(text: string): string {
-  if (!text.includes('/')) return text;
-  return text.replace(STRING_OR_COMMENT, each => (each[0] === '"' ? each : each.replace(/./g, ' ')));
+  if (!/\/[/*]/.test(text)) return text;
+  return text.replace(STRING_OR_COMMENT, each =>
+    each[0] === '"' ? each : each.replace(/.+/g, line => ' '.repeat(line.length)),
+  );
 }
 
 function typeOf(

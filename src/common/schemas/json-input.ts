@@ -8,7 +8,7 @@ export type JsonInput = null | boolean | string | JsonNumber | readonly JsonInpu
 export type JsonObject = ReadonlyMap<string, JsonInput>;
 
 const NUMBER = /^(-?\d{1,1000})(?:\.(\d{1,1000}))?(?:[eE]([+-]?\d{1,3}))?$/;
-const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]]|[^\s{}[\]:,]+/g;
+const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]]|[^\s{}[\]:,]+/y;
 const SHOWN_CHARACTERS = 40;
 
 export class JsonNumber {
@@ -65,9 +65,19 @@ export function isList(value: JsonInput | undefined): value is readonly JsonInpu
 /** Throws `MalformedError`. */
 export function parseJsonInput(text: string): JsonInput {
   checkParsedSize(text.length);
-  const tokens = checkedJson(text).matchAll(TOKEN);
-  const next = (): string => tokens.next().value![0];
+  const json = checkedJson(text);
+  let end = 0;
+  const next = (): string => {
+    while (json[end] === ',' || json[end] === ':' || json.charCodeAt(end) <= 0x20) end++;
+    const start = end;
+    TOKEN.lastIndex = start;
+    TOKEN.test(json);
+    end = TOKEN.lastIndex;
+    return json.slice(start, end);
+  };
+  const stringAt = (token: string): string => (token.includes('\\') ? JSON.parse(token) : token.slice(1, -1));
   const valueAt = (token: string): JsonInput => {
+    if (token[0] === '"') return stringAt(token);
     if (token === '[') {
       const list: JsonInput[] = [];
       for (let each = next(); each !== ']'; each = next()) list.push(valueAt(each));
@@ -75,7 +85,7 @@ export function parseJsonInput(text: string): JsonInput {
     }
     if (token === '{') {
       const object = new Map<string, JsonInput>();
-      for (let name = next(); name !== '}'; name = next()) object.set(JSON.parse(name), valueAt(next()));
+      for (let name = next(); name !== '}'; name = next()) object.set(stringAt(name), valueAt(next()));
       return object;
     }
     return /^[-\d]/.test(token) ? new JsonNumber(token) : JSON.parse(token);

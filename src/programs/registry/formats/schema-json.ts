@@ -28,9 +28,17 @@ export class SchemaJsonReader {
     }
   }
 
+  /** Checks that a text can be read again. The printed form of a schema can be larger than the form that was given. */
+  static checkStorable(text: string, references: readonly SchemaSource[]): void {
+    if (Buffer.byteLength(text) > SCHEMA_BYTES_MAX) {
+      throw new MalformedError(`its stored text would have more than ${SCHEMA_BYTES_MAX} bytes`);
+    }
+    const reader = new SchemaJsonReader(text, references);
+    for (const each of [...references, { text }]) reader.endOfValue(each.text);
+  }
+
   /** `rest` says what happens to text after the first object or list. */
   read(text: string, rest: 'ignored' | 'refused'): JsonInput {
-    this.values.spend(VALUES_PER_TEXT);
     const json = text.slice(0, this.endOfValue(text));
     if (rest === 'refused' && text.slice(json.length).trim() !== '') {
       throw new MalformedError(`it has more text after its end, at position ${json.length}`);
@@ -44,6 +52,7 @@ export class SchemaJsonReader {
 
   /** Counts the values and levels before anything is built. */
   private endOfValue(text: string): number {
+    this.values.spend(VALUES_PER_TEXT);
     let depth = 0;
     for (let at = 0; at < text.length; at++) {
       const character = text[at];
@@ -78,12 +87,6 @@ export function inReference<T>(name: string, read: () => T): T {
   }
 }
 
-/** Returns a text that is to be stored. The printed form of a schema can be longer than the form that was given. */
-export function storable(text: string): string {
-  if (Buffer.byteLength(text) <= SCHEMA_BYTES_MAX) return text;
-  throw new MalformedError(`its stored text would have more than ${SCHEMA_BYTES_MAX} bytes`);
-}
-
 /** Whether a number is written without a point and an exponent. Java keeps all digits of such a number. */
 export function isWhole(number: JsonNumber): boolean {
   return !/[.eE]/.test(number.text);
@@ -113,7 +116,10 @@ export function javaJson(value: JsonInput, style: JsonStyle): string {
 
 /** Jackson writes the digits of an escape in upper case. */
 function javaString(text: string): string {
+  if (/^[ !#-[\]-~]*$/.test(text)) return `"${text}"`;
   const json = JSON.stringify(text);
   if (!json.includes('\\u')) return json;
-  return json.replace(/\\\\|\\u(....)/g, (all, digits) => (digits ? `\\u${digits.toUpperCase()}` : all));
+  return json.replace(/\\\\|\\u(?=\d{0,3}[a-f])..../g, all =>
+    all[1] === 'u' ? `\\u${all.slice(2).toUpperCase()}` : all,
+  );
 }

@@ -62,7 +62,7 @@ export class AvroDefaults {
     if (!(value instanceof JsonNumber) || (type?.kind !== 'float' && type?.kind !== 'double')) return value;
     const float = Math.fround(Number(value.text));
     if (type.kind === 'float' && Number.isFinite(float) && float !== 0) {
-      this.work.spend(10);
+      this.work.spend(20);
       return new JsonNumber(floatText(float));
     }
     return isWhole(value) && Number.isFinite(Number(value.text)) ? new JsonNumber(`${value.text}.0`) : value;

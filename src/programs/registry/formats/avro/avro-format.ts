@@ -1,6 +1,6 @@
 import { withoutComments } from '../../../../common/schemas/avro-schema.ts';
 import type { Break, ParsedSchema, SchemaParser } from '../schema-format.ts';
-import { inReference, SchemaJsonReader, storable } from '../schema-json.ts';
+import { inReference, SchemaJsonReader } from '../schema-json.ts';
 import type { AvroDefinition, NamedDefinition } from './avro-definition.ts';
 import { AvroParser } from './avro-parser.ts';
 import { avroBreaks } from './avro-rules.ts';
@@ -18,7 +18,7 @@ export const parseAvro: SchemaParser = (text, { references, isNew }) => {
   const root = parse(text, isNew);
   const known = referred.filter(each => named.get(each.fullName) === each).map(each => each.fullName);
   const schema = new AvroSchema(root, known);
-  if (isNew) storable(schema.text);
+  if (isNew) SchemaJsonReader.checkStorable(schema.text, references);
   return schema;
 };
 
@@ -35,7 +35,9 @@ class AvroSchema implements ParsedSchema {
   }
 
   normalized(): string {
-    return storable(avroText(this.root, { known: this.known, normalizes: true }));
+    const text = avroText(this.root, { known: this.known, normalizes: true });
+    SchemaJsonReader.checkStorable(text, []);
+    return text;
   }
 
   /** `resolved` has the definitions of the references in place of their names. */

@@ -7,6 +7,7 @@ import {
   JsonNumber,
   type JsonObject,
 } from '../../../../common/schemas/json-input.ts';
+import { canonical } from '../../../../common/schemas/json-schema.ts';
 import { isWhole } from '../schema-json.ts';
 import { clipped, NAME_LENGTH_MAX } from '../schema-work.ts';
 import { AvroDefaults } from './avro-defaults.ts';
@@ -18,7 +19,6 @@ import {
   type Named,
   type NamedDefinition,
 } from './avro-definition.ts';
-import { avroText } from './avro-text.ts';
 
 const OF_TYPES = 'type name namespace doc aliases fields items values size symbols'.split(' ');
 const OF_ENUMS = [...OF_TYPES, 'default'];
@@ -29,7 +29,7 @@ const BARE = new Map<JsonInput | undefined, AvroDefinition>(
   PRIMITIVES.map(kind => [kind, { kind, properties: NONE }]),
 );
 /** Stands for a type until its name is resolved. */
-const UNRESOLVED = BARE.get('null')!;
+const UNRESOLVED: AvroDefinition = { kind: 'null', properties: NONE };
 
 /** Where a type stands: `path` names the place in errors. */
 interface Place {
@@ -70,21 +70,23 @@ export class AvroParser {
     json: JsonInput | undefined,
     place: Place,
   ): void {
-    if (typeof json !== 'string') {
-      holder[key] = isList(json) ? this.union(json, place) : this.defined(json, place);
-      return;
-    }
-    const known = BARE.get(json);
-    holder[key] = known ?? UNRESOLVED;
-    if (known !== undefined) return;
-    const name = nameOf(json, place.namespace, place.path).fullName;
-    const earlier = this.named.get(name) ?? this.named.get(json);
-    this.resolutions.push(() => {
+    const given = isObject(json) ? textOf(json, 'type') : json;
+    if (isList(json)) holder[key] = this.union(json, place);
+    else if (typeof given !== 'string') {
+      fail(place.path, 'needs a type: a name, a list, or an object with a string as "type"');
+    } else {
+      const type = isObject(json) ? this.defined(json, given, place) : BARE.get(given);
+      const name = type ? '' : fullName(given, place.namespace);
       holder[key] =
-        earlier ??
-        this.named.get(name) ??
-        fail(place.path, `has the type ${clipped(json)}, which neither the schema nor a reference defines`);
-    });
+        type ?? this.named.get(checkedLength(name, place.path)) ?? this.named.get(given) ?? UNRESOLVED;
+      if (holder[key] !== UNRESOLVED) return;
+      this.resolutions.push(() => {
+        holder[key] =
+          this.named.get(name) ??
+          (this.isNew ? undefined : this.named.get(given)) ??
+          fail(place.path, `has the type ${clipped(name)}, which neither the schema nor a reference defines`);
+      });
+    }
   }
 
   private union(list: readonly JsonInput[], place: Place): AvroDefinition {
@@ -100,9 +102,8 @@ export class AvroParser {
     return { kind: 'union', branches };
   }
 
-  private defined(json: JsonInput | undefined, place: Place): AvroDefinition {
-    if (!isObject(json)) fail(place.path, 'needs a type: a name, an object or a list');
-    const type = textOf(json, 'type') ?? fail(place.path, 'needs a string as "type" of its object');
+  /** Returns `undefined` if `type` is only the name of a type. */
+  private defined(json: JsonObject, type: string, place: Place): AvroDefinition | undefined {
     const properties = propertiesOf(json, type === 'enum' ? OF_ENUMS : OF_TYPES);
     const kind = PRIMITIVES.find(each => each === type);
     if (kind !== undefined) return { kind, properties };
@@ -115,12 +116,7 @@ export class AvroParser {
     }
     if (type === 'record' || type === 'error') return this.record(json, this.head(json, place, properties));
     if (type === 'enum') return this.enum(json, this.head(json, place, properties));
-    if (type === 'fixed') return this.fixed(json, this.head(json, place, properties));
-    // Older versions of Avro take {"type": "Name"} for the name.
-    const named = this.named.get(nameOf(type, place.namespace, place.path).fullName) ?? this.named.get(type);
-    if (named !== undefined && !this.isNew) return named;
-    const advice = 'Write the name of a defined type without an object around it';
-    return fail(place.path, `has the "type" ${clipped(type)}, which is no kind of type. ${advice}`);
+    return type === 'fixed' ? this.fixed(json, this.head(json, place, properties)) : undefined;
   }
 
   private head(json: JsonObject, { namespace, path }: Place, properties: JsonObject): Named {
@@ -132,6 +128,7 @@ export class AvroParser {
     }
     if (BARE.has(own.fullName)) fail(path, `names a type ${own.name}, which is the name of a primitive type`);
     const aliases = textsOf(json, 'aliases', own.fullName).map(each => nameOf(each, own.namespace, path));
+    for (const each of aliases) this.checkName(each.name, `an alias of ${own.fullName}`);
     return {
       name: own.name,
       namespace: own.namespace,
@@ -146,13 +143,12 @@ export class AvroParser {
     const list = json.get('fields');
     if (!isList(list)) fail(head.fullName, 'needs a list as "fields"');
     const fields = new Map<string, FieldDefinition>();
-    const record = this.define({ kind: 'record', isError: json.get('type') === 'error', fields, ...head });
     for (const each of list) {
       const field = this.field(each, head);
       if (fields.has(field.name)) fail(head.fullName, `has two fields named ${clipped(field.name)}`);
       fields.set(field.name, field);
     }
-    return record;
+    return this.define({ kind: 'record', isError: json.get('type') === 'error', fields, ...head });
   }
 
   private field(json: JsonInput, record: Named): FieldDefinition {
@@ -209,17 +205,17 @@ export class AvroParser {
     return this.define({ kind: 'fixed', size, ...head });
   }
 
+  /** Like Java's Avro, it takes an equal copy of a definition for its name. */
   private define(type: NamedDefinition): NamedDefinition {
-    const earlier = this.named.get(type.fullName);
-    if (earlier !== undefined && this.isNew) {
-      const plain = (each: NamedDefinition) => avroText({ ...each, doc: undefined, aliases: NONE }, {});
-      // Java's Avro takes an equal copy of an enum or a fixed for its name.
-      if (type.kind !== 'record' && earlier.kind === type.kind && plain(earlier) === plain(type))
-        return earlier;
-      fail(type.fullName, 'is defined twice. After its definition, write only its name');
+    const earlier = this.isNew ? this.named.get(type.fullName) : undefined;
+    if (earlier === undefined) this.named.set(type.fullName, type);
+    else {
+      this.checks.push(() => {
+        if (canonical(outline(earlier)) === canonical(outline(type))) return;
+        fail(type.fullName, 'has two different definitions. After the first, write only its name');
+      });
     }
-    this.named.set(type.fullName, type);
-    return type;
+    return earlier ?? type;
   }
 
   private checkName(name: string, path: string): void {
@@ -236,9 +232,29 @@ function fail(path: string, fault: string): never {
 function nameOf(given: string, outerNamespace: string, path: string): AvroName {
   const dot = given.lastIndexOf('.');
   const [name, namespace] = [given.slice(dot + 1), dot < 0 ? outerNamespace : given.slice(0, dot)];
-  const full = fullName(name, namespace);
-  if (full.length > NAME_LENGTH_MAX) fail(path, `has a name of more than ${NAME_LENGTH_MAX} characters`);
-  return { name, namespace, fullName: full };
+  return { name, namespace, fullName: checkedLength(fullName(name, namespace), path) };
+}
+
+function checkedLength(name: string, path: string): string {
+  return name.length <= NAME_LENGTH_MAX
+    ? name
+    : fail(path, `has a name of more than ${NAME_LENGTH_MAX} characters`);
+}
+
+/** A definition without its documentation and aliases, and with only the names of the named types in it. */
+function outline(type: AvroDefinition): JsonInput {
+  const inner = (each: AvroDefinition): JsonInput => (isNamed(each) ? each.fullName : outline(each));
+  if (type.kind === 'union') return type.branches.map(inner);
+  const head = [type.kind, type.properties];
+  if (type.kind === 'enum') return [head, [...type.symbols]];
+  if (type.kind === 'fixed') return [head, String(type.size)];
+  if (type.kind !== 'record') return 'items' in type ? [head, inner(type.items)] : head;
+  const fields = Array.from(type.fields.values(), each =>
+    [each.name, inner(each.type), each.order, each.properties, each.fallback].filter(
+      part => part !== undefined,
+    ),
+  );
+  return [head, fields];
 }
 
 function textOf(json: JsonObject, key: string): string | undefined {

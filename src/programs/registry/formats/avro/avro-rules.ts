@@ -32,7 +32,13 @@ class AvroRules {
 
   private *findings(reader: AvroDefinition, writer: AvroDefinition): Findings {
     if (writer.kind === 'union') {
-      for (const branch of writer.branches) yield { reader, writer: branch };
+      for (const branch of writer.branches) {
+        // Most unions are optional primitives, which need no pair of their own.
+        const isKept =
+          reader.kind === 'union' && reader.branches.length <= 4 && reader.branches.includes(branch);
+        if (isKept) this.comparison.work.spend();
+        else yield { reader, writer: branch };
+      }
     } else if (reader.kind === 'union') yield* this.union(reader, writer);
     else if (reader.kind !== writer.kind) {
       const promotions = PROMOTIONS[writer.kind] ?? [];

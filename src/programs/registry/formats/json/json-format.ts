@@ -1,6 +1,6 @@
 import { isObject, type JsonInput, JsonNumber } from '../../../../common/schemas/json-input.ts';
 import type { Break, ParsedSchema, SchemaParser } from '../schema-format.ts';
-import { inReference, javaJson, SchemaJsonReader, storable } from '../schema-json.ts';
+import { inReference, javaJson, SchemaJsonReader } from '../schema-json.ts';
 import { clipped, SchemaWork } from '../schema-work.ts';
 import { JsonDocuments } from './json-documents.ts';
 import { JsonParser } from './json-parser.ts';
@@ -19,7 +19,7 @@ export const parseJsonSchema: SchemaParser = (text, { references, isNew }) => {
     json,
     new JsonParser(documents, work).parse(documents.add('', json, isNew)),
   );
-  if (isNew) storable(schema.text);
+  if (isNew) SchemaJsonReader.checkStorable(schema.text, references);
   return schema;
 };
 
@@ -51,6 +51,7 @@ class RegisteredJsonSchema implements ParsedSchema {
 
 /** A number as Java's `BigDecimal` prints it: `0.50` stays, and `100E2` becomes `1.00E+4`. */
 function decimalJson(number: JsonNumber): string {
+  if (/^-?(?:[1-9]\d*\.|0\.0{0,5}[1-9])\d*$/.test(number.text)) return number.text;
   const { unscaled, scale } = number;
   const [sign, digits] = unscaled < 0n ? ['-', String(-unscaled)] : ['', String(unscaled)];
   const exponent = digits.length - 1 - scale;

@@ -9,9 +9,6 @@ import {
 import { clipped } from '../schema-work.ts';
 import type { Scope } from './json-documents.ts';
 
-/** The flags, atomic groups and possessive repeats of Java's patterns, which JavaScript lacks. */
-const JAVA_SYNTAX = /(?<=\()\?(?:[a-zA-Z-]{1,12}(?::|(?=\)))|>)|(?<=(?<!\\)[*+?}])\+/g;
-
 /** The keywords of one schema. A wrong value is an error if the scope is checked, and otherwise counts as absent. */
 export class JsonKeywords {
   readonly json: JsonObject;
@@ -35,8 +32,7 @@ export class JsonKeywords {
 
   number(keyword: string): JsonNumber | undefined {
     const number = this.value(keyword, 'a number', each => each instanceof JsonNumber);
-    const isCount = /^m(in|ax)[A-Z]/.test(keyword);
-    if (isCount && number && !Number.isInteger(Number(number.text)))
+    if (number && /^m(in|ax)[A-Z]/.test(keyword) && !Number.isInteger(Number(number.text)))
       return this.refuse(keyword, 'an integer');
     return number;
   }
@@ -55,16 +51,6 @@ export class JsonKeywords {
   members(keyword: string): JsonKeywords | undefined {
     const json = this.value(keyword, 'an object', isObject);
     return json && new JsonKeywords(json, this.scope, `${this.path}/${keyword}`);
-  }
-
-  /** Checks only the syntax: the pattern is never run on JavaScript's engine. */
-  checkPattern(keyword: string, pattern: string): void {
-    if (!this.scope.isChecked) return;
-    try {
-      new RegExp(pattern.replace(JAVA_SYNTAX, ''));
-    } catch {
-      this.refuse(keyword, `a regular expression, which ${clipped(pattern)} is not`);
-    }
   }
 
   refuse(keyword: string, wanted: string): undefined {

@@ -35,10 +35,11 @@ const TYPES = {
 } as const;
 type TypeName = keyof typeof TYPES;
 
-const TYPE_OF_KEYWORD = new Map(
-  Object.entries(TYPES).flatMap(([type, keywords]) =>
-    Object.values(keywords).flatMap(list => list.map(keyword => [keyword, type as TypeName] as const)),
-  ),
+const TYPE_OF_KEYWORD = new Map<string, TypeName>(
+  (['number', 'string', 'array', 'object'] as const).flatMap(type => {
+    const { bounds, filters, others } = TYPES[type];
+    return [...bounds, ...filters, ...others].map(keyword => [keyword, type] as const);
+  }),
 );
 /** The keywords that only some drafts know, with the first and the last of these drafts. */
 const DRAFTS = new Map<string, readonly [number, number]>([
@@ -51,7 +52,10 @@ const DRAFTS = new Map<string, readonly [number, number]>([
   ].map(each => [each, [2019, 2019]] as const),
 ]);
 const META_SCHEMA = /^https?:\/\/json-schema\.org\//;
+/** The flags, atomic groups and possessive repeats of Java's patterns, which JavaScript lacks. */
+const JAVA_SYNTAX = /(?<=\()\?(?:[a-zA-Z-]{1,12}(?::|(?=\)))|>)|(?<=(?<!\\)[*+?}])\+/g;
 const STEPS_PER_SHAPE = 5;
+const STEPS_PER_PATTERN = 20;
 const NONE = new Map<string, never>();
 
 /** Turns the schemas that a root uses into shapes. Throws `MalformedError`. */
@@ -83,12 +87,12 @@ export class JsonParser {
   private shape(json: JsonInput, outer: Scope, path: string): JsonShape {
     if (typeof json === 'boolean') return json ? ANYTHING : NOTHING;
     if (!isObject(json)) return refuse(outer, path, 'a schema: an object, true or false') ?? ANYTHING;
+    if (json.size === 0) return ANYTHING;
     let shape = this.shapes.get(json);
     if (shape !== undefined) return shape;
     const scope = this.documents.scopeOf(json, outer);
-    const unknown = [...json.keys()].filter(each => !isKnown(each, scope.draft));
-    const known =
-      unknown.length === 0 ? json : new Map([...json].filter(([each]) => !unknown.includes(each)));
+    const entries = [...json].filter(([each]) => isKnown(each, scope.draft));
+    const known = entries.length === json.size ? json : new Map(entries);
     const parts = this.parts(new JsonKeywords(known, scope, path));
     shape = parts.length > 1 ? { kind: 'allOf', branches: parts } : (parts[0] ?? ANYTHING);
     this.work.spend(STEPS_PER_SHAPE + parts.length);
@@ -166,7 +170,7 @@ export class JsonParser {
       return { kind, isTyped, bounds, filters, first, rest: isOpen ? undefined : rest, isUnique };
     }
     const pattern = kind === 'string' ? schema.text('pattern') : undefined;
-    if (pattern !== undefined) schema.checkPattern('pattern', pattern);
+    if (pattern !== undefined) this.checkPattern(schema, 'pattern', pattern);
     return { kind, isTyped, bounds, filters, pattern };
   }
 
@@ -175,7 +179,7 @@ export class JsonParser {
       present(members?.json.keys() ?? [], name => this.inner(members!, name));
     const properties = schema.members('properties');
     const patterns = shapesOf(schema.members('patternProperties'));
-    for (const pattern of patterns.keys()) schema.checkPattern('patternProperties', pattern);
+    for (const pattern of patterns.keys()) this.checkPattern(schema, 'patternProperties', pattern);
     const required = present(schema.names('required') ?? [], name => {
       const property = properties?.json.get(name);
       return isObject(property) && property.has('default');
@@ -201,6 +205,17 @@ export class JsonParser {
       ),
       ...typed,
     };
+  }
+
+  /** Checks only the syntax: the pattern is never run on JavaScript's engine. */
+  private checkPattern(schema: JsonKeywords, keyword: string, pattern: string): void {
+    if (!schema.scope.isChecked) return;
+    this.work.spend(STEPS_PER_PATTERN + pattern.length / 4);
+    try {
+      new RegExp(pattern.replace(JAVA_SYNTAX, ''));
+    } catch {
+      schema.refuse(keyword, `a regular expression, which ${clipped(pattern)} is not`);
+    }
   }
 
   private inner({ json, scope, path }: JsonKeywords, key: string): JsonShape | undefined {

@@ -101,14 +101,11 @@ class JsonRules {
     } else if (reader.kind === 'allOf') {
       const { left, free } = this.matching(readers, writers, fits);
       for (const each of left) yield this.unmet(each, writer, free);
-    } else if (writer.kind !== 'allOf') {
+    } else {
       const { left, free } = this.matching(writers, readers, (one, other) => fits(other, one));
+      // The further parts of an `allOf` only narrow it.
+      if (writer.kind === 'allOf' && free.length === 0 && readers.length > 0) return;
       for (const each of left) yield this.unread(each, reader, free);
-    } else if (!writers.some(part => readers.some(each => fits(each, part)))) {
-      yield {
-        problem: `no branch of the reader's ${reader.kind} reads a part of the writer's ${described(writer)}`,
-        remedy: "keep the writer's form, and make the change inside its parts",
-      };
     }
   }
 
@@ -211,6 +208,8 @@ function described(own: JsonShape, isPart = false): string {
     enum: 'an enum or const',
     not: 'a "not"',
     condition: 'an "if"',
+    anything: 'any value',
+    nothing: 'no value',
   };
   return words[shape.kind] ?? shape.kind;
 }

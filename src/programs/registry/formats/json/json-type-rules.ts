@@ -16,7 +16,9 @@ type Findings = Iterable<Finding<JsonShape>>;
 type Typed = ScalarShape | ArrayShape | ObjectShape;
 
 /** Compiling one instruction of a pattern costs about as much as this many steps. */
-const STEPS_PER_INSTRUCTION = 20;
+const STEPS_PER_INSTRUCTION = 5;
+/** The same for a class of Unicode, or for ignoring the case of letters. */
+const STEPS_PER_TABLE = 500;
 
 /** The rules for two shapes of one type. */
 export class JsonTypeRules {
@@ -130,24 +132,23 @@ export class JsonTypeRules {
   }
 
   private matches(pattern: string, name: string): boolean | undefined {
-    // A counted repeat is compiled to that many copies, and RE2 allows 1,000.
-    const counts = Array.from(pattern.matchAll(/\d{1,4}(?=,?\})/g), ([count]) => Math.max(1, Number(count)));
-    const size =
-      pattern.length *
-      Math.min(
-        counts.reduce((all, each) => all * each, 1),
-        1000,
-      );
     if (!this.patterns.has(pattern)) {
-      this.work.spend(
-        STEPS_PER_INSTRUCTION * (size + 10) + 500 * (pattern.split(/\\p|\(\?[a-z]*i/i).length - 1),
-      );
+      this.work.spend(compilingSteps(pattern));
       this.patterns.set(pattern, compiledPattern(pattern));
     }
     const compiled = this.patterns.get(pattern);
-    this.work.spend(10 + pattern.length + (((compiled?.programSize() ?? 0) * name.length) >> 2));
+    this.work.spend(5 + ((compiled?.programSize() ?? 0) * name.length) / 4);
     return compiled?.matcher(name).find();
   }
+}
+
+/** An estimate. A counted repeat is compiled to that many copies, of which RE2 allows 1,000. */
+function compilingSteps(pattern: string): number {
+  let copies = 1;
+  for (const [count] of pattern.matchAll(/\d{1,4}(?=,?\})/g))
+    copies = Math.min(copies * (Number(count) || 1), 1000);
+  const tables = pattern.split(/\\p|\(\?[a-z]{0,4}i/i).length;
+  return STEPS_PER_INSTRUCTION * pattern.length * copies + STEPS_PER_TABLE * tables;
 }
 
 function added(rule: string): Finding<JsonShape> {
