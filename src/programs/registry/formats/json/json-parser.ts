@@ -121,7 +121,7 @@ export class JsonParser {
     if (clauses[0] && (clauses[1] || clauses[2])) parts.push({ kind: 'condition' });
     for (const kind of ['allOf', 'anyOf', 'oneOf'] as const) {
       const branches = this.branches(schema, kind);
-      if (branches === undefined) continue;
+      if (branches === undefined || (kind === 'allOf' && branches.length === 0)) continue;
       // The recorded answers see through nested `allOf`s only from draft 2019-09 on.
       const isFlat =
         kind === 'allOf' && scope.draft > 7 && (branches.length > 1 || branches[0]?.kind !== '$ref');

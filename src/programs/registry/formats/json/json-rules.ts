@@ -94,18 +94,15 @@ class JsonRules {
     const isSingle = writers.length === 1 || (readers.length === 1 && writer.kind === 'allOf');
     const fits = (one: JsonShape, other: JsonShape) => this.comparison.fits(one, other);
     if (reader.kind !== writer.kind && reader.kind !== 'anyOf' && !isSingle) {
-      yield {
-        problem: `the reader has ${described(reader)} where the writer has ${described(writer)}`,
-        remedy: `keep the writer's form, and make the change inside its parts`,
-      };
+      yield otherForm(reader, writer);
     } else if (reader.kind === 'allOf') {
       const { left, free } = this.matching(readers, writers, fits);
       for (const each of left) yield this.unmet(each, writer, free);
     } else {
       const { left, free } = this.matching(writers, readers, (one, other) => fits(other, one));
+      if (writer.kind !== 'allOf') for (const each of left) yield this.unread(each, reader, free);
       // The further parts of an `allOf` only narrow it.
-      if (writer.kind === 'allOf' && free.length === 0 && readers.length > 0) return;
-      for (const each of left) yield this.unread(each, reader, free);
+      else if (readers.length === 0 || (left.length > 0 && free.length > 0)) yield otherForm(reader, writer);
     }
   }
 
@@ -181,6 +178,17 @@ class JsonRules {
 /** Follows one `$ref`. */
 function followed(shape: JsonShape): JsonShape {
   return (shape.kind === '$ref' && shape.target) || shape;
+}
+
+function otherForm(reader: CombinedShape, writer: CombinedShape): Finding<JsonShape> {
+  const hasEnum = writer.kind === 'allOf' && writer.branches[0]?.kind === 'enum';
+  const change = hasEnum
+    ? 'add new values to its enum and their types to its list of types'
+    : 'change only its parts';
+  return {
+    problem: `the reader has ${described(reader)} where the writer has ${described(writer)}`,
+    remedy: `keep the writer's form in the reader, and ${change}`,
+  };
 }
 
 function mismatch(reader: JsonShape, writer: JsonShape): Finding<JsonShape> {

@@ -135,6 +135,12 @@ test('a reader is told the property, the problem and the remedy', () => {
   ]);
 });
 
+test('a reader that wraps an enum to allow null is told the form that is compatible', () => {
+  const writer = { ...STRING, enum: ['a'] };
+  expect(breaks({ oneOf: [NULL, writer] }, writer)[0]?.remedy).toContain('add new values to its enum');
+  expect(breaks({ type: ['string', 'null'], enum: ['a', null] }, writer)).toEqual([]);
+});
+
 test('a branch does not fit because its cycle was taken to fit for a while', () => {
   const cycle = (leaf: unknown, first: object) => ({
     ...open({ first, second: { $ref: '#/b' } }),
