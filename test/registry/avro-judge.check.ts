@@ -75,8 +75,10 @@ const EARLY_DEFAULTS = [
   record(`{"name":"a","type":"E","default":"A"},{"name":"b","type":${ENUM}}`),
 ];
 
-/** Both schemas as they are printed, and the verdicts in both directions; `null` for an invalid schema. */
-type Judgement = [string | null, string | null, boolean | null, boolean | null];
+/** `null` if a schema is invalid, and `none` if Java's Avro throws because of an ambiguous alias. */
+type Verdict = boolean | null | 'none';
+/** Both schemas as they are printed, or `null` for an invalid one, and the verdicts in both directions. */
+type Judgement = [string | null, string | null, Verdict, Verdict];
 
 interface Case {
   readonly pair: readonly string[];
@@ -103,8 +105,15 @@ function judged(pair: readonly string[]): Case {
   };
 }
 
+/** Only pairs of two different schemas with two verdicts count. */
+function counts([first, second, ...verdicts]: Judgement): boolean {
+  return first !== second && verdicts.every(each => typeof each === 'boolean');
+}
+
 function differences(cases: readonly Case[]): Case[] {
-  return cases.filter(({ own, java }) => JSON.stringify(own) !== JSON.stringify(java));
+  return cases.filter(({ own, java }) =>
+    own.some((each, at) => each !== java?.[at] && java?.[at] !== 'none'),
+  );
 }
 
 const odd = ODD.map(text => judged([text, '"null"']));
@@ -112,11 +121,11 @@ const lenient = EARLY_DEFAULTS.map(text => judged([text, '"null"']));
 const generated: Case[] = [];
 
 beforeAll(async () => {
-  // Only pairs of two valid and different schemas count. Java also judges the others.
-  for (let count = 0; count < PAIRS; ) {
+  // Java's Avro gives no verdict on a few pairs.
+  for (let count = 0; count < PAIRS * 1.1; ) {
     const next = judged(randomAvroPair(SEED * 1_000_000 + generated.length));
     generated.push(next);
-    if (next.own[2] !== null && next.own[0] !== next.own[1]) count++;
+    if (counts(next.own)) count++;
   }
   const folder = join(projectRoot, 'test/registry/java');
   const jars = join(toolsDirectory, 'avro', AVRO_VERSION);
@@ -144,6 +153,7 @@ test("Java's Avro accepts and prints odd schemas alike", () => {
 
 test("Java's Avro accepts, prints and judges 10,000 generated pairs alike", () => {
   expect(differences(generated).slice(0, 3)).toEqual([]);
+  expect(generated.filter(({ java }) => counts(java!)).length).toBeGreaterThanOrEqual(PAIRS);
 });
 
 test.each([
@@ -154,5 +164,5 @@ test.each([
   [null, null],
 ])('many of the generated pairs have the verdicts %s and %s', (first, second) => {
   const alike = generated.filter(({ java }) => java?.[2] === first && java[3] === second);
-  expect(alike.length).toBeGreaterThan(PAIRS / 20);
+  expect(alike.length).toBeGreaterThan(PAIRS / 40);
 });

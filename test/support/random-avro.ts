@@ -177,7 +177,7 @@ class RandomAvro {
   private field(place: string, namespace: string, depth: number, stem: string) {
     const { json: type, value } = this.type(place, namespace, depth + 1);
     const name = stem + this.pick(`${place} renamed`, ['', '', '2']);
-    const aliases = [stem, `${stem}2`, this.pick(`${place} alias`, ['old', 'old', 'old', 'a'])];
+    const aliases = [stem, `${stem}2`, this.oneIn(`${place} alias`, 12) ? 'a' : 'old'];
     const fallback = this.oneIn(`${place} wrong`, 100) ? '1.5' : value;
     const json = this.object(`${place} field`, {
       name: `"${name}"`,

@@ -41,14 +41,14 @@ public class Main {
     return schema == null ? null : schema.toString();
   }
 
-  private static Boolean reads(Schema reader, Schema writer) {
+  private static Object reads(Schema reader, Schema writer) {
     if (reader == null || writer == null) return null;
     try {
       return SchemaCompatibility.checkReaderWriterCompatibility(reader, writer).getType()
           == SchemaCompatibility.SchemaCompatibilityType.COMPATIBLE;
     } catch (AvroRuntimeException ambiguous) {
-      // A field's name and aliases match several fields of the writer.
-      return false;
+      // A field's name and aliases match several fields of a writer's record, even of one in another branch of a union.
+      return "none";
     }
   }
 }

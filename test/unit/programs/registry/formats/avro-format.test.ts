@@ -116,6 +116,13 @@ describe('a reader', () => {
     expect(breaks(list('int'), list('string')).map(({ path }) => path)).toEqual(['List.v']);
   });
 
+  test('is refused if the name and an alias of a field match two fields', () => {
+    const writer = record('R', { name: 'a', type: 'int' }, { name: 'b', type: 'int' });
+    expect(breaks(holding('int', { aliases: ['b'] }), writer)[0]?.remedy).toBe(
+      'remove the alias b from the reader',
+    );
+  });
+
   test('gets at most 20 reasons', () => {
     const fields = Array.from({ length: 30 }, (_, index) => ({ name: `f${index}`, type: 'int' }));
     expect(breaks(record('R', ...fields), record('R'))).toHaveLength(20);
