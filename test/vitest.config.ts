@@ -10,7 +10,7 @@ const ALONE = [
 ];
 /** The slow files that the gate has no time for: of programs that are no part of a node, and of the manual. */
 const TOOLS = [
-  'test/unit/programs/{tools,findings,search,console}/**/*.slow.test.ts',
+  'test/unit/programs/{tools,findings,search,console,registry}/**/*.slow.test.ts',
   'test/unit/cluster/document-snippets.slow.test.ts',
 ];
 

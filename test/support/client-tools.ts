@@ -206,6 +206,13 @@ export function fetchPytest(): Promise<string> {
   return pythonEnvironment(join(toolsDirectory, 'pytest'), packages, `-${packages.join('-')}`);
 }
 
+/** A Python environment with Google's protobuf, `protoc` and the common `.proto` files. Returns its interpreter. */
+export function fetchProtoc(): Promise<string> {
+  const packages = ['grpcio-tools==1.86.0', 'protobuf==7.37.1', 'googleapis-common-protos==1.76.0'];
+  const install = ['--no-compile', '--no-deps', ...packages];
+  return pythonEnvironment(join(toolsDirectory, 'protoc'), install, `-${packages.join('-')}`);
+}
+
 /** A Python environment with what pip is asked to install. Returns its interpreter. */
 async function pythonEnvironment(folder: string, install: string[], edition: string): Promise<string> {
   const interpreter = join(folder, 'bin/python');

@@ -1,7 +1,9 @@
 import type * as Protobuf from 'protobufjs';
 import { MalformedError } from '../base/bytes/byte-reader.ts';
 import { requiredModule } from '../base/optional-module.ts';
-import { BUILT_IN_PACKAGES } from './protobuf-built-in.ts';
+import { BUILT_IN_PACKAGES, wellKnownFiles } from './protobuf-built-in.ts';
+import { GROUP_OPTION, plainProto, STAND_IN } from './protobuf-plain.ts';
+import { SCALARS } from './protobuf-syntax.ts';
 import type { SchemaSource } from './schema-source.ts';
 
 export interface ProtobufMessage {
@@ -39,23 +41,37 @@ export interface DeclaredMessage {
   readonly nested: readonly DeclaredMessage[];
 }
 
-/** The parser drops everything that is named `__proto__`, so that name is replaced while it parses. */
-const STAND_IN = '__proto__stand_in__';
 /** A type of these packages may lack its file. Its fields are then shown by number. */
 const BUILT_IN = /^\.?(google|confluent)\./;
-const WELL_KNOWN = ['any', 'duration', 'empty', 'field_mask', 'struct', 'timestamp', 'wrappers'];
+/** The well-known files that are large and seldom used. They are added only if one of them is imported. */
+const RARE_FILE = /\bprotobuf\/(api|descriptor|source_context|type)\.proto/;
 
 /**
  * Parses `.proto` files that may use each other's types, and returns the top-level messages of each file. Imports are
  * never opened. Only the parser of `protobufjs` is used: its decoders generate code. Throws `MalformedError`.
  */
 export function parseProtobufSchemas(sources: readonly SchemaSource[]): DeclaredMessage[][] {
+  const needsRare = sources.some(({ text }) => RARE_FILE.test(text));
+  try {
+    return parseFiles(sources, needsRare);
+  } catch {
+    // The library also refuses some valid files. If a file is really wrong, this attempt says why.
+    const plain = sources.map(({ name, text }) => ({
+      name,
+      text: guarded(`${name}: `, () => plainProto(text)),
+    }));
+    return parseFiles(plain, needsRare);
+  }
+}
+
+function parseFiles(sources: readonly SchemaSource[], needsRare: boolean): DeclaredMessage[][] {
   const library = requiredModule<typeof Protobuf>('protobufjs');
   const root = new library.Root();
   const seen = new Set<Protobuf.Type>();
   const topLevel = sources.map(({ name, text }, index) => {
     try {
-      library.parse(text.replace(/\b__proto__\b/g, STAND_IN), root, { keepCase: true });
+      // The parser drops everything that is named `__proto__`.
+      library.parse(text.replace(/\b__proto__\b/g, `$&${STAND_IN}`), root, { keepCase: true });
     } catch (error) {
       const { message } = error as Error;
       throw new MalformedError(
@@ -67,7 +83,7 @@ export function parseProtobufSchemas(sources: readonly SchemaSource[]): Declared
     return added;
   });
   return guarded('', () => {
-    addBuiltInTypes(library, root, [...seen]);
+    addBuiltInTypes(library, root, [...seen], needsRare || root.deferred.length > 0);
     root.resolveAll();
     const converter = new Converter(library, root);
     return topLevel.map(types => types.map(type => converter.declared(type)));
@@ -104,21 +120,21 @@ function addBuiltInTypes(
   library: typeof Protobuf,
   root: Protobuf.Root,
   types: readonly Protobuf.Type[],
+  needsRare: boolean,
 ): void {
-  const files = WELL_KNOWN.map(name => library.common.get(`google/protobuf/${name}.proto`)!);
-  if (root.deferred.length > 0) files.push(requiredModule('protobufjs/google/protobuf/descriptor.json'));
   const addPackage = (path: string, { nested }: Protobuf.INamespace): void => {
     const own = root.define(path);
     own.addJSON(Object.fromEntries(Object.entries(nested!).filter(([name]) => own.get(name) === null)));
   };
-  for (const file of files) {
-    addPackage('google.protobuf', (file.nested!['google'] as Protobuf.INamespace).nested!['protobuf']!);
+  for (const [name, file] of wellKnownFiles(library)) {
+    if (needsRare || !RARE_FILE.test(`protobuf/${name}.proto`)) addPackage('google.protobuf', file);
   }
   const withNested = (type: Protobuf.Type): Protobuf.Type[] => [
     type,
     ...topLevelTypes(library, type).flatMap(withNested),
   ];
   const fields = types.flatMap(withNested).flatMap(type => type.fieldsArray);
+  for (const field of fields) field.type = fullTypeName(library, field);
   // The library seeks a short name in all packages. A missing `Money` must not become `google.type.Money`.
   for (const field of fields) if (!BUILT_IN.test(field.type)) field.resolve();
   for (const [path, text] of Object.entries(BUILT_IN_PACKAGES)) {
@@ -131,8 +147,20 @@ function addBuiltInTypes(
   }
 }
 
+/** Seeks a field's type in the scopes around the field. The library would first seek it in the scopes inside. */
+function fullTypeName(library: typeof Protobuf, field: Protobuf.Field): string {
+  if (SCALARS.has(field.type)) return field.type;
+  const path = field.type.split('.');
+  for (let scope = (field.declaringField ?? field).parent; scope !== null; scope = scope.parent) {
+    let found: Protobuf.ReflectionObject | null = scope;
+    for (const name of path) found = found instanceof library.Namespace ? found.get(name) : null;
+    if (found instanceof library.Type || found instanceof library.Enum) return found.fullName;
+  }
+  return field.type;
+}
+
 function originalName(name: string): string {
-  return name.replaceAll(STAND_IN, '__proto__');
+  return name.replaceAll(STAND_IN, '');
 }
 
 /** Turns the parser's types into the plain data that the decoder reads. */
@@ -188,7 +216,7 @@ class Converter {
       isRepeated: field.repeated,
       isRequired: field.required,
       isPacked: field.packed,
-      isGroup: field.delimited && !field.map,
+      isGroup: (field.delimited && !field.map) || field.options?.[GROUP_OPTION] === true,
       hasPresence:
         !field.repeated && (Boolean(field.hasPresence) || field.resolvedType instanceof this.library.Type),
       oneof: field.partOf?.name,

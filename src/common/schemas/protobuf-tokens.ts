@@ -1,6 +1,9 @@
 import { isUtf8 } from 'node:buffer';
 import { MalformedError } from '../base/bytes/byte-reader.ts';
 
+/** The most characters of a name, and of the full name of a type. */
+export const NAME_LENGTH_MAX = 1000;
+
 /** Limits the work for one schema with all its references. */
 export class WorkLimit {
   private readonly max: number;
@@ -24,6 +27,11 @@ const TOKEN =
 const ESCAPE = /\\(?:([0-7]{1,3})|[xX]([\da-fA-F]{1,2})|u([dD][89abAB]\w\w\\u\w{4}|\w{4})|U(\w{8})|.)/gs;
 const ESCAPED = 'abfnrtv\\"\'?';
 const UNESCAPED = '\x07\b\f\n\r\t\v\\"\'?';
+/** The escape sequence for each byte. */
+const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
+  const letter = ESCAPED[UNESCAPED.indexOf(String.fromCharCode(byte))];
+  return `\\${letter ?? byte.toString(8).padStart(3, '0')}`;
+});
 
 /** Reads the tokens of a `.proto` file, one at a time. Its methods throw `MalformedError`. */
 export class Tokens {
@@ -67,7 +75,9 @@ export class Tokens {
   }
 
   name(): string {
-    return /^[A-Za-z_]/.test(this.next) ? this.take() : this.expected('a name');
+    if (!/^[A-Za-z_]/.test(this.next)) this.expected('a name');
+    if (this.next.length > NAME_LENGTH_MAX) this.fail(`a name has more than ${NAME_LENGTH_MAX} characters`);
+    return this.take();
   }
 
   /** Takes a string, and the strings that continue it. */
@@ -133,10 +143,6 @@ export function escaped(
   bytes: Buffer,
   encoding: 'utf8' | 'latin1' = isUtf8(bytes) ? 'utf8' : 'latin1',
 ): string {
-  return bytes
-    .toString(encoding)
-    .replace(encoding === 'utf8' ? /["\\]|[^ -~\x80-\uffff]/g : /["\\]|[^ -~]/g, character => {
-      const letter = ESCAPED[UNESCAPED.indexOf(character)];
-      return `\\${letter ?? character.charCodeAt(0).toString(8).padStart(3, '0')}`;
-    });
+  const special = encoding === 'utf8' ? /["\\]|[^ -~\x80-\uffff]/g : /["\\]|[^ -~]/g;
+  return bytes.toString(encoding).replace(special, character => ESCAPES[character.charCodeAt(0)]!);
 }

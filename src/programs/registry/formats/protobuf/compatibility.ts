@@ -57,7 +57,7 @@ export function breaksBetween(reader: Side, writer: Side): Break[] {
   return new Comparison(reader, writer).run();
 }
 
-function slotsOf(type: Type, symbols: Symbols, isDelimited: (file: ProtoFile) => boolean): Slots {
+function slotsOf(type: Type, symbols: Symbols): Slots {
   const shapeOf = (name: string, scope: string, isGroup = false): Shape => {
     if (SCALARS.has(name)) return { kind: name, name };
     const found = symbols.type(name, scope);
@@ -67,10 +67,7 @@ function slotsOf(type: Type, symbols: Symbols, isDelimited: (file: ProtoFile) =>
   const slotOf = (field: Field, oneof: Oneof | undefined): Slot => {
     const { name, key, options } = field;
     if (key) return { name, label: '', key: shapeOf(key, ''), value: shapeOf(field.type, type.name), oneof };
-    const encoding = featureOf(options, 'message_encoding');
-    const isGroup =
-      field.group !== undefined || (encoding ? encoding === 'DELIMITED' : isDelimited(type.file));
-    const value = shapeOf(field.type, type.name, isGroup);
+    const value = shapeOf(field.type, type.name, symbols.isGroup(field, type.file));
     const entry = field.label === 'repeated' && value.type?.entry;
     if (entry) {
       return {
@@ -113,7 +110,6 @@ class Comparison {
   private readonly breaks: Break[] = [];
   /** The messages to compare, by full name. The map grows while it is walked. */
   private readonly pairs = new Map<string, { path: string; reader: Type; writer: Type }>();
-  private readonly delimited = new Map<ProtoFile, boolean>();
 
   constructor(reader: Side, writer: Side) {
     this.reader = reader;
@@ -130,15 +126,10 @@ class Comparison {
       return [{ path: 'package', problem, remedy: 'use the same package in both' }];
     }
     this.matchMessages(file, '');
-    const isDelimited = (each: ProtoFile): boolean => {
-      if (!this.delimited.has(each))
-        this.delimited.set(each, featureOf(each.options, 'message_encoding') === 'DELIMITED');
-      return this.delimited.get(each)!;
-    };
     for (const { path, reader, writer } of this.pairs.values()) {
       if (this.breaks.length === BREAKS_MAX) break;
-      const read = slotsOf(reader, this.reader.symbols, isDelimited);
-      const written = slotsOf(writer, this.writer.symbols, isDelimited);
+      const read = slotsOf(reader, this.reader.symbols);
+      const written = slotsOf(writer, this.writer.symbols);
       this.compareFields(path, read, written);
       this.compareOneofs(path, read, written);
     }

@@ -51,7 +51,7 @@ export function readDescriptor(bytes: Buffer, symbols: Symbols, limit: WorkLimit
   return new DescriptorReader(limit).read(bytes, symbols);
 }
 
-/** Counts each value that is read as so many tokens, which take about as long. */
+/** Counts each value that is read as two tokens, which take about as long. */
 class ValueLimit extends OutputLimit {
   readonly tokens: WorkLimit;
 
@@ -61,7 +61,7 @@ class ValueLimit extends OutputLimit {
   }
 
   override countValue(): void {
-    this.tokens.spend(4);
+    this.tokens.spend(2);
   }
 }
 
@@ -192,15 +192,13 @@ class DescriptorReader {
     const name = part.name(MESSAGE.name);
     const scope = joinName(outer, name);
     const messages = this.messages(part.parts(MESSAGE.message), scope, depth + 1);
-    const oneofs = part
-      .parts(MESSAGE.oneof)
-      .map(
-        (each): Oneof => ({
-          name: each.name(ONEOF.name),
-          options: this.options('Oneof', each, ONEOF.options, scope),
-          fields: [],
-        }),
-      );
+    const oneofs = part.parts(MESSAGE.oneof).map(
+      (each): Oneof => ({
+        name: each.name(ONEOF.name),
+        options: this.options('Oneof', each, ONEOF.options, scope),
+        fields: [],
+      }),
+    );
     const fields: Field[] = [];
     for (const each of part.parts(MESSAGE.field)) {
       const field = this.field(each, scope, messages);

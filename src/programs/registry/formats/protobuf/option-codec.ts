@@ -5,7 +5,6 @@ import {
   addValue,
   checkNesting,
   entryMessage,
-  featureOf,
   integerOf,
   type Option,
   SCALARS,
@@ -129,8 +128,7 @@ export class OptionCodec {
     const tag = (wireType: number): Protobuf.Writer => writer.uint32((field.number << 3) | wireType);
     if (type?.message && value instanceof Map) {
       const bytes = this.encodeMessage(type, value, scope);
-      if (!field.group && featureOf(field.options, 'message_encoding') !== 'DELIMITED')
-        return tag(WireType.BYTES).bytes(bytes).finish();
+      if (!member.isGroup) return tag(WireType.BYTES).bytes(bytes).finish();
       const end = this.library.Writer.create().uint32((field.number << 3) | WireType.GROUP_END);
       return Buffer.concat([tag(WireType.GROUP).finish(), bytes, end.finish()]);
     }

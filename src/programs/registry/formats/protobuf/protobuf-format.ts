@@ -37,7 +37,7 @@ export const parseProtobuf: SchemaParser = (text, { references, isNew }) => {
   const imports = new Set<string>();
   const load = (source: string): ProtoFile => {
     const file = BASE64.test(source.trim())
-      ? explained('it is neither .proto text nor a valid FileDescriptorProto in base64', () => {
+      ? explained('it is not .proto text, and cannot be read as a FileDescriptorProto in base64', () => {
           // Only the text is stored, so everything else is derived from the text too.
           const described = readDescriptor(Buffer.from(source, 'base64'), symbols, tokens);
           return parseProtoFile(printProtoFile(described, bytesMax), tokens);

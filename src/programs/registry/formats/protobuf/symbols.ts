@@ -1,6 +1,8 @@
+import { MalformedError } from '../../../../common/base/bytes/byte-reader.ts';
 import {
   type Enum,
   type Field,
+  featureOf,
   fieldsOf,
   joinName,
   type Message,
@@ -10,7 +12,7 @@ import {
   SCALARS,
   type Scope,
 } from '../../../../common/schemas/protobuf-syntax.ts';
-import { WorkLimit } from '../../../../common/schemas/protobuf-tokens.ts';
+import { NAME_LENGTH_MAX, WorkLimit } from '../../../../common/schemas/protobuf-tokens.ts';
 import { builtInFiles } from './built-in-files.ts';
 
 /** A message or an enum. */
@@ -33,6 +35,8 @@ export interface Member {
   readonly field: Field;
   /** The full name of the scope in which the field's type is looked up. */
   readonly scope: string;
+  /** A message is written between two tags, and not after its length. */
+  readonly isGroup: boolean;
   readonly file: ProtoFile;
 }
 
@@ -47,6 +51,8 @@ export class Symbols {
   private readonly limit: WorkLimit;
   private readonly types = new Map<string, Type>();
   private readonly extensions = new Map<string, Member & { readonly extendee: string }>();
+  /** The files in which groups are the default. */
+  private readonly delimited = new Set<ProtoFile>();
   private readonly foundTypes = new Map<string, Map<string, Type | undefined>>();
   private readonly foundMembers = new Map<Type, Map<string | number, Member>>();
 
@@ -66,20 +72,28 @@ export class Symbols {
   add(file: ProtoFile, importPath?: string): void {
     this.foundTypes.clear();
     this.foundMembers.clear();
+    if (featureOf(file.options, 'message_encoding') === 'DELIMITED') this.delimited.add(file);
     const declare = (scope: string, declarations: Scope): void => {
       for (const message of messagesOf(declarations)) {
-        const name = this.counted(joinName(scope, message.name));
+        const name = this.declared(joinName(scope, message.name));
         this.types.set(name, { name, file, message, entry: entryOf(message), importPath });
         declare(name, message);
       }
       for (const each of declarations.enums) {
-        const name = this.counted(joinName(scope, each.name));
+        const name = this.declared(joinName(scope, each.name));
         this.types.set(name, { name, file, enum: each, importPath });
       }
       for (const { type: extendee, fields } of declarations.extends) {
         for (const field of fields) {
-          const name = this.counted(joinName(scope, field.name));
-          this.extensions.set(name, { name: `[${name}]`, field, scope, file, extendee });
+          const name = this.declared(joinName(scope, field.name));
+          this.extensions.set(name, {
+            name: `[${name}]`,
+            field,
+            scope,
+            file,
+            extendee,
+            isGroup: this.isGroup(field, file),
+          });
         }
       }
     };
@@ -104,6 +118,12 @@ export class Symbols {
     return this.lookUp(name.slice(1, -1), scope, symbols => symbols.extensions);
   }
 
+  /** Whether a message in this field of `file` would be written as a group. */
+  isGroup({ group, key, options }: Field, file: ProtoFile): boolean {
+    const encoding = featureOf(options, 'message_encoding');
+    return group !== undefined || (!key && (encoding ? encoding === 'DELIMITED' : this.delimited.has(file)));
+  }
+
   /** The fields and extensions of a message, both by name and by number. */
   members(type: Type): ReadonlyMap<string | number, Member> {
     const known = this.foundMembers.get(type);
@@ -116,7 +136,13 @@ export class Symbols {
       if (this.type(extension.extendee, extension.scope) === type) add(extension);
     }
     for (const field of type.message ? fieldsOf(type.message) : []) {
-      add({ name: field.group?.name ?? field.name, field, scope: type.name, file: type.file });
+      add({
+        name: field.group?.name ?? field.name,
+        field,
+        scope: type.name,
+        file: type.file,
+        isGroup: this.isGroup(field, type.file),
+      });
     }
     this.foundMembers.set(type, members);
     return members;
@@ -131,6 +157,13 @@ export class Symbols {
         table(this).get(full) ?? (BUILT_IN.test(full) ? table(Symbols.builtIn()).get(full) : undefined);
       if (found !== undefined || outer === '') return found;
     }
+  }
+
+  private declared(name: string): string {
+    if (name.length <= NAME_LENGTH_MAX) return this.counted(name);
+    throw new MalformedError(
+      `the full name ${name.slice(0, 40)}… has more than ${NAME_LENGTH_MAX} characters`,
+    );
   }
 
   private counted(name: string): string {
