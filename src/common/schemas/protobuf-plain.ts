@@ -1,3 +1,4 @@
+import { MalformedError } from '../base/bytes/byte-reader.ts';
 import { SCHEMA_BYTES_MAX } from './limits.ts';
 import { parseProtoFile } from './protobuf-parser.ts';
 import { printProtoFile } from './protobuf-printer.ts';
@@ -32,6 +33,11 @@ function plainName(name: string): string {
   return name.replace(/\b(map|service|export|local)\b/g, `$1${STAND_IN}`);
 }
 
+/** `protobufjs` makes a oneof `_a` for an optional field `a`, so no other member may have that name. */
+function memberName(name: string): string {
+  return name + STAND_IN.repeat(/^_*/.exec(name)![0].length);
+}
+
 function plainOptions(options: readonly Option[]): Option[] {
   const all = [
     ...['packed', 'map_entry'].map(name => ({ path: [name], value: optionOf(options, name) })),
@@ -46,10 +52,16 @@ function plainOptions(options: readonly Option[]): Option[] {
 }
 
 function plainField(field: Field): Field {
-  const plain = { ...field, type: plainName(field.type), options: plainOptions(field.options) };
+  if (field.number < 0) throw new MalformedError(`the field ${field.name} has a negative number`);
+  const plain = {
+    ...field,
+    name: memberName(field.name),
+    type: plainName(field.type),
+    options: plainOptions(field.options),
+  };
   if (field.group === undefined) return plain;
   // The name is the one that `protobufjs` gives to a group.
-  const name = field.type[0]!.toLowerCase() + field.type.slice(1);
+  const name = field.type[0]!.toLowerCase() + field.type.slice(1) + STAND_IN;
   return { ...plain, name, group: undefined, options: [{ path: [GROUP_OPTION], value: 'true' }] };
 }
 
@@ -58,7 +70,11 @@ function plainMessage(message: Message): Message {
     ...emptyMessage(plainName(message.name)),
     ...plainScope(message),
     fields: message.fields.map(plainField),
-    oneofs: message.oneofs.map(({ name, fields }) => ({ name, options: [], fields: fields.map(plainField) })),
+    oneofs: message.oneofs.map(({ name, fields }) => ({
+      name: memberName(name),
+      options: [],
+      fields: fields.map(plainField),
+    })),
   };
 }
 

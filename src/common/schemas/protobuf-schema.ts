@@ -136,7 +136,8 @@ function addBuiltInTypes(
   const fields = types.flatMap(withNested).flatMap(type => type.fieldsArray);
   for (const field of fields) field.type = fullTypeName(library, field);
   // The library seeks a short name in all packages. A missing `Money` must not become `google.type.Money`.
-  for (const field of fields) if (!BUILT_IN.test(field.type)) field.resolve();
+  for (const field of fields)
+    if (!BUILT_IN.test(field.type) && !BUILT_IN.test(field.fullName)) field.resolve();
   for (const [path, text] of Object.entries(BUILT_IN_PACKAGES)) {
     addPackage(path, library.parse(`syntax = "proto3"; ${text}`, { keepCase: true }).root.toJSON());
   }
@@ -219,7 +220,7 @@ class Converter {
       isGroup: (field.delimited && !field.map) || field.options?.[GROUP_OPTION] === true,
       hasPresence:
         !field.repeated && (Boolean(field.hasPresence) || field.resolvedType instanceof this.library.Type),
-      oneof: field.partOf?.name,
+      oneof: field.partOf ? originalName(field.partOf.name) : undefined,
     };
     if (!field.map) return own;
     const { keyType } = field as unknown as Protobuf.MapField;

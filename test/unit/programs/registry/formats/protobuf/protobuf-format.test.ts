@@ -204,6 +204,15 @@ describe('the decoders', () => {
   const typeOf = (message: unknown, number: number) => (message as ProtobufMessage).fields.get(number)!.type;
   const [, legacy, shop] = parseProtobufSchemas(PROTOBUF_SAMPLES);
 
+  test.each([
+    [`${PROTO3} message M { optional bool a = 1; optional bool _a = 2; }`, ['a', '_a']],
+    [`${PROTO3} package google.x; import "google/type/money.proto"; message M { type.Money a = 1; }`, ['a']],
+    ['message M { optional group g = 1 {} reserved 1; }', ['g']],
+  ])('read the stored text of %j', (text, names) => {
+    const [declared] = parseProtobufSchemas([{ name: 'stored', text: parse(text).text }])[0]!;
+    expect([...declared!.message.fields.values()].map(field => field.name)).toEqual(names);
+  });
+
   test('read a oneof and a group inside a group', () => {
     const result = legacy![0]!.message.fields.get(7)!;
     expect(result).toMatchObject({ name: 'result', isGroup: true, isRepeated: true });
