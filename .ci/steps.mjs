@@ -101,9 +101,9 @@ const GATE = [
 const FULL = [
   {
     name: 'slow-tools',
-    summary: "the slow tests of the commands, the console and the manual's snippets",
+    summary: "the slow tests of the commands, the console, the registry, the simulator itself and the manual",
     limitMinutes: 15,
-    concerns: [...PRODUCT, ...tests('unit/programs', 'unit/cluster'), 'docs/', 'README.md'],
+    concerns: [...PRODUCT, ...tests('unit/programs', 'unit/cluster', 'simulation', 'registry'), 'docs/', 'README.md'],
     run: run => run('npx', [...VITEST, '--project', 'tools']),
   },
   {

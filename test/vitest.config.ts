@@ -11,7 +11,9 @@ const ALONE = [
 /** The slow files that the gate has no time for: of programs that are no part of a node, and of the manual. */
 const TOOLS = [
   'test/unit/programs/{tools,findings,search,console,registry}/**/*.slow.test.ts',
-  'test/unit/cluster/document-snippets.slow.test.ts',
+  'test/unit/programs/nodes/security/*.slow.test.ts',
+  'test/unit/cluster/{document-snippets,examples}.slow.test.ts',
+  'test/simulation/{world,run-seed}.slow.test.ts',
 ];
 
 /**
