@@ -74,7 +74,6 @@ test('give a new service its rights, and run three real clients with the copied 
     'Creates user billing, with 8 new ACLs and 1 new quota.',
     'Topic prefix invoices- – Write, Describe, Read',
     'Quota producer_byte_rate – 1572864',
-    'odradek acl allow User:billing Read --group billing',
   );
   await tab.inspect();
   await tab.button('Give the rights').click();
@@ -105,6 +104,7 @@ test('give a new service its rights, and run three real clients with the copied 
   await tab.button('Close').click();
   await tab.sees('User:billing Allow Write TransactionalId billing- Prefix');
   expect(tab.faults).toEqual([]);
+  await tab.page.close();
 
   const cwd = folder.path;
   symlinkSync(join(projectRoot, 'node_modules'), join(cwd, 'node_modules'));
@@ -189,7 +189,7 @@ test('a failure on the way says what is done, and the next preview has the rest'
   ]);
 });
 
-test('a preview says that a first ACL shuts others out, and settings say that a listener has no logins', async () => {
+test('without logins, preview and settings warn, and the commands of a preview do the same', async () => {
   const open = await createCluster({
     brokers: 1,
     console: true,
@@ -209,6 +209,21 @@ test('a preview says that a first ACL shuts others out, and settings say that a 
     const { service } = await api.call('POST /api/apply', { preview });
     expect(service!.warnings).toEqual([expect.stringContaining('has no logins')]);
     expect(service!.files[0]!.text).toMatch(/security.protocol=SASL_PLAINTEXT\nsasl.mechanism/);
+
+    const second = giving({
+      user: 'second',
+      groups: [{ name: "it's", prefixed: true }],
+      producerByteRate: 9_000,
+    });
+    const { command } = await api.call('POST /api/preview', second);
+    const env = {
+      ...process.env,
+      PASSWORD: 'typed',
+      PATH: `${join(projectRoot, 'bin')}:${process.env['PATH']}`,
+    };
+    const script = `odradek() { node bin/odradek.mjs "$@"; }\n${command}`;
+    await runCommand('sh', ['-ec', script], { cwd: projectRoot, env });
+    expect((await api.call('POST /api/preview', second)).changes).toEqual([]);
   } finally {
     await open.close();
   }

@@ -2,7 +2,9 @@ import { type Admin, CompressionTypes, Kafka, logLevel, Partitioners, type Produ
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../src/cluster/create-cluster.ts';
+import { commitOffsets } from '../../src/common/client/cluster/group-offsets.ts';
 import { ConsoleClient } from '../support/console-client.ts';
+import { clientAt } from '../unit/programs/console/console-fixture.ts';
 import { launchChromium, Tab } from './browser-tab.ts';
 
 const HOUR_MS = 3_600_000;
@@ -39,12 +41,17 @@ const aged = (hours: number, partition = 0) => ({
   timestamp: `${Date.now() - hours * HOUR_MS}`,
 });
 
-const commit = (groupId: string, topic: string, ...offsets: number[]) =>
-  admin.setOffsets({
-    groupId,
-    topic,
-    partitions: offsets.map((offset, partition) => ({ partition, offset: `${offset}` })),
-  });
+async function commit(group: string, topic: string, ...offsets: number[]): Promise<void> {
+  const client = clientAt(cluster.bootstrapServers);
+  const positions = offsets.map((offset, partition) => ({ topic, partition, offset }));
+  await commitOffsets(client, group, positions).finally(() => client.close());
+}
+
+async function openConsole(): Promise<Tab> {
+  const tab = await Tab.open(browser, cluster.consoleUrl!);
+  onTestFinished(() => tab.page.close());
+  return tab;
+}
 
 /** Runs a consumer that commits after each record. */
 async function consume(groupId: string, topic: string, handle: (value: string) => Promise<void>) {
@@ -77,7 +84,7 @@ test('explain a lag: the list shows its size and age, and the group its cause, a
     expect.objectContaining({ partition: 0, high: '4' }),
   );
 
-  const tab = await Tab.open(browser, cluster.consoleUrl!);
+  const tab = await openConsole();
   await tab.sees(/billing 3 3(\.\d)? hours/);
   await tab.link('Groups').click();
   await tab.button('Lag').click();
@@ -118,7 +125,7 @@ test('skip a poison record that follows a transaction marker, and lose no other 
   await (await consume('payout', 'payments', pay)).crashed;
   expect(paid).toEqual([1]);
 
-  const tab = await Tab.open(browser, cluster.consoleUrl!);
+  const tab = await openConsole();
   await tab.link('Groups').click();
   await tab.link('payout').click();
   await tab.sees('payments-0 is 2 records behind: the group has no members');
@@ -139,6 +146,8 @@ test('skip a poison record that follows a transaction marker, and lose no other 
 test('the age of a lag is of the oldest record that is left', async () => {
   await producer.send({ topic: 'trimmed', messages: [aged(7), aged(5), aged(4)] });
   await commit('late', 'trimmed', 0);
+  // kafkajs deletes only in a topic whose leaders it has looked up.
+  await admin.fetchTopicOffsets('trimmed');
   await admin.deleteTopicRecords({ topic: 'trimmed', partitions: [{ partition: 0, offset: '1' }] });
   const api = await ConsoleClient.open(cluster.consoleUrl!);
   const row = async () => (await api.call('GET /api/group-partitions', { group: 'late' })).rows[0]!;

@@ -177,7 +177,7 @@ test('while the provider is down, a valid token works and an expired one waits f
 test('a redirect address that the provider does not know is named before the browser leaves', async () => {
   const { api } = await start({}, 'https://localhost/other');
   expect(await api.problem('POST /api/sign-on', {})).toMatchObject({
-    message: expect.stringContaining('invalid_redirect_uri'),
+    message: expect.stringContaining('does not accept this console'),
     advice: expect.stringContaining('https://localhost/other/signed-on'),
   });
 });

@@ -620,6 +620,6 @@ export interface Preview {
   /** The first 1,000 of `changeCount`. */
   changes: { subject: string; from: string | null; to: string | null }[];
   changeCount: number;
-  /** The `odradek` command that does the same. */
+  /** The `odradek` command that does the same. For `give-rights` it has a line for each step, and may have none. */
   command: string;
 }

@@ -54,8 +54,8 @@ export class UserSession {
   /** The changes that were previewed, by the id of their preview. */
   readonly previews: ExpiringMap<() => Promise<Done>>;
   readonly histories: ExpiringMap<Series>;
-  /** The look-ups for the lag as a time. */
-  readonly oldestUnread: ExpiringMap<FirstRecord>;
+  /** The look-ups for the lag as a time, by partition and offset. A denied topic has an entry under its name. */
+  readonly oldestUnread: ExpiringMap<{ record?: FirstRecord['record']; running?: Promise<void> }>;
   readonly startedMs: number;
   usedMs: number;
   /** The number of requests that are being answered, and of streams among them. */

@@ -1,5 +1,6 @@
-import { max64, type Offset } from '../../../common/base/int64.ts';
+import { max64 } from '../../../common/base/int64.ts';
 import { EARLIEST } from '../../../common/client/cluster/list-offsets.ts';
+import { RetryTimer } from '../../../common/client/cluster/retry-timer.ts';
 import { TopicLeaders } from '../../../common/client/cluster/topic-leaders.ts';
 import { within } from '../../../common/runtime/waits.ts';
 import { type FirstRecord, findFirstRecord } from '../../findings/markers.ts';
@@ -26,43 +27,53 @@ export async function findOldestUnread(
   session: UserSession,
   groups: readonly (readonly Progress[])[],
 ): Promise<void> {
-  const { client, oldestUnread: known } = session;
-  // The key of a denied topic is its name.
-  const isOpen = (each: Progress): boolean => !known.get(placeOf(each)) && !known.get(each.topic);
-  const queue = groups
+  const behind = groups
     .flatMap(own =>
       own
-        .filter(each => each.end !== undefined && mayLag(each) && isOpen(each))
+        .filter(each => each.end !== undefined && mayLag(each))
         .sort((a, b) => Number(b.lag ?? 0) - Number(a.lag ?? 0))
         .map((each, rank) => ({ each, rank })),
     )
     .sort((a, b) => a.rank - b.rank)
-    .slice(0, LOOKUPS_MAX)
     .map(({ each }) => each);
+  if (behind.length === 0) return;
+  const find = async (): Promise<void> => {
+    await lookUp(session, behind.filter(each => isOpen(session, each)).slice(0, LOOKUPS_MAX));
+    // Another request of the page may have begun some of the look-ups.
+    await Promise.all(behind.flatMap(each => session.oldestUnread.get(placeOf(each))?.running ?? []));
+  };
+  await within(session.settings.runtime.timers, PATIENCE_MS, find());
+}
+
+async function lookUp(session: UserSession, queue: Progress[]): Promise<void> {
   if (queue.length === 0) return;
+  const { client, oldestUnread: known } = session;
   const leaders = new TopicLeaders(client, [...new Set(queue.map(({ topic }) => topic))]);
   const partitions = [...new Map(queue.map(each => [keyOf(each), each])).values()];
+  const [starts] = await Promise.all([offsetsOf(session, partitions, EARLIEST), ifGiven(leaders.refresh())]);
+  const patience = new RetryTimer(client.runtime, PATIENCE_MS);
   let bytes = 0;
-  const work = async (starts: ReadonlyMap<string, Offset>): Promise<void> => {
-    while (queue.length > 0 && bytes < BYTES_MAX) {
+  const work = async (): Promise<void> => {
+    while (queue.length > 0 && bytes < BYTES_MAX && !patience.isExpired) {
       const each = queue.shift()!;
       const [leader, start] = [leaders.leaderOf(each), starts.get(keyOf(each))];
-      if (leader === undefined || start === undefined || !isOpen(each)) continue;
-      // A slow look-up, such as one in the remote tier, is not begun again while it runs.
-      known.set(placeOf(each), { record: undefined, isDenied: false, bytes: 0 }, KEEP_MS);
-      const found = await findFirstRecord(client, leader, {
-        ...each,
-        offset: max64(each.offset ?? start, start),
+      if (leader === undefined || start === undefined || !isOpen(session, each)) continue;
+      const position = { ...each, offset: max64(each.offset ?? start, start) };
+      const running = findFirstRecord(client, leader, position).then(found => {
+        bytes += found.bytes;
+        known.set(placeOf(each), { record: found.record }, KEEP_MS);
+        if (found.isDenied) known.set(each.topic, {}, KEEP_MS);
       });
-      bytes += found.bytes;
-      known.set(found.isDenied ? each.topic : placeOf(each), found, KEEP_MS);
+      known.set(placeOf(each), { running }, KEEP_MS);
+      await running;
     }
   };
-  const all = Promise.all([offsetsOf(session, partitions, EARLIEST), ifGiven(leaders.refresh())]).then(
-    ([starts]) => Promise.all(Array.from({ length: AT_ONCE }, () => work(starts))),
-  );
-  await within(client.runtime.timers, PATIENCE_MS, all);
-  queue.length = 0;
+  await Promise.all(Array.from({ length: AT_ONCE }, work));
+}
+
+/** Whether a look-up is needed. One denial stands for its whole topic, because brokers log each denial. */
+function isOpen({ oldestUnread: known }: UserSession, progress: Progress): boolean {
+  return known.get(placeOf(progress)) === undefined && known.get(progress.topic) === undefined;
 }
 
 /** The oldest unread record of a partition, if {@link findOldestUnread} has found it. */

@@ -94,13 +94,18 @@ const COLUMNS: readonly Column<Preview['changes'][number]>[] = [
   },
 ];
 
+function equalCommands(lines: string): View {
+  return lines.includes('\n')
+    ? html`<details><summary>The commands that do the same</summary>${command(lines)}</details>`
+    : html`<div class="stack tight">${muted('This command does the same:')}${command(lines)}</div>`;
+}
+
 function previewed(preview: Preview, confirmation: string | undefined): View {
   const { summary, warnings, changes, changeCount } = preview;
-  const same = preview.command.includes('\n') ? 'These commands do the same:' : 'This command does the same:';
   return html`${prose(summary)}
     ${warnings.length > 0 && notice('warn', warnings.map(prose))}
     ${changes.length > 0 && html`<div class="card changes" tabindex="0">${table('Changes', COLUMNS, changes)}</div>`}
     ${changeCount > changes.length && muted(`And ${count(changeCount - changes.length)} more.`)}
-    ${preview.command !== '' && html`<div class="stack tight">${muted(same)}${command(preview.command)}</div>`}
+    ${preview.command !== '' && equalCommands(preview.command)}
     ${confirmation !== undefined && field({ name: 'confirmation', label: `Type ${confirmation} to confirm` })}`;
 }

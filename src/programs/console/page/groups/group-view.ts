@@ -80,6 +80,7 @@ function GroupPartitions({ id: group, kind }: Group): View {
     offset !== null &&
     button('Skip a record', () => open(skipRecordDialog(group, { topic, partition, offset })), {
       kind: 'quiet',
+      icon: 'right',
     });
   // A share group gives up a record by itself, after some deliveries.
   const actions =
