@@ -34,13 +34,14 @@ export interface Routes {
     response: Page<PartitionRow>;
   };
   'GET /api/topic-config': { request: { topic: string }; response: { entries: ConfigEntry[] } };
+  'GET /api/topic-schemas': { request: { topic: string }; response: TopicSchemas };
   /** The groups that have offsets in the topic. `lag` counts only this topic. */
   'GET /api/topic-groups': { request: { topic: string } & Paging<'id' | 'lag'>; response: Page<GroupRow> };
 
   /** Browses and searches: without a condition, every record is a hit. */
   'POST /api/search': { request: SearchRequest; lines: SearchLine };
   /** The records that arrive after `cursor`, a `liveCursor` of a search, or else from now on. It does not end. */
-  'POST /api/live': { request: RecordFilter & Formats & { cursor?: string }; lines: LiveLine };
+  'POST /api/live': { request: RecordFilter & Formats & WithFields & { cursor?: string }; lines: LiveLine };
   /** One record, with values of up to 1 MiB of text. */
   'GET /api/record': { request: RecordPlace & Formats; response: ShownRecord };
   /** A download of the bytes of a key or a value. */
@@ -295,6 +296,11 @@ export interface Formats {
   valueFormat?: string;
 }
 
+export interface WithFields {
+  /** Gives each record its `fields`. */
+  fields?: boolean;
+}
+
 /** A record is a hit if it meets all the given conditions. */
 export interface RecordFilter {
   topic: string;
@@ -313,7 +319,7 @@ export interface RecordFilter {
   uncommitted?: boolean;
 }
 
-export interface SearchRequest extends RecordFilter, Formats {
+export interface SearchRequest extends RecordFilter, Formats, WithFields {
   fromTime?: number;
   /** Exclusive. */
   toTime?: number;
@@ -377,6 +383,11 @@ export interface ShownRecord extends RecordPlace {
   moreHeaders: number;
   /** The place that a dead letter has come from, if its headers tell it. */
   origin: { topic: string; partition: number | null; offset: Long | null } | null;
+  /**
+   * The fields of key and value, and the headers, each by its path: `value.customer.name`, `headers["trace-id"]`. A
+   * list is one field. `isWhole` is false if a record has too many fields, or is too large.
+   */
+  fields?: { texts: Record<string, string>; isWhole: boolean };
 }
 
 export interface ShownBytes {
@@ -515,8 +526,36 @@ export interface Done {
 /** Text as UTF-8, no value at all, or any bytes. */
 export type InputBytes = string | null | { base64: string };
 
+export interface TopicSchemas {
+  key: PartSchema;
+  value: PartSchema;
+}
+
+export interface PartSchema {
+  schema: WriterSchema | null;
+  /** Without a schema: why text may still be wrong in this topic. */
+  doubt: string | null;
+}
+
+/** The latest schema of a subject in the registry. */
+export interface WriterSchema {
+  id: number;
+  /** `orders-value (id 7)`. */
+  label: string;
+  format: 'avro' | 'protobuf' | 'json';
+  /** The Avro type, or the first Protobuf message. */
+  name: string | null;
+  text: string;
+}
+
 export interface Produce {
   topic: string;
+  /**
+   * An id from `/api/topic-schemas`: each key or value that is text is encoded with this schema. Fails with
+   * `stale-preview` if it is no longer the latest. Default: text is written as it is.
+   */
+  keySchema?: number;
+  valueSchema?: number;
   /** At most 1,000. Without `partition`, the key decides. */
   records: {
     partition?: number;
@@ -537,6 +576,8 @@ export interface Resend {
 
 export type Change =
   | { action: 'delete-topic'; topic: string }
+  /** Deletes the records that the preview has shown, and keeps later ones. */
+  | { action: 'empty-topic'; topic: string }
   | {
       action: 'alter-topic';
       topic: string;

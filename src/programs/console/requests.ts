@@ -70,6 +70,7 @@ export const FILTER: Fields<RecordFilter> = {
 export const searchRequest = object<SearchRequest>({
   ...FILTER,
   ...FORMATS,
+  fields: optional(flag),
   fromTime: time,
   toTime: time,
   assumesTimeOrder: optional(flag),
@@ -128,7 +129,12 @@ const producedRecord = object<Produce['records'][number]>({
   headers: optional(list(header, 0, 1_000)),
 });
 
-export const produce = object<Produce>({ topic: topicName, records: list(producedRecord, 1, 1_000) });
+export const produce = object<Produce>({
+  topic: topicName,
+  keySchema: optional(integer(1)),
+  valueSchema: optional(integer(1)),
+  records: list(producedRecord, 1, 1_000),
+});
 
 const destination = object<{ topic: string; partition?: number }>({
   topic: topicName,
@@ -147,6 +153,7 @@ const resetTopic = object<{ topic: string; partitions?: number[] }>({ topic: top
 
 export const change = variants<Change>('action', {
   'delete-topic': object<ChangeOf<'delete-topic'>>({ action: oneOf('delete-topic'), topic: topicName }),
+  'empty-topic': object<ChangeOf<'empty-topic'>>({ action: oneOf('empty-topic'), topic: topicName }),
   'alter-topic': object<ChangeOf<'alter-topic'>>({
     action: oneOf('alter-topic'),
     topic: topicName,

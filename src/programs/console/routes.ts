@@ -13,6 +13,7 @@ import { transactionPage } from './views/transactions.ts';
 import { type Fields, flag, integer, object, oneOf, optional, text, textUpTo, topicName } from './input.ts';
 import { exportRecords } from './records/export-records.ts';
 import { liveLines, oneRecord, recordBytes, searchLines } from './records/find-records.ts';
+import { topicSchemas } from './records/topic-schemas.ts';
 import * as requests from './requests.ts';
 import type { Route } from './route.ts';
 
@@ -87,6 +88,7 @@ export const ROUTES: { readonly [Name in keyof Routes]: Route<RequestOf<Name>, R
     json: partitionPage,
   },
   'GET /api/topic-config': { access: 'read', read: ofTopic, json: topicConfig },
+  'GET /api/topic-schemas': { access: 'read', read: ofTopic, json: topicSchemas },
   'GET /api/topic-groups': {
     access: 'read',
     read: fieldsOf<'GET /api/topic-groups'>({ topic: topicName, ...paging('id', 'lag') }),
@@ -96,7 +98,12 @@ export const ROUTES: { readonly [Name in keyof Routes]: Route<RequestOf<Name>, R
   'POST /api/search': { access: 'read', read: requests.searchRequest, lines: searchLines },
   'POST /api/live': {
     access: 'read',
-    read: fieldsOf<'POST /api/live'>({ ...FILTER, ...FORMATS, cursor: requests.cursor }),
+    read: fieldsOf<'POST /api/live'>({
+      ...FILTER,
+      ...FORMATS,
+      fields: optional(flag),
+      cursor: requests.cursor,
+    }),
     lines: liveLines,
   },
   'GET /api/record': {

@@ -96,6 +96,15 @@ export class Decoders {
     return { value: await encoderOf('value'), key: await encoderOf('key') };
   }
 
+  /** The encoder of one part; `undefined` if no registry has a schema for it. Rejects with `ToolError`. */
+  async encoderIfAny(topic: string, part: 'key' | 'value'): Promise<PartEncoder | undefined> {
+    const { registry, topics } = this.sources;
+    const subject = topics?.get(topic)?.[`${part}Subject`] ?? `${topic}-${part}`;
+    return registry === undefined || subject === ''
+      ? undefined
+      : await PartEncoder.of(registry, part, subject);
+  }
+
   private unknownFormat(topic: string, part: string, name: string): ToolError {
     const meant = nearest(name, this.formats);
     const listed = `${this.formats.slice(0, 30).join(', ')}${this.formats.length > 30 ? ', ...' : ''}`;

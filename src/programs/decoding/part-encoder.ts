@@ -14,7 +14,7 @@ export class PartEncoder {
   readonly part: 'key' | 'value';
   /** Names the schema, as `orders-value (id 7)`. */
   readonly label: string;
-  private readonly latest: LatestSchema;
+  readonly latest: LatestSchema;
   private readonly jsonSchema: JsonSchema | undefined;
 
   /** Takes the latest schema of `subject`. Resolves to `undefined` if there is none. Rejects with `ToolError`. */

@@ -7,8 +7,10 @@ import { JsonPicker } from '../decoding/json-picker.ts';
 import { PARSED_BYTES_MAX } from '../decoding/limits.ts';
 import type { PartDecoder, RecordBytes } from '../decoding/part-decoder.ts';
 import { isBinaryHeader } from '../decoding/plain-text.ts';
+import type { RecordHeader } from '../../common/record/record.ts';
 import type { RecordCursor } from '../../common/record/record-cursor.ts';
 import type { Expression, VariableName } from './expression.ts';
+import { headerNumber } from './header-numbers.ts';
 import { outlineOf, shownOutlines } from './json-outline.ts';
 import type { SearchQuery } from './search-query.ts';
 import { TextFinder } from './text-finder.ts';
@@ -130,9 +132,7 @@ export class RecordMatcher {
     if (cursor.headerCount === 0) return false;
     const headers = cursor.headers();
     return this.headers.every(wanted =>
-      headers.some(
-        ({ key, value }) => key === wanted.key && (!wanted.value || isShownAs(value, wanted.value)),
-      ),
+      headers.some(header => header.key === wanted.key && (!wanted.value || isShownAs(header, wanted.value))),
     );
   }
 
@@ -151,6 +151,7 @@ export class RecordMatcher {
     for (const { key, value } of record.headers ?? []) {
       if (text.isInBytes(value) || text.isInBytes(Buffer.from(key))) return true;
       if (value !== null && text.isInHexOf(value) && isBinaryHeader(value)) return true;
+      if (headerNumber({ key, value }) === text.text) return true;
     }
     let verdict: Verdict = false;
     for (const decoder of [this.decoder.value, this.decoder.key]) {
@@ -202,7 +203,9 @@ export class RecordMatcher {
       variables[part] = value;
     }
     if (this.uses.headers) {
-      variables.headers = new Map(cursor.headers().map(({ key, value }) => [key, value?.toString() ?? null]));
+      variables.headers = new Map(
+        cursor.headers().map(each => [each.key, headerNumber(each) ?? each.value?.toString() ?? null]),
+      );
     }
     if (this.uses.partition) variables.partition = BigInt(partition);
     if (this.uses.offset) variables.offset = BigInt(offset);
@@ -241,10 +244,12 @@ function bytesOf(cursor: RecordCursor): RecordBytes {
   return { key: cursor.key(), value: cursor.value(), headers: cursor.headers() };
 }
 
-/** Whether a header's value is `wanted`, or is shown as that hex. */
-function isShownAs(value: Buffer | null, wanted: Buffer): boolean {
+/** Whether a header's value is `wanted`, or is shown as that number or hex. */
+function isShownAs({ key, value }: RecordHeader, wanted: Buffer): boolean {
   if (value === null) return false;
   if (value.equals(wanted)) return true;
+  const number = headerNumber({ key, value });
+  if (number !== undefined && number === wanted.toString()) return true;
   return (
     value.length * 2 === wanted.length && value.toString('hex') === wanted.toString() && isBinaryHeader(value)
   );

@@ -1,5 +1,6 @@
 import type { Decoded } from '../decoding/decoded.ts';
 import { withoutEscapes } from '../decoding/exact-json.ts';
+import { hexOfNumber } from './header-numbers.ts';
 import { partOutlines, shownOutlines } from './json-outline.ts';
 
 /** Returns the first position at or after `from` at which a text may start, or -1. */
@@ -18,12 +19,13 @@ const HEX_PART_DIGITS_MIN = 8;
  * needs no decoding. The alternatives for one character never start with each other, so a pattern does not backtrack.
  */
 export class TextFinder {
+  readonly text: string;
   private readonly literal: (bytes: Buffer) => boolean;
   /** The text as a part of JSON with any spaces. */
   private readonly outlines: readonly ((bytes: Buffer) => boolean)[];
   /** The text, if it may be the hex of binary data. */
   private readonly hex: string | undefined;
-  /** Matches wherever the text may be: with any escapes of JSON, with other spaces, or as the bytes of its hex. */
+  /** Matches wherever the text may be: with any escapes of JSON, other spaces, or as the bytes of its hex or number. */
   private readonly anySpelling: RegExp;
 
   constructor(text: string, ignoresCase: boolean) {
@@ -33,6 +35,7 @@ export class TextFinder {
       const anyCase = new RegExp(patternOf(wanted, true, asItIs));
       return bytes => anyCase.test(bytes.toString('latin1'));
     };
+    this.text = text;
     this.literal = literalOf(text);
     this.outlines = partOutlines(text).map(literalOf);
     const folded = ignoresCase ? text.toLowerCase() : text;
@@ -44,6 +47,8 @@ export class TextFinder {
     // Hex may begin and end in the middle of a byte.
     const starts = this.hex === undefined ? [] : text.length < HEX_PART_DIGITS_MIN ? [0] : [0, 1];
     for (const start of starts) patterns.push(`\\x${text.slice(start).match(/../g)!.join('\\x')}`);
+    const number = hexOfNumber(text);
+    if (number !== undefined) patterns.push(number.replace(/../g, '\\x$&'));
     this.anySpelling = new RegExp(patterns.join('|'), 'g');
   }
 

@@ -3,7 +3,7 @@ import { ProblemError } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
 import { planGroupDeletion, planOffsetReset } from './group-changes.ts';
 import type { Plan } from './plan.ts';
-import { planTopicChange, planTopicDeletion } from './topic-changes.ts';
+import { planTopicChange, planTopicDeletion, planTopicEmptying } from './topic-changes.ts';
 
 const PREVIEW_MS = 10 * 60_000;
 const SHOWN_CHANGES_MAX = 1_000;
@@ -36,6 +36,8 @@ function planOf(session: UserSession, change: Change): Promise<Plan> {
   switch (change.action) {
     case 'delete-topic':
       return planTopicDeletion(session, change.topic);
+    case 'empty-topic':
+      return planTopicEmptying(session, change.topic);
     case 'alter-topic':
       return planTopicChange(session, change);
     case 'reset-offsets':

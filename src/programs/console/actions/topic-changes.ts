@@ -1,3 +1,4 @@
+import { type Offset, sub64 } from '../../../common/base/int64.ts';
 import {
   alterConfigs,
   checkConfigs,
@@ -5,6 +6,9 @@ import {
   describeConfigs,
 } from '../../../common/client/admin/configs.ts';
 import { createPartitions, createTopics, deleteTopicById } from '../../../common/client/admin/topics.ts';
+import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
+import { emptyTopic, planEmptying } from '../../findings/emptying.ts';
+import { someOf } from '../../findings/some-of.ts';
 import type { Done, NewTopic } from '../api.ts';
 import { partitionsOf } from '../views/inventory.ts';
 import { readersOf } from '../views/groups.ts';
@@ -16,7 +20,6 @@ import type { UserSession } from '../user-session.ts';
 import { checkUnchanged, type Plan } from './plan.ts';
 import { REMOVING_KEYS, retentionWarnings } from './retention-warnings.ts';
 
-const NAMED_GROUPS_MAX = 5;
 /** There is no `m`, which one user takes for minutes and another for months. */
 const UNIT_MS: Readonly<Record<string, bigint>> = { s: 1_000n, min: 60_000n, h: 3_600_000n, d: 86_400_000n };
 
@@ -46,15 +49,14 @@ export async function planTopicDeletion(session: UserSession, name: string): Pro
   ]);
   const { partitions, records, tiered } = row!;
   const content = `${counted(partitions, 'partition')}${records === null ? '' : ` and up to ${counted(BigInt(records), 'record')}`}`;
-  const groups = readers.slice(0, NAMED_GROUPS_MAX).map(({ id }) => id);
-  if (readers.length > groups.length) groups.push(`${readers.length - groups.length} more`);
+  const groups = readers.map(({ id }) => id);
   return {
     summary: `Deletes topic ${name} with ${content}.`,
     warnings: [
       'This cannot be undone.',
       ...(topic.isInternal ? ['The cluster keeps its own state in this topic.'] : []),
       ...(tiered === true ? ['Its records in remote storage are deleted too.'] : []),
-      ...(groups.length > 0 ? [`These groups have offsets in it: ${groups.join(', ')}.`] : []),
+      ...(groups.length > 0 ? [`These groups have offsets in it: ${someOf(groups)}.`] : []),
     ],
     changes: [{ subject: `${name} (id ${topic.id})`, from: content, to: null }],
     command: session.suggest('odradek topic delete', [name]),
@@ -62,6 +64,52 @@ export async function planTopicDeletion(session: UserSession, name: string): Pro
       checkUnchanged(`Topic ${name}`, topic.id, (await topicNamed(session, name)).id);
       await deleteTopicById(session.client, topic);
       return `Deleted topic ${name}.`;
+    },
+  };
+}
+
+export async function planTopicEmptying(session: UserSession, name: string): Promise<Plan> {
+  const topic = await topicNamed(session, name);
+  const [plan, readers = []] = await Promise.all([
+    planEmptying(session.client, topic),
+    ifGiven(readersOf(session, name)),
+  ]);
+  if (plan.offsets <= 0) {
+    const isHeld = plan.cuts.some(({ cut, end }) => cut < end);
+    throw new ProblemError(
+      'bad-request',
+      isHeld ? `No record of ${name} can be deleted now.` : `Topic ${name} is empty already.`,
+      isHeld ? plan.warnings[0] : null,
+    );
+  }
+  const range = (from: Offset, to: Offset): string =>
+    from < to ? `offsets ${from} to ${sub64(to, 1)}` : `empty, next offset ${to}`;
+  const groups = someOf(readers.map(({ id }) => id));
+  return {
+    summary:
+      `Deletes ${counted(plan.offsets, 'offset')} of topic ${name}, with all their records. ` +
+      'Records that arrive after this preview are kept.',
+    warnings: [
+      'This cannot be undone.',
+      ...plan.warnings,
+      ...(groups === ''
+        ? []
+        : [
+            `These groups have offsets in it: ${groups}. A consumer that is behind loses its unread records, and ` +
+              'goes on as its auto.offset.reset says.',
+          ]),
+    ],
+    changes: plan.cuts
+      .filter(({ start, end }) => start < end)
+      .map(({ partition, start, cut, end }) => ({
+        subject: partitionKey(name, partition),
+        from: range(start, end),
+        to: range(cut, end),
+      })),
+    command: session.suggest('odradek topic empty', [name], { execute: true }),
+    async apply() {
+      checkUnchanged(`Topic ${name}`, topic.id, (await topicNamed(session, name)).id);
+      return await emptyTopic(session.client, plan);
     },
   };
 }

@@ -1,14 +1,16 @@
 import { add64 } from '../../../common/base/int64.ts';
+import { ToolError } from '../../../common/base/tool-error.ts';
 import type { ReadRecord } from '../../../common/client/consumer/fetched-records.ts';
 import { RecordProducer, type RoutedRecord } from '../../../common/client/producer/record-producer.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordInput } from '../../../common/record/record.ts';
+import type { PartEncoder } from '../../decoding/part-encoder.ts';
 import { readRecord } from '../../search/search.ts';
-import type { InputBytes, Produce, RecordPlace, Resend } from '../api.ts';
+import type { InputBytes, Problem, Produce, RecordPlace, Resend } from '../api.ts';
 import { topicNamed } from '../views/topics.ts';
 import { wrong } from '../input.ts';
-import { ifGiven, ProblemError, problemOf } from '../problem.ts';
-import { type Origin, originOf, SHARE_PREFIX } from '../records/dead-letters.ts';
+import { ifGiven, orRefusal, ProblemError, problemOf } from '../problem.ts';
+import { type Origin, originOf, SHARE_GROUP } from '../records/dead-letters.ts';
 import { recordAt } from '../records/find-records.ts';
 import type { UserSession } from '../user-session.ts';
 
@@ -19,20 +21,56 @@ interface Outgoing extends Omit<RoutedRecord, 'timestamp'> {
   readonly topic: string;
 }
 
-export function produceRecords(
+/** All records are encoded before the first is written. */
+export async function produceRecords(
   session: UserSession,
-  { topic, records }: Produce,
+  request: Produce,
 ): Promise<{ written: RecordPlace[] }> {
-  return write(
-    session,
-    records.map(({ partition, key = null, value, headers = [] }) => ({
+  const { topic, records } = request;
+  const encoders = {
+    key: await chosenEncoder(session, request, 'key'),
+    value: await chosenEncoder(session, request, 'value'),
+  };
+  const outgoing = records.map(({ partition, key = null, value, headers = [] }, index) => {
+    const lead = records.length === 1 ? 'Nothing was written' : `Nothing was written. In records[${index}]`;
+    return {
       topic,
       partition,
-      key: bytesOf(key),
-      value: bytesOf(value),
+      key: encoded(encoders.key, key, lead),
+      value: encoded(encoders.value, value, lead),
       headers: headers.map(header => ({ key: header.key, value: bytesOf(header.value) })),
-    })),
+    };
+  });
+  return await write(session, outgoing);
+}
+
+/** The encoder of the schema that the request names; `undefined` if it names none. */
+async function chosenEncoder(
+  session: UserSession,
+  request: Produce,
+  part: 'key' | 'value',
+): Promise<PartEncoder | undefined> {
+  const id = request[`${part}Schema`];
+  if (id === undefined) return undefined;
+  // A misfit names fields of the schema, which only a user who may describe the topic may learn.
+  await topicNamed(session, request.topic);
+  const encoder = await session.settings.decoders.encoderIfAny(request.topic, part);
+  if (encoder?.latest.id === id) return encoder;
+  throw new ProblemError(
+    'stale-preview',
+    `Schema ${id} is not the latest for the ${part}s of ${request.topic}. Nothing was written.`,
+    'Look at the present schema, and try again.',
   );
+}
+
+/** `lead` begins the message about a text that does not fit. */
+function encoded(encoder: PartEncoder | undefined, input: InputBytes, lead: string): Buffer | null {
+  if (encoder === undefined || typeof input !== 'string') return bytesOf(input);
+  try {
+    return encoder.encodeText(input);
+  } catch (error) {
+    throw error instanceof ToolError ? new ProblemError('bad-request', `${lead}: ${error.message}.`) : error;
+  }
 }
 
 function bytesOf(input: InputBytes): Buffer | null {
@@ -82,10 +120,11 @@ async function returned(session: UserSession, letter: ReadRecord): Promise<Outgo
       'Name the topic to send it to.',
     );
   }
-  const { topic, partition, prefix } = origin;
-  const original = prefix === SHARE_PREFIX ? await originalOf(session, letter, origin) : undefined;
+  const { topic, partition, writer } = origin;
+  await checkOrigin(session, name, origin);
+  const original = writer === SHARE_GROUP ? await originalOf(session, letter, origin) : undefined;
   if (original !== undefined) return { ...contentOf(original), topic, partition };
-  if (prefix === SHARE_PREFIX && !hasCopy(letter)) {
+  if (writer === SHARE_GROUP && !hasCopy(letter)) {
     throw new ProblemError(
       'not-found',
       `${name} holds no copy, and its original in ${topic} cannot be read.`,
@@ -95,10 +134,32 @@ async function returned(session: UserSession, letter: ReadRecord): Promise<Outgo
   const content = contentOf(letter);
   return {
     ...content,
-    headers: content.headers.filter(({ key }) => !key.startsWith(prefix)),
+    headers: content.headers.filter(({ key }) => !writer.added.test(key)),
     topic,
     partition,
   };
+}
+
+/** Anybody who may write a dead letter can name any origin in it. `name` names the letter. */
+async function checkOrigin(
+  session: UserSession,
+  name: string,
+  { topic, partition = 0 }: Origin,
+): Promise<void> {
+  const found = await orRefusal(session.cached(`origin ${topic}`, () => topicNamed(session, topic)));
+  const refusal = (code: Problem['code'], reason: string): ProblemError =>
+    new ProblemError(
+      code,
+      `${name} cannot go back to ${topic}. ${reason}`,
+      'Leave this record out, or name the topic to send it to.',
+    );
+  if (found instanceof KafkaError) {
+    const { code, message } = problemOf(found);
+    throw code === 'not-found' || code === 'denied' ? refusal(code, message) : found;
+  }
+  if (found.isInternal) throw refusal('bad-request', 'The cluster keeps its own state in that topic.');
+  if (partition >= found.partitions.length)
+    throw refusal('bad-request', `That topic has no partition ${partition}.`);
 }
 
 /** Reads the original of a share group's dead letter, which alone has the headers. A newer topic may have its name. */

@@ -105,7 +105,7 @@ function csvLine({ record, key, value }: SearchHit): string {
   const { topic, partition, offset, timestamp } = record;
   const headers = record.headers.map(header => ({
     key: header.key,
-    value: header.value && shownHeader(header.value, Number.POSITIVE_INFINITY).text,
+    value: shownHeader(header, Number.POSITIVE_INFINITY)?.text ?? null,
   }));
   const cells = [
     csvCell(topic),

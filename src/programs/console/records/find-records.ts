@@ -17,10 +17,12 @@ import type {
   SearchProgress,
   SearchRequest,
   ShownRecord,
+  WithFields,
 } from '../api.ts';
 import { counted, ProblemError } from '../problem.ts';
 import type { Call, Download } from '../route.ts';
 import type { UserSession } from '../user-session.ts';
+import { fieldsOf } from './record-fields.ts';
 import { IN_LIST, shownRecord, WHOLE } from './shown-record.ts';
 
 const HITS = 100;
@@ -44,6 +46,7 @@ export async function* searchEvents(
     fromOffset,
     toOffset,
     order = 'newest',
+    fields,
     ...same
   } = request;
   const [, key, value] = /^([^=]*)(?:=(.*))?$/s.exec(header ?? '')!;
@@ -62,6 +65,10 @@ export async function* searchEvents(
   yield* search(session.streamClient(signal), session.settings.decoders, query, signal);
 }
 
+function listed(hit: SearchHit, { fields }: WithFields): ShownRecord {
+  return { ...shownRecord(hit, IN_LIST), ...(fields && { fields: fieldsOf(hit) }) };
+}
+
 export async function* searchLines(call: Call, request: SearchRequest): AsyncGenerator<SearchLine> {
   let remote = 0;
   const progressOf = (counts: SearchCounts, cursor: string | undefined): SearchProgress => ({
@@ -75,7 +82,7 @@ export async function* searchLines(call: Call, request: SearchRequest): AsyncGen
   });
   for await (const event of searchEvents(call, { limit: HITS, ...request })) {
     if (event.type === 'hit') {
-      yield { type: 'record', record: shownRecord(event, IN_LIST) };
+      yield { type: 'record', record: listed(event, request) };
     } else if (event.type === 'start') {
       remote = event.remoteOffsets;
       const counts = { done: 0, total: event.totalOffsets, remote, bytes: 0, hits: 0, undecodable: 0 };
@@ -143,7 +150,7 @@ export async function* liveLines(
       records = 0;
     }
     if (event.type === 'hit' && ++records <= LIVE_RECORDS_MAX)
-      yield { type: 'record', record: shownRecord(event, IN_LIST) };
+      yield { type: 'record', record: listed(event, request) };
   }
 }
 

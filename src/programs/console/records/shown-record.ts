@@ -1,6 +1,8 @@
+import type { RecordHeader } from '../../../common/record/record.ts';
 import type { Decoded } from '../../decoding/decoded.ts';
 import { shownText } from '../../decoding/decoded.ts';
 import { isBinaryHeader } from '../../decoding/plain-text.ts';
+import { headerNumber } from '../../search/header-numbers.ts';
 import type { SearchHit } from '../../search/search-events.ts';
 import type { ShownBytes, ShownRecord } from '../api.ts';
 import { originOf } from './dead-letters.ts';
@@ -13,7 +15,7 @@ export interface Extent {
 }
 
 export const IN_LIST: Extent = { characters: 2_000, headers: 20, headerCharacters: 500 };
-export const WHOLE: Extent = { characters: 1024 * 1024, headers: 500, headerCharacters: 10_000 };
+export const WHOLE: Extent = { characters: 1024 * 1024, headers: 500, headerCharacters: 100_000 };
 
 export function shownRecord({ record, key, value }: SearchHit, extent: Extent): ShownRecord {
   const { topic, partition, offset, timestamp, headers } = record;
@@ -27,7 +29,7 @@ export function shownRecord({ record, key, value }: SearchHit, extent: Extent): 
     value: record.value && shownBytes(record.value, value, extent.characters),
     headers: headers.slice(0, extent.headers).map(header => ({
       key: header.key.slice(0, extent.headerCharacters),
-      value: header.value && shownHeader(header.value, extent.headerCharacters),
+      value: shownHeader(header, extent.headerCharacters),
     })),
     moreHeaders: Math.max(0, headers.length - extent.headers),
     origin:
@@ -47,11 +49,12 @@ function shownBytes(bytes: Buffer, decoded: Decoded, characters: number): ShownB
   return { format, ...cutTo(text, characters), json: text === json, bytes: bytes.length, schema, problem };
 }
 
-/** A header's value is text if it is UTF-8 without control characters, and hex otherwise. */
-export function shownHeader(bytes: Buffer, characters: number): ShownBytes {
-  const isText = !isBinaryHeader(bytes);
-  const format = isText ? 'text' : 'hex';
-  const text = bytes.toString(isText ? 'utf8' : 'hex');
+/** A header's value is a number if it is known as one, text if it is UTF-8 without control characters, or else hex. */
+export function shownHeader({ key, value: bytes }: RecordHeader, characters: number): ShownBytes | null {
+  if (bytes === null) return null;
+  const number = headerNumber({ key, value: bytes });
+  const format = number !== undefined ? 'integer' : isBinaryHeader(bytes) ? 'hex' : 'text';
+  const text = number ?? bytes.toString(format === 'hex' ? 'hex' : 'utf8');
   return {
     format,
     ...cutTo(text, characters),
@@ -62,7 +65,7 @@ export function shownHeader(bytes: Buffer, characters: number): ShownBytes {
   };
 }
 
-function cutTo(text: string, characters: number): { text: string; cut: boolean } {
+export function cutTo(text: string, characters: number): { text: string; cut: boolean } {
   if (text.length <= characters) return { text, cut: false };
   // The cut may fall between the two halves of a character.
   return { text: text.slice(0, characters).replace(/[\ud800-\udbff]$/, ''), cut: true };

@@ -1,6 +1,10 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../src/cluster/create-cluster.ts';
+import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
+import { Decoders } from '../../../../src/programs/decoding/decoders.ts';
+import { SchemaRegistry } from '../../../../src/programs/decoding/schema-registry.ts';
 import { ConsoleClient } from '../../../support/console-client.ts';
+import { SchemaRegistryMock } from '../../../support/schema-registry-mock.ts';
 import { startTestConsole } from '../../../support/test-console.ts';
 import { searched } from './console-fixture.ts';
 import { DATA_PROPERTIES, describeData } from './data-suite.ts';
@@ -30,6 +34,48 @@ describe('with one broker', () => {
     expect(await api.problem('GET /api/acls', {})).toMatchObject({
       code: 'unsupported',
       advice: expect.stringContaining('authorizer.class.name'),
+    });
+  });
+
+  test('records are written only with the schema that was shown, and without one a doubt is named', async () => {
+    const mock = await SchemaRegistryMock.start();
+    onTestFinished(() => mock.close());
+    const runtime = new NodeRuntime();
+    const settings = { urls: [mock.url], authorization: undefined, tls: undefined };
+    const registry = new SchemaRegistry(runtime, runtime.http, settings);
+    const topic = 'typed';
+    const open = async (decoders: Decoders) => {
+      const served = await startTestConsole({ bootstrap: cluster.bootstrapServers, decoders });
+      onTestFinished(() => served.close());
+      return await ConsoleClient.open(served.link());
+    };
+    const api = await open(
+      new Decoders({ registry, topics: new Map([[topic, { valueSubject: 'counts' }]]) }),
+    );
+    const schemas = () => api.call('GET /api/topic-schemas', { topic });
+    await api.call('POST /api/create-topic', { topic });
+    const none = { schema: null, doubt: null };
+    expect(await schemas()).toEqual({ key: none, value: none });
+
+    const { id } = mock.register('counts', { schema: '"int"' });
+    expect((await schemas()).value.schema).toMatchObject({ id, label: `counts (id ${id})`, name: 'int' });
+    const request = (...values: (string | null)[]) => ({
+      topic,
+      valueSchema: id,
+      records: values.map(value => ({ value })),
+    });
+    expect((await api.problem('POST /api/produce', request('1', 'x'))).message).toContain('In records[1]');
+    await api.call('POST /api/produce', request('2', null));
+    mock.register('counts', { schema: '"long"' });
+    expect(await api.problem('POST /api/produce', request('3'))).toMatchObject({ code: 'stale-preview' });
+    expect((await searched(api, { topic })).values).toEqual([undefined, '2']);
+
+    mock.failsWith = 500;
+    expect((await schemas()).value).toEqual({ schema: null, doubt: expect.stringContaining('status 500') });
+    const plain = await open(new Decoders({ topics: new Map([[topic, { keyFormat: 'int64' }]]) }));
+    expect(await plain.call('GET /api/topic-schemas', { topic })).toMatchObject({
+      key: { doubt: expect.stringContaining('the format int64') },
+      value: { doubt: expect.stringContaining('seem to have a schema id') },
     });
   });
 

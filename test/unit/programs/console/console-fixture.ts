@@ -57,6 +57,7 @@ export const SAMPLES: { readonly [Name in keyof Routes]: readonly Routes[Name]['
   'GET /api/topic': [{ topic }],
   'GET /api/topic-partitions': [{ topic }],
   'GET /api/topic-config': [{ topic }],
+  'GET /api/topic-schemas': [{ topic }],
   'GET /api/topic-groups': [{ topic }],
   'POST /api/search': [{ topic }],
   'POST /api/live': [{ topic }],
@@ -88,6 +89,7 @@ export const SAMPLES: { readonly [Name in keyof Routes]: readonly Routes[Name]['
   'POST /api/resend': [{ topic, records: [{ partition: 0, offset: '0' }] }],
   'POST /api/preview': [
     { action: 'delete-topic', topic },
+    { action: 'empty-topic', topic },
     { action: 'alter-topic', topic, partitions: 2, configs: [{ name: 'retention.ms', value: '1000000' }] },
     { action: 'reset-offsets', group, to: 'beginning' },
     { action: 'delete-group', group },

@@ -12,6 +12,7 @@ import type { Change, Produce } from '../../../../src/programs/console/api.ts';
 import { BenchConnection } from '../../../bench/bench-connection.ts';
 import { consumerMember, settle, streamsThread } from '../../../stress/large-groups.ts';
 import { ConsoleClient } from '../../../support/console-client.ts';
+import { springHeaders } from '../../../support/dead-letter-headers.ts';
 import { wordsOfAdvice } from '../../../support/suggested-commands.ts';
 import { startTestConsole, type TestConsole } from '../../../support/test-console.ts';
 import { runTool } from '../../../support/tool-runner.ts';
@@ -374,6 +375,92 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
         to: 'origin',
       });
       expect(await contents('source')).toEqual([{ partition: 1, key: null, value: binary, headers: [own] }]);
+    });
+
+    test('names a letter whose origin is missing or internal, and then writes none of the others', async () => {
+      await makeTopic(client, 'home');
+      await commitOffsets(client, 'home-reader', [{ topic: 'home', partition: 0, offset: 0 }]);
+      const origins = [
+        ['home', 0],
+        ['gone', 0],
+        ['home', 1],
+        ['__consumer_offsets', 0],
+      ] as const;
+      const letters = origins.map(([topic, partition]) => ({
+        value: 'x',
+        headers: Object.entries(springHeaders(topic, partition, 0)).map(([key, bytes]) => ({
+          key,
+          value: { base64: bytes.toString('base64') },
+        })),
+      }));
+      await filled('home-dlt', letters);
+      for (const [offset, reason] of [
+        ['1', 'gone. '],
+        ['2', 'no partition 1'],
+        ['3', 'its own state'],
+      ] as const) {
+        const records = ['0', offset].map(each => ({ partition: 0, offset: each }));
+        const { message } = await api.problem('POST /api/resend', {
+          topic: 'home-dlt',
+          records,
+          to: 'origin',
+        });
+        expect(message).toMatch(new RegExp(`offset ${offset} of partition 0 cannot go back .*${reason}`));
+      }
+      expect(await contents('home')).toEqual([]);
+    });
+  });
+
+  describe('emptying a topic', () => {
+    const emptying = (topic: string) => ({ action: 'empty-topic', topic }) as const;
+    const valuesOf = async (topic: string) => (await searched(api, { topic, uncommitted: true })).values;
+
+    test('keeps an open transaction whole, and its command does the same', async () => {
+      const topic = 'half-done';
+      await filled(topic, ['old']);
+      const transaction = new ProducerTransaction(client, 'half-writer', topic);
+      const record = { timestamp: Date.now(), key: null, value: Buffer.from('open') };
+      await new RecordProducer(client, topic, { transaction }).send([record]);
+      const shown = await api.call('POST /api/preview', emptying(topic));
+      expect(shown.changes).toEqual([
+        { subject: `${topic}-0`, from: 'offsets 0 to 1', to: 'offsets 1 to 1' },
+      ]);
+      expect(shown.warnings[1]).toContain(`An open transaction keeps 1 offset in ${topic}-0`);
+      expect((await api.call('POST /api/apply', { preview: shown.preview })).message).toContain(
+        'Kept 1 offset',
+      );
+      expect((await api.problem('POST /api/preview', emptying(topic))).advice).toContain('open transaction');
+      await transaction.commit();
+      await expect.poll(async () => (await searched(api, { topic })).values).toEqual(['open']);
+      expect(await odradek('topic', 'empty', topic, '-b', bootstrap())).toContain('Nothing has been changed');
+      expect(await valuesOf(topic)).toEqual(['open']);
+      expect(await odradek(...(await wordsOfAdvice(shown.command)))).toContain('The topic is empty.');
+      expect(await valuesOf(topic)).toEqual([]);
+      expect((await api.problem('POST /api/preview', emptying(topic))).message).toContain('empty already');
+    });
+
+    test('is refused for a topic that is only compacted or internal, or is no longer that of the preview', async () => {
+      const topic = 'table';
+      const policy = (value: string) =>
+        apply({ action: 'alter-topic', topic, configs: [{ name: 'cleanup.policy', value }] });
+      await filled(topic, [{ key: 'k', value: 'old' }]);
+      const early = await api.call('POST /api/preview', emptying(topic));
+      await policy('compact');
+      expect((await api.problem('POST /api/preview', emptying(topic))).message).toContain('is compacted');
+      expect((await api.problem('POST /api/apply', { preview: early.preview })).message).toContain(
+        'only compacted',
+      );
+      await policy('compact,delete');
+      const { preview, warnings } = await api.call('POST /api/preview', emptying(topic));
+      expect(warnings[1]).toContain('no tombstones');
+      await apply({ action: 'delete-topic', topic });
+      await filled(topic, ['new']);
+      expect(await api.problem('POST /api/apply', { preview })).toMatchObject({ code: 'stale-preview' });
+      expect(await valuesOf(topic)).toEqual(['new']);
+      await commitOffsets(client, 'table-reader', [{ topic, partition: 0, offset: 0 }]);
+      expect((await api.problem('POST /api/preview', emptying('__consumer_offsets'))).message).toContain(
+        'own state',
+      );
     });
   });
 

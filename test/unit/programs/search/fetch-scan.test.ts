@@ -121,6 +121,7 @@ const SHOWN = batch([
   record('{"substate":"FAILED","note":"a,b 12: 30 \\"x\\""}'),
   record('"state":"FAILED"'),
   record(Buffer.from('ff00c0ffee1234', 'hex'), Buffer.from('002a', 'hex'), { trace: '\0\x01\x02\x03' }),
+  record('letter', undefined, { 'kafka_dlt-original-offset': '\0\0\0\x01\0\0\x01\x02' }),
 ]);
 
 test.each([
@@ -143,6 +144,10 @@ test.each([
   [{ text: '00010203' }, [4]],
   [{ text: '1234' }, []],
   [{ headers: [{ key: 'trace', value: '00010203' }] }, [4]],
+  [{ text: '4294967554' }, [5]],
+  [{ text: '258' }, []],
+  [{ headers: [{ key: 'kafka_dlt-original-offset', value: '4294967554' }] }, [5]],
+  [{ where: 'headers["kafka_dlt-original-offset"] == "4294967554"' }, [5]],
 ])('%j finds records as they are shown', async (query, offsets) => {
   expect((await scan(SHOWN, query)).offsets).toEqual(offsets);
 });

@@ -11,6 +11,7 @@ import {
   type TopicState,
 } from '../../../../common/client/admin/topics.ts';
 import { describeTopicTier } from '../../../../common/client/admin/tier.ts';
+import { emptyTopic, planEmptying } from '../../../findings/emptying.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
@@ -207,6 +208,28 @@ const alter = command({
   },
 });
 
+const empty = command({
+  usage: 'empty <topic>',
+  summary: 'delete the records of a topic, and keep the topic; shows the plan unless --execute is given',
+  positionals: { topic: { type: 'string', demandOption: true, describe: 'The name' } },
+  options: { ...ADMIN_OPTIONS, execute: { type: 'boolean', default: false, describe: 'Do it' } },
+  async run(context, args) {
+    await withCluster(context, args, async client => {
+      const plan = await planEmptying(client, (await describeTopics(client, [args.topic]))[0]!);
+      printTable(
+        context,
+        ['partition', 'start', 'new start', 'end'],
+        plan.cuts.map(({ partition, start, cut, end }) => [partition, ...[start, cut, end].map(String)]),
+      );
+      for (const warning of plan.warnings) context.complain(`Warning: ${warning}`);
+      context.print(
+        args.execute ? await emptyTopic(client, plan) : 'Nothing has been changed: --execute does it.',
+      );
+    });
+    return 0;
+  },
+});
+
 const remove = command({
   usage: 'delete <topics..>',
   summary: 'delete topics and all that is in them',
@@ -265,4 +288,4 @@ const restore = command({
   },
 });
 
-export const TOPIC_COMMANDS: readonly Command[] = [list, describe, create, alter, remove, restore];
+export const TOPIC_COMMANDS: readonly Command[] = [list, describe, create, alter, empty, remove, restore];
