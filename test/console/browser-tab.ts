@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import axe from 'axe-core';
 import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
 import { expect, vi } from 'vitest';
@@ -89,6 +90,12 @@ export class Tab {
   /** The rows of the table with this name. */
   rows(table: string): Locator {
     return this.front.locator(`table[aria-label="${table}"] > tbody > tr`);
+  }
+
+  /** Follows a link, and resolves to the file that the browser saves. */
+  async downloaded(link: string): Promise<Buffer> {
+    const [download] = await Promise.all([this.page.waitForEvent('download'), this.link(link).click()]);
+    return readFileSync(await download.path());
   }
 
   /** Waits until the front shows each of the texts. White space counts as one blank. */

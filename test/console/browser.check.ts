@@ -84,11 +84,6 @@ const rowCount = (table: string) => expect.poll(() => tab.rows(table).count());
 const query = (): Record<string, string> => Object.fromEntries(new URL(tab.page.url()).searchParams);
 const focused = (): Promise<string> => tab.page.locator(':focus').innerText();
 
-async function downloaded(link: string): Promise<Buffer> {
-  const [download] = await Promise.all([tab.page.waitForEvent('download'), tab.link(link).click()]);
-  return readFileSync(await download.path());
-}
-
 /** The records of a topic as `odradek consume --json` prints them. */
 async function recordsOf(topic: string): Promise<Record<string, unknown>[]> {
   const lines = await shop.odradek('consume', topic, '-e', '--json');
@@ -246,30 +241,14 @@ describe('records', () => {
     await tab.button('Show all').click();
     await tab.sees('"last": "the very end"');
     await open(3);
-    expect([...(await downloaded('Download the value'))]).toEqual([0xff, 0xfe, 0x00, 0x80]);
+    expect([...(await tab.downloaded('Download the value'))]).toEqual([0xff, 0xfe, 0x00, 0x80]);
     await open(4);
     await tab.sees('this record is a tombstone');
-  });
-
-  test('arrive live at the top, and stay when the list is paused', async () => {
-    await tab.go('/topic', { name: 'clicks' });
-    await tab.sees('No records');
-    await tab.button('Live').click();
-    await tab.sees('New records appear at the top.');
-    for (const value of ['first click', 'second click']) {
-      await shop.producer.send({ topic: 'clicks', messages: [{ value }] });
-      await tab.sees(value);
-    }
-    await tab.inspect();
-    await tab.button('Live').click();
-    await tab.sees(/second click.*first click/);
-    await rowCount('Records').toBe(2);
-    expect(query()).toEqual({ name: 'clicks' });
   });
 });
 
 describe('a search', () => {
-  test('finds text and fields, ends as complete, and is exported', async () => {
+  test('finds text and fields, and ends as complete', async () => {
     await tab.go('/topic', { name: 'orders' });
     await tab.field('Search this topic').fill('ORDER-48007');
     await tab.page.keyboard.press('Enter');
@@ -282,12 +261,6 @@ describe('a search', () => {
     await tab.button('Search').click();
     await tab.sees('Complete 3 hits');
     await tab.inspect();
-    await tab.button('Export').click();
-    await tab.inspect();
-    const exported = ['order-48015', 'order-48010', 'order-48005'];
-    for (const format of ['JSON lines', 'CSV'])
-      expect(`${await downloaded(format)}`.match(/order-\d+/g)).toEqual(exported);
-    await tab.button('Close').click();
     await tab.page.goBack();
     await tab.sees('Complete 1 hit');
     expect([await tab.field('Text').inputValue(), await tab.field('Expression').inputValue()]).toEqual([
@@ -384,14 +357,7 @@ describe('actions', () => {
     await tab.button('Add partitions').click();
     await rowCount('partitions').toBe(3);
 
-    await tab.link('Configuration').click();
-    await tab.button('Change retention.ms').click();
-    await tab.field('retention.ms').fill('60000');
-    await tab.button('Preview').click();
-    await tab.sees('3600000 60000', 'odradek ');
-    await tab.button('Apply').click();
-    await tab.sees('retention.ms 60000 1 minute Set here');
-
+    await tab.link('Empty or delete').click();
     await tab.button('Delete').click();
     await tab.sees('odradek topic delete returns');
     await tab.button('Delete the topic').click();

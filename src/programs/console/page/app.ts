@@ -2,6 +2,8 @@
 import { h, render } from 'preact';
 import { Gate } from './shell/gate.ts';
 import { applyTheme } from './shell/theme.ts';
+import { applyZone } from './state/time-zone.ts';
 
 applyTheme();
+applyZone();
 render(h(Gate, {}), document.getElementById('app')!);

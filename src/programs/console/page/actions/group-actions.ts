@@ -3,6 +3,7 @@ import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Group } from '../../api.ts';
 import { badInput } from '../state/requests.ts';
+import { timeLabel, typedTime } from '../state/time-zone.ts';
 import { type Choices, DIGITS, field, numberList, PARTITIONS, TIME, type Values } from '../ui/fields.ts';
 
 import { html, type View } from '../ui/html.ts';
@@ -35,7 +36,7 @@ export function resetOffsetsDialog({ id: group, lagByTopic }: Group): View {
 
 /** The value of `to` in the API. */
 function targetOf({ target = '', time = '', offset = '', shift = '' }: Values): string {
-  if (target === 'time') return new Date(time).toISOString();
+  if (target === 'time') return typedTime(time).toISOString();
   return target === 'offset' ? offset : target + shift;
 }
 
@@ -45,7 +46,7 @@ function ResetForm({ topics }: { topics: string[] }): View {
   const digits = { ...DIGITS, required: true };
   return html`<div class="fields">
       ${field({ name: 'target', label: 'Move to', choices: TARGETS, input: { onChange } })}
-      ${target === 'time' && field({ name: 'time', label: 'Local time', input: { ...TIME, required: true } })}
+      ${target === 'time' && field({ name: 'time', label: timeLabel(), input: { ...TIME, required: true } })}
       ${target === 'offset' && field({ name: 'offset', label: 'Offset', input: digits })}
       ${['-', '+'].includes(target) && field({ name: 'shift', label: 'Number of offsets', input: digits })}
     </div>

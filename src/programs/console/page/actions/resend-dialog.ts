@@ -1,22 +1,21 @@
 /* The dialogs that write records again. */
 import { h } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Problem, RecordPlace, Resend, SearchLine, SearchRequest, ShownRecord } from '../../api.ts';
+import type { Problem, RecordPlace, Resend, SearchLine, SearchRequest } from '../../api.ts';
 import { useFrame } from '../state/frame.ts';
 import { ask, NO_ANSWER, problemOf, stream } from '../state/requests.ts';
 import { dialog } from '../ui/dialog.ts';
 import { type Choices, field, type Values } from '../ui/fields.ts';
 import { count, counted } from '../ui/format.ts';
 import { html, type View } from '../ui/html.ts';
-import { notice, prose } from '../ui/parts.ts';
+import { muted, notice, prose } from '../ui/parts.ts';
 import { failure, loading } from '../ui/states.ts';
+import { type Chosen, routeOf, routeTable } from './letter-routes.ts';
 import { writtenMessage } from './record-actions.ts';
 
 /** The server's limit for one request. */
 const PART_RECORDS = 100;
 const ALL_RECORDS_MAX = 10_000;
-
-type Chosen = Pick<ShownRecord, 'topic' | 'partition' | 'offset' | 'origin'>;
 
 interface ResendProps {
   readonly records: readonly Chosen[];
@@ -25,19 +24,23 @@ interface ResendProps {
 }
 
 /** Writes records of one topic again. Dead letters go back to their origin, unless the user chooses another place. */
-export function ResendDialog({ records, gaps = [] }: ResendProps): View {
+export function ResendDialog({ records: given, gaps = [] }: ResendProps): View {
   const { done } = useFrame();
-  const { topic } = records[0]!;
-  const origins = [...new Set(records.map(({ origin }) => origin?.topic))];
+  const { topic } = given[0]!;
+  const letters = given.filter(({ origin }) => origin !== null);
   const places: Choices = [
-    ...(origins.includes(undefined)
-      ? []
-      : [['origin', `Back to the origin: ${origins.join(', ')}`] as const]),
+    ...(letters.length === 0 ? [] : [['origin', 'Back to the origin that the headers name'] as const]),
     ['same', `The same partition of ${topic}`],
     ['other', 'Another topic'],
   ];
   const [place, setPlace] = useState(places[0]![0]);
-  const [written, setWritten] = useState<readonly RecordPlace[]>([]);
+  const [leftOut, setLeftOut] = useState<readonly string[]>([]);
+  const [isSending, setSending] = useState(false);
+  const [sent, setSent] = useState<ReadonlyMap<Chosen, RecordPlace>>(new Map());
+  const isWanted = ({ origin }: Chosen): boolean =>
+    place !== 'origin' || (origin !== null && !leftOut.includes(routeOf(origin)));
+  const pending = given.filter(record => isWanted(record) && !sent.has(record));
+  const total = sent.size + pending.length;
   const isClosed = useRef(false);
   useEffect(
     () => () => {
@@ -48,36 +51,52 @@ export function ResendDialog({ records, gaps = [] }: ResendProps): View {
   // After a failure, the next attempt goes on with the part that has failed.
   const run = async (values: Values): Promise<void> => {
     // The oldest first, so that the records of a partition keep their order.
-    const ordered = records
-      .toSorted((a, b) => Number(BigInt(a.offset) - BigInt(b.offset)))
-      .map(({ partition, offset }) => ({ partition, offset }));
-    let all = written;
-    while (all.length < ordered.length && !isClosed.current) {
-      const request: Resend = { topic, records: ordered.slice(all.length, all.length + PART_RECORDS) };
+    const rest = pending.toSorted((a, b) => Number(BigInt(a.offset) - BigInt(b.offset)));
+    const all = new Map(sent);
+    while (rest.length > 0 && !isClosed.current) {
+      const part = rest.splice(0, PART_RECORDS);
+      const request: Resend = {
+        topic,
+        records: part.map(({ partition, offset }) => ({ partition, offset })),
+      };
       if (place === 'origin') request.to = 'origin';
       if (place === 'other') request.to = { topic: values.topic ?? '' };
-      all = [...all, ...(await ask('POST /api/resend', request)).written];
-      setWritten(all);
+      setSending(true);
+      const { written } = await ask('POST /api/resend', request).finally(() => setSending(false));
+      for (const [index, record] of part.entries()) all.set(record, written[index]!);
+      setSent(new Map(all));
     }
-    const left = ordered.length - all.length;
-    done(`${writtenMessage(all)}${left === 0 ? '' : ` Cancelled before the newest ${count(left)}.`}`);
+    const cancelled = rest.length === 0 ? '' : ` Cancelled before the newest ${count(rest.length)}.`;
+    done(writtenMessage([...all.values()]) + cancelled);
   };
   const onChange = (event: Event): void => setPlace((event.target as HTMLSelectElement).value);
+  const toggle = (route: string): void =>
+    setLeftOut(leftOut.includes(route) ? leftOut.filter(each => each !== route) : [...leftOut, route]);
+  const strays = given.length - letters.length;
+  const back = place === 'origin' && [
+    routeTable(letters, { leftOut, toggle, isFixed: isSending }),
+    muted(
+      'Whoever writes a dead letter chooses its origin. The headers that describe the failure are not sent.',
+    ),
+    strays > 0 &&
+      notice('warn', `Left out: ${counted(strays, 'record')} without a header that names an origin.`),
+  ];
   const body = html`<p>
       Key, value and headers are written again, byte for byte, with the present time. Consumers will get them as new
       ${' '}records. Nothing is removed from ${topic}.
     </p>
     ${gaps.length > 0 && notice('warn', gaps.map(prose))}
-    ${field({ name: 'place', label: 'Send to', choices: places, input: { onChange } })}
+    ${field({ name: 'place', label: 'Send to', choices: places, input: { onChange, disabled: isSending || sent.size > 0 } })}
+    ${back}
     ${place === 'other' && field({ name: 'topic', label: 'Topic', input: { required: true } })}
     ${
-      written.length > 0 &&
-      html`<p role="status">${`The oldest ${count(written.length)} of ${count(records.length)} are sent.`}</p>`
+      sent.size > 0 &&
+      html`<p role="status">${`The oldest ${count(sent.size)} of ${count(total)} are sent.`}</p>`
     }`;
   return dialog({
-    title: `Send ${counted(records.length, 'record')} again`,
+    title: `Send ${counted(total, 'record')} again`,
     body,
-    submit: { label: written.length > 0 ? 'Send the rest' : 'Send', run },
+    submit: { label: sent.size > 0 ? 'Send the rest' : 'Send', disabled: pending.length === 0, run },
   });
 }
 

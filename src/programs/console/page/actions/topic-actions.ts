@@ -1,4 +1,4 @@
-/* The dialogs that create, change and delete a topic. */
+/* The dialogs that create, change, empty and delete a topic. */
 import type { ConfigEntry, NewTopic, Topic } from '../../api.ts';
 import { useFrame } from '../state/frame.ts';
 import { navigate, topicLink } from '../state/place.ts';
@@ -71,6 +71,15 @@ export function changeConfigDialog(topic: string, { name, value, source, documen
       topic,
       configs: [{ name, value: values.reset === undefined ? (values.value ?? '') : null }],
     }),
+  });
+}
+
+export function emptyTopicDialog(topic: string): View {
+  return changeDialog({
+    title: `Empty ${topic}`,
+    verb: 'Delete the records',
+    change: () => ({ action: 'empty-topic', topic }),
+    confirmation: topic,
   });
 }
 

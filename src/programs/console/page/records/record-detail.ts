@@ -12,7 +12,10 @@ import { icon } from '../ui/icon.ts';
 import { anchor, badge, button, copyButton, muted, notice, pairs, prose } from '../ui/parts.ts';
 import { failure } from '../ui/states.ts';
 import { chosenFormats } from './search-request.ts';
-import { inFull, type Needle } from './shown-text.ts';
+import { inFull, type Needle } from '../ui/shown-text.ts';
+
+/** A longer header gets the whole width. */
+const SHORT_HEADER_MAX = 200;
 
 interface RecordDetailProps {
   readonly record: ShownRecord;
@@ -24,7 +27,8 @@ interface RecordDetailProps {
 /** Everything about one record. */
 export function RecordDetail({ record: given, isFromList, needle }: RecordDetailProps): View {
   const { readOnly, open } = useFrame();
-  const [wantsAll, setWantsAll] = useState(false);
+  // A stack trace is the reason to open a dead letter, so cut headers are loaded at once.
+  const [wantsAll, setWantsAll] = useState(isFromList && given.headers.some(({ value }) => value?.cut));
   const place: RecordPlace = { topic: given.topic, partition: given.partition, offset: given.offset };
   const whole = useAnswer('GET /api/record', wantsAll ? { ...place, ...chosenFormats() } : undefined);
   const record = whole.data ?? given;
@@ -62,10 +66,17 @@ export function RecordDetail({ record: given, isFromList, needle }: RecordDetail
     ['Time', timestamp === null ? muted('None') : html`${zonedTime(timestamp)}<br />${muted(timestamp)}`],
   ];
   if (origin !== null) facts.push(['Dead letter of', originLink(origin)]);
-  const headerRows = headers.map(
-    header => [html`<code>${header.key}</code>`, headerValue(header.value, needle)] as const,
-  );
   const areHeadersCut = moreHeaders > 0 || headers.some(header => header.value?.cut);
+  const needsRoom = origin !== null || headers.some(header => isLong(header.value));
+  const headerPart =
+    headers.length > 0 &&
+    html`<div class="headers stack tight">
+      <b>Headers</b>${pairs(headers.map(header => [html`<code>${header.key}</code>`, headerValue(header, needle)]))}
+      ${
+        areHeadersCut &&
+        html`<div class="row">${more}${moreHeaders > 0 && muted(`${counted(moreHeaders, 'header')} left out.`)}</div>`
+      }
+    </div>`;
 
   return html`<div class="record">
     <div class="stack">
@@ -74,24 +85,28 @@ export function RecordDetail({ record: given, isFromList, needle }: RecordDetail
     </div>
     <div class="stack">
       ${part('Key', 'key', key, 'None')}${pairs(facts)}
-      ${headers.length > 0 && html`<div class="stack tight"><b>Headers</b>${pairs(headerRows)}</div>`}
-      ${
-        areHeadersCut &&
-        html`<div class="row">${more}${moreHeaders > 0 && muted(`${counted(moreHeaders, 'header')} left out.`)}</div>`
-      }
+      ${!needsRoom && headerPart}
       <div class="row">
         ${!readOnly && button('Send again', () => open(h(ResendDialog, { records: [record] })), { icon: 'again' })}
         ${copyButton('Copy link', location.origin + recordLink(place, chosenFormats()), 'link')}
         ${isFromList && html`<a class="button quiet" href=${recordLink(place, chosenFormats())}>Open as a page</a>`}
       </div>
     </div>
+    ${needsRoom && headerPart}
   </div>`;
 }
 
-function headerValue(shown: ShownBytes | null, needle: Needle): View {
+function isLong(shown: ShownBytes | null): boolean {
+  return shown !== null && (shown.text.length > SHORT_HEADER_MAX || shown.text.includes('\n'));
+}
+
+function headerValue({ key, value: shown }: ShownRecord['headers'][number], needle: Needle): View {
   if (shown === null) return muted('null');
-  const text = inFull({ ...shown, json: false }, needle);
-  return html`<code>${text}${shown.cut && '…'}</code> ${shown.format === 'hex' && badge('hex')}`;
+  const text = [inFull(shown, needle), shown.cut && '…'];
+  const format = shown.format !== 'text' && badge(shown.format);
+  if (isLong(shown)) return html`${format}<pre class="text-block" tabindex="0">${text}</pre>`;
+  const isTime = shown.format === 'integer' && key.endsWith('timestamp') && Number(shown.text) >= 0;
+  return html`<code>${text}</code> ${isTime ? muted(zonedTime(shown.text)) : format}`;
 }
 
 function originLink({ topic, partition, offset }: NonNullable<ShownRecord['origin']>): View {

@@ -10,6 +10,7 @@ import { counted } from '../ui/format.ts';
 import { html, type View } from '../ui/html.ts';
 import { button, iconButton, muted } from '../ui/parts.ts';
 import { failure, loading } from '../ui/states.ts';
+import { ColumnsDialog } from './field-columns.ts';
 import { recordTable } from './record-table.ts';
 import { gaps, searchStatus } from './search-status.ts';
 import { joined, LIVE_MAX, type Live, type Search, useLive, useSearch } from './use-records.ts';
@@ -55,16 +56,8 @@ export function RecordResults({ request, isSearch, tools, none }: RecordResultsP
     <div class="card-head row">
       ${tools}
       <div class="row push">
-        ${
-          ticked.length > 0 &&
-          button(
-            isPartOfAll ? `Send only these ${ticked.length} again` : `Send ${ticked.length} again`,
-            () => open(h(ResendDialog, { records: ticked })),
-            { icon: 'again' },
-          )
-        }
-        ${isPartOfAll && button('Send all again', () => open(h(ResendAllDialog, { request })), { icon: 'again' })}
         ${iconButton('again', 'Read again', reload)}
+        ${button('Columns', () => open(h(ColumnsDialog, { records })), { disabled: records.length === 0 })}
         ${button('Export', () => open(exportDialog(request, scope)), { icon: 'download' })}
         ${button('Live', toggleLive, { icon: isLive ? 'pause' : 'play', pressed: isLive, disabled: !canFollow })}
       </div>
@@ -78,6 +71,17 @@ export function RecordResults({ request, isSearch, tools, none }: RecordResultsP
     }
     ${records.length === 0 && (isOver ? none : !isSearch && search.phase === 'running' && loading())}
     ${records.length > 0 && footer(search, records.length, hasGap)}
+    ${
+      ticked.length > 0 &&
+      html`<div class="card-foot row selection">
+        ${button(
+          isPartOfAll ? `Send only these ${ticked.length} again` : `Send ${ticked.length} again`,
+          () => open(h(ResendDialog, { records: ticked })),
+          { icon: 'again', kind: 'primary' },
+        )}
+        ${isPartOfAll && button('Send all again', () => open(h(ResendAllDialog, { request })), { icon: 'again' })}
+      </div>`
+    }
   </section>`;
 }
 

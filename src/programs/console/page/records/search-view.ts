@@ -2,6 +2,7 @@ import { h } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { useFrame } from '../state/frame.ts';
 import { link, navigate, parameter, topicLink } from '../state/place.ts';
+import { isUtc, typedTime } from '../state/time-zone.ts';
 import { useAnswer } from '../state/use-answer.ts';
 import {
   type Choices,
@@ -16,8 +17,9 @@ import {
 import { localTime } from '../ui/format.ts';
 import { heading } from '../ui/heading.ts';
 import { html, type View } from '../ui/html.ts';
-import { anchor, pairs } from '../ui/parts.ts';
+import { anchor, button, pairs } from '../ui/parts.ts';
 import { empty } from '../ui/states.ts';
+import { PERIODS } from './periods.ts';
 import { RecordResults } from './record-results.ts';
 import { requestOf } from './search-request.ts';
 import { formatChoices, ORDERS } from './topic-records.ts';
@@ -27,8 +29,6 @@ const RARE = [
   'key',
   'header',
   'partitions',
-  'fromTime',
-  'toTime',
   'fromOffset',
   'toOffset',
   'order',
@@ -55,8 +55,11 @@ export function SearchView(): View {
   const request = requestOf(topic ?? '');
   const run = (values: Values): void => {
     const ms = (time: string | undefined): number | undefined =>
-      time === undefined ? undefined : new Date(time).getTime();
-    navigate(link('/search', { ...values, fromTime: ms(values.fromTime), toTime: ms(values.toTime) }));
+      time === undefined ? undefined : typedTime(time).getTime();
+    const columns = values.topic === topic && parameter('columns');
+    navigate(
+      link('/search', { ...values, columns, fromTime: ms(values.fromTime), toTime: ms(values.toTime) }),
+    );
     setRuns(runs + 1);
   };
   const results =
@@ -95,7 +98,7 @@ function SearchForm({ run }: { run: (values: Values) => void }): View {
     const ms = parameter(name);
     return field({
       name,
-      label: `${label} (local time)`,
+      label: `${label} (${isUtc() ? 'UTC' : 'local time'})`,
       initial: ms && localTime(ms).slice(0, 19),
       input: TIME,
     });
@@ -103,6 +106,17 @@ function SearchForm({ run }: { run: (values: Values) => void }): View {
   const choice = (name: string, label: string, choices: Choices): View =>
     field({ name, label, initial: parameter(name), choices });
   const onInput = (event: Event): void => setTyped((event.target as HTMLInputElement).value);
+  const periods = Object.entries(PERIODS).map(([label, boundsNow]) => {
+    const choose = (): void => {
+      const bounds = boundsNow();
+      for (const name of ['fromTime', 'toTime'] as const) {
+        const input = form.current!.elements.namedItem(name) as HTMLInputElement;
+        input.value = bounds[name] === undefined ? '' : localTime(bounds[name]).slice(0, 19);
+      }
+      if (form.current!.checkValidity()) form.current!.requestSubmit();
+    };
+    return button(label, choose, { kind: 'quiet' });
+  });
   const isNew = parameter('topic') === undefined;
 
   return html`<form class="card card-body stack" ref=${form} onSubmit=${submitted(run)}>
@@ -112,15 +126,18 @@ function SearchForm({ run }: { run: (values: Values) => void }): View {
       ${text('where', 'Expression', { class: 'mono', placeholder: 'value.amount > 100 && value.country == "DE"' })}
       <button class="button primary">Search</button>
     </div>
+    <div class="row times">
+      ${time('fromTime', 'From')}${time('toTime', 'To')}
+      <div class="row" role="group" aria-label="Usual times">${periods}</div>
+    </div>
     <datalist id="topics">${topics.map(({ name }) => html`<option value=${name} />`)}</datalist>
     <details open=${RARE.some(name => parameter(name) !== undefined)}>
       <summary>More conditions</summary>
       <div class="stack">
-        <div class="fields five">
+        <div class="fields four">
           ${text('key', 'Key', { placeholder: 'The whole key' })}
           ${text('header', 'Header', { placeholder: 'name or name=value' })}
           ${text('partitions', 'Partitions', PARTITIONS)}
-          ${time('fromTime', 'From')}${time('toTime', 'To')}
           ${text('fromOffset', 'From offset', DIGITS)}${text('toOffset', 'To offset', DIGITS)}
           ${choice('order', 'Order', ORDERS)}
           ${choice('keyFormat', 'Format of keys', formatChoices(formats))}

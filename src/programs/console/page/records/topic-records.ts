@@ -6,6 +6,7 @@ import { type Choices, queryPicker, searchBox, submitted } from '../ui/fields.ts
 import { html, type View } from '../ui/html.ts';
 import { button } from '../ui/parts.ts';
 import { empty } from '../ui/states.ts';
+import { periodPicker } from './periods.ts';
 import { RecordResults } from './record-results.ts';
 import { chosenFormats, requestOf } from './search-request.ts';
 
@@ -29,6 +30,9 @@ export function TopicRecords({ topic: { name: topic, partitions } }: { topic: To
         text,
         ignoreCase: true,
         partitions: parameter('partitions'),
+        fromTime: request.fromTime,
+        toTime: request.toTime,
+        columns: parameter('columns'),
         ...chosenFormats(),
       }),
     ),
@@ -39,6 +43,7 @@ export function TopicRecords({ topic: { name: topic, partitions } }: { topic: To
   );
   const tools = [
     html`<form class="filter" onSubmit=${search}>${searchBox('Search this topic', { name: 'text' })}</form>`,
+    periodPicker(request),
     queryPicker('partitions', 'Partition', [['', 'All partitions'], ...numbers]),
     queryPicker('order', 'Order', ORDERS),
     queryPicker('valueFormat', 'Format of values', formatChoices(formats, 'Values: ')),
@@ -47,9 +52,10 @@ export function TopicRecords({ topic: { name: topic, partitions } }: { topic: To
         icon: 'close',
       }),
   ];
-  const isNarrowed = request.partitions !== undefined || request.fromOffset !== undefined;
+  const isNarrowed =
+    (request.partitions ?? request.fromOffset ?? request.fromTime ?? request.toTime) !== undefined;
   const none = isNarrowed
-    ? empty('No records here', 'Choose another partition, or begin at another offset.')
+    ? empty('No records here', 'Choose another time or partition, or begin at another offset.')
     : empty(
         'No records',
         'Nothing was committed to this topic, or all has expired. Turn on Live to see records as they arrive.',

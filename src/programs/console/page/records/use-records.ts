@@ -68,10 +68,15 @@ export function useSearch(request: SearchRequest, round: string): Search {
     setState(now);
     const cursor = from.progress?.cursor;
     try {
-      await stream('POST /api/search', { ...request, ...(cursor && { cursor }) }, signal, lines => {
-        now = advanced(now, lines, from.progress);
-        setState(now);
-      });
+      await stream(
+        'POST /api/search',
+        { ...request, fields: true, ...(cursor && { cursor }) },
+        signal,
+        lines => {
+          now = advanced(now, lines, from.progress);
+          setState(now);
+        },
+      );
       if (!signal.aborted && now.phase === 'running')
         setState({ ...now, phase: 'failed', problem: NO_ANSWER });
     } catch (error) {
@@ -158,7 +163,7 @@ export function useLive(request: SearchRequest, round: string, cursor: string | 
     const fail = (problem: Problem): void => {
       now = { problem, ...now };
     };
-    stream('POST /api/live', { ...filter, cursor }, abort.signal, lines => {
+    stream('POST /api/live', { ...filter, fields: true, cursor }, abort.signal, lines => {
       if (!now.isConnected) now = { ...now, isConnected: true };
       for (const line of lines) {
         if (line.type === 'record') arrived.push(line.record);

@@ -3,9 +3,10 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Session } from '../../api.ts';
 import { type Frame, FrameContext } from '../state/frame.ts';
 import { currentPath, link, parameter, useNavigation } from '../state/place.ts';
+import { isUtc, switchZone } from '../state/time-zone.ts';
 import { html, type View } from '../ui/html.ts';
 import { icon } from '../ui/icon.ts';
-import { badge, iconButton } from '../ui/parts.ts';
+import { badge, button, iconButton } from '../ui/parts.ts';
 import { JumpDialog } from './jump-dialog.ts';
 import { currentView, SECTIONS } from './sections.ts';
 import { shortcutsDialog, useShortcuts } from './shortcuts.ts';
@@ -26,6 +27,7 @@ export function Shell({ user, bootstrap, version, formats, readOnly, logOut }: S
   const [dialog, setDialog] = useState<View>();
   const [message, setMessage] = useState('');
   const [revision, setRevision] = useState(0);
+  const [, setUtc] = useState(isUtc());
   const frame: Frame = {
     readOnly,
     formats,
@@ -60,6 +62,10 @@ export function Shell({ user, bootstrap, version, formats, readOnly, logOut }: S
     event.preventDefault();
     main.current!.focus();
   };
+  const toggleUtc = (): void => {
+    switchZone();
+    setUtc(isUtc());
+  };
   const links = SECTIONS.map(
     ({ label, icon: symbol, paths }) =>
       html`<a href=${link(paths[0])} aria-current=${paths.includes(currentPath()) ? 'page' : undefined}>
@@ -79,6 +85,7 @@ export function Shell({ user, bootstrap, version, formats, readOnly, logOut }: S
         <p>${user !== null && html`<b>${user}</b><br />`}${bootstrap.split(',')[0]}<br />Console ${version}</p>
         <div class="row">
           ${iconButton('theme', 'Switch between light and dark', switchTheme)}
+          ${button('UTC', toggleUtc, { kind: 'quiet', pressed: isUtc() })}
           <span class="wide">${iconButton('keyboard', 'Keyboard shortcuts', () => setDialog(shortcutsDialog()))}</span>
           ${iconButton('leave', 'Log out', logOut)}
         </div>

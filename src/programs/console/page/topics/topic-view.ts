@@ -1,7 +1,7 @@
 import { h } from 'preact';
 import type { ConfigEntry, Topic } from '../../api.ts';
-import { ProduceDialog } from '../actions/record-actions.ts';
-import { changeConfigDialog, deleteTopicDialog } from '../actions/topic-actions.ts';
+import { ProduceDialog } from '../actions/produce-dialog.ts';
+import { changeConfigDialog, deleteTopicDialog, emptyTopicDialog } from '../actions/topic-actions.ts';
 import { groupColumns } from '../groups/groups-view.ts';
 import { TopicRecords } from '../records/topic-records.ts';
 import { useFrame } from '../state/frame.ts';
@@ -12,7 +12,7 @@ import { count, size } from '../ui/format.ts';
 import { fact, heading, tabs } from '../ui/heading.ts';
 import { html, type View } from '../ui/html.ts';
 import { usePagedTable } from '../ui/paged-table.ts';
-import { button, iconButton, notice, prose } from '../ui/parts.ts';
+import { button, iconButton, muted, notice, prose } from '../ui/parts.ts';
 import { empty, loaded } from '../ui/states.ts';
 import { WhyCard, whyButton } from '../ui/why.ts';
 import { TopicPartitions } from './topic-partitions.ts';
@@ -22,18 +22,16 @@ export function TopicView({ topic }: { topic: string }): View {
   const { readOnly, open } = useFrame();
   const answer = useAnswer('GET /api/topic', { topic }, REFRESH_MS);
   const found = answer.data;
+  const mayChange = !readOnly && found?.internal === false;
   const actions = found && [
     found.tier !== null && whyButton({ question: 'tier', topic }, 'How is the tier?'),
     found.health !== 'ok' && whyButton({ question: 'isr', topic }, 'Why out of sync?'),
     whyButton({ question: 'healing', topic }, 'Healing', 'quiet'),
-    !readOnly &&
-      !found.internal && [
-        button('Delete', () => open(deleteTopicDialog(topic)), { icon: 'trash' }),
-        button('Produce', () => open(h(ProduceDialog, { topic, partitions: found.partitions })), {
-          icon: 'send',
-          kind: 'primary',
-        }),
-      ],
+    mayChange &&
+      button('Produce', () => open(h(ProduceDialog, { topic, partitions: found.partitions })), {
+        icon: 'send',
+        kind: 'primary',
+      }),
   ];
   const show = (described: Topic): View =>
     tabs({ name: topic }, [
@@ -41,6 +39,9 @@ export function TopicView({ topic }: { topic: string }): View {
       { id: 'partitions', label: 'Partitions', view: () => h(TopicPartitions, { topic: described }) },
       { id: 'groups', label: 'Groups', view: () => h(TopicGroups, { topic }) },
       { id: 'config', label: 'Configuration', view: () => h(TopicConfig, { topic }) },
+      ...(mayChange
+        ? [{ id: 'remove', label: 'Empty or delete', view: () => h(TopicRemoval, { topic }) }]
+        : []),
     ]);
   return [
     heading({ title: topic, parent: ['Topics', link('/topics')], facts: found && factsOf(found), actions }),
@@ -87,6 +88,16 @@ function TopicGroups({ topic }: { topic: string }): View {
       ),
     },
   );
+}
+
+function TopicRemoval({ topic }: { topic: string }): View {
+  const { open } = useFrame();
+  return html`<div class="card card-body downloads">
+    ${button('Empty', () => open(emptyTopicDialog(topic)))}
+    ${muted('Deletes the records. The topic, its configuration and the offsets of its groups stay.')}
+    ${button('Delete', () => open(deleteTopicDialog(topic)), { icon: 'trash' })}
+    ${muted('Deletes the topic with its records, its configuration and the offsets of its groups.')}
+  </div>`;
 }
 
 function TopicConfig({ topic }: { topic: string }): View {

@@ -12,6 +12,7 @@ import { failure } from './states.ts';
 export interface Submit {
   readonly label: string;
   readonly danger?: boolean;
+  readonly disabled?: boolean;
   run(values: Values): Promise<void>;
 }
 
@@ -71,7 +72,8 @@ function Dialog({ title, body, submit, buttons }: DialogProps): View {
         ${button(submit === undefined ? 'Close' : 'Cancel', close)}${buttons}
         ${
           submit &&
-          html`<button class="button ${submit.danger ? 'danger' : 'primary'}" aria-disabled=${isBusy}>
+          html`<button class="button ${submit.danger ? 'danger' : 'primary'}" aria-disabled=${isBusy}
+            disabled=${submit.disabled}>
             ${submit.label}
           </button>`
         }

@@ -1,5 +1,6 @@
 /* Numbers, sizes and times as text. A `Long` is never rounded, unless the name of the function says so. */
 import type { Long } from '../../api.ts';
+import { isUtc } from '../state/time-zone.ts';
 
 /** Stands for a value that is unknown or absent. */
 export const UNKNOWN = '–';
@@ -48,15 +49,15 @@ export function retention(ms: Long | null): string {
   return Number(ms) < 0 || Number(ms) > Number.MAX_SAFE_INTEGER ? 'forever' : duration(Number(ms));
 }
 
-/** `2026-01-31 08:00:00.000` in the browser's time zone. A time that no calendar has stays a number. */
+/** `2026-01-31 08:00:00.000` in the page's time zone. A time that no calendar has stays a number. */
 export function localTime(ms: number | Long): string {
   const date = new Date(Number(ms));
-  if (!(date.getFullYear() >= 0 && date.getFullYear() <= 9999)) return String(ms);
-  const shifted = new Date(date.getTime() - date.getTimezoneOffset() * 60_000);
+  const shifted = isUtc() ? date : new Date(date.getTime() - date.getTimezoneOffset() * 60_000);
+  if (!(shifted.getUTCFullYear() >= 0 && shifted.getUTCFullYear() <= 9999)) return String(ms);
   return shifted.toISOString().slice(0, 23).replace('T', ' ');
 }
 
-/** `08:00:00` in the browser's time zone. */
+/** `08:00:00` in the page's time zone. */
 export function clockTime(ms: number): string {
   return localTime(ms).slice(11, 19);
 }
@@ -65,16 +66,17 @@ export function clockTime(ms: number): string {
 export function zonedTime(ms: Long): string {
   const date = new Date(Number(ms));
   if (Number.isNaN(date.getTime())) return ms;
+  if (isUtc()) return `${localTime(ms)} UTC`;
   const parts = new Intl.DateTimeFormat('en-US', { timeZoneName: 'short' }).formatToParts(date);
   return `${localTime(ms)} ${parts.find(part => part.type === 'timeZoneName')!.value}`;
 }
 
 /** `0–3, 7` for 0, 1, 2, 3 and 7. */
-export function ranges(numbers: readonly number[]): string {
-  const runs: [number, number][] = [];
-  for (const number of numbers.toSorted((a, b) => a - b)) {
+export function ranges(numbers: readonly (number | bigint)[]): string {
+  const runs: [bigint, bigint][] = [];
+  for (const number of numbers.map(BigInt).sort((a, b) => Number(a - b))) {
     const last = runs.at(-1);
-    if (last?.[1] === number - 1) last[1] = number;
+    if (last?.[1] === number - 1n) last[1] = number;
     else runs.push([number, number]);
   }
   return runs.map(([from, to]) => (from === to ? from : `${from}–${to}`)).join(', ');

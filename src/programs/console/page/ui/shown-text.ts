@@ -1,7 +1,7 @@
 /* Shows the text of a key or a value. JSON is indented and coloured token by token, so no number is ever parsed. */
 import type { ShownBytes } from '../../api.ts';
-import { html, type View } from '../ui/html.ts';
-import { muted } from '../ui/parts.ts';
+import { html, type View } from './html.ts';
+import { muted } from './parts.ts';
 
 /** The text that a search has looked for. */
 export type Needle = { readonly text: string; readonly ignoreCase: boolean } | undefined;
@@ -41,7 +41,7 @@ export function oneLine(shown: ShownBytes | null, needle: Needle): View {
 }
 
 /** The whole text, with one line for each field of JSON. */
-export function inFull({ text, json }: ShownBytes, needle: Needle): View {
+export function inFull({ text, json }: Pick<ShownBytes, 'text' | 'json'>, needle: Needle): View {
   const isDecorated = text.length <= DECORATED_MAX;
   if (!json) return isDecorated ? marked(text, needle) : text;
   const tokens = text.match(TOKEN) ?? [];
