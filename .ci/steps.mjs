@@ -235,7 +235,9 @@ const FULL = [
     limitMinutes: 15,
     concerns: [...PROGRAMS, ...common('client', 'runtime'), ...tests('console'), 'bin/'],
     ...checks({ paths: ['test/console/'] }, run =>
-      run('npm', ['run', 'check', '--', 'test/console/browser'], { env: { TARGET: 'apache-kafka-4.4.0' } }),
+      run('npm', ['run', 'check', '--', 'test/console/browser', 'test/console/jobs-records'], {
+        env: { TARGET: 'apache-kafka-4.4.0' },
+      }),
     ),
   },
   {
