@@ -52,6 +52,8 @@ export interface AppendEntry {
   readonly records: Buffer | null;
   /** If set, nothing is appended and this error is the result. */
   readonly refusal?: KafkaError | undefined;
+  /** Set if the topic demands valid records. */
+  readonly admit?: AppendOptions['admit'];
 }
 
 /** An append entry with its batch header, if the records are transactional. */
@@ -331,7 +333,7 @@ export class ReplicaManager {
   }
 
   private append(
-    { topicPartition, records, refusal }: AppendEntry,
+    { topicPartition, records, refusal, admit }: AppendEntry,
     acks: number,
     options: AppendOptions,
     produce: DelayedProduce,
@@ -342,7 +344,11 @@ export class ReplicaManager {
         throw new KafkaError(Errors.INVALID_RECORD, 'the request holds no record batch for this partition');
       }
       const partition = this.partitionOrThrow(topicPartition);
-      const info = partition.appendAsLeader(records, acks, options);
+      const info = partition.appendAsLeader(
+        records,
+        acks,
+        admit === undefined ? options : { ...options, admit },
+      );
       this.countAppend(partition.traffic, info);
       produce.add(partition, info);
     } catch (error) {
@@ -367,7 +373,7 @@ export class ReplicaManager {
     const produce = new DelayedProduce(this.runtime.timers, acks, timeoutMs, onComplete, onWritten);
     const appends: TransactionalAppend[] = [];
     for (const entry of entries) {
-      const { topicPartition, records, batch } = entry;
+      const { topicPartition, records, batch, admit } = entry;
       if (batch === undefined || records === null) {
         this.append(entry, acks, CLIENT, produce);
         continue;
@@ -385,7 +391,11 @@ export class ReplicaManager {
         batch,
         append: verificationGuard => {
           try {
-            const info = partition.appendAsLeader(records, acks, { origin: 'client', verificationGuard });
+            const info = partition.appendAsLeader(records, acks, {
+              origin: 'client',
+              verificationGuard,
+              admit,
+            });
             this.countAppend(partition.traffic, info);
             produce.begin(index, partition, info);
           } catch (error) {

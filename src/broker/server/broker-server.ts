@@ -69,6 +69,7 @@ import { LeadershipConfirmer } from './broker/leadership-confirmer.ts';
 import { probeBroker } from './broker/probe-broker.ts';
 import { ReplicaPartitionWriter } from './broker/partition-writer.ts';
 import { type RequestInterceptor, RequestRouter } from './network/request-router.ts';
+import { RecordChecks } from './record-checks/record-checks.ts';
 import { RequestFence } from './request-fence.ts';
 import type { RuntimeLoggerManager } from './runtime-logger-manager.ts';
 import { QuotaManagers } from './quotas/quota-managers.ts';
@@ -253,6 +254,7 @@ export class BrokerServer {
     await lifecycle.start(() => {
       shared.loader.addPublisher(assignments, lifecycle);
       shared.loader.addPublisher(services.quotas, lifecycle);
+      shared.loader.addPublisher(services.recordChecks, lifecycle);
       shared.loader.addPublisher(publisher, lifecycle);
       shared.loader.addPublisher(internalTopicGrowth, lifecycle);
       if (this.tier !== undefined) shared.loader.addPublisher(this.tier, lifecycle);
@@ -301,6 +303,7 @@ export class BrokerServer {
     assignments.close();
     await parts.listeners.close();
     await socketServer.stop(STOP_GRACE_MS);
+    services.recordChecks.close();
     await Promise.all([this.repairer?.stop(), this.tier?.stop()]);
     services.transactionCoordinator.shutdown();
     transactionChannels.close();
@@ -534,6 +537,15 @@ export class BrokerServer {
       topicCreationFailure: name => topicCreator.failureOf(name),
       replicaManager,
       batchOffloader: new BatchOffloader(runtime),
+      recordChecks: new RecordChecks({
+        runtime,
+        logger: logger.child('record-checks'),
+        metadata,
+        ownAddress: () => brokerEndPoint(metadata(), nodeId, staticConfig.interBrokerListenerName),
+        connect: () => this.interBrokerClient('schemas', FETCH_FRAME_MAX_BYTES),
+        hasSession: () => lifecycle.hasSession,
+        maxDecompressedBytes: () => dynamicConfig.current.int('batch.decompressed.max.bytes'),
+      }),
       logManager,
       groupCoordinator,
       transactionCoordinator,

@@ -13,6 +13,7 @@ import type { ForwardingManager } from './broker/forwarding-manager.ts';
 import type { OpenLeaderChannel } from './broker/leader-channel.ts';
 import type { RequestContext } from './network/request-context.ts';
 import type { NodeServices } from './node-services.ts';
+import type { RecordChecks } from './record-checks/record-checks.ts';
 import type { ClientTelemetry } from './telemetry/client-telemetry.ts';
 import type { BrokerTier } from './tier/tier-services.ts';
 
@@ -40,6 +41,8 @@ export interface BrokerServices extends NodeServices {
   readonly logManager: LogManager;
   /** Checks produced batches in worker threads while they would keep the event loop busy. */
   readonly batchOffloader: BatchOffloader;
+  /** Checks the produced records of topics that demand valid ones. */
+  readonly recordChecks: RecordChecks;
   readonly groupCoordinator: GroupCoordinator;
   readonly transactionCoordinator: TransactionCoordinator;
   /** Keeps the state of share groups for the partitions of `__share_group_state` that this broker leads. */

@@ -63,7 +63,7 @@ export class JsonSchema {
     const place = { ...outer, document, depth: outer.depth + 1 };
     const { value, path } = place;
     const unsupported = UNSUPPORTED.find(each => schema.has(each));
-    if (unsupported !== undefined) throw uncheckable(unsupported);
+    if (unsupported !== undefined) throw new Uncheckable(unsupported);
     const reference = schema.get('$ref');
     if (typeof reference === 'string') {
       this.follow(reference, place);
@@ -100,7 +100,7 @@ export class JsonSchema {
     const document = name === '' ? place.document : this.documents.get(name);
     const target =
       pointer === '' || pointer.startsWith('/') ? pointedValues(document, pointer).at(-1) : undefined;
-    if (target === undefined) throw uncheckable(`the $ref ${reference}`);
+    if (target === undefined) throw new Uncheckable(`the $ref ${reference}`);
     this.apply(target, { ...place, document: document! });
   }
 
@@ -183,7 +183,7 @@ export class JsonSchema {
 
   private matches(pattern: string, text: string): boolean {
     const compiled = this.patterns.get(pattern) ?? compiledPattern(pattern);
-    if (compiled === undefined) throw uncheckable(`the pattern ${pattern}`);
+    if (compiled === undefined) throw new Uncheckable(`the pattern ${pattern}`);
     this.patterns.set(pattern, compiled);
     return compiled.matcher(text).find();
   }
@@ -210,10 +210,14 @@ export function pointedValues(document: JsonInput | undefined, pointer: string):
   return values;
 }
 
-function uncheckable(what: string): MalformedError {
-  return new MalformedError(
-    `its schema has ${what}, which Odradek cannot check. Write it with a serializer of your own`,
-  );
+/** A value has reached a rule of its schema that cannot be checked. */
+export class Uncheckable extends MalformedError {
+  readonly rule: string;
+
+  constructor(rule: string) {
+    super(`its schema has ${rule}, which Odradek cannot check. Write it with a serializer of your own`);
+    this.rule = rule;
+  }
 }
 
 function listed(value: JsonInput | undefined): readonly JsonInput[] {

@@ -1,16 +1,9 @@
 import { ByteReader, MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import type { Int64 } from '../../common/base/int64.ts';
+import { uuidText } from '../../common/base/uuid.ts';
 import type { AvroType, Logical } from '../../common/schemas/avro-schema.ts';
 import { checkDepth, checkParsedSize, OutputLimit } from '../../common/schemas/limits.ts';
-import {
-  base64Json,
-  dateTimeText,
-  decimalJson,
-  doubleJson,
-  floatJson,
-  uuidText,
-  withTypeName,
-} from './scalar-json.ts';
+import { base64Json, dateTimeText, decimalJson, doubleJson, floatJson, withTypeName } from './scalar-json.ts';
 
 /** The logical types of integers. A function returns `undefined` for a number outside of the type's range. */
 const TIMES = new Map<string | undefined, (count: Int64) => string | undefined>([

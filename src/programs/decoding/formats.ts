@@ -8,8 +8,10 @@ import { PARSED_BYTES_MAX } from '../../common/schemas/limits.ts';
 import { plainTextOf } from './plain-text.ts';
 import { protobufJson } from './protobuf-json.ts';
 import type { ProtobufMessage } from '../../common/schemas/protobuf-schema.ts';
-import { doubleJson, floatJson, uuidText } from './scalar-json.ts';
-import { FRAME_BYTES, isFramed, jsonOf, messagePath, startsWithShortPath } from './schema.ts';
+import { uuidText } from '../../common/base/uuid.ts';
+import { doubleJson, floatJson } from './scalar-json.ts';
+import { FRAME_BYTES, isFramed, messagePath, startsWithShortPath } from '../../common/schemas/frame.ts';
+import { jsonOf } from './schema.ts';
 import type { FileSchemas } from './schema-files.ts';
 
 /** Decodes bytes in one format. Throws `MalformedError`. */

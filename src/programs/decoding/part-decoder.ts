@@ -3,16 +3,15 @@ import type { RecordHeader, RecordInput } from '../../common/record/record.ts';
 import type { Decoded } from './decoded.ts';
 import { type Format, guessFormat } from './formats.ts';
 import { type InternalDecoder, internalDecoder } from './internal-topics.ts';
-import { uuidText } from './scalar-json.ts';
-import { decodeWith, FRAME_BYTES, isFramed } from './schema.ts';
+import { uuidText } from '../../common/base/uuid.ts';
+import { FRAME_BYTES, GUID_HEADER_BYTES, isFramed } from '../../common/schemas/frame.ts';
+import { decodeWith } from './schema.ts';
 import { type SchemaLookup, SchemaPending } from './schema-lookup.ts';
 import { RegistryAway, type SchemaId } from './schema-registry.ts';
 
 export type RecordBytes = Pick<RecordInput, 'key' | 'value' | 'headers'>;
 
 const NULL: Decoded = { format: 'null', json: 'null' };
-/** A magic byte 1 and a GUID. */
-const GUID_HEADER_BYTES = 17;
 /** Registries count their ids up from 1, or from a few millions. */
 const USUAL_ID_MAX = 0xff_ffff;
 /** After so many ids in keys that were none, the registry is not asked for further doubtful ones. */

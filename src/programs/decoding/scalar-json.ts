@@ -31,11 +31,6 @@ export function base64Json(bytes: Buffer): string {
   return `"${bytes.toString('base64')}"`;
 }
 
-/** 16 bytes in the usual form with dashes. */
-export function uuidText(bytes: Buffer): string {
-  return bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
-}
-
 /**
  * `2026-01-31T08:00:30.500`, for a count of 10^-`digits` seconds since the epoch. Returns `undefined` outside of the
  * years 1 to 9999.

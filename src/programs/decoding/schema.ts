@@ -3,7 +3,8 @@ import { avroJson, bytesJson } from './avro-json.ts';
 import type { AvroType } from '../../common/schemas/avro-schema.ts';
 import type { Decoded } from './decoded.ts';
 import { checkedJson } from '../../common/schemas/exact-json.ts';
-import { checkDepth, checkParsedSize } from '../../common/schemas/limits.ts';
+import { messageAt, messagePath, startsWithShortPath } from '../../common/schemas/frame.ts';
+import { checkParsedSize } from '../../common/schemas/limits.ts';
 import { plainTextOf } from './plain-text.ts';
 import { messagesThatFit, protobufJson } from './protobuf-json.ts';
 import type { DeclaredMessage, ProtobufMessage } from '../../common/schemas/protobuf-schema.ts';
@@ -17,30 +18,6 @@ export type Schema = {
   | { readonly format: 'protobuf'; readonly messages: readonly DeclaredMessage[] }
   | { readonly format: 'json' }
 );
-
-/** The magic byte and the schema id before a record of Confluent's serializers. */
-export const FRAME_BYTES = 5;
-
-/** Whether the bytes begin as those of Confluent's serializers do. Ids start at 1, which rules out small numbers. */
-export function isFramed(bytes: Buffer): boolean {
-  return bytes.length >= FRAME_BYTES && bytes[0] === 0 && bytes.readInt32BE(1) > 0;
-}
-
-/** Reads the path of a Protobuf message in its file: a count and that many indexes. A count of 0 stands for `[0]`. */
-export function messagePath(reader: ByteReader): number[] {
-  const count = reader.varint();
-  checkDepth(count);
-  if (count < 0) throw new MalformedError(`the path of its message has ${count} parts`);
-  return count === 0 ? [0] : Array.from({ length: count }, () => reader.varint());
-}
-
-/**
- * Whether the bytes behind a schema id can only begin with a path. The library of kafkajs writes none. A message starts
- * with a byte of 8 or more, and so does a path of four or more indexes.
- */
-export function startsWithShortPath(body: Buffer): boolean {
-  return body.length > 0 && body[0]! < 8;
-}
 
 /** Reads the bytes as JSON. Throws `MalformedError`. */
 export function jsonOf(bytes: Buffer): string {
@@ -66,15 +43,6 @@ export function decodeWith(schema: Schema, label: string, body: Buffer, path: Bu
       ? messageIn(messages, body)
       : [messageAt(messages, path.length === 0 ? [0] : messagePath(new ByteReader(path))), body];
   return { format: 'protobuf', json: protobufJson(message, bytes), schema: `${message.name} (${label})` };
-}
-
-function messageAt(messages: readonly DeclaredMessage[], indexes: readonly number[]): ProtobufMessage {
-  let declared: DeclaredMessage | undefined;
-  for (const index of indexes) {
-    declared = (declared?.nested ?? messages)[index];
-    if (declared === undefined) throw new MalformedError(`the schema has no message at ${indexes.join('.')}`);
-  }
-  return declared!.message;
 }
 
 /** The message that `body` has, and its bytes. Without a path, it is the only top-level message that fits. */

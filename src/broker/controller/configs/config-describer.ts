@@ -16,7 +16,7 @@ import {
   topicDefaultText,
   unreadableTopicKeys,
 } from '../../../common/config/topic/topic-config.ts';
-import { TOPIC_KEYS } from '../../../common/config/keys/topic-keys.ts';
+import { RECORD_CHECK_KEY_NAMES, TOPIC_KEYS } from '../../../common/config/keys/topic-keys.ts';
 import { CLIENT_METRICS_KEYS, GROUP_RESOURCE_KEYS } from './resource-keys.ts';
 
 /** Kafka's codes for the source of a config value. */
@@ -76,7 +76,8 @@ export function describeTopicConfigs(
 ): DescribedConfig[] {
   const described: DescribedConfig[] = [];
   for (const key of TOPIC_KEYS.values()) {
-    if (key.internal && !own.has(key.name)) continue;
+    // Tools copy the described keys to other clusters, and Apache Kafka refuses a key that it does not know.
+    if ((key.internal || RECORD_CHECK_KEY_NAMES.has(key.name)) && !own.has(key.name)) continue;
     const inherited = key.inherits === undefined ? [] : brokerSynonyms(broker, key.inherits.name);
     const value = own.get(key.name);
     const synonyms =

@@ -19,6 +19,12 @@ import type { ProducerStateManager } from '../producers/producer-state-manager.t
 import { startOfBatchAround, runsOf, validateReplicated } from './replicated-records.ts';
 import type { VerificationGuard } from '../producers/verification-guard.ts';
 
+/**
+ * Has the last word on a batch that is valid, in sequence and no duplicate, and refuses it by throwing `KafkaError`.
+ * `isFirst`: the log has no batch of this producer epoch, so it would take any sequence.
+ */
+export type Admission = (batch: RecordBatch, isFirst: boolean) => void;
+
 export interface AppendOptions {
   /** Where the records come from. Default `client`. */
   readonly origin?: Exclude<AppendOrigin, 'replication'>;
@@ -26,6 +32,7 @@ export interface AppendOptions {
   readonly transactionVersion?: number;
   /** The guard that `UnifiedLog.maybeStartTransactionVerification` returned for these records. */
   readonly verificationGuard?: VerificationGuard | undefined;
+  readonly admit?: Admission | undefined;
 }
 
 /** The log that a {@link LogAppender} appends to. */
@@ -87,6 +94,7 @@ export class LogAppender {
       }
       this.validateProducers(valid.records, origin, options);
     }
+    options.admit?.(first, this.isFirstOfProducer(first));
     return this.stage(valid, leaderEpoch, nowMs);
   }
 
@@ -110,6 +118,12 @@ export class LogAppender {
       pending = this.stage(run, run.leaderEpoch, nowMs);
     }
     return pending ?? PendingAppend.empty(log.latestEpoch ?? -1, logStartOffset, local.stagedEndOffset);
+  }
+
+  private isFirstOfProducer({ hasProducerId, producerId, producerEpoch }: RecordBatch): boolean {
+    return (
+      hasProducerId && this.producerState.activeProducers.get(producerId)?.producerEpoch !== producerEpoch
+    );
   }
 
   private validateProducers(records: Buffer, origin: AppendOrigin, options: AppendOptions): void {

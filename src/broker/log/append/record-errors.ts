@@ -32,7 +32,7 @@ export interface RecordConditions {
 }
 
 /** The most invalid records that one response lists. */
-const RECORD_ERRORS_MAX = 1000;
+export const RECORD_ERRORS_MAX = 1000;
 
 /** Checks single records: they need a key if the topic is compacted, and a timestamp within the limits. */
 export class RecordErrors {

@@ -1,4 +1,4 @@
-/** The uses of a broker's `LeaderChannel`s. Each is a part of its channel's client id. */
+/** The uses of a broker's channels to the leaders of partitions. Each is a part of its channel's client id. */
 const CHANNEL_PURPOSES = [
   'transaction-verifier',
   'transaction-markers',
@@ -6,6 +6,7 @@ const CHANNEL_PURPOSES = [
   'dead-letters',
   'end-offsets',
   'group-lag',
+  'schemas',
   'tier-catalog',
   'tier-catalog-reader',
 ] as const;

@@ -18,6 +18,7 @@ import type { BrokerServices } from '../broker-services.ts';
 import { defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { leaderIdAndEpoch } from './partition-metadata.ts';
+import { isChecked, producedBatches } from './produce-checks.ts';
 import { scanInWorkers } from './produce-scans.ts';
 import { authorizationError, type Rights } from './rights.ts';
 import { knownErrorCode } from './storage-error.ts';
@@ -42,13 +43,19 @@ export const produceHandler = defineHandler({
     reason: 'records get their offsets in the order of the requests, and only the wait for replicas overlaps',
     laneOf: producerOf,
   },
-  prepare: scanInWorkers,
+  prepare(request, broker, rights, context) {
+    if (!isChecked(context, broker)) return scanInWorkers(request, broker, rights);
+    const checking = broker.recordChecks.check(producedBatches(request, broker, rights));
+    const scanning = scanInWorkers(request, broker, rights);
+    return checking && scanning ? checking.then(() => scanning) : (checking ?? scanning);
+  },
   handle(context, request, broker, rights) {
     const { acks } = request;
     if (acks !== 0 && acks !== 1 && acks !== -1) {
       throw new KafkaError(Errors.INVALID_REQUIRED_ACKS, `acks is ${acks}: it may be -1 (all), 0 or 1`);
     }
-    const entries = entriesOf(context, request, broker, rights);
+    let entries = entriesOf(context, request, broker, rights);
+    if (isChecked(context, broker)) entries = broker.recordChecks.withVerdicts(entries, context);
     if (context.apiVersion < PRODUCE_V2_RECORDS_VERSION)
       broker.replicaManager.traffic.produceConversions += entries.length;
     return new Promise((resolve, reject) => {

@@ -48,7 +48,12 @@ export interface HandlerDefinition<
    * Work off the event loop that has to be done before `handle` is called, or `undefined` if there is none. Meanwhile
    * the connection starts no other request, so that their order holds. Must not reject.
    */
-  prepare?(request: Infer<Request>, services: Services, rights: Rights<Declared>): Promise<void> | undefined;
+  prepare?(
+    request: Infer<Request>,
+    services: Services,
+    rights: Rights<Declared>,
+    context: RequestContext,
+  ): Promise<void> | undefined;
   /**
    * Serves one request. The answer may come later, and the connection's next request waits for it, except as
    * {@link overlap} says. A `KafkaError`, thrown or as a rejection, is answered with its code as {@link failure} says.
@@ -157,7 +162,12 @@ function makeHandler<
       ? {}
       : {
           prepare: (body, services, context) =>
-            definition.prepare!(body as Infer<Request>, services, rightsOf(context, services.authorizer)),
+            definition.prepare!(
+              body as Infer<Request>,
+              services,
+              rightsOf(context, services.authorizer),
+              context,
+            ),
         }),
     handle(context, body, services) {
       const rights = rightsOf(context, services.authorizer);

@@ -1,5 +1,5 @@
 import { type BatchJob, batchJob, OFFLOADED_BYTES_MIN } from '../../log/append/batch-offloader.ts';
-import { isLargeBatch, scanLargeBatch } from '../../log/append/large-batches.ts';
+import { isLargeBatch, scanLargeBatch, scannedBatch } from '../../log/append/large-batches.ts';
 import type { ProduceRequest } from '../../../common/protocol/messages/00-produce.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import type { Rights } from './rights.ts';
@@ -26,6 +26,8 @@ export function scanInWorkers(
       const config = isLarge ? undefined : broker.logManager.getLog({ topic, partition: index })?.config;
       const job = config && batchJob(records, config);
       if (!isLarge && job === undefined) continue;
+      // The check against the schemas has decompressed and scanned the batch already.
+      if (job?.target === undefined && scannedBatch(records) !== undefined) continue;
       if (!rights.allowsQuietly('Write Topic', topic)) break;
       if (job !== undefined) {
         jobs ??= [];

@@ -48,6 +48,7 @@ export class BrokerMetrics {
     registry.add(tierMetrics(broker));
     registry.add(diskMetrics(runtime, logManager));
     registry.add(damageMetrics(runtime.clock, logManager));
+    registry.add(page => broker.recordChecks.write(page));
     registry.add(page => broker.clientTelemetry.write(page));
   }
 

@@ -96,7 +96,10 @@ export class ClusterClient {
   private hasAnswered = false;
   private closed = false;
 
-  /** Each of `separateApis` gets connections of its own, so that its slow answers delay no other API. */
+  /**
+   * Each of `separateApis` gets connections of its own, so that its slow answers delay no other API. A broker passes
+   * `connect`, which makes clients with its own identity and security.
+   */
   constructor(
     runtime: Runtime,
     logger: Logger,
@@ -106,6 +109,7 @@ export class ClusterClient {
       asksControllers = false,
       retryTimeoutMs = RETRY_TIMEOUT_MS,
       separateApis = [] as readonly number[],
+      connect = undefined as (() => NetworkClient) | undefined,
     } = {},
   ) {
     this.runtime = runtime;
@@ -120,10 +124,9 @@ export class ClusterClient {
       tls: tls && (() => tls),
       sasl,
     };
-    this.client = new NetworkClient(runtime, logger, options);
-    this.separateClients = new Map(
-      separateApis.map(key => [key, new NetworkClient(runtime, logger, options)]),
-    );
+    const open = connect ?? (() => new NetworkClient(runtime, logger, options));
+    this.client = open();
+    this.separateClients = new Map(separateApis.map(key => [key, open()]));
   }
 
   /** The addresses that {@link ask} uses, for a further client of the same cluster. */

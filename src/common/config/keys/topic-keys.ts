@@ -406,8 +406,51 @@ export const TOPIC_TABLE = {
   ),
 } as const;
 
+/** The ways to name the subject of a key or value, by the classes of Confluent's serializers. */
+export const SUBJECT_STRATEGIES = {
+  topic: 'io.confluent.kafka.serializers.subject.TopicNameStrategy',
+  record: 'io.confluent.kafka.serializers.subject.RecordNameStrategy',
+  topicRecord: 'io.confluent.kafka.serializers.subject.TopicRecordNameStrategy',
+} as const;
+
+function recordCheckKeys<Part extends 'key' | 'value'>(part: Part) {
+  return [
+    own(
+      boolean(
+        `confluent.${part}.schema.validation`,
+        false,
+        'MEDIUM',
+        `Whether each ${part} must name a schema that the registry has under the topic's subject.`,
+      ),
+    ),
+    own(
+      string(
+        `confluent.${part}.subject.name.strategy`,
+        SUBJECT_STRATEGIES.topic,
+        'MEDIUM',
+        `How the subject of a ${part} is named: after the topic, the record's type, or both.`,
+        { check: oneOf(...Object.values(SUBJECT_STRATEGIES)) },
+      ),
+    ),
+    own(
+      boolean(
+        `${part}.schema.bytes.validation`,
+        false,
+        'MEDIUM',
+        `Whether each ${part} must name a schema of the topic's subject, and its bytes must fit that schema.`,
+      ),
+    ),
+  ] as const;
+}
+
+const RECORD_CHECK_KEYS = [...recordCheckKeys('key'), ...recordCheckKeys('value')] as const;
+
+/** The keys by which a topic demands valid records. Apache Kafka does not have them. */
+export const RECORD_CHECK_KEY_NAMES: ReadonlySet<string> = new Set(RECORD_CHECK_KEYS.map(({ name }) => name));
+
 /** The keys of topics that have no field in `LogConfig`. */
 const KEYS_WITHOUT_FIELD = [
+  ...RECORD_CHECK_KEYS,
   own(
     boolean(
       'errors.deadletterqueue.group.enable',

@@ -6,7 +6,7 @@ import type { ConfigValue } from '../keys/validators.ts';
 import type { LogConfig, TopicValues } from './log-config.ts';
 import { parseStoredValue } from '../values/stored-value.ts';
 import { tierConfigOf, whyNoTier } from '../tier/tier-config.ts';
-import { TOPIC_KEYS, TOPIC_TABLE, type TopicKey, topicText } from '../keys/topic-keys.ts';
+import { SUBJECT_STRATEGIES, TOPIC_KEYS, TOPIC_TABLE, type TopicKey, topicText } from '../keys/topic-keys.ts';
 
 /**
  * Returns why `name` cannot be set to `value`, as a sentence for the client (INVALID_CONFIG), or `undefined`. `null`
@@ -119,6 +119,22 @@ export function isTieredTopic(own: ReadonlyMap<string, string>): boolean {
 /** Whether a topic with these own keys gives up its remote segments when its tier is switched off. */
 export function deletesOnDisable(own: ReadonlyMap<string, string>): boolean {
   return isTrue(own, 'remote.log.delete.on.disable');
+}
+
+/** What a topic demands of the keys, or of the values, of its records. */
+export interface PartDemand {
+  readonly strategy: keyof typeof SUBJECT_STRATEGIES;
+  /** The bytes must fit the schema. Otherwise only the schema's id is checked. */
+  readonly checksBytes: boolean;
+}
+
+/** The demand of a topic with these own keys; `undefined` if it takes any bytes. */
+export function demandOf(own: ReadonlyMap<string, string>, part: 'key' | 'value'): PartDemand | undefined {
+  const checksBytes = isTrue(own, `${part}.schema.bytes.validation`);
+  if (!checksBytes && !isTrue(own, `confluent.${part}.schema.validation`)) return undefined;
+  const name = topicText(own, `confluent.${part}.subject.name.strategy`)?.trim();
+  const strategy = (['record', 'topicRecord'] as const).find(each => SUBJECT_STRATEGIES[each] === name);
+  return { strategy: strategy ?? 'topic', checksBytes };
 }
 
 function isTrue(values: ReadonlyMap<string, string>, name: NameOf<TopicKey, 'BOOLEAN'>): boolean {

@@ -3,7 +3,7 @@ import { askApiVersions } from '../../../common/client/admin/features.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { parseStoredValue } from '../../../common/config/values/stored-value.ts';
-import { isTieredTopic } from '../../../common/config/topic/topic-config.ts';
+import { demandOf, isTieredTopic } from '../../../common/config/topic/topic-config.ts';
 import { TOPIC_KEYS } from '../../../common/config/keys/topic-keys.ts';
 import { FeatureName, SUPPORTED_FEATURES } from '../../../broker/metadata/features.ts';
 import { metadataVersionOf } from '../../../broker/metadata/metadata-version.ts';
@@ -118,6 +118,19 @@ export function topicFindings(settings: ReadonlyMap<string, Settings>): Migratio
   }
   for (const [problem, names] of topicsByProblem) {
     findings.push({ result: 'warning', subject, detail: `${problem}: ${someOf(names)}`, names });
+  }
+  const checked = [...settings].flatMap(([topic, own]) =>
+    (demandOf(own, 'key') ?? demandOf(own, 'value')) ? [topic] : [],
+  );
+  if (checked.length > 0) {
+    findings.push({
+      result: 'warning',
+      subject,
+      detail: `Odradek checks records against the topic _schemas of this cluster, and Apache Kafka checks none: ${someOf(checked)}`,
+      names: checked,
+      advice:
+        "See that _schemas has the schemas of these topics. Before a node goes back to Apache Kafka, delete the topics' keys for schema validation.",
+    });
   }
   const detail = `Odradek applies all settings of the ${settings.size} topics that this user can see`;
   return findings.length > 0 ? findings : [{ result: 'ok', subject, detail }];

@@ -8,11 +8,24 @@ import {
 import type { NamedPartition } from '../partition-name.ts';
 import type { Suggest } from '../suggest.ts';
 import { timeText } from '../../../common/base/text/time-text.ts';
+import { REFUSED_RECORDS_CAUSE, UNCHECKED_RECORDS_CAUSE } from '../../../common/schemas/check/causes.ts';
 import { historyOf, type ToldCause } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';
 import { explainOpen, healingOf } from './why-healing.ts';
 
-/** Explains who has created, changed or deleted a topic, when, and by which request, and how it was healed. */
+const PRODUCERS_SHOWN = 5;
+const REFUSAL_ADVICE: ReadonlyMap<string, string> = new Map([
+  [
+    REFUSED_RECORDS_CAUSE,
+    "Mend the producer's serializer, or register its schema under the topic's subject.",
+  ],
+  [
+    UNCHECKED_RECORDS_CAUSE,
+    'If batches still cannot be checked, see that the topic _schemas exists and has a leader.',
+  ],
+]);
+
+/** Explains who has created, changed or deleted a topic, whose records it has refused, and how it was healed. */
 export async function whyTopic(client: ClusterClient, name: string): Promise<Explanation> {
   const [{ causes, journals }, healing] = await Promise.all([
     historyOf(client, 'topic', name),
@@ -31,23 +44,19 @@ export async function whyTopic(client: ClusterClient, name: string): Promise<Exp
   const last = causes.findLast(({ message }) => /was (created|deleted)/.test(message));
   const answers = [exists ? `Topic ${name} exists.` : `There is no topic ${name}, or you may not see it.`];
   if (last !== undefined) {
-    const { principal, clientAddress = 'an unknown address', clientId, request } = last.details;
-    const by = `${principal} at ${clientAddress}${clientId === undefined ? '' : ` (client ${clientId})`}`;
-    const who =
-      principal === undefined
-        ? 'To see the client, you need DescribeConfigs on the topic'
-        : `The client was ${by}`;
+    const { request } = last.details;
     const how = request === undefined ? '' : ` by ${request}`;
-    answers.push(`At ${timeText(last.timestamp)}: ${last.message}${how}. ${who}.`);
+    answers.push(`At ${timeText(last.timestamp)}: ${last.message}${how}. ${clientOf(last)}.`);
   }
   const advice = /on demand/.test(last?.message ?? '')
     ? ['auto.create.topics.enable=false in the configuration of the brokers ends the creation on demand.']
     : [];
+  const refusals = explainRefusals(causes);
   const open = explainOpen(healing);
   const controllers = healing.history.journals.filter(({ isController }) => isController);
   return {
-    answers: [...answers, ...open.answers],
-    advice: [...advice, ...open.advice],
+    answers: [...answers, ...refusals.answers, ...open.answers],
+    advice: [...advice, ...refusals.advice, ...open.advice],
     open: healing.open,
     history: {
       causes: [...causes.filter(isChange), ...healing.history.causes].sort(
@@ -55,6 +64,27 @@ export async function whyTopic(client: ClusterClient, name: string): Promise<Exp
       ),
       journals: [...journals, ...controllers],
     },
+  };
+}
+
+function clientOf({ details }: ToldCause): string {
+  const { principal, clientAddress = 'an unknown address', clientId } = details;
+  if (principal === undefined) return 'To see the client, you need DescribeConfigs on the topic';
+  return `The client was ${principal} at ${clientAddress}${clientId === undefined ? '' : ` (client ${clientId})`}`;
+}
+
+/** The last batch of each of the latest producers whose records did not pass the check against the schemas. */
+function explainRefusals(causes: readonly ToldCause[]): Pick<Explanation, 'answers' | 'advice'> {
+  const refusals = causes.filter(({ message }) => REFUSAL_ADVICE.has(message));
+  const latest = [...new Map(refusals.map(each => [`${each.message} ${clientOf(each)}`, each])).values()]
+    .sort((a, b) => a.timestamp - b.timestamp)
+    .slice(-PRODUCERS_SHOWN);
+  return {
+    answers: latest.map(each => {
+      const problem = each.details['problem'] === undefined ? '' : `: ${each.details['problem']}`;
+      return `At ${timeText(each.timestamp)}: ${each.message}${problem}. ${clientOf(each)}.`;
+    }),
+    advice: distinct(latest.map(({ message }) => REFUSAL_ADVICE.get(message))),
   };
 }
 

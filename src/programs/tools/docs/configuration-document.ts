@@ -63,6 +63,9 @@ export function configurationDocument(): string {
     '',
     "A topic has values of its own where they were given when it was created or later; else the server's key counts.",
     '',
+    'Apache Kafka does not have the six keys by which a topic demands [valid records](../applications/VALID-RECORDS.md).',
+    'Brokers describe these keys only for a topic that has set them.',
+    '',
     '| key | type | default | key of the server | what it does |',
     '|---|---|---|---|---|',
     ...topicKeys.map(key => {

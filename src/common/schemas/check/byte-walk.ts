@@ -1,0 +1,106 @@
+import { isUtf8 } from 'node:buffer';
+
+/** What a step returns in place of a position when the bytes do not fit. */
+export const MISFIT = -1;
+
+/** From this length on, a call of Node's own check of UTF-8 is faster than a loop. */
+const LONG_TEXT_BYTES = 256;
+const FIELD_CHARACTERS_MAX = 200;
+
+/** Checks a key or value against one schema. */
+export interface BytesCheck {
+  /**
+   * Whether the bytes of `walk` from `start` to its end fit. If not, `walk` has the field and the problem. `path` has
+   * the rest of the header that has named the schema, if one has.
+   */
+  fits(walk: ByteWalk, start: number, path: Buffer | undefined): boolean;
+}
+
+/**
+ * The state of walks over the keys and values in one buffer. Each step takes a position and returns the next one, or
+ * {@link MISFIT}. No step throws, because an error costs as much as the walk over a hundred records.
+ */
+export class ByteWalk {
+  readonly buffer: Buffer;
+  /** The end of the current key or value, exclusive. */
+  end = 0;
+  /** The lower 32 bits of the last varint that {@link varint} has read. */
+  value = 0;
+  /** The work of all walks so far, in values. Values can be empty, so the bytes do not limit it. */
+  steps = 0;
+  /** A walk ends with a misfit when {@link steps} passes this number. */
+  stepsMax = 0;
+  /** The path of the field of the last misfit, as `.lines[0].sku`. */
+  field = '';
+  /** The rest of a sentence about that field. */
+  problem = '';
+  private readonly words: DataView;
+
+  constructor(buffer: Buffer) {
+    this.buffer = buffer;
+    this.words = new DataView(buffer.buffer, buffer.byteOffset, buffer.length);
+  }
+
+  fail(problem: string): number {
+    this.field = '';
+    this.problem = problem;
+    return MISFIT;
+  }
+
+  cutOff(): number {
+    return this.fail('is cut off');
+  }
+
+  /** Puts an outer part before the path of the last misfit. */
+  failIn(part: string): number {
+    if (this.field.length < FIELD_CHARACTERS_MAX)
+      this.field = part.slice(0, FIELD_CHARACTERS_MAX) + this.field;
+    else if (!this.field.startsWith('...')) this.field = `...${this.field}`;
+    return MISFIT;
+  }
+
+  /** Reads a varint of at most 32 bits into {@link value}. */
+  varint(at: number, end: number): number {
+    const byte = at < end ? this.buffer[at]! : 0x80;
+    if (byte >= 0x80) return this.longerVarint(at, end);
+    this.value = byte;
+    return at + 1;
+  }
+
+  /** Passes a varint of at most 64 bits. */
+  varlong(start: number, end: number): number {
+    const { buffer } = this;
+    for (let at = start; at < end; at++) {
+      const byte = buffer[at]!;
+      if (at - start === 9 && byte > 1) return this.fail('has a number of more than 64 bits');
+      if (byte < 0x80) return at + 1;
+    }
+    return this.cutOff();
+  }
+
+  /** Passes a string from `start` to `end`. Only long strings and those beyond ASCII cost an allocation. */
+  text(start: number, end: number): number {
+    if (end - start < LONG_TEXT_BYTES) {
+      const { buffer, words } = this;
+      let bits = 0;
+      let at = start;
+      for (; at + 4 <= end; at += 4) bits |= words.getInt32(at, true);
+      for (; at < end; at++) bits |= buffer[at]!;
+      if ((bits & 0x80808080) === 0) return end;
+    }
+    return isUtf8(this.buffer.subarray(start, end)) ? end : this.fail('is not UTF-8');
+  }
+
+  private longerVarint(start: number, end: number): number {
+    let value = 0;
+    for (let at = start, shift = 0; at < end; at++, shift += 7) {
+      const byte = this.buffer[at]!;
+      if (shift === 28 && byte > 0x0f) return this.fail('has a number of more than 32 bits');
+      value |= (byte & 0x7f) << shift;
+      if (byte >= 0x80) continue;
+      this.value = value;
+      return at + 1;
+    }
+    return this.cutOff();
+  }
+}
