@@ -47,7 +47,8 @@ const place = { topic, partition: 0, offset: '0' };
 /** Valid requests for every route. The compiler demands an entry for a new route. */
 export const SAMPLES: { readonly [Name in keyof Routes]: readonly Routes[Name]['request'][] } = {
   'GET /api/session': [{}],
-  'POST /api/login': [{ token: 'none' }],
+  'POST /api/login': [{ token: 'none' }, { callback: 'code=none' }],
+  'POST /api/sign-on': [{}],
   'POST /api/new-link': [{}],
   'POST /api/logout': [{}],
   'GET /api/cluster': [{}],
@@ -91,6 +92,7 @@ export const SAMPLES: { readonly [Name in keyof Routes]: readonly Routes[Name]['
     { action: 'alter-topic', topic, partitions: 2, configs: [{ name: 'retention.ms', value: '1000000' }] },
     { action: 'reset-offsets', group, to: 'beginning' },
     { action: 'delete-group', group },
+    { action: 'give-rights', user: 'intruder', reads: [{ name: topic }], consumerByteRate: 1_000 },
   ],
   'POST /api/apply': [{ preview: 'none' }],
 };
