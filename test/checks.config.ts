@@ -29,7 +29,7 @@ export default defineConfig({
       {
         test: {
           name: 'two at a time',
-          include: ['test/{clients,console,oracle,released,tiered}/**/*.check.ts'],
+          include: ['test/{clients,console,oracle,registry,released,tiered}/**/*.check.ts'],
           exclude: ALONE,
           // Most of them wait for a client or for a virtual machine to start.
           maxWorkers: 2,

@@ -18,11 +18,13 @@ import { tierCopyAndRead, tierSlowStore } from './tier-cases.ts';
 import { tierStart } from './tier-start-case.ts';
 import { tlsStorm } from './tls-storm-case.ts';
 import { consumeCommitted, transactionalIds, transactions } from './transaction-cases.ts';
+import { VALID_RECORDS_CASES } from './valid-records-cases.ts';
 
 /** Each group is a table of docs/reference/PERFORMANCE.md. Cases run in this order, so that neighbours can share warm brokers. */
 export const GROUPS: Readonly<Record<string, readonly AnyBenchCase[]>> = {
   requests: REQUEST_CASES,
   codecs: CODEC_CASES,
+  'valid-records': VALID_RECORDS_CASES,
   consumers: [rawFetch, manyFollowers, oldData],
   java: [...JAVA_CLIENT_CASES, transactions, consumeCommitted],
   replicas: [keyedOnCluster],

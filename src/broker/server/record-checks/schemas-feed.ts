@@ -11,7 +11,7 @@ import type { CheckingBroker } from './checked-topic.ts';
 const CATCH_UP_MS = 3_000;
 /** The least time between the starts of two attempts. It limits what unknown ids cost the topic's leader. */
 const ATTEMPT_INTERVAL_MS = 50;
-/** After a failed attempt, callers get its failure for this long, so that pipelined requests do not each wait. */
+/** After a slow failure, callers get that failure for this long, so that pipelined requests do not each wait. */
 const FAILURE_MS = 500;
 const RESTART_MS = 1_000;
 
@@ -88,7 +88,8 @@ export class SchemasFeed {
     if (isAtEnd && this.isAtLeader() && this.broker.hasSession()) return undefined;
     const cause = copy?.failure === undefined ? '' : ` (${copy.failure.message})`;
     const reason = `the broker cannot read the topic ${SCHEMAS_TOPIC} to its end${cause}`;
-    this.failure = { reason, untilMs: clock.monotonicMs() + FAILURE_MS };
+    const nowMs = clock.monotonicMs();
+    if (nowMs - this.attemptedMs >= FAILURE_MS) this.failure = { reason, untilMs: nowMs + FAILURE_MS };
     return reason;
   }
 
@@ -122,8 +123,10 @@ export class SchemasFeed {
         });
         copy.close();
         this.copy = undefined;
-        if (copy.loss !== undefined)
-          logger.warn('the topic of the schemas is read anew', { reason: copy.loss });
+        if (copy.loss !== undefined) {
+logger.warn('the topic of the schemas is read anew', { reason: copy.loss });
+continue;
+}
       }
       if (!this.isClosed) await this.pauses.sleep(RESTART_MS);
     }

@@ -96,3 +96,13 @@ test('values without effect are warnings that name their topics', () => {
     },
   ]);
 });
+
+test('warns of topics that demand valid records, which Apache Kafka does not check', () => {
+  const settings = new Map([
+    ['orders', new Map([['confluent.key.schema.validation', 'true']])],
+    ['clicks', new Map([['value.schema.bytes.validation', 'false']])],
+  ]);
+  expect(topicFindings(settings)).toMatchObject([
+    { result: 'warning', names: ['orders'], detail: expect.stringContaining('Apache Kafka checks none') },
+  ]);
+});
