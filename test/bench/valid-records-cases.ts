@@ -1,6 +1,13 @@
 import { ByteWriter } from '../../src/common/base/bytes/byte-writer.ts';
 import { odradek } from '../support/odradek-process.ts';
-import { batchOf, CHECKS_BYTES, CHECKS_IDS, framed, SchemaClient, versionOf } from '../support/schema-records.ts';
+import {
+  batchOf,
+  CHECKS_BYTES,
+  CHECKS_IDS,
+  framed,
+  SchemaClient,
+  versionOf,
+} from '../support/schema-records.ts';
 import { median, type PartCase, type Scale } from './bench-case.ts';
 import { SHAPES } from './json-records.ts';
 import { Load } from './load.ts';
@@ -57,7 +64,12 @@ function batches(): Buffer[] {
 }
 
 /** The µs of CPU time for each request to a new topic with `configs`. */
-function costOf(brokers: WarmBrokers, admin: SchemaClient, configs: Record<string, string>, scale: Scale): Promise<number> {
+function costOf(
+  brokers: WarmBrokers,
+  admin: SchemaClient,
+  configs: Record<string, string>,
+  scale: Scale,
+): Promise<number> {
   const shape = { ...UNCOMPRESSED, configs, batches };
   return brokers.withTopic(shape, async topic => {
     await admin.register(versionOf(`${topic}-value`, 1, { schema: SCHEMA }));
@@ -87,7 +99,9 @@ function checkCase(name: string, what: string, configs: Record<string, string>, 
         }
         const turns: number[][] = [];
         for (let turn = 0; turn < WARM_UP_TURNS + TURNS; turn++)
-          turns.push(await Promise.all(sides.map(side => costOf(side.brokers, side.admin, side.configs, scale))));
+          turns.push(
+            await Promise.all(sides.map(side => costOf(side.brokers, side.admin, side.configs, scale))),
+          );
         const of = (figure: (without: number, checked: number) => number): number =>
           median(turns.slice(WARM_UP_TURNS).map(([without, checked]) => figure(without!, checked!)))!;
         return {

@@ -27,7 +27,12 @@ afterAll(async () => {
 
 async function librdkafka(topic: string, values: readonly string[]): Promise<string[]> {
   const script = join(projectRoot, 'test/clients/python/valid_records.py');
-  const { stdout } = await runCommand(await fetchPython(), [script, target.broker.bootstrap, topic, ...values]);
+  const { stdout } = await runCommand(await fetchPython(), [
+    script,
+    target.broker.bootstrap,
+    topic,
+    ...values,
+  ]);
   return stdout.trim().split('\n');
 }
 
@@ -51,7 +56,9 @@ test('librdkafka goes on after bad batches, also if the first is bad, and `why` 
   await topicOfOrders('rd');
   const results = await librdkafka('rd', [BAD, GOOD, GOOD, BAD, GOOD]);
   expect(results).toEqual(['INVALID_RECORD', 'offset 0', 'offset 1', 'INVALID_RECORD', 'offset 2']);
-  expect((await whyTopic(admin.client, 'rd')).answers.at(-1)).toMatch(/value\.sku is cut off.*client rdkafka/);
+  expect((await whyTopic(admin.client, 'rd')).answers.at(-1)).toMatch(
+    /value\.sku is cut off.*client rdkafka/,
+  );
 });
 
 test("JSON is checked in the broker's workers", async () => {

@@ -39,7 +39,10 @@ export function framed(id: number, body: Buffer | string = ORDER): Buffer {
 }
 
 /** A batch of records, or of values without keys. */
-export function batchOf(records: readonly (Buffer | null | Partial<RecordInput>)[], options?: RecordBatchOptions): Buffer {
+export function batchOf(
+  records: readonly (Buffer | null | Partial<RecordInput>)[],
+  options?: RecordBatchOptions,
+): Buffer {
   const builder = new RecordBatchBuilder(options);
   for (const each of records) {
     const fields = each === null || Buffer.isBuffer(each) ? { value: each } : each;
@@ -50,7 +53,13 @@ export function batchOf(records: readonly (Buffer | null | Partial<RecordInput>)
 
 /** Version 1 of `subject`, by default with the schema of orders. */
 export function versionOf(subject: string, id: number, others: Partial<SchemaVersion> = {}): SchemaVersion {
-  const content = { schemaType: 'AVRO', schema: ORDER_SCHEMA, references: [], metadata: undefined, ruleSet: undefined };
+  const content = {
+    schemaType: 'AVRO',
+    schema: ORDER_SCHEMA,
+    references: [],
+    metadata: undefined,
+    ruleSet: undefined,
+  };
   return { subject, id, version: 1, deleted: false, ...content, ...others };
 }
 
@@ -63,8 +72,14 @@ export class SchemaClient {
   }
 
   /** Creates a topic with one partition, and waits until its leader takes records. */
-  async createTopic(name: string, configs: Record<string, string>, replicas: readonly number[] = [1]): Promise<void> {
-    await createTopics(this.client, [{ name, assignment: [replicas], configs: new Map(Object.entries(configs)) }]);
+  async createTopic(
+    name: string,
+    configs: Record<string, string>,
+    replicas: readonly number[] = [1],
+  ): Promise<void> {
+    await createTopics(this.client, [
+      { name, assignment: [replicas], configs: new Map(Object.entries(configs)) },
+    ]);
     const from = (await this.client.brokers()).get(replicas[0]!)!;
     const isKnown = () =>
       describeConfigs(this.client, ConfigType.topic, [name], { from }).then(

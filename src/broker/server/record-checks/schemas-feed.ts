@@ -124,9 +124,9 @@ export class SchemasFeed {
         copy.close();
         this.copy = undefined;
         if (copy.loss !== undefined) {
-logger.warn('the topic of the schemas is read anew', { reason: copy.loss });
-continue;
-}
+          logger.warn('the topic of the schemas is read anew', { reason: copy.loss });
+          continue;
+        }
       }
       if (!this.isClosed) await this.pauses.sleep(RESTART_MS);
     }

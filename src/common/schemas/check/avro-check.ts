@@ -6,6 +6,9 @@ const [STRING, LONG, INT, FIXED, BOOLEAN, BYTES, ENUM, RECORD, ARRAY, MAP, UNION
   0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10,
 ] as const;
 
+/** Larger than any record, and still a small integer to V8. */
+const NOT_SMALL = 0x3fff_ffff;
+
 /** A type. All have one shape, so that the walk stays monomorphic. */
 interface Step {
   readonly kind: number;
@@ -63,8 +66,7 @@ function stepOf(root: AvroType): Step {
     const [kind, ownSize = 0] = KINDS[type.kind];
     const size = type.kind === 'enum' ? type.symbols.length : type.kind === 'fixed' ? type.size : ownSize;
     const labels = type.kind === 'record' ? type.fields.map(({ name }) => `.${name}`) : [];
-    // No record is as large as this, and a larger number would change the shape of all steps.
-    step = { kind, size: Math.min(size, 0x3fff_ffff), inner: [], labels };
+    step = { kind, size: Math.min(size, NOT_SMALL), inner: [], labels };
     steps.set(type, step);
     return step;
   };
@@ -86,46 +88,53 @@ function walkInner(walk: ByteWalk, outer: Step, start: number, depth: number): n
   if (depth > DEPTH_MAX) return walk.fail(`is nested more than ${DEPTH_MAX} levels deep`);
   let at = start;
   for (let index = 0; index < inner.length; index++) {
-    let step: Step | undefined = inner[index]!;
-    if (step.kind === UNION) {
-      at = walk.varint(at, end);
-      step = at === MISFIT ? undefined : step.inner[zigzag(walk.value)];
-      if (step === undefined && at !== MISFIT) at = noSuch(walk, 'branch', 'union');
+    let step = inner[index]!;
+    // Most branches, lengths and symbols take one byte. They are read here, which saves the calls.
+    let byte = at < end ? buffer[at]! : 0xff;
+    if (step.kind === UNION && (byte & 0x81) === 0 && byte >> 1 < step.inner.length) {
+      step = step.inner[byte >> 1]!;
+      byte = ++at < end ? buffer[at]! : 0xff;
     }
-    switch (step?.kind) {
-      case STRING:
-        at = walkSized(walk, at, true);
-        break;
-      case LONG:
-        at = walk.varlong(at, end);
-        break;
-      case INT:
-        at = walk.varint(at, end);
-        break;
-      case FIXED:
-        at = step.size <= end - at ? at + step.size : walk.cutOff();
-        break;
-      case BOOLEAN:
-        if (at >= end) at = walk.cutOff();
-        else at = buffer[at]! <= 1 ? at + 1 : walk.fail('is not a boolean');
-        break;
-      case BYTES:
-        at = walkSized(walk, at, false);
-        break;
-      case ENUM:
-        at = walk.varint(at, end);
-        if (at !== MISFIT && zigzag(walk.value) >>> 0 >= step.size) at = noSuch(walk, 'symbol', 'enum');
-        break;
-      case RECORD:
-        at = walkInner(walk, step, at, depth + 1);
-        break;
-      case ARRAY:
-      case MAP:
-        at = walkBlocks(walk, step, at, depth + 1);
+    const { kind } = step;
+    const small = (byte & 0x81) === 0 ? byte >> 1 : NOT_SMALL;
+    if (kind === STRING && small < end - at && walk.isAscii(at + 1, at + 1 + small)) at += 1 + small;
+    else if (kind === FIXED && step.size <= end - at) at += step.size;
+    else if (kind === ENUM && small < step.size) at++;
+    else {
+      at = kind === LONG ? walk.varlong(at, end) : walkValue(walk, step, at, depth);
+      if (at === MISFIT) return walk.failIn(outer.labels[index] ?? '');
     }
-    if (at === MISFIT) return walk.failIn(outer.labels[index] ?? '');
   }
   return at;
+}
+
+function walkValue(walk: ByteWalk, step: Step, start: number, depth: number): number {
+  const { end } = walk;
+  switch (step.kind) {
+    case INT:
+      return walk.varint(start, end);
+    case RECORD:
+      return walkInner(walk, step, start, depth + 1);
+    case ARRAY:
+    case MAP:
+      return walkBlocks(walk, step, start, depth + 1);
+    case BOOLEAN:
+      if (start >= end) return walk.cutOff();
+      return walk.buffer[start]! <= 1 ? start + 1 : walk.fail('is not a boolean');
+    case STRING:
+    case BYTES:
+      return walkSized(walk, start, step.kind === STRING);
+    case LONG:
+      return walk.varlong(start, end);
+    case FIXED:
+      return step.size <= end - start ? start + step.size : walk.cutOff();
+  }
+  const at = walk.varint(start, end);
+  if (at === MISFIT) return MISFIT;
+  const chosen = zigzag(walk.value);
+  if (step.kind === ENUM) return chosen >= 0 && chosen < step.size ? at : noSuch(walk, 'symbol', 'enum');
+  const branch = step.inner[chosen];
+  return branch === undefined ? noSuch(walk, 'branch', 'union') : walkValue(walk, branch, at, depth);
 }
 
 function zigzag(raw: number): number {

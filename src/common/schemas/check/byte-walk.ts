@@ -80,15 +80,22 @@ export class ByteWalk {
 
   /** Passes a string from `start` to `end`. Only long strings and those beyond ASCII cost an allocation. */
   text(start: number, end: number): number {
-    if (end - start < LONG_TEXT_BYTES) {
-      const { buffer, words } = this;
-      let bits = 0;
-      let at = start;
-      for (; at + 4 <= end; at += 4) bits |= words.getInt32(at, true);
-      for (; at < end; at++) bits |= buffer[at]!;
-      if ((bits & 0x80808080) === 0) return end;
-    }
+    if (end - start < LONG_TEXT_BYTES && this.isAscii(start, end)) return end;
     return isUtf8(this.buffer.subarray(start, end)) ? end : this.fail('is not UTF-8');
+  }
+
+  isAscii(start: number, end: number): boolean {
+    const { buffer, words } = this;
+    let bits = 0;
+    if (end - start < 4) {
+      for (let at = start; at < end; at++) bits |= buffer[at]!;
+    } else {
+      // The last word may overlap the one before it.
+      bits = words.getInt32(end - 4, true);
+      for (let at = start; at < end - 4; at += 4) bits |= words.getInt32(at, true);
+    }
+    // This is 0x80808080 as a signed integer, which V8 needs no double for.
+    return (bits & -0x7f7f7f80) === 0;
   }
 
   private longerVarint(start: number, end: number): number {

@@ -18,7 +18,10 @@ interface Typed {
   readonly values: fc.Arbitrary<unknown>;
 }
 
-const text = fc.oneof(fc.string(), fc.constantFrom('ä', 'four €', '😀', 'long'.repeat(70), 'läng'.repeat(70)));
+const text = fc.oneof(
+  fc.string(),
+  fc.constantFrom('ä', 'four €', '😀', 'long'.repeat(70), 'läng'.repeat(70)),
+);
 const base64 = (minLength: number, maxLength: number) =>
   fc.uint8Array({ minLength, maxLength }).map(bytes => Buffer.from(bytes).toString('base64'));
 const SCALARS = {
@@ -38,7 +41,10 @@ const objectOf = (fields: readonly Pick<Typed, 'values'>[]) =>
 function avroTypes(depth: number): fc.Arbitrary<Typed> {
   const simple = fc.constantFrom<Typed>(
     ...Object.entries(SCALARS).map(([type, values]) => ({ type: () => type, values })),
-    { type: name => ({ type: 'enum', name: name(), symbols: ['A', 'B'] }), values: fc.constantFrom('A', 'B') },
+    {
+      type: name => ({ type: 'enum', name: name(), symbols: ['A', 'B'] }),
+      values: fc.constantFrom('A', 'B'),
+    },
     { type: name => ({ type: 'fixed', name: name(), size: 3 }), values: base64(3, 3) },
   );
   if (depth === 0) return simple;
@@ -47,9 +53,21 @@ function avroTypes(depth: number): fc.Arbitrary<Typed> {
   return fc.oneof(
     simple,
     record,
-    inner.map((each): Typed => ({ type: name => ({ type: 'array', items: each.type(name) }), values: listOf(each.values) })),
-    inner.map((each): Typed => ({ type: name => ({ type: 'map', values: each.type(name) }), values: mapOf(each.values) })),
-    fc.oneof(simple, record).map((each): Typed => ({ type: name => ['null', each.type(name)], values: fc.option(each.values) })),
+    inner.map(
+      (each): Typed => ({
+        type: name => ({ type: 'array', items: each.type(name) }),
+        values: listOf(each.values),
+      }),
+    ),
+    inner.map(
+      (each): Typed => ({
+        type: name => ({ type: 'map', values: each.type(name) }),
+        values: mapOf(each.values),
+      }),
+    ),
+    fc
+      .oneof(simple, record)
+      .map((each): Typed => ({ type: name => ['null', each.type(name)], values: fc.option(each.values) })),
   );
 }
 
@@ -67,7 +85,13 @@ function avroRecords(inner: fc.Arbitrary<Typed>): fc.Arbitrary<Typed> {
 const PROTOBUF_SCALARS = {
   ...{ bool: SCALARS.boolean, string: text, bytes: SCALARS.bytes, float: SCALARS.int, double: SCALARS.int },
   ...{ int32: SCALARS.int, sint32: SCALARS.int, sfixed32: SCALARS.int, uint32: fc.nat(), fixed32: fc.nat() },
-  ...{ int64: SCALARS.long, sint64: SCALARS.long, sfixed64: SCALARS.long, uint64: fc.nat(), fixed64: fc.nat() },
+  ...{
+    int64: SCALARS.long,
+    sint64: SCALARS.long,
+    sfixed64: SCALARS.long,
+    uint64: fc.nat(),
+    fixed64: fc.nat(),
+  },
   State: fc.constantFrom('A', 'B'),
 };
 
@@ -99,7 +123,11 @@ function protobufMessages(depth: number): fc.Arbitrary<Typed> {
 }
 
 const damages = fc.array(
-  fc.record({ at: fc.nat(), removed: fc.constantFrom(0, 1, 1, 1, 1000), added: fc.uint8Array({ maxLength: 2 }) }),
+  fc.record({
+    at: fc.nat(),
+    removed: fc.constantFrom(0, 1, 1, 1, 1000),
+    added: fc.uint8Array({ maxLength: 2 }),
+  }),
   { minLength: 20, maxLength: 20 },
 );
 

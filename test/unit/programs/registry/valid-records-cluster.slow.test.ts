@@ -4,7 +4,14 @@ import { parseConnectionSecurity } from '../../../../src/common/client/connectio
 import { ProducerTransaction } from '../../../../src/common/client/producer/producer-transaction.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { NodeRuntime } from '../../../../src/common/runtime/node/node-runtime.ts';
-import { BAD_ORDER, batchOf, CHECKS_BYTES, framed, SchemaClient, versionOf } from '../../../support/schema-records.ts';
+import {
+  BAD_ORDER,
+  batchOf,
+  CHECKS_BYTES,
+  framed,
+  SchemaClient,
+  versionOf,
+} from '../../../support/schema-records.ts';
 
 /* Three brokers. Broker 1 leads `_schemas`, and broker 2 the topic `orders`. */
 
@@ -31,17 +38,24 @@ afterEach(async () => {
   await cluster?.close();
 });
 
-const send = (...batch: Parameters<typeof batchOf>) => admin.produce(cluster.brokers[1]!, 'orders', batchOf(...batch));
+const send = (...batch: Parameters<typeof batchOf>) =>
+  admin.produce(cluster.brokers[1]!, 'orders', batchOf(...batch));
 
 /** The first answer that is not retriable. */
 async function retried(...batch: Parameters<typeof batchOf>): Promise<number> {
   let errorCode: number = NOT_ENOUGH_REPLICAS;
-  await expect.poll(async () => ({ errorCode } = await send(...batch)).errorCode).not.toBe(NOT_ENOUGH_REPLICAS);
+  await expect
+    .poll(async () => ({ errorCode } = await send(...batch)).errorCode)
+    .not.toBe(NOT_ENOUGH_REPLICAS);
   return errorCode;
 }
 
 const registerNext = (id: number) => admin.register(versionOf('orders-value', id, { version: id }));
-const inSequence = (baseSequence: number, producerId = 900) => ({ producerId, producerEpoch: 0, baseSequence });
+const inSequence = (baseSequence: number, producerId = 900) => ({
+  producerId,
+  producerEpoch: 0,
+  baseSequence,
+});
 
 test('a broker that is behind waits for a new schema, and later requests stay behind the waiting one', async () => {
   await start([1]);
@@ -62,10 +76,16 @@ test('a broker that stays behind answers a retriable error, and no batch overtak
   cluster.partition(1, 2);
   await registerNext(2);
   const pipeline = async () => {
-    const answers = await Promise.all([2, 1, 1].map((id, sequence) => send([framed(id)], inSequence(sequence))));
+    const answers = await Promise.all(
+      [2, 1, 1].map((id, sequence) => send([framed(id)], inSequence(sequence))),
+    );
     return answers.map(({ errorCode }) => errorCode);
   };
-  expect(await pipeline()).toEqual([NOT_ENOUGH_REPLICAS, OUT_OF_ORDER_SEQUENCE_NUMBER, OUT_OF_ORDER_SEQUENCE_NUMBER]);
+  expect(await pipeline()).toEqual([
+    NOT_ENOUGH_REPLICAS,
+    OUT_OF_ORDER_SEQUENCE_NUMBER,
+    OUT_OF_ORDER_SEQUENCE_NUMBER,
+  ]);
   cluster.heal();
   await expect.poll(pipeline).toEqual([NONE, NONE, NONE]);
   expect((await send([framed(1)])).baseOffset).toBe(4);
@@ -93,7 +113,11 @@ test('an idempotent and a transactional producer go on after a bad batch, and fo
   await start([1]);
   const values = [framed(1), framed(1, BAD_ORDER), framed(1)];
   const answers = await Promise.all(values.map((value, sequence) => send([value], inSequence(sequence))));
-  expect(answers.map(({ errorCode }) => errorCode)).toEqual([NONE, INVALID_RECORD, OUT_OF_ORDER_SEQUENCE_NUMBER]);
+  expect(answers.map(({ errorCode }) => errorCode)).toEqual([
+    NONE,
+    INVALID_RECORD,
+    OUT_OF_ORDER_SEQUENCE_NUMBER,
+  ]);
   expect(await send([framed(1)], inSequence(1))).toMatchObject({ errorCode: NONE, baseOffset: 2 });
 
   const transaction = new ProducerTransaction(admin.client, 'checkout', 'orders');

@@ -8,7 +8,11 @@ import { SUBJECT_STRATEGIES } from '../../../../src/common/config/keys/topic-key
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
 import { guidOf } from '../../../../src/common/schemas/topic/schema-content.ts';
-import { SCHEMAS_TOPIC, schemaKey, subjectRecord } from '../../../../src/common/schemas/topic/topic-records.ts';
+import {
+  SCHEMAS_TOPIC,
+  schemaKey,
+  subjectRecord,
+} from '../../../../src/common/schemas/topic/topic-records.ts';
 import { whyTopic } from '../../../../src/programs/findings/why/why-topic.ts';
 import { oldMessage } from '../../../oracle/raw-batch.ts';
 import {
@@ -51,7 +55,11 @@ const send = (topic: string, records: Records, options?: Parameters<typeof batch
   admin.produce(broker, topic, batchOf(records, options));
 
 /** `index: message` for each bad record. */
-async function faults(topic: string, records: Records, options?: Parameters<typeof batchOf>[1]): Promise<string[]> {
+async function faults(
+  topic: string,
+  records: Records,
+  options?: Parameters<typeof batchOf>[1],
+): Promise<string[]> {
   const { errorCode, errorMessage, recordErrors } = await send(topic, records, options);
   expect(errorCode, errorMessage ?? '').toBe(recordErrors.length > 0 ? Errors.INVALID_RECORD : Errors.NONE);
   return recordErrors.map(each => `${each.batchIndex}: ${each.batchIndexErrorMessage}`);
@@ -79,7 +87,8 @@ describe('with schemas', () => {
     await admin.createSchemasTopic();
     await admin.createTopic('orders', CHECKS_BYTES);
     await admin.register(versionOf('orders-value', 1), versionOf('other-value', 2, { schema: '"int"' }));
-    while ((await send('orders', [framed(2)])).errorCode === Errors.NOT_ENOUGH_REPLICAS) await admin.client.pause(100);
+    while ((await send('orders', [framed(2)])).errorCode === Errors.NOT_ENOUGH_REPLICAS)
+      await admin.client.pause(100);
   });
 
   test('a batch with bad records is refused whole, and its producer is named', async () => {
@@ -91,7 +100,9 @@ describe('with schemas', () => {
     ]);
     expect((await send('orders', [framed(1)])).baseOffset).toBe(Number(before.baseOffset) + 2);
     const { answers } = await whyTopic(admin.client, 'orders');
-    expect(answers.at(-1)).toMatch(/refused .*subject orders-value\. The client was User:ANONYMOUS at .*odradek-admin/);
+    expect(answers.at(-1)).toMatch(
+      /refused .*subject orders-value\. The client was User:ANONYMOUS at .*odradek-admin/,
+    );
     const page = await (await fetch(`http://127.0.0.1:${broker.metricsPort}/metrics`)).text();
     expect(page).toContain('odradek_schema_refused_batches_total{topic="orders"} 2\n');
     expect(page).toContain('odradek_schema_unchecked_batches_total{topic="early"} 1\n');
@@ -104,7 +115,10 @@ describe('with schemas', () => {
     expect(await faults('keyed', [record, { value: ORDER }])).toEqual([]);
     await admin.configure('keyed', { 'key.schema.bytes.validation': 'true' });
     await expect.poll(() => faults('keyed', [record])).toEqual(['0: with schema 1, key.sku is cut off']);
-    await admin.configure('keyed', { 'key.schema.bytes.validation': null, 'confluent.key.schema.validation': null });
+    await admin.configure('keyed', {
+      'key.schema.bytes.validation': null,
+      'confluent.key.schema.validation': null,
+    });
     await expect.poll(() => faults('keyed', [{ key: ORDER }])).toEqual([]);
   });
 
@@ -124,7 +138,10 @@ describe('with schemas', () => {
     ['topicRecord', 'by-topicRecord-shop.Order'],
   ] as const)('the strategy %s needs the subject %s', async (strategy, subject) => {
     const topic = `by-${strategy}`;
-    await admin.createTopic(topic, { ...CHECKS_IDS, 'confluent.value.subject.name.strategy': SUBJECT_STRATEGIES[strategy] });
+    await admin.createTopic(topic, {
+      ...CHECKS_IDS,
+      'confluent.value.subject.name.strategy': SUBJECT_STRATEGIES[strategy],
+    });
     await admin.register(versionOf(`${topic}-value`, 1));
     expect(await faults(topic, [framed(1), framed(2)])).toEqual([
       `0: value names schema 1, which is not registered under the subject ${subject}`,
@@ -144,7 +161,11 @@ describe('with schemas', () => {
       versionOf('wide-value', 10, { schema: '"boolean"' }),
       versionOf(':.shared:target', 11),
     );
-    const records = [framed(2, Buffer.concat([Buffer.of(2), BAD_ORDER])), framed(10, Buffer.of(2)), framed(11)];
+    const records = [
+      framed(2, Buffer.concat([Buffer.of(2), BAD_ORDER])),
+      framed(10, Buffer.of(2)),
+      framed(11),
+    ];
     const own = ['0: with schema 2, value.sku is cut off', '1: with schema 10, value is not a boolean'];
     expect(await faults('wide', records)).toEqual([...own, expect.stringMatching(/^2: .*not registered/)]);
     await admin.write(subjectRecord('CONFIG', 'wide-value', { alias: ':.shared:target' }));
@@ -155,19 +176,32 @@ describe('with schemas', () => {
     await admin.createTopic('gone', CHECKS_IDS);
     await admin.register(versionOf('gone-value', 20, { deleted: true }));
     const producer = { producerId: 900, producerEpoch: 0, baseSequence: 0 };
-    expect(await send('gone', [framed(20)], producer)).toMatchObject({ errorCode: Errors.NONE, baseOffset: 0 });
+    expect(await send('gone', [framed(20)], producer)).toMatchObject({
+      errorCode: Errors.NONE,
+      baseOffset: 0,
+    });
     await admin.write({ key: schemaKey('gone-value', 1), value: null });
     await expect.poll(() => faults('gone', [framed(20)])).toEqual([expect.stringContaining('does not have')]);
-    expect(await send('gone', [framed(20)], producer)).toMatchObject({ errorCode: Errors.NONE, baseOffset: 0 });
+    expect(await send('gone', [framed(20)], producer)).toMatchObject({
+      errorCode: Errors.NONE,
+      baseOffset: 0,
+    });
   });
 
   test('Protobuf and JSON Schema are checked, also with a long schema, and no value is logged', async () => {
     await admin.createTopic('mixed', CHECKS_BYTES);
     const proto = 'syntax = "proto3"; message Order { string sku = 1; }';
     await admin.register(
-      versionOf('mixed-value', 30, { schemaType: 'JSON', schema: '{"properties":{"id":{"type":"integer"}}}' }),
+      versionOf('mixed-value', 30, {
+        schemaType: 'JSON',
+        schema: '{"properties":{"id":{"type":"integer"}}}',
+      }),
       versionOf('mixed-value', 31, { version: 2, schemaType: 'PROTOBUF', schema: proto }),
-      versionOf('mixed-value', 32, { version: 3, schemaType: 'PROTOBUF', schema: proto + ' '.repeat(40_000) }),
+      versionOf('mixed-value', 32, {
+        version: 3,
+        schemaType: 'PROTOBUF',
+        schema: proto + ' '.repeat(40_000),
+      }),
     );
     const good = [framed(30, '{"id":1}'), framed(31, '\0\n\x01a'), framed(32, '\n\x01a')];
     expect(await faults('mixed', good)).toEqual([]);
@@ -179,15 +213,18 @@ describe('with schemas', () => {
     expect(JSON.stringify(logger.entries)).not.toContain('secret"');
   });
 
-  test.each(Object.entries(CompressionType))('batches with the codec %s are checked, also large ones', async (_, compression) => {
-    const long = framed(1, Buffer.concat([Buffer.from('0280808001', 'hex'), Buffer.alloc(2 ** 20, 'a')]));
-    for (const filler of compression === CompressionType.NONE ? [[]] : [[], Array(5).fill(long)]) {
-      expect(await faults('orders', [...filler, framed(1)], { compression })).toEqual([]);
-      expect(await faults('orders', [...filler, framed(1, BAD_ORDER)], { compression })).toEqual([
-        `${filler.length}: with schema 1, value.sku is cut off`,
-      ]);
-    }
-  });
+  test.each(Object.entries(CompressionType))(
+    'batches with the codec %s are checked, also large ones',
+    async (_, compression) => {
+      const long = framed(1, Buffer.concat([Buffer.from('0280808001', 'hex'), Buffer.alloc(2 ** 20, 'a')]));
+      for (const filler of compression === CompressionType.NONE ? [[]] : [[], Array(5).fill(long)]) {
+        expect(await faults('orders', [...filler, framed(1)], { compression })).toEqual([]);
+        expect(await faults('orders', [...filler, framed(1, BAD_ORDER)], { compression })).toEqual([
+          `${filler.length}: with schema 1, value.sku is cut off`,
+        ]);
+      }
+    },
+  );
 
   test('a batch with more values than the event loop checks gets the same verdicts', async () => {
     await admin.createTopic('nulls', CHECKS_BYTES);
@@ -200,7 +237,8 @@ describe('with schemas', () => {
   });
 
   test('messages of the old formats are checked', async () => {
-    const old = (value: string) => admin.produce(broker, 'orders', oldMessage(1, 0, null, value), { maxVersion: 2 });
+    const old = (value: string) =>
+      admin.produce(broker, 'orders', oldMessage(1, 0, null, value), { maxVersion: 2 });
     expect((await old('\0\0\0\0\x01\x02\x02a')).errorCode).toBe(Errors.NONE);
     expect((await old('\0\0\0\0\x01\x02\x04a')).errorCode).toBe(Errors.INVALID_RECORD);
   });
@@ -232,7 +270,11 @@ describe('with schemas', () => {
     await Promise.all(
       clients.map(async (client, index) => {
         for (let turn = 0; turn < 10; turn++) {
-          const { errorCode } = await client.produce(broker, 'orders', batchOf([framed(1000 + 10 * index + turn)]));
+          const { errorCode } = await client.produce(
+            broker,
+            'orders',
+            batchOf([framed(1000 + 10 * index + turn)]),
+          );
           expect(errorCode).toBe(Errors.INVALID_RECORD);
         }
         client.close();
@@ -254,6 +296,8 @@ describe('with schemas', () => {
       })
       .toBe(Errors.NONE);
     expect(logger.messages('error')).toEqual([]);
-    await expect.poll(() => faults('orders', [framed(1)])).toEqual([expect.stringContaining('does not have')]);
+    await expect
+      .poll(() => faults('orders', [framed(1)]))
+      .toEqual([expect.stringContaining('does not have')]);
   });
 });

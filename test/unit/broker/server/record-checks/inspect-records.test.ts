@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest';
-import { type Answer, inspectRecords, type SchemaId } from '../../../../../src/broker/server/record-checks/inspect-records.ts';
+import {
+  type Answer,
+  inspectRecords,
+  type SchemaId,
+} from '../../../../../src/broker/server/record-checks/inspect-records.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 import { CompiledSchemas, schemaTexts } from '../../../../../src/common/schemas/check/compiled-schemas.ts';
 import { BAD_ORDER, batchOf, framed, ORDER, ORDER_SCHEMA } from '../../../../support/schema-records.ts';
@@ -21,14 +25,21 @@ function inspect(records: Parameters<typeof batchOf>[0], key?: typeof ANSWERS, s
 const header = (value: Buffer | null, key = '__value_schema_id') => ({ key, value });
 const GUID_HEADER = header(Buffer.from(`01${GUID.replaceAll('-', '')}`, 'hex'));
 
-test.each([0, 58, 59, 8186, 8187, 70_000])('a fault is found behind a key and a value of %i more bytes', size => {
-  const large = framed(1, Buffer.alloc(size));
-  const records = [{ key: large, value: large }, null];
-  expect(inspect(records, ANSWERS)).toMatchObject({ faults: [], isComplete: true });
-  expect(inspect([...records, framed(2)], ANSWERS).faults).toEqual([{ batchIndex: 2, message: 'value is refused' }]);
-  expect(inspect([...records, { key: framed(2) }], ANSWERS).faults).toEqual([{ batchIndex: 2, message: 'key is refused' }]);
-  expect(inspect([...records, { key: framed(2) }]).faults).toEqual([]);
-});
+test.each([0, 58, 59, 8186, 8187, 70_000])(
+  'a fault is found behind a key and a value of %i more bytes',
+  size => {
+    const large = framed(1, Buffer.alloc(size));
+    const records = [{ key: large, value: large }, null];
+    expect(inspect(records, ANSWERS)).toMatchObject({ faults: [], isComplete: true });
+    expect(inspect([...records, framed(2)], ANSWERS).faults).toEqual([
+      { batchIndex: 2, message: 'value is refused' },
+    ]);
+    expect(inspect([...records, { key: framed(2) }], ANSWERS).faults).toEqual([
+      { batchIndex: 2, message: 'key is refused' },
+    ]);
+    expect(inspect([...records, { key: framed(2) }]).faults).toEqual([]);
+  },
+);
 
 test.each(['', '00000000', '0100000001', '0000000000', '00ffffffff'])('the value %j names no schema', hex => {
   expect(inspect([Buffer.from(hex, 'hex'), framed(1)])).toMatchObject({
