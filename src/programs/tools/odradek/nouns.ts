@@ -53,6 +53,13 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
     },
   ],
   [
+    'schema',
+    {
+      summary: 'list, show, compare, check and register schemas',
+      load: async () => (await import('./registry/schema-commands.ts')).SCHEMA_COMMANDS,
+    },
+  ],
+  [
     'group',
     {
       summary: 'list groups, show their lag, change where they go on, delete them',
@@ -170,6 +177,14 @@ export const VERBS: ReadonlyMap<string, Verb> = new Map([
       usage: 'console',
       summary: 'serve a web page on which to look at a cluster and find records',
       load: async () => (await import('./console/console-command.ts')).consoleCommand,
+    },
+  ],
+  [
+    'registry',
+    {
+      usage: 'registry',
+      summary: "serve a schema registry with Confluent's API",
+      load: async () => (await import('./registry/registry-command.ts')).registryCommand,
     },
   ],
   [
