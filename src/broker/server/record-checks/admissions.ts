@@ -11,7 +11,7 @@ import { RecentMap } from '../quotas/recent-map.ts';
 import type { CheckedTopic, CheckingBroker } from './checked-topic.ts';
 
 /** The refusals of one topic, user and address are logged at most once in this time. */
-const LOG_PERIOD_MS = 10_000;
+const LOG_PERIOD_MS = 60_000;
 /** How long a partition waits for the sequence of a refused first batch. It is far above the timeouts of clients. */
 const AWAITED_MS = 900_000;
 

@@ -5,14 +5,22 @@ import { invalidRecord, RECORD_ERRORS_MAX, RecordValidationError } from '../../l
 import type { RequestContext } from '../network/request-context.ts';
 import { Admissions } from './admissions.ts';
 import { BatchInspector } from './batch-inspector.ts';
-import type { CheckedTopic, CheckingBroker, Part, ProducedBatch } from './checked-topic.ts';
+import {
+  type CheckedTopic,
+  type CheckingBroker,
+  PARTS,
+  type Part,
+  type ProducedBatch,
+} from './checked-topic.ts';
 import { type Answer, type Finding, SCHEMAS_OF_BATCH_MAX, type SchemaId } from './inspect-records.ts';
 import { SchemasFeed } from './schemas-feed.ts';
 import { answerFor } from './topic-subjects.ts';
 
 /** After this many bytes and values, the other batches of a request wait for later turns of the event loop. */
 const REQUEST_WORK_MAX = 2 * 1024 * 1024;
-const PARTS = ['key', 'value'] as const;
+/** The text of the schemas against which one batch is checked. A worker gets a copy of it. */
+const CHARACTERS_OF_BATCH_MAX = 16 * 1024 * 1024;
+const TOO_MANY_CHARACTERS: Answer = { problem: 'names a further schema after 16 MiB of others in its batch' };
 
 /** `null` takes the batch. */
 type Verdict = KafkaError | null;
@@ -104,8 +112,9 @@ export class BatchChecker {
     let finding = first;
     if (finding === undefined) {
       await this.broker.runtime.turns.answers.pause();
-      const taken = this.takenBy(topic);
-      finding = inspector.here(records, taken) ?? (await inspector.inWorker(records, taken));
+      // The worker only collects the ids, so that it needs no schema that the batch does not name.
+      finding =
+        inspector.here(records, this.takenBy(topic)) ?? (await inspector.inWorker(records, noAnswers(topic)));
       if (isCertain(finding)) return verdictOf(finding);
     }
     const { store, version } = feed;
@@ -131,6 +140,7 @@ export class BatchChecker {
     const taken = this.takenBy(topic);
     const answers = noAnswers(topic);
     let needsWorker = false;
+    let characters = 0;
     for (const part of PARTS) {
       for (const id of ids[part]) {
         let answer = taken[part]!.get(id);
@@ -140,6 +150,8 @@ export class BatchChecker {
           answer = { problem, texts, check: texts && inspector.checkOf(texts) };
           if (problem === undefined && taken[part]!.size < SCHEMAS_OF_BATCH_MAX) taken[part]!.set(id, answer);
         }
+        characters += answer.texts?.characters ?? 0;
+        if (characters > CHARACTERS_OF_BATCH_MAX) answer = TOO_MANY_CHARACTERS;
         answers[part]!.set(id, answer);
         needsWorker ||= answer.texts !== undefined && answer.check === undefined;
       }

@@ -10,7 +10,7 @@ import {
   type SchemaTexts,
 } from '../../../common/schemas/check/compiled-schemas.ts';
 import { codecOfBatch, isLargeBatch, keepScan, LARGE_BYTES } from '../../log/append/large-batches.ts';
-import type { CheckingBroker } from './checked-topic.ts';
+import { type CheckingBroker, PARTS } from './checked-topic.ts';
 import { type Answers, type Finding, inspectRecords, mapAnswers } from './inspect-records.ts';
 import { INSPECTION_TASK, QUICK_INSPECTION_TASK, RECORD_NAMES_TASK } from './inspection-tasks.ts';
 import type { InspectionInput } from './worker-inspection.ts';
@@ -20,8 +20,8 @@ const LOOP_STEPS_MAX = 2_000_000;
 /** The longest schema, with its references, that the event loop parses. */
 const LOOP_AVRO_CHARACTERS_MAX = 256 * 1024;
 const LOOP_CHARACTERS_MAX = 32 * 1024;
-/** A batch up to this size gets a short time in an urgent worker, before it waits for a background worker. */
-const QUICK_BYTES_MAX = 128 * 1024;
+/** A batch up to this size with its schemas gets a short time in an urgent worker, before it waits for another. */
+const QUICK_BYTES_MAX = 256 * 1024;
 const QUICK_MS = 200;
 const WORKER_MS = 10_000;
 
@@ -80,8 +80,11 @@ export class BatchInspector {
       };
       return this.broker.runtime.executor.run(task, input);
     };
-    const isSmall =
-      records.length <= QUICK_BYTES_MAX && codecOfBatch(records) !== undefined && !isLargeBatch(records);
+    const size = PARTS.flatMap(part => [...(answers[part]?.values() ?? [])]).reduce(
+      (sum, { texts }) => sum + (texts?.characters ?? 0),
+      records.length,
+    );
+    const isSmall = size <= QUICK_BYTES_MAX && codecOfBatch(records) !== undefined && !isLargeBatch(records);
     const quick = isSmall ? await run(QUICK_INSPECTION_TASK, QUICK_MS) : undefined;
     return finished<Finding>(quick ?? (await run(INSPECTION_TASK, WORKER_MS)));
   }

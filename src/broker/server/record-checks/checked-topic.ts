@@ -4,7 +4,8 @@ import type { PartDemand } from '../../../common/config/topic/topic-config.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 
-export type Part = 'key' | 'value';
+export const PARTS = ['key', 'value'] as const;
+export type Part = (typeof PARTS)[number];
 
 /** A topic that demands valid records. A change of its keys makes a new object. */
 export interface CheckedTopic extends Readonly<Record<Part, PartDemand | undefined>> {

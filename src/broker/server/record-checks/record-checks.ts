@@ -52,9 +52,12 @@ export class RecordChecks {
   /** Finds the verdict on each batch, before the request is handled. Returns `undefined` if all are known already. */
   check(batches: readonly ProducedBatch[]): Promise<void> | undefined {
     if (batches.length === 0) return undefined;
-    return this.checker === undefined
-      ? this.start().then(() => this.checker?.check(batches))
-      : this.checker.check(batches);
+    if (this.checker !== undefined) return this.checker.check(batches);
+    return this.start()
+      .then(() => this.checker?.check(batches))
+      .catch((error: unknown) =>
+        this.broker.logger.error('a check of records has failed', { error: String(error) }),
+      );
   }
 
   /** Makes the appends of `entries` depend on the verdicts of {@link check}. */
