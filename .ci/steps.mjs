@@ -101,9 +101,14 @@ const GATE = [
 const FULL = [
   {
     name: 'slow-tools',
-    summary: "the slow tests of the commands, the console, the registry, the simulator itself and the manual",
+    summary: 'the slow tests of the commands, the console, the registry, the simulator itself and the manual',
     limitMinutes: 15,
-    concerns: [...PRODUCT, ...tests('unit/programs', 'unit/cluster', 'simulation', 'registry'), 'docs/', 'README.md'],
+    concerns: [
+      ...PRODUCT,
+      ...tests('unit/programs', 'unit/cluster', 'simulation', 'registry'),
+      'docs/',
+      'README.md',
+    ],
     run: run => run('npx', [...VITEST, '--project', 'tools']),
   },
   {

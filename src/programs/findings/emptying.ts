@@ -8,6 +8,7 @@ import type { ClusterClient } from '../../common/client/cluster/cluster-client.t
 import { EARLIEST, LATEST, listOffsets, REPORT_WAIT_MS } from '../../common/client/cluster/list-offsets.ts';
 import { partitionKey, type TopicPartition } from '../../common/client/cluster/topic-partition.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import { SCHEMAS_TOPIC } from '../../common/schemas/topic/topic-records.ts';
 import { counted } from './counted.ts';
 import { ifGiven, orRefusal } from './refusals.ts';
 import { someOf } from './some-of.ts';
@@ -32,7 +33,7 @@ export interface Emptying {
 /** Changes nothing. Rejects with `ToolError` if the topic cannot be emptied, and `KafkaError` if a leader is away. */
 export async function planEmptying(client: ClusterClient, topic: TopicState): Promise<Emptying> {
   const { name } = topic;
-  if (topic.isInternal || name === InternalTopic.REMOTE_LOG_METADATA)
+  if (topic.isInternal || name === InternalTopic.REMOTE_LOG_METADATA || name === SCHEMAS_TOPIC)
     throw new ToolError(`The cluster keeps its own state in ${name}, so that topic cannot be emptied.`);
   const keys = ['cleanup.policy', 'remote.storage.enable'];
   const entries = (await ifGiven(describeConfigs(client, ConfigType.topic, [name], { keys })))?.get(name);

@@ -7,6 +7,7 @@ import {
 } from '../../../common/client/admin/configs.ts';
 import { createPartitions, createTopics, deleteTopicById } from '../../../common/client/admin/topics.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
+import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
 import { emptyTopic, planEmptying } from '../../findings/emptying.ts';
 import { someOf } from '../../findings/some-of.ts';
 import type { Done, NewTopic } from '../api.ts';
@@ -55,6 +56,9 @@ export async function planTopicDeletion(session: UserSession, name: string): Pro
     warnings: [
       'This cannot be undone.',
       ...(topic.isInternal ? ['The cluster keeps its own state in this topic.'] : []),
+      ...(name === SCHEMAS_TOPIC
+        ? ['It has the schemas of the registry. Without them, no record with a schema id can be read.']
+        : []),
       ...(tiered === true ? ['Its records in remote storage are deleted too.'] : []),
       ...(groups.length > 0 ? [`These groups have offsets in it: ${someOf(groups)}.`] : []),
     ],

@@ -4,6 +4,7 @@ import type { ReadRecord } from '../../../common/client/consumer/fetched-records
 import { RecordProducer, type RoutedRecord } from '../../../common/client/producer/record-producer.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordInput } from '../../../common/record/record.ts';
+import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
 import type { PartEncoder } from '../../decoding/part-encoder.ts';
 import { readRecord } from '../../search/search.ts';
 import type { InputBytes, Problem, Produce, RecordPlace, Resend } from '../api.ts';
@@ -157,7 +158,8 @@ async function checkOrigin(
     const { code, message } = problemOf(found);
     throw code === 'not-found' || code === 'denied' ? refusal(code, message) : found;
   }
-  if (found.isInternal) throw refusal('bad-request', 'The cluster keeps its own state in that topic.');
+  if (found.isInternal || topic === SCHEMAS_TOPIC)
+    throw refusal('bad-request', 'The cluster keeps its own state in that topic.');
   if (partition >= found.partitions.length)
     throw refusal('bad-request', `That topic has no partition ${partition}.`);
 }

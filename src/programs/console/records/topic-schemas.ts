@@ -1,6 +1,6 @@
 import { ToolError } from '../../../common/base/tool-error.ts';
+import { isFramed } from '../../../common/schemas/frame.ts';
 import type { PartEncoder } from '../../decoding/part-encoder.ts';
-import { isFramed } from '../../decoding/schema.ts';
 import { search } from '../../search/search.ts';
 import type { SearchHit } from '../../search/search-events.ts';
 import type { PartSchema, TopicSchemas, WriterSchema } from '../api.ts';
