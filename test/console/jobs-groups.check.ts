@@ -133,7 +133,7 @@ test('skip a poison record that follows a transaction marker, and lose no other 
   await tab.sees('oops');
   await tab.page.goBack();
   await tab.button('Skip a record').click();
-  await tab.sees('Skip record 2 of payments-0', /payments-0 [12] 3/);
+  await tab.sees('Skip record 2 of payments-0', 'up to 1 record.', 'payments-0 1 3');
   await tab.inspect();
   await tab.button('Skip the record').click();
   await tab.sees('Lag 1 ');

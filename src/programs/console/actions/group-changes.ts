@@ -10,6 +10,7 @@ import type { ClusterClient } from '../../../common/client/cluster/cluster-clien
 import type { Position } from '../../../common/client/cluster/list-offsets.ts';
 import { comparePartitions } from '../../../common/client/cluster/topic-partition.ts';
 import { partitionsNamed } from '../../findings/partition-name.ts';
+import { withRecordLags } from '../../findings/record-lag.ts';
 import { keyOf } from '../views/group-lag.ts';
 import { describeAnyGroup } from '../views/groups.ts';
 import { wrong } from '../input.ts';
@@ -47,7 +48,14 @@ export async function planOffsetReset(
   const moves = positions.map(
     each => Number(each.offset) - Number(present.get(keyOf(each))?.offset ?? each.offset),
   );
-  const skipped = moves.reduce((sum, move) => sum + Math.max(0, move), 0);
+  // Transaction markers are no records.
+  const passed = await withRecordLags(
+    client,
+    positions
+      .filter((_, index) => moves[index]! > 0)
+      .map(each => ({ ...each, offset: present.get(keyOf(each))!.offset, end: each.offset })),
+  );
+  const skipped = passed.reduce((sum, { lag }) => sum + Number(lag), 0);
   const repeated = moves.reduce((sum, move) => sum + Math.max(0, -move), 0);
   const members = (await ifGiven(describeAnyGroup(client, group)))?.described.members.length ?? 0;
   return {

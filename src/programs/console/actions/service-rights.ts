@@ -151,7 +151,7 @@ async function runSteps(steps: readonly Step[]): Promise<void> {
     const { code, message, advice } = problemOf(error);
     const named = (label: string, some: readonly Step[]): string[] =>
       some.length === 0 ? [] : [`${label}: ${some.map(({ what }) => what).join(' and ')}.`];
-    // Only a denial is certain to have changed nothing: the cluster takes each ACL by itself, and an answer can be lost.
+    // Only a denial is sure to have changed nothing: the cluster takes each ACL alone, and an answer can be lost.
     const failed =
       code === 'denied'
         ? 'Refused'

@@ -434,9 +434,9 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
           'has 1 member',
         );
       }
-      expect((await api.call('GET /api/group-partitions', { group: 'kind-consumer' })).rows).toMatchObject([
-        { lag: null, uncommitted: '2' },
-      ]);
+      await expect
+        .poll(async () => (await api.call('GET /api/group-partitions', { group: 'kind-consumer' })).rows)
+        .toMatchObject([{ lag: null, uncommitted: '2', nextRecord: '0', lagTime: { bound: 'up-to' } }]);
       const furthest = { filter: 'kind', sort: 'lag', descending: true, limit: 1 } as const;
       expect((await api.call('GET /api/groups', furthest)).rows).toMatchObject([{ id: 'kind-consumer' }]);
       expect((await api.call('GET /api/history', {})).note).toMatch(/never committed.*kind-consumer/);
