@@ -33,7 +33,6 @@ beforeAll(async () => {
       'offsets.topic.num.partitions': 1,
       'transaction.state.log.num.partitions': 1,
       'connection.failed.authentication.delay.ms': 0,
-      'allow.everyone.if.no.acl.found': false,
     },
   });
 });

@@ -141,7 +141,7 @@ async function isOpenByDefault(session: UserSession): Promise<boolean> {
   const broker = (await clusterOf(session)).brokers.find(({ fenced }) => !fenced);
   const config = broker && (await ifGiven(brokerConfig(session, { broker: broker.id })));
   const entry = config?.entries.find(({ name }) => name === OPEN_KEY);
-  // Apache Kafka lists this key only if it is set, and hides its value.
+  // A broker that lists the key and hides its value may have it turned on.
   return entry !== undefined && entry.value?.toLowerCase() !== 'false';
 }
 
