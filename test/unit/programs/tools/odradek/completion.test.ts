@@ -17,7 +17,15 @@ test('first words are commands, and the scripts of Kafka', async () => {
 test('then come subcommands, options and choices, of every kind of command', {
   timeout: 60_000,
 }, async () => {
-  expect(await completed('topic', '')).toEqual(['alter', 'create', 'delete', 'describe', 'list', 'restore']);
+  expect(await completed('topic', '')).toEqual([
+    'alter',
+    'create',
+    'delete',
+    'describe',
+    'empty',
+    'list',
+    'restore',
+  ]);
   expect(await completed('topic', 'create', '--par')).toEqual(['--partitions']);
   expect(await completed('config', 'show', 'b')).toEqual(['broker']);
   expect(await completed('perf', 'produce', 't', '--acks', '')).toEqual(['1', 'all']);
