@@ -5,12 +5,15 @@ import { ConfigType, describeConfigs } from '../../common/client/admin/configs.t
 import { deleteRecords } from '../../common/client/admin/delete-records.ts';
 import type { TopicState } from '../../common/client/admin/topics.ts';
 import type { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
-import { EARLIEST, LATEST, listOffsets, REPORT_WAIT_MS } from '../../common/client/cluster/list-offsets.ts';
+import { EARLIEST, LATEST, listOffsets } from '../../common/client/cluster/list-offsets.ts';
 import { partitionKey, type TopicPartition } from '../../common/client/cluster/topic-partition.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import { counted } from './counted.ts';
 import { ifGiven, orRefusal } from './refusals.ts';
 import { someOf } from './some-of.ts';
+
+/** A new partition, or one in an election, gets this long to find its leader. */
+const LEADER_WAIT_MS = 5_000;
 
 /** The offsets of a partition. Those from `start` to before `cut` are deleted. */
 export interface Cut extends TopicPartition {
@@ -90,7 +93,7 @@ export async function emptyTopic(client: ClusterClient, { topic, cuts, offsets }
 async function cutsOf(client: ClusterClient, { name: topic, partitions }: TopicState): Promise<Cut[]> {
   const offsetsAt = async (timestamp: number, onlyCommitted = false): Promise<Offset[]> => {
     const queries = partitions.map(({ partition }) => ({ topic, partition, timestamp }));
-    const found = await listOffsets(client, queries, { onlyCommitted, waitMs: REPORT_WAIT_MS });
+    const found = await listOffsets(client, queries, { onlyCommitted, waitMs: LEADER_WAIT_MS });
     return queries.map(({ partition }) => {
       const answer = found.get(partitionKey(topic, partition))!;
       if (answer instanceof KafkaError) throw answer;
