@@ -17,7 +17,7 @@ import { SchemasFeed } from './schemas-feed.ts';
 import { answerFor } from './topic-subjects.ts';
 
 /** After this many bytes and values, the other batches of a request wait for later turns of the event loop. */
-const REQUEST_WORK_MAX = 2 * 1024 * 1024;
+const REQUEST_WORK_MAX = 512 * 1024;
 /** The text of the schemas against which one batch is checked. A worker gets a copy of it. */
 const CHARACTERS_OF_BATCH_MAX = 16 * 1024 * 1024;
 const TOO_MANY_CHARACTERS: Answer = { problem: 'names a further schema after 16 MiB of others in its batch' };

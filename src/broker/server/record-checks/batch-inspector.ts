@@ -15,11 +15,11 @@ import { type Answers, type Finding, inspectRecords, mapAnswers } from './inspec
 import { INSPECTION_TASK, QUICK_INSPECTION_TASK, RECORD_NAMES_TASK } from './inspection-tasks.ts';
 import type { InspectionInput } from './worker-inspection.ts';
 
-/** The values of one batch that the event loop checks. They take about 20 ms. */
-const LOOP_STEPS_MAX = 2_000_000;
+/** The values of one batch that the event loop checks. They take some tens of ms at worst. */
+const LOOP_STEPS_MAX = 600_000;
 /** The longest schema, with its references, that the event loop parses. */
 const LOOP_AVRO_CHARACTERS_MAX = 256 * 1024;
-const LOOP_CHARACTERS_MAX = 32 * 1024;
+const LOOP_CHARACTERS_MAX = 16 * 1024;
 /** A batch up to this size with its schemas gets a short time in an urgent worker, before it waits for another. */
 const QUICK_BYTES_MAX = 256 * 1024;
 const QUICK_MS = 200;

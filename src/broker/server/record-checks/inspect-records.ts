@@ -71,8 +71,8 @@ export function mapAnswers(answers: Answers, change: (answer: Answer) => Answer)
  * for records that the validator refuses too.
  */
 export function inspectRecords(cursor: RecordCursor, answers: Answers, stepsMax: number): Finding {
-  if (hasOnlyTakenIds(cursor, answers)) return CLEAN;
   const pass = new Pass(cursor, stepsMax);
+  if (isPlainlyValid(pass, answers)) return pass.steps === 0 ? CLEAN : { ...CLEAN, steps: pass.steps };
   const key = answers.key && new PartPass('key', answers.key, pass);
   const value = answers.value && new PartPass('value', answers.value, pass);
   const faults: RecordError[] = [];
@@ -83,18 +83,22 @@ export function inspectRecords(cursor: RecordCursor, answers: Answers, stepsMax:
       value?.faultOf(cursor.valueStart, cursor.valueLength);
     if (message !== undefined) faults.push({ batchIndex, message });
   }
-  const { isComplete, dependsOnSchemas, walk } = pass;
+  const { isComplete, dependsOnSchemas, steps } = pass;
   const ids = { key: [...(key?.ids ?? [])], value: [...(value?.ids ?? [])] };
-  return { faults, isComplete, dependsOnSchemas, ids, steps: walk.steps };
+  return { faults, isComplete, dependsOnSchemas, ids, steps };
 }
 
 /**
- * The quick pass for a topic that checks only ids. Returns false for all that is rare: headers, lengths from 8 KiB on,
- * and ids that are not simply taken. It does not move the cursor, and leaves malformed records to the validator.
+ * The quick pass. It returns false for every fault and for all that is rare, such as headers and lengths from 8 KiB on.
+ * It does not move the cursor, and leaves malformed records to the validator. It reads the varints in place, like
+ * `scanRecords`.
  */
-function hasOnlyTakenIds({ buffer, position, end }: RecordCursor, { key, value }: Answers): boolean {
-  let keyId = Number.NaN;
-  let valueId = Number.NaN;
+function isPlainlyValid(pass: Pass, { key, value }: Answers): boolean {
+  const { buffer, position, end } = pass.cursor;
+  let keyCheck: BytesCheck | undefined;
+  let valueCheck: BytesCheck | undefined;
+  let keyId: number | undefined;
+  let valueId: number | undefined;
   let at = position;
   while (at < end) {
     // The length, the attributes, and the deltas of timestamp and offset.
@@ -107,10 +111,17 @@ function hasOnlyTakenIds({ buffer, position, end }: RecordCursor, { key, value }
     if (raw !== 1) {
       if ((raw & ~0x3ffe) !== 0) return false;
       if (key !== undefined) {
-        if (raw < 2 * FRAME_BYTES || buffer[at] !== 0) return false;
-        const id = readInt32BE(buffer, Math.min(at + 1, end - 4));
-        if (id !== keyId && !isTaken(key.get(id))) return false;
-        keyId = id;
+        const partEnd = at + (raw >> 1);
+        if (partEnd > end || partEnd - at < FRAME_BYTES || buffer[at] !== 0) return false;
+        const id = readInt32BE(buffer, at + 1);
+        if (id !== keyId) {
+          const answer = key.get(id);
+          if (!isUsable(answer)) return false;
+          keyId = id;
+          keyCheck = answer.check;
+        }
+        if (keyCheck !== undefined && !pass.fits(keyCheck, at + FRAME_BYTES, partEnd, undefined))
+          return false;
       }
       at += raw >> 1;
     }
@@ -119,10 +130,17 @@ function hasOnlyTakenIds({ buffer, position, end }: RecordCursor, { key, value }
     if (raw !== 1) {
       if ((raw & ~0x3ffe) !== 0) return false;
       if (value !== undefined) {
-        if (raw < 2 * FRAME_BYTES || buffer[at] !== 0) return false;
-        const id = readInt32BE(buffer, Math.min(at + 1, end - 4));
-        if (id !== valueId && !isTaken(value.get(id))) return false;
-        valueId = id;
+        const partEnd = at + (raw >> 1);
+        if (partEnd > end || partEnd - at < FRAME_BYTES || buffer[at] !== 0) return false;
+        const id = readInt32BE(buffer, at + 1);
+        if (id !== valueId) {
+          const answer = value.get(id);
+          if (!isUsable(answer)) return false;
+          valueId = id;
+          valueCheck = answer.check;
+        }
+        if (valueCheck !== undefined && !pass.fits(valueCheck, at + FRAME_BYTES, partEnd, undefined))
+          return false;
       }
       at += raw >> 1;
     }
@@ -131,22 +149,44 @@ function hasOnlyTakenIds({ buffer, position, end }: RecordCursor, { key, value }
   return at === end;
 }
 
-function isTaken(answer: Answer | undefined): boolean {
-  return answer !== undefined && answer.problem === undefined && answer.texts === undefined;
+function isUsable(answer: Answer | undefined): answer is Answer {
+  return (
+    answer !== undefined &&
+    answer.problem === undefined &&
+    (answer.texts === undefined || answer.check !== undefined)
+  );
 }
 
 /** What the keys and the values of one batch share. */
 class Pass {
   readonly cursor: RecordCursor;
-  readonly walk: ByteWalk;
   readonly stepsMax: number;
   isComplete = true;
   dependsOnSchemas = false;
+  private ownWalk: ByteWalk | undefined;
 
   constructor(cursor: RecordCursor, stepsMax: number) {
     this.cursor = cursor;
-    this.walk = new ByteWalk(cursor.buffer);
     this.stepsMax = stepsMax;
+  }
+
+  /** It is made at its first use: most checks of ids need none. */
+  get walk(): ByteWalk {
+    return (this.ownWalk ??= new ByteWalk(this.cursor.buffer));
+  }
+
+  get steps(): number {
+    return this.ownWalk?.steps ?? 0;
+  }
+
+  fits(check: BytesCheck, start: number, end: number, path: Buffer | undefined): boolean {
+    const { walk } = this;
+    walk.end = end;
+    walk.stepsMax = Math.min(
+      this.stepsMax,
+      walk.steps + STEPS_OF_EMPTY_VALUES + STEPS_PER_BYTE * (end - start),
+    );
+    return check.fits(walk, start, path);
   }
 }
 
@@ -210,13 +250,8 @@ class PartPass {
       pass.isComplete = false;
       return undefined;
     }
+    if (pass.fits(answer.check, start, end, path)) return undefined;
     const { walk } = pass;
-    walk.end = end;
-    walk.stepsMax = Math.min(
-      pass.stepsMax,
-      walk.steps + STEPS_OF_EMPTY_VALUES + STEPS_PER_BYTE * (end - start),
-    );
-    if (answer.check.fits(walk, start, path)) return undefined;
     if (walk.steps > pass.stepsMax) {
       pass.isComplete = false;
       return undefined;

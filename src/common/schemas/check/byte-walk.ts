@@ -78,10 +78,13 @@ export class ByteWalk {
     return this.cutOff();
   }
 
-  /** Passes a string from `start` to `end`. Only long strings and those beyond ASCII cost an allocation. */
+  /** Passes a string from `start` to `end`. Only a long string costs an allocation. */
   text(start: number, end: number): number {
-    if (end - start < LONG_TEXT_BYTES && this.isAscii(start, end)) return end;
-    return isUtf8(this.buffer.subarray(start, end)) ? end : this.fail('is not UTF-8');
+    const isText =
+      end - start < LONG_TEXT_BYTES
+        ? this.isAscii(start, end) || isShortUtf8(this.buffer, start, end)
+        : isUtf8(this.buffer.subarray(start, end));
+    return isText ? end : this.fail('is not UTF-8');
   }
 
   isAscii(start: number, end: number): boolean {
@@ -110,4 +113,20 @@ export class ByteWalk {
     }
     return this.cutOff();
   }
+}
+
+/** Follows the table of well-formed sequences in RFC 3629. */
+function isShortUtf8(buffer: Buffer, start: number, end: number): boolean {
+  for (let at = start; at < end; ) {
+    const first = buffer[at++]!;
+    if (first < 0x80) continue;
+    const next = at + (first < 0xe0 ? 1 : first < 0xf0 ? 2 : 3);
+    if (first < 0xc2 || first > 0xf4 || next > end) return false;
+    // These limits exclude overlong forms, surrogates, and numbers beyond Unicode.
+    const second = buffer[at++]!;
+    if (second < (first === 0xe0 ? 0xa0 : first === 0xf0 ? 0x90 : 0x80)) return false;
+    if (second > (first === 0xed ? 0x9f : first === 0xf4 ? 0x8f : 0xbf)) return false;
+    while (at < next) if ((buffer[at++]! & 0xc0) !== 0x80) return false;
+  }
+  return true;
 }

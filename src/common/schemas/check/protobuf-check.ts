@@ -8,6 +8,9 @@ import { type BytesCheck, type ByteWalk, MISFIT } from './byte-walk.ts';
 /** The parser gives no fields to a type of these packages if it lacks the type's file. */
 const BUILT_IN = /^(google|confluent)\./;
 
+/** An attempt with a message, or the set of its required fields, costs as much time as this many values. */
+const MESSAGE_STEPS = 10;
+
 interface Message {
   readonly fields: Map<number, Field>;
   readonly required: Field[];
@@ -75,7 +78,7 @@ export class ProtobufCheck implements BytesCheck {
 
   private fitsMessage(walk: ByteWalk, message: ProtobufMessage | undefined, start: number): boolean {
     if (message === undefined) return false;
-    walk.steps += 1 + ((walk.end - start) >> 1);
+    walk.steps += MESSAGE_STEPS + ((walk.end - start) >> 1);
     if (walk.steps <= walk.stepsMax)
       return walkMessage(walk, this.messages.get(message)!, start, walk.end, 0, 0) !== MISFIT;
     walk.fail('does not say which of the many messages of its schema it is');
@@ -135,6 +138,8 @@ function walkMessage(
 ): number {
   if (depth > DEPTH_MAX) return walk.fail(`is nested more than ${DEPTH_MAX} levels deep`);
   const seen = message.required.length === 0 ? undefined : new Set<Field>();
+  if (seen !== undefined && (walk.steps += MESSAGE_STEPS) > walk.stepsMax)
+    return walk.fail('has too many values for its size');
   let at = start;
   while (at < end || endTag !== 0) {
     at = walk.varint(at, end);

@@ -1,7 +1,9 @@
+import { isUtf8 } from 'node:buffer';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
 import { parseAvroSchema } from '../../../../src/common/schemas/avro-schema.ts';
+import { ByteWalk, MISFIT } from '../../../../src/common/schemas/check/byte-walk.ts';
 import { parseJsonInput } from '../../../../src/common/schemas/json-input.ts';
 import { parseProtobufSchemas } from '../../../../src/common/schemas/protobuf-schema.ts';
 import { avroBytes } from '../../../../src/programs/decoding/avro-bytes.ts';
@@ -190,4 +192,19 @@ test('the check of Protobuf agrees with the encoder and the decoder', () => {
       decode: bytes => protobufJson(message, bytes),
     };
   });
+});
+
+test("the check of short strings agrees with Node's at every limit of UTF-8", () => {
+  const edges = [...Buffer.from('007f808f909fa0bfc1c2dfe0e1edeff0f1f4f5', 'hex')];
+  const walk = new ByteWalk(Buffer.alloc(4));
+  const wrong: string[] = [];
+  for (let number = 0; number < edges.length ** 4; number++) {
+    for (const at of [0, 1, 2, 3])
+      walk.buffer[at] = edges[Math.floor(number / edges.length ** at) % edges.length]!;
+    for (const end of [3, 4]) {
+      const bytes = walk.buffer.subarray(0, end);
+      if ((walk.text(0, end) !== MISFIT) !== isUtf8(bytes)) wrong.push(bytes.toString('hex'));
+    }
+  }
+  expect(wrong).toEqual([]);
 });

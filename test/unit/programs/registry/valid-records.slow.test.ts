@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { inspect } from '../../../../src/broker/server/record-checks/worker-inspection.ts';
 import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { ConfigType, describeConfigs } from '../../../../src/common/client/admin/configs.ts';
 import { deleteTopics } from '../../../../src/common/client/admin/topics.ts';
@@ -7,6 +8,7 @@ import { CompressionType } from '../../../../src/common/compression/compression-
 import { SUBJECT_STRATEGIES } from '../../../../src/common/config/keys/topic-keys.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { schemaTexts } from '../../../../src/common/schemas/check/compiled-schemas.ts';
 import { guidOf } from '../../../../src/common/schemas/topic/schema-content.ts';
 import {
   SCHEMAS_TOPIC,
@@ -300,4 +302,15 @@ describe('with schemas', () => {
       .poll(() => faults('orders', [framed(1)]))
       .toEqual([expect.stringContaining('does not have')]);
   });
+});
+
+test('a worker gives up at its time limit, and checks the next batch', async () => {
+  const texts = schemaTexts('AVRO', [{ name: 'schema', text: '{"type":"array","items":"null"}' }]);
+  const answers = { key: undefined, value: new Map([[1, { texts }]]) };
+  const run = (count: number, limitMs: number) => {
+    const records = batchOf(Array(count).fill(framed(1, Buffer.from('80f10400', 'hex'))));
+    return inspect({ records, answers, limitMs, maxDecompressedBytes: 0 });
+  };
+  expect(await run(20_000, 20)).toBeUndefined();
+  expect(await run(1, 60_000)).toMatchObject({ faults: [], isComplete: true });
 });
