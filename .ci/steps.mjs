@@ -101,9 +101,14 @@ const GATE = [
 const FULL = [
   {
     name: 'slow-tools',
-    summary: "the slow tests of the commands, the console and the manual's snippets",
+    summary: 'the slow tests of the commands, the console, the registry, the simulator itself and the manual',
     limitMinutes: 15,
-    concerns: [...PRODUCT, ...tests('unit/programs', 'unit/cluster'), 'docs/', 'README.md'],
+    concerns: [
+      ...PRODUCT,
+      ...tests('unit/programs', 'unit/cluster', 'simulation', 'registry'),
+      'docs/',
+      'README.md',
+    ],
     run: run => run('npx', [...VITEST, '--project', 'tools']),
   },
   {
@@ -235,7 +240,9 @@ const FULL = [
     limitMinutes: 15,
     concerns: [...PROGRAMS, ...common('client', 'runtime'), ...tests('console'), 'bin/'],
     ...checks({ paths: ['test/console/'] }, run =>
-      run('npm', ['run', 'check', '--', 'test/console/browser'], { env: { TARGET: 'apache-kafka-4.4.0' } }),
+      run('npm', ['run', 'check', '--', 'test/console/browser', 'test/console/jobs-records'], {
+        env: { TARGET: 'apache-kafka-4.4.0' },
+      }),
     ),
   },
   {

@@ -94,21 +94,15 @@ class JsonRules {
     const isSingle = writers.length === 1 || (readers.length === 1 && writer.kind === 'allOf');
     const fits = (one: JsonShape, other: JsonShape) => this.comparison.fits(one, other);
     if (reader.kind !== writer.kind && reader.kind !== 'anyOf' && !isSingle) {
-      yield {
-        problem: `the reader has ${described(reader)} where the writer has ${described(writer)}`,
-        remedy: `keep the writer's form, and make the change inside its parts`,
-      };
+      yield otherForm(reader, writer);
     } else if (reader.kind === 'allOf') {
       const { left, free } = this.matching(readers, writers, fits);
       for (const each of left) yield this.unmet(each, writer, free);
-    } else if (writer.kind !== 'allOf') {
+    } else {
       const { left, free } = this.matching(writers, readers, (one, other) => fits(other, one));
-      for (const each of left) yield this.unread(each, reader, free);
-    } else if (!writers.some(part => readers.some(each => fits(each, part)))) {
-      yield {
-        problem: `no branch of the reader's ${reader.kind} reads a part of the writer's ${described(writer)}`,
-        remedy: "keep the writer's form, and make the change inside its parts",
-      };
+      if (writer.kind !== 'allOf') for (const each of left) yield this.unread(each, reader, free);
+      // The further parts of an `allOf` only narrow it.
+      else if (readers.length === 0 || (left.length > 0 && free.length > 0)) yield otherForm(reader, writer);
     }
   }
 
@@ -186,6 +180,17 @@ function followed(shape: JsonShape): JsonShape {
   return (shape.kind === '$ref' && shape.target) || shape;
 }
 
+function otherForm(reader: CombinedShape, writer: CombinedShape): Finding<JsonShape> {
+  const hasEnum = writer.kind === 'allOf' && writer.branches[0]?.kind === 'enum';
+  const change = hasEnum
+    ? 'add new values to its enum and their types to its list of types'
+    : 'change only its parts';
+  return {
+    problem: `the reader has ${described(reader)} where the writer has ${described(writer)}`,
+    remedy: `keep the writer's form in the reader, and ${change}`,
+  };
+}
+
 function mismatch(reader: JsonShape, writer: JsonShape): Finding<JsonShape> {
   if (reader.kind === 'enum' || reader.kind === 'not' || reader.kind === 'condition') {
     return {
@@ -211,6 +216,8 @@ function described(own: JsonShape, isPart = false): string {
     enum: 'an enum or const',
     not: 'a "not"',
     condition: 'an "if"',
+    anything: 'any value',
+    nothing: 'no value',
   };
   return words[shape.kind] ?? shape.kind;
 }

@@ -51,7 +51,7 @@ export function readDescriptor(bytes: Buffer, symbols: Symbols, limit: WorkLimit
   return new DescriptorReader(limit).read(bytes, symbols);
 }
 
-/** Counts each value that is read as so many tokens, which take about as long. */
+/** Counts each value that is read as two tokens, which take about as long. */
 class ValueLimit extends OutputLimit {
   readonly tokens: WorkLimit;
 
@@ -61,7 +61,7 @@ class ValueLimit extends OutputLimit {
   }
 
   override countValue(): void {
-    this.tokens.spend(4);
+    this.tokens.spend(2);
   }
 }
 
