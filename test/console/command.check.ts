@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
 import { ConsoleClient } from '../support/console-client.ts';
 import { freePort } from '../support/free-ports.ts';
-import { HostFolder, type RunningNodes } from '../support/host-folder.ts';
+import { HostFolder, hasEnded, type RunningNodes } from '../support/host-folder.ts';
 import { runTool } from '../support/tool-runner.ts';
 
 const LINK = /https?:\/\/127\.0\.0\.1:\d+\/(#token=[\w-]+)?/;
@@ -13,21 +13,6 @@ const LINK = /https?:\/\/127\.0\.0\.1:\d+\/(#token=[\w-]+)?/;
 async function linkOf(running: RunningNodes): Promise<string> {
   await running.printed(/is at http.*\n/);
   return LINK.exec(running.output)![0];
-}
-
-/** The process id of the console among the children of a command. */
-function consoleOf({ child: { pid } }: RunningNodes): number {
-  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ');
-  return Number(children.find(each => readFileSync(`/proc/${each}/cmdline`, 'utf8').includes('\0console\0')));
-}
-
-/** A zombie has ended too, and has no command line. */
-function hasEnded(pid: number): boolean {
-  try {
-    return readFileSync(`/proc/${pid}/cmdline`).length === 0;
-  } catch {
-    return true;
-  }
 }
 
 describe('odradek console', () => {
@@ -86,7 +71,7 @@ describe('--console', () => {
     await api.call('POST /api/new-link', {});
     await running.printed(/A new link.*\n/);
     for (const line of running.output.trimEnd().split('\n')) JSON.parse(line);
-    const pid = consoleOf(running);
+    const pid = running.childNamed('console');
     running.child.kill('SIGKILL');
     await expect.poll(() => hasEnded(pid)).toBe(true);
   });
@@ -96,7 +81,7 @@ describe('--console', () => {
     const running = folder.start('odradek host start -c server.properties --brokers 1 --console');
     await linkOf(running);
     await running.started(1);
-    process.kill(consoleOf(running), 'SIGKILL');
+    process.kill(running.childNamed('console'), 'SIGKILL');
     await running.printed(/The console ended by SIGKILL/);
     expect(await runTool(['topic', 'create', 'after', '-b', folder.bootstrap])).toMatchObject({
       exitCode: 0,
@@ -123,7 +108,7 @@ describe('--console', () => {
     expect((await api.call('POST /api/create-topic', { topic: 'secured' })).command).toContain(
       '--command-config client.properties',
     );
-    const pid = consoleOf(running);
+    const pid = running.childNamed('console');
     await running.stop();
     await expect.poll(() => hasEnded(pid)).toBe(true);
   });

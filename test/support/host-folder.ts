@@ -40,9 +40,27 @@ export class RunningNodes {
     return this.printed(/"msg":"started"/, count);
   }
 
+  /** The process id of the child that runs this command of `odradek`. */
+  childNamed(command: string): number {
+    const { pid } = this.child;
+    const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ');
+    const found = children.find(each => readFileSync(`/proc/${each}/cmdline`).includes(`\0${command}\0`));
+    if (found === undefined) throw new Error(`no child runs 'odradek ${command}'`);
+    return Number(found);
+  }
+
   async stop(): Promise<void> {
     this.child.kill('SIGTERM');
     await this.result;
+  }
+}
+
+/** A zombie has ended too, and has no command line. */
+export function hasEnded(pid: number): boolean {
+  try {
+    return readFileSync(`/proc/${pid}/cmdline`).length === 0;
+  } catch {
+    return true;
   }
 }
 

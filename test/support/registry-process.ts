@@ -1,0 +1,29 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { projectRoot } from './project.ts';
+import { type ServerCommand, ServerProcess } from './server-process.ts';
+
+/** `odradek registry` in a process of its own, at a free port. `start` returns when it listens. */
+export class RegistryProcess extends ServerProcess {
+  /** Each start has another. */
+  url = '';
+  private readonly args: readonly string[];
+  private starts = 0;
+
+  constructor(logFile: string, args: readonly string[]) {
+    super('odradek registry', logFile);
+    this.args = args;
+  }
+
+  protected command(): ServerCommand {
+    this.starts++;
+    const program = join(projectRoot, 'dist/programs/tools/odradek.js');
+    return { file: process.execPath, args: [program, 'registry', '--port', '0', ...this.args] };
+  }
+
+  protected async isReady(): Promise<boolean> {
+    const urls = readFileSync(this.logFile, 'utf8').match(/(?<=The registry is at )\S+(?=\n)/g);
+    this.url = urls?.[this.starts - 1] ?? this.url;
+    return urls?.length === this.starts;
+  }
+}
