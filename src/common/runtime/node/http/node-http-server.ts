@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import * as http from 'node:http';
 import type { Socket } from 'node:net';
-import type { HttpAddress, HttpLimits, HttpServer, ServerSocket } from '../../runtime.ts';
+import type { HttpAddress, HttpLimits, HttpServer, IncomingRequest, ServerSocket } from '../../runtime.ts';
 import { clearTimeout, setTimeout } from '../real-time.ts';
 
 /** How often Node looks for requests that are past their time limit. */
@@ -33,7 +33,9 @@ export class NodeHttpServer implements HttpServer {
       socket.once('close', () => sockets.delete(socket));
     });
     server.on('request', (request, response) => {
-      serve(request, response, limits.stallMs, answer).catch(() => response.destroy());
+      serve(new NodeRequest(request, response), response, limits.stallMs, answer).catch(() =>
+        response.destroy(),
+      );
     });
     server.listen({ host, port });
     await once(server, 'listening');
@@ -50,15 +52,41 @@ export class NodeHttpServer implements HttpServer {
   }
 }
 
-async function serve(
-  request: http.IncomingMessage,
-  response: http.ServerResponse,
-  stallMs: number,
-  answer: Answer,
-): Promise<void> {
-  const { socket } = request;
+class NodeRequest implements IncomingRequest {
+  readonly method: string;
+  readonly target: string;
+  readonly remoteAddress: string;
+  private readonly request: http.IncomingMessage;
+  private readonly socket: Socket;
+  private readonly response: http.ServerResponse;
+  private ended: AbortSignal | undefined;
+
+  constructor(request: http.IncomingMessage, response: http.ServerResponse) {
+    this.method = request.method ?? 'GET';
+    this.target = request.url ?? '/';
+    this.remoteAddress = request.socket.remoteAddress ?? '';
+    this.request = request;
+    this.socket = request.socket;
+    this.response = response;
+  }
+
+  /** It is made at its first use, because a signal and its abort are costly beside a small answer. */
+  get signal(): AbortSignal {
+    return (this.ended ??= signalOfEnd(this.socket, this.response));
+  }
+
+  header(name: string): string | undefined {
+    return this.request.headers[name]?.toString();
+  }
+
+  body(maxBytes: number): Promise<Buffer | undefined> {
+    return readBody(this.request, maxBytes);
+  }
+}
+
+function signalOfEnd(socket: Socket, response: http.ServerResponse): AbortSignal {
+  if (response.destroyed || socket.destroyed) return AbortSignal.abort();
   const ended = new AbortController();
-  const { signal } = ended;
   const end = (): void => {
     socket.off('close', end);
     ended.abort();
@@ -66,14 +94,16 @@ async function serve(
   response.once('close', end);
   // A pipelined response that still waits for its turn gets no `close` of its own.
   socket.setMaxListeners(0).once('close', end);
-  const { status, headers, body } = await answer({
-    method: request.method ?? 'GET',
-    target: request.url ?? '/',
-    remoteAddress: socket.remoteAddress ?? '',
-    signal,
-    header: name => request.headers[name]?.toString(),
-    body: maxBytes => readBody(request, maxBytes),
-  });
+  return ended.signal;
+}
+
+async function serve(
+  request: IncomingRequest,
+  response: http.ServerResponse,
+  stallMs: number,
+  answer: Answer,
+): Promise<void> {
+  const { status, headers, body } = await answer(request);
   if (typeof body === 'string' || Buffer.isBuffer(body)) {
     const length = status === 304 ? {} : { 'content-length': Buffer.byteLength(body) };
     response.writeHead(status, { ...headers, ...length });
@@ -83,12 +113,12 @@ async function serve(
   } else {
     response.writeHead(status, headers).flushHeaders();
     for await (const part of body) {
-      if (signal.aborted) return;
-      if (!response.write(part)) await taken(response, 'drain', signal, stallMs);
+      if (request.signal.aborted) return;
+      if (!response.write(part)) await taken(response, 'drain', request.signal, stallMs);
     }
     response.end();
   }
-  if (!response.writableFinished) await taken(response, 'finish', signal, stallMs);
+  if (!response.writableFinished) await taken(response, 'finish', request.signal, stallMs);
 }
 
 /** Waits until the client has taken the buffered bytes. Rejects if it goes away or stalls. */

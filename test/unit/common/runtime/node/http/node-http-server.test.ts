@@ -63,6 +63,18 @@ test('a stream is pulled only as the client reads, and is ended when the client 
   expect(seen.parts).toBeLessThan(1_000);
 });
 
+test('a signal that is first read after the end of its response is aborted', async () => {
+  const requests: IncomingRequest[] = [];
+  const { server } = await serving(request => String(requests.push(request)));
+  const socket = connect(server.port, '127.0.0.1').on('error', () => {});
+  onTestFinished(() => void socket.destroy());
+  for (const target of ['/first', '/second']) {
+    socket.write(`GET ${target} HTTP/1.1\r\nHost: a\r\n\r\n`);
+    await once(socket, 'data');
+  }
+  expect(requests[0]!.signal.aborted).toBe(true);
+});
+
 test('a stream that fails is broken off, so that the client does not take it for complete', async () => {
   const { client } = await serving(async function* () {
     yield 'half';
