@@ -247,6 +247,12 @@ export function buildKafkaGo(): Promise<string> {
   return goProgram(join(toolsDirectory, 'segmentio', 'check'), ['.'], cwd);
 }
 
+/** Builds the program that uses franz-go's client of a schema registry. Returns its path. */
+export function buildFranzGoSerde(): Promise<string> {
+  const cwd = join(projectRoot, 'test/registry/clients/go');
+  return goProgram(join(toolsDirectory, 'franz-go-sr', 'serde'), ['.'], cwd);
+}
+
 /** Builds the bench's program that opens many TLS connections. Returns its path. */
 export function buildConnectionStorm(): Promise<string> {
   const cwd = join(projectRoot, 'test/bench/connection-storm');
@@ -266,13 +272,27 @@ const NESTJS = { newest: '12.6.3', older: '10.3.0' } as const;
 /** Fetches one version of NestJS with its Kafka transport. Returns the folder of its packages. */
 export async function fetchNestjs(age: keyof typeof NESTJS): Promise<string> {
   const version = NESTJS[age];
-  const folder = join(toolsDirectory, 'nestjs', version);
   const own = ['common', 'core', 'microservices'].map(name => `@nestjs/${name}@${version}`);
   const others = ['kafkajs@2.2.4', 'reflect-metadata@0.2.2', 'rxjs@7.8.2'];
-  const flags = ['--no-audit', '--no-fund', '--ignore-scripts', '--legacy-peer-deps'];
-  await preparedFolder(folder, async () => {
+  return npmPackages(join(toolsDirectory, 'nestjs', version), [...own, ...others]);
+}
+
+/** Fetches the JavaScript clients of a schema registry. Returns the folder of their packages. */
+export function fetchRegistryClients(): Promise<string> {
+  const packages = [
+    '@confluentinc/schemaregistry@1.10.1',
+    '@kafkajs/confluent-schema-registry@3.9.0',
+    'kafkajs@2.2.4',
+  ];
+  const edition = createHash('sha256').update(packages.join()).digest('hex').slice(0, 16);
+  return npmPackages(join(toolsDirectory, 'registry-clients'), packages, `-${edition}`);
+}
+
+async function npmPackages(folder: string, packages: readonly string[], edition = ''): Promise<string> {
+  const flags = ['--no-audit', '--no-fund', '--ignore-scripts', '--legacy-peer-deps', '--prefer-offline'];
+  const fill = async () => {
     writeFileSync(join(folder, 'package.json'), '{"private":true}');
-    await runCommand('npm', ['install', ...flags, ...own, ...others], { cwd: folder, timeoutMs: 300_000 });
-  });
-  return join(folder, 'node_modules');
+    await runCommand('npm', ['install', ...flags, ...packages], { cwd: folder, timeoutMs: 400_000 });
+  };
+  return join(await preparedFolder(folder, fill, edition), 'node_modules');
 }
