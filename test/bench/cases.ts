@@ -11,6 +11,7 @@ import { JAVA_CLIENT_CASES, JAVA_CLIENT_CLUSTER_CASES, produceOverTls } from './
 import { metrics } from './metrics-case.ts';
 import { offsetsLoad } from './offsets-load-case.ts';
 import { CODEC_CASES, keyedOnCluster, REQUEST_CASES, rawProduceOverTls } from './produce-cases.ts';
+import { schemaRegistry } from './registry-case.ts';
 import { hostScale } from './scale-case.ts';
 import { searchFailover, searchTopic } from './search-case.ts';
 import { shareGroup } from './share-group-case.ts';
@@ -31,7 +32,7 @@ export const GROUPS: Readonly<Record<string, readonly AnyBenchCase[]>> = {
   groups: [...GROUP_CASES, shareGroup],
   footprint: [start, connections, transactionalIds, clusterStart, commands],
   tier: [tierCopyAndRead, tierSlowStore, tierStart],
-  console: [webConsole, searchTopic, searchFailover],
+  console: [webConsole, searchTopic, searchFailover, schemaRegistry],
   long: [memory, manyPartitions, offsetsLoad, compaction, failover, clusterPartitions, metrics, hostScale],
 };
 
