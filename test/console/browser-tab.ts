@@ -52,12 +52,12 @@ export class Tab {
     });
   }
 
-  static async open(browser: Browser, link: string): Promise<Tab> {
+  static async open(browser: Browser, link: string, timezoneId = TIME_ZONE): Promise<Tab> {
     const permissions = ['clipboard-read', 'clipboard-write'];
     // The certificates of the checks come from an authority of their own.
     const context = await browser.newContext({
       viewport: WIDE,
-      timezoneId: TIME_ZONE,
+      timezoneId,
       permissions,
       ignoreHTTPSErrors: true,
     });

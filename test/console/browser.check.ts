@@ -421,7 +421,7 @@ describe('actions', () => {
     let parts = 0;
     await tab.page.route('**/api/resend', route => (++parts === 2 ? route.abort() : route.continue()));
     await tab.button('Send').click();
-    await tab.sees('The oldest 100 of 250 are sent.', 'does not answer');
+    await tab.sees('100 of 250 are sent.', 'does not answer', 'may have been written');
     await tab.button('Send the rest').click();
     await expect.poll(() => tab.page.locator('dialog').count()).toBe(0);
     await tab.page.unroute('**/api/resend');

@@ -163,6 +163,18 @@ test('a user that somebody has created since the preview keeps its password', as
   });
 });
 
+test("a preview ends when the user's ACLs have changed", async () => {
+  const api = await loggedIn('admin');
+  const preview = (reads: { name: string }[]) =>
+    api.call('POST /api/preview', giving({ user: 'changing', reads }));
+  await api.call('POST /api/apply', { preview: (await preview([])).preview });
+  const [first, second] = [await preview([{ name: 'a' }]), await preview([{ name: 'a' }, { name: 'b' }])];
+  await api.call('POST /api/apply', { preview: first.preview });
+  expect(await api.problem('POST /api/apply', { preview: second.preview })).toMatchObject({
+    code: 'stale-preview',
+  });
+});
+
 test('a failure on the way says what is done, and the next preview has the rest', async () => {
   const change = giving({ user: 'halfway', groups: [{ name: 'halfway' }], consumerByteRate: 1_000 });
   const deputy = await loggedIn('deputy');

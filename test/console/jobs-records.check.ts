@@ -151,6 +151,22 @@ test('find an order from yesterday', async () => {
   await tab.sees('Local time');
 });
 
+test('a search keeps its times in the hour that the end of summer time repeats', async () => {
+  const berlin = await Tab.open(browser, served.link(), 'Europe/Berlin');
+  const toTime = Date.parse('2026-10-25T01:30:00Z');
+  const inAddress = (name: string) => expect.poll(() => new URL(berlin.page.url()).searchParams.get(name));
+  await filled('clocks', [{ value: 'tick' }]);
+  await berlin.link('Topics').waitFor();
+  await berlin.page.clock.setFixedTime(toTime + 20 * 60_000);
+  await berlin.go('/search', { topic: 'clocks', toTime: `${toTime}` });
+  await berlin.field('Text').fill('tick');
+  await berlin.button('Search').click();
+  await inAddress('text').toBe('tick');
+  await inAddress('toTime').toBe(`${toTime}`);
+  await berlin.button('Last 15 minutes').click();
+  await inAddress('fromTime').toBe(`${toTime + 5 * 60_000}`);
+});
+
 test('replay dead letters of Spring and Connect, and not one whose header names another place', async () => {
   await filled('parcels', [], 3);
   await filled('salaries', []);

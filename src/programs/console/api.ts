@@ -110,6 +110,8 @@ export interface Problem {
   advice: string | null;
   /** The name of Kafka's error code, if a broker has answered with one. */
   kafkaError: string | null;
+  /** After a failed write: the place of each record that is known to be written, in the order of the request. */
+  written?: (RecordPlace | null)[];
 }
 
 /** A part of an answer that the cluster has not given. `absent` says why, as a sentence. */

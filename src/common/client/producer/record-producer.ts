@@ -32,6 +32,8 @@ export interface ProducerOptions {
   readonly transaction?: ProducerTransaction | undefined;
   /** If set, it is called for each record that is refused for its size or content. The other records are written. */
   readonly onRefused?: ((record: RecordInput, error: KafkaError) => void) | undefined;
+  /** If set, it is called for each written batch, and `send` rejects only when all partitions have their result. */
+  readonly onWritten?: ((batch: WrittenBatch) => void) | undefined;
 }
 
 /** A record with an optional partition. Without one, the key decides. */
@@ -104,10 +106,17 @@ export class RecordProducer {
     );
     this.turn++;
     await this.options.transaction?.include([...partitions.keys()]);
-    const written = await Promise.all(
-      Array.from(partitions, ([partition, own]) => this.sendTo(partition, own)),
-    );
-    return written.flat();
+    const sending = Array.from(partitions, ([partition, own]) => this.sendTo(partition, own));
+    for (const result of this.options.onWritten === undefined ? [] : await Promise.allSettled(sending)) {
+      // This kind of error comes first, because it leaves open whether records are written.
+      if (
+        result.status === 'rejected' &&
+        result.reason instanceof KafkaError &&
+        isRetriable(result.reason.code)
+      )
+        throw result.reason;
+    }
+    return (await Promise.all(sending)).flat();
   }
 
   private async start(): Promise<void> {
@@ -156,7 +165,9 @@ export class RecordProducer {
       const error = await this.attempt(batch, bytes);
       if (!(error instanceof KafkaError) || error.code === Errors.DUPLICATE_SEQUENCE_NUMBER) {
         this.sequences.set(partition, incrementSequence(this.sequences.get(partition) ?? 0, records.length));
-        return [{ ...batch, firstOffset: error instanceof KafkaError ? -1 : error }];
+        const written = { ...batch, firstOffset: error instanceof KafkaError ? -1 : error };
+        this.options.onWritten?.(written);
+        return [written];
       }
       const { onRefused } = this.options;
       const isSkippable = onRefused !== undefined && OF_ONE_RECORD.has(error.code);

@@ -80,6 +80,11 @@ export async function planServiceRights(session: UserSession, rights: ServiceRig
         JSON.stringify(before),
         JSON.stringify(await stateOf(client, user, rates)),
       );
+      checkUnchanged(
+        `The rights of ${user}`,
+        JSON.stringify(acls.missing),
+        JSON.stringify((await planAcls(session, rights)).missing),
+      );
       const { random } = session.settings.runtime;
       const password = setsPassword ? random.bytes(PASSWORD_BYTES).toString('hex') : undefined;
       const steps: Step[] = [];

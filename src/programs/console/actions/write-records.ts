@@ -1,8 +1,12 @@
 import { add64 } from '../../../common/base/int64.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import type { ReadRecord } from '../../../common/client/consumer/fetched-records.ts';
-import { RecordProducer, type RoutedRecord } from '../../../common/client/producer/record-producer.ts';
-import { KafkaError } from '../../../common/protocol/errors.ts';
+import {
+  RecordProducer,
+  type RoutedRecord,
+  type WrittenBatch,
+} from '../../../common/client/producer/record-producer.ts';
+import { isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordInput } from '../../../common/record/record.ts';
 import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
 import type { PartEncoder } from '../../decoding/part-encoder.ts';
@@ -204,29 +208,36 @@ async function write(
   const timestamp = client.runtime.clock.wallMs();
   const stamped = records.map(record => ({ ...record, timestamp }));
   const places = new Map<RecordInput, RecordPlace>();
-  for (const topic of topics) {
-    const producer = new RecordProducer(client, topic, { timeoutMs: RETRY_TIMEOUT_MS });
-    const batches = await producer
-      .send(stamped.filter(record => record.topic === topic))
-      .catch((error: unknown) => {
-        if (!(error instanceof KafkaError) || records.length === 1) throw error;
-        const { code, message } = problemOf(error);
-        if (code === 'denied' && places.size === 0) throw error;
-        throw new ProblemError(
-          code,
-          message,
-          'Some records may have been written. Look at the topic before you send them again.',
-        );
+  const onWritten = ({ topic, partition, firstOffset, records: own }: WrittenBatch): void => {
+    for (const [index, record] of own.entries())
+      places.set(record, {
+        topic,
+        partition,
+        offset: String(firstOffset < 0 ? -1 : add64(firstOffset, index)),
       });
-    for (const { partition, firstOffset, records: own } of batches) {
-      for (const [index, record] of own.entries()) {
-        places.set(record, {
-          topic,
-          partition,
-          offset: String(firstOffset < 0 ? -1 : add64(firstOffset, index)),
-        });
-      }
-    }
+  };
+  for (const topic of topics) {
+    const producer = new RecordProducer(client, topic, { timeoutMs: RETRY_TIMEOUT_MS, onWritten });
+    const error = await orRefusal(producer.send(stamped.filter(record => record.topic === topic)));
+    if (error instanceof KafkaError)
+      throw partialWrite(
+        error,
+        stamped.map(record => places.get(record) ?? null),
+      );
   }
   return { written: stamped.map(record => places.get(record)!) };
+}
+
+/** Says which records are written, so that nobody sends those again. */
+function partialWrite(error: KafkaError, written: (RecordPlace | null)[]): ProblemError {
+  const known = problemOf(error);
+  const count = written.filter(place => place !== null).length;
+  const done = count === 0 ? [] : [`Written: ${count} of ${counted(written.length, 'record')}.`];
+  const rest = count > 0 ? 'The others' : written.length > 1 ? 'The records' : 'The record';
+  const next = isRetriable(error.code)
+    ? `${rest} may have been written all the same. Look at the topic before you send anything again.`
+    : known.advice;
+  const failure = new ProblemError(known.code, known.message);
+  Object.assign(failure.problem, known, { advice: [...done, next ?? ''].join(' ').trim() || null, written });
+  return failure;
 }

@@ -95,6 +95,12 @@ export class SchemasTopic {
     await this.persist(() => setUpTopic(this.client, logger, this.name, replicationFactor));
     await this.read();
     if (this.closed.signal.aborted) return;
+    const { startOffset } = this.copy;
+    if (startOffset > 0)
+      logger.warn('the oldest records of the topic were deleted, and their schemas with them', {
+        topic: this.name,
+        startOffset,
+      });
     void this.watch();
     // A backup must have a mark from the start on, so that its restore is noticed.
     await this.mark().catch((error: Error) =>

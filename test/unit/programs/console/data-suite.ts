@@ -409,6 +409,23 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       }
       expect(await contents('home')).toEqual([]);
     });
+
+    test('says which letters are written if the cluster refuses another', async () => {
+      await makeTopic(client, 'open');
+      await api.call('POST /api/create-topic', {
+        topic: 'keyed',
+        configs: [{ name: 'cleanup.policy', value: 'compact' }],
+      });
+      const letterOf = (value: string) => ({ value, headers: [{ key: '__connect.errors.topic', value }] });
+      await filled('mixed-dlt', ['open', 'keyed', 'open'].map(letterOf));
+      const records = ['0', '1', '2'].map(offset => ({ partition: 0, offset }));
+      expect(
+        await api.problem('POST /api/resend', { topic: 'mixed-dlt', records, to: 'origin' }),
+      ).toMatchObject({
+        advice: 'Written: 2 of 3 records.',
+        written: [{ topic: 'open', offset: '0' }, null, { topic: 'open', offset: '1' }],
+      });
+    });
   });
 
   describe('emptying a topic', () => {

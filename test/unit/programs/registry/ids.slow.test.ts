@@ -174,7 +174,9 @@ describe('an id is not given again', () => {
     const deleted = await deleteRecords(client, [{ topic: 'emptied', partition: 0, offset: -1 }]);
     expect(deleted.get('emptied-0')).toBeGreaterThan(0);
     await configure('emptied', { 'cleanup.policy': 'compact' });
-    expect(await (await start('emptied')).register('s', '"long"')).toBeGreaterThan(ID_GAP);
+    const second = await start('emptied');
+    expect(messagesOf(second)).toContain('were deleted');
+    expect(await second.register('s', '"long"')).toBeGreaterThan(ID_GAP);
   });
 
   test('after the topic was made anew under a running instance, which goes on serving its schemas', async () => {

@@ -48,7 +48,7 @@ export function ResendDialog({ records: given, gaps = [] }: ResendProps): View {
     },
     [],
   );
-  // After a failure, the next attempt goes on with the part that has failed.
+  // After a failure, the next attempt leaves out the records that are written.
   const run = async (values: Values): Promise<void> => {
     // The oldest first, so that the records of a partition keep their order.
     const rest = pending.toSorted((a, b) => Number(BigInt(a.offset) - BigInt(b.offset)));
@@ -62,9 +62,15 @@ export function ResendDialog({ records: given, gaps = [] }: ResendProps): View {
       if (place === 'origin') request.to = 'origin';
       if (place === 'other') request.to = { topic: values.topic ?? '' };
       setSending(true);
-      const { written } = await ask('POST /api/resend', request).finally(() => setSending(false));
-      for (const [index, record] of part.entries()) all.set(record, written[index]!);
-      setSent(new Map(all));
+      const note = ({ written = [] }: Pick<Problem, 'written'>): void => {
+        for (const [index, each] of written.entries()) if (each !== null) all.set(part[index]!, each);
+        setSent(new Map(all));
+        setSending(false);
+      };
+      await ask('POST /api/resend', request).then(note, (error: unknown) => {
+        note(problemOf(error));
+        throw error;
+      });
     }
     const cancelled = rest.length === 0 ? '' : ` Cancelled before the newest ${count(rest.length)}.`;
     done(writtenMessage([...all.values()]) + cancelled);
@@ -89,10 +95,7 @@ export function ResendDialog({ records: given, gaps = [] }: ResendProps): View {
     ${field({ name: 'place', label: 'Send to', choices: places, input: { onChange, disabled: isSending || sent.size > 0 } })}
     ${back}
     ${place === 'other' && field({ name: 'topic', label: 'Topic', input: { required: true } })}
-    ${
-      sent.size > 0 &&
-      html`<p role="status">${`The oldest ${count(sent.size)} of ${count(total)} are sent.`}</p>`
-    }`;
+    ${sent.size > 0 && html`<p role="status">${`${count(sent.size)} of ${count(total)} are sent.`}</p>`}`;
   return dialog({
     title: `Send ${counted(total, 'record')} again`,
     body,

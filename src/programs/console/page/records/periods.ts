@@ -6,7 +6,7 @@ import { type Choices, picker } from '../ui/fields.ts';
 import { localTime } from '../ui/format.ts';
 import type { View } from '../ui/html.ts';
 
-type Bounds = Pick<SearchRequest, 'fromTime' | 'toTime'>;
+export type Bounds = Pick<SearchRequest, 'fromTime' | 'toTime'>;
 
 /** Whole seconds, as the fields of the search have them. */
 const minutesAgo = (minutes: number): number => 1000 * Math.floor(Date.now() / 1000) - minutes * 60_000;

@@ -19,7 +19,7 @@ import { heading } from '../ui/heading.ts';
 import { html, type View } from '../ui/html.ts';
 import { anchor, button, pairs } from '../ui/parts.ts';
 import { empty } from '../ui/states.ts';
-import { PERIODS } from './periods.ts';
+import { type Bounds, PERIODS } from './periods.ts';
 import { RecordResults } from './record-results.ts';
 import { requestOf } from './search-request.ts';
 import { formatChoices, ORDERS } from './topic-records.ts';
@@ -53,13 +53,17 @@ export function SearchView(): View {
   const [runs, setRuns] = useState(0);
   const topic = parameter('topic');
   const request = requestOf(topic ?? '');
-  const run = (values: Values): void => {
-    const ms = (time: string | undefined): number | undefined =>
-      time === undefined ? undefined : typedTime(time).getTime();
+  const run = (values: Values, chosen: Bounds): void => {
+    const ms = (name: keyof Bounds): number | undefined => {
+      const text = values[name];
+      if (text === undefined) return undefined;
+      const typed = typedTime(text).getTime();
+      // When summer time ends, a field's text stands for two times. One that the page has put there stays as it was.
+      const put = chosen[name] ?? request[name];
+      return put !== undefined && typedTime(localTime(put).slice(0, 19)).getTime() === typed ? put : typed;
+    };
     const columns = values.topic === topic && parameter('columns');
-    navigate(
-      link('/search', { ...values, columns, fromTime: ms(values.fromTime), toTime: ms(values.toTime) }),
-    );
+    navigate(link('/search', { ...values, columns, fromTime: ms('fromTime'), toTime: ms('toTime') }));
     setRuns(runs + 1);
   };
   const results =
@@ -85,11 +89,13 @@ export function SearchView(): View {
 }
 
 /** The fields take their values from the URL, also after the browser's Back. */
-function SearchForm({ run }: { run: (values: Values) => void }): View {
+function SearchForm({ run }: { run: (values: Values, chosen: Bounds) => void }): View {
   const { formats } = useFrame();
   const [typed, setTyped] = useState('');
   const topics = useAnswer('GET /api/topics', { filter: typed, limit: 20 }).data?.rows ?? [];
   const form = useRef<HTMLFormElement>(null);
+  /** The times of a button, while it submits the form. */
+  const chosen = useRef<Bounds>({});
   useLayoutEffect(() => form.current!.reset(), [JSON.stringify(requestOf(parameter('topic') ?? ''))]);
 
   const text = (name: string, label: string, input: Record<string, unknown>): View =>
@@ -113,13 +119,15 @@ function SearchForm({ run }: { run: (values: Values) => void }): View {
         const input = form.current!.elements.namedItem(name) as HTMLInputElement;
         input.value = bounds[name] === undefined ? '' : localTime(bounds[name]).slice(0, 19);
       }
+      chosen.current = bounds;
       if (form.current!.checkValidity()) form.current!.requestSubmit();
+      chosen.current = {};
     };
     return button(label, choose, { kind: 'quiet' });
   });
   const isNew = parameter('topic') === undefined;
 
-  return html`<form class="card card-body stack" ref=${form} onSubmit=${submitted(run)}>
+  return html`<form class="card card-body stack" ref=${form} onSubmit=${submitted(values => run(values, chosen.current))}>
     <div class="search-fields">
       ${text('topic', 'Topic', { required: true, list: 'topics', onInput, 'data-find': isNew || undefined })}
       ${text('text', 'Text', { placeholder: 'In key, value or headers', 'data-find': true })}

@@ -81,7 +81,16 @@ export async function ask<Route extends JsonRoute>(
   request: RequestOf<Route>,
   signal: AbortSignal | null = null,
 ): Promise<ResponseOf<Route>> {
-  return (await send(route, request, signal)).json().catch(unreachable);
+  try {
+    return await (await send(route, request, signal)).json().catch(unreachable);
+  } catch (error) {
+    if (problemOf(error) !== NO_ANSWER || !['POST /api/produce', 'POST /api/resend'].includes(route))
+      throw error;
+    throw new ApiError({
+      ...NO_ANSWER,
+      advice: 'The records may have been written. Look at the topic before you send them again.',
+    });
+  }
 }
 
 /** Calls `onLines` with the lines of each piece of the answer, until the answer ends or `signal` aborts it. */
