@@ -14,7 +14,7 @@ import { readRecord } from '../../search/search.ts';
 import type { InputBytes, Problem, Produce, RecordPlace, Resend } from '../api.ts';
 import { topicNamed } from '../views/topics.ts';
 import { wrong } from '../input.ts';
-import { ifGiven, orRefusal, ProblemError, problemOf } from '../problem.ts';
+import { counted, ifGiven, orRefusal, ProblemError, problemOf } from '../problem.ts';
 import { type Origin, originOf, SHARE_GROUP } from '../records/dead-letters.ts';
 import { recordAt } from '../records/find-records.ts';
 import type { UserSession } from '../user-session.ts';
