@@ -537,6 +537,7 @@ export class BrokerServer {
       topicCreationFailure: name => topicCreator.failureOf(name),
       replicaManager,
       batchOffloader: new BatchOffloader(runtime),
+      leadership,
       recordChecks: new RecordChecks({
         runtime,
         logger: logger.child('record-checks'),

@@ -11,6 +11,7 @@ import type { SharePartitionManager } from '../share-delivery/share-partition-ma
 import type { BrokerToControllerChannel } from './broker/broker-to-controller-channel.ts';
 import type { ForwardingManager } from './broker/forwarding-manager.ts';
 import type { OpenLeaderChannel } from './broker/leader-channel.ts';
+import type { LeadershipConfirmer } from './broker/leadership-confirmer.ts';
 import type { RequestContext } from './network/request-context.ts';
 import type { NodeServices } from './node-services.ts';
 import type { RecordChecks } from './record-checks/record-checks.ts';
@@ -43,6 +44,7 @@ export interface BrokerServices extends NodeServices {
   readonly batchOffloader: BatchOffloader;
   /** Checks the produced records of topics that demand valid ones. */
   readonly recordChecks: RecordChecks;
+  readonly leadership: Pick<LeadershipConfirmer, 'confirm'>;
   readonly groupCoordinator: GroupCoordinator;
   readonly transactionCoordinator: TransactionCoordinator;
   /** Keeps the state of share groups for the partitions of `__share_group_state` that this broker leads. */

@@ -19,7 +19,7 @@ export function startClusterRegistry(
   if (!security.ok) throw new Error(security.problem);
   return RegistryServer.start({
     runtime,
-    logger: logger.child('registry'),
+    logger,
     listen: { host: HOST, port: 0 },
     bootstrap: brokers.map(({ host, port }) => ({ host, port })),
     security: security.value,

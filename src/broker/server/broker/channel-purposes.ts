@@ -16,6 +16,7 @@ export type ChannelPurpose = (typeof CHANNEL_PURPOSES)[number];
 const CLIENT_ID = new RegExp(`^broker-\\d+-(${CHANNEL_PURPOSES.join('|')})$`);
 
 /** Whether a client id is that of a broker's channel. Only this id tells the channel's requests from those of a client. */
-export function isOfChannel(clientId: string | null): boolean {
-  return clientId !== null && CLIENT_ID.test(clientId);
+export function isOfChannel(clientId: string | null, purpose?: ChannelPurpose): boolean {
+  const own = clientId === null ? undefined : CLIENT_ID.exec(clientId)?.[1];
+  return own !== undefined && own === (purpose ?? own);
 }

@@ -6,7 +6,9 @@ import {
   ListOffsetsRequest,
   ListOffsetsResponse,
 } from '../../../common/protocol/messages/02-list-offsets.ts';
+import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
+import { isOfChannel } from '../broker/channel-purposes.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
@@ -165,6 +167,13 @@ async function listOne(
       lookup = awaitRemoteLookup(lookup, partition, broker.runtime.timers, timeoutMs);
     }
     const found = await lookup;
+    // A broker refuses a record for good if `_schemas` lacks its schema, so a former leader must not tell the end.
+    if (
+      topic === SCHEMAS_TOPIC &&
+      isOfChannel(context.clientId, 'schemas') &&
+      partition.registration.replicas.length > 1
+    )
+      await broker.leadership.confirm(partition);
     if (found === undefined) {
       if (isolation !== 'logEnd') checkOffsetsAreKnown(context, partition, log);
       return NONE;

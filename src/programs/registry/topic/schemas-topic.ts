@@ -259,7 +259,7 @@ export class SchemasTopic {
     }
   }
 
-  /** Logs the failures of the copy. After a loss, it keeps the ids that this instance has seen from being given again. */
+  /** Logs the failures of the copy. After a loss, it writes a mark beyond the ids that this instance has seen. */
   private async watch(): Promise<void> {
     const { logger, runtime } = this.settings;
     const { copy, name: topic } = this;

@@ -1,5 +1,6 @@
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, type ClusterOptions, createCluster } from '../../../../src/cluster/create-cluster.ts';
+import { reassign } from '../../../../src/common/client/admin/reassignments.ts';
 import { parseConnectionSecurity } from '../../../../src/common/client/connection/connection-security.ts';
 import { ProducerTransaction } from '../../../../src/common/client/producer/producer-transaction.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
@@ -17,12 +18,13 @@ import {
 
 const { NONE, INVALID_RECORD, NOT_ENOUGH_REPLICAS, OUT_OF_ORDER_SEQUENCE_NUMBER } = Errors;
 
+const PROPERTIES = { 'min.insync.replicas': 1, 'healing.handover.enable': false };
+
 let cluster: Cluster;
 let admin: SchemaClient;
 
 async function start(schemasReplicas: readonly number[], options: ClusterOptions = {}): Promise<void> {
-  const properties = { 'min.insync.replicas': 1, 'healing.handover.enable': false };
-  cluster = await createCluster({ brokers: 3, controllers: 1, properties, ...options });
+  cluster = await createCluster({ brokers: 3, controllers: 1, properties: PROPERTIES, ...options });
   const settings = new Map(Object.entries(cluster.clientSettings().java));
   const security = parseConnectionSecurity(new NodeRuntime(), settings, { name: 'settings', directory: '/' });
   if (!security.ok) throw new Error(security.problem);
@@ -107,6 +109,18 @@ test('after the leader of _schemas has died, a broker reads from the next one, b
   await registerNext(2);
   expect(await retried([framed(2)])).toBe(NONE);
   expect(await retried([framed(3)])).toBe(INVALID_RECORD);
+});
+
+test('a broker with old metadata does not believe the former leader of _schemas', async () => {
+  await start([1, 3], { properties: { ...PROPERTIES, 'broker.session.timeout.ms': 100_000 } });
+  await cluster.inSync();
+  cluster.partition([1, 2], [3, ...cluster.controllers]);
+  const informed = new SchemaClient(cluster.brokers.slice(2));
+  onTestFinished(() => informed.close());
+  await reassign(informed.client, [{ topic: '_schemas', partition: 0, replicas: [3] }]);
+  await expect.poll(async () => (await informed.leaderOf('_schemas')).port).toBe(cluster.brokers[2]!.port);
+  await informed.register(versionOf('orders-value', 2, { version: 2 }));
+  expect((await send([framed(2)])).errorCode).toBe(NOT_ENOUGH_REPLICAS);
 });
 
 test('an idempotent and a transactional producer go on after a bad batch, and followers copy all', async () => {
