@@ -103,6 +103,18 @@ describe('the executable, without any program on the PATH,', () => {
     expect(await odradek('dev', '--brokers', '1', '--topic', 'orders', '--', ...command)).toContain('orders');
   });
 
+  test('serves a schema registry, and shows the difference of two versions', async () => {
+    writeFileSync(join(root, '1.proto'), 'syntax = "proto3"; message Order { int64 id = 1; }');
+    writeFileSync(join(root, '2.proto'), 'syntax = "proto3"; message Order { int64 id = 1; bool paid = 2; }');
+    const script = ['register orders 1.proto', 'register orders 2.proto', 'diff orders']
+      .map(words => `"$0" schema ${words} --schema-registry "$SCHEMA_REGISTRY_URL"`)
+      .join(' && ');
+    const command = ['/bin/sh', '-c', script, join(release, EXECUTABLE)];
+    expect(await odradek('dev', '--brokers', '1', '--registry', '--', ...command)).toMatch(
+      /^\+ +bool paid = 2;$/m,
+    );
+  });
+
   test('runs a cluster with its workers, addons and locks, the commands and the console', async () => {
     const ports = await freePorts(6);
     const defaults = ['9092', '9093', '9192', '9193', '9292', '9293'];
