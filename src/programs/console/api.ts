@@ -62,6 +62,12 @@ export interface Routes {
   };
   'GET /api/group-members': { request: { group: string } & Paging<'clientId'>; response: Page<MemberRow> };
 
+  /** The subjects that the user may read. Without a registry, this route and the next two fail with `unsupported`. */
+  'GET /api/subjects': { request: Paging<'name'> & { topic?: string }; response: Page<SubjectRow> };
+  /** Without `version`, the latest. */
+  'GET /api/subject': { request: { subject: string; version?: number }; response: Subject };
+  'GET /api/subject-diff': { request: { subject: string; from: number; to: number }; response: SubjectDiff };
+
   'GET /api/transactions': {
     request: Paging<'id' | 'state'> & { state?: string };
     response: Page<TransactionRow>;
@@ -581,6 +587,37 @@ export interface ServiceRights {
 
 /** Text as UTF-8, no value at all, or any bytes. */
 export type InputBytes = string | null | { base64: string };
+
+export interface SubjectRow {
+  name: string;
+  /** `AVRO`, `PROTOBUF` or `JSON`. */
+  format: string | null;
+  /** The latest. */
+  version: number | null;
+  /** The level of compatibility in effect, such as `BACKWARD`. */
+  level: string | null;
+}
+
+/** A subject with one of its versions. */
+export interface Subject extends SubjectRow {
+  format: string;
+  version: number;
+  id: number;
+  /** All that are not deleted, the oldest first. */
+  versions: number[];
+  /** The topic that the subject's name stands for, if it exists. */
+  topic: string | null;
+  references: { name: string; subject: string; version: number }[];
+  /** Avro and JSON Schema are indented. */
+  text: string;
+}
+
+export interface SubjectDiff {
+  from: number;
+  to: number;
+  /** A unified diff of the references and the texts, without its two headers. */
+  lines: string[];
+}
 
 export interface TopicSchemas {
   key: PartSchema;

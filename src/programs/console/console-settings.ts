@@ -26,6 +26,8 @@ export interface ConsoleSettings {
   readonly mechanisms: readonly string[];
   /** Set for single sign-on. `mechanisms` then has only {@link TOKEN_MECHANISM}. */
   readonly provider?: IdentityProvider | undefined;
+  /** With `mechanisms`: a login that serves only to read the topic `_schemas`. */
+  readonly ownLogin?: ConnectionSecurity | undefined;
   readonly readOnly: boolean;
   readonly decoders: Decoders;
   /** The file of client settings that the shown commands name, unless users log in. */

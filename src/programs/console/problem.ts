@@ -1,5 +1,6 @@
 import { ToolError } from '../../common/base/tool-error.ts';
 import { Errors, errorName, isRetriable, KafkaError } from '../../common/protocol/errors.ts';
+import { RegistryAway } from '../decoding/schema-reader.ts';
 import type { Absent, Problem } from './api.ts';
 
 export { counted } from '../findings/counted.ts';
@@ -72,6 +73,8 @@ const MEANINGS: readonly (readonly [errors: readonly number[], code: Code, advic
 export function problemOf(error: unknown): Problem {
   if (error instanceof ProblemError) return error.problem;
   if (error instanceof ToolError) return new ProblemError('bad-request', error.message).problem;
+  if (error instanceof RegistryAway)
+    return new ProblemError('unreachable', sentence(`cannot read the schemas: ${error.message}`)).problem;
   if (!(error instanceof KafkaError)) {
     const advice = 'The details are in the output of the process that serves this page.';
     return new ProblemError('internal', 'The request has failed for an unexpected reason.', advice).problem;

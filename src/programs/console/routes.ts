@@ -15,6 +15,7 @@ import { exportRecords } from './records/export-records.ts';
 import { liveLines, oneRecord, recordBytes, searchLines } from './records/find-records.ts';
 import { topicSchemas } from './records/topic-schemas.ts';
 import * as requests from './requests.ts';
+import { subjectDetails, subjectDiff, subjectPage } from './schemas/subject-views.ts';
 import type { Route } from './route.ts';
 
 type RequestOf<Name extends keyof Routes> = Routes[Name]['request'];
@@ -146,6 +147,22 @@ export const ROUTES: { readonly [Name in keyof Routes]: Route<RequestOf<Name>, R
     access: 'read',
     read: fieldsOf<'GET /api/group-members'>({ group: text, ...paging('clientId') }),
     json: memberPage,
+  },
+
+  'GET /api/subjects': {
+    access: 'read',
+    read: fieldsOf<'GET /api/subjects'>({ ...paging('name'), topic: optional(topicName) }),
+    json: subjectPage,
+  },
+  'GET /api/subject': {
+    access: 'read',
+    read: fieldsOf<'GET /api/subject'>({ subject: text, version: optional(integer(1)) }),
+    json: subjectDetails,
+  },
+  'GET /api/subject-diff': {
+    access: 'read',
+    read: fieldsOf<'GET /api/subject-diff'>({ subject: text, from: integer(1), to: integer(1) }),
+    json: subjectDiff,
   },
 
   'GET /api/transactions': {

@@ -7,6 +7,7 @@ import { ExpiringMap } from './expiring-map.ts';
 import { wrong } from './input.ts';
 import { LoginLimits } from './login-limits.ts';
 import { ProblemError } from './problem.ts';
+import { SchemasFinder } from './schemas/schemas-finder.ts';
 import { Attempts, type Visitor } from './sign-on/attempts.ts';
 import type { IdentityProvider } from './sign-on/identity-provider.ts';
 import { UserToken } from './sign-on/user-token.ts';
@@ -32,12 +33,14 @@ export class Sessions {
   private readonly limits: LoginLimits;
   private readonly attempts: Attempts;
   private readonly scheduler: Scheduler;
+  private readonly schemasFinder: SchemasFinder;
   private unspentToken: string;
 
   constructor(settings: ConsoleSettings) {
     this.settings = settings;
     this.limits = new LoginLimits(settings.runtime.clock);
     this.endings = new ExpiringMap(settings.runtime.clock, SESSIONS_MAX);
+    this.schemasFinder = new SchemasFinder(settings);
     this.attempts = new Attempts(settings.runtime);
     this.unspentToken = this.newSecret();
     this.scheduler = new Scheduler(settings.runtime.timers);
@@ -98,6 +101,7 @@ export class Sessions {
     this.scheduler.shutdown();
     for (const session of [...this.open.values(), ...this.loggingIn]) session.close();
     this.open.clear();
+    this.schemasFinder.close();
   }
 
   /** The error for a login of a kind that this console does not have. */
@@ -120,7 +124,7 @@ export class Sessions {
       );
     }
     this.unspentToken = this.newSecret();
-    return new UserSession(this.settings, undefined);
+    return new UserSession(this.settings, this.schemasFinder, undefined);
   }
 
   private finishSignOn(callback: string, visitor: Visitor, address: string): Promise<UserSession> {
@@ -128,7 +132,7 @@ export class Sessions {
       const attempt = this.attempts.resume(visitor, new URLSearchParams(callback).get('state') ?? '');
       const grant = await provider.redeem(callback, attempt);
       const token = new UserToken(provider, this.settings.runtime.clock, grant);
-      const session = new UserSession(this.settings, token);
+      const session = new UserSession(this.settings, this.schemasFinder, token);
       this.loggingIn.add(session);
       try {
         await session.checkLogin();
@@ -165,7 +169,7 @@ export class Sessions {
     // PLAIN separates its fields by this character.
     if (user === '' || `${user}${password}`.includes('\0')) throw wrong('A login', 'a user and a password');
     const end = this.limits.begin(address, user);
-    const session = new UserSession(this.settings, { mechanism, user, password });
+    const session = new UserSession(this.settings, this.schemasFinder, { mechanism, user, password });
     this.loggingIn.add(session);
     try {
       await session.checkLogin();

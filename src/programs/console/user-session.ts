@@ -7,10 +7,12 @@ import type { HostAndPort } from '../../common/client/connection/network-client.
 import { type AskOnConnection, SaslLogin } from '../../common/client/connection/sasl-login.ts';
 import type { SaslCredentials } from '../../common/config/login/sasl-config.ts';
 import { formatHostAndPort } from '../../common/config/listeners.ts';
+import type { Decoders } from '../decoding/decoders.ts';
 import type { FirstRecord } from '../findings/markers.ts';
 import { type Suggest, suggestFor } from '../findings/suggest.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
+import { SCHEMAS_TOPIC } from '../../common/schemas/topic/topic-records.ts';
 import { OAuthBearerClient } from '../../common/security/oauth/oauth-bearer.ts';
 import type { SaslClient } from '../../common/security/sasl/sasl-mechanism.ts';
 import type { Done, History } from './api.ts';
@@ -18,6 +20,9 @@ import { BrokerWatch } from './broker-watch.ts';
 import { type ConsoleSettings, TOKEN_MECHANISM } from './console-settings.ts';
 import { ExpiringMap } from './expiring-map.ts';
 import { ProblemError } from './problem.ts';
+import type { SchemasFinder } from './schemas/schemas-finder.ts';
+import { SubjectRights } from './schemas/subject-rights.ts';
+import { TopicOperations } from './schemas/topic-operations.ts';
 import { SessionClient } from './session-client.ts';
 import { UserToken } from './sign-on/user-token.ts';
 
@@ -49,6 +54,9 @@ export class UserSession {
   readonly user: string | null;
   readonly client: ClusterClient;
   readonly suggest: Suggest;
+  /** All sessions share it. */
+  readonly schemasFinder: SchemasFinder;
+  readonly subjectRights: SubjectRights;
   /** The share groups for which a request for offsets is overdue, and still running. */
   readonly lateGroups = new Set<string>();
   /** The changes that were previewed, by the id of their preview. */
@@ -72,7 +80,11 @@ export class UserSession {
   private readonly cache: ExpiringMap<Promise<unknown>>;
   private readonly streamClients = new Set<ClusterClient>();
 
-  constructor(settings: ConsoleSettings, credentials: SaslCredentials | UserToken | undefined) {
+  constructor(
+    settings: ConsoleSettings,
+    schemasFinder: SchemasFinder,
+    credentials: SaslCredentials | UserToken | undefined,
+  ) {
     const { runtime, bootstrap, security } = settings;
     this.settings = settings;
     this.suggest = suggestFor({
@@ -94,6 +106,9 @@ export class UserSession {
     this.client = new SessionClient(runtime, bootstrap, this.security, this.watch, {
       retryTimeoutMs: RETRY_TIMEOUT_MS,
     });
+    this.schemasFinder = schemasFinder;
+    const operations = new TopicOperations(this.client);
+    this.subjectRights = new SubjectRights(SCHEMAS_TOPIC, topics => operations.on(topics));
     this.cache = new ExpiringMap(runtime.clock, CACHE_MAX);
     this.previews = new ExpiringMap(runtime.clock, PREVIEWS_MAX);
     this.histories = new ExpiringMap(runtime.clock, HISTORIES_MAX);
@@ -146,6 +161,13 @@ export class UserSession {
       () => keepFor(0),
     );
     return loading;
+  }
+
+  /** The decoders of the settings. If they name no registry, they get the schemas that are found in the cluster. */
+  async decoders(): Promise<Decoders> {
+    const { decoders } = this.settings;
+    const found = decoders.registry === undefined ? await this.schemasFinder.find(this) : undefined;
+    return found === undefined ? decoders : decoders.withRegistry(found);
   }
 
   /** Makes the next answers show a change that this session has made. */

@@ -6,7 +6,7 @@ import { PartDecoder, type RecordBytes } from './part-decoder.ts';
 import { PartEncoder } from './part-encoder.ts';
 import type { FileSchemas } from './schema-files.ts';
 import { SchemaLookup } from './schema-lookup.ts';
-import type { SchemaRegistry } from './schema-registry.ts';
+import type { SchemaReader } from './schema-reader.ts';
 
 /** A subject that is left out comes from the settings of the topic, or else is its name with `-key` or `-value`. */
 export interface SubjectChoice {
@@ -20,7 +20,7 @@ export type TopicSettings = FormatChoice & SubjectChoice;
 export type RecordEncoder = Readonly<Record<'key' | 'value', PartEncoder | undefined>>;
 
 export interface DecoderSources {
-  readonly registry?: SchemaRegistry | undefined;
+  readonly registry?: SchemaReader | undefined;
   readonly files?: FileSchemas | undefined;
   readonly topics?: ReadonlyMap<string, TopicSettings> | undefined;
 }
@@ -45,6 +45,14 @@ export class Decoders {
     this.byName = formatsOf(sources.files);
     this.formats = ['auto', ...this.byName.keys()];
     for (const topic of sources.topics?.keys() ?? []) this.forTopic(topic);
+  }
+
+  get registry(): SchemaReader | undefined {
+    return this.sources.registry;
+  }
+
+  withRegistry(registry: SchemaReader): Decoders {
+    return new Decoders({ ...this.sources, registry });
   }
 
   /** Throws `ToolError` for a format that does not exist, or that schema files define in different ways. */

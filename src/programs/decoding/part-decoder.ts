@@ -7,7 +7,7 @@ import { uuidText } from '../../common/base/uuid.ts';
 import { FRAME_BYTES, GUID_HEADER_BYTES, isFramed } from '../../common/schemas/frame.ts';
 import { decodeWith } from './schema.ts';
 import { type SchemaLookup, SchemaPending } from './schema-lookup.ts';
-import { RegistryAway, type SchemaId } from './schema-registry.ts';
+import { RegistryAway, type SchemaId } from './schema-reader.ts';
 
 export type RecordBytes = Pick<RecordInput, 'key' | 'value' | 'headers'>;
 

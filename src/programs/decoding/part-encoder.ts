@@ -13,7 +13,7 @@ import { JsonSchema } from '../../common/schemas/json-schema.ts';
 import { protobufBytes, withoutTypeName } from './protobuf-bytes.ts';
 import type { DeclaredMessage } from '../../common/schemas/protobuf-schema.ts';
 import { TYPE_MEMBER } from './scalar-json.ts';
-import { type LatestSchema, RegistryAway, type SchemaRegistry } from './schema-registry.ts';
+import { type LatestSchema, RegistryAway, type SchemaReader } from './schema-reader.ts';
 
 /** Encodes keys or values with one schema of a registry, behind its id, as Confluent's serializers do. */
 export class PartEncoder {
@@ -25,7 +25,7 @@ export class PartEncoder {
 
   /** Takes the latest schema of `subject`. Resolves to `undefined` if there is none. Rejects with `ToolError`. */
   static async of(
-    registry: SchemaRegistry,
+    registry: SchemaReader,
     part: 'key' | 'value',
     subject: string,
   ): Promise<PartEncoder | undefined> {

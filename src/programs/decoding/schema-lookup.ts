@@ -1,6 +1,6 @@
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import type { Schema } from './schema.ts';
-import { RegistryAway, type SchemaId, schemaKey, type SchemaRegistry } from './schema-registry.ts';
+import { RegistryAway, type SchemaId, schemaKey, type SchemaReader } from './schema-reader.ts';
 
 /** How long a failure is remembered, so that not every record asks the registry again. */
 const FAILURE_MS = 30_000;
@@ -22,11 +22,11 @@ interface Failure {
 
 /** The view of one reader on a registry. Failures are remembered here, so that a new search asks again at once. */
 export class SchemaLookup {
-  private readonly registry: SchemaRegistry;
+  private readonly registry: SchemaReader;
   private readonly failures = new Map<string, Failure>();
   private away: Failure | undefined;
 
-  constructor(registry: SchemaRegistry) {
+  constructor(registry: SchemaReader) {
     this.registry = registry;
   }
 

@@ -1,4 +1,3 @@
-import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import type {
   HttpAnswer,
   HttpClient,
@@ -6,22 +5,13 @@ import type {
   Runtime,
   TlsSettings,
 } from '../../common/runtime/runtime.ts';
-import { type AvroType, parseAvroSchema } from '../../common/schemas/avro-schema.ts';
 import { SCHEMA_BYTES_MAX } from '../../common/schemas/limits.ts';
-import { parseProtobufSchemas } from '../../common/schemas/protobuf-schema.ts';
-import type { SchemaSource } from '../../common/schemas/schema-source.ts';
-import type { Schema } from './schema.ts';
+import { type Entry, RegistryAway, type SchemaId, SchemaReader } from './schema-reader.ts';
 
 const TIMEOUT_MS = 5_000;
 /** A registration may wait for others, and a list may be long. */
 const CALL_MS = 30_000;
 const CALL_BYTES_MAX = 256 * 1024 * 1024;
-const REFERENCES_MAX = 100;
-/** The start of a subject that names its context, as `:.dev:orders-value`. */
-const CONTEXT = /^:\.[^:]*:/;
-/** The limits of the cache: schemas, and the characters of their texts. */
-const CACHED_MAX = 1_000;
-const CACHED_CHARACTERS_MAX = 16 * SCHEMA_BYTES_MAX;
 
 export interface RegistrySettings {
   /** Without credentials and without a slash at the end. They are tried in order. */
@@ -31,133 +21,35 @@ export interface RegistrySettings {
   readonly tls: TlsSettings | undefined;
 }
 
-/** A schema's number, or its GUID. */
-export type SchemaId = number | string;
-
-/** Tells schemas apart. A number counts only in the context of its subject; a GUID counts everywhere. */
-export function schemaKey(id: SchemaId, subject: string): string {
-  return typeof id === 'number' ? `${id} ${subject}` : id;
-}
-
-/** The registry has given no usable answer. A later attempt may succeed. */
-export class RegistryAway extends Error {}
-
-/** The latest version of a subject. */
-export interface LatestSchema {
-  readonly id: number;
-  readonly schema: Schema;
-  /** The texts of its references, and last its own. */
-  readonly sources: readonly SchemaSource[];
-  /** It has rules that a writer must apply. */
-  readonly hasRules: boolean;
-}
-
-/** A schema as the registry returns it. */
-interface Entry {
-  readonly id?: unknown;
-  readonly ruleSet?: { readonly domainRules?: unknown; readonly encodingRules?: unknown } | null;
-  readonly schema: string;
-  readonly subject?: unknown;
-  readonly schemaType?: unknown;
-  readonly references?: unknown;
-}
-
-/** Reads schemas from a registry with Confluent's API, and caches them. */
-export class SchemaRegistry {
-  readonly runtime: Runtime;
+/** Reads schemas from a registry with Confluent's API. */
+export class SchemaRegistry extends SchemaReader {
   private readonly http: HttpClient;
   private readonly settings: RegistrySettings;
-  private readonly cache = new Map<string, { readonly schema: Schema; readonly characters: number }>();
-  private cachedCharacters = 0;
   /** The index of the URL that answered last. */
   private preferred = 0;
 
   constructor(runtime: Runtime, http: HttpClient, settings: RegistrySettings) {
-    this.runtime = runtime;
+    super(runtime);
     this.http = http;
     this.settings = settings;
   }
 
-  cached(id: SchemaId, subject: string): Schema | undefined {
-    return this.cache.get(schemaKey(id, subject))?.schema;
-  }
-
-  /**
-   * Each context of a registry counts its own ids. `subject` is that of the topic, by which the registry finds the
-   * context. Rejects with {@link RegistryAway}, or with `MalformedError` if the schema is missing or unusable.
-   */
-  async load(id: SchemaId, subject: string): Promise<void> {
+  protected async entryWithId(id: SchemaId, subject: string): Promise<Entry | undefined> {
     const path = `/schemas/${typeof id === 'number' ? 'ids' : 'guids'}/${id}`;
     // A record may have come from another topic, and some registries look only in the subject.
     const inSubject =
       typeof id === 'number' ? await this.get(`${path}?subject=${escaped(subject)}`) : undefined;
-    const entry = inSubject ?? (await this.get(path));
-    if (entry === undefined) throw new MalformedError('the schema registry does not have it');
-    const sources = entry.schemaType === 'JSON' ? [] : await this.sourcesOf(entry, subject);
-    this.keep(schemaKey(id, subject), schemaOf(entry, sources), sources);
+    return inSubject ?? (await this.get(path));
   }
 
-  /** Always asks the registry. Resolves to `undefined` if there is no such subject. Rejects as {@link load} does. */
-  async latest(subject: string): Promise<LatestSchema | undefined> {
-    const entry = await this.get(`/subjects/${escaped(subject)}/versions/latest`);
-    if (entry === undefined) return undefined;
-    const { id, ruleSet } = entry;
-    if (typeof id !== 'number' || id !== (id | 0) || id < 1) throw new MalformedError('it has no id');
-    const sources = await this.sourcesOf(entry, subject);
-    const hasRules = [ruleSet?.domainRules, ruleSet?.encodingRules].some(
-      rules => Array.isArray(rules) && rules.length > 0,
+  protected entryOf(
+    subject: string,
+    version: number | 'latest',
+    takesDeleted: boolean,
+  ): Promise<Entry | undefined> {
+    return this.get(
+      `/subjects/${escaped(subject)}/versions/${version}${takesDeleted ? '?deleted=true' : ''}`,
     );
-    return { id, schema: schemaOf(entry, sources), sources, hasRules };
-  }
-
-  /** The texts of a schema's references, and last its own. */
-  private async sourcesOf(entry: Entry, subject: string): Promise<SchemaSource[]> {
-    const sources: SchemaSource[] = [];
-    await this.addReferences(entry, subject, sources, new Set());
-    return [...sources, { name: 'the schema', text: entry.schema }];
-  }
-
-  private keep(key: string, schema: Schema, sources: readonly SchemaSource[]): void {
-    if (this.cache.has(key)) return;
-    const characters = charactersOf(sources);
-    this.cachedCharacters += characters;
-    for (const [oldest, entry] of this.cache) {
-      if (this.cache.size < CACHED_MAX && this.cachedCharacters <= CACHED_CHARACTERS_MAX) break;
-      this.cache.delete(oldest);
-      this.cachedCharacters -= entry.characters;
-    }
-    this.cache.set(key, { schema, characters });
-  }
-
-  /**
-   * Adds the schemas that `entry` needs to `sources`, each after the schemas that it needs itself. `asked` is the
-   * subject by which `entry` was found. A reference without a context is in the context of `entry`.
-   */
-  private async addReferences(
-    entry: Entry,
-    asked: string,
-    sources: SchemaSource[],
-    seen: Set<string>,
-  ): Promise<void> {
-    const context = CONTEXT.exec(typeof entry.subject === 'string' ? entry.subject : asked)?.[0] ?? '';
-    for (const reference of Array.isArray(entry.references) ? entry.references : []) {
-      const { name, subject, version } = reference ?? {};
-      if (typeof name !== 'string' || typeof subject !== 'string' || !Number.isInteger(version)) {
-        throw new MalformedError('a reference lacks its name, subject or version');
-      }
-      if (seen.has(name)) continue;
-      seen.add(name);
-      if (seen.size > REFERENCES_MAX || charactersOf(sources) > 2 * SCHEMA_BYTES_MAX) {
-        throw new MalformedError(`its references pass the limit of ${REFERENCES_MAX} schemas or 2 MiB`);
-      }
-      const qualified = CONTEXT.test(subject) ? subject : context + subject;
-      const path = `/subjects/${escaped(qualified)}/versions/${version === -1 ? 'latest' : version}?deleted=true`;
-      const referred = await this.get(path);
-      if (referred === undefined)
-        throw new MalformedError(`the schema registry does not have its reference ${name}`);
-      await this.addReferences(referred, qualified, sources, seen);
-      sources.push({ name, text: referred.schema });
-    }
   }
 
   /** Sends any request of the API. Only a registry that gives no answer is followed by the next. */
@@ -220,24 +112,9 @@ export class SchemaRegistry {
   }
 }
 
-function schemaOf(entry: Entry, sources: readonly SchemaSource[]): Schema {
-  const { schemaType = 'AVRO' } = entry;
-  const subject = typeof entry.subject === 'string' ? entry.subject : undefined;
-  if (schemaType === 'JSON') return { subject, format: 'json' };
-  if (schemaType === 'PROTOBUF')
-    return { subject, format: 'protobuf', messages: parseProtobufSchemas(sources).at(-1)! };
-  if (schemaType !== 'AVRO') throw new MalformedError('its type is not AVRO, PROTOBUF or JSON');
-  const named = new Map<string, AvroType>();
-  return { subject, format: 'avro', type: sources.map(({ text }) => parseAvroSchema(text, named)).at(-1)! };
-}
-
 /** The round trip through bytes replaces lone surrogates, which a URL cannot hold. */
 export function escaped(subject: string): string {
   return encodeURIComponent(Buffer.from(subject).toString());
-}
-
-function charactersOf(sources: readonly SchemaSource[]): number {
-  return sources.reduce((sum, { text }) => sum + text.length, 0);
 }
 
 function jsonOf(body: Buffer): unknown {

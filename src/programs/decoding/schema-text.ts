@@ -1,9 +1,33 @@
 import { structuredPatch } from 'diff';
+import type { SchemaReference } from '../../common/schemas/topic/schema-content.ts';
 
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\]:,]|[^\s{}[\]:,"]+|"/g;
 const INDENT_MAX = 40;
 /** Texts with more differences than this are shown whole. */
 const EDITS_MAX = 2_000;
+
+/** One version of a subject. */
+export interface Version {
+  readonly subject: string;
+  readonly version: number;
+  readonly id: number;
+  readonly schemaType: string;
+  readonly references: readonly SchemaReference[];
+  readonly schema: string;
+}
+
+export function referenceLines({ references }: Version): string[] {
+  return references.map(({ name, subject, version }) => `Reference: ${name}=${subject}@${version}`);
+}
+
+/** The {@link differences} of the references and the texts of two versions. */
+export function differencesOf(from: Version, to: Version): string[] {
+  const linesOf = (each: Version): string[] => [
+    ...referenceLines(each),
+    ...schemaLines(each.schemaType, each.schema),
+  ];
+  return differences(linesOf(from), linesOf(to));
+}
 
 /** The lines of a schema for people. Avro and JSON Schema are stored on one line, and get one for each member. */
 export function schemaLines(schemaType: string, text: string): string[] {
@@ -24,7 +48,7 @@ export function schemaLines(schemaType: string, text: string): string[] {
 }
 
 /** The lines of a unified diff, without its two headers. Empty if there is no difference. */
-export function differences(before: readonly string[], after: readonly string[]): string[] {
+function differences(before: readonly string[], after: readonly string[]): string[] {
   const [old, next] = [before, after].map(lines => `${lines.join('\n')}\n`);
   const patch = structuredPatch('', '', old!, next!, '', '', { context: 3, maxEditLength: EDITS_MAX });
   if (patch === undefined) return [...before.map(line => `-${line}`), ...after.map(line => `+${line}`)];

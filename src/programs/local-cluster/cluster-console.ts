@@ -3,7 +3,7 @@ import { parseConnectionSecurity } from '../../common/client/connection/connecti
 import type { HostAndPort } from '../../common/config/listeners.ts';
 import { ConsoleServer } from '../console/console-server.ts';
 import { PASSWORD_MECHANISMS } from '../console/console-settings.ts';
-import { decodersOf, REGISTRY_URL_KEY } from '../decoding/decoder-settings.ts';
+import { Decoders } from '../decoding/decoders.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
 import { HOST } from './node-plan.ts';
 
@@ -13,7 +13,6 @@ export async function startClusterConsole(
   logger: Logger,
   brokers: readonly HostAndPort[],
   ca: string | undefined,
-  registryUrl: string | undefined,
 ): Promise<ConsoleServer> {
   const trust: [string, string][] = [
     ['security.protocol', 'SSL'],
@@ -23,10 +22,6 @@ export async function startClusterConsole(
   const origin = { name: 'console', directory: '/' };
   const security = parseConnectionSecurity(runtime, new Map(ca === undefined ? [] : trust), origin);
   if (!security.ok) throw new Error(security.problem);
-  // The console's decoders serve all users, so they get no login at the registry.
-  const decoding = new Map(
-    registryUrl === undefined || ca !== undefined ? [] : [[REGISTRY_URL_KEY, registryUrl]],
-  );
   return await ConsoleServer.start({
     runtime,
     listen: { host: HOST, port: 0 },
@@ -34,7 +29,7 @@ export async function startClusterConsole(
     security: security.value,
     mechanisms: ca === undefined ? [] : PASSWORD_MECHANISMS,
     readOnly: false,
-    decoders: await decodersOf(runtime, decoding, origin),
+    decoders: new Decoders(),
     showLink: link => logger.info('a new link to the console', { link }),
     reportError: error => logger.error('a request to the console has failed', { error }),
   });

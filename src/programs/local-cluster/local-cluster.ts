@@ -129,13 +129,7 @@ export class LocalCluster implements Cluster {
 
   private async startConsole(): Promise<void> {
     const { startClusterConsole } = await import('./cluster-console.ts');
-    this.consoleServer = await startClusterConsole(
-      this.runtime,
-      this.logger,
-      this.brokers,
-      this.ca,
-      this.registryUrl,
-    );
+    this.consoleServer = await startClusterConsole(this.runtime, this.logger, this.brokers, this.ca);
   }
 
   clientSettings(user?: string): ClientSettings {

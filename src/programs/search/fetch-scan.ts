@@ -7,7 +7,7 @@ import {
   type ReadRecord,
 } from '../../common/client/consumer/fetched-records.ts';
 import { SchemaPending } from '../decoding/schema-lookup.ts';
-import { RegistryAway } from '../decoding/schema-registry.ts';
+import { RegistryAway } from '../decoding/schema-reader.ts';
 import { LegacyMessage, legacyRecords } from '../../common/record/message-set.ts';
 import {
   incrementSequence,

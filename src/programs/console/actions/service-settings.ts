@@ -60,7 +60,7 @@ export async function serviceSettings(session: UserSession, login: ServiceLogin)
 }
 
 async function loginWarnings(
-  { settings }: UserSession,
+  { settings, schemasFinder }: UserSession,
   { user, password, mechanism }: ServiceLogin,
 ): Promise<string[]> {
   const advice = `Put the address of a listener with ${mechanism} into the settings.`;
@@ -68,7 +68,7 @@ async function loginWarnings(
     return [`The listener that the console uses has no logins. ${advice}`];
   }
   if (password === undefined) return [];
-  const trial = new UserSession(settings, { mechanism, user, password });
+  const trial = new UserSession(settings, schemasFinder, { mechanism, user, password });
   const outcome = await orRefusal(trial.checkLogin()).finally(() => trial.close());
   if (!(outcome instanceof KafkaError)) return [];
   return [

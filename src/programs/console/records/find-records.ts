@@ -62,7 +62,8 @@ export async function* searchEvents(
     toOffset: parseInt64(toOffset ?? ''),
     ...more,
   };
-  yield* search(session.streamClient(signal), session.settings.decoders, query, signal);
+  const decoders = await session.decoders();
+  yield* search(session.streamClient(signal), decoders, query, signal);
 }
 
 function listed(hit: SearchHit, { fields }: WithFields): ShownRecord {
@@ -158,8 +159,9 @@ export async function* liveLines(
 export async function recordAt(
   { client, settings }: UserSession,
   place: RecordPlace & Formats,
+  decoders = settings.decoders,
 ): Promise<SearchHit> {
-  const hit = await readRecord(client, settings.decoders, { ...place, offset: parseInt64(place.offset)! });
+  const hit = await readRecord(client, decoders, { ...place, offset: parseInt64(place.offset)! });
   if (hit !== undefined) return hit;
   throw new ProblemError(
     'not-found',
@@ -169,7 +171,7 @@ export async function recordAt(
 }
 
 export async function oneRecord(session: UserSession, request: RecordPlace & Formats): Promise<ShownRecord> {
-  return shownRecord(await recordAt(session, request), WHOLE);
+  return shownRecord(await recordAt(session, request, await session.decoders()), WHOLE);
 }
 
 export async function recordBytes(

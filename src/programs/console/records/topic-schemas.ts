@@ -20,9 +20,9 @@ export async function topicSchemas(
   session: UserSession,
   { topic }: { topic: string },
 ): Promise<TopicSchemas> {
-  const { decoders } = session.settings;
   // The registry knows only the console's login, so the cluster decides who may ask.
   await topicNamed(session, topic);
+  const decoders = await session.decoders();
   const sample = newestRecords(session, topic);
   const describe = async (part: Part): Promise<PartSchema> => {
     try {
@@ -91,6 +91,6 @@ function doubtOf(sample: readonly SearchHit[] | undefined, topic: string, part: 
   if (!hasId) return null;
   return (
     `The newest ${part}s of this topic seem to have a schema id, but the console has no schema to write them with. ` +
-    `It needs --schema-registry, and the subject ${topic}-${part} or another that its --decoder-config names.`
+    `It needs --schema-registry or Read on _schemas, and the subject ${topic}-${part} or another that its --decoder-config names.`
   );
 }

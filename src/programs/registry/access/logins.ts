@@ -1,22 +1,18 @@
 import { hash } from 'node:crypto';
 import { silentLogger } from '../../../common/base/logger.ts';
-import { ClusterClient, topLevel } from '../../../common/client/cluster/cluster-client.ts';
-import { Errors, type KafkaError } from '../../../common/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
+import { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
+import type { KafkaError } from '../../../common/protocol/errors.ts';
 import { Scheduler } from '../../../common/runtime/scheduler.ts';
-import { ExpiringMap } from '../../console/expiring-map.ts';
 import { LoginLimits } from '../../console/login-limits.ts';
+import { RIGHTS_MS, TopicOperations } from '../../console/schemas/topic-operations.ts';
 import { WatchedLogin } from '../../console/user-session.ts';
 import { Codes, RegistryError } from '../registry-error.ts';
 import type { RegistrySettings } from '../registry-settings.ts';
 import { Rights } from './rights.ts';
 
-/** A password is checked again after this time, and an ACL after the second. */
+/** A password is checked again after this time. */
 const LOGIN_MS = 60_000;
-const RIGHTS_MS = 5_000;
 const LOGINS_MAX = 1_000;
-const KNOWN_TOPICS_MAX = 10_000;
-const TOPICS_AT_ONCE = 1_000;
 const RETRY_TIMEOUT_MS = 5_000;
 
 /** One user's connection to the brokers, over which it asks for its own rights. */
@@ -25,7 +21,7 @@ class Login {
   readonly client: ClusterClient;
   readonly sasl: WatchedLogin;
   refusal: KafkaError | undefined;
-  private readonly known: ExpiringMap<number>;
+  readonly operations: TopicOperations;
 
   constructor(settings: RegistrySettings, topic: string, credentials: Password & { mechanism: string }) {
     const { runtime, bootstrap, security } = settings;
@@ -40,37 +36,8 @@ class Login {
       { tls: security.tls, sasl: this.sasl },
       { retryTimeoutMs: RETRY_TIMEOUT_MS },
     );
-    this.known = new ExpiringMap(runtime.clock, KNOWN_TOPICS_MAX);
-    this.rights = new Rights(topic, topics => this.operationsOn(topics));
-  }
-
-  /** Brokers report the allowed operations also for a topic that does not exist. */
-  async operationsOn(names: readonly string[]): Promise<Map<string, number>> {
-    const found = new Map<string, number>();
-    const missing: string[] = [];
-    for (const name of names) {
-      const known = this.known.get(name);
-      if (known === undefined) missing.push(name);
-      else found.set(name, known);
-    }
-    while (missing.length > 0) {
-      const { topics } = await this.client.ask(
-        'ask for the rights of your login',
-        { request: MetadataRequest, response: MetadataResponse },
-        {
-          topics: missing.splice(0, TOPICS_AT_ONCE).map(name => ({ name })),
-          allowAutoTopicCreation: false,
-          includeTopicAuthorizedOperations: true,
-        },
-        topLevel,
-      );
-      for (const { name, errorCode, topicAuthorizedOperations } of topics) {
-        const operations = errorCode === Errors.TOPIC_AUTHORIZATION_FAILED ? 0 : topicAuthorizedOperations;
-        found.set(name!, operations);
-        this.known.set(name!, operations, RIGHTS_MS);
-      }
-    }
-    return found;
+    this.operations = new TopicOperations(this.client);
+    this.rights = new Rights(topic, topics => this.operations.on(topics));
   }
 }
 
@@ -136,7 +103,7 @@ export class Logins {
       const login = new Login(this.settings, this.topic, { ...password, mechanism });
       this.open.set(login, this.settings.runtime.clock.monotonicMs());
       try {
-        await login.operationsOn([this.topic]);
+        await login.operations.on([this.topic]);
         end('accepted');
         return login;
       } catch (error) {

@@ -1,6 +1,7 @@
 import { compareText } from '../../../common/base/collections/lists.ts';
 import type { StoredVersion } from '../../../common/schemas/topic/schema-store.ts';
-import { contextOf, DEFAULT_CONTEXT, qualified } from '../../../common/schemas/topic/subject-names.ts';
+import { versionsWithId } from '../../../common/schemas/topic/store-look-ups.ts';
+import { contextOf, qualified } from '../../../common/schemas/topic/subject-names.ts';
 import { Codes, RegistryError } from '../registry-error.ts';
 import { PARSERS } from '../subjects/schema-parsing.ts';
 import { aliasedSubject } from '../subjects/subject-settings.ts';
@@ -82,26 +83,12 @@ function askedSubject({ query, context, store }: Call): string {
   return aliasedSubject(store, qualified(query.get('subject') ?? '', context));
 }
 
-/**
- * The readable versions with the id of the path, those of the asked subject first. A subject without a context also
- * finds the id in a subject of that name in another context.
- */
+/** The readable versions with the id of the path. */
 async function withId(call: Call): Promise<readonly StoredVersion[]> {
-  const { store } = call;
   const id = Number(call.parts.get('id'));
   if (!/^-?\d+$/.test(call.parts.get('id')!))
     throw new RegistryError(Codes.NO_PATH, 'The id of a schema is a number.');
-  const asked = askedSubject(call);
-  const inContext = (context: string): StoredVersion[] => {
-    const [subject, versions] = [qualified(asked, context), store.withId(context, id)];
-    const own = versions.filter(each => each.subject === subject);
-    return own.length === 0 ? [] : [...own, ...versions.filter(each => each.subject !== subject)];
-  };
-  let found: readonly StoredVersion[] = inContext(contextOf(asked));
-  if (asked !== '' && contextOf(asked) === DEFAULT_CONTEXT)
-    for (const context of found.length > 0 ? [] : store.allContexts)
-      if (found.length === 0) found = inContext(context);
-  return await readable(call, found.length > 0 ? found : store.withId(contextOf(asked), id), id);
+  return await readable(call, versionsWithId(call.store, id, askedSubject(call)), id);
 }
 
 function withGuid(call: Call): Promise<readonly StoredVersion[]> {

@@ -1,4 +1,5 @@
 import type { StoredVersion } from '../../../common/schemas/topic/schema-store.ts';
+import { namesakes } from '../../../common/schemas/topic/store-look-ups.ts';
 import {
   contextOf,
   DEFAULT_CONTEXT,
@@ -129,20 +130,13 @@ function visibleVersions(call: Call, subject: string): readonly StoredVersion[] 
   return call.flag('deleted') ? call.store.versionsOf(subject) : liveVersions(call.store, subject);
 }
 
-/** The subject of the path. If it names no context, then also the subjects of that name in the other contexts. */
-function namesakes({ subject, store }: Call): string[] {
-  return contextOf(subject) === DEFAULT_CONTEXT
-    ? store.allContexts.map(context => qualified(subject, context))
-    : [subject];
-}
-
 function pick(versions: readonly StoredVersion[], version: number | 'latest'): StoredVersion | undefined {
   return versions.findLast(each => (version === 'latest' ? !each.deleted : each.version === version));
 }
 
 async function versionOf(call: Call): Promise<StoredVersion> {
   const { subject, version, rights } = call;
-  for (const each of namesakes(call)) {
+  for (const each of namesakes(call.store, subject)) {
     const found = pick(visibleVersions(call, each), version);
     if (found === undefined) continue;
     if ((await rights.readable(call.store, [found])).length === 0) throw rights.denial('read', subject);
@@ -164,7 +158,7 @@ async function checkReferences({ store, rights }: Call, { subject, content }: Sc
 async function lookUp(call: Call): Promise<unknown> {
   const { store, subject } = call;
   await call.rights.check('read', subject);
-  for (const each of namesakes(call)) {
+  for (const each of namesakes(call.store, subject)) {
     const versions = visibleVersions(call, each);
     if (versions.length === 0) continue;
     const request = schemaRequestOf(call, each);

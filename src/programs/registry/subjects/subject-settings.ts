@@ -1,10 +1,18 @@
-import type { JsonFields, SchemaMetadata } from '../../../common/schemas/topic/schema-content.ts';
+import type { JsonFields } from '../../../common/schemas/topic/schema-content.ts';
 import type { SchemaStore } from '../../../common/schemas/topic/schema-store.ts';
-import { contextOf, qualified, withoutContext } from '../../../common/schemas/topic/subject-names.ts';
+import { type Config, DEFAULT_CONFIG, scopesOf } from '../../../common/schemas/topic/store-look-ups.ts';
+import { contextOf, withoutContext } from '../../../common/schemas/topic/subject-names.ts';
 import { subjectKey, subjectRecord } from '../../../common/schemas/topic/topic-records.ts';
 import { Codes, noSubject, RegistryError } from '../registry-error.ts';
 import type { Plan } from '../topic/schemas-topic.ts';
 import { checkUnreferenced, tombstonesOf } from './references.ts';
+
+export {
+  ALL_CONTEXTS,
+  aliasedSubject,
+  type Config,
+  configIn,
+} from '../../../common/schemas/topic/store-look-ups.ts';
 
 /* The configuration and the mode of a scope: a subject, a context, or all contexts. */
 
@@ -13,32 +21,6 @@ export const LEVELS: readonly string[] = [
   ...['BACKWARD', 'FORWARD', 'FULL'].flatMap(level => [level, `${level}_TRANSITIVE`]),
 ];
 export const MODES: readonly string[] = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'];
-export const ALL_CONTEXTS = ':.__GLOBAL:';
-const DEFAULT_CONFIG = { compatibilityLevel: 'BACKWARD' };
-
-export interface Config extends JsonFields {
-  readonly compatibilityLevel: string;
-  readonly compatibilityGroup?: string;
-  readonly normalize?: boolean;
-  readonly defaultMetadata?: SchemaMetadata;
-  readonly overrideMetadata?: SchemaMetadata;
-  readonly defaultRuleSet?: JsonFields;
-  readonly overrideRuleSet?: JsonFields;
-}
-
-/** A scope and those above it, the narrowest first. */
-function scopesOf(scope: string): string[] {
-  return [scope, qualified('', contextOf(scope)), ALL_CONTEXTS];
-}
-
-/** Each setting comes from the narrowest scope that has it. */
-export function configIn(store: SchemaStore, scope: string): Config {
-  const settings = scopesOf(scope).flatMap(each => Object.entries(store.configs.get(each) ?? {}));
-  return {
-    ...DEFAULT_CONFIG,
-    ...Object.fromEntries(settings.filter(([, value]) => value !== null).reverse()),
-  };
-}
 
 export function ownConfig(store: SchemaStore, scope: string): Config | undefined {
   const own = store.configs.get(scope) ?? (scope === '' ? {} : undefined);
@@ -49,12 +31,6 @@ export function modeIn(store: SchemaStore, scope: string): string {
   const modes = scopesOf(scope).flatMap(each => store.modes.get(each) ?? []);
   const isOverridden = [...modes, store.modes.get('')].includes('READONLY_OVERRIDE');
   return isOverridden ? 'READONLY_OVERRIDE' : (modes[0] ?? 'READWRITE');
-}
-
-/** The subject for which this one is an alias, or else itself. */
-export function aliasedSubject(store: SchemaStore, subject: string): string {
-  const alias = store.configs.get(subject)?.['alias'];
-  return typeof alias === 'string' && alias !== '' ? qualified(alias, contextOf(subject)) : subject;
 }
 
 export function checkWritable(store: SchemaStore, scope: string): void {

@@ -128,6 +128,12 @@ export function describeRights(target: () => SecuredTarget): void {
       const nobody = await loggedIn('nobody');
       for (const { route, request } of GUARDED) {
         const name = `${route} ${JSON.stringify(request)}`;
+        if (route.startsWith('GET /api/subject')) {
+          // This cluster has no registry. schemas.slow.test.ts has the rights on subjects.
+          for (const api of [admin, nobody])
+            expect((await api.problem(route, request)).status, name).toBe(501);
+          continue;
+        }
         // The administrator's answer shows that the request is valid, and fills every cache that there is.
         const isHarmless =
           route.startsWith('GET') || route === 'POST /api/search' || route === 'POST /api/preview';

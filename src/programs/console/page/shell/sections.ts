@@ -7,6 +7,8 @@ import { GroupView } from '../groups/group-view.ts';
 import { GroupsView } from '../groups/groups-view.ts';
 import { RecordView } from '../records/record-view.ts';
 import { SearchView } from '../records/search-view.ts';
+import { SubjectView } from '../schemas/subject-view.ts';
+import { SubjectsView } from '../schemas/subjects-view.ts';
 import { currentPath, link, parameter } from '../state/place.ts';
 import { TopicView } from '../topics/topic-view.ts';
 import { TopicsView } from '../topics/topics-view.ts';
@@ -30,6 +32,7 @@ export const SECTIONS: readonly Section[] = [
   { label: 'Topics', icon: 'topic', key: 't', paths: ['/topics', '/topic', '/record'] },
   { label: 'Groups', icon: 'group', key: 'g', paths: ['/groups', '/group'] },
   { label: 'Search', icon: 'search', key: 's', paths: ['/search'] },
+  { label: 'Schemas', icon: 'schema', key: 'm', paths: ['/schemas', '/subject'] },
   { label: 'Transactions', icon: 'transaction', key: 'x', paths: ['/transactions'] },
   { label: 'Access', icon: 'access', key: 'a', paths: ['/access'] },
 ];
@@ -54,6 +57,10 @@ export function currentView(): View {
       return h(GroupView, { key: id, group: id });
     case '/search':
       return h(SearchView, {});
+    case '/schemas':
+      return h(SubjectsView, {});
+    case '/subject':
+      return h(SubjectView, { key: name, subject: name });
     case '/transactions':
       return h(TransactionsView, {});
     case '/access':

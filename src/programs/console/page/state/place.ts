@@ -24,6 +24,7 @@ export function link(path: string, query: Query = {}): string {
 }
 
 export const topicLink = (name: string, tab?: string): string => link('/topic', { name, tab });
+export const subjectLink = (name: string, version?: number): string => link('/subject', { name, version });
 export const groupLink = (id: string): string => link('/group', { id });
 
 export function recordLink({ topic, partition, offset }: RecordPlace, formats: Formats = {}): string {

@@ -4,6 +4,7 @@ import { ProduceDialog } from '../actions/produce-dialog.ts';
 import { changeConfigDialog, deleteTopicDialog, emptyTopicDialog } from '../actions/topic-actions.ts';
 import { groupColumns } from '../groups/groups-view.ts';
 import { TopicRecords } from '../records/topic-records.ts';
+import { SubjectList } from '../schemas/subjects-view.ts';
 import { useFrame } from '../state/frame.ts';
 import { link } from '../state/place.ts';
 import { REFRESH_MS, useAnswer } from '../state/use-answer.ts';
@@ -38,6 +39,7 @@ export function TopicView({ topic }: { topic: string }): View {
       { id: 'records', label: 'Records', view: () => h(TopicRecords, { topic: described }) },
       { id: 'partitions', label: 'Partitions', view: () => h(TopicPartitions, { topic: described }) },
       { id: 'groups', label: 'Groups', view: () => h(TopicGroups, { topic }) },
+      { id: 'schemas', label: 'Subjects', view: () => h(SubjectList, { topic }) },
       { id: 'config', label: 'Configuration', view: () => h(TopicConfig, { topic }) },
       ...(mayChange
         ? [{ id: 'remove', label: 'Empty or delete', view: () => h(TopicRemoval, { topic }) }]

@@ -9,6 +9,8 @@ const PATHS = {
   topic: 'M 12 3 l 9 5 l -9 5 l -9 -5 z M 3 12.5 l 9 5 l 9 -5 M 3 17 l 9 5 l 9 -5',
   group: `${circle(9, 8, 3.5)} M 2.5 20 a 6.5 6 0 0 1 13 0 M 16 4.7 a 3.5 3.5 0 0 1 0 6.6 M 18.5 15 q 3 1.5 3 5`,
   search: `${circle(10.5, 10.5, 6.5)} M 15.5 15.5 l 5 5`,
+  schema:
+    'M 9 4 q -3 0 -3 3 v 2 q 0 3 -3 3 q 3 0 3 3 v 2 q 0 3 3 3 M 15 4 q 3 0 3 3 v 2 q 0 3 3 3 q -3 0 -3 3 v 2 q 0 3 -3 3',
   transaction: 'M 4 8 h 16 l -4 -4 M 20 16 h -16 l 4 4',
   access: 'M 12 3 l 8 3 v 6 q 0 6 -8 9 q -8 -3 -8 -9 v -6 z M 9 12 l 2 2 l 4 -4',
   plus: 'M 12 5 v 14 M 5 12 h 14',

@@ -11,13 +11,13 @@ import { readListenerTls, TlsProblem } from '../../../../common/security/tls/lis
 import { connectionSecurity, readClientProperties } from '../../frame/command-config.ts';
 import { readTextFile, type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
-/** How the console reaches the brokers. Where users log in, a user or password among the properties is not used. */
+/** How the console reaches the brokers. Where users log in, a login among the properties only reads the schemas. */
 export function brokerAccess(
   context: ToolContext,
   origin: string,
   properties: ReadonlyMap<string, string>,
   { login, oidcConfig }: { readonly login: boolean; readonly oidcConfig: string | undefined },
-): Pick<ConsoleSettings, 'security' | 'mechanisms'> {
+): Pick<ConsoleSettings, 'security' | 'mechanisms' | 'ownLogin'> {
   const option = oidcConfig === undefined ? '--login' : '--oidc-config';
   if (!login && oidcConfig === undefined) {
     return { security: connectionSecurity(context, origin, properties), mechanisms: [] };
@@ -32,7 +32,16 @@ export function brokerAccess(
     throw new ToolError(`${origin}: for ${option}, sasl.mechanism must be of ${possible.join(', ')}`);
   }
   const transport = new Map([...properties, ['security.protocol', protocol.replace('SASL_', '')]]);
-  return { security: connectionSecurity(context, origin, transport), mechanisms };
+  const security = connectionSecurity(context, origin, transport);
+  if (!properties.has('sasl.jaas.config')) return { security, mechanisms };
+  const own = new Map([...properties, ['security.protocol', protocol], ['sasl.mechanism', mechanisms[0]!]]);
+  try {
+    return { security, mechanisms, ownLogin: connectionSecurity(context, origin, own) };
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+    context.complain(`The console cannot read schemas with its own login: ${error.message}`);
+    return { security, mechanisms };
+  }
 }
 
 /** The provider that the file of `--oidc-config` names. A console without one does not load `openid-client`. */

@@ -28,22 +28,18 @@ export async function startBeside(
       throw new ToolError('it needs a login of its own, which --command-config can name');
     return ['--login', '--command-config', commandConfig];
   };
-  const line = wanted.registry
-    ? await startChild(context, configs, 'registry', registryArguments)
-    : undefined;
-  const url = /https?:\S+/.exec(line ?? '')?.[0];
-  const consoleArguments = (hasLogin: boolean): string[] =>
-    hasLogin ? ['--login'] : url === undefined ? [] : ['--schema-registry', url];
-  if (wanted.console) await startChild(context, configs, 'console', consoleArguments);
+  if (wanted.registry) await startChild(context, configs, 'registry', registryArguments);
+  if (wanted.console)
+    await startChild(context, configs, 'console', hasLogin => (hasLogin ? ['--login'] : []));
 }
 
-/** Resolves to the first line that the child prints. A failure is only reported. */
+/** Resolves when the child has printed its first line. A failure is only reported. */
 async function startChild(
   context: ToolContext,
   configs: readonly KafkaConfig[],
   name: string,
   argumentsOf: (hasLogin: boolean) => string[],
-): Promise<string | undefined> {
+): Promise<void> {
   const report = (problem: string): void =>
     context.complain(`The ${name} ${problem}. The brokers go on, and 'odradek ${name}' starts another one`);
   try {
@@ -65,19 +61,18 @@ async function startChild(
       detached: true,
     });
     printLines(child.stderr, line => context.complain(`${name}: ${line}`));
-    return await new Promise(resolve => {
+    await new Promise<void>(resolve => {
       printLines(child.stdout, line => {
         context.print(line);
-        resolve(line);
+        resolve();
       });
       void endOf(child).then(({ code, how }) => {
         if (code !== 0) report(how);
-        resolve(undefined);
+        resolve();
       });
     });
   } catch (error) {
     report(`was not started: ${(error as Error).message}`);
-    return undefined;
   }
 }
 

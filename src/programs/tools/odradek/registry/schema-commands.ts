@@ -1,13 +1,17 @@
 import { extname } from 'node:path';
+import { isCount, isFields } from '../../../../common/schemas/topic/schema-content.ts';
 import {
-  isCount,
-  isFields,
-  type JsonFields,
-  referencesOf,
-  type SchemaReference,
-} from '../../../../common/schemas/topic/schema-content.ts';
-import { escaped, RegistryAway } from '../../../decoding/schema-registry.ts';
-import { differences, schemaLines } from '../../../decoding/schema-text.ts';
+  type Ask,
+  askOf,
+  noRegistry,
+  Refusal,
+  readVersion,
+  versionIn,
+  versionsOf,
+} from '../../../decoding/registry-requests.ts';
+import { RegistryAway } from '../../../decoding/schema-reader.ts';
+import { escaped } from '../../../decoding/schema-registry.ts';
+import { differencesOf, referenceLines, schemaLines, type Version } from '../../../decoding/schema-text.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { printJson, printLines, printTable } from '../../frame/output.ts';
 import { readTextFile, type ToolContext, ToolError } from '../../frame/tool-context.ts';
@@ -60,82 +64,16 @@ const FILE_OPTIONS = {
   normalize: { type: 'boolean', default: false, describe: 'Normalise the schema first' },
 } as const;
 
-interface Version {
-  readonly subject: string;
-  readonly version: number;
-  readonly id: number;
-  readonly schemaType: string;
-  readonly references: readonly SchemaReference[];
-  readonly schema: string;
-}
-
-type Ask = (method: 'GET' | 'POST', path: string, body?: unknown) => Promise<unknown>;
-
-/** An answer of the registry with an error code. */
-class Refusal extends ToolError {
-  readonly code: unknown;
-
-  constructor(status: number, answer: unknown) {
-    const { message, error_code: code = status } = isFields(answer) ? answer : ({} as JsonFields);
-    const advice = status === 401 ? ' Put that key into a file, and name it with --decoder-config.' : '';
-    super(
-      `the registry has refused it with ${code}: ${typeof message === 'string' ? message : 'no reason is given.'}${advice}`,
-    );
-    this.code = code;
-  }
-}
-
 async function registryOf(context: ToolContext, args: DecoderArguments): Promise<Ask> {
   const registry = await loadRegistry(context, args, DEFAULT_URL);
-  return async (method, path, body) => {
-    const { status, json } = await registry.call(method, path, body).catch((error: unknown) => {
+  const ask = askOf(registry);
+  return (method, path, body) =>
+    ask(method, path, body).catch((error: unknown) => {
       if (!(error instanceof RegistryAway)) throw error;
       throw new ToolError(
         `${error.message}. Start one with 'odradek registry', or name another with --schema-registry`,
       );
     });
-    if (status !== 200) throw new Refusal(status, json);
-    return json;
-  };
-}
-
-function noRegistry(): ToolError {
-  return new ToolError('the answer is not that of a schema registry. Check --schema-registry');
-}
-
-function versionIn(answer: unknown): Version {
-  const {
-    subject,
-    version,
-    id,
-    schemaType = 'AVRO',
-    schema,
-    references = [],
-  } = isFields(answer) ? answer : ({} as JsonFields);
-  if (typeof subject !== 'string' || !isCount(version) || !isCount(id) || typeof schema !== 'string')
-    throw noRegistry();
-  return {
-    subject,
-    version,
-    id,
-    schemaType: String(schemaType),
-    references: referencesOf(references) ?? [],
-    schema,
-  };
-}
-
-async function readVersion(ask: Ask, subject: string, version: string | number = 'latest'): Promise<Version> {
-  return versionIn(await ask('GET', `/subjects/${escaped(subject)}/versions/${escaped(String(version))}`));
-}
-
-async function versionsOf(ask: Ask, subject: string): Promise<number[]> {
-  const versions = await ask('GET', `/subjects/${escaped(subject)}/versions`);
-  if (!Array.isArray(versions) || !versions.every(isCount)) throw noRegistry();
-  return versions;
-}
-
-function referenceLines({ references }: Version): string[] {
-  return references.map(({ name, subject, version }) => `Reference: ${name}=${subject}@${version}`);
 }
 
 function bodyOf(
@@ -226,11 +164,7 @@ const diff = command({
     const earlier = args.from ?? (await versionsOf(ask, to.subject)).at(-2);
     if (earlier === undefined) throw new ToolError(`${to.subject} has only version ${to.version}`);
     const from = await readVersion(ask, to.subject, earlier);
-    const linesOf = (each: Version): string[] => [
-      ...referenceLines(each),
-      ...schemaLines(each.schemaType, each.schema),
-    ];
-    const lines = differences(linesOf(from), linesOf(to));
+    const lines = differencesOf(from, to);
     if (args.json) printJson(context, { subject: to.subject, from: from.version, to: to.version, lines });
     else if (lines.length === 0)
       context.print(`Versions ${from.version} and ${to.version} have the same text and references`);

@@ -1,0 +1,49 @@
+import { type ClusterClient, topLevel } from '../../../common/client/cluster/cluster-client.ts';
+import { Errors } from '../../../common/protocol/errors.ts';
+import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
+import { ExpiringMap } from '../expiring-map.ts';
+
+/** An ACL is checked again after this time. */
+export const RIGHTS_MS = 5_000;
+const KNOWN_TOPICS_MAX = 10_000;
+const TOPICS_AT_ONCE = 1_000;
+
+/** The operations that the brokers allow the login of a client on topics, as bits. */
+export class TopicOperations {
+  private readonly client: ClusterClient;
+  private readonly known: ExpiringMap<number>;
+
+  constructor(client: ClusterClient) {
+    this.client = client;
+    this.known = new ExpiringMap(client.runtime.clock, KNOWN_TOPICS_MAX);
+  }
+
+  /** Brokers report the allowed operations also for a topic that does not exist. */
+  async on(names: readonly string[]): Promise<Map<string, number>> {
+    const found = new Map<string, number>();
+    const missing: string[] = [];
+    for (const name of names) {
+      const known = this.known.get(name);
+      if (known === undefined) missing.push(name);
+      else found.set(name, known);
+    }
+    while (missing.length > 0) {
+      const { topics } = await this.client.ask(
+        'ask for the rights of your login',
+        { request: MetadataRequest, response: MetadataResponse },
+        {
+          topics: missing.splice(0, TOPICS_AT_ONCE).map(name => ({ name })),
+          allowAutoTopicCreation: false,
+          includeTopicAuthorizedOperations: true,
+        },
+        topLevel,
+      );
+      for (const { name, errorCode, topicAuthorizedOperations } of topics) {
+        const operations = errorCode === Errors.TOPIC_AUTHORIZATION_FAILED ? 0 : topicAuthorizedOperations;
+        found.set(name!, operations);
+        this.known.set(name!, operations, RIGHTS_MS);
+      }
+    }
+    return found;
+  }
+}
