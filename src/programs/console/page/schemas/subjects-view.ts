@@ -26,11 +26,11 @@ const COLUMNS: Column<SubjectRow, 'name'>[] = [
 ];
 
 export function SubjectsView(): View {
-  return [heading({ title: 'Schemas' }), h(SubjectList, {})];
+  return [heading({ title: 'Schemas' }), h(SubjectList, { topic: undefined })];
 }
 
 /** All subjects, or those of one topic. */
-export function SubjectList({ topic }: { topic?: string }): View {
+export function SubjectList({ topic }: { topic: string | undefined }): View {
   const none = empty(
     topic === undefined ? 'No subjects yet' : 'This topic has no subjects',
     html`A serializer registers its schema with its first record. You can also run${' '}
