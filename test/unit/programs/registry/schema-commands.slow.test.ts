@@ -65,6 +65,10 @@ test('a schema can refer to others', async () => {
   write('money.proto', 'syntax = "proto3"; message Money { int64 cents = 1; }');
   write('bill.txt', 'syntax = "proto3"; import "money.proto"; message Bill { Money sum = 1; }');
   await printed('odradek schema register money money.proto');
+  const listed = await runTool(['schema', 'list', 'mon'], {
+    environment: { SCHEMA_REGISTRY_URL: cluster.registryUrl },
+  });
+  expect(listed.stdout).toMatch(/money +PROTOBUF/);
   expect(await printed('odradek schema register bills bill.txt', 1)).toContain('--format');
   expect(await printed('odradek schema check bills bill.txt --format protobuf', 1)).toContain('Money');
   await printed('odradek schema register bills bill.txt --format protobuf --reference money.proto=money');

@@ -31,7 +31,7 @@ const TYPE_OF_ENDING = new Map([
 const OPTIONS = {
   'schema-registry': {
     type: 'string',
-    describe: `URL of the registry. Default: that of --decoder-config, or ${DEFAULT_URL}`,
+    describe: `URL of the registry. Default: that of --decoder-config, $SCHEMA_REGISTRY_URL or ${DEFAULT_URL}`,
   },
   'decoder-config': DECODER_OPTIONS['decoder-config'],
   json: { type: 'boolean', default: false, describe: 'Print JSON' },
@@ -65,7 +65,11 @@ const FILE_OPTIONS = {
 } as const;
 
 async function registryOf(context: ToolContext, args: DecoderArguments): Promise<Ask> {
-  const registry = await loadRegistry(context, args, DEFAULT_URL);
+  const registry = await loadRegistry(
+    context,
+    args,
+    context.environment['SCHEMA_REGISTRY_URL'] || DEFAULT_URL,
+  );
   const ask = askOf(registry);
   return (method, path, body) =>
     ask(method, path, body).catch((error: unknown) => {
