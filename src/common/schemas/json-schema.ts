@@ -16,12 +16,32 @@ import { checkDepth, OutputLimit } from './limits.ts';
 import type { SchemaSource } from './schema-source.ts';
 
 const UNSUPPORTED = ['unevaluatedProperties', 'unevaluatedItems', '$dynamicRef', '$recursiveRef'];
+/** The keywords that draft 4 lacks, with the draft that brought them. An earlier draft ignores them. */
+const SINCE = Object.entries({
+  const: 6,
+  contains: 6,
+  propertyNames: 6,
+  if: 7,
+  minContains: 2019,
+  maxContains: 2019,
+  dependentRequired: 2019,
+  dependentSchemas: 2019,
+  unevaluatedProperties: 2019,
+  unevaluatedItems: 2019,
+  $recursiveRef: 2019,
+  prefixItems: 2020,
+  $dynamicRef: 2020,
+});
+/** A schema that names no draft has the keywords of all. */
+const ANY_DRAFT = Number.POSITIVE_INFINITY;
 
 /** A value, and the document of the schema against which it is checked. */
 interface Place {
   readonly value: JsonInput;
   readonly path: string;
   readonly document: JsonInput;
+  /** 4, 6, 7, 2019 or 2020. */
+  readonly draft: number;
   readonly depth: number;
 }
 
@@ -49,18 +69,20 @@ export class JsonSchema {
   /** `path` names the value in errors. Throws `MalformedError`. */
   check(value: JsonInput, path: string): void {
     this.limit = new OutputLimit();
-    this.apply(this.root, { value, path, document: this.root, depth: 0 });
+    this.apply(this.root, { value, path, document: this.root, draft: ANY_DRAFT, depth: 0 });
   }
 
-  private apply(schema: JsonInput | undefined, outer: Place): void {
+  private apply(given: JsonInput | undefined, outer: Place): void {
     this.limit.countValue();
     // Each level of a value may take several levels of its schema.
     checkDepth(outer.depth / 4);
-    if (schema === false) throw new Misfit(`${outer.path} is not allowed`);
-    if (!isObject(schema)) return;
+    if (given === false) throw new Misfit(`${outer.path} is not allowed`);
+    if (!isObject(given)) return;
+    const draft = draftOf(given) ?? outer.draft;
+    const schema = rulesOf(given, draft);
     const id = schema.get('$id');
-    const document = typeof id === 'string' && !id.startsWith('#') ? schema : outer.document;
-    const place = { ...outer, document, depth: outer.depth + 1 };
+    const document = typeof id === 'string' && !id.startsWith('#') ? given : outer.document;
+    const place = { ...outer, document, draft, depth: outer.depth + 1 };
     const { value, path } = place;
     const unsupported = UNSUPPORTED.find(each => schema.has(each));
     if (unsupported !== undefined) throw new Uncheckable(unsupported);
@@ -68,10 +90,10 @@ export class JsonSchema {
     if (typeof reference === 'string') {
       this.follow(reference, place);
       // Up to draft 7, a reference replaces the rules beside it.
-      if (isObject(document) && /draft-0[467]/.test(String(document.get('$schema')))) return;
+      if (draft <= 7) return;
     }
     const types = listed(schema.get('type'));
-    if (types.length > 0 && !types.some(type => hasType(value, type))) {
+    if (types.length > 0 && !types.some(type => hasType(value, type, draft))) {
       throw Misfit.of(path, `of the type ${types.join(' or ')}`, value);
     }
     for (const allowed of [schema.get('enum'), schema.has('const') ? [schema.get('const')!] : undefined]) {
@@ -101,7 +123,7 @@ export class JsonSchema {
     const target =
       pointer === '' || pointer.startsWith('/') ? pointedValues(document, pointer).at(-1) : undefined;
     if (target === undefined) throw new Uncheckable(`the $ref ${reference}`);
-    this.apply(target, { ...place, document: document! });
+    this.apply(target, { ...place, document: document!, draft: draftOf(document) ?? place.draft });
   }
 
   private combined(schema: JsonObject, place: Place): void {
@@ -228,7 +250,26 @@ function members(value: JsonInput | undefined): JsonObject {
   return isObject(value) ? value : new Map();
 }
 
-function hasType(value: JsonInput, type: JsonInput): boolean {
+function draftOf(schema: JsonInput | undefined): number | undefined {
+  const url = isObject(schema) ? schema.get('$schema') : undefined;
+  if (typeof url !== 'string') return undefined;
+  return Number(/draft[-/](0[467]|2019|2020)/.exec(url)?.[1] ?? ANY_DRAFT);
+}
+
+/** The schema without the keywords that its draft lacks. */
+function rulesOf(schema: JsonObject, draft: number): JsonObject {
+  let rules: Map<string, JsonInput> | undefined;
+  for (const [keyword, since] of SINCE) {
+    if (since <= draft || !schema.has(keyword)) continue;
+    rules ??= new Map(schema);
+    rules.delete(keyword);
+  }
+  return rules ?? schema;
+}
+
+function hasType(value: JsonInput, type: JsonInput, draft: number): boolean {
+  // In draft 4, an integer has no point and no exponent.
+  if (draft === 4 && type === 'integer') return value instanceof JsonNumber && /^-?\d+$/.test(value.text);
   if (value instanceof JsonNumber)
     return type === 'number' || (type === 'integer' && value.scaled(0) !== undefined);
   return type === (value === null ? 'null' : isList(value) ? 'array' : typeof value);

@@ -25,6 +25,10 @@ export interface ProtobufField {
   readonly label: string;
   /** The name of a scalar type, a message, or the JSON strings of an enum by number. */
   readonly type: string | ProtobufMessage | Map<number, string>;
+  /** The option `json_name`. */
+  readonly jsonName?: string | undefined;
+  /** Only of an enum: its numbers by name, also by an alias. */
+  readonly enumNumbers?: ReadonlyMap<string, number> | undefined;
   readonly isRepeated: boolean;
   /** These three say how the field is written. */
   readonly isRequired: boolean;
@@ -170,6 +174,7 @@ class Converter {
   private readonly root: Protobuf.Root;
   private readonly messages = new Map<Protobuf.Type, ProtobufMessage>();
   private readonly enums = new Map<Protobuf.Enum, Map<number, string>>();
+  private readonly enumNumbers = new Map<Protobuf.Enum, Map<string, number>>();
 
   constructor(library: typeof Protobuf, root: Protobuf.Root) {
     this.library = library;
@@ -214,6 +219,8 @@ class Converter {
       name: originalName(field.name),
       label: `${JSON.stringify(originalName(field.name))}:`,
       type,
+      jsonName: field.options?.['json_name'],
+      enumNumbers: this.numbersOf(field),
       isRepeated: field.repeated,
       isRequired: field.required,
       isPacked: field.packed,
@@ -229,6 +236,15 @@ class Converter {
       [2, own],
     ]);
     return { ...own, type: { name: '', fields, isMapEntry: true }, isRepeated: true, hasPresence: false };
+  }
+
+  private numbersOf({ resolvedType }: Protobuf.Field): Map<string, number> | undefined {
+    if (!(resolvedType instanceof this.library.Enum)) return undefined;
+    const numbers =
+      this.enumNumbers.get(resolvedType) ??
+      new Map(Object.entries(resolvedType.values).map(([name, number]) => [originalName(name), number]));
+    this.enumNumbers.set(resolvedType, numbers);
+    return numbers;
   }
 
   private typeOf({ type, resolvedType }: Protobuf.Field): ProtobufField['type'] {

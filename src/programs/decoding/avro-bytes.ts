@@ -4,6 +4,7 @@ import {
   base64Of,
   booleanOf,
   floatingOf,
+  inputText,
   integerOf,
   isObject,
   type JsonInput,
@@ -17,28 +18,15 @@ import {
   utf8Of,
 } from '../../common/schemas/json-input.ts';
 import { checkDepth, OutputLimit } from '../../common/schemas/limits.ts';
-import { TYPE_MEMBER } from './scalar-json.ts';
+import { bytesJson, integerJson } from './avro-scalars.ts';
+import { type AvroUnion, branchName, branchNamed, isTimeType, mayBeShownAs, ranked } from './avro-unions.ts';
+import { doubleJson, floatJson, TYPE_MEMBER } from './scalar-json.ts';
 
 type OfKind<Kind> = Extract<AvroType, { kind: Kind }>;
 
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
+const DURATION_FIELDS = ['months', 'days', 'millis'];
 const DIGITS: Readonly<Record<string, number>> = { millis: 3, micros: 6, nanos: 9 };
-/** A value takes the first of these kinds that it fits, which is the one that loses nothing. */
-const PREFERRED = [
-  'null',
-  'boolean',
-  'int',
-  'long',
-  'enum',
-  'string',
-  'fixed',
-  'bytes',
-  'double',
-  'float',
-  'array',
-  'map',
-  'record',
-];
 
 /**
  * Encodes JSON in the form that `avroJson` gives, as Confluent's serializers do. A union may also be in Avro's own
@@ -49,6 +37,15 @@ export function avroBytes(type: AvroType, value: JsonInput, path: string): Buffe
   const writer = new ByteWriter();
   new AvroEncoder(new OutputLimit(), false).write(writer, type, value, path, 0);
   return writer.concat();
+}
+
+/** Whether `json`, a string or a number that `branch` shows, is encoded as that branch. Throws `MalformedError`. */
+export function isReadAs(union: AvroUnion, branch: AvroType, json: string, limit: OutputLimit): boolean {
+  limit.countValue(union.branches.length / 16);
+  const isPlain = !('logicalType' in branch) || branch.logicalType === undefined;
+  if (isPlain && ranked(union).find(each => mayBeShownAs(each, json)) === branch) return true;
+  const value = json.startsWith('"') ? (JSON.parse(json) as string) : new JsonNumber(json);
+  return new AvroEncoder(limit, false).branchThatShows(union, value) === branch;
 }
 
 class AvroEncoder {
@@ -125,6 +122,10 @@ class AvroEncoder {
     const integer = integerOf(time === undefined ? value : String(time), path, type.kind === 'int' ? 32 : 64);
     if (this.isDefault && !Number.isSafeInteger(Number(integer)))
       throw Misfit.of(path, 'at most 2^53', value);
+    const [, unit] = /^time-(millis|micros)$/.exec(type.logicalType ?? '') ?? [];
+    const day = unit === undefined ? undefined : 86_400 * 10 ** DIGITS[unit]!;
+    if (day !== undefined && !this.isDefault && (integer < 0 || integer >= day))
+      throw Misfit.of(path, `a time of day, from 0 to ${day - 1}`, value);
     return integer;
   }
 
@@ -168,7 +169,72 @@ class AvroEncoder {
     }
   }
 
-  private union({ branches }: OfKind<'union'>, value: JsonInput, path: string, depth: number): Buffer {
+  /** The preferred branch among those that take a string or a number, and would show it unchanged. */
+  branchThatShows(union: AvroUnion, value: string | JsonNumber): AvroType | undefined {
+    const json = inputText(value);
+    return ranked(union).find(branch => {
+      if (!mayBeShownAs(branch, json)) return false;
+      try {
+        return this.shownForms(branch, value).includes(json);
+      } catch (error) {
+        if (!(error instanceof Misfit)) throw error;
+        this.limit.countValue(5);
+        return false;
+      }
+    });
+  }
+
+  /** How the type shows a string or a number once it is written. Throws `Misfit`. */
+  private shownForms(type: AvroType, value: string | JsonNumber): string[] {
+    switch (type.kind) {
+      case 'int':
+      case 'long':
+        return [integerJson(this.integer(type, value, ''), type)];
+      case 'float':
+      case 'double': {
+        const json =
+          type.kind === 'float'
+            ? floatJson(floatingOf(value, '', 4).readFloatLE())
+            : doubleJson(floatingOf(value, '', 8).readDoubleLE());
+        return [json, `${json}.0`];
+      }
+      case 'bytes':
+        return [bytesJson(bytesOf(type, value, ''), type)];
+      case 'fixed': {
+        const bytes = bytesOf(type, value, '', type.size);
+        return bytes.length === type.size ? [bytesJson(bytes, type)] : [];
+      }
+      case 'enum':
+        return type.symbols.includes(inputText(value)) ? [inputText(value)] : [];
+      default:
+        if (type.kind === 'string' && type.logicalType === 'uuid') uuidOf(value, '');
+        return [inputText(value)];
+    }
+  }
+
+  /** The branches that a value may mean, the likeliest first, and the value without the name of its branch. */
+  private candidates(union: AvroUnion, value: JsonInput): [AvroType[], JsonInput] {
+    const all = (this.isDefault ? union.branches : ranked(union)).filter(
+      ({ kind }) => (kind === 'null') === (value === null),
+    );
+    if (this.isDefault) return [all, value];
+    if (isObject(value)) {
+      const named = branchNamed(union, value.get(TYPE_MEMBER));
+      if (named?.kind === 'record') return [[named], value];
+      if (named !== undefined && value.size === 2 && value.has('value'))
+        return [[named], value.get('value')!];
+    } else if (all.length > 1 && (typeof value === 'string' || value instanceof JsonNumber)) {
+      const shown = this.branchThatShows(union, value);
+      if (shown !== undefined) return [[shown], value];
+      // A number is a time only if no other branch takes it.
+      if (value instanceof JsonNumber) all.sort((a, b) => Number(isTimeType(a)) - Number(isTimeType(b)));
+    }
+    return [all, value];
+  }
+
+  private union(union: AvroUnion, given: JsonInput, path: string, depth: number): Buffer {
+    const { branches } = union;
+    const nameOf = (branch: AvroType): string => branchName(union, branch);
     const misfits: Misfit[] = [];
     const attempt = (branch: AvroType, each: JsonInput): Buffer | undefined => {
       const writer = new ByteWriter(16);
@@ -183,34 +249,26 @@ class AvroEncoder {
         return undefined;
       }
     };
-    const named = (name: JsonInput | undefined): AvroType | undefined =>
-      branches.find(each => nameOf(each) === name);
-    const tagged = isObject(value) ? named(value.get(TYPE_MEMBER)) : undefined;
-    const candidates = tagged
-      ? [tagged]
-      : branches.filter(({ kind }) => (kind === 'null') === (value === null));
-    if (!this.isDefault) candidates.sort((a, b) => PREFERRED.indexOf(a.kind) - PREFERRED.indexOf(b.kind));
+    const [candidates, value] = this.candidates(union, given);
     for (const [index, branch] of candidates.entries()) {
       const bytes = attempt(branch, value);
       if (bytes === undefined) continue;
       const isDoubtful = branch.kind === 'record' && !this.isDefault;
-      const other = isDoubtful && candidates.slice(index + 1).find(each => attempt(each, value));
+      const other =
+        isDoubtful &&
+        candidates.slice(index + 1).find(each => each.kind === 'record' && attempt(each, value));
       if (!other) return bytes;
       throw new Misfit(
         `${path} fits ${branch.name} and ${nameOf(other)}: name one of them in "${TYPE_MEMBER}"`,
       );
     }
-    const [name, inner = null] = isObject(value) && value.size === 1 ? [...value][0]! : [];
-    const wrapped = named(name);
+    const [name, inner = null] = isObject(given) && given.size === 1 ? [...given][0]! : [];
+    const wrapped = branchNamed(union, name);
     const bytes = wrapped && attempt(wrapped, inner);
     if (bytes !== undefined) return bytes;
     if (wrapped !== undefined || candidates.length === 1) throw misfits.at(-1)!;
     throw Misfit.of(path, `one of ${branches.map(nameOf).join(', ')}`, value);
   }
-}
-
-function nameOf(type: AvroType): string {
-  return 'name' in type ? type.name : type.kind;
 }
 
 function writeSized(writer: ByteWriter, bytes: Buffer): void {
@@ -258,8 +316,10 @@ function bytesOf(
   }
   if (logicalType === 'uuid' && size === 16) return uuidOf(value, path);
   if (logicalType !== 'duration' || size !== 12) return base64Of(value, path);
+  const unknown = [...objectOf(value, path).keys()].find(name => !DURATION_FIELDS.includes(name));
+  if (unknown !== undefined) throw new Misfit(`${path}.${unknown} is no field of a duration`);
   const bytes = Buffer.alloc(12);
-  for (const [index, name] of ['months', 'days', 'millis'].entries()) {
+  for (const [index, name] of DURATION_FIELDS.entries()) {
     bytes.writeUInt32LE(
       Number(integerOf(objectOf(value, path).get(name) ?? null, `${path}.${name}`, 32, false)),
       4 * index,

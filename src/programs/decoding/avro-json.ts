@@ -1,30 +1,16 @@
 import { ByteReader, MalformedError } from '../../common/base/bytes/byte-reader.ts';
-import type { Int64 } from '../../common/base/int64.ts';
-import { uuidText } from '../../common/base/uuid.ts';
-import type { AvroType, Logical } from '../../common/schemas/avro-schema.ts';
+import type { AvroType } from '../../common/schemas/avro-schema.ts';
 import { checkDepth, checkParsedSize, OutputLimit } from '../../common/schemas/limits.ts';
-import { base64Json, dateTimeText, decimalJson, doubleJson, floatJson, withTypeName } from './scalar-json.ts';
+import { isReadAs } from './avro-bytes.ts';
+import { bytesJson, integerJson } from './avro-scalars.ts';
+import { type AvroUnion, branchName, branchNamed, isDuration } from './avro-unions.ts';
+import { doubleJson, floatJson, TYPE_MEMBER, withTypeName } from './scalar-json.ts';
 
-/** The logical types of integers. A function returns `undefined` for a number outside of the type's range. */
-const TIMES = new Map<string | undefined, (count: Int64) => string | undefined>([
-  ['date', days => dateTimeText(BigInt(days) * 86_400n, 0)?.slice(0, 10)],
-  ['time-millis', count => timeOfDay(count, 3)],
-  ['time-micros', count => timeOfDay(count, 6)],
-  ['timestamp-millis', count => dateTimeText(count, 3)?.concat('Z')],
-  ['timestamp-micros', count => dateTimeText(count, 6)?.concat('Z')],
-  ['timestamp-nanos', count => dateTimeText(count, 9)?.concat('Z')],
-  ['local-timestamp-millis', count => dateTimeText(count, 3)],
-  ['local-timestamp-micros', count => dateTimeText(count, 6)],
-  ['local-timestamp-nanos', count => dateTimeText(count, 9)],
-]);
-
-function timeOfDay(count: Int64, digits: number): string | undefined {
-  return count >= 0 && count < 86_400 * 10 ** digits ? dateTimeText(count, digits)?.slice(11) : undefined;
-}
+const TYPE_LABEL = `"${TYPE_MEMBER}":`;
 
 /**
- * Decodes Avro's binary encoding to JSON. A union is shown as its value, and bytes in base64. Throws `MalformedError`,
- * also if bytes are left over.
+ * Decodes Avro's binary encoding to JSON. A union is shown as its value, with its branch where `avroBytes` would take
+ * another. Bytes are shown in base64. Throws `MalformedError`, also if bytes are left over.
  */
 export function avroJson(type: AvroType, bytes: Buffer): string {
   checkParsedSize(bytes.length);
@@ -36,6 +22,8 @@ export function avroJson(type: AvroType, bytes: Buffer): string {
 
 class AvroReader extends ByteReader {
   private readonly limit = new OutputLimit();
+  /** Limits the work of telling the branches of unions apart. */
+  private readonly branchLimit = new OutputLimit();
 
   json(type: AvroType, depth: number): string {
     this.limit.countValue();
@@ -46,11 +34,8 @@ class AvroReader extends ByteReader {
       case 'boolean':
         return this.chosen(['false', 'true'], this.int8(), 'boolean');
       case 'int':
-      case 'long': {
-        const value = type.kind === 'int' ? this.varint() : this.varlong();
-        const time = TIMES.get(type.logicalType)?.(value);
-        return time === undefined ? String(value) : `"${time}"`;
-      }
+      case 'long':
+        return integerJson(type.kind === 'int' ? this.varint() : this.varlong(), type);
       case 'float':
         return floatJson(this.buffer.readFloatLE(this.skip(4)));
       case 'double':
@@ -63,13 +48,8 @@ class AvroReader extends ByteReader {
         return this.limit.counted(bytesJson(this.view(type.size), type));
       case 'enum':
         return this.limit.counted(this.chosen(type.symbols, this.varint(), 'symbol'));
-      case 'union': {
-        const branch = this.chosen(type.branches, this.varint(), 'branch of a union');
-        const json = this.json(branch, depth);
-        return type.namesRecords && branch.kind === 'record'
-          ? withTypeName(this.limit.counted(branch.name), json)
-          : json;
-      }
+      case 'union':
+        return this.union(type, depth);
       case 'array':
         return `[${this.blocks(type.items, false, depth)}]`;
       case 'map':
@@ -84,6 +64,33 @@ class AvroReader extends ByteReader {
     }
   }
 
+  private union(union: AvroUnion, depth: number): string {
+    const branch = this.chosen(union.branches, this.varint(), 'branch of a union');
+    const withBranch = (json: string): string =>
+      withTypeName(this.limit.counted(branchName(union, branch)), `{"value":${json}}`);
+    if (branch.kind === 'map') {
+      let seemsNamed = false;
+      const entries = this.blocks(branch.items, true, depth, name => {
+        this.branchLimit.countValue(union.branches.length);
+        seemsNamed = branchNamed(union, JSON.parse(name)) !== undefined;
+      });
+      return seemsNamed ? withBranch(`{${entries}}`) : `{${entries}}`;
+    }
+    const json = this.json(branch, depth);
+    if (branch.kind === 'record')
+      return union.namesRecords ? withTypeName(this.limit.counted(branch.name), json) : json;
+    if (branch.kind === 'null' || branch.kind === 'boolean' || branch.kind === 'array') return json;
+    if (union.branches.every(each => each === branch || each.kind === 'null')) return json;
+    if (isDuration(branch)) {
+      const isObject = (each: AvroType): boolean =>
+        each.kind === 'record' || each.kind === 'map' || isDuration(each);
+      return union.branches.some(each => each !== branch && isObject(each)) ? withBranch(json) : json;
+    }
+    const isWhole = (branch.kind === 'float' || branch.kind === 'double') && /^-?\d+$/.test(json);
+    const forms = isWhole ? [json, `${json}.0`] : [json];
+    return forms.find(form => isReadAs(union, branch, form, this.branchLimit)) ?? withBranch(json);
+  }
+
   private string(): string {
     const size = this.varint();
     const start = this.skip(size);
@@ -96,25 +103,26 @@ class AvroReader extends ByteReader {
     return choice;
   }
 
-  /** A block starts with its count. A negative count is followed by the block's size in bytes. */
-  private blocks(items: AvroType, hasKeys: boolean, depth: number): string {
+  /**
+   * A block starts with its count. A negative count is followed by the block's size in bytes. `onTypeName` gets the JSON
+   * of a string under the key `@type`.
+   */
+  private blocks(
+    items: AvroType,
+    hasKeys: boolean,
+    depth: number,
+    onTypeName?: (json: string) => void,
+  ): string {
     let entries = '';
     for (let count = this.varint(); count !== 0; count = this.varint()) {
       if (count < 0) this.varlong();
       for (let left = Math.abs(count); left > 0; left--) {
-        entries += `${entries === '' ? '' : ','}${hasKeys ? `${this.string()}:` : ''}${this.json(items, depth + 1)}`;
+        const label = hasKeys ? `${this.string()}:` : '';
+        const json = this.json(items, depth + 1);
+        if (label === TYPE_LABEL && json.startsWith('"')) onTypeName?.(json);
+        entries += `${entries === '' ? '' : ','}${label}${json}`;
       }
     }
     return entries;
   }
-}
-
-/** The JSON of the types `bytes` and `fixed`. */
-export function bytesJson(bytes: Buffer, { logicalType, scale }: Logical): string {
-  if (logicalType === 'decimal' && scale !== undefined) return decimalJson(bytes, scale) ?? base64Json(bytes);
-  if (logicalType === 'uuid' && bytes.length === 16) return `"${uuidText(bytes)}"`;
-  if (logicalType === 'duration' && bytes.length === 12) {
-    return `{"months":${bytes.readUInt32LE(0)},"days":${bytes.readUInt32LE(4)},"millis":${bytes.readUInt32LE(8)}}`;
-  }
-  return base64Json(bytes);
 }

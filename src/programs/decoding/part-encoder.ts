@@ -1,7 +1,10 @@
-import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
+import { ByteReader, MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import { ByteWriter } from '../../common/base/bytes/byte-writer.ts';
 import { ToolError } from '../../common/base/tool-error.ts';
 import { avroBytes } from './avro-bytes.ts';
+import { avroJson } from './avro-json.ts';
+import { branchName } from './avro-unions.ts';
+import type { AvroType } from '../../common/schemas/avro-schema.ts';
 import {
   inputText,
   isObject,
@@ -56,8 +59,9 @@ export class PartEncoder {
       const { schema } = this.latest;
       if (schema.format === 'avro' && schema.type.kind === 'string') return this.framed(text);
       const isStructured = /^\s*[[{]/.test(text);
+      let bytes: Buffer;
       try {
-        return this.framed(parseJsonInput(text));
+        bytes = this.framed(parseJsonInput(text));
       } catch (error) {
         if (isStructured || !(error instanceof MalformedError)) throw error;
         try {
@@ -66,12 +70,31 @@ export class PartEncoder {
           throw error instanceof Misfit ? error : second;
         }
       }
+      if (schema.format === 'avro' && !isStructured) checkIsNoString(schema.type, text, this.part);
+      return bytes;
     });
   }
 
-  /** Throws `ToolError`. */
-  encode(value: JsonInput): Buffer {
-    return this.explained(() => this.framed(value));
+  /** `typeName` is the record or message as which the value was read. Throws `ToolError`. */
+  encode(value: JsonInput, typeName?: string): Buffer {
+    return this.explained(() => this.framed(typeName === undefined ? value : this.named(value, typeName)));
+  }
+
+  /** Puts the name of its type into a value that lacks it. */
+  private named(value: JsonInput, name: string): JsonInput {
+    const { schema } = this.latest;
+    if (schema.format === 'json' || !isObject(value) || value.has(TYPE_MEMBER)) return value;
+    const types =
+      schema.format === 'protobuf'
+        ? pathsIn(schema.messages).map(([{ message }]) => message)
+        : schema.type.kind === 'union'
+          ? schema.type.branches
+          : [schema.type];
+    const type = types.find(each => 'name' in each && each.name === name);
+    if (type !== undefined) return 'fields' in type ? new Map([[TYPE_MEMBER, name], ...value]) : value;
+    throw new Misfit(
+      `it was read as ${name}, and the schema has no type ${name}. To write it as another type, remove ${this.part}Schema from the line`,
+    );
   }
 
   private explained(run: () => Buffer): Buffer {
@@ -102,15 +125,7 @@ export class PartEncoder {
   /** The message is the first of the schema, unless the value names another. */
   private writeMessage(writer: ByteWriter, messages: readonly DeclaredMessage[], value: JsonInput): void {
     const [name, fields] = isObject(value) ? withoutTypeName(value) : [undefined, value];
-    const pathsIn = (
-      declared: readonly DeclaredMessage[],
-      outer: readonly number[],
-    ): [DeclaredMessage, number[]][] =>
-      declared.flatMap((each, index) => [
-        [each, [...outer, index]],
-        ...pathsIn(each.nested, [...outer, index]),
-      ]);
-    const all = pathsIn(messages, []);
+    const all = pathsIn(messages);
     const found = all.find(([{ message }]) => name === undefined || message.name === name);
     if (found === undefined) {
       const names = all.slice(0, 20).map(([{ message }]) => message.name);
@@ -124,4 +139,33 @@ export class PartEncoder {
     for (const each of path.join() === '0' ? path : [path.length, ...path]) writer.varint(each);
     writer.bytes(protobufBytes(message, fields, this.part));
   }
+}
+
+/** All messages, also nested ones, with the indexes that lead to them. */
+function pathsIn(
+  declared: readonly DeclaredMessage[],
+  outer: readonly number[] = [],
+): [DeclaredMessage, number[]][] {
+  return declared.flatMap((each, index) => [
+    [each, [...outer, index]],
+    ...pathsIn(each.nested, [...outer, index]),
+  ]);
+}
+
+/** A string is shown without its quotes, so in a union the JSON `7` may also be the string "7". Throws `Misfit` then. */
+function checkIsNoString(type: AvroType, text: string, path: string): void {
+  if (type.kind !== 'union') return;
+  let bytes: Buffer;
+  try {
+    bytes = avroBytes(type, text, path);
+  } catch (error) {
+    if (error instanceof Misfit) return;
+    throw error;
+  }
+  const json = JSON.stringify(text);
+  if (avroJson(type, bytes) !== json) return;
+  const name = branchName(type, type.branches[new ByteReader(bytes).varint()]!);
+  throw new Misfit(
+    `${path} may be JSON or a string without quotes: name its branch, as {"${TYPE_MEMBER}":"${name}","value":${json.slice(0, 100)}}`,
+  );
 }

@@ -25,9 +25,9 @@ const NANOS_PER_SECOND = 1_000_000_000n;
 const NONE = Buffer.alloc(0);
 
 /**
- * Encodes JSON in the form that `protobufJson` gives. Fields may also have their names in camel case. The bytes are
- * those of Protobuf's own libraries, so that equal keys stay equal. `path` names the value in errors. Throws
- * `MalformedError`.
+ * Encodes JSON in the form that `protobufJson` gives. Fields may also have their `json_name`, or their names in camel
+ * case. The bytes are those of Protobuf's own libraries, so that equal keys stay equal. `path` names the value in
+ * errors. Throws `MalformedError`.
  */
 export function protobufBytes(message: ProtobufMessage, value: JsonInput, path: string, depth = 0): Buffer {
   checkDepth(depth);
@@ -59,6 +59,7 @@ function byNumber(message: ProtobufMessage, object: JsonObject, path: string): M
   for (const [name, value] of object) {
     const [number, field] =
       fields.find(([, each]) => each.name === name) ??
+      fields.find(([, each]) => each.jsonName === name) ??
       fields.find(([, each]) => camelCase(each.name) === name) ??
       [];
     if (field === undefined) throw new Misfit(`${path}.${name} is no field of ${message.name}`);
@@ -104,6 +105,8 @@ function ownForm(
     const payload = typeof url === 'string' ? payloads.get(url.slice(url.lastIndexOf('/') + 1)) : undefined;
     if (payload === undefined)
       throw Misfit.of(`${path}.${TYPE_MEMBER}`, 'the URL of a message of the schema', url ?? null);
+    const unknown = hasOwnForm(payload) ? [...rest.keys()].find(each => each !== 'value') : undefined;
+    if (unknown !== undefined) throw new Misfit(`${path}.${unknown} is no field of ${payload.name}`);
     const bytes = protobufBytes(
       payload,
       hasOwnForm(payload) ? (rest.get('value') ?? null) : rest,
@@ -176,11 +179,16 @@ interface Encoded {
   readonly bytes: Buffer;
 }
 
-function encodedOf({ type, isGroup }: ProtobufField, value: JsonInput, path: string, depth: number): Encoded {
+function encodedOf(
+  { type, isGroup, enumNumbers }: ProtobufField,
+  value: JsonInput,
+  path: string,
+  depth: number,
+): Encoded {
   const varint = (integer: bigint): Encoded => ({ wireType: WireType.VARINT, bytes: uvarint(integer) });
   if (type instanceof Map) {
-    const isName = typeof value === 'string' || value === null;
-    const [number] = (isName && [...type].find(([, name]) => name === JSON.stringify(value))) || [];
+    const isNull = value === null && type.get(0) === 'null';
+    const number = typeof value === 'string' ? enumNumbers?.get(value) : isNull ? 0 : undefined;
     if (number !== undefined) return varint(BigInt(number));
     if (value instanceof JsonNumber) return varint(integerOf(value, path, 32));
     throw Misfit.of(path, `one of ${[...type.values()].slice(0, 20).join(', ')}`, value);

@@ -19,12 +19,13 @@ export function withTypeName(name: string, object: string): string {
 
 /** JSON has no numbers for NaN and the infinities, so they become strings. */
 export function doubleJson(value: number): string {
+  if (Object.is(value, -0)) return '-0.0';
   return Number.isFinite(value) ? String(value) : `"${value}"`;
 }
 
 /** A 32-bit number, with the fewest digits that tell it from its neighbours. */
 export function floatJson(value: number): string {
-  return doubleJson(Number.isFinite(value) ? Number(floatText(value)) : value);
+  return doubleJson(Number.isFinite(value) && value !== 0 ? Number(floatText(value)) : value);
 }
 
 export function base64Json(bytes: Buffer): string {

@@ -1,5 +1,6 @@
 import { ByteReader, MalformedError } from '../../common/base/bytes/byte-reader.ts';
-import { avroJson, bytesJson } from './avro-json.ts';
+import { avroJson } from './avro-json.ts';
+import { bytesJson } from './avro-scalars.ts';
 import type { AvroType } from '../../common/schemas/avro-schema.ts';
 import type { Decoded } from './decoded.ts';
 import { checkedJson } from '../../common/schemas/exact-json.ts';

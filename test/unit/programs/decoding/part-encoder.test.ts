@@ -4,6 +4,7 @@ import { shownText } from '../../../../src/programs/decoding/decoded.ts';
 import { decodersOf } from '../../../../src/programs/decoding/decoder-settings.ts';
 import type { Decoders } from '../../../../src/programs/decoding/decoders.ts';
 import { encodedRecordOfJson } from '../../../../src/programs/tools/odradek/records/encoded-lines.ts';
+import { recordOfJson } from '../../../../src/programs/tools/odradek/records/record-lines.ts';
 import { type RegisteredSchema, SchemaRegistryMock } from '../../../support/schema-registry-mock.ts';
 
 /* test/console/serializers.check.ts compares the bytes with those of Confluent's serializers. */
@@ -78,6 +79,30 @@ test.each<[unknown, string, string?]>([
   [{ type: 'array', items: ['float', 'bytes', 'string', 'long'] }, '[9007199254740993,0.5,"12","abcd"]'],
   [['null', 'string'], '{"string":"a"}', 'a'],
   [['null', 'string'], '12'],
+  [['null', logical('int', 'date'), 'long'], '5'],
+  [[logical('long', 'timestamp-millis'), 'double'], '5.0', '5'],
+  [[logical('long', 'timestamp-millis'), 'double'], '5e0', '5'],
+  [['string', logical('long', 'timestamp-millis')], '2026-01-31T09:00:00+01:00'],
+  [['long', 'double'], '2.0'],
+  [['string', 'bytes'], '{"bytes":"aGk="}', '{"@type":"bytes","value":"aGk="}'],
+  [['long', 'string'], '{"@type":"string","value":"7"}', '7'],
+  [
+    ['long', 'string'],
+    '7',
+    'value may be JSON or a string without quotes: name its branch, as {"@type":"string","value":"7"}',
+  ],
+  ['double', '-0.0'],
+  ['float', '-0.0'],
+  [
+    logical('int', 'time-millis'),
+    '86400001',
+    'value must be a time of day, from 0 to 86399999, not 86400001',
+  ],
+  [
+    logical('fixed', 'duration', { name: 'D', size: 12 }),
+    '{"months":1,"days":2,"millis":3,"years":4}',
+    'value.years is no field of a duration',
+  ],
   [EVENTS, '{"@type":"Refunded","id":1}'],
   [EVENTS, '{"Refunded":{"id":1}}', '{"@type":"Refunded","id":1}'],
   [EVENTS, '{"id":1}', 'value fits Paid and Refunded: name one of them in "@type"'],
@@ -110,6 +135,18 @@ test.each<[string, string, string?]>([
   [proto3('google.protobuf.Any a = 1;'), '{"a":{"@type":"x/google.type.Decimal","value":"1"}}'],
   [proto3('message N { int32 a = 1; }'), '{"@type":"M.N","a":1}', '{"a":1}'],
   [proto3(''), '{"@type":"N"}', 'value.@type must be a message of the schema (M), not "N"'],
+  [
+    proto3('google.protobuf.Any a = 1;'),
+    '{"a":{"@type":"x/google.protobuf.Int64Value","value":5,"junk":1}}',
+    'value.a.junk is no field of google.protobuf.Int64Value',
+  ],
+  [
+    proto3('enum E { option allow_alias = true; Z = 0; ONE = 1; UNO = 1; } E e = 1; map<string, E> m = 2;'),
+    '{"e":"UNO","m":{"a":"UNO"}}',
+    '{"e":"ONE","m":{"a":"ONE"}}',
+  ],
+  [proto3('string foo_bar = 1 [json_name = "custom"];'), '{"custom":"x"}', '{"foo_bar":"x"}'],
+  [proto3('double d = 1; float f = 2;'), '{"d":-0.0,"f":-0.0}'],
   [proto3('uint32 a = 1;'), '{"a":-1}', 'value.a must be an integer of 32 bits without a sign, not -1'],
   [proto3('int32 a = 1;'), '{"b":1}', 'value.b is no field of M'],
   [proto3('oneof o { int32 a = 1; int32 b = 2; }'), '{"a":0}'],
@@ -127,7 +164,18 @@ test.each<[string, string, string?]>([
   },
 );
 
+const draft = (number: number) => ({ $schema: `http://json-schema.org/draft-0${number}/schema#` });
+
 test.each<[object, string, string, string]>([
+  [{ ...draft(4), items: { type: 'integer', const: 2 } }, '[1]', '[1.0]', 'of the type integer'],
+  [
+    { ...draft(7), prefixItems: [{ type: 'string' }], items: { type: 'integer' } },
+    '[1.0]',
+    '["a"]',
+    'integer',
+  ],
+  [{ ...draft(7), items: { $id: 'a', contains: true, minContains: 0 } }, '[[1]]', '[[]]', 'at least 1'],
+  [{ ...draft(7), dependentRequired: { a: ['b'] }, required: ['a'] }, '{"a":1}', '{}', 'value.a is missing'],
   [{ type: ['integer', 'null'] }, '9223372036854775807', '1.5', 'of the type integer or null'],
   [{ enum: [{ a: 1, b: 2 }] }, '{"b":2.0,"a":1}', '{"a":1}', 'one of'],
   [{ const: null }, 'null', '[]', 'one of null'],
@@ -189,3 +237,40 @@ test('a decoded line is encoded again without its old schema id, unless a part w
   expect(() => recordOf('{"value":true}')).toThrow(/line 3 .* must be an integer/);
   expect(() => recordOf('{"value":')).toThrow(/line 3 .* no JSON/);
 });
+
+/** Encodes a decoded line with `schema`, and decodes the result. */
+async function copied(schema: RegisteredSchema, line: object) {
+  const topic = `c${registry.requests.length}`;
+  registry.register(`${topic}-value`, schema);
+  const copy = encodedRecordOfJson(await decoders.encoderFor(topic), Buffer.from(JSON.stringify(line)), 1, 0);
+  return decoders.forTopic(topic).value.decode(copy);
+}
+
+test('a decoded line keeps its Protobuf message', async () => {
+  const schema = {
+    schema: `${proto3('int32 id = 1;')} message N { int32 id = 1; }`,
+    schemaType: 'PROTOBUF',
+  } as const;
+  const line = { value: { id: 1 }, valueFormat: 'protobuf' };
+  expect((await copied(schema, { ...line, valueSchema: 'N (id 69)' })).schema).toMatch(/^N /);
+  await expect(copied(schema, { ...line, valueSchema: 'O (id 69)' })).rejects.toThrow('has no type O');
+});
+
+test('a decoded line keeps its Avro record', async () => {
+  const line = { value: { id: 1 }, valueFormat: 'avro', valueSchema: 'Refunded (id 69)' };
+  const copy = (type: unknown) => copied({ schema: JSON.stringify(type) }, line);
+  expect((await copy(EVENTS[1])).json).toBe('{"id":1}');
+  expect((await copy(EVENTS)).json).toBe('{"@type":"Refunded","id":1}');
+  await expect(copy(EVENTS[0])).rejects.toThrow('has no type Refunded');
+  await expect(copy(['null', EVENTS[0]])).rejects.toThrow('has no type Refunded');
+});
+
+test('the null of a union does not become a tombstone', async () => {
+  const line = { value: null, valueFormat: 'avro', valueSchema: 'union (id 69)' };
+  expect((await copied({ schema: '["null","long"]' }, line)).format).toBe('avro');
+});
+
+test.each(['{"value":"00ff","valueFormat":"hex"}', '{"value":null,"valueFormat":"avro"}'])(
+  'without a schema, the decoded line %s is refused',
+  line => expect(() => recordOfJson(line, 1, 0)).toThrow('cannot be made again'),
+);

@@ -9,7 +9,10 @@ import {
   parseJsonInput,
 } from '../../../../common/schemas/json-input.ts';
 import { ToolError } from '../../frame/tool-context.ts';
-import { recordOfJson } from './record-lines.ts';
+import { notRemade, recordOfJson } from './record-lines.ts';
+
+/** The name in `shop.Order (id 7)` or `shop.Order`, unless it is that of a kind of Avro type. */
+const TYPE_NAME = /^(?!(?:union|map)(?: |$))([^ ]+)(?: \(|$)/;
 
 /** Encodes the key and the value of a record, which are text. Throws {@link ToolError}. */
 export function encodedRecord(
@@ -47,20 +50,15 @@ export function encodedRecordOfJson(
   const encoded: Partial<Record<'key' | 'value', Buffer>> = {};
   inLine(lineNumber, () => {
     for (const part of ['key', 'value'] as const) {
-      const [value = null, format = 'text'] = [fields.get(part), fields.get(`${part}Format`)];
-      if (value === null) continue;
-      if (
-        fields.has(`${part}Problem`) ||
-        format === 'hex' ||
-        (encoder[part] === undefined && format !== 'text')
-      ) {
-        throw new ToolError(
-          `the ${part} cannot be made again from its decoded form. To copy records, neither decode nor encode them`,
-        );
-      }
-      if (encoder[part] === undefined) continue;
-      encoded[part] = encoder[part].encode(value);
+      const [value = null, format] = [fields.get(part), fields.get(`${part}Format`) ?? 'null'];
+      // A null that has a format is a value of its schema, and no tombstone.
+      if (encoder[part] === undefined || (value === null && (format === 'null' || format === 'text')))
+        continue;
+      if (fields.has(`${part}Problem`) || format === 'hex') throw new ToolError(notRemade(part));
+      const [, typeName] = TYPE_NAME.exec(String(fields.get(`${part}Schema`) ?? '')) ?? [];
+      encoded[part] = encoder[part].encode(value, typeName);
       fields.set(part, null);
+      fields.delete(`${part}Format`);
     }
   });
   const record = recordOfJson(inputText(fields), lineNumber, nowMs);

@@ -33,6 +33,11 @@ export function recordOfJson(line: Buffer | string, lineNumber: number, nowMs: n
     throw wrong(`${name} must be a string, null or {"base64": "..."}`);
   };
   if (!('value' in fields)) throw wrong('it has no value');
+  for (const part of ['key', 'value']) {
+    const format = fields[`${part}Format`] ?? 'null';
+    if (fields[`${part}Problem`] !== undefined || (format !== 'text' && format !== 'null'))
+      throw wrong(notRemade(part));
+  }
   const { timestamp = nowMs, partition, headers = [] } = fields;
   if (!Number.isSafeInteger(timestamp)) throw wrong('timestamp must be a number of milliseconds');
   if (partition !== undefined && !(Number.isInteger(partition) && (partition as number) >= 0)) {
@@ -48,6 +53,11 @@ export function recordOfJson(line: Buffer | string, lineNumber: number, nowMs: n
     value: bytesOf('value', fields['value']),
     headers: headers.map(({ key, value }): RecordHeader => ({ key, value: bytesOf('a header', value) })),
   };
+}
+
+/** Why a decoded key or value is refused. */
+export function notRemade(part: string): string {
+  return `the ${part} cannot be made again from its decoded form. To copy records, neither decode nor encode them`;
 }
 
 /** The sentences of the line with which the console ends an incomplete export; `undefined` for any other line. */
