@@ -104,8 +104,8 @@ class AvroReader extends ByteReader {
   }
 
   /**
-   * A block starts with its count. A negative count is followed by the block's size in bytes. `onTypeName` gets the JSON
-   * of a string under the key `@type`.
+   * A block starts with its count. A negative count is followed by the block's size in bytes. `onTypeName` gets the
+   * JSON of a string under the key `@type`.
    */
   private blocks(
     items: AvroType,

@@ -93,7 +93,8 @@ export class PartEncoder {
     const type = types.find(each => 'name' in each && each.name === name);
     if (type !== undefined) return 'fields' in type ? new Map([[TYPE_MEMBER, name], ...value]) : value;
     throw new Misfit(
-      `it was read as ${name}, and the schema has no type ${name}. To write it as another type, remove ${this.part}Schema from the line`,
+      `it was read as ${name}, and the schema has no type ${name}. ` +
+        `To write it as another type, remove ${this.part}Schema from the line`,
     );
   }
 
@@ -152,7 +153,7 @@ function pathsIn(
   ]);
 }
 
-/** A string is shown without its quotes, so in a union the JSON `7` may also be the string "7". Throws `Misfit` then. */
+/** A string is shown without quotes, so in a union the JSON `7` may also be "7". Throws `Misfit` then. */
 function checkIsNoString(type: AvroType, text: string, path: string): void {
   if (type.kind !== 'union') return;
   let bytes: Buffer;
@@ -166,6 +167,7 @@ function checkIsNoString(type: AvroType, text: string, path: string): void {
   if (avroJson(type, bytes) !== json) return;
   const name = branchName(type, type.branches[new ByteReader(bytes).varint()]!);
   throw new Misfit(
-    `${path} may be JSON or a string without quotes: name its branch, as {"${TYPE_MEMBER}":"${name}","value":${json.slice(0, 100)}}`,
+    `${path} may be JSON or a string without quotes: name its branch, ` +
+      `as {"${TYPE_MEMBER}":"${name}","value":${json.slice(0, 100)}}`,
   );
 }

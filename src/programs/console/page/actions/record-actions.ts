@@ -14,14 +14,21 @@ export function writtenMessage(written: readonly RecordPlace[]): string {
 }
 
 export function exportDialog(request: SearchRequest, scope: string): View {
-  const download = (format: 'jsonl' | 'csv', label: string): View =>
-    html`<a class="button" download href=${downloadLink('GET /api/export', { search: JSON.stringify(request), format })}>
+  const download = (format: 'jsonl' | 'csv', label: string, search = request): View =>
+    html`<a class="button" download href=${downloadLink('GET /api/export', { search: JSON.stringify(search), format })}>
       ${icon('download')}${label}
     </a>`;
+  const isNewestFirst = request.order !== 'oldest' || request.latestPerKey === true;
+  const forCopy =
+    isNewestFirst && !request.latestPerKey
+      ? html`${download('jsonl', 'Oldest first', { ...request, order: 'oldest' })}
+        ${muted('The same lines, in the order that a copy with odradek produce needs.')}`
+      : '';
   const body = html`<p>The file has ${scope}, not only those on this page.
-      If records are missing, its last lines say why.</p>
+      The ${isNewestFirst ? 'newest' : 'oldest'} come first. If records are missing, its last lines say why.</p>
     <div class="downloads">
       ${download('jsonl', 'JSON lines')}${muted('One record in each line, for programs.')}
+      ${forCopy}
       ${download('csv', 'CSV')}${muted('One record in each row, for spreadsheets.')}
     </div>`;
   return dialog({ title: `Export from ${request.topic}`, body });

@@ -11,6 +11,7 @@ import { streamsOf } from '../../frame/process-streams.ts';
 import { DECODER_OPTIONS, loadDecoders } from './decoder-options.ts';
 import { encodedRecord, encodedRecordOfJson } from './encoded-lines.ts';
 import { exportNotesOf, recordOfJson, recordOfLine } from './record-lines.ts';
+import { inRisingOrder } from './rising-order.ts';
 import { RecordProducer, type RoutedRecord } from '../../../../common/client/producer/record-producer.ts';
 
 const UTF16_WARNING =
@@ -48,6 +49,11 @@ export const produceCommand = command({
       describe: 'How batches are compressed',
     },
     json: { type: 'boolean', default: false, describe: "Lines are JSON, as those of 'consume --json'" },
+    'any-order': {
+      type: 'boolean',
+      default: false,
+      describe: 'With --json: also write lines whose offsets fall within a partition',
+    },
     'schema-registry': {
       type: 'string',
       describe: "URL of a schema registry: JSON is encoded with the latest schema of the topic's subject",
@@ -95,7 +101,9 @@ export const produceCommand = command({
       const compression = compressionTypeOf(args.compression)!;
       const producer = new RecordProducer(client, args.topic, { compression });
       const route = router(context, args.topic, args.partition);
-      for await (const lines of inputOf(context, args.values ?? [], args.json)) {
+      const input = inputOf(context, args.values ?? [], args.json);
+      const checksOrder = args.json && !args.anyOrder;
+      for await (const lines of checksOrder ? inRisingOrder(context.runtime.timers, input) : input) {
         const records: RoutedRecord[] = [];
         try {
           for (const line of lines) records.push(...recordsOf(line));

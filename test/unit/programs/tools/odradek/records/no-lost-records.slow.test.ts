@@ -113,6 +113,15 @@ describe('produce --json', () => {
     expect((await run('consume mixed -e')).stdout).toBe('a\n');
   });
 
+  test('writes nothing of lines that are newest first, unless any order will do', async () => {
+    await run('topic create reversed');
+    const input = [2, 1].map(offset => `{"partition":0,"offset":${offset},"value":"v${offset}"}\n`).join('');
+    const { exitCode, stderr } = await run('produce reversed --json', { input });
+    expect([exitCode, stderr]).toEqual([1, expect.stringContaining('offset 1 follows offset 2')]);
+    expect((await run('produce reversed --json --any-order', { input })).exitCode).toBe(0);
+    expect((await run('consume reversed -e')).stdout).toBe('v2\nv1\n');
+  });
+
   test('copies a topic into a new one with fewer partitions', async () => {
     await run('topic create source -p 3');
     for (const partition of [0, 1, 2]) await run(`produce source v${partition} -p ${partition}`);

@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest';
+import { NodeRuntime } from '../../../../../../src/common/runtime/node/node-runtime.ts';
+import { inRisingOrder } from '../../../../../../src/programs/tools/odradek/records/rising-order.ts';
+
+const { timers } = new NodeRuntime();
+const line = (partition: number, offset: number) => Buffer.from(JSON.stringify({ partition, offset }));
+
+test('no line of an input that is newest first is passed on, also if the lines come one by one', async () => {
+  const groups = inRisingOrder(timers, [[line(0, 2)], [line(1, 7)], [line(0, 1)]]);
+  await expect(groups.next()).rejects.toThrow(/line 3 .* offset 1 follows offset 2 .* Nothing was written/);
+});
+
+test('rising lines pass, and a later fall says how far the input was written', async () => {
+  const groups = inRisingOrder(timers, [[line(0, 5)], [line(1, 0), line(0, 6)], [line(0, 1)]]);
+  expect((await groups.next()).value).toEqual([line(0, 5), line(1, 0), line(0, 6)]);
+  await expect(groups.next()).rejects.toThrow('written up to line 3');
+});
+
+test('a single line is passed on at the end of the input', async () => {
+  expect((await inRisingOrder(timers, [[line(0, 5)]]).next()).value).toEqual([line(0, 5)]);
+});
