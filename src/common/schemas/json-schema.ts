@@ -1,7 +1,7 @@
-import { unescape as percentDecoded } from 'node:querystring';
 import type { RE2JS } from 're2js';
 import { MalformedError } from '../base/bytes/byte-reader.ts';
-import { requiredModule } from '../base/optional-module.ts';
+import { JsonDocuments, type Scope, type Target } from './json-documents.ts';
+import { compiledPattern } from './json-patterns.ts';
 import {
   inputText,
   isList,
@@ -35,11 +35,11 @@ const SINCE = Object.entries({
 /** A schema that names no draft has the keywords of all. */
 const ANY_DRAFT = Number.POSITIVE_INFINITY;
 
-/** A value, and the document of the schema against which it is checked. */
+/** A value, and the part of the schema against which it is checked. */
 interface Place {
   readonly value: JsonInput;
   readonly path: string;
-  readonly document: JsonInput;
+  readonly scope: Scope;
   /** 4, 6, 7, 2019 or 2020. */
   readonly draft: number;
   readonly depth: number;
@@ -50,26 +50,22 @@ interface Place {
  * it cannot check is an error, and never passes.
  */
 export class JsonSchema {
-  private readonly root: JsonInput;
-  /** By the names of the references, and by their own ids. */
-  private readonly documents = new Map<JsonInput | undefined, JsonInput>();
+  private readonly root: Scope;
+  private readonly documents = new JsonDocuments({ spend: steps => this.limit.countValue(steps) });
+  private readonly targets = new Map<Scope, Map<string, Target>>();
   private readonly patterns = new Map<string, RE2JS>();
   private limit = new OutputLimit();
 
   /** `sources` are the references, and last the schema. Throws `MalformedError`. */
   constructor(sources: readonly SchemaSource[]) {
-    const parsed = sources.map(({ text }) => parseJsonInput(text));
-    for (const [index, document] of parsed.entries()) {
-      if (isObject(document)) this.documents.set(document.get('$id') ?? document.get('id'), document);
-      this.documents.set(sources[index]!.name, document);
-    }
-    this.root = parsed.at(-1)!;
+    for (const { name, text } of sources.slice(0, -1)) this.documents.add(name, parseJsonInput(text), false);
+    this.root = this.documents.add('', parseJsonInput(sources.at(-1)!.text), false);
   }
 
   /** `path` names the value in errors. Throws `MalformedError`. */
   check(value: JsonInput, path: string): void {
     this.limit = new OutputLimit();
-    this.apply(this.root, { value, path, document: this.root, draft: ANY_DRAFT, depth: 0 });
+    this.apply(this.root.root, { value, path, scope: this.root, draft: ANY_DRAFT, depth: 0 });
   }
 
   private apply(given: JsonInput | undefined, outer: Place): void {
@@ -80,9 +76,12 @@ export class JsonSchema {
     if (!isObject(given)) return;
     const draft = draftOf(given) ?? outer.draft;
     const schema = rulesOf(given, draft);
-    const id = schema.get('$id');
-    const document = typeof id === 'string' && !id.startsWith('#') ? given : outer.document;
-    const place = { ...outer, document, draft, depth: outer.depth + 1 };
+    const place = {
+      ...outer,
+      scope: this.documents.scopeOf(given, outer.scope),
+      draft,
+      depth: outer.depth + 1,
+    };
     const { value, path } = place;
     const unsupported = UNSUPPORTED.find(each => schema.has(each));
     if (unsupported !== undefined) throw new Uncheckable(unsupported);
@@ -118,12 +117,12 @@ export class JsonSchema {
   }
 
   private follow(reference: string, place: Place): void {
-    const [name = '', pointer = ''] = reference.split('#');
-    const document = name === '' ? place.document : this.documents.get(name);
-    const target =
-      pointer === '' || pointer.startsWith('/') ? pointedValues(document, pointer).at(-1) : undefined;
+    const known = this.targets.get(place.scope) ?? new Map<string, Target>();
+    const target = known.get(reference) ?? this.documents.find(reference, place.scope);
     if (target === undefined) throw new Uncheckable(`the $ref ${reference}`);
-    this.apply(target, { ...place, document: document!, draft: draftOf(document) ?? place.draft });
+    this.targets.set(place.scope, known.set(reference, target));
+    const { json, scope } = target;
+    this.apply(json, { ...place, scope, draft: draftOf(scope.root) ?? place.draft });
   }
 
   private combined(schema: JsonObject, place: Place): void {
@@ -209,27 +208,6 @@ export class JsonSchema {
     this.patterns.set(pattern, compiled);
     return compiled.matcher(text).find();
   }
-}
-
-/** RE2 runs in linear time, and has no look-ahead. Returns `undefined` for a pattern that it cannot run. */
-export function compiledPattern(pattern: string): RE2JS | undefined {
-  const regexes = requiredModule<typeof import('re2js')>('re2js').RE2JS;
-  try {
-    return regexes.compile(regexes.translateRegExp(pattern));
-  } catch {
-    return undefined;
-  }
-}
-
-/** The values on the way of a JSON pointer, from `document` to the target. A missing value is `undefined`. */
-export function pointedValues(document: JsonInput | undefined, pointer: string): (JsonInput | undefined)[] {
-  const values = [document];
-  for (const step of percentDecoded(pointer).split('/').slice(1)) {
-    const key = step.replaceAll('~1', '/').replaceAll('~0', '~');
-    const outer = values.at(-1);
-    values.push(isObject(outer) ? outer.get(key) : isList(outer) ? outer[Number(key)] : undefined);
-  }
-  return values;
 }
 
 /** A value has reached a rule of its schema that cannot be checked. */

@@ -206,6 +206,10 @@ export class SchemasCopy {
       return;
     }
     failOn(`read topic ${this.topic}`, answer);
+    if (!isLoading && answer.logStartOffset > reading.startOffset) {
+      this.loss = 'its oldest records were deleted';
+      return;
+    }
     for (const batch of storedBatchesOf(answer.records ?? Buffer.alloc(0))) {
       if (batch.nextOffset <= reading.head.offset) continue;
       if (!isLoading && (batch.baseOffset > reading.head.offset || batch.count <= batch.lastOffsetDelta)) {
@@ -257,14 +261,20 @@ export class SchemasCopy {
       throw new MalformedError(
         `the batch at offset ${batch.baseOffset} of ${this.topic} has a wrong checksum`,
       );
+    const isOwn = batch.producerId === REGISTRY_PRODUCER_ID;
+    // A leader that has forgotten the producer stores a batch whose place another one has taken long ago.
+    const isLate =
+      isOwn &&
+      (batch.producerEpoch - reading.head.producerEpoch || batch.baseSequence - reading.head.sequence) < 0;
     for (const { key, value, offset, timestamp } of batch.isControlBatch ? [] : [...batch.records()]) {
       if (key === null || offset < reading.head.offset) continue;
       const record = { key: key.toString(), value: value?.toString() ?? null };
-      reading.store.apply(record, Number(timestamp));
-      if (record.key === ID_MARK_KEY && record.value !== null) this.onMark?.(record.value);
+      if (isLate) reading.store.overrule(record.key);
+      else reading.store.apply(record, Number(timestamp));
+      if (!isLate && record.key === ID_MARK_KEY && record.value !== null) this.onMark?.(record.value);
     }
     const { producerEpoch, sequence } =
-      batch.producerId === REGISTRY_PRODUCER_ID
+      isOwn && !isLate
         ? { producerEpoch: batch.producerEpoch, sequence: incrementSequence(batch.lastSequence, 1) }
         : reading.head;
     reading.head = { offset: batch.nextOffset, producerEpoch, sequence };

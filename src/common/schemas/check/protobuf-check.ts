@@ -36,10 +36,13 @@ const OPEN: Message = { fields: new Map(), required: [], isOpen: true };
  */
 export class ProtobufCheck implements BytesCheck {
   private readonly declared: readonly DeclaredMessage[];
+  /** As Confluent's JavaScript client counts them. */
+  private readonly withoutMaps: readonly DeclaredMessage[];
   private readonly messages = new Map<ProtobufMessage, Message>();
 
   constructor(declared: readonly DeclaredMessage[]) {
     this.declared = declared;
+    this.withoutMaps = withoutMaps(declared);
     for (const message of allMessages(declared)) this.messageFor(message);
     // The loop also visits the messages that it adds.
     for (const [{ fields, isMapEntry }, message] of this.messages) {
@@ -55,7 +58,9 @@ export class ProtobufCheck implements BytesCheck {
     const { buffer, end } = walk;
     if (path !== undefined) {
       const isFirst = path.length === 0 || path[0] === 0;
-      return this.fitsMessage(walk, isFirst ? this.first(walk) : this.at(walk, new ByteReader(path)), start);
+      return isFirst
+        ? this.fitsMessage(walk, this.first(walk), start)
+        : this.fitsAt(walk, new ByteReader(path), start);
     }
     if (start < end && buffer[start] === 0) return this.fitsMessage(walk, this.first(walk), start + 1);
     if (startsWithShortPath(buffer, start, end)) return this.fitsBehindPath(walk, start);
@@ -71,9 +76,33 @@ export class ProtobufCheck implements BytesCheck {
   }
 
   private fitsBehindPath(walk: ByteWalk, start: number): boolean {
-    const reader = new ByteReader(walk.buffer, start, walk.end);
-    const message = this.at(walk, reader);
-    return this.fitsMessage(walk, message, reader.position);
+    return this.fitsAt(walk, new ByteReader(walk.buffer, start, walk.end));
+  }
+
+  /** Without a `start`, the message follows the path. */
+  private fitsAt(walk: ByteWalk, path: ByteReader, start?: number): boolean {
+    let message: ProtobufMessage;
+    let indexes: number[];
+    try {
+      indexes = messagePath(path);
+      message = messageAt(this.declared, indexes);
+    } catch (error) {
+      if (!(error instanceof MalformedError)) throw error;
+      // An error costs as much time as many values.
+      walk.steps += 1000;
+      walk.fail('has indexes that name no message of its schema');
+      return false;
+    }
+    if (this.fitsMessage(walk, message, start ?? path.position)) return true;
+    let other = this.withoutMaps[indexes[0]!];
+    for (const index of indexes.slice(1)) other = other?.nested[index];
+    if (other === undefined || other.message === message) return false;
+    const { field, problem } = walk;
+    if (this.fitsMessage(walk, other.message, start ?? path.position)) return true;
+    if (message.isMapEntry) return false;
+    walk.fail(problem);
+    walk.failIn(field);
+    return false;
   }
 
   private fitsMessage(walk: ByteWalk, message: ProtobufMessage | undefined, start: number): boolean {
@@ -88,18 +117,6 @@ export class ProtobufCheck implements BytesCheck {
   private first(walk: ByteWalk): ProtobufMessage | undefined {
     if (this.declared.length === 0) walk.fail('has a schema without messages');
     return this.declared[0]?.message;
-  }
-
-  private at(walk: ByteWalk, path: ByteReader): ProtobufMessage | undefined {
-    try {
-      return messageAt(this.declared, messagePath(path));
-    } catch (error) {
-      if (!(error instanceof MalformedError)) throw error;
-      // An error costs as much time as many values.
-      walk.steps += 1000;
-      walk.fail('has indexes that name no message of its schema');
-      return undefined;
-    }
   }
 
   private messageFor(source: ProtobufMessage): Message {
@@ -120,6 +137,12 @@ export class ProtobufCheck implements BytesCheck {
     else if (type === 'double' || type === 'fixed64' || type === 'sfixed64') wireType = WireType.FIXED64;
     return { label, wireType, isText: type === 'string', isRepeated, isRequired, message };
   }
+}
+
+function withoutMaps(declared: readonly DeclaredMessage[]): DeclaredMessage[] {
+  return declared
+    .filter(({ message }) => !message.isMapEntry)
+    .map(each => ({ ...each, nested: withoutMaps(each.nested) }));
 }
 
 /** The messages of a file, also the nested ones. */

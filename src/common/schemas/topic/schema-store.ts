@@ -47,6 +47,8 @@ export class SchemaStore {
   readonly modes = new Map<string, string>();
   /** By context. It also counts the ids of schemas that are gone. */
   readonly highestIds = new Map<string, number>();
+  /** The keys of records that came too late to count. Compaction would keep those, until the keys are written again. */
+  readonly overruledKeys = new Set<string>();
   /** Of the id marks. */
   firstId = 1;
   home: string | undefined;
@@ -67,6 +69,7 @@ export class SchemaStore {
 
   /** Takes the next record. One that cannot be read is logged and passed over. */
   apply({ key, value }: TopicRecord, timestampMs = 0): void {
+    this.overruledKeys.delete(key);
     try {
       const ownKey = this.take(key, fieldsOf(key), value === null ? undefined : fieldsOf(value), timestampMs);
       if (ownKey === undefined || ownKey === key) return;
@@ -78,6 +81,16 @@ export class SchemaStore {
       const fields = { key: key.slice(0, 300), problem: error.message };
       this.logger.warn('a record of the schemas cannot be read, and is passed over', fields);
     }
+  }
+
+  /** Passes over a record that the registry has written. */
+  overrule(key: string): void {
+    const { keytype, subject = '' } = fieldsOf(key);
+    if (keytype === 'DELETE_SUBJECT' || keytype === 'CLEAR_SUBJECT') {
+      for (const each of this.versionsIn(String(subject)))
+        this.overruledKeys.add(schemaKey(each.subject, each.version));
+    }
+    this.overruledKeys.add(keytype === 'NOOP' ? ID_MARK_KEY : key);
   }
 
   noteId(context: string, id: number): void {

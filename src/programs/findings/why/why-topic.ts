@@ -21,7 +21,7 @@ const REFUSAL_ADVICE: ReadonlyMap<string, string> = new Map([
   ],
   [
     UNCHECKED_RECORDS_CAUSE,
-    'If batches still cannot be checked, see that the topic _schemas exists and has a leader.',
+    'If batches still cannot be checked, see that the topic _schemas exists and has a leader, and that brokers may read it.',
   ],
 ]);
 

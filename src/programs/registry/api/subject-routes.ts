@@ -12,7 +12,7 @@ import { planSubjectDeletion, planVersionDeletion } from '../subjects/deletions.
 import { withInherited } from '../subjects/inheritance.ts';
 import { candidateOf, findAmong, type SchemaRequest } from '../subjects/look-up.ts';
 import { liveVersions, pinnedReferences } from '../subjects/references.ts';
-import { checkedId, planRegistration, registered } from '../subjects/registration.ts';
+import { CONTEXTS_MAX, checkedId, planRegistration, registered } from '../subjects/registration.ts';
 import { pacer } from '../subjects/schema-parsing.ts';
 import { configIn } from '../subjects/subject-settings.ts';
 import { schemaAnswer, versionAnswer } from './answers.ts';
@@ -182,6 +182,10 @@ async function register(call: Call): Promise<unknown> {
   await call.rights.check('register', request.subject);
   // An id counts for a whole context.
   if (request.id !== undefined) await call.rights.check('register', '');
+  // Contexts are never given back, so no single producer may use them all up.
+  const { highestIds } = call.store;
+  if (highestIds.size >= CONTEXTS_MAX / 2 && !highestIds.has(contextOf(request.subject)))
+    await call.rights.check('register', '');
   await checkReferences(call, request);
   // A producer sends its schema at each start. That needs no write, so it also works while the brokers are away.
   const stored =

@@ -6,7 +6,7 @@ import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 export const SCHEMA_SET_CHARACTERS_MAX = 2 * 1024 * 1024;
 /** The most JSON values of a schema together with all that it refers to. */
 export const SCHEMA_SET_VALUES_MAX = 50_000;
-/** The longest full name in Avro, and the longest `$id` or `$ref` in JSON Schema. */
+/** The longest full name in Avro. */
 export const NAME_LENGTH_MAX = 1_000;
 /** The most steps of one comparison, or of checking one schema. A step is about one look at a field or a symbol. */
 export const STEPS_MAX = 250_000;

@@ -15,7 +15,8 @@ import {
 } from '../../../common/schemas/topic/topic-records.ts';
 import { Codes, RegistryError } from '../registry-error.ts';
 import type { RegistrySettings } from '../registry-settings.ts';
-import { membersOf, setUpTopic } from './topic-setup.ts';
+import { repairsOf } from './repairs.ts';
+import { checkTopic, membersOf, setUpTopic } from './topic-setup.ts';
 import { TopicWriter } from './topic-writer.ts';
 
 /** The time of a change, with its wait for earlier ones. */
@@ -27,6 +28,7 @@ const BATCH_RECORDS_MAX = 500;
 /** Where ids may have been lost, new ones begin this much higher, and up to ten times as much. */
 export const ID_GAP = 100_000;
 export const ID_MAX = 2 ** 31 - 1;
+const ALL_SCHEMAS = '/schemas?deleted=true&subjectPrefix=:*:';
 const WATCH_MS = 1_000;
 const START_RETRY = new Backoff(100, 5_000);
 
@@ -126,7 +128,7 @@ export class SchemasTopic {
     const cause =
       loss === undefined
         ? `${failure?.message ?? 'its leader does not answer, or it is still being read'}. Try again`
-        : `${loss}. This instance serves the schemas that it had read. Save them with GET /schemas, then restart it`;
+        : `${loss}. This instance serves the schemas that it had read. Save them with GET ${ALL_SCHEMAS}, then restart it`;
     throw new RegistryError(Codes.STORE_FAILED, `The registry cannot read the topic ${this.name}: ${cause}.`);
   }
 
@@ -141,6 +143,8 @@ export class SchemasTopic {
     try {
       return await changed;
     } catch (error) {
+      if (error instanceof ToolError)
+        throw new RegistryError(Codes.STORE_FAILED, `The registry takes no changes: ${error.message}`);
       throw error instanceof KafkaError ? this.refusalOf(error) : error;
     }
   }
@@ -151,9 +155,10 @@ export class SchemasTopic {
       await this.catchUp();
       const { store, head } = this.copy;
       const firstId = this.firstIdToMark();
-      const plan = firstId === undefined ? await planner(store) : undefined;
+      const plan = firstId === undefined && store.overruledKeys.size === 0 ? await planner(store) : undefined;
+      const changes = plan?.records.slice(0, BATCH_RECORDS_MAX) ?? repairsOf(store);
       if (plan?.records.length === 0 && plan.usedId === undefined) return (begun ?? plan).answer(store);
-      await this.checkOtherRegistry();
+      await Promise.all([this.checkOtherRegistry(), plan && checkTopic(this.client, this.name)]);
       const highestIds = new Map(store.highestIds);
       const [context, id] = plan?.usedId ?? [];
       if (context !== undefined) highestIds.set(context, Math.max(id!, highestIds.get(context) ?? 0));
@@ -164,7 +169,7 @@ export class SchemasTopic {
         highestIds: Object.fromEntries(highestIds),
         write: this.settings.runtime.random.bytes(12).toString('base64url'),
       });
-      const records = [...(plan?.records.slice(0, BATCH_RECORDS_MAX) ?? []), mark];
+      const records = [...changes, mark];
       if ((await this.writer.append(head, records, retry)) === 'overtaken') continue;
       if (firstId !== undefined && firstId > store.firstId)
         this.settings.logger.warn('new schemas get ids from here on', { firstId });
@@ -259,13 +264,18 @@ export class SchemasTopic {
     }
   }
 
-  /** Logs the failures of the copy. After a loss, it writes a mark beyond the ids that this instance has seen. */
+  /** Undoes late writes, and logs failures. After a loss, it writes a mark beyond the ids that it has seen. */
   private async watch(): Promise<void> {
     const { logger, runtime } = this.settings;
     const { copy, name: topic } = this;
     for (let logged: number | undefined; copy.loss === undefined; logged = copy.failure?.code) {
       await sleep(runtime.timers, WATCH_MS, this.closed.signal);
       if (this.closed.signal.aborted) return;
+      if (this.store.overruledKeys.size > 0 && this.waitingChanges === 0) {
+        await this.mark().catch((error: Error) =>
+          logger.warn('the registry cannot undo a write that came too late', { problem: error.message }),
+        );
+      }
       if (copy.failure === undefined || copy.failure.code === logged) continue;
       const fields = {
         problem: copy.failure.message,

@@ -34,6 +34,15 @@ export async function setUpTopic(
     // Another program has created it meanwhile.
     return await setUpTopic(client, logger, topic, wantedReplicas);
   }
+  await checkTopic(client, topic);
+}
+
+/** Throws `ToolError` if the topic cannot hold schemas, and otherwise `KafkaError`. */
+export async function checkTopic(client: ClusterClient, topic: string): Promise<void> {
+  const [{ found }, configs] = await Promise.all([
+    look(client, topic),
+    describeConfigs(client, ConfigType.topic, [topic], { keys: ['cleanup.policy'] }),
+  ]);
   failOn(`use topic ${topic}`, found);
   if (found.partitions.length > 1) {
     throw new ToolError(
@@ -41,7 +50,6 @@ export async function setUpTopic(
         'If it is empty, delete it. Otherwise copy its records into a compacted topic with one partition, and name that with --topic',
     );
   }
-  const configs = await describeConfigs(client, ConfigType.topic, [topic], { keys: ['cleanup.policy'] });
   const policy = configs
     .get(topic)
     ?.find(({ name }) => name === 'cleanup.policy')

@@ -11,7 +11,8 @@ const ATTEMPT_MS = 5_000;
 const LAST_VERSION_WITH_NAMES = 12;
 /** After this many refusals for the sequence, without a new batch in the topic, the writer begins a new epoch. */
 const CONFLICTS_MAX = 5;
-const NOOP: TopicRecord = { key: '{"keytype":"NOOP","magic":0}', value: null };
+/** It has a value, so that compaction keeps it and every reader learns the epoch. */
+const NOOP: TopicRecord = { key: '{"keytype":"NOOP","magic":0,"odradek":"epoch"}', value: '{}' };
 
 const CONFLICTS: ReadonlySet<number> = new Set([
   Errors.OUT_OF_ORDER_SEQUENCE_NUMBER,

@@ -128,6 +128,15 @@ test('each change needs its right', async () => {
   expect(message).toContain('Write on the topic orders');
 });
 
+test('a producer can use up only half of the contexts', async () => {
+  const statusIn = (user: string, context: number) =>
+    statusOf(user, 'POST', `/subjects/:.c${context}:orders-key/versions`, { schema: '"int"' });
+  let context = 0;
+  while ((await statusIn('producer', context)) === 200) context++;
+  expect((await ask('admin', 'GET', '/contexts')).json).toHaveLength(500);
+  expect([await statusIn('producer', 0), await statusIn('admin', context)]).toEqual([200, 200]);
+});
+
 test('a page of another site gets no answer, and other machines need a login and TLS', async () => {
   expect(
     (await registry.ask('GET', '/subjects', undefined, { origin: 'https://other.example' })).status,

@@ -8,7 +8,13 @@ import { deleteRecords } from '../../../../src/common/client/admin/delete-record
 import { awaitPropagation } from '../../../../src/common/client/admin/metadata-propagation.ts';
 import { createTopics, deleteTopics } from '../../../../src/common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../../src/common/client/cluster/cluster-client.ts';
-import type { TopicRecord } from '../../../../src/common/schemas/topic/topic-records.ts';
+import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
+import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
+import {
+  REGISTRY_PRODUCER_ID,
+  subjectRecord,
+  type TopicRecord,
+} from '../../../../src/common/schemas/topic/topic-records.ts';
 import type { RegistrySettings } from '../../../../src/programs/registry/registry-settings.ts';
 import { ID_GAP } from '../../../../src/programs/registry/topic/schemas-topic.ts';
 import { awaitBackup, BACKUP_KEY, RestoreSite, readCommitted } from '../../../support/restore-site.ts';
@@ -129,6 +135,50 @@ describe('several instances', () => {
       await expect.poll(() => registry.succeed('GET', '/schemas')).toEqual(stored);
   });
 
+  test('undo a batch that arrives after the leader has forgotten their producer', async () => {
+    const properties = { 'producer.id.expiration.ms': 300, 'producer.id.expiration.check.interval.ms': 50 };
+    const single = await createCluster({ brokers: 1, properties });
+    const own = clientOf(single.bootstrapServers);
+    onTestFinished(() => {
+      own.close();
+      return single.close();
+    });
+    const registry = await start('late', {}, single.bootstrapServers);
+    await registry.register('s', '"int"');
+    const late = new RecordBatchBuilder({
+      producerId: REGISTRY_PRODUCER_ID,
+      producerEpoch: 0,
+      baseSequence: 1,
+    });
+    const deletion = subjectRecord('DELETE_SUBJECT', 's', { version: 1 });
+    for (const { key, value } of [foreign('s', 1, '"long"'), foreign('t', 2, '"string"'), deletion])
+      late.append({ key: Buffer.from(key), value: Buffer.from(value!), timestamp: Date.now(), headers: [] });
+    const topicData = [{ name: 'late', partitionData: [{ index: 0, records: late.build() }] }];
+    const send = async (): Promise<number> => {
+      const api = { request: ProduceRequest, response: ProduceResponse };
+      const request = { transactionalId: null, acks: -1, timeoutMs: 5_000, topicData };
+      const [broker] = (await own.brokers()).values();
+      const { responses } = await own.send('write', broker!, api, request, { maxVersion: 12 });
+      return responses[0]!.partitionResponses[0]!.errorCode;
+    };
+    await expect.poll(send, { interval: 100 }).toBe(0);
+    // What compaction keeps, and all that another registry reads.
+    const lastValues = async () =>
+      new Map(
+        (await readCommitted(own, 'late')).map(({ key, value }) => [String(key), value && String(value)]),
+      );
+    await expect.poll(async () => (await lastValues()).get(deletion.key)).toBeNull();
+    const values = await lastValues();
+    expect(JSON.parse(values.get(foreign('s', 1, '').key)!)).toMatchObject({
+      schema: '"int"',
+      deleted: false,
+    });
+    expect(values.get(foreign('t', 2, '').key)).toBeNull();
+    for (const each of [registry, await start('late', {}, single.bootstrapServers)])
+      expect(await each.succeed('GET', '/schemas')).toMatchObject([{ subject: 's', id: 1, schema: '"int"' }]);
+    expect(await registry.register('u', '"long"')).toBe(2);
+  });
+
   test('each show at once what another one has stored', async () => {
     const [one, other] = await Promise.all([start('fresh'), start('fresh')]);
     for (let count = 1; count <= 20; count++) {
@@ -148,8 +198,9 @@ describe('an id is not given again', () => {
       await first.register(':.dev:gone', recordSchema('B')),
     ]).toEqual([2, 1]);
     for (const subject of ['gone', ':.dev:gone']) await remove(first, subject);
-    await first.close();
     await compactAway('compacted', 'gone","version"');
+    await first.succeed('PUT', '/config', { compatibility: 'FULL' });
+    await first.close();
     const second = await start('compacted');
     expect([
       await second.register('new', recordSchema('C')),
@@ -177,6 +228,19 @@ describe('an id is not given again', () => {
     const second = await start('emptied');
     expect(messagesOf(second)).toContain('were deleted');
     expect(await second.register('s', '"long"')).toBeGreaterThan(ID_GAP);
+  });
+
+  test('after records were deleted under a running instance, whose advice saves all schemas', async () => {
+    const first = await start('cut');
+    for (const subject of ['s', 'soft', ':.dev:s']) await first.register(subject, '"int"');
+    await first.succeed('DELETE', '/subjects/soft');
+    const refusal = async () =>
+      (await first.ask('POST', '/subjects/t/versions', { schema: '"long"' })).json.message;
+    await configure('cut', { 'cleanup.policy': 'delete' });
+    expect(await refusal()).toContain('cleanup.policy=compact');
+    await deleteRecords(client, [{ topic: 'cut', partition: 0, offset: 3 }]);
+    await expect.poll(refusal, { interval: 200 }).toContain('restart it');
+    expect(await first.succeed('GET', /GET (\S+),/.exec(await refusal())![1]!)).toHaveLength(3);
   });
 
   test('after the topic was made anew under a running instance, which goes on serving its schemas', async () => {

@@ -2,7 +2,7 @@ import { isObject, type JsonInput, JsonNumber } from '../../../../common/schemas
 import type { Break, ParsedSchema, SchemaParser } from '../schema-format.ts';
 import { inReference, javaJson, SchemaJsonReader } from '../schema-json.ts';
 import { clipped, SchemaWork } from '../schema-work.ts';
-import { JsonDocuments } from './json-documents.ts';
+import { JsonDocuments } from '../../../../common/schemas/json-documents.ts';
 import { JsonParser } from './json-parser.ts';
 import { jsonBreaks } from './json-rules.ts';
 import type { JsonShape } from './json-shape.ts';

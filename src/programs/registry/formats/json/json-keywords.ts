@@ -7,7 +7,7 @@ import {
   type JsonObject,
 } from '../../../../common/schemas/json-input.ts';
 import { clipped } from '../schema-work.ts';
-import type { Scope } from './json-documents.ts';
+import type { Scope } from '../../../../common/schemas/json-documents.ts';
 
 /** The keywords of one schema. A wrong value is an error if the scope is checked, and otherwise counts as absent. */
 export class JsonKeywords {

@@ -7,7 +7,7 @@ import {
 } from '../../../../common/schemas/json-input.ts';
 import { canonical } from '../../../../common/schemas/json-schema.ts';
 import { clipped, type SchemaWork } from '../schema-work.ts';
-import type { JsonDocuments, Scope } from './json-documents.ts';
+import type { JsonDocuments, Scope } from '../../../../common/schemas/json-documents.ts';
 import { JsonKeywords, refuse } from './json-keywords.ts';
 import { ANYTHING, type JsonShape, NOTHING, type ReferenceShape, type TypedShape } from './json-shape.ts';
 

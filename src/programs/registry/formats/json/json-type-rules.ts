@@ -1,6 +1,6 @@
 import type { RE2JS } from 're2js';
 import type { JsonNumber } from '../../../../common/schemas/json-input.ts';
-import { compiledPattern } from '../../../../common/schemas/json-schema.ts';
+import { compiledPattern } from '../../../../common/schemas/json-patterns.ts';
 import type { Finding } from '../comparison.ts';
 import { clipped, type SchemaWork } from '../schema-work.ts';
 import {

@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { CompiledSchemas, schemaTexts } from '../../../../../src/common/schemas/check/compiled-schemas.ts';
+import { parseJsonInput } from '../../../../../src/common/schemas/json-input.ts';
+import { JsonSchema } from '../../../../../src/common/schemas/json-schema.ts';
 import { checkerOf } from './bytes-checks.ts';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
@@ -78,6 +80,19 @@ describe('Protobuf', () => {
     ['0204 0801', 'value has indexes that name no message of its schema'],
   ])('%s: %s', (bytes, misfit) => expect(shop(hex(bytes))).toBe(misfit));
 
+  test('takes indexes that count the maps of a message, and those that do not', () => {
+    const text = `syntax = "proto3"; message A {
+      repeated TagsEntry tags = 1;
+      message TagsEntry { option map_entry = true; string key = 1; int32 value = 2; }
+      message B { double size = 7; }
+    }`;
+    const check = checkerOf('PROTOBUF', text);
+    for (const path of ['040000', '040002']) {
+      expect(check(hex(`${path} 390000000000000000`))).toBeUndefined();
+      expect(check(hex(`${path} 3801`))).toBe('value.size has the wire type 0, and its type needs 1');
+    }
+  });
+
   test('takes the indexes from a header', () => {
     expect(shop(hex('0801'), hex(''))).toBeUndefined();
     expect(shop(hex('0801'), hex('0202'))).toBe('value has a field 1, which its message lacks');
@@ -95,6 +110,38 @@ describe('JSON Schema', () => {
     ['{', 'value does not fit: it is not JSON'],
     ['{"id":1,"code":"a"}', 'value has a schema with the pattern ^(?!x), which brokers cannot check'],
   ])('%s: %s', (text, misfit) => expect(order(Buffer.from(text))).toBe(misfit));
+
+  test.each([
+    '^\\s$',
+    '^\\S$',
+    '^.$',
+    '^[\\s]$',
+    '^[^\\s]$',
+    '^[\\s\\S]$',
+    '^[^\\S]$',
+    '^[\\w\\s-_.]$',
+    '^\\.$',
+  ])('the pattern %s matches as in ECMAScript', pattern => {
+    const check = checkerOf('JSON', JSON.stringify({ pattern }));
+    for (const text of 'a.-/ \t\n\v\r\u0085\u00a0\u1680\u2000\u200b\u2028\u202f\u3000\ufeff\uff00')
+      expect(check(Buffer.from(JSON.stringify(text))) === undefined, text).toBe(
+        new RegExp(pattern).test(text),
+      );
+  });
+
+  test.each([
+    [{ $ref: './count.json' }],
+    [{ $id: 'https://shop.example/all.json', allOf: [{ $ref: 'count.json' }] }],
+    [{ allOf: [{ $ref: 'urn:inner' }], $defs: { inner: { $id: 'urn:inner', type: 'integer' } } }],
+    [{ allOf: [{ $ref: '#inner' }], $defs: { inner: { $anchor: 'inner', type: 'integer' } } }],
+  ])('finds the target of each $ref that the registry finds: %j', schema => {
+    const check = new JsonSchema([
+      { name: 'count.json', text: '{"type":"integer"}' },
+      { name: 'schema', text: JSON.stringify(schema) },
+    ]);
+    check.check(parseJsonInput('1'), 'value');
+    expect(() => check.check(parseJsonInput('"a"'), 'value')).toThrow('must be of the type integer');
+  });
 });
 
 test('no bytes fit a schema that cannot be read', () => {

@@ -1,7 +1,6 @@
-import { MalformedError } from '../../../../common/base/bytes/byte-reader.ts';
-import { isList, isObject, type JsonInput } from '../../../../common/schemas/json-input.ts';
-import { pointedValues } from '../../../../common/schemas/json-schema.ts';
-import { NAME_LENGTH_MAX, type SchemaWork } from '../schema-work.ts';
+import { MalformedError } from '../base/bytes/byte-reader.ts';
+import { isList, isObject, type JsonInput } from './json-input.ts';
+import { unescape as percentDecoded } from 'node:querystring';
 
 /** The base of a document without an id. It only serves to resolve relative names. */
 const BASE = 'registry:/';
@@ -12,6 +11,12 @@ const MAPS = new Set(
 );
 /** Resolving an address costs about as much as this many steps. */
 const STEPS_PER_ADDRESS = 20;
+const ADDRESS_LENGTH_MAX = 1_000;
+
+/** Counts steps, and throws `MalformedError` at its limit. */
+interface Work {
+  spend(steps: number): void;
+}
 
 /** A document, or a part of one that has an id. The `$ref`s in it are relative to it. */
 export interface Scope {
@@ -32,11 +37,11 @@ export interface Target {
 
 /** Finds the target of a `$ref` in a schema and its references. It fetches nothing. */
 export class JsonDocuments {
-  private readonly work: SchemaWork;
+  private readonly work: Work;
   private readonly byAddress = new Map<string, Scope>();
   private readonly byRoot = new Map<JsonInput | undefined, Scope>();
 
-  constructor(work: SchemaWork) {
+  constructor(work: Work) {
     this.work = work;
   }
 
@@ -115,7 +120,18 @@ export class JsonDocuments {
   }
 }
 
+/** The values on the way of a JSON pointer, from `document` to the target. A missing value is `undefined`. */
+function pointedValues(document: JsonInput | undefined, pointer: string): (JsonInput | undefined)[] {
+  const values = [document];
+  for (const step of percentDecoded(pointer).split('/').slice(1)) {
+    const key = step.replaceAll('~1', '/').replaceAll('~0', '~');
+    const outer = values.at(-1);
+    values.push(isObject(outer) ? outer.get(key) : isList(outer) ? outer[Number(key)] : undefined);
+  }
+  return values;
+}
+
 function limited(name: string): string {
-  if (name.length <= NAME_LENGTH_MAX) return name;
-  throw new MalformedError(`it has an id or a $ref of more than ${NAME_LENGTH_MAX} characters`);
+  if (name.length <= ADDRESS_LENGTH_MAX) return name;
+  throw new MalformedError(`it has an id or a $ref of more than ${ADDRESS_LENGTH_MAX} characters`);
 }
