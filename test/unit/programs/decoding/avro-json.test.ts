@@ -55,10 +55,16 @@ const { order: orders } = fc.letrec(tie => ({
 
 test('records are decoded to the values that avsc has encoded', () => {
   const base64 = (_: string, each: { type?: string; data: number[] } | null) =>
-    each?.type === 'Buffer' ? Buffer.from(each.data).toString('base64') : each;
+    each?.type === 'Buffer'
+      ? Buffer.from(each.data).toString('base64')
+      : Object.is(each, -0)
+        ? 'minus zero'
+        : each;
   fc.assert(
     fc.property(orders, order => {
-      expect(decode(ORDER, oracle.toBuffer(order))).toBe(JSON.stringify(order, base64));
+      // JSON.stringify drops the sign of a zero.
+      const json = JSON.stringify(order, base64).replaceAll('"minus zero"', '-0.0');
+      expect(decode(ORDER, oracle.toBuffer(order))).toBe(json);
     }),
     { numRuns: 60 },
   );
