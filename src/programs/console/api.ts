@@ -418,7 +418,7 @@ export interface ShownBytes {
 export type GroupKind = 'classic' | 'consumer' | 'share' | 'streams';
 
 export interface Lags {
-  /** The sum over the partitions whose lag is known; `null` if none is. Transaction markers are not counted. */
+  /** The sum over the partitions whose lag is known; `null` if none is. Markers and deleted records are not counted. */
   lag: Long | null;
   /** The records of the assigned partitions in which the group has never committed. The lag may be that much larger. */
   uncommitted: Long;
@@ -426,7 +426,7 @@ export interface Lags {
   lagTime: LagTime | null;
 }
 
-/** The age of the oldest unread record, by its timestamp. */
+/** The age of the oldest unread record that is not aborted, by its timestamp. */
 export interface LagTime {
   ms: number;
   /** `at-least`: some partitions are not counted. `up-to`: the group has never committed in the partitions. */
@@ -442,7 +442,7 @@ export interface GroupRow extends Lags {
   /** The first ten of `topicCount`. */
   topics: string[];
   topicCount: number;
-  /** Why members or lag are unknown or incomplete. */
+  /** Why members or lag are unknown or uncertain, and which records were deleted unread. */
   problem: string | null;
 }
 
@@ -457,7 +457,7 @@ export interface GroupPartitionRow extends Lags {
   topic: string;
   partition: number;
   committed: Long | null;
-  /** The offset of the oldest unread record. Markers and removed records may lie between it and `committed`. */
+  /** The offset of the oldest unread record. Markers, aborted and removed records may lie before it. */
   nextRecord: Long | null;
   endOffset: Long | null;
   member: { memberId: string; clientId: string; host: string } | null;

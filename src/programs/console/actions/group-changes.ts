@@ -1,3 +1,4 @@
+import { add64 } from '../../../common/base/int64.ts';
 import { deleteGroup } from '../../../common/client/admin/groups.ts';
 import {
   parseResetTarget,
@@ -9,8 +10,10 @@ import { describeTopics } from '../../../common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import type { Position } from '../../../common/client/cluster/list-offsets.ts';
 import { comparePartitions } from '../../../common/client/cluster/topic-partition.ts';
+import { findAborted, type Unread } from '../../findings/markers.ts';
 import { partitionsNamed } from '../../findings/partition-name.ts';
 import { withRecordLags } from '../../findings/record-lag.ts';
+import { someOf } from '../../findings/some-of.ts';
 import { keyOf } from '../views/group-lag.ts';
 import { describeAnyGroup } from '../views/groups.ts';
 import { wrong } from '../input.ts';
@@ -18,6 +21,9 @@ import { counted, ifGiven, ProblemError } from '../problem.ts';
 import type { ChangeOf } from '../requests.ts';
 import type { UserSession } from '../user-session.ts';
 import { checkUnchanged, type Plan } from './plan.ts';
+
+/** A preview names at most this many runs of aborted records. */
+const RUNS_MAX = 100;
 
 /** The offsets that are applied are those of the preview, even if `end` has moved since. */
 export async function planOffsetReset(
@@ -48,7 +54,7 @@ export async function planOffsetReset(
   const moves = positions.map(
     each => Number(each.offset) - Number(present.get(keyOf(each))?.offset ?? each.offset),
   );
-  // Transaction markers are no records.
+  // Transaction markers and deleted records are not counted.
   const passed = await withRecordLags(
     client,
     positions
@@ -56,6 +62,12 @@ export async function planOffsetReset(
       .map(each => ({ ...each, offset: present.get(keyOf(each))!.offset, end: each.offset })),
   );
   const skipped = passed.reduce((sum, { lag }) => sum + Number(lag), 0);
+  // A reset to a time or to the end does not aim at one record, and its ranges are long.
+  const aimed = target.kind === 'time' ? [] : passed.filter(({ lag }) => Number(lag) > 0);
+  const aborted = await abortedWarnings(
+    client,
+    aimed.map(each => ({ ...each, offset: add64(each.offset, each.deleted ?? 0) })),
+  );
   const repeated = moves.reduce((sum, move) => sum + Math.max(0, -move), 0);
   const members = (await ifGiven(describeAnyGroup(client, group)))?.described.members.length ?? 0;
   return {
@@ -63,6 +75,7 @@ export async function planOffsetReset(
     warnings: [
       ...membersWarning(members),
       ...(skipped > 0 ? [`The group will skip up to ${counted(skipped, 'record')}.`] : []),
+      ...aborted,
       ...(repeated > 0 ? [`The group will read up to ${counted(repeated, 'record')} again.`] : []),
     ],
     changes: positions.map(each => ({
@@ -104,6 +117,23 @@ export async function planGroupDeletion({ client, suggest }: UserSession, group:
       return `Deleted group ${group}.`;
     },
   };
+}
+
+/** The broker does not know a consumer's isolation level, so the user must learn which aborted records are passed. */
+async function abortedWarnings(client: ClusterClient, ranges: readonly Unread[]): Promise<string[]> {
+  const { runs, unknown } = await findAborted(client, ranges);
+  const names = [...runs].flatMap(([range, own]) =>
+    own.map(({ first, last }) => `${first === last ? first : `${first}–${last}`} of ${keyOf(range)}`),
+  );
+  const more = names.length > RUNS_MAX ? ` and ${counted(names.length - RUNS_MAX, 'more run')}` : '';
+  const unread = Array.from(unknown, ([range, offset]) => `${keyOf(range)} from offset ${offset}`);
+  const warnings = [
+    names.length > 0 &&
+      `These offsets among them hold aborted records: ${names.slice(0, RUNS_MAX).join(', ')}${more}. A consumer with ` +
+        'read_committed never gets those. One with read_uncommitted does, and may be stuck at one of them instead.',
+    unread.length > 0 && `It is not known which records are aborted in ${someOf(unread)}.`,
+  ];
+  return warnings.filter(warning => warning !== false);
 }
 
 function membersWarning(members: number): string[] {

@@ -1,9 +1,10 @@
 import { sub64 } from '../../../common/base/int64.ts';
 import { durationText } from '../../../common/base/text/time-text.ts';
 import { type ConfigEntry, ConfigType, isOwn } from '../../../common/client/admin/configs.ts';
-import { EARLIEST, LATEST } from '../../../common/client/cluster/list-offsets.ts';
+import { EARLIEST, LATEST, listOffsets } from '../../../common/client/cluster/list-offsets.ts';
 import type { TopicPartition } from '../../../common/client/cluster/topic-partition.ts';
-import { counted } from '../problem.ts';
+import { KafkaError } from '../../../common/protocol/errors.ts';
+import { counted, ifGiven } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
 import { offsetsOf } from '../views/inventory.ts';
 
@@ -85,7 +86,10 @@ export async function retentionWarnings(
   return warnings.filter(warning => warning !== false);
 }
 
-/** Only whole segments are deleted, so the count is an upper bound. */
+/**
+ * Counts the records before the first newer one of each partition, because retention deletes from a log's start. Only
+ * whole segments are deleted, so the count is an upper bound.
+ */
 async function olderThan(
   session: UserSession,
   partitions: readonly TopicPartition[],
@@ -95,15 +99,33 @@ async function olderThan(
   const timestamp = Math.max(0, client.runtime.clock.wallMs() - ms);
   const [starts, kept, ends] = await Promise.all([
     offsetsOf(session, partitions, EARLIEST),
-    offsetsOf(session, partitions, timestamp),
+    ifGiven(
+      listOffsets(
+        client,
+        partitions.map(each => ({ ...each, timestamp })),
+        { waitMs: 0 },
+      ),
+    ),
     offsetsOf(session, partitions, LATEST),
   ]);
   if (starts.size < partitions.length || ends.size < partitions.length) {
     return 'Their number is unknown, because a partition has no leader that answers.';
   }
   let count = 0;
-  for (const [key, start] of starts)
-    count += Math.max(0, Number(sub64(kept.get(key) ?? ends.get(key)!, start)));
-  if (count === 0) return 'No record is that old now.';
-  return `Up to ${counted(count, 'record')} ${count === 1 ? 'is' : 'are'} that old now, and may go at once.`;
+  let hasNewer = false;
+  for (const [key, start] of starts) {
+    const newer = kept?.get(key);
+    if (newer === undefined || newer instanceof KafkaError)
+      return `Their number is unknown, because the look-up by time has failed in ${key}.`;
+    hasNewer ||= newer.offset >= 0;
+    count += Math.max(0, Number(sub64(newer.offset >= 0 ? newer.offset : ends.get(key)!, start)));
+  }
+  const atOnce =
+    count === 0
+      ? 'None can go at once.'
+      : `Up to ${counted(count, 'record')} ${count === 1 ? 'is' : 'are'} that old now ` +
+        'at the start of a partition, and may go at once.';
+  return hasNewer
+    ? `${atOnce} Old records behind a newer one are not counted: they stay until that one is too old.`
+    : atOnce;
 }

@@ -87,5 +87,5 @@ async function aboutLag(session: UserSession, id: string): Promise<Finding> {
   const { client, suggest } = session;
   const { progress } = await groupNamed(session, id);
   if (progress.some(mayLag)) return await whyLag(client, id, WATCH_MS, suggest);
-  return { ...withoutLag(id, progress.length), history: await historyOf(client, 'group', id) };
+  return { ...withoutLag(id, progress), history: await historyOf(client, 'group', id) };
 }

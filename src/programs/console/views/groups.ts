@@ -9,7 +9,7 @@ import { describeStreamsGroup } from '../../../common/client/admin/streams-group
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import { byTopic, comparePartitions } from '../../../common/client/cluster/topic-partition.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
-import type { Progress } from '../../findings/record-lag.ts';
+import { notesOnLag, type Progress } from '../../findings/record-lag.ts';
 import type {
   Group,
   GroupKind,
@@ -180,6 +180,9 @@ function rowOf(
   const assigned = described?.members.flatMap(({ partitions }) => partitions) ?? [];
   const topics = [...new Set([...progress, ...assigned].map(({ topic }) => topic))].sort();
   const unknown = progress.filter(({ offset, lag }) => offset !== undefined && lag === undefined).length;
+  const notes = notesOnLag(progress);
+  if (unknown > 0)
+    notes.unshift(`The lag leaves out ${counted(unknown, 'partition')} for which no leader answers.`);
   return {
     id,
     kind,
@@ -188,10 +191,7 @@ function rowOf(
     topics: topics.slice(0, TOPICS_IN_ROW),
     topicCount: topics.length,
     ...lagsOf(session, progress),
-    problem:
-      unknown === 0
-        ? null
-        : `The lag leaves out ${counted(unknown, 'partition')} for which no leader answers.`,
+    problem: notes.join(' ') || null,
   };
 }
 

@@ -1,6 +1,7 @@
 import { compare64, type Int64 } from '../../../common/base/int64.ts';
 import { LATEST } from '../../../common/client/cluster/list-offsets.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
+import { noteOnMarkers, type Progress } from '../../findings/record-lag.ts';
 import { someOf } from '../../findings/some-of.ts';
 import type { History } from '../api.ts';
 import { wrong } from '../input.ts';
@@ -90,7 +91,7 @@ async function readGroup(session: UserSession, id: string): Promise<Reading> {
     bytes: undefined,
     lag: sumOfKnown(progress.map(({ lag }) => lag)),
     groups: 1,
-    note: null,
+    note: noteOnMarkers(progress) || null,
     laggards: [],
   };
 }
@@ -140,6 +141,7 @@ async function readTopics(session: UserSession, topic: string | undefined): Prom
       groups?.length,
       [...progress.values()].filter(each => each instanceof KafkaError).length,
       stuck,
+      measured.flat(),
     ),
     laggards: laggards.map(({ group, lag, places }) => ({
       group,
@@ -149,13 +151,19 @@ async function readTopics(session: UserSession, topic: string | undefined): Prom
   };
 }
 
-function noteOn(groups: number | undefined, failed: number, stuck: readonly string[]): string | null {
+function noteOn(
+  groups: number | undefined,
+  failed: number,
+  stuck: readonly string[],
+  progress: readonly Progress[],
+): string | null {
   if (groups === undefined) return 'The lag is unknown, because a broker has not listed its groups.';
   const notes = [
     groups > GROUPS_MAX && `The lag covers ${GROUPS_MAX} of ${groups} groups, those with members first.`,
     failed > 0 && `The lag leaves out ${counted(failed, 'group')} whose offsets cannot be read.`,
     stuck.length > 0 &&
       `The lag leaves out groups that have never committed, and may be stuck at their first record: ${someOf(stuck)}.`,
+    noteOnMarkers(progress),
   ];
   return notes.filter(Boolean).join(' ') || null;
 }

@@ -18,6 +18,8 @@ const PATIENCE_MS = 1_500;
 const AT_ONCE = 4;
 /** A result is kept this long. Retention or compaction may remove its record meanwhile. */
 const KEEP_MS = 60_000;
+/** The time for a record whose transaction may yet be aborted. */
+const KEEP_UNSTABLE_MS = 5_000;
 
 /**
  * Looks up the oldest unread records of some groups, within the limits above. The groups take turns, each with its
@@ -61,7 +63,7 @@ async function lookUp(session: UserSession, queue: Progress[]): Promise<void> {
       const position = { ...each, offset: max64(each.offset ?? start, start) };
       const running = findFirstRecord(client, leader, position).then(found => {
         bytes += found.bytes;
-        known.set(placeOf(each), { record: found.record }, KEEP_MS);
+        known.set(placeOf(each), { record: found.record }, found.isUnstable ? KEEP_UNSTABLE_MS : KEEP_MS);
         if (found.isDenied) known.set(each.topic, {}, KEEP_MS);
       });
       known.set(placeOf(each), { running }, KEEP_MS);
@@ -97,5 +99,5 @@ export function lagTimeOf(session: UserSession, progress: readonly Progress[]): 
 }
 
 function placeOf(progress: Progress): string {
-  return `${keyOf(progress)} ${progress.offset}`;
+  return `${keyOf(progress)} ${progress.offset} ${progress.deleted}`;
 }

@@ -1,4 +1,4 @@
-import { compare64, type Int64, sub64 } from '../../../common/base/int64.ts';
+import { add64, compare64, type Int64, sub64 } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import {
@@ -11,8 +11,8 @@ import { findShareGroup, sharePositions } from '../../../common/client/admin/sha
 import { LATEST, listOffsets, REPORT_WAIT_MS } from '../../../common/client/cluster/list-offsets.ts';
 import { partitionKey, type TopicPartition } from '../../../common/client/cluster/topic-partition.ts';
 import { counted } from '../counted.ts';
-import { findCommitted } from '../markers.ts';
-import { mayLag, type Progress, withRecordLags } from '../record-lag.ts';
+import { type Committed, findCommitted } from '../markers.ts';
+import { mayLag, notesOnLag, type Progress, withRecordLags } from '../record-lag.ts';
 import type { Suggest } from '../suggest.ts';
 import { historyOf } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';
@@ -40,7 +40,7 @@ export async function whyLag(
   const positions = await withRecordLags(client, await groupPositions(client, group));
   const behind = positions.filter(mayLag);
   const history = await historyOf(client, 'group', id);
-  if (behind.length === 0) return { ...withoutLag(id, positions.length), history };
+  if (behind.length === 0) return { ...withoutLag(id, positions), history };
   const stable = await listOffsets(
     client,
     behind.map(({ topic, partition }) => ({ topic, partition, timestamp: LATEST })),
@@ -56,7 +56,8 @@ export async function whyLag(
     const end = lastStableOf(position);
     if (member === undefined || offset === undefined || end === undefined || offset > end) return [];
     const hasMoved = before.get(keyOf(position))?.offset !== offset;
-    return hasMoved && end >= (position.end ?? end) ? [] : [{ topic, partition, offset, end }];
+    const from = add64(offset, position.deleted ?? 0);
+    return hasMoved && end >= (position.end ?? end) ? [] : [{ topic, partition, offset: from, end }];
   });
   const committed = await findCommitted(client, doubtful);
   const throttled = await throttledClients(client, group);
@@ -67,7 +68,7 @@ export async function whyLag(
       {
         before: before.get(keyOf(position)),
         lastStable: lastStableOf(position),
-        hasCommittedRecords: committed.get(keyOf(position)),
+        committed: committed.get(keyOf(position)),
         throttled,
         watchMs,
       },
@@ -75,9 +76,12 @@ export async function whyLag(
     ),
   );
   return {
-    answers: behind.map(
-      (each, index) => `${keyOf(each)} is ${amountOf(each, 'record')} behind: ${reasons[index]!.text}.`,
-    ),
+    answers: [
+      ...behind.map(
+        (each, index) => `${keyOf(each)} is ${amountOf(each, 'record')} behind: ${reasons[index]!.text}.`,
+      ),
+      ...notesOnLag(positions),
+    ],
     advice: distinct(reasons.map(({ advice }) => advice)),
     history,
   };
@@ -90,12 +94,13 @@ async function whyShareLag(client: ClusterClient, id: string): Promise<Explanati
   const positions = await withRecordLags(client, await sharePositions(client, group));
   const behind = positions.filter(mayLag);
   const history = await historyOf(client, 'group', id);
-  if (behind.length === 0) return { ...withoutLag(id, positions.length), history };
+  if (behind.length === 0) return { ...withoutLag(id, positions), history };
   const { length: members } = group.members;
   return {
     answers: [
       `Group ${id} is ${group.state.toLowerCase()} and has ${counted(members, 'member')}.`,
       ...behind.map(each => `${keyOf(each)} has ${amountOf(each, 'unfinished record')}.`),
+      ...notesOnLag(positions),
     ],
     advice: [
       members === 0
@@ -107,17 +112,19 @@ async function whyShareLag(client: ClusterClient, id: string): Promise<Explanati
 }
 
 /** The answer for a group that is behind in none of its partitions. */
-export function withoutLag(id: string, partitions: number): Explanation {
-  if (partitions > 0)
-    return { answers: [`Group ${id} has no lag in ${counted(partitions, 'partition')}.`], advice: [] };
+export function withoutLag(id: string, progress: readonly Progress[]): Explanation {
+  if (progress.length > 0) {
+    const answer = `Group ${id} has no lag in ${counted(progress.length, 'partition')}.`;
+    return { answers: [answer, ...notesOnLag(progress)], advice: [] };
+  }
   return {
     answers: [`Group ${id} has no offsets and no assigned partitions, so its lag is unknown.`],
     advice: ['If a consumer of the group should run, look at its log: it may end at its first record.'],
   };
 }
 
-function amountOf({ lag, uncommitted }: Progress, noun: string): string {
-  if (lag !== undefined) return counted(lag, noun);
+function amountOf({ lag, uncommitted, isUpperBound }: Progress, noun: string): string {
+  if (lag !== undefined) return (isUpperBound ? 'up to ' : '') + counted(lag, noun);
   return uncommitted === undefined ? `an unknown number of ${noun}s` : `up to ${counted(uncommitted, noun)}`;
 }
 
@@ -126,7 +133,7 @@ interface Observations {
   readonly before: GroupPosition | undefined;
   readonly lastStable: Int64 | undefined;
   /** Whether committed records lie between the group's offset and `lastStable`; `undefined` if that is not known. */
-  readonly hasCommittedRecords: boolean | undefined;
+  readonly committed: Committed | undefined;
   /** The client ids that are throttled by a quota. */
   readonly throttled: ReadonlySet<string>;
   readonly watchMs: number;
@@ -134,12 +141,12 @@ interface Observations {
 
 function reasonFor(
   group: DescribedGroup,
-  position: GroupPosition,
+  position: GroupPosition & Progress,
   seen: Observations,
   suggest: Suggest,
 ): Reason {
   const { topic, partition, offset, end, member } = position;
-  const { before, lastStable, hasCommittedRecords, throttled, watchMs } = seen;
+  const { before, lastStable, committed, throttled, watchMs } = seen;
   const state = group.state.toLowerCase();
   const see = (question: string, subject: string): string =>
     `To see why, run: ${suggest(`odradek why ${question}`, [subject])}`;
@@ -168,7 +175,7 @@ function reasonFor(
     return isOpen ? { text: text + orWaits, advice: `${advice} ${seeTransaction}` } : { text, advice };
   }
   // librdkafka commits the offset after its last record, so markers and aborted records may still follow.
-  if (hasCommittedRecords === false) {
+  if (committed === 'none') {
     return isOpen
       ? { text: `${who} waits for an open transaction`, advice: seeTransaction }
       : { text: `only aborted records and markers follow, which ${who} skips with read_committed` };
@@ -180,8 +187,32 @@ function reasonFor(
   if (isStill && state !== 'stable') {
     return { text: `${who} waits for a rebalance: the group is ${state}`, advice: see('group', group.id) };
   }
-  if (isStill && isOpen && hasCommittedRecords === undefined) {
+  if (isStill && position.deleted !== undefined) {
+    return {
+      text: `${who} has not committed since the records at its offset were deleted`,
+      advice:
+        'A consumer whose offset was deleted follows auto.offset.reset: ' +
+        "it goes on at the log's start (earliest), skips to the end (latest), or fails (none).",
+    };
+  }
+  if (isStill && committed === 'none-so-far') {
+    return {
+      text:
+        'the cause is uncertain: more aborted records follow than could be looked at, ' +
+        `which ${who} skips with read_committed`,
+      ...(isOpen && { advice: seeTransaction }),
+    };
+  }
+  if (isStill && isOpen && committed === undefined) {
     return { text: `${who} has committed nothing for ${watchMs} ms${orWaits}`, advice: seeTransaction };
+  }
+  if (isStill && committed === undefined) {
+    return {
+      text: `${who} has committed nothing for ${watchMs} ms, and the cause is uncertain: the records could not be read`,
+      advice:
+        'Only markers and aborted records may follow. To tell that, you need Read on the topic. ' +
+        "Or look at the consumer's log.",
+    };
   }
   if (isStill) {
     return {

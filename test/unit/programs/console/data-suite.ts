@@ -737,7 +737,7 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       expect(await warned({ 'retention.ms': '2592000000' })).toBe('');
       expect(await warned({ 'retention.ms': '-1', 'retention.bytes': '-1' })).toBe('');
       expect(await warned({ 'retention.ms': '1d' })).toMatch(/older than 24 h .* Up to 2 records are/);
-      expect(await warned({ 'retention.ms': '5d' })).toContain('No record is that old now');
+      expect(await warned({ 'retention.ms': '5d' })).toContain('None can go at once');
       expect(await warned({ 'retention.bytes': '1000000' })).toContain('beyond 1000000 bytes');
       expect(await warned({ 'cleanup.policy': 'compact', 'retention.ms': '1' })).toMatch(
         /^Compaction [^.]*\.$/,

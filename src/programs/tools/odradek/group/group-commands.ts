@@ -4,7 +4,7 @@ import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-clust
 import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
 import { partitionNamed, partitionsNamed } from '../../../findings/partition-name.ts';
-import { withRecordLags } from '../../../findings/record-lag.ts';
+import { notesOnLag, withRecordLags } from '../../../findings/record-lag.ts';
 import { ToolError } from '../../frame/tool-context.ts';
 import { partitionKey } from '../../../../common/client/cluster/topic-partition.ts';
 import {
@@ -75,8 +75,9 @@ const describe = command({
       const count = members.length === 1 ? '1 member' : `${members.length} members`;
       const open = totalLag(partitions.map(({ uncommitted }) => uncommitted));
       const more = open === 0 ? '' : `, and up to ${open} more where it has never committed`;
+      const bound = partitions.some(({ isUpperBound }) => isUpperBound) ? 'up to ' : '';
       context.print(
-        heading(context, `${id}: ${state.toLowerCase()}, ${count}, ${lag} records behind${more}`),
+        heading(context, `${id}: ${state.toLowerCase()}, ${count}, ${bound}${lag} records behind${more}`),
       );
       printTable(
         context,
@@ -86,11 +87,13 @@ const describe = command({
           each.partition,
           String(each.offset ?? '-'),
           String(each.end ?? '-'),
-          String(each.lag ?? (each.uncommitted ? `up to ${each.uncommitted}` : '-')),
+          (each.isUpperBound ? 'up to ' : '') +
+            String(each.lag ?? (each.uncommitted ? `up to ${each.uncommitted}` : '-')),
           each.member?.clientId ?? '-',
           each.member?.host ?? '-',
         ]),
       );
+      for (const note of notesOnLag(partitions)) context.print(note);
     }
     return 0;
   },
