@@ -242,7 +242,7 @@ describe('--registry', () => {
   }
 
   test('beside a server lets the console decode, and both end after kill -9', async () => {
-    const folder = await HostFolder.create({ 'offsets.topic.replication.factor': '1' });
+    const folder = await HostFolder.create();
     const line = 'odradek server start server.properties --format-if-new --registry --console';
     const { running, url } = await startWithRegistry(folder, line);
     await serving(url);
@@ -261,7 +261,7 @@ describe('--registry', () => {
 
   test('beside a secured cluster asks for a login', async () => {
     const folder = await HostFolder.create();
-    folder.configure({ 'offsets.topic.replication.factor': '1' }, 'nodes/node-1.properties');
+    folder.configure({}, 'nodes/node-1.properties');
     const line = 'odradek cluster start nodes --secure --registry';
     const { running, url } = await startWithRegistry(folder, line);
     const [, user, password] = /username="(.+?)" password="(.+?)"/.exec(

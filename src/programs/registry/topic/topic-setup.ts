@@ -1,6 +1,6 @@
 import type { Logger } from '../../../common/base/logger.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
-import { ConfigType, describeConfigs } from '../../../common/client/admin/configs.ts';
+import { ConfigType, describeConfigs, isSet } from '../../../common/client/admin/configs.ts';
 import { describeClassicGroup, isOfOtherType } from '../../../common/client/admin/groups.ts';
 import { createTopics } from '../../../common/client/admin/topics.ts';
 import {
@@ -9,6 +9,7 @@ import {
   hasCode,
   topLevel,
 } from '../../../common/client/cluster/cluster-client.ts';
+import { describeCluster } from '../../../common/client/cluster/cluster-nodes.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
 
@@ -24,7 +25,7 @@ export async function setUpTopic(
 ): Promise<void> {
   const { found, brokers } = await look(client, topic);
   if (found.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION) {
-    if (await create(client, topic, wantedReplicas ?? (await usualReplicas(client, brokers)))) {
+    if (await create(client, topic, wantedReplicas ?? (await usualReplicas(client, logger, brokers)))) {
       logger.warn(
         'the topic of the schemas is new, so ids begin at 1. If records have ids of an earlier registry, restore its topic or give --first-id',
         { topic },
@@ -85,15 +86,26 @@ async function look(client: ClusterClient, name: string) {
   return { found: topics[0]!, brokers };
 }
 
-/** As many as the consumers' offsets have. The number of brokers tells less, because some may still be starting. */
-async function usualReplicas(client: ClusterClient, brokers: MetadataResponse['brokers']): Promise<number> {
+/** As many as the consumers' offsets have. Where that is not set, one for each broker, also those that are down. */
+async function usualReplicas(
+  client: ClusterClient,
+  logger: Logger,
+  brokers: MetadataResponse['brokers'],
+): Promise<number> {
   const [from] = brokers;
   if (from === undefined) throw new KafkaError(Errors.BROKER_NOT_AVAILABLE, 'no broker serves yet');
   const options = { from, keys: ['offsets.topic.replication.factor'], skipsRefused: true };
   const [entries] = (
     await describeConfigs(client, ConfigType.broker, [String(from.nodeId)], options)
   ).values();
-  return Number(entries?.[0]?.value ?? Math.min(REPLICAS, brokers.length));
+  const [entry] = entries ?? [];
+  if (entry !== undefined && isSet(entry)) return Number(entry.value);
+  const replicas = Math.min(REPLICAS, (await describeCluster(client)).brokers.length);
+  if (replicas < REPLICAS)
+    logger.warn('the topic of the schemas gets a replica on each broker. Give it more when brokers join', {
+      replicas,
+    });
+  return replicas;
 }
 
 /** Returns false if the topic exists. */

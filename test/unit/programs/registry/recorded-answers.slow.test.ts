@@ -10,7 +10,10 @@ import { clientOf, TestRegistry, writeRecords } from '../../../support/test-regi
 let cluster: Cluster;
 
 beforeAll(async () => {
-  cluster = await createCluster({ brokers: 1, topics: { takeover: { configs: { 'cleanup.policy': 'compact' } } } });
+  cluster = await createCluster({
+    brokers: 1,
+    topics: { takeover: { configs: { 'cleanup.policy': 'compact' } } },
+  });
 });
 
 afterAll(() => cluster.close());

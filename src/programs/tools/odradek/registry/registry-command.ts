@@ -23,8 +23,7 @@ export const registryCommand = command({
     topic: { type: 'string', default: '_schemas', describe: 'The topic that holds the schemas' },
     'replication-factor': {
       type: 'number',
-      describe:
-        "Of that topic, if the registry creates it. Default: the brokers' offsets.topic.replication.factor",
+      describe: "Of that topic, if the registry creates it. Default: as many as the consumers' offsets have",
     },
     'other-group': {
       type: 'string',
