@@ -4,10 +4,15 @@ import { ToolError } from '../../frame/tool-context.ts';
 
 /** Lines whose order is still unknown are passed on after a pause of the input of this length. */
 const PAUSE_MS = 1_000;
+/** The most bytes of lines that wait, and of keys that are remembered. */
+const HELD_BYTES_MAX = 64 * 1024 * 1024;
+/** What a remembered key costs besides its text. */
+const KEY_BYTES = 50;
 
 /**
  * Passes on groups of JSON lines, and throws {@link ToolError} if the offsets of a partition fall. The first lines wait
- * until a partition has a second one, so that nothing is written of an input that is newest first.
+ * until a partition has a second one, so that nothing is written of an input that is newest first. If each line
+ * has a key of its own, as those of `search --latest` have, the order replaces nothing and may be any.
  */
 export async function* inRisingOrder(
   timers: Timers,
@@ -18,12 +23,18 @@ export async function* inRisingOrder(
   })();
   const lastOffsets = new Map<string, bigint>();
   let held: Buffer[] = [];
+  let heldBytes = 0;
+  /** `undefined` once a key is missing or repeats. */
+  let keys: Set<string> | undefined = new Set();
+  let keyBytes = 0;
+  let fall: readonly [lineNumber: number, offset: bigint, last: bigint] | undefined;
   let isRising = false;
   let lineNumber = 0;
   let passed = 0;
   const release = (): Buffer[] => {
     const lines = held;
     held = [];
+    heldBytes = 0;
     passed += lines.length;
     return lines;
   };
@@ -36,14 +47,20 @@ export async function* inRisingOrder(
       for (const line of lines) {
         lineNumber++;
         held.push(line);
+        heldBytes += line.length;
         const place = placeOf(line);
         if (place === undefined) continue;
         const last = lastOffsets.get(place.source);
-        if (last !== undefined && place.offset < last) throw falling(lineNumber, place.offset, last, passed);
+        if (last !== undefined && place.offset < last) fall ??= [lineNumber, place.offset, last];
+        keyBytes += KEY_BYTES + (place.key?.length ?? 0);
+        if (place.key === undefined || keys?.has(place.key) || keyBytes > HELD_BYTES_MAX) keys = undefined;
+        else keys?.add(place.key);
+        if (fall !== undefined && keys === undefined) throw falling(...fall, passed);
         isRising ||= last !== undefined;
         lastOffsets.set(place.source, place.offset);
       }
-      if (isRising || lastOffsets.size === 0) yield release();
+      if ((isRising && fall === undefined) || lastOffsets.size === 0 || heldBytes > HELD_BYTES_MAX)
+        yield release();
     }
     yield release();
   } finally {
@@ -53,11 +70,12 @@ export async function* inRisingOrder(
 }
 
 /** Where the record of a line was read; `undefined` if the line does not say. */
-function placeOf(line: Buffer): { readonly source: string; readonly offset: bigint } | undefined {
+function placeOf(line: Buffer): { source: string; offset: bigint; key: string | undefined } | undefined {
   if (!line.includes('"offset"')) return undefined;
   try {
-    const { topic, partition, offset } = JSON.parse(line.toString());
-    return { source: JSON.stringify([topic, partition]), offset: BigInt(offset) };
+    const { topic, partition, offset, key = null } = JSON.parse(line.toString());
+    const source = JSON.stringify([topic, partition]);
+    return { source, offset: BigInt(offset), key: key === null ? undefined : source + JSON.stringify(key) };
   } catch {
     return undefined;
   }

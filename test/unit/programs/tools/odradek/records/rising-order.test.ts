@@ -16,6 +16,15 @@ test('rising lines pass, and a later fall says how far the input was written', a
   await expect(groups.next()).rejects.toThrow('written up to line 3');
 });
 
+test('falling lines pass while each has a key of its own', async () => {
+  const keyed = (...keys: string[]) =>
+    keys.map((key, slot) => [Buffer.from(JSON.stringify({ offset: 9 - slot, key }))]);
+  expect((await inRisingOrder(timers, keyed('a', 'b', 'c')).next()).value).toEqual(
+    keyed('a', 'b', 'c').flat(),
+  );
+  await expect(inRisingOrder(timers, keyed('a', 'b', 'a')).next()).rejects.toThrow('Nothing was written');
+});
+
 test('a single line is passed on at the end of the input', async () => {
   expect((await inRisingOrder(timers, [[line(0, 5)]]).next()).value).toEqual([line(0, 5)]);
 });
