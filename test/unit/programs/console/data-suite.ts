@@ -411,19 +411,19 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
     });
 
     test('says which letters are written if the cluster refuses another', async () => {
-      await makeTopic(client, 'open');
+      await makeTopic(client, 'lenient');
       await api.call('POST /api/create-topic', {
-        topic: 'keyed',
+        topic: 'needs-keys',
         configs: [{ name: 'cleanup.policy', value: 'compact' }],
       });
       const letterOf = (value: string) => ({ value, headers: [{ key: '__connect.errors.topic', value }] });
-      await filled('mixed-dlt', ['open', 'keyed', 'open'].map(letterOf));
+      await filled('mixed-dlt', ['lenient', 'needs-keys', 'lenient'].map(letterOf));
       const records = ['0', '1', '2'].map(offset => ({ partition: 0, offset }));
       expect(
         await api.problem('POST /api/resend', { topic: 'mixed-dlt', records, to: 'origin' }),
       ).toMatchObject({
         advice: 'Written: 2 of 3 records.',
-        written: [{ topic: 'open', offset: '0' }, null, { topic: 'open', offset: '1' }],
+        written: [{ topic: 'lenient', offset: '0' }, null, { topic: 'lenient', offset: '1' }],
       });
     });
   });
