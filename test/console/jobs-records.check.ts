@@ -69,6 +69,8 @@ afterAll(async () => {
 
 async function filled(topic: string, messages: Message[], numPartitions = 1): Promise<void> {
   await createTopicsWithLeaders(shop.admin, [{ topic, numPartitions }]);
+  // If one partition is not ready, kafkajs sends the records of the others twice.
+  await vi.waitFor(() => shop.admin.fetchTopicOffsets(topic), 20_000);
   if (messages.length > 0) await shop.producer.send({ topic, messages });
 }
 
