@@ -9,8 +9,8 @@ import { doubleJson, floatJson, TYPE_MEMBER, withTypeName } from './scalar-json.
 const TYPE_LABEL = `"${TYPE_MEMBER}":`;
 
 /**
- * Decodes Avro's binary encoding to JSON. A union is shown as its value, with its branch where `avroBytes` would take
- * another. Bytes are shown in base64. Throws `MalformedError`, also if bytes are left over.
+ * Decodes Avro's binary encoding to JSON. A union is shown as its value, with its branch where it could pass for
+ * another value. Bytes are shown in base64. Throws `MalformedError`, also if bytes are left over.
  */
 export function avroJson(type: AvroType, bytes: Buffer): string {
   checkParsedSize(bytes.length);
@@ -88,7 +88,11 @@ class AvroReader extends ByteReader {
     }
     const isWhole = (branch.kind === 'float' || branch.kind === 'double') && /^-?\d+$/.test(json);
     const forms = isWhole ? [json, `${json}.0`] : [json];
-    return forms.find(form => isReadAs(union, branch, form, this.branchLimit)) ?? withBranch(json);
+    // Base64 must not pass for text. Other values mean the same in each branch that shows them alike.
+    const isBase64 = (branch.kind === 'bytes' || branch.kind === 'fixed') && branch.logicalType === undefined;
+    if (!isWhole && !isBase64) return json;
+    const exact = forms.find(form => isReadAs(union, branch, form, this.branchLimit));
+    return exact ?? (isBase64 ? withBranch(json) : json);
   }
 
   private string(): string {

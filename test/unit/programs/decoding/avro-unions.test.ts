@@ -48,7 +48,7 @@ const SAMPLES: [unknown, string[]][] = [
 
 const typeOf = (schema: unknown) => parseAvroSchema(JSON.stringify(schema), new Map());
 
-test('each value of a union is written back as the bytes that were shown', () => {
+test('each value of a union is written back as it was shown, and bytes stay bytes', () => {
   let seed = 1;
   const below = (count: number): number => {
     seed = (seed * 48_271) % 2_147_483_647;
@@ -68,12 +68,19 @@ test('each value of a union is written back as the bytes that were shown', () =>
         writer.bytes(avroBytes(holder, parseJsonInput(`{"f":${value}}`), 'value'));
         const bytes = writer.concat();
         const shown = avroJson(union, bytes);
-        if (!avroBytes(union, parseJsonInput(shown), 'value').equals(bytes))
+        const again = avroBytes(union, parseJsonInput(shown), 'value');
+        if (type === 'bytes' ? !again.equals(bytes) : avroJson(union, again) !== shown)
           changed.push(`${shown} of branch ${index} in ${JSON.stringify(schema)}`);
       }
     }
   }
   expect(changed.slice(0, 5)).toEqual([]);
+});
+
+test('a number or a symbol is shown as itself, also if another branch could hold it', () => {
+  const type = typeOf(['int', 'long', 'string', { type: 'enum', name: 'State', symbols: ['OPEN'] }]);
+  const shown = (json: string) => avroJson(type, avroBytes(type, parseJsonInput(json), 'value'));
+  expect(['{"long":5}', '{"string":"OPEN"}'].map(shown)).toEqual(['5', '"OPEN"']);
 });
 
 test('values that leave no doubt are shown without their branch', () => {
