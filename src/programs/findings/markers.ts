@@ -50,7 +50,7 @@ export async function findMarkers(client: ClusterClient, ranges: readonly Unread
   return { markers, unfinished: new Set([...stops.keys()].filter(({ topic }) => !denied.has(topic))) };
 }
 
-/** What a consumer of committed records gets from a range. `none-so-far`: the rest of the range was not read. */
+/** The committed records of a range. `none-so-far`: the rest of the range was not read. */
 export type Committed = 'some' | 'none' | 'none-so-far';
 
 /**

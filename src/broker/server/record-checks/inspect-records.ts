@@ -20,7 +20,7 @@ const NO_PATH = Buffer.alloc(0);
 /** An id, or a GUID. */
 export type SchemaId = number | string;
 
-/** What a topic does with the keys, or the values, that name one schema. Without any field, it takes them all. */
+/** A topic's rule for the keys, or the values, that name one schema. An answer without fields takes them all. */
 export interface Answer {
   /** It refuses them. The text follows the word `key` or `value`. */
   readonly problem?: string | undefined;
@@ -157,7 +157,7 @@ function isUsable(answer: Answer | undefined): answer is Answer {
   );
 }
 
-/** What the keys and the values of one batch share. */
+/** The state that the checks of one batch's keys and values share. */
 class Pass {
   readonly cursor: RecordCursor;
   readonly stepsMax: number;

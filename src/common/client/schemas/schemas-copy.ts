@@ -60,11 +60,11 @@ export class SchemasCopy {
   readonly topic: string;
   /** `undefined` while the leader is not known. */
   place: TopicPlace | undefined;
-  /** That of the topic from which the records come. */
+  /** The {@link TopicPlace.home} of the topic from which the records come. */
   home: string | undefined;
   /** Why the last attempt to read has failed. */
   failure: KafkaError | undefined;
-  /** What has happened to the topic, if it has lost records. */
+  /** The cause of the loss, if the topic has lost records. */
   loss: string | undefined;
   /** Gets the value of each id mark. */
   onMark: ((value: string) => void) | undefined;

@@ -121,7 +121,7 @@ export function deletesOnDisable(own: ReadonlyMap<string, string>): boolean {
   return isTrue(own, 'remote.log.delete.on.disable');
 }
 
-/** What a topic demands of the keys, or of the values, of its records. */
+/** A topic's demand on the keys, or on the values, of its records. */
 export interface PartDemand {
   readonly strategy: keyof typeof SUBJECT_STRATEGIES;
   /** The bytes must fit the schema. Otherwise only the schema's id is checked. */

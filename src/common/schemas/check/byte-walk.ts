@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 
-/** What a step returns in place of a position when the bytes do not fit. */
+/** The result of a step, in place of a position, when the bytes do not fit. */
 export const MISFIT = -1;
 
 /** From this length on, a call of Node's own check of UTF-8 is faster than a loop. */

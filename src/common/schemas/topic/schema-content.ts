@@ -13,7 +13,7 @@ export interface SchemaMetadata {
   readonly sensitive?: readonly string[];
 }
 
-/** What an id stands for. */
+/** The schema that an id stands for. */
 export interface SchemaContent {
   readonly schemaType: string;
   readonly schema: string;

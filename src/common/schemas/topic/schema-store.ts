@@ -49,7 +49,7 @@ export class SchemaStore {
   readonly highestIds = new Map<string, number>();
   /** The keys of records that came too late to count. Compaction would keep those, until the keys are written again. */
   readonly overruledKeys = new Set<string>();
-  /** Of the id marks. */
+  /** The highest `firstId` of the id marks. `home` is from the latest mark. */
   firstId = 1;
   home: string | undefined;
   private readonly logger: Logger;

@@ -23,7 +23,7 @@ export interface SchemaVersion extends SchemaContent {
   readonly otherFields?: JsonFields | undefined;
 }
 
-/** What the topic must remember of ids when their schemas are gone. Other registries pass over this record. */
+/** The record that remembers ids when their schemas are gone. Other registries pass over it. */
 export interface IdMark {
   /** The ids of the cluster and the topic in which the mark was written. */
   readonly home: string;

@@ -3,7 +3,7 @@ import { withoutContext } from '../../../common/schemas/topic/subject-names.ts';
 import { AclOperationCode } from '../../../common/security/acl/acl.ts';
 import { topicNameProblem } from '../../../broker/metadata/topic-name.ts';
 
-/** What a user may do with a subject, and the operation on its topic that allows it. */
+/** The actions on a subject, each with the operation on its topic that allows it. */
 const OPERATIONS = {
   read: ['Describe', AclOperationCode.DESCRIBE],
   register: ['Write', AclOperationCode.WRITE],
@@ -25,7 +25,7 @@ export function topicOf(subject: string): string | undefined {
   return topicNameProblem(topic) === undefined ? topic : undefined;
 }
 
-/** What one user may do. Whoever may read or write the topic of the schemas itself may do so with all subjects. */
+/** The rights of one user. Whoever may read or write the topic of the schemas may do so with all subjects. */
 export class SubjectRights {
   private readonly schemasTopic: string;
   private readonly operationsOn: OperationsOn | undefined;

@@ -2,7 +2,7 @@ import type { StoredVersion } from '../../../common/schemas/topic/schema-store.t
 import { formattedText } from '../subjects/schema-parsing.ts';
 import type { Call } from './call.ts';
 
-/** What every answer says of a schema. Fields that are `undefined` are left out. */
+/** The fields of a schema that every answer has. Fields that are `undefined` are left out. */
 export function schemaAnswer(call: Call, stored: StoredVersion, format = call.format) {
   const { guid, schemaType, references, metadata, ruleSet } = stored;
   const schema = formattedText(call.store, stored, format);

@@ -35,7 +35,7 @@ interface CallParts {
   readonly runtime: Runtime;
   readonly topic: SchemasTopic;
   readonly rights: Rights;
-  /** That of a path that begins with `/contexts/`. */
+  /** The context in a path that begins with `/contexts/`. */
   readonly context: string;
   readonly parts: ReadonlyMap<string, string>;
   readonly query: URLSearchParams;

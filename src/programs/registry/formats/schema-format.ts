@@ -6,7 +6,7 @@ export interface Break {
   readonly path: string;
   /** As "the reader needs this field, and the writer lacks it". */
   readonly problem: string;
-  /** What would be compatible, as "give it a default in the reader". */
+  /** A change that would be compatible, as "give it a default in the reader". */
   readonly remedy: string;
 }
 

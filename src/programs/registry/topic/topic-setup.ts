@@ -86,7 +86,7 @@ async function look(client: ClusterClient, name: string) {
   return { found: topics[0]!, brokers };
 }
 
-/** As many as the consumers' offsets have. Where that is not set, one for each broker, also those that are down. */
+/** The replica count of the consumers' offsets. If it is unset or unreadable: the registered brokers, up to 3. */
 async function usualReplicas(
   client: ClusterClient,
   logger: Logger,

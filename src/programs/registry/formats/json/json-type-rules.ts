@@ -17,7 +17,7 @@ type Typed = ScalarShape | ArrayShape | ObjectShape;
 
 /** Compiling one instruction of a pattern costs about as much as this many steps. */
 const STEPS_PER_INSTRUCTION = 5;
-/** The same for a class of Unicode, or for ignoring the case of letters. */
+/** Compiling a class of Unicode, or ignoring the case of letters, costs about as much as this many steps. */
 const STEPS_PER_TABLE = 500;
 
 /** The rules for two shapes of one type. */

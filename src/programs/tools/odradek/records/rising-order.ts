@@ -6,7 +6,7 @@ import { ToolError } from '../../frame/tool-context.ts';
 const PAUSE_MS = 1_000;
 /** The most bytes of lines that wait, and of keys that are remembered. */
 const HELD_BYTES_MAX = 64 * 1024 * 1024;
-/** What a remembered key costs besides its text. */
+/** The memory of a remembered key besides its text. */
 const KEY_BYTES = 50;
 
 /**
