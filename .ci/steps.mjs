@@ -101,11 +101,11 @@ const GATE = [
 const FULL = [
   {
     name: 'slow-tools',
-    summary: 'the slow tests of the commands, the console, the registry, the simulator itself and the manual',
-    limitMinutes: 15,
+    summary: 'the slow tests of the programs around the broker, of the simulator and of the manual',
+    limitMinutes: 25,
     concerns: [
       ...PRODUCT,
-      ...tests('unit/programs', 'unit/cluster', 'simulation', 'registry'),
+      ...tests('unit/programs', 'unit/cluster', 'unit/bin', 'simulation', 'registry'),
       'docs/',
       'README.md',
     ],

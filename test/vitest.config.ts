@@ -8,13 +8,8 @@ const ALONE = [
   'test/hostile/*.slow.test.ts',
   'test/**/{frame-decoder,missed-codecs,real-time,zstd}.slow.test.ts',
 ];
-/** The slow files that the gate has no time for: of programs that are no part of a node, and of the manual. */
-const TOOLS = [
-  'test/unit/programs/{tools,findings,search,console,registry}/**/*.slow.test.ts',
-  'test/unit/programs/nodes/security/*.slow.test.ts',
-  'test/unit/cluster/{document-snippets,examples}.slow.test.ts',
-  'test/simulation/{world,run-seed,delay}.slow.test.ts',
-];
+/** The slow files that the gate has no time for: of the programs around the broker, and the simulator's scenarios. */
+const TOOLS = ['test/unit/{programs,cluster,bin}/**/*.slow.test.ts', 'test/simulation/**/*.slow.test.ts'];
 
 /**
  * The tests that need only Node. The project `quick` is `npm test`. The others have the files that start processes,
