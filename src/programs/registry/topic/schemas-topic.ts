@@ -51,6 +51,11 @@ export interface Plan<Answer> {
 
 export type Planner<Answer> = (store: SchemaStore) => Plan<Answer> | Promise<Plan<Answer>>;
 
+interface Progress<Answer> {
+  /** The first plan of a change, once its first batch is stored. */
+  begun?: Plan<Answer>;
+}
+
 /** The registry's state: a copy of the topic, and changes that are made on its newest contents, one at a time. */
 export class SchemasTopic {
   readonly name: string;
@@ -138,26 +143,35 @@ export class SchemasTopic {
       throw new RegistryError(Codes.TOO_MANY, `${WAITING_CHANGES_MAX} changes are waiting. Try again.`);
     const retry = new RetryTimer(this.settings.runtime, CHANGE_MS);
     this.waitingChanges++;
-    const changed = this.lastChange.then(() => this.planAndWrite(planner, retry));
+    const progress: Progress<Answer> = {};
+    const changed = this.lastChange.then(() => this.planAndWrite(planner, retry, progress));
     this.lastChange = changed.catch(() => {}).finally(() => this.waitingChanges--);
     try {
       return await changed;
     } catch (error) {
-      if (error instanceof ToolError)
-        throw new RegistryError(Codes.STORE_FAILED, `The registry takes no changes: ${error.message}`);
-      throw error instanceof KafkaError ? this.refusalOf(error) : error;
+      const refusal =
+        error instanceof KafkaError || error instanceof ToolError ? this.refusalOf(error) : error;
+      if (progress.begun === undefined || !(refusal instanceof RegistryError)) throw refusal;
+      throw new RegistryError(
+        Codes.TIMED_OUT,
+        `A part of the change is stored. As for the rest: ${refusal.message}`,
+      );
     }
   }
 
-  private async planAndWrite<Answer>(planner: Planner<Answer>, retry: RetryTimer): Promise<Answer> {
-    let begun: Plan<Answer> | undefined;
+  private async planAndWrite<Answer>(
+    planner: Planner<Answer>,
+    retry: RetryTimer,
+    progress: Progress<Answer>,
+  ): Promise<Answer> {
     while (!retry.isExpired) {
       await this.catchUp();
       const { store, head } = this.copy;
       const firstId = this.firstIdToMark();
       const plan = firstId === undefined && store.overruledKeys.size === 0 ? await planner(store) : undefined;
       const changes = plan?.records.slice(0, BATCH_RECORDS_MAX) ?? repairsOf(store);
-      if (plan?.records.length === 0 && plan.usedId === undefined) return (begun ?? plan).answer(store);
+      if (plan?.records.length === 0 && plan.usedId === undefined)
+        return (progress.begun ?? plan).answer(store);
       await Promise.all([this.checkOtherRegistry(), plan && checkTopic(this.client, this.name)]);
       const highestIds = new Map(store.highestIds);
       const [context, id] = plan?.usedId ?? [];
@@ -174,8 +188,8 @@ export class SchemasTopic {
       if (firstId !== undefined && firstId > store.firstId)
         this.settings.logger.warn('new schemas get ids from here on', { firstId });
       if (plan === undefined) continue;
-      begun ??= plan;
-      if (plan.records.length <= BATCH_RECORDS_MAX) return begun.answer(this.store);
+      progress.begun ??= plan;
+      if (plan.records.length <= BATCH_RECORDS_MAX) return progress.begun.answer(this.store);
     }
     throw new KafkaError(Errors.REQUEST_TIMED_OUT, 'other changes have taken all the time');
   }
@@ -215,7 +229,9 @@ export class SchemasTopic {
     );
   }
 
-  private refusalOf(error: KafkaError): RegistryError {
+  private refusalOf(error: KafkaError | ToolError): RegistryError {
+    if (error instanceof ToolError)
+      return new RegistryError(Codes.STORE_FAILED, `The registry takes no changes: ${error.message}`);
     if (hasCode(error, TOO_LARGE))
       return new RegistryError(
         Codes.TOO_LARGE,

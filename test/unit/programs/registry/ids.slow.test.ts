@@ -15,6 +15,7 @@ import {
   subjectRecord,
   type TopicRecord,
 } from '../../../../src/common/schemas/topic/topic-records.ts';
+import type { LocalCluster } from '../../../../src/programs/local-cluster/local-cluster.ts';
 import type { RegistrySettings } from '../../../../src/programs/registry/registry-settings.ts';
 import { ID_GAP } from '../../../../src/programs/registry/topic/schemas-topic.ts';
 import { awaitBackup, BACKUP_KEY, RestoreSite, readCommitted } from '../../../support/restore-site.ts';
@@ -405,7 +406,7 @@ describe("another registry's topic", () => {
   });
 });
 
-test('a subject with more versions than a batch holds is removed in parts', async () => {
+test('a subject with more versions than a batch holds is removed in parts, and a refusal of one part says so', async () => {
   const versions = Array.from({ length: 1200 }, (_, slot) => slot + 1);
   await createTopic(
     'many',
@@ -415,7 +416,15 @@ test('a subject with more versions than a batch holds is removed in parts', asyn
   );
   const registry = await start('many');
   await registry.succeed('DELETE', '/subjects/s');
-  expect(await registry.succeed('DELETE', '/subjects/s?permanent=true')).toEqual(versions);
+  let batches = 0;
+  (cluster as LocalCluster).onRequest = ({ api }) => {
+    if (api === 'Produce' && ++batches === 2) cluster.failNext('Produce', 'TOPIC_AUTHORIZATION_FAILED');
+  };
+  expect((await registry.ask('DELETE', '/subjects/s?permanent=true')).json).toMatchObject({
+    error_code: 50002,
+    message: expect.stringContaining('A part of the change is stored'),
+  });
+  expect(await registry.succeed('DELETE', '/subjects/s?permanent=true')).toEqual(versions.slice(500));
   expect(await (await start('many')).succeed('GET', '/subjects?deleted=true')).toEqual([]);
 });
 
