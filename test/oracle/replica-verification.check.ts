@@ -22,6 +22,7 @@ import { produceBatches } from './tool-side.ts';
 
 const TOPICS = ['equal', 'other-bytes', 'other-offsets'];
 const PATIENCE_MS = 120_000;
+const SCRIPT = join(projectRoot, 'bin/kafka-replica-verification.sh');
 
 const folder = temporaryFolder('replica-verification');
 let cluster: ClusterProcess;
@@ -47,6 +48,7 @@ beforeAll(async () => {
   await cluster.start();
   for (const name of TOPICS) await createTopic(cluster, { name, partitions: 1, assignments: [[1, 2]] });
   await cluster.waitUntilHealthy(TOPICS);
+  await createTopic(cluster, { name: 'alone', partitions: 1, assignments: [[2]] });
   for (const name of TOPICS) await produceBatches(cluster, name, 0, 3, 10);
   await cluster.node(2).process.stop();
   changeFirstBatch('other-bytes', ({ buffer, end }) => buffer.write('y', end - 2));
@@ -71,7 +73,7 @@ async function startBoth(topics: string): Promise<{ lines: Set<string>; command:
       lines.add(line.replace(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}: /, 'TIME: '));
     const options = { onLine, allowedExitCodes: [1], timeoutMs: 2 * PATIENCE_MS };
     const command = isOurs
-      ? startCommand(join(projectRoot, 'bin/kafka-replica-verification.sh'), args, options)
+      ? startCommand(SCRIPT, args, options)
       : await startKafkaTool(MAIN_CLASSES['kafka-replica-verification']!, args, options);
     command.result.catch(() => {});
     onTestFinished(() => void command.child.kill('SIGKILL'));
@@ -93,7 +95,7 @@ test('both report the same checksums that differ, and go on to the end', async (
     'TIME: verification process is started',
   ]);
   both[0]!.command.child.kill('SIGINT');
-  expect(await both[0]!.command.result).toMatchObject({ exitCode: 0, stderr: '' });
+  expect(await both[0]!.command.result).toMatchObject({ exitCode: 1, stderr: '' });
 });
 
 test('both report offsets that differ, and ours ends', async () => {
@@ -103,8 +105,21 @@ test('both report offsets that differ, and ours ends', async () => {
   expect((await both[0]!.command.result).exitCode).toBe(1);
 });
 
-test('ours says that it cannot compare a partition while a replica is away', async () => {
+test('ours reports no lag of a partition whose replicas have all stopped answering', async () => {
+  const args = ['--broker-list', cluster.node(1).process.bootstrap, '--topics-include', 'alone'];
+  const lines: string[] = [];
+  const { child, result } = startCommand(SCRIPT, [...args, '--report-interval-ms', '1'], {
+    onLine: line => lines.push(line),
+  });
+  const patience = { timeout: PATIENCE_MS };
+  await expect.poll(() => lines.at(-1), patience).toContain('max lag is 0 for partition alone-0');
   await cluster.node(2).process.kill();
+  await expect.poll(() => lines.at(-1), patience).toContain('max lag is unknown for partition alone-0');
+  child.kill('SIGINT');
+  await result;
+});
+
+test('ours says that it cannot compare a partition while a replica is away', async () => {
   const args = [
     '--broker-list',
     cluster.node(1).process.bootstrap,
@@ -113,11 +128,11 @@ test('ours says that it cannot compare a partition while a replica is away', asy
     '--time',
     '-2',
   ];
-  const script = join(projectRoot, 'bin/kafka-replica-verification.sh');
-  const { child, result } = startCommand(script, [...args, '--report-interval-ms', '1'], {
+  const { child, result } = startCommand(SCRIPT, [...args, '--report-interval-ms', '1'], {
     onLine: line => line.includes('max lag') && !child.killed && child.kill('SIGINT'),
   });
-  const { stdout, stderr } = await result;
+  const { stdout, stderr, exitCode } = await result;
+  expect(exitCode).toBe(0);
   expect(stdout).toContain('max lag is 30 for partition equal-0 at offset 0');
   expect(stderr).toContain('partition equal-0 is not compared while replica 2 cannot be read');
 });

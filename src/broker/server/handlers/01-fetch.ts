@@ -2,7 +2,11 @@ import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { ByteWriter } from '../../../common/base/bytes/byte-writer.ts';
 import { codecOf } from '../../../common/protocol/codec.ts';
 import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
+import {
+  DEBUGGING_CONSUMER,
+  FetchRequest,
+  FetchResponse,
+} from '../../../common/protocol/messages/01-fetch.ts';
 import { type Input, inVersions } from '../../../common/protocol/schema.ts';
 import {
   CONSUMER,
@@ -29,8 +33,6 @@ import { behindUnreadable, hasOldFormat, inVersion } from './01-fetch-old-format
 const READ_COMMITTED = 1;
 /** The size of the length field in front of a response. */
 const LENGTH_BYTES = 4;
-/** The replica id of tools that compare replicas. They read from any replica, up to the end of its log. */
-const DEBUGGING_CONSUMER = -2;
 const FIRST_VERSION_OF_STORAGE_ERROR = 6;
 const FIRST_VERSION_OF_RACKS = 11;
 const FIRST_VERSION_OF_TOPIC_IDS = 13;

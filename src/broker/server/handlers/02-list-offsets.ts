@@ -1,12 +1,15 @@
 import type { LeaderEpoch, Offset, Timestamp } from '../../../common/base/int64.ts';
 import type { FetchIsolation } from '../../log/read/fetch-data-info.ts';
+import { ListOffsetsTimestamp } from '../../log/read/log-offset-lookup.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
+import { DEBUGGING_CONSUMER } from '../../../common/protocol/messages/01-fetch.ts';
 import {
   ListOffsetsRequest,
   ListOffsetsResponse,
 } from '../../../common/protocol/messages/02-list-offsets.ts';
 import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
+import { CONSUMER } from '../../replication/fetch/fetch-params.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
 import { isOfChannel } from '../broker/channel-purposes.ts';
 import type { BrokerServices } from '../broker-services.ts';
@@ -14,12 +17,8 @@ import { defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { awaitRemoteLookup } from './02-list-offsets-in-tier.ts';
 
-const CONSUMER = -1;
-/** The replica id of tools that compare replicas. */
-const DEBUGGING_CONSUMER = -2;
-const LATEST = -1;
-const EARLIEST = -2;
-const MAX_TIMESTAMP = -3;
+const { LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD } =
+  ListOffsetsTimestamp;
 const FIRST_VERSION_OF_LEADER_EPOCHS = 4;
 const FIRST_VERSION_OF_OFFSET_NOT_AVAILABLE = 5;
 /** The first version of ListOffsets that knows each special timestamp. */
@@ -27,9 +26,9 @@ const FIRST_VERSION_OF: ReadonlyMap<Timestamp, number> = new Map([
   [LATEST, 0],
   [EARLIEST, 0],
   [MAX_TIMESTAMP, 7],
-  [-4, 8], // earliest on a local disk
-  [-5, 9], // latest in tiered storage
-  [-6, 11], // earliest not yet in tiered storage
+  [EARLIEST_LOCAL, 8],
+  [LATEST_TIERED, 9],
+  [EARLIEST_PENDING_UPLOAD, 11],
 ]);
 
 type RequestedPartition = ListOffsetsRequest['topics'][number]['partitions'][number];

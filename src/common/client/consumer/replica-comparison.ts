@@ -1,7 +1,7 @@
 import { groupBy } from '../../base/collections/lists.ts';
 import { diff64, max64, type Offset } from '../../base/int64.ts';
 import { errorName, Errors, KafkaError } from '../../protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../protocol/messages/01-fetch.ts';
+import { DEBUGGING_CONSUMER, FetchRequest, FetchResponse } from '../../protocol/messages/01-fetch.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
 import { storedBatchesOf } from '../../record/stored-batch.ts';
 import { type ClusterClient, failOn, REQUEST_TIMEOUT_MS } from '../cluster/cluster-client.ts';
@@ -33,7 +33,8 @@ export type ReplicaFinding = { readonly partition: string } & (
 export interface ComparisonLag {
   readonly partition: string;
   readonly offset: Offset;
-  readonly lag: number;
+  /** `undefined` if no replica has answered. */
+  readonly lag: number | undefined;
 }
 
 export interface ComparisonOptions {
@@ -51,8 +52,6 @@ interface Progress extends ComparedPartition {
   readonly fetched: Map<number, readonly RecordBatch[] | string>;
 }
 
-/** The replica id with which followers answer too. */
-const DEBUGGING_CONSUMER = -2;
 const ANSWER_BYTES = 32 * 1024 * 1024;
 const LAST_VERSION_WITH_NAMES = 12;
 /** The pause after a round without progress. Brokers answer at once if only some replicas have new records. */
@@ -78,12 +77,13 @@ export class ReplicaComparison {
     );
   }
 
+  /** A lag that is not known counts as the largest. */
   get largestLag(): ComparisonLag {
-    return Array.from(this.partitions.values(), ({ key, offset, highWatermark }) => ({
+    return Array.from(this.partitions.values(), ({ key, offset, highWatermark, fetched }) => ({
       partition: key,
       offset,
-      lag: diff64(highWatermark, offset),
-    })).reduce((largest, each) => (each.lag > largest.lag ? each : largest));
+      lag: isUnanswered(fetched) ? undefined : diff64(highWatermark, offset),
+    })).reduce((largest, each) => ((each.lag ?? Infinity) > (largest.lag ?? Infinity) ? each : largest));
   }
 
   /**
@@ -167,6 +167,10 @@ export class ReplicaComparison {
     failOn(what, answer);
     return answer;
   }
+}
+
+function isUnanswered(fetched: Progress['fetched']): boolean {
+  return [...fetched.values()].every(each => typeof each === 'string');
 }
 
 /** Advances a partition over the batches that all of its replicas have sent. */

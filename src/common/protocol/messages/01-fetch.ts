@@ -1,5 +1,8 @@
 import { array, f, message, struct, type Infer } from '../schema.ts';
 
+/** The replica id of tools that compare replicas. They read from any replica, up to the end of its log. */
+export const DEBUGGING_CONSUMER = -2;
+
 export const FetchRequest = message(
   'FetchRequest',
   { kind: 'request', apiKey: 1, versions: '0-18', flexible: '12+', listeners: ['broker', 'controller'] },

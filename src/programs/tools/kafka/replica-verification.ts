@@ -57,6 +57,7 @@ export const replicaVerificationTool = kafkaTool({
       report(context, 'verification process is started');
       let reportedMs = clock.monotonicMs();
       let warned = new Set<string>();
+      let exitCode = 0;
       while (!isOver) {
         const findings = await comparison.next();
         const warnings = new Set<string>();
@@ -64,6 +65,7 @@ export const replicaVerificationTool = kafkaTool({
           if (finding.kind === 'offset' || finding.kind === 'checksum') report(context, textOf(finding));
           else warnings.add(textOf(finding));
           if (finding.kind === 'offset') return 1;
+          if (finding.kind !== 'unreadable') exitCode = 1;
         }
         for (const text of warnings) if (!warned.has(text)) context.complain(`WARN ${text}`);
         warned = warnings;
@@ -71,9 +73,9 @@ export const replicaVerificationTool = kafkaTool({
         reportedMs = clock.monotonicMs();
         const { lag, partition, offset } = comparison.largestLag;
         const place = `for partition ${partition} at offset ${offset}`;
-        report(context, `max lag is ${lag} ${place} among ${partitions.length} partitions`);
+        report(context, `max lag is ${lag ?? 'unknown'} ${place} among ${partitions.length} partitions`);
       }
-      return 0;
+      return exitCode;
     });
   },
 });
