@@ -16,6 +16,7 @@ import type { LogSegments } from './segment/log-segments.ts';
 
 /** The log that a {@link LogCutter} changes. */
 export interface CutLog extends RetainedLog {
+  readonly highWatermark: Offset;
   readonly directory: string;
   readonly logDirectory: string;
   readonly segments: LogSegments;

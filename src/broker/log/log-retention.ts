@@ -9,7 +9,6 @@ export interface RetainedLog {
   readonly segments: LogSegments;
   readonly config: LogConfig;
   readonly damage: LogDamage;
-  readonly highWatermark: Offset;
   readonly dueOffset: Offset;
   readonly logStartOffset: Offset;
   readonly stagedEndOffset: Offset;

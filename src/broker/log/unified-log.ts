@@ -201,6 +201,11 @@ export class UnifiedLog implements LocalLogOwner {
     return this.offsets.upperBound('highWatermark');
   }
 
+  /** {@link dueOffset}, or `undefined` while the delay has not found it. */
+  get knownDueOffset(): Offset | undefined {
+    return this.delay?.isKnown === false ? undefined : this.dueOffset;
+  }
+
   /** The exclusive upper bound of the offsets that a reader with `isolation` may see. `logEnd` is never delayed. */
   upperBound(isolation: FetchIsolation, ignoresDelay = false): Offset {
     return this.offsets.upperBound(isolation, ignoresDelay);

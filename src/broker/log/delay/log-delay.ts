@@ -51,6 +51,7 @@ export class LogDelay {
   private searching: Promise<void> | undefined;
   /** Why the last search has failed. */
   private failure: string | undefined;
+  private hasSearched = false;
   private isStopped = false;
 
   constructor(environment: LogEnvironment, log: DelayedLog) {
@@ -64,6 +65,11 @@ export class LogDelay {
   get dueOffset(): Offset {
     const { logStartOffset, cleanerCheckpoint = 0, highWatermark } = this.log;
     return min64(max64(this.foundOffset, max64(logStartOffset, cleanerCheckpoint)), highWatermark);
+  }
+
+  /** False before the first search and after a failed one: {@link dueOffset} may then be far too low. */
+  get isKnown(): boolean {
+    return !this.isWaiting || (this.hasSearched && this.failure === undefined);
   }
 
   /** Notes batches that are staged now. The leader has only just appended those from `freshFrom` on, if it is given. */
@@ -96,8 +102,14 @@ export class LogDelay {
     await this.searching;
     if (!this.isWaiting) return;
     if (this.clock.monotonicMs() >= this.nextDueMs) await this.search();
-    if (this.failure !== undefined)
-      throw new KafkaError(Errors.OFFSET_NOT_AVAILABLE, `the due records are not known: ${this.failure}`);
+    this.checkKnown();
+  }
+
+  /** Throws OFFSET_NOT_AVAILABLE unless {@link isKnown}. */
+  checkKnown(): void {
+    if (this.isKnown) return;
+    const reason = this.failure ?? 'the log is being searched';
+    throw new KafkaError(Errors.OFFSET_NOT_AVAILABLE, `the due records are not known: ${reason}`);
   }
 
   /** Continues where the delay of the same replica in another log directory has stopped. */
@@ -130,7 +142,9 @@ export class LogDelay {
   /** Never rejects. */
   private search(): Promise<void> {
     this.cancelTimer();
+    const isNeeded = this.isWaiting;
     this.searching ??= this.advance().then(() => {
+      this.hasSearched ||= isNeeded;
       this.searching = undefined;
       this.schedule();
     });

@@ -31,6 +31,9 @@ export interface DeleteRecordsOptions {
   readonly persist: (logDirs: ReadonlySet<string>) => Promise<void>;
 }
 
+/** The new log start offsets, by entry index. */
+type Deletions = Map<number, { partition: Partition; offset: Offset }>;
+
 /** The pseudo entry index that stands for the pending checkpoint write. */
 const CHECKPOINTS = -1;
 
@@ -58,13 +61,30 @@ export class DelayedDeleteRecords {
     this.run(entries);
   }
 
+  /** A topic with a delay first looks for its due records. Its name may belong to a new topic afterwards. */
   private run(entries: readonly DeleteRecordsEntry[]): void {
-    const logDirs = new Set<string>();
-    const deleted = new Map<number, { partition: Partition; offset: Offset }>();
+    const wanted: Deletions = new Map();
+    const searches: Promise<void>[] = [];
     for (const [index, entry] of entries.entries()) {
       try {
         const partition = this.partitionOf(entry);
-        deleted.set(index, { partition, offset: partition.deleteRecordsOnLeader(entry.offset) });
+        const { delay } = partition.leaderLog();
+        if (delay !== undefined) searches.push(delay.refresh());
+        wanted.set(index, { partition, offset: entry.offset });
+      } catch (error) {
+        this.fail(index, error);
+      }
+    }
+    if (searches.length === 0) this.delete(wanted);
+    else void Promise.allSettled(searches).then(() => this.delete(wanted));
+  }
+
+  private delete(wanted: Deletions): void {
+    const logDirs = new Set<string>();
+    const deleted: Deletions = new Map();
+    for (const [index, { partition, offset }] of wanted) {
+      try {
+        deleted.set(index, { partition, offset: partition.deleteRecordsOnLeader(offset) });
         logDirs.add(partition.leaderLog().logDirectory);
       } catch (error) {
         this.fail(index, error);
@@ -77,10 +97,7 @@ export class DelayedDeleteRecords {
   }
 
   /** Checkpoints before the response: records reported as deleted must not reappear after a crash (S6). */
-  private persist(
-    logDirs: ReadonlySet<string>,
-    deleted: ReadonlyMap<number, { partition: Partition; offset: Offset }>,
-  ): void {
+  private persist(logDirs: ReadonlySet<string>, deleted: Deletions): void {
     this.cancels.set(CHECKPOINTS, () => {
       for (const [index, { partition }] of deleted) this.onTimeout(index, partition);
     });

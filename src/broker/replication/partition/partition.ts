@@ -379,7 +379,7 @@ export class Partition implements LogOffsetsListener {
   /**
    * Moves the log start offset up to `offset`, -1 for the due offset; returns which offset that was. Throws
    * POLICY_VIOLATION where `cleanup.policy` has no `delete`, OFFSET_OUT_OF_RANGE above the due offset (S9) and
-   * below 0, and what {@link leaderLog} throws.
+   * below 0, OFFSET_NOT_AVAILABLE while the due offset is not known, and what {@link leaderLog} throws.
    */
   deleteRecordsOnLeader(offset: Offset): Offset {
     const log = this.leaderLog();
@@ -393,6 +393,7 @@ export class Partition implements LogOffsetsListener {
         `the cleanup.policy of ${this.name} does not delete records`,
       );
     }
+    if (offset === -1 || offset > log.dueOffset) log.delay?.checkKnown();
     const start = offset === -1 ? log.dueOffset : offset;
     if (start < 0) throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, `${start} is no offset of ${this.name}`);
     if (log.delay !== undefined && start > log.dueOffset) {

@@ -110,9 +110,10 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
       for (const [key, reason] of unreadableTopicKeys(this.dynamicConfig.current, own)) {
         // An inherited value gets one warning for all topics.
         if (!own.has(key)) continue;
+        const held = key === 'delivery.delay.ms' ? ', and its records wait,' : '';
         this.logger.warn(
-          'a configuration value cannot be read: the topic is neither expired nor compacted until the value is set ' +
-            "again with 'odradek config set topic'",
+          `a configuration value cannot be read: the topic is neither expired nor compacted${held} until the value ` +
+            "is set again with 'odradek config set topic'",
           { topic: topic.name, key, reason },
         );
       }

@@ -70,7 +70,7 @@ export class GroupLag {
   }
 
   private localEnd({ topic, partition }: TopicPartition): Offset | undefined {
-    return this.broker.replicaManager.partition(topic, partition)?.log?.dueOffset;
+    return this.broker.replicaManager.partition(topic, partition)?.log?.knownDueOffset;
   }
 
   /** Records the current end offsets. */

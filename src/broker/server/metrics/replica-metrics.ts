@@ -1,4 +1,4 @@
-import { diff64 } from '../../../common/base/int64.ts';
+import { diff64, type Offset } from '../../../common/base/int64.ts';
 import {
   type MetricPage,
   metricLabels,
@@ -31,10 +31,10 @@ const BROKER_TRAFFIC: readonly TrafficField[] = [
   ['replicationBytesOut', 'replicationbytesout', 'Bytes that followers have fetched.'],
 ];
 
-type PartitionGauge = [
+type PartitionGauge<Value = number | bigint | boolean> = [
   name: string,
   help: string,
-  value: (partition: Partition) => number | bigint | boolean,
+  value: (partition: Partition) => Value,
 ];
 
 /** Gauges of each local replica. The partition state gauges are 0 on followers, as in Apache Kafka. */
@@ -76,11 +76,11 @@ const REPLICA_GAUGES: readonly PartitionGauge[] = [
 ];
 
 /** Gauges that only the leader of a partition has, with the names of the exporters that ask a cluster for them. */
-const LEADER_GAUGES: readonly PartitionGauge[] = [
+const LEADER_GAUGES: readonly PartitionGauge<Offset | undefined>[] = [
   [
     'kafka_topic_partition_current_offset',
     'The high watermark of a partition, without the records that a delay holds back.',
-    ({ log }) => log?.dueOffset ?? 0,
+    ({ log }) => log?.knownDueOffset,
   ],
   [
     'kafka_topic_partition_oldest_offset',
@@ -117,7 +117,8 @@ export function replicaMetrics(replicaManager: ReplicaManager): MetricSource {
     for (const [name, help, value] of LEADER_GAUGES) {
       page.open(name, 'gauge', help);
       for (let index = 0; index < partitions.length; index++) {
-        if (partitions[index]!.isLeader) page.add(value(partitions[index]!), labels[index]);
+        const offset = partitions[index]!.isLeader ? value(partitions[index]!) : undefined;
+        if (offset !== undefined) page.add(offset, labels[index]);
         if (index % SAMPLES_PER_TURN === 0) yield;
       }
     }

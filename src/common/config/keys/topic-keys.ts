@@ -40,6 +40,8 @@ function own<Name extends string, Type extends KeyType>(
 }
 
 export const COMPRESSION_TYPES = ['uncompressed', 'zstd', 'lz4', 'snappy', 'gzip', 'producer'] as const;
+/** The longest `delivery.delay.ms`: a year. */
+export const DELAY_MAX_MS = 365 * 86_400_000;
 
 /** The keys of topics, each under the name of its field in `LogConfig`. Every row needs a default. */
 export const TOPIC_TABLE = {
@@ -393,7 +395,7 @@ export const TOPIC_TABLE = {
       'MEDIUM',
       'Consumers get a record this many ms after its append. Above 0, records get the time of the broker, as with ' +
         'message.timestamp.type=LogAppendTime.',
-      { check: between(0, 365 * 86_400_000) },
+      { check: between(0, DELAY_MAX_MS) },
     ),
   ),
   leaderReplicationThrottledReplicas: own(

@@ -6,7 +6,14 @@ import type { ConfigValue } from '../keys/validators.ts';
 import type { LogConfig, TopicValues } from './log-config.ts';
 import { parseStoredValue } from '../values/stored-value.ts';
 import { tierConfigOf, whyNoTier } from '../tier/tier-config.ts';
-import { SUBJECT_STRATEGIES, TOPIC_KEYS, TOPIC_TABLE, type TopicKey, topicText } from '../keys/topic-keys.ts';
+import {
+  DELAY_MAX_MS,
+  SUBJECT_STRATEGIES,
+  TOPIC_KEYS,
+  TOPIC_TABLE,
+  type TopicKey,
+  topicText,
+} from '../keys/topic-keys.ts';
 
 /**
  * Returns why `name` cannot be set to `value`, as a sentence for the client (INVALID_CONFIG), or `undefined`. `null`
@@ -61,9 +68,13 @@ export function validateTopicConfigs(
   return conflict === delayConflict(broker, stored) ? undefined : conflict;
 }
 
-/** The `delivery.delay.ms` of a topic with these own keys; 0 if it has none. */
+/** The `delivery.delay.ms` of a topic with these own keys: 0 if it has none, the longest if it cannot be read. */
 export function delayOf(own: ReadonlyMap<string, string>): number {
-  return Number(topicText(own, 'delivery.delay.ms')) || 0;
+  const parsed = parseStoredValue(
+    TOPIC_KEYS.get('delivery.delay.ms')!,
+    topicText(own, 'delivery.delay.ms') ?? '0',
+  );
+  return parsed.ok ? (parsed.value as number) : DELAY_MAX_MS;
 }
 
 /** The conflict between the delay of a topic and its other values. */
@@ -225,11 +236,13 @@ export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, 
   const unreadableKeys = [...unreadableTopicKeys(broker, overrides).keys()];
   const keepsAll =
     unreadableKeys.length > 0 || (values.remoteStorageEnable && tierConfigOf(broker) === undefined);
+  const deliveryDelayMs = delayOf(overrides);
   const derived = {
+    deliveryDelayMs,
     segmentBytes: topicValue(broker, overrides, 'internal.segment.bytes') ?? values.segmentBytes,
     flushMessages: Math.max(1, values.flushMessages),
     retentionMs: Math.max(-1, values.retentionMs),
-    messageTimestampType: values.deliveryDelayMs > 0 ? 'LogAppendTime' : values.messageTimestampType,
+    messageTimestampType: deliveryDelayMs > 0 ? 'LogAppendTime' : values.messageTimestampType,
     ...(keepsAll && { retentionBytes: -1, retentionMs: -1, localRetentionBytes: -1, localRetentionMs: -1 }),
     cleanupPolicy: new Set(unreadableKeys.includes('cleanup.policy') ? [] : values.cleanupPolicy),
     durability: broker.string('log.durability'),

@@ -116,6 +116,30 @@ describe('a topic with a delay', () => {
     expect(leader.partition().deleteRecordsOnLeader(-1)).toBe(1);
   });
 
+  it.each([-1, 1])('deletes the due records up to %i when it has not searched for them yet', async offset => {
+    const { cluster, leader } = await started();
+    await cluster.run(500);
+    const { log } = leader;
+    log.updateConfig({ ...log.config, deliveryDelayMs: 100 });
+    const entry = { topicPartition: { topic: TOPIC, partition: 0 }, offset };
+    const deleted = new Promise(resolve => leader.replicaManager.deleteRecords([entry], 5_000, resolve));
+    await cluster.run(1_000);
+    expect(await deleted).toEqual([{ errorCode: Errors.NONE, lowWatermark: 1 }]);
+  });
+
+  it('neither deletes nor reports an end while its due records are not known', async () => {
+    const { cluster, leader } = await started();
+    await cluster.run(1_100);
+    const { log } = leader;
+    const { config } = log;
+    log.updateConfig({ ...config, deliveryDelayMs: 0 });
+    log.updateConfig(config);
+    expect([log.dueOffset, log.knownDueOffset]).toEqual([0, undefined]);
+    expect(() => leader.partition().deleteRecordsOnLeader(-1)).toThrow('the due records are not known');
+    await cluster.run(50);
+    expect(log.knownDueOffset).toBe(1);
+  });
+
   it('moves to another log directory with its waiting records', async () => {
     const { cluster, leader } = await started(['/data', '/other']);
     const target = leader.log.logDirectory === '/data' ? '/other' : '/data';

@@ -324,6 +324,7 @@ describe('a tiered log with a delay', () => {
     const next = await restarted(opened, 0, options);
     commit(next);
     await expect(next.log.delay!.refresh()).rejects.toMatchObject({ code: Errors.OFFSET_NOT_AVAILABLE });
+    expect(next.log.knownDueOffset).toBeUndefined();
     tier.beforeRequest = () => {};
     expect(await at(next, 3_850)).toBe(0);
     expect(await readFrom(next.log, 0)).toEqual([]);

@@ -141,6 +141,13 @@ describe('a value that is stored for a topic', () => {
     expect(config).toMatchObject({ retentionMs: -1, retentionBytes: -1, unreadableKeys: [name] });
     expect(allowsCompaction(config)).toBe(false);
   });
+
+  test.each(['30s', '', '-1', '1e99'])('delivers no waiting record if delivery.delay.ms is "%s"', value => {
+    expect(logConfigOf(brokerConfig(), new Map([['delivery.delay.ms', value]]))).toMatchObject({
+      deliveryDelayMs: 365 * 86_400_000,
+      messageTimestampType: 'LogAppendTime',
+    });
+  });
 });
 
 describe('checking what a client sets on a topic', () => {
