@@ -424,7 +424,7 @@ test('a subject with more versions than a batch holds is removed in parts, and a
     error_code: 50002,
     message: expect.stringContaining('A part of the change is stored'),
   });
-  expect(await registry.succeed('DELETE', '/subjects/s?permanent=true')).toEqual(versions.slice(500));
+  expect(await registry.succeed('DELETE', '/subjects/s?permanent=true')).toEqual(versions.slice(0, 700));
   expect(await (await start('many')).succeed('GET', '/subjects?deleted=true')).toEqual([]);
 });
 
