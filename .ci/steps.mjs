@@ -357,7 +357,7 @@ async function installWithoutCompiler(run) {
   const folder = mkdtempSync(join(tmpdir(), 'odradek-no-compiler-'));
   try {
     const generated = ['node_modules', 'dist', 'data', '.git', '.tools', '.bench', '.simulation', '.soak'];
-    generated.push('release', 'config/codecs/node_modules');
+    generated.push('release', 'config/codecs/node_modules', 'config/codecs/build');
     cpSync(root, folder, {
       recursive: true,
       filter: path => !generated.some(name => path === join(root, name)),

@@ -1,6 +1,6 @@
 /*
- * `npm run codecs` installs the packages of config/codecs/, which make lz4 and zstd faster. They are not dependencies of
- * the package, because compiling them takes a minute. Does nothing if both load, and fails if one does not load
+ * `npm run codecs` compiles the addons of config/codecs/, which make lz4, zstd and CRC-32C faster. They are not
+ * dependencies of the package, because that takes a minute. Does nothing if all load, and fails if one does not load
  * afterwards.
  */
 import { spawnSync } from 'node:child_process';
@@ -8,10 +8,13 @@ import { fileURLToPath } from 'node:url';
 
 const folder = fileURLToPath(new URL('../config/codecs', import.meta.url));
 
+const ADDONS = { lz4: 'lz4', 'zstd-napi': 'zstd-napi/binding', crc32c: './build/Release/crc32c.node' };
+
 /** Asks a new process, because this one would remember a failure. */
 function missing() {
-  return ['lz4', 'zstd-napi/binding'].filter(
-    name => spawnSync(process.execPath, ['--eval', `require('${name}')`], { cwd: folder }).status !== 0,
+  return Object.keys(ADDONS).filter(
+    name =>
+      spawnSync(process.execPath, ['--eval', `require('${ADDONS[name]}')`], { cwd: folder }).status !== 0,
   );
 }
 
@@ -22,7 +25,7 @@ if (missing().length > 0) {
   // Compile zstd-napi on all cores. By default it downloads its binary from outside the registry.
   const env = { JOBS: 'max', ...process.env, npm_config_build_from_source: 'zstd-napi' };
   spawnSync(npm, ['ci', '--prefix', folder, ...flags], { cwd: folder, env, stdio: ['ignore', 2, 2] });
-  const failed = missing().map(name => name.split('/')[0]);
+  const failed = missing();
   if (failed.length > 0) {
     process.stderr.write(`odradek: could not install ${failed.join(' and ')}. Brokers work without, with more CPU time.
 Install Python 3, make and a C++ compiler, and run this again as the owner of ${folder}.\n`);

@@ -27,6 +27,11 @@ export function compiledCodec<T>(name: string): T | undefined {
   );
 }
 
+/** Like {@link optionalModule}, for an addon of our own, which `npm run codecs` compiles. */
+export function compiledAddon<T>(name: string): T | undefined {
+  return optionalModule<T>(join(packageRoot(), 'config/codecs/build/Release', `${name}.node`));
+}
+
 /** The module `name`, which must be there. For packages without usable types, and those that are loaded when needed. */
 export function requiredModule<T>(name: string): T {
   return require(name) as T;

@@ -1,4 +1,4 @@
-import { optionalModule, requiredModule } from '../optional-module.ts';
+import { compiledAddon, optionalModule, requiredModule } from '../optional-module.ts';
 
 type ChecksumFunction = (bytes: Uint8Array) => number;
 interface PortableChecksums {
@@ -36,6 +36,9 @@ export const crc32Implementations: ChecksumImplementations = {
   native: native === undefined ? undefined : bytes => native.crc32(bytes) >>> 0,
 };
 
+/** The addon of config/codecs/crc32c.c. At every size it is several times as fast as the two others. */
+export const compiledCrc32c = compiledAddon<{ crc32c?: typeof crc32c }>('crc32c')?.crc32c;
+
 function fastest({ portable, native }: ChecksumImplementations): ChecksumFunction {
   if (native === undefined) return portable;
   return bytes => (bytes.length < NATIVE_MIN_BYTES ? portable(bytes) : native(bytes));
@@ -46,6 +49,7 @@ const ieee = fastest(crc32Implementations);
 
 /** CRC-32C (Castagnoli) of the bytes from `start` to `end` (exclusive), unsigned: the checksum of a v2 batch. */
 export function crc32c(bytes: Uint8Array, start = 0, end: number = bytes.length): number {
+  if (compiledCrc32c !== undefined) return compiledCrc32c(bytes, start, end);
   return castagnoli(start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end));
 }
 

@@ -1,0 +1,3 @@
+{
+  "targets": [{ "target_name": "crc32c", "sources": ["crc32c.c"] }]
+}
