@@ -1,13 +1,14 @@
-import { max64, min64, type Offset, type Timestamp } from '../../../common/base/int64.ts';
+import { max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { Clock, Timer } from '../../../common/runtime/runtime.ts';
 import { isDiskError, type LogEnvironment } from '../log-environment.ts';
-import { SegmentGoneError, type TimestampAndOffset } from '../read/log-offset-lookup.ts';
+import { SegmentGoneError } from '../read/log-offset-lookup.ts';
 import { runInTurns } from '../segment/read-steps.ts';
 import { AppendTimes } from './append-times.ts';
 import { type DueEnd, isStamped, type SearchedLog, searchDue } from './due-search.ts';
+import { type RemotelySearchedLog, searchRemoteDue } from './remote-due-search.ts';
 
 /** The shortest time between two searches. Batches that become due within it are released together. */
 const PAUSE_MIN_MS = 25;
@@ -17,7 +18,7 @@ const PAUSE_MAX_MS = 10_000;
 const RETRY_MS = 1_000;
 
 /** The log of a topic with `delivery.delay.ms`. */
-export interface DelayedLog extends SearchedLog {
+export interface DelayedLog extends SearchedLog, RemotelySearchedLog {
   readonly directory: string;
   readonly config: LogConfig;
   readonly life: number;
@@ -26,10 +27,6 @@ export interface DelayedLog extends SearchedLog {
   readonly localLogStartOffset: Offset;
   readonly highWatermark: Offset;
   readonly cleanerCheckpoint: Offset | undefined;
-  fetchOffsetByTimestamp(
-    target: Timestamp,
-    isolation: 'logEnd',
-  ): TimestampAndOffset | undefined | Promise<TimestampAndOffset | undefined>;
   onRecordsDue(): void;
 }
 
@@ -184,9 +181,7 @@ export class LogDelay {
     const localStart = log.localLogStartOffset;
     const local = await runInTurns(searchDue(log, max64(from, localStart), to, latestMs));
     if (from >= localStart || local.offset > localStart) return local;
-    const remote = await log.fetchOffsetByTimestamp(Math.max(0, latestMs + 1), 'logEnd');
-    if (remote === undefined || remote.offset >= localStart) return local;
-    return { offset: max64(from, remote.offset), timestamp: remote.timestamp };
+    return (await searchRemoteDue(log, from, localStart, latestMs)) ?? local;
   }
 
   /** A bad block does not take the log directory offline here. The check of the segment decides that. */

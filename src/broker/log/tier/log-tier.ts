@@ -105,13 +105,13 @@ export class LogTier {
     const { log } = this;
     const { local, offsets, queries } = this.parts;
     local.checkOnline();
-    const bound = offsets.upperBound(isolation);
     const { LATEST_TIERED, EARLIEST_PENDING_UPLOAD } = ListOffsetsTimestamp;
     if (target === LATEST_TIERED || target === EARLIEST_PENDING_UPLOAD) {
       const edge = (target === LATEST_TIERED ? latestTiered : earliestPendingUpload)(log, log.remote);
-      // As in Apache Kafka, a consumer is not told an offset that it cannot read yet.
-      return isolation === 'logEnd' || edge.offset < bound ? edge : undefined;
+      // As in Apache Kafka, a consumer is not told an offset that is not committed. The delay does not hide copies.
+      return isolation === 'logEnd' || edge.offset < offsets.upperBound(isolation, true) ? edge : undefined;
     }
+    const bound = offsets.upperBound(isolation);
     let found = await queries.fetchOffsetByTimestamp(
       target,
       offsets.delay === undefined ? 'logEnd' : isolation,

@@ -87,7 +87,8 @@ function delayConflict(broker: KafkaConfig, own: ReadonlyMap<string, string>): s
       'that key, or set it to LogAppendTime'
     );
   }
-  const { retentionMs, cleanupPolicy } = logConfigOf(broker, own);
+  const { cleanupPolicy, unreadableKeys } = logConfigOf(broker, own);
+  const retentionMs = unreadableKeys.length > 0 ? -1 : (topicValue(broker, own, 'retention.ms') as number);
   if (!cleanupPolicy.has('delete') || retentionMs < 0 || retentionMs > delayMs) return undefined;
   return (
     `retention.ms, ${retentionMs}, must be more than delivery.delay.ms, ${delayMs}: both count from the append, so ` +
@@ -222,6 +223,15 @@ function topicValue(
   return parsed.ok ? parsed.value : Number(topicDefaultText(broker, key));
 }
 
+/**
+ * A broker's default can fall below the delay of a topic, and records would then expire before anybody has seen them.
+ * Such a retention counts from the time at which a record is due.
+ */
+function retentionWithDelay(retentionMs: number, delayMs: number): number {
+  if (retentionMs < 0) return -1;
+  return retentionMs <= delayMs ? retentionMs + delayMs : retentionMs;
+}
+
 const TOPIC_ROWS = Object.entries(TOPIC_TABLE);
 
 /**
@@ -241,7 +251,7 @@ export function logConfigOf(broker: KafkaConfig, overrides: ReadonlyMap<string, 
     deliveryDelayMs,
     segmentBytes: topicValue(broker, overrides, 'internal.segment.bytes') ?? values.segmentBytes,
     flushMessages: Math.max(1, values.flushMessages),
-    retentionMs: Math.max(-1, values.retentionMs),
+    retentionMs: retentionWithDelay(values.retentionMs, deliveryDelayMs),
     messageTimestampType: deliveryDelayMs > 0 ? 'LogAppendTime' : values.messageTimestampType,
     ...(keepsAll && { retentionBytes: -1, retentionMs: -1, localRetentionBytes: -1, localRetentionMs: -1 }),
     cleanupPolicy: new Set(unreadableKeys.includes('cleanup.policy') ? [] : values.cleanupPolicy),

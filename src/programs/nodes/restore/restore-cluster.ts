@@ -9,6 +9,7 @@ import {
 } from '../../../broker/log/log-file-names.ts';
 import { topicPartitionKey } from '../../../broker/log/topic-partition.ts';
 import { InternalTopic } from '../../../broker/metadata/topic-name.ts';
+import { delayOf } from '../../../common/config/topic/topic-config.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { METADATA_DIRECTORY } from '../../../broker/server/quorum/metadata-log-names.ts';
 import {
@@ -90,7 +91,8 @@ export async function restoreCluster(
     const files = new ReplicaFiles(disk, plan, logDirs);
     const corrections = correctionsOf(topic, { image, oldestMs, endOf });
     const input = { reader, cut: cut.partitions.get(plan.name), corrections, timeMs: newestMs, onBytes };
-    const sample = await writeRestoredLog(plan, files, input);
+    const isDelayed = delayOf(image.configs.topic(topic)) > 0;
+    const sample = await writeRestoredLog(plan, files, { ...input, isDelayed });
     if (sample !== undefined) samples.set(plan.name, sample);
     if (topic === InternalTopic.REMOTE_LOG_METADATA) {
       for (const batch of catalogBatches(catalog[partition]!, newestMs)) files.append(batch);

@@ -1,8 +1,10 @@
 import { add64, type Offset, type ProducerId, type Timestamp } from '../../../../common/base/int64.ts';
 import { RecordBatchBuilder, emptyBatch } from '../../../../common/record/record-batch-builder.ts';
-import type { RecordBatch } from '../../../../common/record/record-batch.ts';
+import { TimestampType } from '../../../../common/record/record.ts';
+import { RecordBatch } from '../../../../common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../../common/record/stored-batch.ts';
 import { transactionMarkerBatch } from '../../../../common/record/transaction-marker.ts';
+import { isStamped } from '../../../../broker/log/delay/due-search.ts';
 import { epochAt } from '../../../../broker/tiered/lineage.ts';
 import type { OffsetCorrections } from './offset-corrections.ts';
 import type { PartitionPlan } from '../source/partition-plan.ts';
@@ -19,6 +21,8 @@ export interface LogInput {
   readonly corrections: OffsetCorrections | undefined;
   /** The time of the added batches. It comes from the backup, so that all machines write the same bytes. */
   readonly timeMs: number;
+  /** The topic has a delay. A broker takes a batch with CreateTime for proof that all earlier ones are due. */
+  readonly isDelayed?: boolean;
   onBytes(count: number): void;
 }
 
@@ -35,7 +39,7 @@ export interface BatchSample {
 export async function writeRestoredLog(
   plan: PartitionPlan,
   files: ReplicaFiles,
-  { reader, cut, corrections, timeMs, onBytes }: LogInput,
+  { reader, cut, corrections, timeMs, isDelayed, onBytes }: LogInput,
 ): Promise<BatchSample | undefined> {
   /** The producer epochs of the open transactions. */
   const open = new Map<ProducerId, number>(
@@ -43,6 +47,7 @@ export async function writeRestoredLog(
       each.currentTxnFirstOffset === undefined ? [] : [[each.producerId, each.producerEpoch]],
     ),
   );
+  const added = (batch: Buffer): Buffer => (isDelayed ? stamped(batch) : batch);
   let last: BatchSample | undefined;
   for (const piece of plan.pieces) {
     for (const stored of storedBatchesOf(await reader.read(plan.name, piece, open.size > 0))) {
@@ -51,7 +56,11 @@ export async function writeRestoredLog(
       let batch: RecordBatch = stored;
       if (stored.isControlBatch && cut?.aborts.has(stored.baseOffset)) {
         const abort = marker(producerId, producerEpoch, false, stored.maxTimestamp);
-        batch = files.append(abort, stored.baseOffset, stored.partitionLeaderEpoch);
+        batch = files.append(
+          isStamped(stored) ? stamped(abort) : abort,
+          stored.baseOffset,
+          stored.partitionLeaderEpoch,
+        );
       } else files.add(stored);
       if (outcomeOf(batch) !== undefined) open.delete(producerId);
       else if (batch.isTransactional && !batch.isControlBatch) open.set(producerId, producerEpoch);
@@ -64,11 +73,15 @@ export async function writeRestoredLog(
   if (files.nextOffset < plan.endOffset) {
     // The last records were compacted or are damaged. Their offsets must not be given to new records.
     const lastOffset = add64(plan.endOffset, -1);
-    files.append(emptyBatch({}, 0, timeMs), lastOffset, epochAt(files.epochs.entries(), lastOffset) ?? 0);
+    files.append(
+      added(emptyBatch({}, 0, timeMs)),
+      lastOffset,
+      epochAt(files.epochs.entries(), lastOffset) ?? 0,
+    );
   }
   for (const [producerId, producerEpoch] of open) {
     const isCommit = cut?.commits.get(producerId) === producerEpoch;
-    const batch = files.append(marker(producerId, producerEpoch, isCommit, timeMs));
+    const batch = files.append(added(marker(producerId, producerEpoch, isCommit, timeMs)));
     corrections?.take(batch);
   }
   const records = corrections?.records() ?? [];
@@ -79,6 +92,12 @@ export async function writeRestoredLog(
     files.append(builder.build());
   }
   return last;
+}
+
+function stamped(bytes: Buffer): Buffer {
+  const batch = new RecordBatch(bytes);
+  batch.setMaxTimestamp(TimestampType.LOG_APPEND_TIME, batch.maxTimestamp);
+  return bytes;
 }
 
 /** The coordinator epoch does not matter: no coordinator of the restored cluster knows these producers. */

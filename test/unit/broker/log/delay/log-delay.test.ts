@@ -305,6 +305,38 @@ describe('a tiered log with a delay', () => {
     expect([tier.segments.length, opened.log.localLogStartOffset]).toEqual([2, 0]);
   });
 
+  it('tells how far the copies reach while their records wait', async () => {
+    const { opened } = await copied();
+    const { LATEST_TIERED } = ListOffsetsTimestamp;
+    expect(await opened.log.fetchOffsetByTimestamp(LATEST_TIERED)).toMatchObject({ offset: 1 });
+  });
+
+  it.each([0, 1, 6])(
+    'shows the remote records from before the delay, and not the %i behind them',
+    async waiting => {
+      const tier = new FakeTier();
+      const options = { hasTier: true, remoteOf: tier.of };
+      const opened = await openLog({ ...config, ...delayed(0) }, undefined, options);
+      for (let count = 0; count < 5; count++) append(opened, { timestamp: NOW_MS + HOUR_MS, count: 2 });
+      setDelay(opened, 1);
+      for (let count = 0; count < waiting; count++) append(opened, { count: 2 });
+      opened.log.roll();
+      append(opened);
+      await at(opened, 100);
+      await tier.copy(opened.log);
+      await opened.manager.cleanupLogs();
+      setDelay(opened, 5_000);
+      const next = await restarted(opened, 0, options);
+      commit(next);
+      const end = 10 + 2 * waiting;
+      expect([next.log.localLogStartOffset, await at(next, 4_000), await at(next, 5_100)]).toEqual([
+        end,
+        10,
+        end + 1,
+      ]);
+    },
+  );
+
   it('needs no tier after a start if a local record is due', async () => {
     const { tier, options, opened } = await copied();
     await at(opened, 1_150);

@@ -142,6 +142,16 @@ describe('a value that is stored for a topic', () => {
     expect(allowsCompaction(config)).toBe(false);
   });
 
+  test.each([
+    [5_000, 25_000],
+    [20_000, 40_000],
+    [30_000, 30_000],
+    [-1, -1],
+  ])('with a delay of 20 s and a default retention of %i ms is kept for %i ms', (inherited, retentionMs) => {
+    const broker = brokerConfig(`log.retention.ms=${inherited}\n`);
+    expect(logConfigOf(broker, new Map([['delivery.delay.ms', '20000']]))).toMatchObject({ retentionMs });
+  });
+
   test.each(['30s', '', '-1', '1e99'])('delivers no waiting record if delivery.delay.ms is "%s"', value => {
     expect(logConfigOf(brokerConfig(), new Map([['delivery.delay.ms', value]]))).toMatchObject({
       deliveryDelayMs: 365 * 86_400_000,

@@ -1,5 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createTopics } from '../../../../../../src/common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../../../../src/common/client/cluster/cluster-client.ts';
@@ -8,16 +9,17 @@ import { awaitBackup, BACKUP_KEY, RestoreSite, readCommitted } from '../../../..
 
 const site = new RestoreSite();
 const store = join(site.root, 'store');
+const lines = [
+  'remote.log.storage.system.enable=true',
+  `remote.log.storage.url=${store}`,
+  `backup.key=${BACKUP_KEY}`,
+];
 let address: string;
 let client: ClusterClient;
 
 beforeAll(async () => {
   mkdirSync(store);
-  address = await site.configure(['server.properties'], 'data', [
-    'remote.log.storage.system.enable=true',
-    `remote.log.storage.url=${store}`,
-    `backup.key=${BACKUP_KEY}`,
-  ]);
+  address = await site.configure(['server.properties'], 'data', lines);
   site.format('server.properties');
   await site.start('server.properties');
   client = site.connect(address);
@@ -38,6 +40,29 @@ test('the backup has a waiting record, and a rehearsal finds it in the cluster a
     trial: { readPartitions: 1, problems: [] },
   });
   expect(await readCommitted(client, 'later')).toEqual([]);
+});
+
+test('a restored cluster holds back the records of a topic that got its delay late, behind an aborted transaction', async () => {
+  await createTopics(client, [{ name: 'late' }]);
+  const plain = new RecordProducer(client, 'late');
+  await plain.send([{ key: null, value: Buffer.from('old'), timestamp: Date.now() }]);
+  expect(
+    await site.run(`odradek config set topic late delivery.delay.ms=3600000 -b ${address}`),
+  ).toMatchObject({ exitCode: 0 });
+  const kafka = new Kafka({ brokers: [address], logLevel: logLevel.NOTHING });
+  const producer = kafka.producer({ transactionalId: 'open', maxInFlightRequests: 1, idempotent: true });
+  await plain.send([{ key: null, value: Buffer.from('waits'), timestamp: 1 }]);
+  await producer.connect();
+  await (await producer.transaction()).send({ topic: 'late', messages: [{ value: 'open' }] });
+  await producer.disconnect();
+  await awaitBackup(store, [1]);
+  const copy = await site.configure(['copy.properties'], 'copy', lines);
+  const restored = await site.run('odradek cluster restore copy.properties');
+  expect(restored.exitCode, restored.stderr).toBe(0);
+  await site.start('copy.properties');
+  expect((await readCommitted(site.connect(copy), 'late')).map(({ value }) => String(value))).toEqual([
+    'old',
+  ]);
 });
 
 test('a restored topic has its records at once, and delays new ones', async () => {
