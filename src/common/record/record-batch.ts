@@ -1,4 +1,5 @@
 import {
+  readInt8,
   readInt16BE,
   readInt32BE,
   readUInt32BE,
@@ -98,7 +99,7 @@ export class RecordBatch {
   static at(buffer: Buffer, position: number, end: number = buffer.length): RecordBatch | undefined {
     if (end - position < HEADER_SIZE_UP_TO_MAGIC) return undefined;
     const length = readInt32BE(buffer, position + BATCH_LENGTH_POSITION);
-    const magic = buffer.readInt8(position + MAGIC_POSITION);
+    const magic = readInt8(buffer, position + MAGIC_POSITION);
     if (magic !== MAGIC_V2)
       throw new MalformedError(`magic ${magic} at ${position} where a v2 batch was expected`);
     if (length < RECORD_BATCH_OVERHEAD - LOG_OVERHEAD) {
@@ -139,7 +140,7 @@ export class RecordBatch {
   }
 
   get magic(): number {
-    return this.buffer.readInt8(this.position + MAGIC_POSITION);
+    return readInt8(this.buffer, this.position + MAGIC_POSITION);
   }
 
   get crc(): number {

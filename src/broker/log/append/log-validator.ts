@@ -1,3 +1,4 @@
+import { readInt8 } from '../../../common/base/bytes/big-endian.ts';
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { add64, diff64, max64, type Timestamp } from '../../../common/base/int64.ts';
 import { compress, withDecompressed } from '../../../common/compression/codecs.ts';
@@ -109,7 +110,7 @@ export function validateAndAssignOffsets(records: Buffer, context: ValidationCon
   const append = new ValidatedAppend(context);
   try {
     if (records.length < HEADER_SIZE_UP_TO_MAGIC) return append.result(records.subarray(0, 0), false, 0);
-    const magic = records.readInt8(MAGIC_POSITION);
+    const magic = readInt8(records, MAGIC_POSITION);
     return magic === MAGIC_V2 ? validateBatches(records, append) : validateMessageSet(records, append);
   } catch (error) {
     throw corruptMessage(error);

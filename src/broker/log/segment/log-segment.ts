@@ -10,11 +10,7 @@ import {
 } from '../../../common/base/int64.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { OffsetOrder } from '../../../common/record/offset-order.ts';
-import {
-  BATCH_LENGTH_POSITION,
-  LOG_OVERHEAD,
-  type RecordBatch,
-} from '../../../common/record/record-batch.ts';
+import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { storedBatch } from '../../../common/record/stored-batch.ts';
 import { type BatchVisitor, isConsistent, type ScanResult, scanSteps } from './batch-scanner.ts';
 import { type DamagedRange, type DamageFinder, isFramed } from './damaged-range.ts';
@@ -234,7 +230,7 @@ export class LogSegment {
     const start = this.stagedBytes;
     for (let at = 0; at < records.length; ) {
       const batch = storedBatch(records, at);
-      const size = records.readInt32BE(at + BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
+      const size = batch.sizeInBytes;
       this.index(batch, start + at, size, indexIntervalBytes);
       at += size;
     }

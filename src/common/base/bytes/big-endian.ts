@@ -3,6 +3,11 @@
  * request. The optimizing compiler of Node 20 cannot inline a method of a typed array, and looks it up at every call.
  */
 
+export function readInt8(buffer: Buffer, at: number): number {
+  const byte = buffer[at];
+  return byte === undefined ? buffer.readInt8(at) : (byte << 24) >> 24;
+}
+
 export function readInt16BE(buffer: Buffer, at: number): number {
   const first = buffer[at];
   const last = buffer[at + 1];

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
+  readInt8,
   readInt16BE,
   readInt32BE,
   readUInt32BE,
@@ -8,7 +9,7 @@ import {
   writeInt32BE,
 } from '../../../../../src/common/base/bytes/big-endian.ts';
 
-const bigEndian = { readInt16BE, readInt32BE, readUInt32BE, writeInt16BE, writeInt32BE };
+const bigEndian = { readInt8, readInt16BE, readInt32BE, readUInt32BE, writeInt16BE, writeInt32BE };
 const bytes = fc.uint8Array({ maxLength: 8 });
 const position = fc.oneof(fc.integer({ min: -4, max: 9 }), fc.constantFrom(0.5, Number.NaN));
 const value = fc.oneof(
@@ -26,7 +27,7 @@ function outcome(action: () => unknown): unknown {
   }
 }
 
-test.each(['readInt16BE', 'readInt32BE', 'readUInt32BE'] as const)(
+test.each(['readInt8', 'readInt16BE', 'readInt32BE', 'readUInt32BE'] as const)(
   '%s gives the results and errors of Buffer',
   name => {
     fc.assert(
