@@ -309,7 +309,7 @@ const FULL = [
     summary: 'each case of the bench once, small: that it runs, not how fast',
     limitMinutes: 15,
     concerns: [...common('client'), ...tests('bench', 'clients')],
-    run: run => run('npm', ['run', 'bench', '--', '--quick', '--broker', 'odradek']),
+    run: run => run('npm', ['run', 'bench', '--', '--quick', '--against', 'floor']),
   },
 ];
 

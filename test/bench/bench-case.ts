@@ -1,5 +1,6 @@
 import type { BrokerProcess } from '../support/broker-process.ts';
 import type { ClusterProcess } from '../support/cluster-process.ts';
+import type { Floor } from './floor.ts';
 import type { Setup, WarmBrokers } from './warm-brokers.ts';
 
 /** How long and how much: `full` for figures that count, `quick` to see that everything runs. */
@@ -50,6 +51,8 @@ export interface FigureInfo {
   /** The bar of the project: the ratio to Apache Kafka that is wanted; or an absolute value. */
   readonly barRatio?: number;
   readonly barValue?: number;
+  /** The ratio to the floor that is wanted. */
+  readonly barFloor?: number;
 }
 
 export type Figures = Record<string, number>;
@@ -77,6 +80,8 @@ export interface ClusterBenchContext extends Round {
 interface CaseInfo {
   readonly name: string;
   readonly about: string;
+  /** Replaces `about` with the sizes at a share of the full scale. Only such a case can be stored with `--share`. */
+  aboutAt?(share: number): string;
   readonly figures: Readonly<Record<string, FigureInfo>>;
 }
 
@@ -94,6 +99,8 @@ export interface WarmCase extends CaseInfo {
     scale: Scale,
     atEnd: (close: () => unknown) => void,
   ): WarmRound | Promise<WarmRound>;
+  /** The same for the floor, if the floor can serve the load. */
+  prepareFloor?(floor: Floor, scale: Scale): Promise<WarmRound>;
 }
 
 /** A case of one broker that is started anew for each round. */

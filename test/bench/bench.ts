@@ -7,11 +7,11 @@ import { RELEASES, releasedOdradek } from '../support/released-odradek.ts';
 import { type AnyBenchCase, FULL, QUICK } from './bench-case.ts';
 import { CASES, casesNamed, GROUPS, LOADS } from './cases.ts';
 import { writeTables } from './performance-page.ts';
-import { type CaseResult, type FigureRow, rowsOf, storeResult } from './results.ts';
+import { type CaseResult, type FigureRow, rowsOf, storeResult, summaryOf } from './results.ts';
 import { Rounds, say } from './rounds.ts';
 import { terminalTable } from './tables.ts';
 
-/** Compares this broker with Apache Kafka 4.4.0 on the same machine. docs/reference/PERFORMANCE.md describes the method. */
+/** Compares this broker with Apache Kafka 4.4.0 and the floor. docs/reference/PERFORMANCE.md describes the method. */
 const USAGE = `npm run bench -- [OPTION]...
   --only NAME        a case, a group, or a pattern such as 'lz4-*'; may be repeated
   --rounds N         default 5
@@ -19,10 +19,11 @@ const USAGE = `npm run bench -- [OPTION]...
   --share X          X times as many records and bytes, for a case that takes long
   --quick            one short round without a warm-up: shows that a case runs, not how fast
   --broker NAME      only odradek or only apache-kafka
-  --against release  beside the last release of Odradek instead of Apache Kafka
+  --against floor    beside the floor only, without Apache Kafka
+  --against release  beside the last release of Odradek only
   --json             print the results as JSON
-  --tables           measure nothing; write the stored results into docs/reference/PERFORMANCE.md
-Results beside Apache Kafka are stored in .bench/results/, unless they are --quick.
+  --store            store each result in test/bench/results/, and write the tables
+  --tables           measure nothing; write the stored results into docs/reference/PERFORMANCE.md and README.md
 
 loads: the groups ${LOADS.join(', ')}
 ${Object.entries(GROUPS)
@@ -39,6 +40,7 @@ const OPTIONS = {
   broker: { type: 'string' },
   against: { type: 'string', default: 'apache-kafka' },
   json: { type: 'boolean', default: false },
+  store: { type: 'boolean', default: false },
   tables: { type: 'boolean', default: false },
   help: { type: 'boolean', default: false },
 } as const;
@@ -48,20 +50,35 @@ const rounds = Number(values.rounds ?? (values.quick ? 1 : 5));
 const share = Number(values.share ?? FULL.share);
 const roundSeconds = Number(values.seconds ?? FULL.roundSeconds);
 
+const chosen = values.only?.flatMap(casesNamed) ?? CASES;
+
 function problemOfOptions(): string | undefined {
   const unknown = (values.only ?? []).filter(name => casesNamed(name).length === 0);
   if (unknown.length > 0) return `no such case or group: ${unknown.join(', ')}`;
   if (!Number.isInteger(rounds) || rounds < 1) return '--rounds takes a whole number above 0';
   if (!(share > 0 && roundSeconds > 0)) return '--share and --seconds take a number above 0';
-  if (!['apache-kafka', 'release'].includes(values.against)) return '--against takes apache-kafka or release';
+  if (!['apache-kafka', 'floor', 'release'].includes(values.against))
+    return '--against takes apache-kafka, floor or release';
   if (![undefined, 'odradek', 'apache-kafka'].includes(values.broker))
     return '--broker takes odradek or apache-kafka';
-  return undefined;
+  if (values.broker !== undefined && values.against === 'floor')
+    return '--against floor does not go with --broker';
+  return values.store ? problemOfStoring() : undefined;
+}
+
+/** A stored result must be measured as the page describes it. */
+function problemOfStoring(): string | undefined {
+  if (values.quick || values.seconds || values.broker || values.against !== 'apache-kafka')
+    return '--store does not go with --quick, --seconds, --broker or --against';
+  if (share === 1 || chosen.every(bench => bench.aboutAt)) return undefined;
+  const names = CASES.filter(bench => bench.aboutAt).map(({ name }) => name);
+  return `--store goes with --share only for a case whose row can name its size: ${names.join(', ')}`;
 }
 
 async function launchesFor(cases: readonly AnyBenchCase[]): Promise<BrokerLaunch[]> {
   const ours = values.broker === 'apache-kafka' ? [] : [odradek()];
-  if (values.broker === 'odradek' || cases.every(bench => 'runPart' in bench)) return ours;
+  if (values.broker === 'odradek' || values.against === 'floor' || cases.every(bench => 'runPart' in bench))
+    return ours;
   const other =
     values.against === 'release'
       ? releasedOdradek(RELEASES.at(-1)!.commit)
@@ -75,19 +92,24 @@ async function runCases(cases: readonly AnyBenchCase[]): Promise<number> {
     await launchesFor(cases),
     values.quick ? QUICK : { ...FULL, share, roundSeconds },
     rounds,
+    values.broker === undefined && values.against !== 'release',
   );
   // Node 20 spends about 0.1 s of each start on these certificates. No process that is measured needs them.
   delete process.env['NODE_EXTRA_CA_CERTS'];
   const machine = `${cpus().length} cores (${cpus()[0]?.model}), Node ${process.versions.node}`;
   const scale = values.quick ? 'quick' : share === 1 ? 'full' : `${share} of full`;
-  const isStored = !values.quick && values.broker === undefined && values.against === 'apache-kafka';
   const rows: FigureRow[] = [];
   const failed: string[] = [];
   for (const bench of cases) {
     const startedAt = performance.now();
     try {
-      const result: CaseResult = { machine, scale, rounds: await runner.run(bench) };
-      if (isStored) storeResult(bench.name, result);
+      const result: CaseResult = {
+        machine,
+        share: values.quick ? QUICK.share : share,
+        rounds,
+        figures: summaryOf(bench, await runner.run(bench)),
+      };
+      if (values.store) storeResult(bench.name, result);
       rows.push(...rowsOf(bench, result));
       if (!values.json) process.stdout.write(terminalTable({ bench, result }));
       say(`${bench.name} took ${((performance.now() - startedAt) / 1000).toFixed(1)} s`);
@@ -99,6 +121,7 @@ async function runCases(cases: readonly AnyBenchCase[]): Promise<number> {
     }
   }
   await runner.close();
+  if (values.store) writeTables();
   if (values.json) process.stdout.write(`${JSON.stringify({ scale, rounds, machine, rows }, null, 2)}\n`);
   else process.stdout.write(`\n${scale} scale, median (least–most) of ${rounds} rounds, ${machine}\n`);
   if (failed.length > 0) say(`failed: ${failed.join(', ')}`);
@@ -115,7 +138,6 @@ async function main(): Promise<number> {
     writeTables();
     return 0;
   }
-  const chosen = values.only?.flatMap(casesNamed) ?? CASES;
   return runCases(CASES.filter(bench => chosen.includes(bench)));
 }
 

@@ -60,6 +60,11 @@ async function writeBack(): Promise<void> {
   await runCommand('sync', [], { timeoutMs: 300_000 });
 }
 
+function aboutAt(share: number): string {
+  const millions = Number(((RECORDS * share) / 1e6).toPrecision(3));
+  return `${millions} GB of 1 KB records, keys drawn from ${millions} million, one cleaner thread, 256 MiB for keys`;
+}
+
 /**
  * A log that was never cleaned, cleaned once from its start to its last segment. Until then its dirty ratio, 1, is not
  * above the one that it wants, 1; that is then lowered, and the time counts until the cleaner's own checkpoint says that
@@ -69,7 +74,8 @@ async function writeBack(): Promise<void> {
  */
 export const compaction: BenchCase = {
   name: 'compaction',
-  about: '10 GB of 1 KB records, keys drawn from 10 million, one cleaner thread, 256 MiB for keys',
+  about: aboutAt(1),
+  aboutAt,
   properties: {
     'log.cleaner.threads': '1',
     'log.cleaner.dedupe.buffer.size': `${256 * 1024 * 1024}`,

@@ -1,13 +1,14 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { runCommand } from '../support/run-command.ts';
-import type { WarmCase } from './bench-case.ts';
+import type { Scale, WarmCase, WarmRound } from './bench-case.ts';
 import { clientBatches } from './client-batches.ts';
 import { ConsumerThread } from './consumer-thread.ts';
+import { proveFloor } from './floor-proof.ts';
 import { Load, type Reader } from './load.ts';
 import { produceFrame } from './prebuilt-requests.ts';
 import { cost, leadIn, measure, sendersTo, UNCOMPRESSED, WINDOW } from './produce-cases.ts';
-import { ONE_BROKER, type WarmBrokers, writeBack } from './warm-brokers.ts';
+import { type LoadTarget, ONE_BROKER, writeBack } from './warm-brokers.ts';
 
 /** Loads of prebuilt Fetch requests. */
 
@@ -17,7 +18,7 @@ const PARTITIONS = [0, 1, 2, 3];
 
 /** A topic with uncompressed batches, all written back to the disk. Also returns the number of batches. */
 export async function filledTopic(
-  brokers: WarmBrokers,
+  brokers: LoadTarget,
   partitions: number,
   bytes: number,
 ): Promise<{ topic: string; requests: number }> {
@@ -26,6 +27,7 @@ export async function filledTopic(
   const load = Load.produce(await sendersTo(brokers, topic, shape), WINDOW);
   await load.run(600, bytes);
   const requests = await load.stop();
+  brokers.checkStored?.(load.acknowledgedBytes);
   await writeBack(brokers.folder.path);
   return { topic, requests };
 }
@@ -40,6 +42,15 @@ export async function dropFromCache(folders: readonly string[]): Promise<void> {
   }
 }
 
+async function fetchRound(target: LoadTarget, scale: Scale): Promise<WarmRound> {
+  const { topic } = await filledTopic(target, PARTITIONS.length, GB * scale.share);
+  const readers = PARTITIONS.map(partition => ({ port: target.port, topic, partitions: [partition] }));
+  return async () => {
+    const [{ bytes, seconds, p99Ms }, cpu] = await measure(target, Load.fetch(readers, 'rewind'), scale);
+    return { throughput: bytes / MB / seconds, 'broker CPU': cpu / (bytes / GB), 'latency p99': p99Ms };
+  };
+}
+
 export const rawFetch: WarmCase = {
   name: 'raw-fetch',
   about: 'fetches of up to 1 MiB from 1 GB in the page cache, 4 connections',
@@ -49,13 +60,10 @@ export const rawFetch: WarmCase = {
     'broker CPU': cost('s/GB', 1.1),
     'latency p99': cost('ms'),
   },
-  async prepare(brokers, scale) {
-    const { topic } = await filledTopic(brokers, PARTITIONS.length, GB * scale.share);
-    const readers = PARTITIONS.map(partition => ({ port: brokers.port, topic, partitions: [partition] }));
-    return async () => {
-      const [{ bytes, seconds, p99Ms }, cpu] = await measure(brokers, Load.fetch(readers, 'rewind'), scale);
-      return { throughput: bytes / MB / seconds, 'broker CPU': cpu / (bytes / GB), 'latency p99': p99Ms };
-    };
+  prepare: fetchRound,
+  async prepareFloor(floor, scale) {
+    await proveFloor(floor, (await UNCOMPRESSED.batches())[0]!);
+    return fetchRound(floor, scale);
   },
 };
 

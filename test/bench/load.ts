@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { percentiles } from './bench-case.ts';
 import { Channel, type Endpoint } from './channel.ts';
-import { checkProduced, MovingFetch, produceFrame } from './prebuilt-requests.ts';
+import { batchBytesIn, checkProduced, MovingFetch, produceFrame } from './prebuilt-requests.ts';
 
 export interface LoadResult {
   readonly seconds: number;
@@ -43,6 +43,8 @@ export function produceRequests(
  * leaves nearly all CPU time to the broker. The first error ends the load, and `run` throws it.
  */
 export class Load {
+  /** The bytes of all batches that were acknowledged since the load began. */
+  acknowledgedBytes = 0;
   private readonly channels: Channel[] = [];
   private readonly ended = new AbortController();
   private failure: unknown;
@@ -118,10 +120,13 @@ export class Load {
   private producer({ requests, ...endpoint }: Sender, onAnswer: (() => void) | undefined): () => void {
     let sent = 0;
     let answered = 0;
+    const batchBytes = requests.map(batchBytesIn);
     const send = this.connect(endpoint, (answer, start, tookMs) => {
       checkProduced(answer, start);
+      const turn = answered++ % requests.length;
+      this.acknowledgedBytes += batchBytes[turn]!;
       if (onAnswer === undefined) return;
-      this.count(requests[answered++ % requests.length]!.length, tookMs);
+      this.count(requests[turn]!.length, tookMs);
       onAnswer();
     });
     return () => send(requests[sent++ % requests.length]!);

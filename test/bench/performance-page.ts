@@ -4,13 +4,37 @@ import { projectRoot } from '../support/project.ts';
 import type { AnyBenchCase } from './bench-case.ts';
 import { CASES, GROUPS } from './cases.ts';
 import { storedResult } from './results.ts';
-import { say } from './rounds.ts';
-import { figureTable, loadTable, type Measured, slowerTable } from './tables.ts';
+import { figureTable, formatNumber, loadTable, type Measured, markdown, slowerList } from './tables.ts';
 
-const PAGE = 'docs/reference/PERFORMANCE.md';
+/** The pages with blocks that are written from the stored results. */
+export const PAGES: readonly string[] = ['docs/reference/PERFORMANCE.md', 'README.md'];
 const BLOCK = /(<!-- bench: ([a-z-]+) -->\n).*?(<!-- end -->)/gs;
 /** The groups that have only loads of Produce requests. */
 const LOAD_GROUPS = ['requests', 'codecs'];
+
+/** The rows of the README's table. */
+const HEADLINES: readonly (readonly [label: string, name: string, figure: string])[] = [
+  ['uncompressed, 160 records of 100 B a request, requests/s', 'raw-produce', 'rate'],
+  ['broker CPU for it, µs a request', 'raw-produce', 'broker CPU'],
+  ['resident memory under it, MB', 'raw-produce', 'resident memory'],
+  ['the same records with lz4, as the Java client sends them, requests/s', 'lz4-small-java', 'rate'],
+  ['zstd, 500 records of 1 KB a request, requests/s', 'zstd-large-java', 'rate'],
+  ['100 consumers that follow the same partitions, MB/s', 'followers', 'delivered'],
+  ['consumers that catch up from the page cache, MB/s', 'raw-fetch', 'throughput'],
+  ['transactions of the Java client, per second', 'transactions', 'transactions per second'],
+  ['from the start to the first answer, ms', 'start', 'first Metadata answer'],
+  ['resident memory when idle, MB', 'start', 'resident memory, idle'],
+];
+
+function headlineTable(): string {
+  const rows = HEADLINES.map(([label, name, figure]) => {
+    const { apacheKafka, odradek } = storedResult(name)?.figures[figure] ?? {};
+    if (!apacheKafka || !odradek)
+      throw new Error(`the README needs "${figure}" of ${name}, which is not stored`);
+    return [label, formatNumber(apacheKafka[0]), formatNumber(odradek[0])];
+  });
+  return markdown(['', 'Apache Kafka', 'Odradek'], 1, rows);
+}
 
 function measuredOf(cases: readonly AnyBenchCase[]): Measured[] {
   return cases.flatMap(bench => {
@@ -19,14 +43,13 @@ function measuredOf(cases: readonly AnyBenchCase[]): Measured[] {
   });
 }
 
-/** The table of a block of the page, or undefined if none of its cases has a stored result. */
-function tableOf(block: string): string | undefined {
-  const cases = block === 'slower' ? CASES : GROUPS[block];
+function textOf(block: string): string {
+  if (block === 'headlines') return headlineTable();
+  if (block === 'slower') return slowerList(measuredOf(CASES));
+  const cases = GROUPS[block];
   if (cases === undefined)
-    throw new Error(`${PAGE} has a block for "${block}", which is no group of the bench`);
+    throw new Error(`a page has a block for "${block}", which is no group of the bench`);
   const measured = measuredOf(cases);
-  if (measured.length === 0) return undefined;
-  if (block === 'slower') return slowerTable(measured);
   const table = (LOAD_GROUPS.includes(block) ? loadTable : figureTable)(measured);
   const missing = cases.filter(bench => !measured.some(each => each.bench === bench));
   return missing.length === 0
@@ -34,13 +57,15 @@ function tableOf(block: string): string | undefined {
     : `${table}\nNot measured: ${missing.map(({ name }) => `\`${name}\``).join(', ')}.`;
 }
 
-/** Replaces the tables between the markers of docs/reference/PERFORMANCE.md with those of the stored results. */
+/** Returns the text of a page with the stored results between its markers. */
+export function withStoredResults(page: string): string {
+  return page.replace(
+    BLOCK,
+    (_, start: string, block: string, end: string) => `${start}${textOf(block)}\n${end}`,
+  );
+}
+
 export function writeTables(): void {
-  const file = join(projectRoot, PAGE);
-  const page = readFileSync(file, 'utf8').replace(BLOCK, (old, start: string, block: string, end: string) => {
-    const table = tableOf(block);
-    say(`${block}: ${table === undefined ? 'no stored result, left as it is' : 'written'}`);
-    return table === undefined ? old : `${start}${table}\n${end}`;
-  });
-  writeFileSync(file, page);
+  for (const file of PAGES.map(page => join(projectRoot, page)))
+    writeFileSync(file, withStoredResults(readFileSync(file, 'utf8')));
 }

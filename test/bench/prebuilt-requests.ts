@@ -46,15 +46,30 @@ export function produceFrame(
   return frame(ProduceRequest, PRODUCE_VERSION, { acks: ACKS_ALL, timeoutMs: 30_000, topicData });
 }
 
+/** The bytes of the batches in a request of {@link produceFrame}. */
+export function batchBytesIn(request: Buffer): number {
+  // Size, header, transactional id, acks, timeout and the count of topics stand before the topic's name.
+  const countAt = 28 + request.readInt16BE(26);
+  // Each batch has its partition's index and its size before it.
+  return request.length - countAt - 4 - 8 * request.readInt32BE(countAt);
+}
+
 /** Throws if a partition of a Produce answer has an error code. */
 export function checkProduced(answer: Buffer, start: number): void {
+  const errorCode = produceErrorOf(answer, start);
+  if (errorCode !== 0) throw new Error(`Produce was answered with error ${errorCode}`);
+}
+
+/** The error code of a partition of a Produce answer, or 0 if no partition has one. */
+export function produceErrorOf(answer: Buffer, start: number): number {
   // Size, correlation id and the count of topics stand before the topic's name.
   const countAt = start + 14 + answer.readInt16BE(start + 12);
   for (let index = answer.readInt32BE(countAt) - 1; index >= 0; index--) {
     // A partition has 30 bytes: index, error code, base offset, append time, log start offset.
     const errorCode = answer.readInt16BE(countAt + 4 + index * 30 + 4);
-    if (errorCode !== 0) throw new Error(`Produce was answered with error ${errorCode}`);
+    if (errorCode !== 0) return errorCode;
   }
+  return 0;
 }
 
 /** The Fetch request of one consumer. Each answer moves its fetch offsets on, in place. */

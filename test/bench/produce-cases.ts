@@ -1,8 +1,8 @@
-import type { FigureInfo, Scale, WarmCase } from './bench-case.ts';
-import { waitForLeaders } from './bench-client.ts';
+import type { FigureInfo, Scale, WarmCase, WarmRound } from './bench-case.ts';
 import { CLIENTS, type Codec, clientBatches, plainBatches } from './client-batches.ts';
+import { proveFloor } from './floor-proof.ts';
 import { Load, type LoadResult, produceRequests, type Sender } from './load.ts';
-import { ONE_BROKER, type Setup, THREE_BROKERS, type TopicShape, type WarmBrokers } from './warm-brokers.ts';
+import { type LoadTarget, ONE_BROKER, type Setup, THREE_BROKERS, type TopicShape } from './warm-brokers.ts';
 
 /** Loads of prebuilt Produce requests with acks=all. The broker sets their rate, not the client. */
 
@@ -14,6 +14,8 @@ interface Bars {
   readonly rate: number;
   readonly cpu?: number;
   readonly p99?: number;
+  /** The ratio of the CPU time to the floor's. */
+  readonly floor?: number;
 }
 
 interface ProduceShape extends TopicShape {
@@ -26,11 +28,10 @@ interface ProduceShape extends TopicShape {
 }
 
 /** The connections of a shape. They take the partitions of each leader in turn. */
-export async function sendersTo(brokers: WarmBrokers, topic: string, shape: ProduceShape): Promise<Sender[]> {
+export async function sendersTo(brokers: LoadTarget, topic: string, shape: ProduceShape): Promise<Sender[]> {
   const batches = await shape.batches();
-  const leaders = await waitForLeaders(brokers.port, [topic], shape.partitions);
-  return [...leaders].flatMap(([port, led]) => {
-    const all = led.get(topic)!;
+  const leaders = await brokers.partitionsByLeader(topic, shape.partitions);
+  return leaders.flatMap(([port, all]) => {
     const width = Math.min(all.length, shape.partitionsPerRequest ?? 1);
     return Array.from({ length: shape.connections }, (_, connection) => {
       const partitions = Array.from(
@@ -53,7 +54,7 @@ export async function leadIn(load: Load, scale: Scale): Promise<void> {
 
 /** Measures one round of a load and stops the load. */
 export async function measure(
-  brokers: WarmBrokers,
+  brokers: LoadTarget,
   load: Load,
   scale: Scale,
 ): Promise<[result: LoadResult, cpuSeconds: number]> {
@@ -70,30 +71,43 @@ export function cost(unit: string, barRatio?: number): FigureInfo {
   return { unit, better: 'less', ...(barRatio === undefined ? {} : { barRatio }) };
 }
 
+function produceRound(target: LoadTarget, shape: ProduceShape, scale: Scale): WarmRound {
+  return () =>
+    target.withTopic(shape, async topic => {
+      const load = Load.produce(await sendersTo(target, topic, shape), WINDOW);
+      const [{ requests, bytes, seconds, p99Ms }, cpu] = await measure(target, load, scale);
+      target.checkStored?.(load.acknowledgedBytes);
+      return {
+        rate: requests / seconds,
+        'broker CPU': (cpu * 1e6) / requests,
+        throughput: bytes / 1e6 / seconds,
+        'latency p99': p99Ms,
+        'resident memory': target.residentMb(),
+      };
+    });
+}
+
 function produceCase(name: string, about: string, shape: ProduceShape, bars: Bars): WarmCase {
+  // The floor has no replicas, no TLS and no settings of topics.
+  const hasFloor = shape.setup === undefined && shape.configs === undefined;
   return {
     name,
     about,
     setup: shape.setup ?? ONE_BROKER,
     figures: {
       rate: { unit: 'requests/s', better: 'more', barRatio: bars.rate },
-      'broker CPU': cost('µs/request', bars.cpu),
+      'broker CPU': { ...cost('µs/request', bars.cpu), ...(bars.floor && { barFloor: bars.floor }) },
       throughput: { unit: 'MB/s as sent', better: 'more' },
       'latency p99': cost('ms', bars.p99),
       'resident memory': cost('MB'),
     },
-    prepare: (brokers, scale) => () =>
-      brokers.withTopic(shape, async topic => {
-        const load = Load.produce(await sendersTo(brokers, topic, shape), WINDOW);
-        const [{ requests, bytes, seconds, p99Ms }, cpu] = await measure(brokers, load, scale);
-        return {
-          rate: requests / seconds,
-          'broker CPU': (cpu * 1e6) / requests,
-          throughput: bytes / 1e6 / seconds,
-          'latency p99': p99Ms,
-          'resident memory': brokers.residentMb(),
-        };
-      }),
+    prepare: (brokers, scale) => produceRound(brokers, shape, scale),
+    ...(hasFloor && {
+      async prepareFloor(floor, scale) {
+        await proveFloor(floor, (await shape.batches())[0]!);
+        return produceRound(floor, shape, scale);
+      },
+    }),
   };
 }
 
@@ -102,37 +116,43 @@ export const UNCOMPRESSED: ProduceShape = { ...FOUR, batches: () => plainBatches
 const SIZES = { small: '160 × 100 B', large: '500 × 1 KB' } as const;
 
 export const REQUEST_CASES: readonly WarmCase[] = [
-  produceCase('raw-produce', `uncompressed, ${SIZES.small}`, UNCOMPRESSED, { rate: 2, cpu: 0.3, p99: 0.3 }),
+  produceCase('raw-produce', `uncompressed, ${SIZES.small}`, UNCOMPRESSED, {
+    rate: 2,
+    cpu: 0.3,
+    p99: 0.3,
+    floor: 1.5,
+  }),
   produceCase(
     'wide-requests',
     '50 partitions a request, 4 × 100 B each, 200 partitions, 8 connections',
     { partitions: 200, partitionsPerRequest: 50, connections: 8, batches: () => plainBatches('four') },
-    { rate: 1.5, cpu: 0.5 },
+    { rate: 1.5, cpu: 0.5, floor: 2 },
   ),
   produceCase(
     'single-records',
     'one record of 100 B a request, 64 partitions and connections',
     { partitions: 64, connections: 64, batches: () => plainBatches('one') },
-    { rate: 1.5, cpu: 0.5 },
+    { rate: 1.5, cpu: 0.5, floor: 1.5 },
   ),
 ];
 
-function codecCases(codec: Codec, size: keyof typeof SIZES, bars: Bars): WarmCase[] {
+/** The bar of the floor is for the batches of franz-go. */
+function codecCases(codec: Codec, size: keyof typeof SIZES, { floor, ...bars }: Bars): WarmCase[] {
   return CLIENTS.map(client =>
     produceCase(
       `${codec}-${size}-${client}`,
       `${codec} from ${client}, ${SIZES[size]}`,
       { ...FOUR, batches: () => clientBatches(client, codec, size) },
-      bars,
+      floor !== undefined && client === 'franz-go' ? { ...bars, floor } : bars,
     ),
   );
 }
 
 export const CODEC_CASES: readonly WarmCase[] = [
-  ...codecCases('lz4', 'small', { rate: 1.5, cpu: 0.5 }),
-  ...codecCases('lz4', 'large', { rate: 1.5, cpu: 0.6 }),
+  ...codecCases('lz4', 'small', { rate: 1.5, cpu: 0.5, floor: 1.5 }),
+  ...codecCases('lz4', 'large', { rate: 1.5, cpu: 0.6, floor: 1.5 }),
   ...codecCases('zstd', 'small', { rate: 1.5, cpu: 0.6 }),
-  ...codecCases('zstd', 'large', { rate: 1.5, cpu: 0.6 }),
+  ...codecCases('zstd', 'large', { rate: 1.5, cpu: 0.6, floor: 1.3 }),
   ...codecCases('gzip', 'small', { rate: 1.5, cpu: 0.6 }),
   ...codecCases('gzip', 'large', { rate: 1.5, cpu: 0.6 }),
   ...codecCases('snappy', 'small', { rate: 1.8, cpu: 0.45 }),

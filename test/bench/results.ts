@@ -1,39 +1,54 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectRoot } from '../support/project.ts';
-import { type AnyBenchCase, type FigureInfo, type Figures, median } from './bench-case.ts';
+import { type AnyBenchCase, type FigureInfo, median } from './bench-case.ts';
 import type { RoundsByBroker } from './rounds.ts';
 
-export const RESULTS_FOLDER: string = join(projectRoot, '.bench/results');
+/** One file for each case. The tables of the manual are written from these files. */
+export const RESULTS_FOLDER: string = join(projectRoot, 'test/bench/results');
 
-/** The rounds of one case, and the conditions under which they ran. */
+export type Side = 'apacheKafka' | 'release' | 'floor' | 'odradek';
+
+/** One figure of one side over all rounds. */
+export type Summary = readonly [median: number, lowest?: number, highest?: number];
+
+export type FigureResult = { readonly [Name in Side]?: Summary } & {
+  /** Odradek's median divided by the other broker's, before both were rounded. */
+  readonly ratio?: number;
+};
+
+/** The figures of one case, and the conditions under which they were measured. */
 export interface CaseResult {
   /** Cores, processor and Node version. */
   readonly machine: string;
-  /** `full`, `quick`, or a share of `full`. */
-  readonly scale: string;
-  readonly rounds: RoundsByBroker;
+  /** Of the full scale. */
+  readonly share: number;
+  readonly rounds: number;
+  readonly figures: Readonly<Record<string, FigureResult>>;
 }
 
-export type Spread = readonly [least: number, most: number];
+/** A bar of a figure. `met` is undefined if the run lacks the side that the bar is about. */
+export interface Target {
+  readonly bar: string;
+  readonly met: boolean | undefined;
+}
 
-/** One figure of a case: the medians of the rounds, and the ratio of ours to the other broker's. */
-export interface FigureRow extends FigureInfo {
+export interface FigureRow extends FigureInfo, FigureResult {
   readonly case: string;
   readonly figure: string;
-  readonly odradek?: number;
-  readonly apacheKafka?: number;
-  readonly release?: number;
-  readonly odradekSpread?: Spread;
-  readonly otherSpread?: Spread;
-  readonly ratio?: number;
-  /** Whether the bar is met; undefined where there is none. */
-  readonly met?: boolean;
+  /** Odradek's median divided by the floor's. */
+  readonly floorRatio: number | undefined;
+  readonly targets: readonly Target[];
 }
 
-export function storeResult(name: string, result: CaseResult): void {
-  mkdirSync(RESULTS_FOLDER, { recursive: true });
-  writeFileSync(join(RESULTS_FOLDER, `${name}.json`), `${JSON.stringify(result, null, 2)}\n`);
+/** Writes one line for each figure. */
+export function storeResult(name: string, { figures, ...conditions }: CaseResult): void {
+  const lines = (fields: object, indent: string): string =>
+    Object.entries(fields)
+      .map(([key, value]) => `${indent}${JSON.stringify(key)}: ${JSON.stringify(value)}`)
+      .join(',\n');
+  const text = `{\n${lines(conditions, '  ')},\n  "figures": {\n${lines(figures, '    ')}\n  }\n}\n`;
+  writeFileSync(join(RESULTS_FOLDER, `${name}.json`), text);
 }
 
 export function storedResult(name: string): CaseResult | undefined {
@@ -41,46 +56,50 @@ export function storedResult(name: string): CaseResult | undefined {
   return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as CaseResult) : undefined;
 }
 
-export function rowsOf(bench: AnyBenchCase, { rounds }: CaseResult): FigureRow[] {
-  const other = Object.keys(rounds).find(name => name !== 'odradek') ?? '';
-  const isKafka = other.startsWith('apache-kafka');
+function sideOf(name: string): Side {
+  if (name === 'odradek' || name === 'floor') return name;
+  return name.startsWith('apache-kafka') ? 'apacheKafka' : 'release';
+}
+
+const rounded = (value: number): number => (value >= 1000 ? Math.round(value) : Number(value.toPrecision(4)));
+
+const ratioOf = (ours: number | undefined, theirs: number | undefined): number | undefined =>
+  ours === undefined || !theirs ? undefined : rounded(ours / theirs);
+
+/** Sums up the rounds. A side has no summary of a figure for which one of its rounds has no number. */
+export function summaryOf(bench: AnyBenchCase, rounds: RoundsByBroker): CaseResult['figures'] {
+  const resultOf = (figure: string): FigureResult => {
+    const summaries: { [Name in Side]?: Summary } = {};
+    const medians: { [Name in Side]?: number } = {};
+    for (const [name, all] of Object.entries(rounds)) {
+      const values = all.map(figures => figures[figure] ?? Number.NaN);
+      if (!values.every(Number.isFinite)) continue;
+      const middle = median(values)!;
+      medians[sideOf(name)] = middle;
+      summaries[sideOf(name)] = [rounded(middle), rounded(Math.min(...values)), rounded(Math.max(...values))];
+    }
+    const ratio = ratioOf(medians.odradek, medians.apacheKafka ?? medians.release);
+    return ratio === undefined ? summaries : { ...summaries, ratio };
+  };
+  return Object.fromEntries(Object.keys(bench.figures).map(figure => [figure, resultOf(figure)]));
+}
+
+/** One row for each figure of the case, also if the result lacks the figure. */
+export function rowsOf(bench: AnyBenchCase, { figures }: CaseResult): FigureRow[] {
   return Object.entries(bench.figures).map(([figure, info]) => {
-    const ours = summaryOf(rounds['odradek'], figure);
-    const theirs = summaryOf(rounds[other], figure);
-    const ratio = ours && theirs && theirs.median !== 0 ? ours.median / theirs.median : undefined;
-    // The bars of ratios are about Apache Kafka.
-    const met = meetsBars(info, ours?.median, isKafka ? ratio : undefined);
-    return {
-      case: bench.name,
-      figure,
-      ...info,
-      ...(ours && { odradek: ours.median, odradekSpread: ours.spread }),
-      ...(theirs && { [isKafka ? 'apacheKafka' : 'release']: theirs.median, otherSpread: theirs.spread }),
-      ...(ratio === undefined ? {} : { ratio }),
-      ...(met === undefined ? {} : { met }),
+    const result = figures[figure] ?? {};
+    const floorRatio = ratioOf(result.odradek?.[0], result.floor?.[0]);
+    const target = (bar: number | undefined, unit: string, value: number | undefined): Target[] => {
+      if (bar === undefined) return [];
+      const isMore = info.better === 'more';
+      const met = value === undefined ? undefined : isMore ? value >= bar : value <= bar;
+      return [{ bar: `${isMore ? '≥' : '≤'} ${bar} ${unit}`, met }];
     };
+    const targets = [
+      ...target(info.barRatio, '× Apache Kafka', result.apacheKafka && result.ratio),
+      ...target(info.barFloor, '× the floor', floorRatio),
+      ...target(info.barValue, info.unit, result.odradek?.[0]),
+    ];
+    return { case: bench.name, figure, ...info, ...result, floorRatio, targets };
   });
-}
-
-function summaryOf(
-  rounds: readonly Figures[] | undefined,
-  figure: string,
-): { median: number; spread: Spread } | undefined {
-  const values = (rounds ?? []).map(figures => figures[figure] ?? Number.NaN);
-  const middle = median(values);
-  return middle === undefined
-    ? undefined
-    : { median: middle, spread: [Math.min(...values), Math.max(...values)] };
-}
-
-function meetsBars(
-  info: FigureInfo,
-  ours: number | undefined,
-  ratio: number | undefined,
-): boolean | undefined {
-  const results: boolean[] = [];
-  const holds = (value: number, bar: number) => (info.better === 'more' ? value >= bar : value <= bar);
-  if (info.barRatio !== undefined && ratio !== undefined) results.push(holds(ratio, info.barRatio));
-  if (info.barValue !== undefined && ours !== undefined) results.push(holds(ours, info.barValue));
-  return results.length === 0 ? undefined : results.every(Boolean);
 }

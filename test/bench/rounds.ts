@@ -12,7 +12,8 @@ import type {
   WarmCase,
   WarmRound,
 } from './bench-case.ts';
-import { type Setup, WarmBrokers, writeBack } from './warm-brokers.ts';
+import { Floor } from './floor.ts';
+import { type LoadTarget, type Setup, WarmBrokers, writeBack } from './warm-brokers.ts';
 
 /** The figures of each round, by the name of the broker. */
 export type RoundsByBroker = Record<string, Figures[]>;
@@ -29,19 +30,21 @@ export function say(text: string): void {
   process.stderr.write(`${text}\n`);
 }
 
-/** Runs the rounds of cases. The brokers take turns, and the order changes from round to round. */
+/** Runs the rounds of cases. The brokers and the floor take turns, and the order changes from round to round. */
 export class Rounds {
   private readonly launches: readonly BrokerLaunch[];
   private readonly scale: Scale;
   private readonly count: number;
+  private readonly hasFloor: boolean;
   private setup: Setup | undefined;
   /** One for each launch. While one has its round, the other is idle. */
   private warm: WarmBrokers[] = [];
 
-  constructor(launches: readonly BrokerLaunch[], scale: Scale, count: number) {
+  constructor(launches: readonly BrokerLaunch[], scale: Scale, count: number, hasFloor: boolean) {
     this.launches = launches;
     this.scale = scale;
     this.count = count;
+    this.hasFloor = hasFloor;
   }
 
   async run(bench: AnyBenchCase): Promise<RoundsByBroker> {
@@ -77,10 +80,16 @@ export class Rounds {
     let result: RoundsByBroker;
     try {
       const rounds: [string, WarmRound][] = [];
-      for (const brokers of this.warm) {
-        const round = await bench.prepare(brokers, this.scale, close => closers.push(close));
-        if (this.scale.name === 'full') await warmUp(bench, brokers, round);
-        rounds.push([brokers.name, round]);
+      const enter = async (target: LoadTarget, round: WarmRound): Promise<void> => {
+        if (this.scale.name === 'full') await warmUp(bench, target, round);
+        rounds.push([target.name, round]);
+      };
+      for (const brokers of this.warm)
+        await enter(brokers, await bench.prepare(brokers, this.scale, close => closers.push(close)));
+      if (this.hasFloor && bench.prepareFloor !== undefined) {
+        const floor = new Floor();
+        closers.push(() => floor.deleteTopics());
+        await enter(floor, await bench.prepareFloor(floor, this.scale));
       }
       result = await this.alternate(bench, rounds);
     } finally {
@@ -96,7 +105,8 @@ export class Rounds {
   ): Promise<RoundsByBroker> {
     const result: RoundsByBroker = Object.fromEntries(rounds.map(([name]) => [name, []]));
     for (let turn = 0; turn < this.count; turn++) {
-      for (const [name, round] of turn % 2 === 0 ? rounds : rounds.toReversed()) {
+      const first = turn % rounds.length;
+      for (const [name, round] of [...rounds.slice(first), ...rounds.slice(0, first)]) {
         say(`${bench.name}, round ${turn + 1} of ${this.count}: ${name}`);
         result[name]!.push(await round());
       }
@@ -106,7 +116,7 @@ export class Rounds {
 }
 
 /** Repeats the round until the first figure of the case stops getting better. */
-async function warmUp(bench: WarmCase, brokers: WarmBrokers, round: WarmRound): Promise<void> {
+async function warmUp(bench: WarmCase, brokers: LoadTarget, round: WarmRound): Promise<void> {
   const [figure, { better, unit }] = Object.entries(bench.figures)[0]!;
   const leastSeconds = bench.warmUpSeconds ?? (brokers.isWarm ? 0 : FIRST_WARM_UP_SECONDS);
   const startedAt = performance.now();

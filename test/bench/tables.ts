@@ -1,117 +1,146 @@
 import type { AnyBenchCase } from './bench-case.ts';
-import { type CaseResult, type FigureRow, rowsOf, type Spread } from './results.ts';
+import { type CaseResult, type FigureRow, rowsOf, type Summary } from './results.ts';
 
-/** Results as tables: for the terminal, and for docs/reference/PERFORMANCE.md. */
+/** Results as text: for the terminal, with the targets, and for the manual, without them. */
 
 export interface Measured {
   readonly bench: AnyBenchCase;
   readonly result: CaseResult;
 }
 
-function formatNumber(value: number | undefined): string {
-  if (value === undefined || !Number.isFinite(value)) return '-';
+export function formatNumber(value: number | undefined): string {
+  if (value === undefined) return '-';
   if (value >= 100) return Math.round(value).toLocaleString('en');
   return value.toFixed(value >= 10 ? 1 : 2);
 }
 
-function withSpread(value: number | undefined, spread: Spread | undefined): string {
-  if (spread === undefined || spread[0] === spread[1]) return formatNumber(value);
-  return `${formatNumber(value)} (${spread.map(formatNumber).join('–')})`;
+function withSpread(summary: Summary | undefined): string {
+  const [middle, lowest, highest] = (summary ?? [undefined]).map(formatNumber);
+  return lowest === highest ? middle! : `${middle} (${lowest}–${highest})`;
 }
 
-function formatTarget(row: FigureRow, missed: string): string {
-  const sign = row.better === 'more' ? '≥' : '≤';
-  const bars: string[] = [];
-  if (row.barRatio !== undefined) bars.push(`${sign} ${row.barRatio}`);
-  if (row.barValue !== undefined) bars.push(`${sign} ${row.barValue} ${row.unit}`);
-  return bars.join(' and ') + (row.met === undefined ? '' : `, ${row.met ? 'met' : missed}`);
-}
+/** A cell is `-` if its row has no value for the column. */
+type Column = readonly [head: string, cellOf: (row: FigureRow) => string];
 
-/** The other broker, Odradek, the ratio and the target. */
-function cellsOf(row: FigureRow, missed = '**missed**'): string[] {
-  return [
-    withSpread(row.apacheKafka ?? row.release, row.otherSpread),
-    withSpread(row.odradek, row.odradekSpread),
-    row.ratio?.toFixed(2) ?? '-',
-    formatTarget(row, missed),
-  ];
-}
+const APACHE_KAFKA: Column = ['Apache Kafka', row => withSpread(row.apacheKafka)];
+const RELEASE: Column = ['last release', row => withSpread(row.release)];
+const FLOOR: Column = ['floor', row => withSpread(row.floor)];
+const ODRADEK: Column = ['Odradek', row => withSpread(row.odradek)];
+const RATIO: Column = ['ratio', row => row.ratio?.toFixed(2) ?? '-'];
+const FLOOR_RATIO: Column = ['× the floor', row => row.floorRatio?.toFixed(2) ?? '-'];
 
-export function terminalTable({ bench, result }: Measured): string {
-  const rows = rowsOf(bench, result);
-  const other = rows.some(({ release }) => release !== undefined) ? 'last release' : 'Apache Kafka';
+const headsOf = (columns: readonly Column[]): string[] => columns.map(([head]) => head);
+const cellsOf = (columns: readonly Column[], row: FigureRow): string[] =>
+  columns.map(([, cellOf]) => cellOf(row));
+const aboutOf = ({ bench, result }: Measured): string => bench.aboutAt?.(result.share) ?? bench.about;
+const caseCell = (measured: Measured): string => `\`${measured.bench.name}\`: ${aboutOf(measured)}`;
+
+/** Shows the columns that have a value, and the targets that the run can judge. */
+export function terminalTable(measured: Measured): string {
+  const rows = rowsOf(measured.bench, measured.result);
+  const columns = [APACHE_KAFKA, RELEASE, FLOOR, ODRADEK, RATIO, FLOOR_RATIO].filter(([, cellOf]) =>
+    rows.some(row => cellOf(row) !== '-'),
+  );
+  const targetsOf = ({ targets }: FigureRow): string =>
+    targets
+      .flatMap(({ bar, met }) => (met === undefined ? [] : `${bar}, ${met ? 'met' : 'missed'}`))
+      .join('; ');
   const table = [
-    ['', other, 'Odradek', 'ratio', 'target'],
-    ...rows.map(row => [`${row.figure} (${row.unit})`, ...cellsOf(row, 'missed')]),
+    ['', ...headsOf(columns), 'target'],
+    ...rows.map(row => [`${row.figure} (${row.unit})`, ...cellsOf(columns, row), targetsOf(row)]),
   ];
   const pad = (cell: string, column: number) => {
     const width = Math.max(...table.map(cells => cells[column]!.length));
-    return column === 0 || column === 4 ? cell.padEnd(width) : cell.padStart(width);
+    return column === 0 || column > columns.length ? cell.padEnd(width) : cell.padStart(width);
   };
   const lines = table.map(cells => `  ${cells.map(pad).join('  ').trimEnd()}`);
-  return `\n${bench.name}: ${bench.about}\n${lines.join('\n')}\n`;
+  return `\n${measured.bench.name}: ${aboutOf(measured)}\n${lines.join('\n')}\n`;
 }
 
-function markdown(head: readonly string[], alignments: string, rows: readonly (readonly string[])[]): string {
+/** The first `textColumns` columns are aligned left, the others right. */
+export function markdown(
+  head: readonly string[],
+  textColumns: number,
+  rows: readonly (readonly string[])[],
+): string {
   const line = (cells: readonly string[]) => `| ${cells.join(' | ')} |`;
-  const rule = `|${[...alignments].map(side => (side === 'r' ? '--:' : '---')).join('|')}|`;
+  const rule = `|${head.map((_, column) => (column < textColumns ? '---' : '--:')).join('|')}|`;
   return [line(head), rule, ...rows.map(line)].join('\n');
 }
 
-const caseCell = ({ name, about }: AnyBenchCase): string => `\`${name}\`: ${about}`;
+/** A table has a column for the floor, or for Apache Kafka, if one of its cases can be run there. */
+function columnsOf(all: readonly Measured[]): Column[] {
+  if (all.some(({ bench }) => 'prepareFloor' in bench)) return [APACHE_KAFKA, FLOOR, ODRADEK, RATIO];
+  const hasKafka = all.some(({ result }) => Object.values(result.figures).some(each => each.apacheKafka));
+  return hasKafka ? [APACHE_KAFKA, ODRADEK, RATIO] : [ODRADEK];
+}
 
 /** One row for each figure. */
 export function figureTable(all: readonly Measured[]): string {
-  const rows = all.flatMap(({ bench, result }) =>
-    rowsOf(bench, result).map((row, index) => [
-      index === 0 ? caseCell(bench) : '',
+  const columns = columnsOf(all);
+  const rows = all.flatMap(measured =>
+    rowsOf(measured.bench, measured.result).map((row, index) => [
+      index === 0 ? caseCell(measured) : '',
       `${row.figure}, ${row.unit}`,
-      ...cellsOf(row),
+      ...cellsOf(columns, row),
     ]),
   );
-  return `${markdown(['case', 'figure', 'Apache Kafka', 'Odradek', 'ratio', 'target'], 'llrrrl', rows)}\n\n${conditions(all)}`;
+  return `${markdown(['case', 'figure', ...headsOf(columns)], 2, rows)}\n\n${conditions(all)}`;
 }
 
 /** One row for each load of Produce requests, with its rate and its CPU time. */
 export function loadTable(all: readonly Measured[]): string {
-  const rows = all.map(({ bench, result }) => [
-    caseCell(bench),
-    ...rowsOf(bench, result)
+  const columns = columnsOf(all);
+  const rows = all.map(measured => [
+    caseCell(measured),
+    ...rowsOf(measured.bench, measured.result)
       .slice(0, 2)
-      .flatMap(row => cellsOf(row)),
+      .flatMap(row => cellsOf(columns, row)),
   ]);
-  const head = ['requests/s', 'CPU, µs/request'].flatMap(figure => [
-    `${figure}: Apache Kafka`,
-    'Odradek',
-    'ratio',
-    'target',
-  ]);
-  return `${markdown(['load', ...head], 'lrrrlrrrl', rows)}\n\n${conditions(all)}`;
+  const [first, ...others] = headsOf(columns);
+  const head = ['requests/s', 'CPU, µs/request'].flatMap(figure => [`${figure}: ${first}`, ...others]);
+  return `${markdown(['load', ...head], 1, rows)}\n\n${conditions(all)}`;
 }
 
-/** The figures with a target in which Odradek is worse than Apache Kafka. */
-export function slowerTable(all: readonly Measured[]): string {
-  const rows = all
-    .flatMap(({ bench, result }) => rowsOf(bench, result))
-    .filter(({ met, ratio = 1, better }) => met !== undefined && (better === 'more' ? ratio < 1 : ratio > 1))
-    .map(row => [`\`${row.case}\``, `${row.figure}, ${row.unit}`, ...cellsOf(row)]);
-  const counted = `Of the ${all.length} measured cases`;
-  if (rows.length === 0)
-    return `${counted}, none has a figure with a target that is worse than Apache Kafka's.`;
-  const table = markdown(['case', 'figure', 'Apache Kafka', 'Odradek', 'ratio', 'target'], 'llrrrl', rows);
-  return `${counted}, these figures with a target are worse than Apache Kafka's:\n\n${table}`;
+/** One sentence for each figure in which Odradek's median is worse than Apache Kafka's. */
+export function slowerList(all: readonly Measured[]): string {
+  const compared = all.flatMap(measured =>
+    rowsOf(measured.bench, measured.result).flatMap(row =>
+      row.odradek && row.apacheKafka
+        ? [{ measured, row, ours: row.odradek[0], theirs: row.apacheKafka[0] }]
+        : [],
+    ),
+  );
+  const lines = compared
+    .filter(({ row, ours, theirs }) => (row.better === 'more' ? ours < theirs : ours > theirs))
+    .map(({ measured, row, ours, theirs }) => {
+      const values = `${formatNumber(ours)} against ${formatNumber(theirs)} ${row.unit}`;
+      return `- **${row.figure}: ${difference(row)}** (${values}) in ${caseCell(measured)}.`;
+    });
+  const counted = `Of the ${compared.length} figures that are stored for both brokers`;
+  if (lines.length === 0) return `${counted}, none is worse than Apache Kafka's.`;
+  return `${counted}, Odradek is worse in ${lines.length}:\n\n${lines.join('\n')}`;
 }
 
-/** Names the rounds, the scale and the machine. Where cases differ in them, it names the cases too. */
+function difference({ ratio = 0, better }: FigureRow): string {
+  const direction = better === 'more' ? 'less' : 'more';
+  if (ratio <= 0) return direction;
+  if (ratio >= 2) return `${ratio.toFixed(1)} times as much`;
+  return `${Math.round(Math.abs(ratio - 1) * 100) || 'under 1'} % ${direction}`;
+}
+
+/** Names the rounds and the machine. Where cases differ in them, it names the cases too. */
 function conditions(all: readonly Measured[]): string {
   const names = new Map<string, string[]>();
   for (const { bench, result } of all) {
-    const count = result.rounds['odradek']!.length;
-    const scale = result.scale === 'full' ? '' : ` at ${result.scale} scale`;
-    const text = `${count === 1 ? 'One round' : `${count} rounds`}${scale} on ${result.machine}`;
+    const text = `${result.rounds === 1 ? 'One round' : `${result.rounds} rounds`} on ${result.machine}`;
     names.set(text, [...(names.get(text) ?? []), `\`${bench.name}\``]);
   }
-  return [...names]
-    .map(([text, cases]) => (names.size === 1 ? `${text}.` : `${text}: ${cases.join(', ')}.`))
-    .join('\n');
+  const lines = [...names].map(([text, cases]) =>
+    names.size === 1 ? `${text}.` : `${text}: ${cases.join(', ')}.`,
+  );
+  const lacksFloor = ({ bench, result }: Measured) =>
+    'prepareFloor' in bench && !Object.values(result.figures).some(({ floor }) => floor);
+  if (all.some(lacksFloor)) lines.push('Not every load that the floor can serve was measured with it.');
+  return lines.join('\n');
 }

@@ -8,7 +8,7 @@ import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { ClusterProcess, combinedNodes } from '../support/cluster-process.ts';
 import { runCommand } from '../support/run-command.ts';
-import { createServingTopics } from './bench-client.ts';
+import { createServingTopics, waitForLeaders } from './bench-client.ts';
 import { BenchConnection, check } from './bench-connection.ts';
 import { type TlsAccess, tlsListener } from './tls-listener.ts';
 
@@ -41,8 +41,24 @@ export interface TopicShape {
   readonly configs?: Readonly<Record<string, string>>;
 }
 
+/** A server for loads of prebuilt requests: warm brokers, or the floor. {@link WarmBrokers} describes the members. */
+export interface LoadTarget {
+  readonly name: string;
+  readonly port: number;
+  readonly tls: TlsAccess | undefined;
+  readonly folder: { readonly path: string };
+  isWarm: boolean;
+  withCpu<T>(work: () => Promise<T>): Promise<[result: T, cpuSeconds: number]>;
+  residentMb(): number;
+  createTopic(shape: TopicShape): Promise<string>;
+  withTopic<T>(shape: TopicShape, work: (topic: string) => Promise<T>): Promise<T>;
+  partitionsByLeader(topic: string, count: number): Promise<[port: number, partitions: readonly number[]][]>;
+  /** Only of the floor. Throws unless its files have exactly this many bytes. */
+  checkStored?(batchBytes: number): void;
+}
+
 /** One or three nodes of one kind that serve many rounds, so that their compilers finish their work only once. */
-export class WarmBrokers {
+export class WarmBrokers implements LoadTarget {
   readonly name: string;
   readonly nodes: readonly BrokerProcess[];
   readonly tls: TlsAccess | undefined;
@@ -119,6 +135,15 @@ export class WarmBrokers {
     this.topics.add(name);
     await createServingTopics(this.port, [name], partitions, configs);
     return name;
+  }
+
+  /** Waits until the `count` partitions of a topic are served. Returns the port of each leader with its partitions. */
+  async partitionsByLeader(
+    topic: string,
+    count: number,
+  ): Promise<[port: number, partitions: readonly number[]][]> {
+    const leaders = await waitForLeaders(this.port, [topic], count);
+    return [...leaders].map(([port, led]) => [port, led.get(topic)!]);
   }
 
   /** Runs `work` with a new topic and deletes the topic, so that the next round does not pay for its write-back. */
