@@ -115,11 +115,18 @@ export function slowerList(all: readonly Measured[]): string {
     .filter(({ row, ours, theirs }) => (row.better === 'more' ? ours < theirs : ours > theirs))
     .map(({ measured, row, ours, theirs }) => {
       const values = `${formatNumber(ours)} against ${formatNumber(theirs)} ${row.unit}`;
-      return `- **${row.figure}: ${difference(row)}** (${values}) in ${caseCell(measured)}.`;
+      return `- \`${row.case}\` (${aboutOf(measured)}): **${row.figure}**, ${difference(row)} (${values}).`;
     });
   const counted = `Of the ${compared.length} figures that are stored for both brokers`;
-  if (lines.length === 0) return `${counted}, none is worse than Apache Kafka's.`;
-  return `${counted}, Odradek is worse in ${lines.length}:\n\n${lines.join('\n')}`;
+  const list =
+    lines.length === 0
+      ? `${counted}, none is worse than Apache Kafka's.`
+      : `${counted}, Odradek is worse in ${lines.length}:\n\n${lines.join('\n')}`;
+  const lacking = all.flatMap(({ bench, result }) => rowsOf(bench, result)).filter(row => !row.odradek);
+  if (lacking.length === 0) return list;
+  const names = [...new Set(lacking.map(({ figure }) => figure))].join(', ');
+  const cases = new Set(lacking.map(row => row.case)).size;
+  return `${list}\n\nIn ${cases} of the cases, some figures have no stored result and are not compared: ${names}.`;
 }
 
 function difference({ ratio = 0, better }: FigureRow): string {
@@ -139,8 +146,5 @@ function conditions(all: readonly Measured[]): string {
   const lines = [...names].map(([text, cases]) =>
     names.size === 1 ? `${text}.` : `${text}: ${cases.join(', ')}.`,
   );
-  const lacksFloor = ({ bench, result }: Measured) =>
-    'prepareFloor' in bench && !Object.values(result.figures).some(({ floor }) => floor);
-  if (all.some(lacksFloor)) lines.push('Not every load that the floor can serve was measured with it.');
   return lines.join('\n');
 }
