@@ -1,11 +1,11 @@
-import { readdirSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './command.mjs';
 
 const LINTERS = join(root, '.tools', 'linters');
 
 /**
- * Lints all code: TypeScript and JavaScript by `npm run lint`, then the shell scripts and the Python, Go and Java
+ * Lints all code: TypeScript and JavaScript by `npm run lint`, then the shell scripts and the Python, Go, C and Java
  * programs of the tests and the examples. The versions of the linters are in `linters/`.
  *
  * @param {import('./steps.mjs').Run} run
@@ -30,6 +30,8 @@ export async function lint(run) {
   // gofmt names the files that it would change, and exits with 0 all the same.
   await run('sh', ['-c', 'files=$(gofmt -e -l test docs) && echo "$files" && test -z "$files"']);
 
+  await lintC(run);
+
   const jars = join(LINTERS, 'java');
   await run('mvn', [
     '-q',
@@ -47,6 +49,20 @@ export async function lint(run) {
     '.ci/linters/checkstyle.xml',
   ];
   await run('java', [...checkstyle, ...filesIn('test', '.java'), ...filesIn('docs', '.java')]);
+}
+
+/** The compiler is the linter. Unpacking the headers from Debian's packages is quicker than installing them. */
+async function lintC(run) {
+  const cwd = join(LINTERS, 'c');
+  rmSync(cwd, { recursive: true, force: true });
+  mkdirSync(cwd, { recursive: true });
+  const packages = readFileSync(join(root, 'test/bench/floor/packages.txt'), 'utf8').trim().split('\n');
+  const download = () => run('apt-get', ['download', '-qq', ...packages], { cwd });
+  // The download fails if the lists of packages are missing or old.
+  await download().catch(() => run('apt-get', ['update', '-qq']).then(download));
+  for (const file of readdirSync(cwd)) await run('dpkg-deb', ['-x', file, '.'], { cwd });
+  const flags = ['-Wall', '-Wextra', '-Werror', '-fsyntax-only', '-isystem', join(cwd, 'usr/include')];
+  await run('gcc', [...flags, ...filesIn('test', '.c')]);
 }
 
 function filesIn(folder, extension) {

@@ -36,7 +36,7 @@ export async function proveFloor(floor: Floor, batch: Buffer): Promise<void> {
   });
 }
 
-/** Each copy but the first has a correct CRC, so only a server that decompresses and walks the records finds its fault. */
+/** Each copy but the first has a correct CRC, so its fault shows only in the decompressed records. */
 function damagedCopies(batch: Buffer): [damage: string, copy: Buffer][] {
   const changedAt = (position: number): Buffer => {
     const copy = Buffer.from(batch);

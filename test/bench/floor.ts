@@ -10,7 +10,7 @@ import { type LoadTarget, type TopicShape, writeBack } from './warm-brokers.ts';
 
 const SOURCES = join(projectRoot, 'test/bench/floor');
 const PROGRAM = join(projectRoot, '.bench/floor');
-const LIBRARIES = ['deflate', 'isal', 'lz4', 'snappy', 'zstd'];
+const LIBRARIES = ['deflate', 'isal', 'lz4', 'snappy', 'xxhash', 'zstd'];
 const TOPIC = 'load-0';
 
 /** Compiles floor.c. If that fails, installs Debian's compiler and libraries, and compiles again. */

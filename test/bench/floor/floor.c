@@ -1,11 +1,11 @@
 /*
  * The floor of the bench: a server that does only the work that no broker can avoid, on one thread.
  *
- *   Produce (version 7): receive, check the CRC-32C, decompress, walk the records, append to the partition's file, answer.
+ *   Produce (version 7): receive, check the CRC-32C, decompress, walk the records, append to a file, answer.
  *   Fetch (version 11), of one partition: find the offset, answer, and send the batches with sendfile.
  *
- * It has one topic, whatever name a request gives, and a partition exists from its first use. A bad batch is answered with
- * CORRUPT_MESSAGE. Any other surprise ends the process with a message, because only the bench talks to it.
+ * It has one topic, whatever name a request gives, and a partition exists from its first use. A bad batch is answered
+ * with CORRUPT_MESSAGE. Any other surprise ends the process with a message, because only the bench talks to it.
  *
  * Usage: floor PORT DIRECTORY
  */
@@ -31,6 +31,7 @@
 #include <libdeflate.h>
 #include <lz4frame.h>
 #include <snappy-c.h>
+#include <xxhash.h>
 #include <zstd.h>
 
 enum { PARTITIONS_MAX = 1000, EVENTS_MAX = 256, REQUEST_BYTES_MAX = 4 << 20, ANSWER_BYTES_MAX = 1 << 20 };
@@ -38,6 +39,7 @@ enum { PARTITIONS_MAX = 1000, EVENTS_MAX = 256, REQUEST_BYTES_MAX = 4 << 20, ANS
 enum { PLAIN_BYTES_MAX = 16 << 20 };
 enum { PRODUCE = 0, PRODUCE_VERSION = 7, FETCH = 1, FETCH_VERSION = 11, CORRUPT_MESSAGE = 2 };
 enum { NONE, GZIP, SNAPPY, LZ4, ZSTD };
+enum { LZ4_FLAGS_AT = 4, LZ4_CONTENT_CHECKSUM = 4 };
 /* Positions in a record batch. The CRC covers all bytes from the attributes on. */
 enum { LENGTH_AT = 8, EPOCH_AT = 12, CRC_AT = 17, ATTRIBUTES_AT = 21, COUNT_AT = 57, RECORDS_AT = 61 };
 
@@ -173,13 +175,16 @@ static ssize_t from_snappy(Bytes packed) {
   return size;
 }
 
-/* liblz4 verifies every checksum that the frame has. */
+/* libxxhash verifies the checksum of the content, because the copy of XXH32 in Debian's liblz4 is much slower. */
 static ssize_t from_lz4(Bytes packed) {
   size_t size = sizeof plain, packed_size = size_of(packed);
-  LZ4F_decompressOptions_t options = {.stableDst = 1};
-  if (LZ4F_decompress(lz4, plain, &size, packed.at, &packed_size, &options) == 0) return size;
+  LZ4F_decompressOptions_t options = {.stableDst = 1, .skipChecksums = 1};
+  size_t missing = LZ4F_decompress(lz4, plain, &size, packed.at, &packed_size, &options);
   LZ4F_resetDecompressionContext(lz4);
-  return -1;
+  if (missing != 0) return -1;
+  if (!(packed.at[LZ4_FLAGS_AT] & LZ4_CONTENT_CHECKSUM)) return size;
+  uint32_t checksum = htole32(XXH32(plain, size, 0));
+  return memcmp(packed.at + packed_size - 4, &checksum, 4) == 0 ? (ssize_t)size : -1;
 }
 
 static ssize_t from_zstd(Bytes packed) {
@@ -197,7 +202,7 @@ static ssize_t decompress(int codec, Bytes packed) {
   }
 }
 
-/* Whether the bytes are exactly `count` records with the offset deltas 0, 1, 2 and so on. Keys and values are not read. */
+/* Whether the bytes are exactly `count` records with the offset deltas 0, 1, 2 and so on. */
 static bool has_records(Bytes records, int64_t count) {
   for (int64_t index = 0; index < count; index++) {
     int64_t length = take_varint(&records);
