@@ -62,7 +62,8 @@ async function lintC(run) {
   await download().catch(() => run('apt-get', ['update', '-qq']).then(download));
   for (const file of readdirSync(cwd)) await run('dpkg-deb', ['-x', file, '.'], { cwd });
   const flags = ['-Wall', '-Wextra', '-Werror', '-fsyntax-only', '-isystem', join(cwd, 'usr/include')];
-  await run('gcc', [...flags, ...filesIn('test', '.c')]);
+  const nodeHeaders = ['-isystem', join(process.execPath, '../../include/node')];
+  await run('gcc', [...flags, ...nodeHeaders, ...filesIn('test', '.c'), 'config/codecs/crc32c.c']);
 }
 
 function filesIn(folder, extension) {
