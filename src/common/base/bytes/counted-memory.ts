@@ -6,11 +6,8 @@ const MIN_BYTES = 2048;
 const MAX_BYTES = 4 * 1024 * 1024;
 /** The most memory that is kept for later. */
 const FREE_BYTES_MAX = 16 * 1024 * 1024;
-/**
- * How long unused memory stays in the pool, in ms. Only a full garbage collection frees what the pool drops, so a short
- * time would make a load with bursts need more memory.
- */
-const SPARE_MS = 60_000;
+/** How long unused memory stays in the pool, in ms. */
+const SPARE_MS = 1_000;
 /** The fill byte of {@link MemoryPool.overwritesFreed}. */
 const NONSENSE = 0xa5;
 

@@ -85,9 +85,9 @@ describe('memory that is used again', () => {
 
   test('is still there when several servers of a process look at the same time', () => {
     memoryPool.take(64 * KIB).release();
-    for (const nowMs of [10_000, 10_000, 10_001, 69_999]) memoryPool.trimSometimes(nowMs);
+    for (const nowMs of [10_000, 10_000, 10_001, 10_999]) memoryPool.trimSometimes(nowMs);
     expect(memoryPool.freeBytes).toBe(64 * KIB);
-    memoryPool.trimSometimes(70_000);
+    memoryPool.trimSometimes(11_000);
     expect(memoryPool.freeBytes).toBe(0);
   });
 
