@@ -1,5 +1,6 @@
 import type { LeaderEpoch, Offset } from '../../common/base/int64.ts';
-import { max64, parseInt64 } from '../../common/base/int64.ts';
+import { INT64_MAX, max64, min64, parseInt64 } from '../../common/base/int64.ts';
+import type { RecordBatch } from '../../common/record/record-batch.ts';
 import type { Disk } from '../../common/runtime/runtime.ts';
 import { CheckpointFile, CorruptCheckpointError } from './directories/checkpoint-file.ts';
 import { type NextContent, ReplacedFile } from './disk/replaced-file.ts';
@@ -7,6 +8,12 @@ import { type NextContent, ReplacedFile } from './disk/replaced-file.ts';
 export interface EpochEntry {
   readonly epoch: LeaderEpoch;
   readonly startOffset: Offset;
+}
+
+/** Offsets whose batches have one leader epoch. */
+export interface EpochRun extends EpochEntry {
+  /** Exclusive. */
+  readonly endOffset: Offset;
 }
 
 export interface OffsetAndEpoch {
@@ -110,6 +117,28 @@ export class LeaderEpochFileCache {
       else high = middle;
     }
     return low === 0 ? undefined : epochs[low - 1]!.epoch;
+  }
+
+  /**
+   * Gives the offsets of `run` its epoch. Earlier offsets then have at most that epoch, and later ones at least. Returns
+   * whether that is a change. It refuses an epoch beyond those of the neighbouring entries, or above the latest one: one
+   * wrong entry does not explain that.
+   */
+  correct({ epoch, startOffset, endOffset }: EpochRun): boolean {
+    const { epochs } = this;
+    const lowest = epochs.filter(each => each.startOffset < endOffset).at(-2)?.epoch ?? 0;
+    const highest = epochs.find(each => each.startOffset > startOffset) ?? this.latest;
+    if (highest === undefined || epoch < lowest || epoch > highest.epoch) return false;
+    const higher = epochs.filter(each => each.epoch > epoch);
+    const corrected = [
+      ...epochs.filter(each => each.epoch < epoch && each.startOffset < startOffset),
+      { epoch, startOffset: min64(startOffset, epochs.find(each => each.epoch >= epoch)!.startOffset) },
+      ...epochsBetween(higher, endOffset, INT64_MAX),
+    ];
+    if (formatEpochs(corrected).equals(formatEpochs(epochs))) return false;
+    this.epochs = corrected;
+    this.changed = true;
+    return true;
   }
 
   /** Removes the epochs that start at `endOffset` or above, after the log was truncated there. */
@@ -226,6 +255,14 @@ export function epochsBetween(entries: readonly EpochEntry[], from: Offset, to: 
   return entries
     .map(({ epoch, startOffset }) => ({ epoch, startOffset: max64(startOffset, from) }))
     .filter(({ startOffset }, slot, all) => startOffset < to && startOffset !== all[slot + 1]?.startOffset);
+}
+
+/** Extends the last run by `batch`, or begins a new one. A batch of an old format has no epoch, and is left out. */
+export function addToRuns(runs: EpochRun[], batch: RecordBatch): void {
+  const { partitionLeaderEpoch: epoch, baseOffset, nextOffset: endOffset } = batch;
+  if (epoch === -1) return;
+  const startOffset = runs.at(-1)?.epoch === epoch ? runs.pop()!.startOffset : baseOffset;
+  runs.push({ epoch, startOffset, endOffset });
 }
 
 /** The content of a `leader-epoch-checkpoint` with `entries`. */

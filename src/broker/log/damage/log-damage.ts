@@ -1,9 +1,10 @@
 import { Backoff } from '../../../common/base/backoff.ts';
 import { logHealing } from '../../../common/base/healing.ts';
-import { type LeaderEpoch, type Offset, sub64 } from '../../../common/base/int64.ts';
+import { type LeaderEpoch, max64, type Offset, sub64 } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { DiskError } from '../../../common/runtime/runtime.ts';
+import type { EpochRun } from '../leader-epoch-file-cache.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { type DamagedRange, type DamageFinder, isSameRange } from '../segment/damaged-range.ts';
 import type { Damage, LogSegment } from '../segment/log-segment.ts';
@@ -145,6 +146,27 @@ export class LogDamage {
     return hasOddEpoch(batch, this);
   }
 
+  /** Puts the recorded leader epochs right, if repairs are on. `source` has shown `runs`. Returns whether they were wrong. */
+  correctEpochs(runs: readonly EpochRun[], source: string): boolean {
+    const { environment, log } = this;
+    if (runs.length === 0 || environment.damage?.mayRepair() !== true) return false;
+    const { topicPartition, leaderEpochCache: epochs } = log;
+    const corrected = runs
+      .map(run => ({ ...run, startOffset: max64(run.startOffset, log.logStartOffset) }))
+      .filter(run => run.startOffset < run.endOffset && epochs.correct(run));
+    for (const { epoch, startOffset, endOffset } of corrected) {
+      const offsets = { firstOffset: String(startOffset), lastOffset: String(sub64(endOffset, 1)) };
+      logHealing(
+        environment.logger,
+        'repair',
+        { type: 'topic', name: topicPartition.topic },
+        'the recorded leader epoch of some offsets was wrong, and is corrected',
+        { ...topicPartition, ...offsets, leaderEpoch: epoch, source, path: epochs.path },
+      );
+    }
+    return corrected.length > 0;
+  }
+
   /** The leader epoch that the log has recorded for `offset`. */
   epochAt(offset: Offset): LeaderEpoch | undefined {
     return this.log.leaderEpochCache.epochForOffset(offset);
@@ -234,6 +256,7 @@ export class LogDamage {
     const atEnd = isAtEnd ? inspection.faultAtEnd(judgement, this.gaps.mustReachNext(segment)) : undefined;
     const ranges = atEnd === undefined ? judgement.ranges : [...judgement.ranges, atEnd];
     segment.hasOddEpochs ||= hasOddEpochs;
+    this.correctEpochs(judgement.trueEpochs, 'the batches of this log');
     if (ranges.length === 0 && segment.damage.length === 0) return judgement;
     const isJudged = ({ position, endPosition }: Damage): boolean =>
       position === endPosition ? isAtEnd : endPosition > from.position && position < next.position;

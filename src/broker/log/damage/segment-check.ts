@@ -12,6 +12,7 @@ import {
 } from '../../../common/record/record-batch.ts';
 import { firstOffsetOf, isLegacyMagic, storedBatchAt } from '../../../common/record/stored-batch.ts';
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
+import { addToRuns, type EpochRun } from '../leader-epoch-file-cache.ts';
 import { type DamagedRange, type DamageKind, isFramed } from '../segment/damaged-range.ts';
 import type { ScanPlace } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
@@ -40,8 +41,8 @@ export interface CheckedLog {
 
 /** The start of a segment, or the end of a sound batch. */
 export interface CheckPlace extends ScanPlace {
-  /** The batch before contradicts the recorded leader epochs. */
-  readonly followsOddEpoch?: boolean;
+  /** The leader epoch of the batch before, if it contradicts the recorded ones. */
+  readonly oddEpoch?: LeaderEpoch | undefined;
 }
 
 export interface Judgement {
@@ -49,6 +50,8 @@ export interface Judgement {
   readonly next: CheckPlace;
   /** Several batches in a row contradict the recorded leader epochs. So those are wrong, and not the batches. */
   readonly hasOddEpochs: boolean;
+  /** The true epochs where the recorded ones are wrong: two batches in a row agree, or an entry begins inside a batch. */
+  readonly trueEpochs: readonly EpochRun[];
   /** What the sound batches mean for transactions. */
   readonly steps: readonly TransactionStep[];
 }
@@ -82,6 +85,11 @@ export function hasOddEpoch(batch: RecordBatch, log: Pick<CheckedLog, 'epochAt'>
   return typeof batch.baseOffset === 'bigint' || epoch !== log.epochAt(batch.lastOffset);
 }
 
+function hasEntryInside({ baseOffset, lastOffset }: RecordBatch, log: CheckedLog): boolean {
+  const first = log.epochAt(baseOffset);
+  return first !== undefined && first !== log.epochAt(lastOffset);
+}
+
 class Judge {
   private readonly log: CheckedLog;
   private readonly window: FileWindow;
@@ -97,7 +105,8 @@ class Judge {
     const { log } = this;
     const ranges: DamagedRange[] = [];
     const steps: TransactionStep[] = [];
-    let { position, offset, followsOddEpoch = false } = from;
+    const trueEpochs: EpochRun[] = [];
+    let { position, offset, oddEpoch } = from;
     let order = new OffsetOrder(offset, log.endOffset);
     let hasOddEpochs = false;
     let open: (Fault & { position: number }) | undefined;
@@ -123,28 +132,31 @@ class Judge {
         order = new OffsetOrder(offset, log.endOffset);
         continue;
       }
-      const { baseOffset, sizeInBytes } = batch;
+      const { baseOffset, sizeInBytes, partitionLeaderEpoch: epoch } = batch;
       const next = headerBehind(batch);
       const successor = position + sizeInBytes === log.end ? log.endOffset : next?.baseOffset;
       const isInOrder = order.accept(batch, successor);
       const isOdd = isInOrder && hasOddEpoch(batch, log);
-      const isAlone = isOdd && !followsOddEpoch && !(next?.magic === MAGIC_V2 && hasOddEpoch(next, log));
+      const isNextOdd = isOdd && next?.magic === MAGIC_V2 && hasOddEpoch(next, log);
+      const isAlone = isOdd && oddEpoch === undefined && !isNextOdd;
       if (!isInOrder) {
         note({ kind: 'offset', evidence: `the base offset ${baseOffset} contradicts the batches around it` });
       } else if (isAlone) {
-        const epochs = `${batch.partitionLeaderEpoch}, not ${log.epochAt(baseOffset)}`;
+        const epochs = `${epoch}, not ${log.epochAt(baseOffset)}`;
         note({ kind: 'epoch', evidence: `the batch at offset ${baseOffset} has the leader epoch ${epochs}` });
       } else {
         if (open !== undefined) close(firstOffsetOf(batch));
         noteSteps(steps, batch, offset);
         offset = order.expected;
         hasOddEpochs ||= isOdd;
+        const isConfirmed = oddEpoch === epoch || (isNextOdd && next.partitionLeaderEpoch === epoch);
+        if (isOdd ? isConfirmed : hasEntryInside(batch, log)) addToRuns(trueEpochs, batch);
       }
-      followsOddEpoch = isOdd;
+      oddEpoch = isOdd ? epoch : undefined;
       position += sizeInBytes;
     }
     if (open !== undefined) close(log.endOffset);
-    return { ranges, next: { position, offset, followsOddEpoch }, hasOddEpochs, steps };
+    return { ranges, next: { position, offset, oddEpoch }, hasOddEpochs, trueEpochs, steps };
   }
 
   private bytes(position: number, length: number): ReadSteps<Buffer | undefined> {

@@ -9,7 +9,9 @@ import type { Damage } from '../damage/log-damage.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
+import { OtherEpochError } from './checked-copy.ts';
 import { type CopySource, RepairRefusedError } from './copy-source.ts';
+import { epochOfOnlyCopy, epochsOfSource } from './epoch-witness.ts';
 import { undoFlip } from './flip-undo.ts';
 import { PatchFinder } from './patch-finder.ts';
 import { mendsAll, PATCH_BYTES_MAX, type Patch } from './patch.ts';
@@ -25,6 +27,7 @@ const LOOK_MS = 250;
 export const BLOCKED_AFTER_MS = 60_000;
 const PATCHES_MAX = 32;
 const DAMAGED_AGAIN = 'the repaired records were damaged again at once: replace the disk';
+const NO_SOURCE = 'the partition has no other replica, no tier and no backup';
 const NOT_REPAIRED = 'damaged records cannot be repaired now';
 
 export interface LogRepairerOptions {
@@ -111,6 +114,10 @@ export class LogRepairer {
     const patches: Patch[] = [];
     try {
       const sources = this.options.sourcesOf(log);
+      if (sources.length === 0 && (await trustOwnEpochs(log, damages, repair))) {
+        if ((await log.damage.check(segment, 'repair'))?.length === 0) return;
+        throw new RepairRefusedError(NO_SOURCE);
+      }
       let bytes = 0;
       for (const damage of damages) {
         if (bytes >= PATCH_BYTES_MAX || patches.length >= PATCHES_MAX) break;
@@ -234,13 +241,32 @@ function hasRecords(log: UnifiedLog, damage: Damage): boolean {
   return firstOffsetOf(log, damage) < damage.endOffset;
 }
 
-/** Returns the first patch that mends all, or else the longest, or else an undone flip, or else each source's reason. */
+/** Returns whether it has corrected the recorded leader epochs: see {@link epochOfOnlyCopy}. */
+async function trustOwnEpochs(
+  log: UnifiedLog,
+  damages: readonly Damage[],
+  { pause }: SegmentRepair,
+): Promise<boolean> {
+  const runs = [];
+  for (const damage of damages) {
+    runs.push(...(await epochOfOnlyCopy(log, damage)));
+    await pause();
+  }
+  return log.damage.correctEpochs(runs, 'the only copy of the batch');
+}
+
+/**
+ * Returns the first patch that mends all, or else the longest, or else an undone flip, or else each source's reason. If a
+ * source shows that the recorded leader epochs are wrong, they are corrected, and the search is repeated once.
+ */
 async function findPatch(
   log: UnifiedLog,
   damage: Damage,
   sources: readonly CopySource[],
-  { pause }: SegmentRepair,
+  repair: SegmentRepair,
+  isRepeated = false,
 ): Promise<Patch | { readonly reasons: readonly string[] }> {
+  const { pause } = repair;
   const { endPosition, endOffset } = damage;
   if (!hasRecords(log, damage))
     return {
@@ -251,8 +277,9 @@ async function findPatch(
       isCompactedOtherwise: false,
       source: undefined,
     };
-  const reasons = sources.length === 0 ? ['the partition has no other replica, no tier and no backup'] : [];
+  const reasons = sources.length === 0 ? [NO_SOURCE] : [];
   let longest: Patch | undefined;
+  const otherEpochs = new Map<CopySource, Offset>();
   for (const source of sources) {
     await pause();
     try {
@@ -262,7 +289,13 @@ async function findPatch(
     } catch (error) {
       if (!(error instanceof RepairRefusedError)) throw error;
       reasons.push(`${source.name}: ${error.message}`);
+      if (error instanceof OtherEpochError) otherEpochs.set(source, error.offset);
     }
+  }
+  for (const [source, offset] of longest === undefined && !isRepeated ? otherEpochs : []) {
+    const runs = await epochsOfSource(log, source, offset, pause);
+    await pause();
+    if (log.damage.correctEpochs(runs, source.name)) return findPatch(log, damage, sources, repair, true);
   }
   const undone = log.mayBeCompacted ? await undoFlip(log, damage, sources, pause) : undefined;
   return longest ?? undone ?? { reasons };

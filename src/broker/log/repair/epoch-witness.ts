@@ -1,0 +1,93 @@
+import { add64, max64, min64, type Offset } from '../../../common/base/int64.ts';
+import { storedBatchAt } from '../../../common/record/stored-batch.ts';
+import type { Damage } from '../damage/log-damage.ts';
+import { addToRuns, type EpochRun } from '../leader-epoch-file-cache.ts';
+import { runInTurns } from '../segment/read-steps.ts';
+import type { UnifiedLog } from '../unified-log.ts';
+import { CheckedCopy } from './checked-copy.ts';
+import { type CopySource, RepairRefusedError } from './copy-source.ts';
+import { readBytes, soundSteps } from './local-bytes.ts';
+import { PATCH_BYTES_MAX } from './patch.ts';
+
+/**
+ * For a source that contradicts the recorded leader epochs at `offset`. Returns the source's epochs from there up to the
+ * log's next sound batch, if the source has the epoch of that batch too: both have the same history then (R1). No
+ * checksum covers an epoch, so the source's epochs must not fall, and two reads must agree. Otherwise returns none.
+ */
+export async function epochsOfSource(
+  log: UnifiedLog,
+  source: CopySource,
+  offset: Offset,
+  pause: () => Promise<void>,
+): Promise<EpochRun[]> {
+  try {
+    const sound = await firstSoundBatch(log, offset, pause);
+    if (sound === undefined) return [];
+    const from = max64(add64(offset, -1), log.logStartOffset);
+    const read = () => runsOf(new CheckedCopy(log, source, false), from, sound, pause);
+    const [runs, again] = [await read(), await read()];
+    const isInOrder = runs.every(({ epoch }, slot) => epoch > (runs[slot - 1]?.epoch ?? -1));
+    if (!isInOrder || runs.at(-1)?.epoch !== sound.epoch || textOf(runs) !== textOf(again)) return [];
+    return runs
+      .map(run => ({ ...run, startOffset: max64(run.startOffset, offset) }))
+      .filter(({ startOffset, endOffset }) => startOffset < endOffset);
+  } catch (error) {
+    if (error instanceof RepairRefusedError) return [];
+    throw error;
+  }
+}
+
+/**
+ * For a log without any source. Returns the epoch of a batch whose only fault is that it contradicts the recorded epochs,
+ * if it fits between its neighbours. Nothing shows which of the two is wrong, and no other copy depends on the answer.
+ */
+export async function epochOfOnlyCopy(log: UnifiedLog, damage: Damage): Promise<EpochRun[]> {
+  const { kind, segment, position, endPosition, firstOffset, endOffset } = damage;
+  if (kind !== 'epoch' || endPosition - position > PATCH_BYTES_MAX) return [];
+  const batch = storedBatchAt(await readBytes(log, segment, position, endPosition), 0);
+  if (batch?.sizeInBytes !== endPosition - position) return [];
+  const epoch = batch.partitionLeaderEpoch;
+  const lowest = log.damage.epochAt(add64(firstOffset, -1)) ?? 0;
+  const fits = epoch >= lowest && epoch <= (log.damage.epochAt(endOffset) ?? -1);
+  return fits ? [{ epoch, startOffset: firstOffset, endOffset }] : [];
+}
+
+async function firstSoundBatch(
+  log: UnifiedLog,
+  offset: Offset,
+  pause: () => Promise<void>,
+): Promise<EpochRun | undefined> {
+  const found: EpochRun[] = [];
+  for (const segment of [...log.segments.overlapping(offset, log.logEndOffset)]) {
+    await pause();
+    if (segment.deleted) return undefined;
+    const steps = soundSteps(log, segment, [segment.floorPosition(offset), segment.writtenBytes], batch => {
+      if (batch.lastOffset >= offset) addToRuns(found, batch);
+      return found.length === 0;
+    });
+    await runInTurns(steps, 0);
+    if (found.length > 0) break;
+  }
+  return found[0];
+}
+
+/** The epochs of a source from `from` up to its batch that holds or follows the end of `last`. */
+async function runsOf(
+  copy: CheckedCopy,
+  from: Offset,
+  last: EpochRun,
+  pause: () => Promise<void>,
+): Promise<EpochRun[]> {
+  const runs: EpochRun[] = [];
+  for (let next = from; next < last.endOffset; ) {
+    const batch = await copy.at(next);
+    await pause();
+    addToRuns(runs, batch);
+    next = batch.nextOffset;
+  }
+  return runs.map(run => ({ ...run, endOffset: min64(run.endOffset, last.endOffset) }));
+}
+
+function textOf(runs: readonly EpochRun[]): string {
+  return runs.map(({ epoch, startOffset, endOffset }) => `${epoch} ${startOffset} ${endOffset}`).join();
+}

@@ -1,0 +1,100 @@
+import { describe, expect, test } from 'vitest';
+import { rangesOf } from '../damage/damage-fixture.ts';
+import { batchOf, DIRECTORY, readAll } from '../log-fixture.ts';
+import { Replica, uncheckedSource } from './repair-fixture.ts';
+
+const FILE = `${DIRECTORY}/leader-epoch-checkpoint`;
+const SIZE = batchOf({ count: 2 }).length;
+/** Epoch 6 has one batch. */
+const EPOCHS = [
+  { epoch: 1, startOffset: 0 },
+  { epoch: 4, startOffset: 12 },
+  { epoch: 6, startOffset: 24 },
+  { epoch: 9, startOffset: 26 },
+];
+
+/** Offsets 0 to 39 in batches of two. */
+async function filled(segmentBytes = 5 * SIZE): Promise<Replica> {
+  const replica = await Replica.open({ segmentBytes });
+  for (let offset = 0; offset < 40; offset += 2)
+    replica.append([batchOf({ count: 2 })], EPOCHS.findLast(each => each.startOffset <= offset)!.epoch);
+  return replica;
+}
+
+async function withEntry(right: string, wrong: string): Promise<Replica> {
+  const before = await filled();
+  const { disk } = before.runtime;
+  return before.restart('stop', () =>
+    disk.damage(FILE, disk.contentOf(FILE).indexOf(`\n${right}\n`) + 1, Buffer.from(wrong)),
+  );
+}
+
+describe.each([
+  ['1 0', '3 0', 2],
+  ['4 12', '5 12', 16],
+  ['4 12', '2 12', 12],
+  ['4 12', '4 13', 12],
+  ['4 12', '4 10', 10],
+  ['4 12', '4 16', 14],
+  ['4 12', '4 02', 6],
+  ['6 24', '7 24', 24],
+  ['9 26', '9 36', 30],
+])('a leader-epoch-checkpoint with %s changed to %s', (right, wrong, damaged) => {
+  test('blocks no repair, and is put right', async () => {
+    const [own, other] = await Promise.all([withEntry(right, wrong), filled()]);
+    own.flip(damaged);
+    await own.repairFrom(other.source);
+    await own.pass(3_000);
+    expect([rangesOf(own.log), own.bytes]).toEqual([[], other.bytes]);
+    expect((await own.restart('stop')).log.epochEntries).toEqual(EPOCHS);
+  });
+
+  test('costs the only replica no record', async () => {
+    const own = await withEntry(right, wrong);
+    await own.repairFrom();
+    await own.pass(3_000);
+    expect([rangesOf(own.log), own.log.epochEntries]).toEqual([[], EPOCHS]);
+    expect(await readAll(own.log)).toHaveLength(40);
+    expect(own.acts('repair')).not.toEqual([]);
+  });
+});
+
+test('a checkpoint that begins too late blocks no repair', async () => {
+  const [own, other] = await Promise.all([withEntry('1 0', '1 4'), filled()]);
+  own.flip(0);
+  await own.repairFrom(other.source);
+  expect([own.bytes, own.log.epochEntries]).toEqual([other.bytes, EPOCHS]);
+});
+
+test('damage that hides the start of an epoch from a recovery is repaired', async () => {
+  const [before, other] = await Promise.all([filled(1e6), filled(1e6)]);
+  await before.until(before.opened.manager.checkpointHighWatermarks());
+  const { path, position } = before.placeOf(24);
+  const own = await before.restart('kill', () => {
+    before.runtime.disk.damage(path, position, Buffer.alloc(2 * SIZE, 0x5a));
+  });
+  expect(own.log.epochEntries).not.toEqual(EPOCHS);
+  await own.repairFrom(other.source);
+  expect([own.bytes, own.log.epochEntries]).toEqual([other.bytes, EPOCHS]);
+});
+
+describe('the recorded epochs stay', () => {
+  test.each([
+    ['has another history', [5, 5, 5]],
+    ['has a damaged epoch', [4, 1, 4]],
+  ])('if the source %s', async (_, epochs) => {
+    const own = await filled();
+    const copy = own.bytes;
+    for (const [slot, epoch] of epochs.entries()) copy.writeInt32BE(epoch, (7 + slot) * SIZE + 12);
+    own.flip(16);
+    await own.repairFrom(uncheckedSource(copy));
+    expect([rangesOf(own.log), own.log.epochEntries]).toEqual([['checksum 16..18'], EPOCHS]);
+  });
+
+  test('if the epoch of a batch of the only replica does not fit between its neighbours', async () => {
+    const own = await filled();
+    own.flip(16, 15, 0x02);
+    await own.repairFrom();
+    expect([rangesOf(own.log), own.log.epochEntries]).toEqual([['epoch 16..18'], EPOCHS]);
+  });
+});
