@@ -528,13 +528,12 @@ class LogLoader {
     let rereadPosition: number | undefined;
     return function* (bad) {
       if (environment.damage === undefined) return undefined;
-      const hasOpenTransactions = producers!.firstUndecidedOffset !== undefined;
-      const recovery = { recoveryPoint, highWatermark, nextSegmentOffset, hasOpenTransactions };
-      const verdict = yield* judgeInRecovery(segment, bad, recovery);
+      const verdict = yield* judgeInRecovery(segment, bad, { recoveryPoint, highWatermark, nextSegmentOffset });
       if (verdict === 'cut' || (verdict === 'sound' && rereadPosition === bad.position)) return undefined;
       rereadPosition = bad.position;
       if (verdict === 'sound') return bad;
-      const { range, batch } = verdict;
+      const { range, batch, mayHideMarker } = verdict;
+      if (mayHideMarker) segment.noteUndecided(producers!.firstUndecidedOffset);
       segment.damage = [...segment.damage, { ...range, segment, foundBy: 'start', foundMs }];
       if (batch !== undefined) take(batch);
       skipTo(range.endOffset);

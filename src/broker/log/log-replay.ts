@@ -76,15 +76,25 @@ function* replaySegment(
   /** The `takenPosition` from which the bytes were read again. */
   let rereadPosition: number | undefined;
   let isInDoubt = false;
+  const onBadBytes = (): void => {
+    segment.hasMisledReplay = true;
+    segment.noteUndecided(state.firstUndecidedOffset);
+  };
+  // A scan passes over known damage.
+  const noteDamageBefore = (position: number): void => {
+    if (segment.damage.some(each => takenPosition < each.position && each.position <= position && each.endOffset > from))
+      segment.noteUndecided(state.firstUndecidedOffset);
+  };
   const visit: BatchVisitor = (batch, position, successor) => {
     if (position <= takenPosition) return true;
+    noteDamageBefore(position);
     // No checksum covers a base offset.
     const isOutOfOrder = successor !== undefined && successor <= batch.baseOffset;
     const isBad = isOutOfOrder || (batch.producerId !== -1 && !batch.isValid());
     const isBeyond = batch.baseOffset >= endOffset;
     isInDoubt = (isBad || isBeyond) && rereadPosition !== takenPosition;
     if (isInDoubt) return false;
-    if (isBad) segment.hasMisledReplay = true;
+    if (isBad) onBadBytes();
     takenPosition = position;
     if (isBeyond) return isOutOfOrder;
     if (batch.lastOffset < from) return true;
@@ -94,9 +104,10 @@ function* replaySegment(
   };
   for (;;) {
     const { outcome, position } = yield* segment.scanSteps(start, segment.writtenBytes, visit);
-    if (outcome === 'end' || (outcome === 'stopped' && !isInDoubt)) return;
+    if (outcome === 'end') return noteDamageBefore(position);
+    if (outcome === 'stopped' && !isInDoubt) return;
     if (rereadPosition === takenPosition) {
-      segment.hasMisledReplay = true;
+      onBadBytes();
       start = yield* positionBehindFault(segment, position, segmentEndOffset);
     } else {
       // The length of the batch before may have been the wrong part.

@@ -35,13 +35,13 @@ export interface Recovery {
   readonly highWatermark: Offset;
   /** The base offset of the next segment; `undefined` in the last one. */
   readonly nextSegmentOffset: Offset | undefined;
-  readonly hasOpenTransactions: boolean;
 }
 
 export interface KeptDamage {
   readonly range: DamagedRange;
   /** The range as it was, if it is one batch with one flipped bit. */
   readonly batch: RecordBatch | undefined;
+  readonly mayHideMarker: boolean;
 }
 
 /**
@@ -52,7 +52,6 @@ export interface KeptDamage {
  * |----------------------------------------------------------------------|------|
  * | are neither below the recovery point nor below the high watermark    | cut  |
  * | are one batch with one flipped bit, which no torn sector explains    | kept |
- * | may hold the marker of an open transaction                           | cut  |
  * | are the end of the log                                               | cut  |
  * | end at or below the recovery point                                   | kept |
  * | end a segment, or reach the zeros at the end of a sector             | cut  |
@@ -80,11 +79,12 @@ export function* judgeInRecovery(
     if (batch !== undefined && batch.baseOffset >= place.offset && batch.nextOffset <= range.endOffset) {
       const endOffset = isLogEnd ? batch.nextOffset : range.endOffset;
       if (batch.nextOffset <= recoveryPoint || !mayExplainFlip(zeros, bytes!, batch.bytes))
-        return { range: { ...range, endOffset }, batch };
+        return { range: { ...range, endOffset }, batch, mayHideMarker: false };
     }
-    if (isLogEnd || (recovery.hasOpenTransactions && mayHoldMarker(range, bytes))) return 'cut';
+    if (isLogEnd) return 'cut';
     const mayBeTorn = isAtEnd || sectors === undefined || zeros.length > 0;
-    return range.endOffset <= recoveryPoint || !mayBeTorn ? { range, batch: undefined } : 'cut';
+    if (mayBeTorn && range.endOffset > recoveryPoint) return 'cut';
+    return { range, batch: undefined, mayHideMarker: mayHoldMarker(range, bytes) };
   } finally {
     segment.log.unpin();
   }

@@ -1,6 +1,6 @@
 import { Backoff } from '../../../common/base/backoff.ts';
 import { logHealing } from '../../../common/base/healing.ts';
-import { type LeaderEpoch, max64, type Offset, sub64 } from '../../../common/base/int64.ts';
+import { type LeaderEpoch, max64, min64, type Offset, sub64 } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { DiskError } from '../../../common/runtime/runtime.ts';
@@ -74,6 +74,32 @@ export class LogDamage {
     );
   }
 
+  /**
+   * The end of a read with `read_committed` from `offset` up to `end`. It stops before a transaction whose marker may be
+   * damaged: see `LogSegment.undecidedOffset`. From there up to the end of the damage it throws CORRUPT_MESSAGE, and
+   * KAFKA_STORAGE_ERROR while the damage is only suspected.
+   */
+  decidedEnd(offset: Offset, end: Offset): Offset {
+    if (this.announced.length === 0 && (this.suspects?.size ?? 0) === 0) return end;
+    const { segments, stagedEndOffset } = this.log;
+    const suspected = this.suspected
+      .filter(({ segment, foundBy }) => foundBy === 'start' && this.isInLog(segment))
+      .map(({ segment }) => ({ segment, endOffset: segments.endOf(segment, stagedEndOffset) }));
+    const known = this.all.filter(({ foundBy }) => foundBy === 'start');
+    let decided = end;
+    for (const [slot, { segment, endOffset }] of [...known, ...suspected].entries()) {
+      const { undecidedOffset } = segment;
+      if (undecidedOffset === undefined || offset >= endOffset) continue;
+      if (offset >= undecidedOffset) {
+        const code = slot < known.length ? Errors.CORRUPT_MESSAGE : Errors.KAFKA_STORAGE_ERROR;
+        const message = `damage below offset ${endOffset} may hide the end of the transaction at offset ${undecidedOffset}`;
+        throw new KafkaError(code, message);
+      }
+      decided = min64(decided, undecidedOffset);
+    }
+    return decided;
+  }
+
   /** The segments that wait for a check, with their finders. */
   get suspected(): { segment: LogSegment; foundBy: DamageFinder }[] {
     return [...(this.suspects ?? [])].map(([segment, { foundBy }]) => ({ segment, foundBy }));
@@ -81,6 +107,9 @@ export class LogDamage {
 
   /** Has `segment` checked in the background, unless `position` is known to be damaged. Never throws. */
   suspect(segment: LogSegment, position: number, foundBy: DamageFinder): void {
+    // The loading of the log may have found the damage again, without knowing what an earlier start has skipped.
+    if (foundBy === 'start')
+      segment.damage = segment.damage.map(each => (each.foundBy === foundBy ? each : { ...each, foundBy }));
     if (segment.damage.some(each => each.position <= position && position < each.endPosition)) return;
     segment.recentChecks.clear();
     this.suspects ??= new Map();

@@ -5,7 +5,7 @@ import type { LogDirectoryState, LogEnvironment } from '../log-environment.ts';
 import { logDirectoryName, SCRUB_CHECKPOINT } from '../log-file-names.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
-import { formatScrubState, parseScrubState, type ScrubState } from './scrub-checkpoint.ts';
+import { formatScrubState, parseScrubState, type ScrubState, type Suspect } from './scrub-checkpoint.ts';
 import { TransactionAudit } from './transaction-audit.ts';
 
 /** A start has more urgent reads. */
@@ -101,9 +101,10 @@ export class LogScrubber {
     this.state = parseScrubState(this.savedText);
     if (this.state.suspects.length === 0) return;
     const logs = new Map(this.logs().map(log => [nameOf(log), log]));
-    for (const { log: name, baseOffset, foundBy } of this.state.suspects) {
+    for (const { log: name, baseOffset, foundBy, undecidedOffset } of this.state.suspects) {
       const log = logs.get(name);
       const segment = log?.segments.floor(baseOffset);
+      segment?.noteUndecided(undecidedOffset);
       if (segment !== undefined) log!.damage.suspect(segment, 0, foundBy);
     }
   }
@@ -199,10 +200,10 @@ function nameOf(log: UnifiedLog): string {
   return logDirectoryName(log.topicPartition);
 }
 
-function suspectsOf(log: UnifiedLog): ScrubState['suspects'] {
+function suspectsOf(log: UnifiedLog): Suspect[] {
   const { all, suspected } = log.damage;
-  const finders = new Map<LogSegment, ScrubState['suspects'][number]['foundBy']>();
+  const finders = new Map<LogSegment, Suspect['foundBy']>();
   for (const { segment, foundBy } of [...all, ...suspected])
     if (finders.get(segment) !== 'start') finders.set(segment, foundBy);
-  return [...finders].map(([{ baseOffset }, foundBy]) => ({ log: nameOf(log), baseOffset, foundBy }));
+  return [...finders].map(([{ baseOffset, undecidedOffset }, foundBy]) => ({ log: nameOf(log), baseOffset, foundBy, undecidedOffset }));
 }

@@ -16,20 +16,27 @@ export interface ScrubState {
   /** The segment with which the latest pass continues; `undefined` if that pass is complete. */
   next?: SegmentName | undefined;
   /** The segments with damage, or with a suspicion of it. */
-  suspects: readonly (SegmentName & { readonly foundBy: DamageFinder })[];
+  suspects: readonly Suspect[];
+}
+
+export interface Suspect extends SegmentName {
+  readonly foundBy: DamageFinder;
+  /** See `LogSegment.undecidedOffset`. */
+  readonly undecidedOffset?: Offset | undefined;
 }
 
 /**
  * The version 0, and then one entry on each line:
  *
- *     started <ms> | completed <ms> | next <log> <base offset> | suspect <log> <base offset> <finder>
+ *     started <ms> | completed <ms> | next <log> <base offset> | suspect <log> <base offset> <finder> [<undecided>]
  */
 export function formatScrubState({ startedMs, completedMs, next, suspects }: ScrubState): string {
   const lines = ['0'];
   if (startedMs !== undefined) lines.push(`started ${startedMs}`);
   if (completedMs !== undefined) lines.push(`completed ${completedMs}`);
   if (next !== undefined) lines.push(`next ${next.log} ${next.baseOffset}`);
-  for (const { log, baseOffset, foundBy } of suspects) lines.push(`suspect ${log} ${baseOffset} ${foundBy}`);
+  for (const { log, baseOffset, foundBy, undecidedOffset = '' } of suspects)
+    lines.push(`suspect ${log} ${baseOffset} ${foundBy} ${undecidedOffset}`.trimEnd());
   return `${lines.join('\n')}\n`;
 }
 
@@ -38,7 +45,7 @@ export function parseScrubState(text: string): ScrubState {
   const state: ScrubState = { suspects: [] };
   const [version, ...lines] = text.split('\n');
   for (const line of version === '0' ? lines : []) {
-    const [word, first = '', second = '', third] = line.split(' ');
+    const [word, first = '', second = '', third, fourth = ''] = line.split(' ');
     const timeMs = /^\d{1,15}$/.test(first) ? Number(first) : undefined;
     const baseOffset = parseInt64(second);
     const foundBy = DAMAGE_FINDERS.find(finder => finder === third);
@@ -47,7 +54,7 @@ export function parseScrubState(text: string): ScrubState {
     if (baseOffset === undefined) continue;
     if (word === 'next') state.next = { log: first, baseOffset };
     if (word === 'suspect' && foundBy !== undefined)
-      state.suspects = [...state.suspects, { log: first, baseOffset, foundBy }];
+      state.suspects = [...state.suspects, { log: first, baseOffset, foundBy, undecidedOffset: parseInt64(fourth) }];
   }
   return state;
 }

@@ -50,7 +50,8 @@ export class LogQueries {
     local.checkOnline();
     offsets.checkInRange(startOffset);
     const committed = isolation === 'txnCommitted';
-    const maxOffset = offsets.upperBound(isolation, ignoresDelay);
+    const bound = offsets.upperBound(isolation, ignoresDelay);
+    const maxOffset = committed ? this.log.damage.decidedEnd(startOffset, bound) : bound;
     if (startOffset >= maxOffset || (maxBytes <= 0 && !minOneMessage)) {
       return {
         fetchOffset: this.offsetMetadata(startOffset),

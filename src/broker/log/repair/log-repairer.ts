@@ -302,20 +302,34 @@ async function findPatch(
 }
 
 function offsetsOf(log: UnifiedLog, damage: Damage): LogFields {
+  const undecidedOffset = undecidedOffsetOf(damage);
   return {
     ...log.topicPartition,
     firstOffset: firstOffsetOf(log, damage),
     lastOffset: add64(damage.endOffset, -1),
+    ...(undecidedOffset !== undefined && { undecidedOffset }),
   };
 }
 
-function adviceFor(log: UnifiedLog, { endOffset }: Damage): string {
+/** The offset at which `read_committed` stops before `damage`, which may hide a marker. */
+function undecidedOffsetOf({ segment: { undecidedOffset }, foundBy, firstOffset }: Damage): Offset | undefined {
+  return foundBy === 'start' && (undecidedOffset ?? Infinity) < firstOffset ? undecidedOffset : undefined;
+}
+
+function adviceFor(log: UnifiedLog, damage: Damage): string {
+  const { endOffset } = damage;
+  const undecidedOffset = undecidedOffsetOf(damage);
+  const undecided =
+    undecidedOffset === undefined
+      ? ''
+      : ` The damage may hide the end of a transaction, so read_committed consumers stop at offset ${undecidedOffset}.` +
+        ' If they also wait behind the damage, look for an open transaction with odradek txn hanging.';
   const giveUp = log.config.cleanupPolicy.has('delete')
     ? ` kafka-delete-records.sh with offset ${endOffset} ends the damage, and deletes all earlier records too.`
     : '';
   return (
     'Start the brokers with the other replicas, and remove the causes in the reasons. If another replica is whole, ' +
     'follow "Replace a damaged replica" in OPERATIONS.md. If no copy is left, let consumers continue at offset ' +
-    `${endOffset}.${giveUp}`
+    `${endOffset}.${undecided}${giveUp}`
   );
 }

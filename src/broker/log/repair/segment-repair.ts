@@ -101,6 +101,7 @@ export class SegmentRepair {
       repaired = log.replaceLogFile(segment, path, size);
       if (removedEnd !== undefined) log.removals.onRemoved(removedEnd);
       repaired.damage = damageLeft(segment, patches, repaired);
+      if (repaired.damage.length > 0) repaired.noteUndecided(segment.undecidedOffset);
       onReplaced(files);
       log.damage.refresh();
     } catch (error) {

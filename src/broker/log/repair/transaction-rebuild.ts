@@ -74,6 +74,7 @@ export class TransactionRebuild {
       const isLeft = !(patch && mendsAll(patch)) && damage.endOffset > damage.firstOffset;
       if (isLeft && damage.foundBy !== 'start' && damage.endOffset > this.state.mapEndOffset)
         throw new RepairRefusedError(`the damage at offset ${damage.firstOffset} must be repaired first`);
+      if (isLeft) segment.noteUndecided(this.state.firstUndecidedOffset);
     }
     await runInTurns(segment.indexes.prepareSteps(), 0);
   }

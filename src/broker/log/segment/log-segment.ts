@@ -120,6 +120,11 @@ export class LogSegment {
   hasOddEpochs = false;
   /** The producer state was built from bad bytes of this segment, or without the batches that they were. */
   hasMisledReplay = false;
+  /**
+   * The first offset of the oldest transaction that was open at bad bytes of this segment. They may have held its marker,
+   * so the producer state and the transaction indexes may give it the outcome of the producer's next transaction.
+   */
+  undecidedOffset: Offset | undefined;
   /** A check has found no gap between the last batch and the next segment. */
   endsWithoutGap = false;
   readonly recentChecks = new RecentChecks();
@@ -152,6 +157,11 @@ export class LogSegment {
     // The answers of an earlier process may still be unread.
     this.sentBytes = files.logBytes;
     this.indexes = new SegmentIndexes(environment, prefix, files, this);
+  }
+
+  /** Lowers {@link undecidedOffset} to `offset`, if a transaction is open. */
+  noteUndecided(offset: Offset | undefined): void {
+    if (offset !== undefined) this.undecidedOffset = min64(offset, this.undecidedOffset ?? offset);
   }
 
   // Appending.

@@ -103,8 +103,8 @@ describe('a recovery', () => {
 
   test.each([
     ['still aborts the transaction if one bit of its marker is flipped', 1, 11],
-    ['cuts at a marker that cannot be told, so that its transaction is not taken for committed', 2, 9],
-  ])('%s', async (_, flips, endOffset) => {
+    ['leaves the transaction open if its marker cannot be told', 2, 8],
+  ])('%s', async (_, flips, stableOffset) => {
     const filled = await filledLog(4);
     const { log: before, runtime } = filled;
     const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true };
@@ -116,7 +116,8 @@ describe('a recovery', () => {
     before.updateHighWatermark(11);
     for (let bit = 0; bit < flips; bit++) flip(runtime, 69, bit, before.segments.active.log.path);
     const { log } = await afterKill(filled);
-    expect([log.logEndOffset, rangesOf(log)]).toEqual([endOffset, flips === 1 ? ['checksum 9..10'] : []]);
+    expect([log.logEndOffset, rangesOf(log)]).toEqual([11, ['checksum 9..10']]);
+    expect(log.lastStableOffset).toBe(stableOffset);
     expect(log.collectAbortedTxns(0, 11)).toHaveLength(flips === 1 ? 1 : 0);
   });
 
