@@ -13,7 +13,7 @@ const TOOLS = [
   'test/unit/programs/{tools,findings,search,console,registry}/**/*.slow.test.ts',
   'test/unit/programs/nodes/security/*.slow.test.ts',
   'test/unit/cluster/{document-snippets,examples}.slow.test.ts',
-  'test/simulation/{world,run-seed,delay}.slow.test.ts',
+  'test/simulation/{world,run-seed,delay,damage}.slow.test.ts',
 ];
 
 /**

@@ -528,7 +528,11 @@ class LogLoader {
     let rereadPosition: number | undefined;
     return function* (bad) {
       if (environment.damage === undefined) return undefined;
-      const verdict = yield* judgeInRecovery(segment, bad, { recoveryPoint, highWatermark, nextSegmentOffset });
+      const verdict = yield* judgeInRecovery(segment, bad, {
+        recoveryPoint,
+        highWatermark,
+        nextSegmentOffset,
+      });
       if (verdict === 'cut' || (verdict === 'sound' && rereadPosition === bad.position)) return undefined;
       rereadPosition = bad.position;
       if (verdict === 'sound') return bad;

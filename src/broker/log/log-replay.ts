@@ -82,7 +82,11 @@ function* replaySegment(
   };
   // A scan passes over known damage.
   const noteDamageBefore = (position: number): void => {
-    if (segment.damage.some(each => takenPosition < each.position && each.position <= position && each.endOffset > from))
+    if (
+      segment.damage.some(
+        each => takenPosition < each.position && each.position <= position && each.endOffset > from,
+      )
+    )
       segment.noteUndecided(state.firstUndecidedOffset);
   };
   const visit: BatchVisitor = (batch, position, successor) => {

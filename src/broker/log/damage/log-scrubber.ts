@@ -205,5 +205,10 @@ function suspectsOf(log: UnifiedLog): Suspect[] {
   const finders = new Map<LogSegment, Suspect['foundBy']>();
   for (const { segment, foundBy } of [...all, ...suspected])
     if (finders.get(segment) !== 'start') finders.set(segment, foundBy);
-  return [...finders].map(([{ baseOffset, undecidedOffset }, foundBy]) => ({ log: nameOf(log), baseOffset, foundBy, undecidedOffset }));
+  return [...finders].map(([{ baseOffset, undecidedOffset }, foundBy]) => ({
+    log: nameOf(log),
+    baseOffset,
+    foundBy,
+    undecidedOffset,
+  }));
 }

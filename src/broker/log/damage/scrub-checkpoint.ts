@@ -54,7 +54,10 @@ export function parseScrubState(text: string): ScrubState {
     if (baseOffset === undefined) continue;
     if (word === 'next') state.next = { log: first, baseOffset };
     if (word === 'suspect' && foundBy !== undefined)
-      state.suspects = [...state.suspects, { log: first, baseOffset, foundBy, undecidedOffset: parseInt64(fourth) }];
+      state.suspects = [
+        ...state.suspects,
+        { log: first, baseOffset, foundBy, undecidedOffset: parseInt64(fourth) },
+      ];
   }
   return state;
 }

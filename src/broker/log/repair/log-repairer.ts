@@ -312,7 +312,11 @@ function offsetsOf(log: UnifiedLog, damage: Damage): LogFields {
 }
 
 /** The offset at which `read_committed` stops before `damage`, which may hide a marker. */
-function undecidedOffsetOf({ segment: { undecidedOffset }, foundBy, firstOffset }: Damage): Offset | undefined {
+function undecidedOffsetOf({
+  segment: { undecidedOffset },
+  foundBy,
+  firstOffset,
+}: Damage): Offset | undefined {
   return foundBy === 'start' && (undecidedOffset ?? Infinity) < firstOffset ? undecidedOffset : undefined;
 }
 

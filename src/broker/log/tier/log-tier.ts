@@ -76,7 +76,8 @@ export class LogTier {
     local.checkOnline();
     offsets.checkInRange(startOffset);
     const onlyCommitted = isolation === 'txnCommitted';
-    const bound = isolation === 'logEnd' ? offsets.highWatermark : offsets.upperBound(isolation, ignoresDelay);
+    const bound =
+      isolation === 'logEnd' ? offsets.highWatermark : offsets.upperBound(isolation, ignoresDelay);
     const maxOffset = onlyCommitted ? this.log.damage.decidedEnd(startOffset, bound) : bound;
     const request = { startOffset, maxOffset, maxBytes, minOneMessage, onlyCommitted };
     if (startOffset >= maxOffset || (maxBytes <= 0 && !minOneMessage)) return withoutRecords(request);

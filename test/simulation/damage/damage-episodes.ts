@@ -1,0 +1,203 @@
+import {
+  BATCH_LENGTH_POSITION,
+  CRC_POSITION,
+  type RecordBatch,
+} from '../../../src/common/record/record-batch.ts';
+import { batchesIn } from '../disk-batches.ts';
+import { leads } from '../move-leader.ts';
+import type { ClusterNode } from '../sim-node.ts';
+import type { SimRandom } from '../sim-random.ts';
+import type { World } from '../world.ts';
+import { logOf, PLACE, type WrittenLog } from './written-log.ts';
+
+const STEP_MS = 20;
+const DIRECTORY = `/disk1/${PLACE.topic}-${PLACE.partition}`;
+const SECTOR_BYTES = 512;
+/** A batch begins with up to so many zeros. */
+const OFFSET_BYTES = 8;
+
+/** A truncation reads from the index entry before its cut, and also cuts damage that it meets there. */
+const INDEXED_BATCHES = 8;
+
+/** Each step waits until its condition holds. */
+type Steps = Generator<() => boolean, void, void>;
+
+interface Target {
+  readonly path: string;
+  readonly batch: RecordBatch;
+}
+
+/**
+ * Damages replicas at the moments when a broker draws conclusions from bytes that no check has read: before a start,
+ * and before a truncation. Up to four bytes of a batch change, which no checksum can turn back. An episode begins when
+ * all earlier damage is repaired, and each batch stays sound on two replicas.
+ */
+export class DamageEpisodes {
+  private readonly world: World;
+  private readonly written: WrittenLog;
+  private readonly random: SimRandom;
+  private readonly brokers: readonly ClusterNode[];
+  /** The damaged batches that are still on a disk. */
+  private spoilt: { node: ClusterNode; path: string; bytes: Buffer; offset: number }[] = [];
+
+  constructor(world: World, written: WrittenLog) {
+    this.world = world;
+    this.written = written;
+    this.random = world.randomFor('damage episodes');
+    this.brokers = world.nodes.filter(({ isBroker }) => isBroker);
+    world.restartDelayMs = () => undefined;
+    const steps = this.run();
+    let isDue = steps.next().value!;
+    world.onPeriod(STEP_MS, () => {
+      this.spoilt = this.spoilt.filter(
+        ({ node, path, bytes }) =>
+          node.disk.paths().includes(path) && node.disk.contentOf(path).includes(bytes),
+      );
+      for (const node of this.brokers) node.isRotten = this.spoilt.some(each => each.node === node);
+      if (world.phase === 'safety' && isDue()) isDue = steps.next().value!;
+    });
+  }
+
+  get lack(): string | undefined {
+    const [first] = this.spoilt;
+    return first && `offset ${first.offset} of ${first.node.process.name} is still damaged`;
+  }
+
+  private *run(): Steps {
+    const episodes = [this.stopOne, this.deposeLeader, this.stopOne, this.killAll];
+    for (let count = 0; ; count++) {
+      yield () => this.isAtRest;
+      yield* episodes[count % episodes.length]!.call(this);
+    }
+  }
+
+  /** Also waits for an active segment with batches to damage. */
+  private get isAtRest(): boolean {
+    if (this.written.firstUnexpired === undefined || (this.lack ?? this.world.lack()) !== undefined)
+      return false;
+    return this.brokers.every(node => {
+      const log = logOf(node);
+      return (
+        log?.damage.all.length === 0 &&
+        Number(log.highWatermark) - Number(log.segments.active.baseOffset) > 15
+      );
+    });
+  }
+
+  /** The oldest segment decides about retention, and the last one about the end of the log. */
+  private *stopOne(): Steps {
+    const { world, random } = this;
+    const node = random.pick(this.brokers);
+    const log = logOf(node)!;
+    node.process.schedule(node.process.incarnation, 0, 'stop', () => node.stop());
+    yield () => !node.process.isAlive;
+    const targets = this.targetsOn(node, Number(log.highWatermark));
+    const unexpired = this.written.firstUnexpired!;
+    this.spoil(node, targets.filter(({ batch }) => batch.baseOffset <= unexpired).slice(-3));
+    this.spoil(
+      node,
+      targets.filter(({ path }) => path === log.segments.active.log.path),
+    );
+    if (random.chance(0.5)) this.changeEpochDigit(node);
+    yield* this.restart([node], Number(log.logEndOffset));
+    world.sometimes('a stopped broker was damaged');
+  }
+
+  private *killAll(): Steps {
+    const { world, brokers } = this;
+    const checkpointed = Math.min(...brokers.map(checkpointedHighWatermark));
+    const ends = brokers.map(node => Number(logOf(node)!.logEndOffset));
+    for (const node of brokers) world.kill(node);
+    for (const node of brokers) {
+      const targets = this.targetsOn(node, checkpointed).filter(({ batch }) => !mayLookTorn(batch));
+      this.spoil(node, targets.filter(({ batch }) => batch.isControlBatch).slice(-4));
+    }
+    yield* this.restart(brokers, Math.min(...ends));
+    world.sometimes('three killed brokers were damaged');
+  }
+
+  private *deposeLeader(): Steps {
+    const { world } = this;
+    const node = this.brokers.find(each => leads(each, PLACE));
+    if (node === undefined) return;
+    const log = logOf(node)!;
+    const links = world.nodes
+      .filter(each => each !== node)
+      .flatMap(({ host }) => [[node.host, host] as const, [host, node.host] as const]);
+    for (const link of links) world.network.block(...link);
+    yield () => this.brokers.some(each => each !== node && leads(each, PLACE));
+    const { life, highWatermark, segments } = log;
+    const { path } = segments.floor(highWatermark)!.log;
+    this.spoil(
+      node,
+      this.targetsOn(node, Number(highWatermark) - INDEXED_BATCHES).filter(each => each.path === path),
+    );
+    for (const link of links) world.network.unblock(...link);
+    yield () => log.life !== life;
+    world.sometimes('a damaged replica was truncated');
+  }
+
+  /** A start must keep all records below `endOffset`. */
+  private *restart(nodes: readonly ClusterNode[], endOffset: number): Steps {
+    const { world } = this;
+    const loading = new Set(nodes);
+    for (const node of nodes) world.start(node);
+    // The log is looked at before it can fetch what it has cut.
+    world.onTick(() => {
+      for (const node of loading) {
+        const end = node.server?.services?.logManager.getLog(PLACE)?.logEndOffset;
+        if (end === undefined) continue;
+        loading.delete(node);
+        const message = `the start of ${node.process.name} has cut the offsets ${end} to ${endOffset - 1}`;
+        if (end < endOffset) world.violation({ invariant: 'S4', message });
+      }
+    });
+    yield () => nodes.every(({ isUp }) => isUp);
+  }
+
+  /** The batches below `end` that are sound everywhere, and have a sound batch behind them in their file. */
+  private targetsOn({ disk }: ClusterNode, end: number): Target[] {
+    const isNearDamage = ({ baseOffset }: RecordBatch): boolean =>
+      this.spoilt.some(({ offset }) => Math.abs(offset - Number(baseOffset)) <= 1);
+    return disk
+      .paths()
+      .filter(path => path.startsWith(`${DIRECTORY}/`) && path.endsWith('.log'))
+      .sort()
+      .flatMap(path =>
+        batchesIn(disk, path)
+          .slice(0, -1)
+          .map(batch => ({ path, batch })),
+      )
+      .filter(({ batch }) => batch.nextOffset < end && !isNearDamage(batch));
+  }
+
+  /** Damages one of `targets`: its length, or bytes that the checksum covers. */
+  private spoil(node: ClusterNode, targets: readonly Target[]): void {
+    const { world, random } = this;
+    if (targets.length === 0) return;
+    const { path, batch } = random.pick(targets);
+    const bytes = Buffer.from(batch.bytes);
+    const at = random.chance(0.6) ? BATCH_LENGTH_POSITION : random.between(CRC_POSITION, bytes.length - 4);
+    bytes.writeInt32BE(bytes.readInt32BE(at) ^ random.between(1, 2 ** 31 - 1), at);
+    world.damage(node, path, batch.position + at, bytes.subarray(at, at + 4));
+    this.spoilt.push({ node, path, bytes, offset: Number(batch.baseOffset) });
+  }
+
+  private changeEpochDigit(node: ClusterNode): void {
+    const { world, random } = this;
+    const path = `${DIRECTORY}/leader-epoch-checkpoint`;
+    const digit = random.pick([...node.disk.contentOf(path).toString().matchAll(/\d/g)].slice(2));
+    world.damage(node, path, digit.index, Buffer.from(String(Number(digit[0]) ^ 1)));
+    world.sometimes('a digit of the leader epochs was changed');
+  }
+}
+
+function checkpointedHighWatermark({ disk }: ClusterNode): number {
+  const text = disk.contentOf('/disk1/replication-offset-checkpoint').toString();
+  return Number(new RegExp(`^${PLACE.topic} ${PLACE.partition} (\\d+)`, 'm').exec(text)?.[1] ?? 0);
+}
+
+/** After a crash, damage that reaches zeros at the end of a sector is cut as a torn write. */
+function mayLookTorn({ position, end }: RecordBatch): boolean {
+  return Math.floor(position / SECTOR_BYTES) !== Math.floor((end + OFFSET_BYTES) / SECTOR_BYTES);
+}
