@@ -100,6 +100,12 @@ export class LogDamage {
     return decided;
   }
 
+  /** Whether the transactions may be wrong until `segment` is repaired. Without the segment nothing would put them right. */
+  mayHideMarker(segment: LogSegment): boolean {
+    if (segment.undecidedOffset === undefined) return false;
+    return [...segment.damage, this.suspects?.get(segment)].some(each => each?.foundBy === 'start');
+  }
+
   /** The segments that wait for a check, with their finders. */
   get suspected(): { segment: LogSegment; foundBy: DamageFinder }[] {
     return [...(this.suspects ?? [])].map(([segment, { foundBy }]) => ({ segment, foundBy }));

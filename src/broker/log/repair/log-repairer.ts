@@ -219,11 +219,16 @@ export class LogRepairer {
   }
 }
 
-/** The damage that a repair can change. Retention removes a segment below the log start as a whole. */
+/**
+ * The damage that a repair can change. Retention removes a segment below the log start as a whole, but only a
+ * repair ends a transaction whose marker it hides.
+ */
 function damagesOf(log: UnifiedLog): Damage[] {
   const { damage, segments, logStartOffset } = log;
   return damage.all.filter(
-    ({ segment }) => (segments.higher(segment.baseOffset)?.baseOffset ?? Infinity) > logStartOffset,
+    ({ segment }) =>
+      (segments.higher(segment.baseOffset)?.baseOffset ?? Infinity) > logStartOffset ||
+      damage.mayHideMarker(segment),
   );
 }
 

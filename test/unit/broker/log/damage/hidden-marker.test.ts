@@ -101,3 +101,19 @@ test('the deletion of the records up to the lost marker ends the damage', async 
   expect([rangesOf(own.log), (await readAll(own.log)).length]).toEqual([[], 4]);
   expect(await readCommitted(own.log)).toMatchObject([{ value: '3' }, { value: '4' }]);
 });
+
+test('a log start beyond the segment of a lost marker leaves no transaction open', async () => {
+  const before = await filled();
+  before.append([keyedBatch([['key', 'plain']])]);
+  await before.until(before.opened.manager.checkpointHighWatermarks());
+  before.flip(9, 69, 0x03);
+  const own = await before.restart('kill');
+  own.log.roll();
+  own.append([keyedBatch([['key', 'deleted']]), keyedBatch([['key', 'kept']])]);
+  own.log.maybeIncrementLogStartOffset(12, 'the log start of the leader');
+  expect(own.log.lastStableOffset).toBe(12);
+  await own.repairFrom();
+  expect(await readCommitted(own.log)).toMatchObject([{ value: 'kept' }]);
+  const again = await own.restart('kill');
+  expect(again.log.producerState.firstUndecidedOffset).toBeUndefined();
+});

@@ -93,6 +93,21 @@ describe('local retention', () => {
     expect(manager.describeLogDirs()[0]!.logs[0]!.sizeInBytes).toBe(2 * tier.segments[0]!.copy.sizeInBytes);
   });
 
+  it('waits for the repair of damage that may hide a marker, and so does read_committed in the tier', async () => {
+    const { log, manager, runtime, tier } = await filled({}, () => ({ isTransactional: true }));
+    log.appendAsLeader(markerOf(7, 0, true), 3, { origin: 'coordinator' });
+    await runtime.settle();
+    log.updateHighWatermark(9);
+    await tier.copy(log);
+    const segment = log.segments.floor(4)!;
+    segment.noteUndecided(0);
+    runtime.disk.damage(segment.log.path, 30, Buffer.from('spoilt'));
+    log.damage.suspect(segment, 0, 'start');
+    await manager.cleanupLogs();
+    expect(starts(log)).toEqual([0, 4]);
+    expect(() => log.read(0, 10_000, 'txnCommitted', true)).toThrow('may hide the end of the transaction');
+  });
+
   it('keeps the producers of remote segments if a power loss undoes a part of a deletion', async () => {
     const localStarts = new Set<unknown>();
     for (let share = 0; share < 40; share++) {
