@@ -239,7 +239,7 @@ const FULL = [
     limitMinutes: 25,
     concerns: [
       ...BROKER,
-      ...programs('nodes'),
+      ...programs('nodes', 'registry'),
       'config/prometheus-rules.yml',
       ...tests('tiered', 'simulation', 'released'),
     ],

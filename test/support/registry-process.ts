@@ -3,21 +3,26 @@ import { join } from 'node:path';
 import { projectRoot } from './project.ts';
 import { type ServerCommand, ServerProcess } from './server-process.ts';
 
-/** `odradek registry` in a process of its own, at a free port. `start` returns when it listens. */
+/**
+ * `odradek registry` in a process of its own, at a free port. `start` returns when it listens. `root` is the
+ * folder of the built checkout that runs.
+ */
 export class RegistryProcess extends ServerProcess {
   /** Each start has another. */
   url = '';
   private readonly args: readonly string[];
+  private readonly root: string;
   private starts = 0;
 
-  constructor(logFile: string, args: readonly string[]) {
+  constructor(logFile: string, args: readonly string[], root = projectRoot) {
     super('odradek registry', logFile);
     this.args = args;
+    this.root = root;
   }
 
   protected command(): ServerCommand {
     this.starts++;
-    const program = join(projectRoot, 'dist/programs/tools/odradek.js');
+    const program = join(this.root, 'dist/programs/tools/odradek.js');
     return { file: process.execPath, args: [program, 'registry', '--port', '0', ...this.args] };
   }
 
