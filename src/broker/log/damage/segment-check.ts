@@ -50,7 +50,7 @@ export interface Judgement {
   readonly next: CheckPlace;
   /** Several batches in a row contradict the recorded leader epochs. So those are wrong, and not the batches. */
   readonly hasOddEpochs: boolean;
-  /** The true epochs where the recorded ones are wrong: two batches in a row agree, or an entry begins inside a batch. */
+  /** Corrections of the recorded epochs: two batches in a row agree, or an entry begins inside a batch. */
   readonly trueEpochs: readonly EpochRun[];
   /** What the sound batches mean for transactions. */
   readonly steps: readonly TransactionStep[];

@@ -38,8 +38,8 @@ export async function epochsOfSource(
 }
 
 /**
- * For a log without any source. Returns the epoch of a batch whose only fault is that it contradicts the recorded epochs,
- * if it fits between its neighbours. Nothing shows which of the two is wrong, and no other copy depends on the answer.
+ * For a log without any source. Returns the epoch of a batch whose only fault is that it contradicts the recorded
+ * epochs, if it fits between its neighbours. Nothing shows which of the two is wrong, and no other copy depends on it.
  */
 export async function epochOfOnlyCopy(log: UnifiedLog, damage: Damage): Promise<EpochRun[]> {
   const { kind, segment, position, endPosition, firstOffset, endOffset } = damage;

@@ -121,8 +121,8 @@ export class LogSegment {
   /** The producer state was built from bad bytes of this segment, or without the batches that they were. */
   hasMisledReplay = false;
   /**
-   * The first offset of the oldest transaction that was open at bad bytes of this segment. They may have held its marker,
-   * so the producer state and the transaction indexes may give it the outcome of the producer's next transaction.
+   * The first offset of the oldest transaction that was open at bad bytes of this segment. They may have held its
+   * marker, so the producer state and the transaction indexes may give it the outcome of the producer's next one.
    */
   undecidedOffset: Offset | undefined;
   /** A check has found no gap between the last batch and the next segment. */
