@@ -11,8 +11,9 @@ import { runCommand } from './run-command.ts';
  * every later version. Format 2 adds users, ACLs, delegation tokens, and consumer, share and streams groups. Format 3
  * adds remote segments, the tier's checkpoint files and the backup. Format 4 adds the mark of a directory store, and the
  * entry of a partition whose first backup has failed; its backups are the last that do not name their remote segments.
- * Format 5 adds restore points, pins, notes of deletions, and the claims and tokens of a store's owner. Format 6 adds the files
- * of self-healing, the checksums of checkpoints, delays, the back-off of share groups, and the registry's topic.
+ * Format 5 adds restore points, pins, notes of deletions, and the claims and tokens of a store's owner. Format 6 adds
+ * the files of self-healing, the checksums of checkpoints, delays, the back-off of share groups, and the registry's
+ * topic.
  */
 export const RELEASES = [
   { commit: 'e4659a3', format: 1 },

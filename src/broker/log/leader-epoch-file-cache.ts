@@ -120,9 +120,9 @@ export class LeaderEpochFileCache {
   }
 
   /**
-   * Gives the offsets of `run` its epoch. Earlier offsets then have at most that epoch, and later ones at least. Returns
-   * whether that is a change. It refuses an epoch beyond those of the neighbouring entries, or above the latest one:
-   * one wrong entry does not explain that.
+   * Gives the offsets of `run` its epoch. Earlier offsets then have at most that epoch, and later ones at least.
+   * Returns whether that is a change. It refuses an epoch beyond those of the neighbouring entries, or above the latest
+   * one: one wrong entry does not explain that.
    */
   correct({ epoch, startOffset, endOffset }: EpochRun): boolean {
     const { epochs } = this;

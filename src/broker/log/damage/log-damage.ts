@@ -75,8 +75,8 @@ export class LogDamage {
   }
 
   /**
-   * The end of a read with `read_committed` from `offset` up to `end`. It stops before a transaction whose marker may be
-   * damaged: see `LogSegment.undecidedOffset`. From there up to the end of the damage it throws CORRUPT_MESSAGE, and
+   * The end of a read with `read_committed` from `offset` up to `end`. It stops before a transaction whose marker may
+   * be damaged: see `LogSegment.undecidedOffset`. From there up to the end of the damage it throws CORRUPT_MESSAGE, and
    * KAFKA_STORAGE_ERROR while the damage is only suspected.
    */
   decidedEnd(offset: Offset, end: Offset): Offset {
@@ -92,7 +92,7 @@ export class LogDamage {
       if (undecidedOffset === undefined || offset >= endOffset) continue;
       if (offset >= undecidedOffset) {
         const code = slot < known.length ? Errors.CORRUPT_MESSAGE : Errors.KAFKA_STORAGE_ERROR;
-        const message = `damage below offset ${endOffset} may hide the end of the transaction at offset ${undecidedOffset}`;
+        const message = `damage below offset ${endOffset} may hide the end of the transaction at ${undecidedOffset}`;
         throw new KafkaError(code, message);
       }
       decided = min64(decided, undecidedOffset);
@@ -100,7 +100,7 @@ export class LogDamage {
     return decided;
   }
 
-  /** Whether the transactions may be wrong until `segment` is repaired. Without the segment nothing would put them right. */
+  /** Whether the transactions may be wrong until `segment` is repaired. Its deletion would leave them wrong. */
   mayHideMarker(segment: LogSegment): boolean {
     if (segment.undecidedOffset === undefined) return false;
     return [...segment.damage, this.suspects?.get(segment)].some(each => each?.foundBy === 'start');
@@ -181,7 +181,7 @@ export class LogDamage {
     return hasOddEpoch(batch, this);
   }
 
-  /** Puts the recorded leader epochs right, if repairs are on. `source` has shown `runs`. Returns whether they were wrong. */
+  /** Takes `runs` of `source` into the recorded leader epochs, if repairs are on. Returns whether any changed. */
   correctEpochs(runs: readonly EpochRun[], source: string): boolean {
     const { environment, log } = this;
     if (runs.length === 0 || environment.damage?.mayRepair() !== true) return false;

@@ -10,8 +10,8 @@ import { readBytes, soundSteps } from './local-bytes.ts';
 import { PATCH_BYTES_MAX } from './patch.ts';
 
 /**
- * For a source that contradicts the recorded leader epochs at `offset`. Returns the source's epochs from there up to the
- * log's next sound batch, if the source has the epoch of that batch too: both have the same history then (R1). No
+ * For a source that contradicts the recorded leader epochs at `offset`. Returns the source's epochs from there up to
+ * the log's next sound batch, if the source has the epoch of that batch too: both have the same history then (R1). No
  * checksum covers an epoch, so the source's epochs must not fall, and two reads must agree. Otherwise returns none.
  */
 export async function epochsOfSource(

@@ -261,8 +261,8 @@ async function trustOwnEpochs(
 }
 
 /**
- * Returns the first patch that mends all, or else the longest, or else an undone flip, or else each source's reason. If a
- * source shows that the recorded leader epochs are wrong, they are corrected, and the search is repeated once.
+ * Returns the first patch that mends all, or else the longest, or else an undone flip, or else each source's reason. If
+ * a source shows that the recorded leader epochs are wrong, they are corrected, and the search is repeated once.
  */
 async function findPatch(
   log: UnifiedLog,
@@ -331,7 +331,7 @@ function adviceFor(log: UnifiedLog, damage: Damage): string {
   const undecided =
     undecidedOffset === undefined
       ? ''
-      : ` The damage may hide the end of a transaction, so read_committed consumers stop at offset ${undecidedOffset}.` +
+      : ` The damage may hide a transaction's end, so read_committed consumers stop at offset ${undecidedOffset}.` +
         ' If they also wait behind the damage, look for an open transaction with odradek txn hanging.';
   const giveUp = log.config.cleanupPolicy.has('delete')
     ? ` kafka-delete-records.sh with offset ${endOffset} ends the damage, and deletes all earlier records too.`
