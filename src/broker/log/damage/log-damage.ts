@@ -1,9 +1,10 @@
 import { Backoff } from '../../../common/base/backoff.ts';
 import { logHealing } from '../../../common/base/healing.ts';
-import { type LeaderEpoch, type Offset, sub64 } from '../../../common/base/int64.ts';
+import { type LeaderEpoch, max64, min64, type Offset, sub64 } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { DiskError } from '../../../common/runtime/runtime.ts';
+import type { EpochRun } from '../leader-epoch-file-cache.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { type DamagedRange, type DamageFinder, isSameRange } from '../segment/damaged-range.ts';
 import type { Damage, LogSegment } from '../segment/log-segment.ts';
@@ -73,6 +74,38 @@ export class LogDamage {
     );
   }
 
+  /**
+   * The end of a read with `read_committed` from `offset` up to `end`. It stops before a transaction whose marker may
+   * be damaged: see `LogSegment.undecidedOffset`. From there up to the end of the damage it throws CORRUPT_MESSAGE, and
+   * KAFKA_STORAGE_ERROR while the damage is only suspected.
+   */
+  decidedEnd(offset: Offset, end: Offset): Offset {
+    if (this.announced.length === 0 && (this.suspects?.size ?? 0) === 0) return end;
+    const { segments, stagedEndOffset } = this.log;
+    const suspected = this.suspected
+      .filter(({ segment, foundBy }) => foundBy === 'start' && this.isInLog(segment))
+      .map(({ segment }) => ({ segment, endOffset: segments.endOf(segment, stagedEndOffset) }));
+    const known = this.all.filter(({ foundBy }) => foundBy === 'start');
+    let decided = end;
+    for (const [slot, { segment, endOffset }] of [...known, ...suspected].entries()) {
+      const { undecidedOffset } = segment;
+      if (undecidedOffset === undefined || offset >= endOffset) continue;
+      if (offset >= undecidedOffset) {
+        const code = slot < known.length ? Errors.CORRUPT_MESSAGE : Errors.KAFKA_STORAGE_ERROR;
+        const message = `damage below offset ${endOffset} may hide the end of the transaction at ${undecidedOffset}`;
+        throw new KafkaError(code, message);
+      }
+      decided = min64(decided, undecidedOffset);
+    }
+    return decided;
+  }
+
+  /** Whether the transactions may be wrong until `segment` is repaired. Its deletion would leave them wrong. */
+  mayHideMarker(segment: LogSegment): boolean {
+    if (segment.undecidedOffset === undefined) return false;
+    return [...segment.damage, this.suspects?.get(segment)].some(each => each?.foundBy === 'start');
+  }
+
   /** The segments that wait for a check, with their finders. */
   get suspected(): { segment: LogSegment; foundBy: DamageFinder }[] {
     return [...(this.suspects ?? [])].map(([segment, { foundBy }]) => ({ segment, foundBy }));
@@ -80,6 +113,9 @@ export class LogDamage {
 
   /** Has `segment` checked in the background, unless `position` is known to be damaged. Never throws. */
   suspect(segment: LogSegment, position: number, foundBy: DamageFinder): void {
+    // The loading of the log may have found the damage again, without knowing what an earlier start has skipped.
+    if (foundBy === 'start')
+      segment.damage = segment.damage.map(each => (each.foundBy === foundBy ? each : { ...each, foundBy }));
     if (segment.damage.some(each => each.position <= position && position < each.endPosition)) return;
     segment.recentChecks.clear();
     this.suspects ??= new Map();
@@ -143,6 +179,27 @@ export class LogDamage {
   doubtsEpochOf(batch: RecordBatch, segment: LogSegment): boolean {
     if (this.environment.damage === undefined || segment.hasOddEpochs) return false;
     return hasOddEpoch(batch, this);
+  }
+
+  /** Takes `runs` of `source` into the recorded leader epochs, if repairs are on. Returns whether any changed. */
+  correctEpochs(runs: readonly EpochRun[], source: string): boolean {
+    const { environment, log } = this;
+    if (runs.length === 0 || environment.damage?.mayRepair() !== true) return false;
+    const { topicPartition, leaderEpochCache: epochs } = log;
+    const corrected = runs
+      .map(run => ({ ...run, startOffset: max64(run.startOffset, log.logStartOffset) }))
+      .filter(run => run.startOffset < run.endOffset && epochs.correct(run));
+    for (const { epoch, startOffset, endOffset } of corrected) {
+      const offsets = { firstOffset: String(startOffset), lastOffset: String(sub64(endOffset, 1)) };
+      logHealing(
+        environment.logger,
+        'repair',
+        { type: 'topic', name: topicPartition.topic },
+        'the recorded leader epoch of some offsets was wrong, and is corrected',
+        { ...topicPartition, ...offsets, leaderEpoch: epoch, source, path: epochs.path },
+      );
+    }
+    return corrected.length > 0;
   }
 
   /** The leader epoch that the log has recorded for `offset`. */
@@ -234,6 +291,7 @@ export class LogDamage {
     const atEnd = isAtEnd ? inspection.faultAtEnd(judgement, this.gaps.mustReachNext(segment)) : undefined;
     const ranges = atEnd === undefined ? judgement.ranges : [...judgement.ranges, atEnd];
     segment.hasOddEpochs ||= hasOddEpochs;
+    this.correctEpochs(judgement.trueEpochs, 'the batches of this log');
     if (ranges.length === 0 && segment.damage.length === 0) return judgement;
     const isJudged = ({ position, endPosition }: Damage): boolean =>
       position === endPosition ? isAtEnd : endPosition > from.position && position < next.position;
