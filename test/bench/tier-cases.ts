@@ -27,6 +27,7 @@ import { type Setup, WarmBrokers, writeBack } from './warm-brokers.ts';
 const GB = 1e9;
 const MB = 1e6;
 const PARTITIONS = [0, 1, 2, 3];
+const MANY_PARTITIONS = Array.from({ length: 100 }, (_, partition) => partition);
 const STORE_DELAY_MS = 50;
 const SLOW_STORE = join(projectRoot, '.bench/build/test/bench/slow-store.js');
 const PATIENCE_MS = 120_000;
@@ -72,7 +73,7 @@ export const tierCopyAndRead: WarmCase = {
     await dropFromCache([join(brokers.folder.path, 'tier')]);
     const [readMs, readCpu] = await brokers.withCpu(() =>
       timed(() =>
-        Promise.all(sizes.map((size, partition) => readFromStart(brokers.port, topic, partition, size))),
+        Promise.all(sizes.map((size, partition) => readFromStart(brokers.port, topic, [partition], size))),
       ),
     );
     const resident = brokers.residentMb();
@@ -95,6 +96,7 @@ export const tierSlowStore: PartCase = {
     'produce p99, store idle': cost('ms'),
     'produce p99 during the copy': { unit: '× idle', better: 'less', barValue: 1.2 },
     'produce p99 during the read': { unit: '× idle', better: 'less', barValue: 1.2 },
+    'downloads for a consumer of 100 partitions': { unit: '× delivered', better: 'less', barValue: 1.2 },
   },
   async runPart(scale) {
     const store = startCommand(process.execPath, [SLOW_STORE, String(STORE_DELAY_MS)], {
@@ -103,11 +105,16 @@ export const tierSlowStore: PartCase = {
     let brokers: WarmBrokers | undefined;
     let producer: PacedProducer | undefined;
     try {
-      const line = await Promise.race([
-        new Promise(resolve => store.child.stdout!.once('data', resolve)),
-        store.result.then(({ stderr }) => Promise.reject(new Error(`the store has ended: ${stderr}`))),
-      ]);
-      const properties = { ...PROPERTIES, ...(JSON.parse(String(line)) as Record<string, string>) };
+      const nextLine = (): Promise<string> =>
+        Promise.race([
+          new Promise<string>(resolve => store.child.stdout!.once('data', line => resolve(String(line)))),
+          store.result.then(({ stderr }) => Promise.reject(new Error(`the store has ended: ${stderr}`))),
+        ]);
+      const takeDownloaded = async (): Promise<number> => {
+        store.child.kill('SIGUSR2');
+        return Number(await nextLine());
+      };
+      const properties = { ...PROPERTIES, ...(JSON.parse(await nextLine()) as Record<string, string>) };
       brokers = await WarmBrokers.start(odradek(), { nodes: 1, properties });
       const { port } = brokers;
       const { topic } = await filledTopic(brokers, 1, 0.3 * GB * scale.share);
@@ -122,13 +129,15 @@ export const tierSlowStore: PartCase = {
       await sleep(scale.roundSeconds * 250);
       const [, idle] = await withP99(() => sleep(scale.roundSeconds * 1000));
       const [, copying] = await withP99(() => moveToTier(port, topic, [0]));
-      const [{ firstMs, allMs }, reading] = await withP99(() => readFromStart(port, topic, 0, bytes));
+      const [{ firstMs, allMs }, reading] = await withP99(() => readFromStart(port, topic, [0], bytes));
+      const wide = await wideReadRatio(brokers, 0.2 * GB * scale.share, takeDownloaded);
       return {
         'cold consumer': bytes / MB / (allMs / 1000),
         'its first record': firstMs,
         'produce p99, store idle': idle,
         'produce p99 during the copy': copying / idle,
         'produce p99 during the read': reading / idle,
+        'downloads for a consumer of 100 partitions': wide,
       };
     } finally {
       producer?.end();
@@ -137,6 +146,20 @@ export const tierSlowStore: PartCase = {
     }
   },
 };
+
+/** The bytes that the broker downloads for each byte that a consumer of many partitions gets. */
+async function wideReadRatio(
+  brokers: WarmBrokers,
+  topicBytes: number,
+  takeDownloaded: () => Promise<number>,
+): Promise<number> {
+  const { topic } = await filledTopic(brokers, MANY_PARTITIONS.length, topicBytes);
+  const bytes = MANY_PARTITIONS.reduce((sum, partition) => sum + logBytes(brokers, topic, partition), 0);
+  await moveToTier(brokers.port, topic, MANY_PARTITIONS);
+  await takeDownloaded();
+  await readFromStart(brokers.port, topic, MANY_PARTITIONS, bytes);
+  return (await takeDownloaded()) / bytes;
+}
 
 function logBytes(brokers: WarmBrokers, topic: string, partition: number): number {
   const folder = join(brokers.nodes[0]!.dataDirectory, `${topic}-${partition}`);
@@ -196,15 +219,15 @@ export async function untilOffsets(
   }
 }
 
-/** Fetches `bytes` of a partition as a consumer with default settings does: 1 MiB at a time, one request after another. */
+/** Fetches `bytes` as a consumer with default settings does: 1 MiB of each partition, one request after another. */
 function readFromStart(
   port: number,
   topic: string,
-  partition: number,
+  partitions: readonly number[],
   bytes: number,
 ): Promise<{ firstMs: number; allMs: number }> {
   return new Promise((resolve, reject) => {
-    const fetch = new MovingFetch(topic, [partition], 500);
+    const fetch = new MovingFetch(topic, partitions, 500);
     const startedAt = performance.now();
     let firstMs: number | undefined;
     let left = bytes;
@@ -213,7 +236,7 @@ function readFromStart(
       fetch.take(answer, start);
       left -= fetch.bytes;
       if (left < bytes) firstMs ??= allMs;
-      if (allMs > PATIENCE_MS) throw new Error(`${left} bytes of ${topic}-${partition} do not come`);
+      if (allMs > PATIENCE_MS) throw new Error(`${left} bytes of ${topic} do not come`);
       if (left > 0) {
         channel.write(fetch.request);
         return;

@@ -27,6 +27,8 @@ export interface RemoteRead {
   readonly minOneMessage: boolean;
   /** Also returns the aborted transactions, wherever their markers are. */
   readonly onlyCommitted: boolean;
+  /** The most bytes that may be downloaded ahead for a reader that reads in order. Default 0. */
+  readonly aheadBytesMax?: number;
 }
 
 /** The state with which a replica starts after the end of a remote segment. */

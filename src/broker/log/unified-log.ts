@@ -334,7 +334,8 @@ export class UnifiedLog implements LocalLogOwner {
    * `startOffset` is below `logStartOffset` or above `logEndOffset`.
    *
    * Below `localLogStartOffset` the first call starts a download and returns {@link FetchDataInfo.pending}. A later call
-   * returns the records in memory, or throws the error of the download.
+   * returns the records in memory, or throws the error of the download. The reads with one `connectionId` share a
+   * limit on their downloads.
    */
   read(
     startOffset: Offset,
@@ -342,10 +343,19 @@ export class UnifiedLog implements LocalLogOwner {
     isolation: FetchIsolation,
     minOneMessage: boolean,
     ignoresDelay = false,
+    connectionId?: string,
   ): FetchDataInfo {
     const { tier } = this.environment;
     if (tier !== undefined && startOffset < this.localLogStartOffset)
-      return this.tier.read(tier.reads, startOffset, maxBytes, isolation, minOneMessage, ignoresDelay);
+      return this.tier.read(
+        tier.reads,
+        startOffset,
+        maxBytes,
+        isolation,
+        minOneMessage,
+        ignoresDelay,
+        connectionId,
+      );
     return this.queries.read(startOffset, maxBytes, isolation, minOneMessage, ignoresDelay);
   }
 

@@ -71,6 +71,7 @@ export class LogTier {
     isolation: FetchIsolation,
     minOneMessage: boolean,
     ignoresDelay: boolean,
+    connectionId: string | undefined,
   ): FetchDataInfo {
     const { local, offsets } = this.parts;
     local.checkOnline();
@@ -80,7 +81,7 @@ export class LogTier {
       isolation === 'logEnd' ? offsets.highWatermark : offsets.upperBound(isolation, ignoresDelay);
     const request = { startOffset, maxOffset, maxBytes, minOneMessage, onlyCommitted };
     if (startOffset >= maxOffset || (maxBytes <= 0 && !minOneMessage)) return withoutRecords(request);
-    const found = reads.read(this.log, this.readableRemote(), request);
+    const found = reads.read(this.log, this.readableRemote(), request, connectionId);
     return 'continuesAt' in found
       ? this.log.read(found.continuesAt, maxBytes, isolation, minOneMessage, ignoresDelay)
       : found;

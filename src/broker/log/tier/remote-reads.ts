@@ -18,10 +18,17 @@ const BYTES_MAX = 64 * MIB;
 const READ_BYTES_MAX = 16 * MIB;
 /** The least that a read counts against {@link BYTES_MAX}. It limits the number of reads. */
 const READ_BYTES_MIN = 64 * 1024;
+/**
+ * The bytes that may be on their way to one consumer, over all its partitions: its reads, and the downloads ahead of
+ * them. With 50 ms for a request to the store, they give it up to 320 MB/s.
+ */
+const WINDOW_BYTES = 16 * MIB;
 /** How long a finished read waits for its reader. */
-const KEEP_MS = 10_000;
-/** How long a finished read is safe from eviction, unless its reader has come. */
+const KEEP_MS = 60_000;
+/** After this time, a finished read leaves its consumer's window, and a consumer without reads may evict it. */
 const PROTECT_MS = 1_000;
+/** After this time, any consumer may evict a finished read. */
+const ABANDONED_MS = 10_000;
 /** A failure is reported no sooner than this after the start of the read, because clients retry without a pause. */
 const FAILURE_DELAY_MS = 400;
 /** How long a reader waits after the quota or the memory has refused its read. */
@@ -45,18 +52,30 @@ interface RemoteRecords {
   readonly abortedTransactions: readonly AbortedTransaction[] | undefined;
 }
 
+/** The reads that one connection has started. */
+interface Consumer {
+  readonly key: string | RemotelyReadLog;
+  /** The number of its downloads, which is about the number of partitions that it reads at once. */
+  downloads: number;
+  /** The size of its downloads that are in its window. */
+  bytes: number;
+}
+
 interface Download {
+  readonly consumer: Consumer;
+  /** True while the download runs, and then until it is served or {@link PROTECT_MS} have passed. */
+  isInWindow: boolean;
   readonly log: RemotelyReadLog;
   readonly life: number;
-  readonly request: RemoteRead;
+  request: RemoteRead;
   /** Resolves when `outcome` is set. */
   ended: Promise<void>;
   outcome?: RemoteRecords | RemoteGap | { readonly error: unknown };
   bytes: number;
-  /** Monotonic clock, ms. */
-  evictableFromMs: number;
-  /** The offset after the records that a reader got last. */
-  servedUpTo?: Offset;
+  /** Monotonic clock. Infinity while the download runs, and -Infinity when a reader has got all of it. */
+  endedMs: number;
+  /** The offset after the records that a reader got last, and their size. */
+  served?: { readonly nextOffset: Offset; readonly bytes: number } | undefined;
   timer?: Timer;
 }
 
@@ -68,6 +87,7 @@ interface Download {
 export class RemoteReads {
   private readonly runtime: Runtime;
   private readonly downloads = new Map<RemotelyReadLog, Set<Download>>();
+  private readonly consumers = new Map<Consumer['key'], Consumer>();
   private readonly refused = new Set<RemotelyReadLog>();
   private refusal: { readonly timer: Timer; readonly ended: Promise<void> } | undefined;
   private bytes = 0;
@@ -76,9 +96,17 @@ export class RemoteReads {
     this.runtime = runtime;
   }
 
-  /** Returns the records of `request` if they are here, else a result with `pending`. Throws the error of a download. */
-  read(log: RemotelyReadLog, remote: RemoteRecordSource, request: RemoteRead): FetchDataInfo | RemoteGap {
-    const download = this.find(log, request) ?? this.start(log, remote, request);
+  /**
+   * Returns the records of `request` if they are here, else a result with `pending`. Throws the error of a download.
+   * The reads of a log that have no `connectionId` count as one consumer.
+   */
+  read(
+    log: RemotelyReadLog,
+    remote: RemoteRecordSource,
+    request: RemoteRead,
+    connectionId?: string,
+  ): FetchDataInfo | RemoteGap {
+    const download = this.find(log, request) ?? this.start(log, remote, request, connectionId ?? log);
     if (download?.outcome === undefined) {
       return { ...withoutRecords(request), pending: download?.ended ?? this.refuse(log) };
     }
@@ -87,6 +115,7 @@ export class RemoteReads {
       this.drop(download);
       throw outcome.error;
     }
+    this.leaveWindow(download);
     return 'slices' in outcome ? serve(download, outcome, request) : outcome;
   }
 
@@ -103,37 +132,68 @@ export class RemoteReads {
   private find(log: RemotelyReadLog, { startOffset, onlyCommitted }: RemoteRead): Download | undefined {
     let found: Download | undefined;
     for (const download of this.downloads.get(log) ?? []) {
+      const isPassed = download.served?.nextOffset === startOffset;
+      if (download.life !== log.life || (isPassed && !this.keepRest(download))) {
+        this.drop(download);
+        continue;
+      }
       const { request } = download;
-      if (download.life !== log.life || download.servedUpTo === startOffset) this.drop(download);
-      else if (request.startOffset === startOffset && request.onlyCommitted === onlyCommitted)
-        found = download;
+      if (request.startOffset === startOffset && request.onlyCommitted === onlyCommitted) found = download;
     }
     return found;
   }
 
-  private start(log: RemotelyReadLog, remote: RemoteRecordSource, wanted: RemoteRead): Download | undefined {
+  /** Cuts the served records off a download. Returns false if a reader has got all of them. */
+  private keepRest(download: Download): boolean {
+    const { nextOffset, bytes } = download.served!;
+    const rest = recordsAfter(download.outcome as RemoteRecords, bytes);
+    if (rest === undefined) return false;
+    release(download);
+    download.outcome = rest;
+    download.request = { ...download.request, startOffset: nextOffset };
+    download.served = undefined;
+    return true;
+  }
+
+  private start(
+    log: RemotelyReadLog,
+    remote: RemoteRecordSource,
+    wanted: RemoteRead,
+    key: Consumer['key'],
+  ): Download | undefined {
     const maxBytes = Math.min(Math.max(1, wanted.maxBytes), READ_BYTES_MAX);
     const bytes = Math.max(maxBytes, READ_BYTES_MIN);
-    if (!remote.mayRead || !this.makeRoom(bytes)) return undefined;
+    const consumer = this.consumers.get(key) ?? { key, downloads: 0, bytes: 0 };
+    if (consumer.bytes >= WINDOW_BYTES || !remote.mayRead || !this.makeRoom(bytes, consumer))
+      return undefined;
+    const others = consumer.downloads++;
+    const aheadBytesMax = Math.max(0, Math.floor((WINDOW_BYTES - others * bytes) / (others + 1)));
     const download: Download = {
+      consumer,
+      isInWindow: true,
       log,
       life: log.life,
-      request: { ...wanted, maxBytes, minOneMessage: true },
+      request: { ...wanted, maxBytes, minOneMessage: true, aheadBytesMax },
       ended: Promise.resolve(),
       bytes,
-      evictableFromMs: Number.POSITIVE_INFINITY,
+      endedMs: Number.POSITIVE_INFINITY,
     };
     this.bytes += bytes;
+    consumer.bytes += bytes;
+    this.consumers.set(key, consumer);
     this.downloads.set(log, (this.downloads.get(log) ?? new Set<Download>()).add(download));
     download.ended = this.run(download, remote);
     return download;
   }
 
-  private makeRoom(bytes: number): boolean {
+  /** Evicts served downloads first. Slow consumers evict little of each other: it would be downloaded again. */
+  private makeRoom(bytes: number, consumer: Consumer): boolean {
     const nowMs = this.runtime.clock.monotonicMs();
-    for (const download of this.all()) {
-      if (this.bytes + bytes <= BYTES_MAX) break;
-      if (download.evictableFromMs <= nowMs) this.drop(download);
+    for (const ageMs of [Number.POSITIVE_INFINITY, consumer.bytes === 0 ? PROTECT_MS : ABANDONED_MS]) {
+      for (const download of this.all()) {
+        if (this.bytes + bytes <= BYTES_MAX) return true;
+        if (nowMs - download.endedMs >= ageMs) this.drop(download);
+      }
     }
     return this.bytes + bytes <= BYTES_MAX;
   }
@@ -171,8 +231,17 @@ export class RemoteReads {
       return;
     }
     this.resize(download, Math.max(bytes, READ_BYTES_MIN));
-    download.evictableFromMs = this.runtime.clock.monotonicMs() + PROTECT_MS;
-    download.timer = this.runtime.timers.after(KEEP_MS, () => this.drop(download));
+    const { clock, timers } = this.runtime;
+    download.endedMs = clock.monotonicMs();
+    download.timer = timers.after(PROTECT_MS, () => {
+      this.leaveWindow(download);
+      download.timer = timers.after(KEEP_MS - PROTECT_MS, () => this.drop(download));
+    });
+  }
+
+  private leaveWindow(download: Download): void {
+    if (download.isInWindow) download.consumer.bytes -= download.bytes;
+    download.isInWindow = false;
   }
 
   private has(download: Download): boolean {
@@ -181,6 +250,7 @@ export class RemoteReads {
 
   private resize(download: Download, bytes: number): void {
     if (this.has(download)) this.bytes += bytes - download.bytes;
+    if (download.isInWindow) download.consumer.bytes += bytes - download.bytes;
     download.bytes = bytes;
   }
 
@@ -189,6 +259,8 @@ export class RemoteReads {
     ofLog.delete(download);
     if (ofLog.size === 0) this.downloads.delete(download.log);
     this.bytes -= download.bytes;
+    this.leaveWindow(download);
+    if (--download.consumer.downloads === 0) this.consumers.delete(download.consumer.key);
     download.timer?.cancel();
     release(download);
   }
@@ -243,13 +315,36 @@ function serve(download: Download, records: RemoteRecords, request: RemoteRead):
     if (end > 0) {
       slices.push(new LoadedSlice(bytes.subarray(0, end)));
       sizeInBytes += end;
-      download.servedUpTo = offsetAfter(bytes, end);
-      download.evictableFromMs = Number.NEGATIVE_INFINITY;
+      download.served = { nextOffset: offsetAfter(bytes, end), bytes: sizeInBytes };
     }
     if (end < bytes.length) break;
+    if (slice === records.slices.at(-1)) download.endedMs = Number.NEGATIVE_INFINITY;
   }
   const { abortedTransactions } = records;
   return { ...withoutRecords(request), slices, sizeInBytes, abortedTransactions, isRemote: true };
+}
+
+/** The records after the first `servedBytes`, in new slices; `undefined` if there are none. */
+function recordsAfter(records: RemoteRecords, servedBytes: number): RemoteRecords | undefined {
+  const slices: LoadedSlice[] = [];
+  let { abortedTransactions } = records;
+  let left = servedBytes;
+  for (const slice of records.slices) {
+    const bytes = slice.load();
+    const end = Math.min(left, bytes.length);
+    left -= end;
+    if (end < bytes.length) slices.push(new LoadedSlice(bytes.subarray(end)));
+    // A consumer that is told of a transaction whose marker it has passed would skip the producer's next one.
+    for (let position = 0; position < end && abortedTransactions?.length; ) {
+      const batch = storedBatch(bytes, position);
+      position = batch.end;
+      if (!batch.isControlBatch) continue;
+      abortedTransactions = abortedTransactions.filter(
+        ({ producerId, firstOffset }) => producerId !== batch.producerId || firstOffset > batch.baseOffset,
+      );
+    }
+  }
+  return slices.length === 0 ? undefined : { slices, abortedTransactions };
 }
 
 /** The offset after the batch that ends at position `end`. */

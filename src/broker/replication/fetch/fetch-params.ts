@@ -27,6 +27,8 @@ export interface FetchParams {
    * unless consumers read from them: a response per advance would double the replication requests.
    */
   readonly ignoresHighWatermark: boolean;
+  /** Tells consumers apart, for their shares of the downloads from the tier. */
+  readonly connectionId?: string;
   /** Whether the answer can carry ranges of files. `DiskReader.leaveInFile` decides which records stay in theirs. */
   readonly sendsFiles?: boolean;
   /** Whether the consumer may read a topic; left out where everybody may read everything. */

@@ -178,7 +178,14 @@ export class FetchReader {
     const isJudge = partition.isLeader || (log.latestEpoch ?? -1) > wanted.lastFetchedEpoch;
     const divergingEpoch = isJudge ? divergence(log, wanted) : undefined;
     if (divergingEpoch !== undefined) return { ...consumerResult(log, params, wanted), divergingEpoch };
-    const data = log.read(wanted.fetchOffset, maxBytes, isolation, minOneMessage, ignoresDelay);
+    const data = log.read(
+      wanted.fetchOffset,
+      maxBytes,
+      isolation,
+      minOneMessage,
+      ignoresDelay,
+      params.connectionId,
+    );
     return consumerResult(log, params, wanted, data);
   }
 

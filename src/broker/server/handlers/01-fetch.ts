@@ -216,6 +216,7 @@ function paramsOf(
   return {
     mayRead,
     replicaId,
+    connectionId: context.connectionId,
     sendsFiles: context.sendsFiles === true && !hasOldFormat(context.apiVersion),
     ignoresHighWatermark: replicaId !== CONSUMER && !broker.replicaManager.selectsByRack,
     replicaEpoch:

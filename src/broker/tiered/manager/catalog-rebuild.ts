@@ -2,7 +2,8 @@ import { add64, max64, min64, type Offset } from '../../../common/base/int64.ts'
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { segmentName } from '../layout/segment-objects.ts';
 import { isInLineage, Lineage, type ReplicaHistory } from '../lineage.ts';
-import { CHUNK_BYTES, type RemoteReader } from '../read/remote-reader.ts';
+import { CHUNK_BYTES } from '../read/range-cache.ts';
+import type { RemoteReader } from '../read/remote-reader.ts';
 import { SegmentCursor } from '../read/segment-cursor.ts';
 import { type RemoteSegment, SegmentState } from '../remote-segment.ts';
 import { StoreError } from '../store/object-store.ts';

@@ -6,7 +6,8 @@ import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { RemoteSegment } from '../remote-segment.ts';
 import { StoreError } from '../store/object-store.ts';
 import { abortedFrom, offsetBelowTimestamp } from './remote-indexes.ts';
-import { CHUNK_BYTES, type RemoteReader } from './remote-reader.ts';
+import { CHUNK_BYTES } from './range-cache.ts';
+import type { RemoteReader } from './remote-reader.ts';
 import { SegmentCursor } from './segment-cursor.ts';
 
 /** The first record of `segment` at or above `from` whose timestamp is >= `target`. */

@@ -1,4 +1,4 @@
-import { MemoryReference, memoryPool } from '../../../common/base/bytes/counted-memory.ts';
+import type { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
 import { add64 } from '../../../common/base/int64.ts';
 import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
 import { SampledRate } from '../../../common/base/metrics/sampled-rate.ts';
@@ -9,20 +9,13 @@ import type { IndexKind, OpenSegment, SegmentStore } from '../layout/segment-sto
 import type { RemoteSegment, TopicIdPartition } from '../remote-segment.ts';
 import { StoreError } from '../store/object-store.ts';
 import { DownloadCache } from './download-cache.ts';
+import { CHUNK_BYTES, ENTRY_BYTES, RangeCache } from './range-cache.ts';
 import { isPlausibleIndex } from './remote-indexes.ts';
 
 const MIB = 1024 * 1024;
-/** Records are downloaded in parts of this size: the default of `max.partition.fetch.bytes`. */
-export const CHUNK_BYTES = MIB;
-const CHUNKS_BYTES_MAX = 48 * MIB;
-/** The part of the chunks that may be prefetched, for all readers together. */
-const AHEAD_BYTES_MAX = 32 * MIB;
-const CHUNK_UNUSED_MS = 30_000;
 /** Apache Kafka keeps 1 GiB of indexes on disk. Here they are in memory. */
 const INDEXES_BYTES_MAX = 32 * MIB;
 const OPEN_SEGMENTS_MAX = 2_000;
-/** The memory that an entry of the cache takes beside its content. */
-const ENTRY_BYTES = 512;
 const LOG_PERIOD_MS = 60_000;
 
 export interface RemoteReaderOptions {
@@ -48,7 +41,7 @@ export class RemoteReader {
   private readonly options: RemoteReaderOptions;
   private readonly segments: DownloadCache<OpenSegment>;
   private readonly indexes: DownloadCache<Buffer | undefined>;
-  private readonly chunks: DownloadCache<MemoryReference>;
+  private readonly records: RangeCache;
   private readonly rate: SampledRate;
   private readonly counts = { requests: 0, bytes: 0, errors: 0, running: 0 };
   private lastError: string | undefined;
@@ -71,11 +64,9 @@ export class RemoteReader {
       unusedMsMax,
       sizeOf: index => ENTRY_BYTES + (index?.length ?? 0),
     });
-    this.chunks = new DownloadCache(runtime, {
-      bytesMax: () => CHUNKS_BYTES_MAX,
-      unusedMsMax: () => CHUNK_UNUSED_MS,
-      sizeOf: chunk => ENTRY_BYTES + chunk.bytes.length,
-      release: chunk => chunk.release(),
+    this.records = new RangeCache(runtime, async (segment, target, position) => {
+      await (await this.open(segment)).read(target, position);
+      this.lastError = undefined;
     });
     this.rate = new SampledRate(
       {
@@ -87,7 +78,7 @@ export class RemoteReader {
   }
 
   get stats(): RemoteReadStats {
-    return { ...this.counts, cacheBytes: this.chunks.bytes + this.indexes.bytes, lastError: this.lastError };
+    return { ...this.counts, cacheBytes: this.records.bytes + this.indexes.bytes, lastError: this.lastError };
   }
 
   /** See `RemoteLog.mayRead`. */
@@ -96,6 +87,11 @@ export class RemoteReader {
     if (this.counts.running >= config.int('remote.log.reader.max.pending.tasks')) return false;
     const bound = config.long('remote.log.manager.fetch.max.bytes.per.second');
     return this.rate.measure(this.runtime.clock.monotonicMs()) <= bound;
+  }
+
+  /** See {@link RangeCache.hasRoomForRest}. */
+  get hasRoomForRest(): boolean {
+    return this.records.hasRoomForRest;
   }
 
   /** Counts the records that a client has got, also for the quota. */
@@ -127,43 +123,34 @@ export class RemoteReader {
   }
 
   /** Returns `length` bytes of the records of a segment, which must lie within it. The caller releases them. */
-  async bytesOf(segment: RemoteSegment, position: number, length: number): Promise<MemoryReference> {
-    const first = Math.floor(position / CHUNK_BYTES);
-    const last = Math.floor((position + length - 1) / CHUNK_BYTES);
-    const part = (chunk: MemoryReference, slot: number): Buffer => {
-      const start = position - slot * CHUNK_BYTES;
-      return chunk.bytes.subarray(Math.max(0, start), start + length);
-    };
-    if (first === last)
-      return await this.useChunk(segment, first, chunk => new MemoryReference(part(chunk, first)));
-    // After a failure this memory is not released, because other chunks may still be copied into it.
-    const whole = memoryPool.take(length);
-    const copies = Array.from({ length: last - first + 1 }, (_, index) => {
-      const slot = first + index;
-      const at = Math.max(0, slot * CHUNK_BYTES - position);
-      return this.useChunk(segment, slot, chunk => part(chunk, slot).copy(whole.bytes, at));
-    });
-    await Promise.all(copies);
-    return whole;
+  bytesOf(segment: RemoteSegment, position: number, length: number): Promise<MemoryReference> {
+    return this.records.read(segment, position, length);
+  }
+
+  /** Keeps the bytes from `position` to `end`, which a read has downloaded and not served, for the next read. */
+  keepRest(segment: RemoteSegment, position: number, end: number): void {
+    for (let from = position; from < end; ) from = this.records.keep(segment, from, 'rest') ?? end;
   }
 
   /**
-   * Starts the downloads of up to `bytes` from `position` of the segment at `slot` of `chain` on, and goes on in the
+   * Starts the downloads of up to `bytes` after `position` of the segment at `slot` of `chain`, and goes on in the
    * segments that follow it without an overlap.
    */
   readAhead(chain: readonly RemoteSegment[], slot: number, position: number, bytes: number): void {
-    let left = bytes;
-    let from = Math.floor(position / CHUNK_BYTES);
-    for (let next = slot; next < chain.length; next++) {
-      const segment = chain[next]!;
-      if (next > slot && segment.startOffset !== add64(chain[next - 1]!.endOffset, 1)) return;
-      for (let chunk = from; chunk * CHUNK_BYTES < segment.sizeInBytes; chunk++) {
-        if (left <= 0 || this.chunks.aheadBytes >= AHEAD_BYTES_MAX || this.isClosed) return;
-        this.chunks.prefetch(`${segment.id} ${chunk}`, CHUNK_BYTES, () => this.downloadChunk(segment, chunk));
-        // A small segment counts as a whole chunk, which limits the number of requests.
-        left -= CHUNK_BYTES;
+    if (this.isClosed || bytes === 0) return;
+    const { records } = this;
+    const partBytes = Math.min(CHUNK_BYTES, bytes);
+    // A small segment counts as a whole part, which limits the number of requests.
+    let parts = Math.floor(bytes / partBytes);
+    let segment = chain[slot]!;
+    let from: number | undefined = records.keep(segment, position, 'ahead') ?? position;
+    for (let next = slot + 1; parts > 0 && from !== undefined; parts--) {
+      if (from < segment.sizeInBytes) from = records.keep(segment, from, 'ahead', partBytes);
+      else if (chain[next]?.startOffset !== add64(segment.endOffset, 1)) return;
+      else {
+        segment = chain[next++]!;
+        from = segment.sizeInBytes === 0 ? 0 : records.keep(segment, 0, 'ahead', partBytes);
       }
-      from = 0;
     }
   }
 
@@ -174,7 +161,7 @@ export class RemoteReader {
       if (index === undefined || isPlausibleIndex(kind, index, segment)) return index;
       throw await this.damaged(segment, `its index of ${kind} does not fit it`);
     };
-    return this.indexes.use(`${segment.id} ${kind}`, download, index => index);
+    return this.indexes.get(`${segment.id} ${kind}`, download);
   }
 
   /**
@@ -192,7 +179,7 @@ export class RemoteReader {
   }
 
   forget({ id }: Pick<RemoteSegment, 'id'>): void {
-    for (const cache of [this.segments, this.indexes, this.chunks]) cache.forget(id);
+    for (const cache of [this.segments, this.indexes, this.records]) cache.forget(id);
   }
 
   close(): void {
@@ -202,27 +189,6 @@ export class RemoteReader {
 
   private open(segment: RemoteSegment): Promise<OpenSegment> {
     if (this.isClosed) return Promise.reject(new StoreError('unavailable', 'the broker is stopping'));
-    return this.segments.use(
-      segment.id,
-      () => this.options.store.open(segment),
-      open => open,
-    );
-  }
-
-  private useChunk<Result>(
-    segment: RemoteSegment,
-    slot: number,
-    take: (chunk: MemoryReference) => Result,
-  ): Promise<Result> {
-    return this.chunks.use(`${segment.id} ${slot}`, () => this.downloadChunk(segment, slot), take);
-  }
-
-  private async downloadChunk(segment: RemoteSegment, slot: number): Promise<MemoryReference> {
-    const open = await this.open(segment);
-    const position = slot * CHUNK_BYTES;
-    const chunk = memoryPool.take(Math.min(CHUNK_BYTES, segment.sizeInBytes - position));
-    await open.read(chunk.bytes, position);
-    this.lastError = undefined;
-    return chunk;
+    return this.segments.get(segment.id, () => this.options.store.open(segment));
   }
 }

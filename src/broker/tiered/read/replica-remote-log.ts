@@ -15,27 +15,33 @@ import { withoutRecords } from '../../log/tier/remote-reads.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import type { Clock } from '../../../common/runtime/runtime.ts';
 import type { PartitionSegments, SegmentCatalog } from '../catalog/segment-catalog.ts';
 import { epochAt, Lineage, type ReplicaHistory } from '../lineage.ts';
 import { type RemoteSegment, SegmentState, type TopicIdPartition } from '../remote-segment.ts';
 import { type EvidenceSource, SegmentEvidence } from '../segment-evidence.ts';
 import { StoreError } from '../store/object-store.ts';
 import { abortedTransactionsOf, firstInSegment } from './remote-lookups.ts';
-import { CHUNK_BYTES, type RemoteReader } from './remote-reader.ts';
-import { type CheckedBatches, SegmentCursor } from './segment-cursor.ts';
+import { CHUNK_BYTES } from './range-cache.ts';
+import type { RemoteReader } from './remote-reader.ts';
+import { type CheckedBatches, SegmentCursor, STEP_BYTES_MIN } from './segment-cursor.ts';
 
 /** The number of readers of one partition whose places are remembered. */
 const HINTS_MAX = 16;
-/** With 50 ms for a request to the store, this much in flight gives one reader up to 320 MB/s. */
-const AHEAD_BYTES_MAX = 16 * CHUNK_BYTES;
-/** The least that one step reads. An offset can be this far behind its index entry. */
-const STEP_BYTES_MIN = 64 * 1024;
+/** Nothing is downloaded early for a reader that has stayed away for so long: it might expire unread. */
+const SLOW_READER_MS = 10_000;
+/** The part of a read that may be downloaded twice, because the cache cannot keep it. */
+const WASTED_SHARE_MAX = 1 / 8;
 
 /** Where a read has ended. A reader that continues there reads in order, so its next records are prefetched. */
 interface ReadHint {
   readonly segmentId: RemoteSegment['id'];
   readonly position: number;
   readonly aheadBytes: number;
+  /** The size of the largest batch of the read. */
+  readonly batchBytes: number;
+  /** Monotonic clock. */
+  readonly endedMs: number;
 }
 
 /** Offsets that only lost segments had. `to` is exclusive. */
@@ -53,6 +59,7 @@ export class ReplicaRemoteLog implements RemoteLog {
   /** Whether the latest attempt to start after the tier was refused, because the log has the last copy of records. */
   private isHeldBack = false;
   private readonly log: UnifiedLog;
+  private readonly clock: Clock;
   private readonly catalog: SegmentCatalog;
   private readonly reader: RemoteReader;
   private readonly isInDoubt: (segment: RemoteSegment) => boolean;
@@ -72,6 +79,7 @@ export class ReplicaRemoteLog implements RemoteLog {
     this.partition = { topicId: log.topicId!, ...log.topicPartition };
     this.log = log;
     this.evidence = new SegmentEvidence(this.partition, source);
+    this.clock = source.clock;
     this.catalog = source.catalog;
     this.reader = reader;
     this.isInDoubt = isInDoubt;
@@ -165,11 +173,10 @@ export class ReplicaRemoteLog implements RemoteLog {
   }
 
   read(request: RemoteRead): Promise<FetchDataInfo | undefined> {
-    const { startOffset, maxBytes } = request;
+    const { startOffset } = request;
     return this.run(startOffset, async () => {
       const hint = this.hints?.get(startOffset);
-      const aheadBytes =
-        hint === undefined ? 0 : Math.min(AHEAD_BYTES_MAX, 2 * Math.max(hint.aheadBytes, CHUNK_BYTES));
+      const { stepBytes, aheadBytes } = this.sizesOf(request, hint);
       for (let offset = startOffset; offset < this.log.localLogStartOffset; ) {
         const segment = await this.segmentWith(offset);
         const place = hint?.segmentId === segment.id ? { position: hint.position, offset } : undefined;
@@ -177,10 +184,10 @@ export class ReplicaRemoteLog implements RemoteLog {
           place === undefined
             ? await SegmentCursor.before(this.reader, segment, offset)
             : new SegmentCursor(this.reader, segment, place);
-        for (
-          let read: CheckedBatches | undefined;
-          (read = await cursor.next(Math.max(maxBytes, STEP_BYTES_MIN)));
-        ) {
+        // The downloads ahead of a reader begin beside its second read, not after it.
+        if (place !== undefined && hint?.aheadBytes === 0)
+          this.readAhead(segment, place.position, aheadBytes);
+        for (let read: CheckedBatches | undefined; (read = await cursor.next(stepBytes)); ) {
           try {
             const wanted = read.batches.filter(batch => batch.lastOffset >= offset);
             if (wanted.length > 0)
@@ -193,6 +200,32 @@ export class ReplicaRemoteLog implements RemoteLog {
       }
       return undefined;
     });
+  }
+
+  /**
+   * The bytes that a read takes at once, and the bytes that are downloaded ahead of it. A step ends within a batch, and
+   * the next read needs that rest. If a large rest would be lost, the step is 0: exactly one batch.
+   */
+  private sizesOf(
+    { maxBytes, aheadBytesMax = 0 }: RemoteRead,
+    hint: ReadHint | undefined,
+  ): { stepBytes: number; aheadBytes: number } {
+    const stepBytes = Math.max(maxBytes, STEP_BYTES_MIN);
+    // A consumer of few partitions saves a round trip if its first download also serves its next reads.
+    if (hint === undefined) return { stepBytes: Math.max(stepBytes, aheadBytesMax >> 4), aheadBytes: 0 };
+    if (this.clock.monotonicMs() - hint.endedMs < SLOW_READER_MS) {
+      const aheadBytes = Math.min(aheadBytesMax, 2 * Math.max(hint.aheadBytes, CHUNK_BYTES));
+      if (aheadBytes >= Math.min(stepBytes, CHUNK_BYTES)) return { stepBytes, aheadBytes };
+      if (this.reader.hasRoomForRest) return { stepBytes, aheadBytes: 0 };
+    }
+    return { stepBytes: hint.batchBytes > maxBytes * WASTED_SHARE_MAX ? 0 : maxBytes, aheadBytes: 0 };
+  }
+
+  private readAhead(segment: RemoteSegment, position: number, aheadBytes: number): void {
+    const lineage = this.loadedLineage();
+    const slot = lineage.slotFrom(segment.endOffset);
+    if (lineage.chain[slot]?.id === segment.id)
+      this.reader.readAhead(lineage.chain, slot, position, aheadBytes);
   }
 
   private async answer(
@@ -210,11 +243,11 @@ export class ReplicaRemoteLog implements RemoteLog {
       segmentId: segment.id,
       position: position + end,
       aheadBytes,
+      batchBytes: batches.reduce((most, { sizeInBytes }) => Math.max(most, sizeInBytes), 0),
+      endedMs: this.clock.monotonicMs(),
     });
-    const lineage = this.loadedLineage();
-    const slot = lineage.slotFrom(segment.endOffset);
-    if (lineage.chain[slot]?.id === segment.id)
-      reader.readAhead(lineage.chain, slot, position + end, aheadBytes);
+    reader.keepRest(segment, position + end, position + memory.bytes.length);
+    this.readAhead(segment, position + end, aheadBytes);
     const needsAborted = request.onlyCommitted && batches.some(batch => batch.isTransactional);
     const abortedTransactions = needsAborted
       ? await abortedTransactionsOf(reader, log, offset => this.segmentWith(offset), [

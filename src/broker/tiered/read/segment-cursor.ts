@@ -19,6 +19,9 @@ import type { RemoteReader } from './remote-reader.ts';
 /** A larger length counts as damage, so that a flipped bit allocates no gigabyte. */
 const BATCH_BYTES_MAX = 256 * 1024 * 1024;
 
+/** Fewer bytes are not worth a request of their own. An offset can be this far behind its index entry. */
+export const STEP_BYTES_MIN = 64 * 1024;
+
 /** The start of a batch in a remote segment. */
 export interface SegmentPlace {
   readonly position: number;
@@ -59,6 +62,10 @@ export class SegmentCursor {
       const index = offset > segment.startOffset ? await reader.index(segment, 'offsets') : undefined;
       const position = index === undefined ? 0 : positionBelow(index, segment, offset);
       if (position === 0) return new SegmentCursor(reader, segment);
+      // One request gets the header of the batch and, if the batch is small, its records.
+      (
+        await reader.bytesOf(segment, position, Math.min(STEP_BYTES_MIN, segment.sizeInBytes - position))
+      ).release();
       // No checksum covers the base offset of the batch at `position`. It is not served, and it vouches for the next
       // one.
       const cursor = new SegmentCursor(reader, segment, { position, offset: segment.startOffset });

@@ -1,7 +1,8 @@
 import { add64, type Offset } from '../../../common/base/int64.ts';
 import type { CopySource } from '../../log/repair/copy-source.ts';
 import type { Lineage } from '../lineage.ts';
-import { CHUNK_BYTES, type RemoteReader } from './remote-reader.ts';
+import { CHUNK_BYTES } from './range-cache.ts';
+import type { RemoteReader } from './remote-reader.ts';
 import { SegmentCursor } from './segment-cursor.ts';
 
 /** The remote segments of a replica as a source for its repair. A leader copies only committed records. */

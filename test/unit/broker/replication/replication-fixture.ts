@@ -213,6 +213,7 @@ export class TestBroker {
       apiVersion: version,
       principal: 'User:ANONYMOUS',
       clientId: 'consumer',
+      connectionId: 'connection',
       onClose: onClose ?? (() => {}),
       onSent: (callback: () => void) => this.unsent.push(callback),
     } as unknown as RequestContext;

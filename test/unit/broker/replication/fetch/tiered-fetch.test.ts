@@ -126,6 +126,42 @@ describe('a fetch of remote offsets', () => {
     expect(readAll().map(({ slices }) => slices.length)).toEqual([3, 3, 3, 3, 3, 3]);
   });
 
+  it('has at most 16 MiB on their way to one connection, and leaves room for other readers', async () => {
+    const cluster = await offloadedPartitions(18);
+    cluster.holdStore();
+    await begin(cluster, Array(18).fill(0));
+    expect(cluster.tier.reads).toHaveLength(16);
+    cluster.broker(1).partition(17).log!.read(0, MIB, 'highWatermark', true, false, 'another connection');
+    expect(cluster.tier.reads.slice(15).map(({ aheadBytesMax }) => aheadBytesMax)).toEqual([
+      MIB / 16,
+      16 * MIB,
+    ]);
+  });
+
+  it('serves the rest of a download later, without the aborted transactions that have ended before it', async () => {
+    const cluster = new TieredCluster([1]);
+    await cluster.start({ replicas: [1] });
+    for (const [baseSequence, commits] of [false, true, false].entries()) {
+      await cluster.write(0, { producerId: 7, producerEpoch: 0, baseSequence, isTransactional: true });
+      cluster.broker(1).log.appendAsLeader(markerOf(7, 0, commits), 0, { origin: 'coordinator' });
+    }
+    await cluster.write();
+    await cluster.offload();
+    const read = (offset: number, maxBytes: number) => {
+      const { slices, abortedTransactions } = cluster
+        .broker(1)
+        .log.read(offset, maxBytes, 'txnCommitted', true);
+      const batches = slices.flatMap(slice => [...batchesOf(slice.load() as Buffer)]);
+      return [batches.map(each => each.baseOffset), abortedTransactions?.map(each => each.firstOffset)];
+    };
+    read(0, MIB);
+    await cluster.clock.settle();
+    expect(read(0, 1)).toEqual([[0], [0, 4]]);
+    expect(read(1, 1)).toEqual([[1], [0, 4]]);
+    expect(read(2, MIB)).toEqual([[2, 3, 4, 5], [4]]);
+    expect(cluster.tier.reads).toHaveLength(1);
+  });
+
   it.each([
     ['the catalog is not loaded', Errors.REPLICA_NOT_AVAILABLE],
     ['the store fails', Errors.KAFKA_STORAGE_ERROR],

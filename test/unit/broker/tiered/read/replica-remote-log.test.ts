@@ -7,7 +7,8 @@ import { ProducerStateEntry } from '../../../../../src/broker/log/producers/prod
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
-import { CHUNK_BYTES, RemoteReader } from '../../../../../src/broker/tiered/read/remote-reader.ts';
+import { CHUNK_BYTES } from '../../../../../src/broker/tiered/read/range-cache.ts';
+import { RemoteReader } from '../../../../../src/broker/tiered/read/remote-reader.ts';
 import { ReplicaRemoteLog } from '../../../../../src/broker/tiered/read/replica-remote-log.ts';
 import { type RemoteSegment, SegmentState } from '../../../../../src/broker/tiered/remote-segment.ts';
 import { StoreError } from '../../../../../src/broker/tiered/store/object-store.ts';
@@ -43,7 +44,7 @@ function setUp(configLines = '') {
   const logger = new MemoryLogger();
   const catalog = new MemoryCatalog();
   const stored = new Map();
-  const store = { requests: [] as string[], before: undefined as (() => unknown) | undefined };
+  const store = { requests: [] as string[], bytes: 0, before: undefined as (() => unknown) | undefined };
   const request = async (what: string) => {
     store.requests.push(what);
     await store.before?.();
@@ -51,7 +52,8 @@ function setUp(configLines = '') {
   const open = async ({ id, startOffset }: RemoteSegment) => ({
     name: `store/${startOffset}.log`,
     read: async (target: Buffer, position: number) => {
-      await request(`${startOffset}@${position / CHUNK_BYTES}`);
+      store.bytes += target.length;
+      await request(`${startOffset}@${Math.floor(position / CHUNK_BYTES)}`);
       stored.get(id).log.copy(target, 0, position, position + target.length);
     },
     index: async (kind: string) => {
@@ -104,7 +106,7 @@ function setUp(configLines = '') {
 
   async function read(startOffset: number, more = {}) {
     const limits = { maxOffset: 1_000, maxBytes: CHUNK_BYTES, minOneMessage: true, onlyCommitted: false };
-    const data = await remote.read({ startOffset, ...limits, ...more });
+    const data = await remote.read({ startOffset, ...limits, aheadBytesMax: 16 * CHUNK_BYTES, ...more });
     const bytes = Buffer.concat(data?.slices.map(slice => slice.load() as Buffer) ?? []);
     for (const slice of data?.slices ?? []) slice.release();
     const found = [...batchesOf(bytes)];
@@ -143,14 +145,14 @@ describe('a read from the tier', () => {
     expect((await read(5, { maxBytes: 1, minOneMessage: false })).bases).toEqual([]);
   });
 
-  test('gives each batch once across chunks and overlapping segments, and downloads each chunk once', async () => {
+  test('gives each batch once across chunks and overlapping segments, and downloads each byte once', async () => {
     const { add, readAll, store } = setUp();
     const all = [...batches(0, 30, 100_000), batch(30, 1_200_000), ...batches(32, 50, 60_000)];
-    add(0, 19, all.slice(0, 10));
-    add(14, 39, all.slice(7, 20));
-    add(40, 49, all.slice(20));
+    const stored = [add(0, 19, all.slice(0, 10)), add(14, 39, all.slice(7, 20)), add(40, 49, all.slice(20))];
     expect((await readAll(0, { maxBytes: 300_000 })).bytes.equals(Buffer.concat(all))).toBe(true);
-    expect(store.requests).toEqual([...new Set(store.requests)]);
+    // Of the three batches that the second segment repeats, only the last is read: it vouches for the next one.
+    const skipped = 2 * all[7]!.length;
+    expect(store.bytes).toBe(stored.reduce((sum, { log }) => sum + log.length, -skipped));
   });
 
   test('prefetches for a reader that reads in order, also in the next segment, and frees it when idle', async () => {
