@@ -5,6 +5,7 @@ import { READ_TLS_TASK, READ_TLS_TASK_LOCATION } from '../../common/security/tls
 import { READ_KEYS_TASK, READ_KEYS_TASK_LOCATION } from '../share-delivery/record-keys.ts';
 import { SELECT_RECORDS_TASK, SELECT_RECORDS_TASK_LOCATION } from '../share-delivery/record-selector.ts';
 import { MD5_TASK, MD5_TASK_LOCATION } from '../tiered/store/md5-task.ts';
+import { SIGNING_TASK, SIGNING_TASK_LOCATION } from '../tiered/store/signing-task.ts';
 import { INSPECTION_TASKS } from './record-checks/inspection-tasks.ts';
 import type { TaskLocation } from '../../common/runtime/node/workers/worker-task.ts';
 
@@ -17,5 +18,6 @@ export const WORKER_TASKS: ReadonlyMap<string, TaskLocation> = new Map<string, T
   [READ_KEYS_TASK, READ_KEYS_TASK_LOCATION],
   [SELECT_RECORDS_TASK, SELECT_RECORDS_TASK_LOCATION],
   [MD5_TASK, MD5_TASK_LOCATION],
+  [SIGNING_TASK, SIGNING_TASK_LOCATION],
   ...INSPECTION_TASKS,
 ]);

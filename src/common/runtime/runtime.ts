@@ -374,6 +374,17 @@ export interface HttpAnswer {
 export interface HttpClient {
   /** Rejects if there is no whole answer in time, or with the code EMSGSIZE if it is too large. */
   ask(request: HttpRequest): Promise<HttpAnswer>;
+  /**
+   * As {@link ask}, but off the event loop. The {@link Executor}'s `task` first gets a {@link RequestToSign} there, and
+   * returns the headers to send. A body in a `SharedArrayBuffer` is not copied. Also rejects if the worker ends; the
+   * request may have arrived then. Returns `undefined` if the task is not registered.
+   */
+  askInWorker?(request: HttpRequest, task: string, key: unknown): Promise<HttpAnswer> | undefined;
+}
+
+export interface RequestToSign<Key = unknown> {
+  readonly request: Pick<HttpRequest, 'url' | 'method' | 'headers' | 'body'>;
+  readonly key: Key;
 }
 
 /** A request that an {@link HttpServer} has received. */

@@ -1,5 +1,4 @@
 import { setMaxListeners } from 'node:events';
-import { AwsV4Signer } from 'aws4fetch';
 import { Backoff } from '../../../common/base/backoff.ts';
 import { type NamedProxy, proxyFor } from '../../../common/config/http-proxies.ts';
 import type { AwsCredentials, S3Config } from '../../../common/config/tier/s3-config.ts';
@@ -9,6 +8,7 @@ import { sleep } from '../../../common/runtime/waits.ts';
 import { CredentialCache, IssuerAwayError, signingTime } from './aws-credentials.ts';
 import { StoreError } from './object-store.ts';
 import { proxyAdvice, proxyRefusalOf, type Refusal, refusalOf } from './s3-refusal.ts';
+import { SIGNING_TASK, type SigningKey, signedHeaders } from './signing-task.ts';
 
 const BACKOFF = new Backoff(100, Infinity, 3);
 /** An attempt is given up when no byte has moved for this time. */
@@ -35,8 +35,8 @@ export interface S3Request {
   readonly isForBucket?: boolean;
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
-  /** `md5` is in base64. The store refuses bytes that do not match it. */
-  readonly body?: { readonly bytes: Uint8Array; readonly md5: string };
+  /** `md5` is in base64. The store refuses bytes that do not match it. Left out, it is computed with the signature. */
+  readonly body?: { readonly bytes: Uint8Array; readonly md5?: string };
   readonly target?: Buffer;
   /** The size limit of an object that is returned whole. */
   readonly maxBytes?: number;
@@ -67,7 +67,6 @@ export class S3Client {
   private readonly proxy: NamedProxy | undefined;
   private readonly credentials: CredentialCache;
   private readonly closing = new AbortController();
-  private signingKeys = new Map<string, ArrayBuffer>();
   private tls: TlsSettings | undefined;
 
   constructor(runtime: Runtime, config: S3Config) {
@@ -120,11 +119,12 @@ export class S3Client {
       return { failure: 'credentials', code: '', reason, isPassing: error instanceof IssuerAwayError };
     }
     const { method, body, target, maxBytes, element } = request;
-    const { attemptTimeoutMs } = this.config;
+    const { attemptTimeoutMs, region, bucket, bucketUrl } = this.config;
     let answer: HttpAnswer;
     try {
-      answer = await this.ask({
-        ...(await this.sign(request, credentials)),
+      const question: HttpRequest = {
+        url: this.urlOf(request),
+        headers: { ...request.headers, ...(body?.md5 === undefined ? {} : { 'content-md5': body.md5 }) },
         method,
         body: body?.bytes,
         target,
@@ -134,13 +134,17 @@ export class S3Client {
         maxBytes: maxBytes === undefined ? XML_MAX_BYTES : Math.max(maxBytes, 65_536),
         // If one connection is dead, the idle ones may be dead too.
         keepsAlive: attempt === 1,
+      };
+      answer = await this.ask(question, {
+        credentials,
+        region,
+        datetime: signingTime(this.runtime.clock.wallMs()),
       });
     } catch (error) {
       return this.failureOf(error as Error & { code?: string }, request);
     }
     const isSuccess = answer.status >= 200 && answer.status < 300;
     if (isSuccess && (element === undefined || hasElement(answer.body, element))) return answer;
-    const { region, bucket, bucketUrl } = this.config;
     // Without a tunnel, the proxy can answer in the store's place.
     const isOfProxy = bucketUrl.startsWith('http:') && !isSuccess && !answer.body.includes('<Code>');
     if (this.proxy !== undefined && isOfProxy) return proxyRefusalOf(answer.status, this.proxy);
@@ -182,40 +186,26 @@ export class S3Client {
     return { ...lasting, reason, isPassing: true };
   }
 
-  private async sign(
-    request: S3Request,
-    credentials: AwsCredentials,
-  ): Promise<Pick<HttpRequest, 'url' | 'headers'>> {
-    const { method, key, isForBucket, query = {}, body } = request;
-    const { bucketUrl, region } = this.config;
+  private urlOf({ key, isForBucket, query = {} }: S3Request): string {
     const path = isForBucket ? '' : `/${key.split('/').map(encode).join('/')}`;
     const search = Object.entries(query).map(([name, value]) => `${name}=${encode(value)}`);
-    const url = bucketUrl + path + (search.length === 0 ? '' : `?${search.join('&')}`);
-    // The signer adds an entry for each day and each secret.
-    if (this.signingKeys.size > 4) this.signingKeys = new Map();
-    const signer = new AwsV4Signer({
-      method,
-      url,
-      headers: body === undefined ? { ...request.headers } : { ...request.headers, 'content-md5': body.md5 },
-      accessKeyId: credentials.accessKeyId,
-      secretAccessKey: credentials.secretAccessKey,
-      ...(credentials.sessionToken === undefined ? {} : { sessionToken: credentials.sessionToken }),
-      service: 's3',
-      region,
-      cache: this.signingKeys,
-      datetime: signingTime(this.runtime.clock.wallMs()),
-    });
-    return { url, headers: Object.fromEntries((await signer.sign()).headers) };
+    return this.config.bucketUrl + path + (search.length === 0 ? '' : `?${search.join('&')}`);
   }
 
-  private async ask(request: HttpRequest): Promise<HttpAnswer> {
+  /** A request with a `key` is signed and sent by a worker, if the runtime has one for that. */
+  private async ask(request: HttpRequest, key?: SigningKey): Promise<HttpAnswer> {
     const { http, disk } = this.runtime;
     const { caPath } = this.config;
     if (http === undefined) throw new Error('this process cannot ask servers by HTTP');
     if (caPath !== undefined && [request, request.proxy].some(hop => hop?.url.startsWith('https:'))) {
       this.tls ??= trusting(decodeText(disk.readFileSync(caPath)).text, caPath);
     }
-    return http.ask({ ...request, tls: this.tls, signal: this.closing.signal });
+    const whole = { ...request, tls: this.tls, signal: this.closing.signal };
+    if (key === undefined) return http.ask(whole);
+    return (
+      http.askInWorker?.(whole, SIGNING_TASK, key) ??
+      http.ask({ ...whole, headers: await signedHeaders({ request, key }) })
+    );
   }
 }
 

@@ -16,6 +16,8 @@ import { PARTS_IN_FLIGHT, type Part, UploadParts } from './upload-parts.ts';
 import { elementsOf, escapeXml, textOf } from './xml-text.ts';
 
 const PARTS_MAX = 10_000;
+/** An object in memory of up to this size does not wait for the memory of a part. */
+const SMALL_BYTES = 1024 * 1024;
 const DELETE_BATCH_KEYS = 1000;
 /** So many keys are deleted with a request for each, which every store supports. */
 const FEW_KEYS = 8;
@@ -58,8 +60,11 @@ export class S3Store implements ObjectStore {
 
   async put(key: string, content: Buffer | ObjectSource): Promise<void> {
     const size = Buffer.isBuffer(content) ? content.length : content.sizeInBytes;
-    if (size > this.partBytes) await this.putInParts(key, content, size);
-    else await this.parts.with(content, 0, body => this.upload({ key, body, headers: this.headersOf(key) }));
+    if (size > this.partBytes) return this.putInParts(key, content, size);
+    const headers = this.headersOf(key);
+    if (Buffer.isBuffer(content) && size <= SMALL_BYTES)
+      await this.upload({ key, body: { bytes: content }, headers });
+    else await this.parts.with(content, 0, body => this.upload({ key, body, headers }));
   }
 
   async get(key: string, maxBytes: number): Promise<Buffer> {

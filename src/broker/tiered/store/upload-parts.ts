@@ -41,9 +41,6 @@ export class UploadParts {
     position: number,
     use: (part: Part) => Promise<T>,
   ): Promise<T> {
-    if (Buffer.isBuffer(content) && content.length <= Math.min(READ_BYTES, this.partBytes)) {
-      return use({ bytes: content, md5: await this.md5OnLoop(content) });
-    }
     const [source, slots] = Buffer.isBuffer(content)
       ? [this.sourceOf(content), this.bufferSlots]
       : [content, this.slots];
@@ -88,7 +85,7 @@ export class UploadParts {
   }
 
   private md5OfShared(bytes: Buffer): Promise<string> {
-    if (bytes.length <= READ_BYTES) return this.md5OnLoop(bytes);
+    if (bytes.length <= HASH_BYTES) return this.md5OnLoop(bytes);
     // The runtime of a command has no such task.
     return (this.runtime.executor.run(MD5_TASK, bytes) as Promise<string>).catch(() => this.md5OnLoop(bytes));
   }

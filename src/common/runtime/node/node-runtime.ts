@@ -46,6 +46,12 @@ export class NodeRuntime implements Runtime {
       );
       return (await this.httpClient).ask(request);
     },
+    askInWorker: (request, task, key) => {
+      const signer = this.tasks.get(task);
+      if (signer === undefined) return undefined;
+      this.workerHttp ??= import('./http/worker-http.ts');
+      return this.workerHttp.then(({ askInWorker }) => askInWorker(this.runTransfer, request, signer, key));
+    },
   };
   /** Loaded on first use: only the console and nodes that publish metrics need it. */
   readonly httpServer: HttpServer = {
@@ -61,10 +67,16 @@ export class NodeRuntime implements Runtime {
   };
   readonly process: ProcessStats = new NodeProcessStats();
   private readonly kerberos = new Map<string | undefined, Kerberos>();
+  private readonly tasks: ReadonlyMap<string, TaskLocation>;
+  private readonly runTransfer: NodeExecutor['runTransfer'];
   private httpClient: Promise<HttpClient> | undefined;
+  private workerHttp: Promise<typeof import('./http/worker-http.ts')> | undefined;
 
   constructor(options: NodeRuntimeOptions = {}) {
     this.network = new NodeNetwork(options.onAcceptError);
-    this.executor = new NodeExecutor(options.tasks ?? new Map());
+    this.tasks = options.tasks ?? new Map();
+    const executor = new NodeExecutor(this.tasks);
+    this.executor = executor;
+    this.runTransfer = (location, input) => executor.runTransfer(location, input);
   }
 }

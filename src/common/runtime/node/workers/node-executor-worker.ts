@@ -1,6 +1,6 @@
 import { setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
-import { runHere, type TaskReply, type TaskRequest } from './worker-task.ts';
+import { MOVED, runHere, type TaskReply, type TaskRequest } from './worker-task.ts';
 
 /* The program of one worker thread of {@link NodeExecutor}. */
 
@@ -21,7 +21,10 @@ if (process.platform === 'linux' && workerData === 'background') {
 
 port.on('message', (request: TaskRequest) => {
   runHere(request, request.input).then(
-    output => port.postMessage({ id: request.id, output } satisfies TaskReply),
+    output => {
+      const moved = (output as { [MOVED]?: ArrayBuffer[] } | undefined)?.[MOVED];
+      port.postMessage({ id: request.id, output } satisfies TaskReply, moved);
+    },
     (error: unknown) => port.postMessage({ id: request.id, error } satisfies TaskReply),
   );
 });

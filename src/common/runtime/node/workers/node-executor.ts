@@ -10,7 +10,8 @@ const TASKS_PER_URGENT_WORKER = 3;
 
 /**
  * Runs tasks in two pools of worker threads: one for urgent tasks, and one for all others, which may take seconds. The
- * tasks are fixed when the executor is made: a name can never become the path of a module.
+ * tasks are fixed when the executor is made: a name can never become the path of a module. One more worker runs all
+ * transfers at once, from the first one on.
  *
  * Run from TypeScript sources (tests), where a worker of Node 20 could not load them, tasks run in this thread.
  */
@@ -20,6 +21,8 @@ export class NodeExecutor implements Executor {
   private readonly tasks: ReadonlyMap<string, TaskLocation>;
   private readonly background: WorkerPool;
   private readonly urgent: WorkerPool;
+  /** Urgent, because consumers wait for downloads, and a permit to change a store needs a recent answer of it. */
+  private readonly transfers = new WorkerPool(1, 'urgent', Number.POSITIVE_INFINITY);
   private readonly runsHere = import.meta.url.endsWith('.ts');
   private closed = false;
 
@@ -39,13 +42,21 @@ export class NodeExecutor implements Executor {
   run(task: string, input: unknown): Promise<unknown> {
     const location = this.tasks.get(task);
     if (location === undefined) return Promise.reject(new Error(`no task '${task}' is registered`));
-    if (this.closed) return Promise.reject(new Error('the executor is closed'));
-    if (this.runsHere) return runHere(location, input);
-    return (location.isUrgent === true ? this.urgent : this.background).run(location, input);
+    return this.runIn(location.isUrgent === true ? this.urgent : this.background, location, input);
+  }
+
+  /** Runs a task that mostly waits for the network. */
+  runTransfer(location: TaskLocation, input: unknown): Promise<unknown> {
+    return this.runIn(this.transfers, location, input);
   }
 
   async close(): Promise<void> {
     this.closed = true;
-    await Promise.all([this.background.close(), this.urgent.close()]);
+    await Promise.all([this.background.close(), this.urgent.close(), this.transfers.close()]);
+  }
+
+  private runIn(pool: WorkerPool, location: TaskLocation, input: unknown): Promise<unknown> {
+    if (this.closed) return Promise.reject(new Error('the executor is closed'));
+    return this.runsHere ? runHere(location, input) : pool.run(location, input);
   }
 }

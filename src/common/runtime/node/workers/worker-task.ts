@@ -18,6 +18,9 @@ export interface TaskRequest extends TaskLocation {
   readonly input: unknown;
 }
 
+/** The key under which a task's output may list its `ArrayBuffer`s that leave the worker without a copy. */
+export const MOVED = Symbol('moved');
+
 /** A worker's reply. */
 export interface TaskReply {
   readonly id: number;
