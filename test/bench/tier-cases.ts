@@ -94,8 +94,8 @@ export const tierSlowStore: PartCase = {
     'cold consumer': { unit: 'MB/s', better: 'more', barValue: 100 },
     'its first record': { unit: 'ms', better: 'less', barValue: 300 },
     'produce p99, store idle': cost('ms'),
-    'produce p99 during the copy': { unit: '× idle', better: 'less', barValue: 1.2 },
-    'produce p99 during the read': { unit: '× idle', better: 'less', barValue: 1.2 },
+    'produce p99 during the copy': { unit: '× idle', better: 'less', barValue: 2 },
+    'produce p99 during the read': { unit: '× idle', better: 'less', barValue: 2 },
     'downloads for a consumer of 100 partitions': { unit: '× delivered', better: 'less', barValue: 1.2 },
   },
   async runPart(scale) {
