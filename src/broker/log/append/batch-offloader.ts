@@ -40,10 +40,13 @@ const TYPICAL_RATIO = 4;
 
 /** The least work in one request that is worth a trip to a worker, which costs about 0.05 ms of CPU time. */
 const WORK_MS_MIN = 0.15;
-/** Workers take over when requests with offloadable batches need more than this share of the event loop's time. */
-const LOOP_SHARE_MAX = 0.25;
 /**
- * Workers take over only after the time above {@link LOOP_SHARE_MAX} adds up to this much, so a broker with little load
+ * Workers take over when the estimated work is more than this share of the event loop's idle time. On a slow machine
+ * the estimates are too low: a share of all time would not be reached even when the event loop has no time left.
+ */
+const IDLE_SHARE_MAX = 0.25;
+/**
+ * Workers take over only after the time above {@link IDLE_SHARE_MAX} adds up to this much, so a broker with little load
  * starts no worker.
  */
 const EXCESS_MS_MAX = 20;
@@ -94,16 +97,16 @@ export function batchJob(records: Buffer, config: ValidatorConfig): BatchJob | u
  * Short turns let it refill the workers in time, so all cores stay busy.
  */
 export class BatchOffloader {
-  private readonly runtime: Pick<Runtime, 'clock' | 'executor' | 'timers'>;
+  private readonly runtime: Pick<Runtime, 'clock' | 'executor' | 'process' | 'timers'>;
   private readonly freeSlots: Uint8Array<SharedArrayBuffer>[] = [];
   private slotsInUse = 0;
   private readonly waiting: WaitingRequest[] = [];
   private isTurnScheduled = false;
-  /** The estimated work beyond {@link LOOP_SHARE_MAX} of the time that has passed. */
+  /** The estimated work beyond {@link IDLE_SHARE_MAX} of the idle time. */
   private excessMs = 0;
-  private updatedMs = 0;
+  private idleMs = 0;
 
-  constructor(runtime: Pick<Runtime, 'clock' | 'executor' | 'timers'>) {
+  constructor(runtime: Pick<Runtime, 'clock' | 'executor' | 'process' | 'timers'>) {
     this.runtime = runtime;
   }
 
@@ -119,7 +122,8 @@ export class BatchOffloader {
     if (workMs < WORK_MS_MIN) return undefined;
     this.addWork(workMs);
     if (this.excessMs <= EXCESS_MS_MAX) {
-      this.freeSlots.length = 0;
+      // Near the limit the work changes sides often, and the slots are needed again.
+      if (this.excessMs === workMs) this.freeSlots.length = 0;
       return undefined;
     }
     if (this.slotsInUse < parallelTasks) return this.scanInWorker(jobs);
@@ -140,11 +144,12 @@ export class BatchOffloader {
   }
 
   private addWork(workMs: number): void {
-    const nowMs = this.runtime.clock.monotonicMs();
-    const remainingMs = Math.max(0, this.excessMs - (nowMs - this.updatedMs) * LOOP_SHARE_MAX);
+    const { clock, process } = this.runtime;
+    const idleMs = process?.eventLoop().idleMs ?? clock.monotonicMs();
+    const remainingMs = Math.max(0, this.excessMs - (idleMs - this.idleMs) * IDLE_SHARE_MAX);
     // The cap ends the use of workers soon after the load has ended.
     this.excessMs = Math.min(remainingMs + workMs, 10 * EXCESS_MS_MAX);
-    this.updatedMs = nowMs;
+    this.idleMs = idleMs;
   }
 
   private async scanInWorker(jobs: readonly BatchJob[]): Promise<void> {

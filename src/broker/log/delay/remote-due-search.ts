@@ -25,8 +25,8 @@ export async function searchRemoteDue(
 ): Promise<DueEnd | undefined> {
   const later = await log.fetchOffsetByTimestamp(Math.max(0, latestMs + 1), 'logEnd');
   if (later === undefined) return undefined;
-  // That record may be from before the delay, with the time of its producer. Then only a bisection finds the end of such
-  // records. Its first two probes are at the likely places: the start and the end.
+  // The record that the look-up finds may be from before the delay, with the time of its producer. A bisection finds
+  // the end of such records. Its first two probes are at the likely places: the start and the end.
   let [low, high] = [max64(from, later.offset), to];
   let timestamp: Timestamp | undefined;
   for (let probes = 0; low < high; probes++) {

@@ -18,7 +18,7 @@ import {
   RECORD_BATCH_OVERHEAD,
   RecordBatch,
 } from '../../../../../src/common/record/record-batch.ts';
-import type { Executor } from '../../../../../src/common/runtime/runtime.ts';
+import type { Executor, ProcessStats } from '../../../../../src/common/runtime/runtime.ts';
 import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
 import { LOG_CONFIG } from '../log-fixture.ts';
 
@@ -65,7 +65,7 @@ function validate(records: Buffer, config = configWith()): Buffer | string {
   }
 }
 
-function setUp(changes: Partial<Executor> = {}) {
+function setUp(changes: Partial<Executor> = {}, process?: ProcessStats) {
   const time = { nowMs: 0 };
   const clock = { wallMs: () => NOW_MS, monotonicMs: () => time.nowMs };
   const executor = { ...new ManualRuntime().executor, parallelTasks: 16, ...changes };
@@ -74,7 +74,7 @@ function setUp(changes: Partial<Executor> = {}) {
     ...new ManualRuntime().timers,
     soon: (callback: () => void) => turns.push(callback),
   } as never;
-  return { time, turns, offloader: new BatchOffloader({ clock, executor, timers }) };
+  return { time, turns, offloader: new BatchOffloader({ clock, executor, process, timers }) };
 }
 
 /** A job that counts as `workMs` of work; by default enough to go to a worker at once. */
@@ -204,3 +204,20 @@ describe('the event loop checks batches itself', () => {
     await expect(offloader.offload([job(batch(LZ4))])).rejects.toThrow('the worker has ended');
   });
 });
+
+test.each([
+  [0, true],
+  [0.9, false],
+])(
+  'with an estimate of a fifth of the time, and an idle share of %d, workers take over: %s',
+  (idle, isTaken) => {
+    const eventLoop = (): object => ({ activeMs: 0, idleMs: idle * time.nowMs });
+    const { time, offloader } = setUp({}, { eventLoop } as unknown as ProcessStats);
+    const records = batch(LZ4);
+    const offloads = Array.from({ length: 110 }, () => {
+      time.nowMs++;
+      return offloader.offload([job(records, configWith(), 0.2)]);
+    });
+    expect(offloads.at(-1) !== undefined).toBe(isTaken);
+  },
+);
