@@ -151,7 +151,8 @@ export class SchemasTopic {
     } catch (error) {
       const refusal =
         error instanceof KafkaError || error instanceof ToolError ? this.refusalOf(error) : error;
-      if (progress.begun === undefined || !(refusal instanceof RegistryError)) throw refusal;
+      const isInParts = (progress.begun?.records.length ?? 0) > BATCH_RECORDS_MAX;
+      if (!isInParts || !(refusal instanceof RegistryError)) throw refusal;
       throw new RegistryError(
         Codes.TIMED_OUT,
         `A part of the change is stored. As for the rest: ${refusal.message}`,
