@@ -108,13 +108,16 @@ interface SourceFile {
   readonly code: string;
 }
 
+/** What installing makes. */
+const GENERATED = /\/node_modules$|^config\/codecs\/build$/;
+
 const sources = filesUnder('src', /\.ts$/).map(readSource);
 const tests = filesUnder('test', /\.(ts|mjs)$/).map(readSource);
 
 function filesUnder(folder: string, pattern: RegExp): string[] {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap(entry => {
     const path = `${folder}/${entry.name}`;
-    if (entry.isDirectory()) return entry.name === 'node_modules' ? [] : filesUnder(path, pattern);
+    if (entry.isDirectory()) return GENERATED.test(path) ? [] : filesUnder(path, pattern);
     return pattern.test(entry.name) ? [path] : [];
   });
 }
