@@ -34,8 +34,9 @@ export interface DeleteRecordsOptions {
 /** The new log start offsets, by entry index. */
 type Deletions = Map<number, { partition: Partition; offset: Offset }>;
 
-/** The pseudo entry index that stands for the pending checkpoint write. */
+/** The pseudo entry indexes that stand for the pending checkpoint write, and for the searches for due records. */
 const CHECKPOINTS = -1;
+const SEARCHES = -2;
 
 /**
  * A DeleteRecords request (KIP-107). The local log start offsets advance at once and are checkpointed. The request then
@@ -47,7 +48,7 @@ export class DelayedDeleteRecords {
   private readonly onComplete: DeleteRecordsCallback;
   /** The cancel functions of the pending waits, by entry index. */
   private readonly cancels = new Map<number, () => void>();
-  private timer: Timer | undefined;
+  private readonly timer: Timer;
 
   /** `onComplete` gets a result for each entry, in their order. */
   constructor(
@@ -58,6 +59,7 @@ export class DelayedDeleteRecords {
     this.options = options;
     this.onComplete = onComplete;
     this.results = entries.map(() => ({ errorCode: Errors.NONE, lowWatermark: -1 }));
+    this.timer = options.timers.after(Math.max(0, options.timeoutMs), () => this.expire());
     this.run(entries);
   }
 
@@ -76,7 +78,17 @@ export class DelayedDeleteRecords {
       }
     }
     if (searches.length === 0) this.delete(wanted);
-    else void Promise.allSettled(searches).then(() => this.delete(wanted));
+    else this.deleteAfter(searches, wanted);
+  }
+
+  /** A request that has timed out deletes nothing any more: the offset -1 would take records that became due since. */
+  private deleteAfter(searches: readonly Promise<void>[], wanted: Deletions): void {
+    this.cancels.set(SEARCHES, () => {
+      for (const [index, { partition }] of wanted) this.onTimeout(index, partition);
+    });
+    void Promise.allSettled(searches).then(() => {
+      if (this.cancels.delete(SEARCHES)) this.delete(wanted);
+    });
   }
 
   private delete(wanted: Deletions): void {
@@ -90,10 +102,8 @@ export class DelayedDeleteRecords {
         this.fail(index, error);
       }
     }
-    if (deleted.size > 0) {
-      this.timer = this.options.timers.after(Math.max(0, this.options.timeoutMs), () => this.expire());
-      this.persist(logDirs, deleted);
-    } else this.onComplete(this.results);
+    if (deleted.size > 0) this.persist(logDirs, deleted);
+    else this.done(CHECKPOINTS);
   }
 
   /** Checkpoints before the response: records reported as deleted must not reappear after a crash (S6). */
@@ -151,14 +161,14 @@ export class DelayedDeleteRecords {
   private done(index: number): void {
     this.cancels.delete(index);
     if (this.cancels.size > 0) return;
-    this.timer?.cancel();
+    this.timer.cancel();
     this.onComplete(this.results);
   }
 
   private expire(): void {
     for (const [index, cancel] of this.cancels) {
       cancel();
-      if (index !== CHECKPOINTS) this.results[index]!.errorCode = Errors.REQUEST_TIMED_OUT;
+      if (index >= 0) this.results[index]!.errorCode = Errors.REQUEST_TIMED_OUT;
     }
     this.cancels.clear();
     this.onComplete(this.results);

@@ -3,6 +3,7 @@ import { Errors } from '../../../../src/common/protocol/errors.ts';
 import type { FetchRequest } from '../../../../src/common/protocol/messages/01-fetch.ts';
 import type { Input } from '../../../../src/common/protocol/schema.ts';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
+import { sleep } from '../../../../src/common/runtime/waits.ts';
 import { batch, type TestBroker, TestCluster, TOPIC, TOPIC_ID } from './replication-fixture.ts';
 
 const HOUR_MS = 3_600_000;
@@ -125,6 +126,20 @@ describe('a topic with a delay', () => {
     const deleted = new Promise(resolve => leader.replicaManager.deleteRecords([entry], 5_000, resolve));
     await cluster.run(1_000);
     expect(await deleted).toEqual([{ errorCode: Errors.NONE, lowWatermark: 1 }]);
+  });
+
+  it('deletes nothing for a request that has timed out during the search', async () => {
+    const { cluster, leader } = await started();
+    const { log } = leader;
+    const delay = log.delay!;
+    const refresh = delay.refresh.bind(delay);
+    // A search in the tier can take this long.
+    delay.refresh = () => sleep(cluster.clock, 2_000).then(refresh);
+    const entry = { topicPartition: { topic: TOPIC, partition: 0 }, offset: -1 };
+    const deleted = new Promise(resolve => leader.replicaManager.deleteRecords([entry], 500, resolve));
+    await cluster.run(3_000);
+    expect(await deleted).toEqual([{ errorCode: Errors.REQUEST_TIMED_OUT, lowWatermark: 0 }]);
+    expect([log.logStartOffset, log.dueOffset]).toEqual([0, 1]);
   });
 
   it('neither deletes nor reports an end while its due records are not known', async () => {
