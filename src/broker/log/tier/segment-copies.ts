@@ -65,6 +65,7 @@ export async function openCopy(
     throw error;
   }
   if (isGone()) return undefined;
+  checkTransactions(log, segment);
   const below = log.leaderEpochCache.entries.filter(({ startOffset }) => startOffset < nextOffset);
   const epochs = epochsBetween(below, max64(baseOffset, log.logStartOffset), nextOffset);
   const indexes = {
@@ -84,6 +85,19 @@ async function checkBatches({ damage }: CopiedLog, segment: LogSegment, nextOffs
     Errors.CORRUPT_MESSAGE,
     `${segment.log.path} is damaged at position ${position}, so it is not copied: let another replica lead the ` +
       'partition. If there is none, see docs/operators/TIERED-STORAGE.md',
+  );
+}
+
+/** Throws CORRUPT_MESSAGE. Behind a hidden marker, the transaction indexes and producer snapshots may be wrong. */
+function checkTransactions({ damage }: CopiedLog, { baseOffset }: LogSegment): void {
+  const hiding = [...damage.all, ...damage.suspected].find(
+    ({ segment }) => segment.baseOffset <= baseOffset && !segment.deleted && damage.mayHideMarker(segment),
+  );
+  if (hiding === undefined) return;
+  throw new KafkaError(
+    Errors.CORRUPT_MESSAGE,
+    `damage in ${hiding.segment.log.path} may hide the end of a transaction, so no later segment is copied until ` +
+      'it is repaired: see odradek why healing',
   );
 }
 

@@ -106,6 +106,8 @@ describe('local retention', () => {
     await manager.cleanupLogs();
     expect(starts(log)).toEqual([0, 4]);
     expect(() => log.read(0, 10_000, 'txnCommitted', true)).toThrow('may hide the end of the transaction');
+    log.roll();
+    await expect(log.openCopy(8)).rejects.toThrow('no later segment is copied');
   });
 
   it('keeps the producers of remote segments if a power loss undoes a part of a deletion', async () => {
