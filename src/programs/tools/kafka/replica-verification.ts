@@ -57,7 +57,7 @@ export const replicaVerificationTool = kafkaTool({
       report(context, 'verification process is started');
       let reportedMs = clock.monotonicMs();
       let warned = new Set<string>();
-      let exitCode = 0;
+      let hasFaults = false;
       while (!isOver) {
         const findings = await comparison.next();
         const warnings = new Set<string>();
@@ -65,7 +65,7 @@ export const replicaVerificationTool = kafkaTool({
           if (finding.kind === 'offset' || finding.kind === 'checksum') report(context, textOf(finding));
           else warnings.add(textOf(finding));
           if (finding.kind === 'offset') return 1;
-          if (finding.kind !== 'unreadable') exitCode = 1;
+          if (finding.kind !== 'unreadable') hasFaults = true;
         }
         for (const text of warnings) if (!warned.has(text)) context.complain(`WARN ${text}`);
         warned = warnings;
@@ -75,7 +75,8 @@ export const replicaVerificationTool = kafkaTool({
         const place = `for partition ${partition} at offset ${offset}`;
         report(context, `max lag is ${lag ?? 'unknown'} ${place} among ${partitions.length} partitions`);
       }
-      return exitCode;
+      // A warning of the last round names a partition that is not compared to its end.
+      return hasFaults || warned.size > 0 ? 1 : 0;
     });
   },
 });
