@@ -1,5 +1,6 @@
 import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   AlterReplicaLogDirsRequest,
@@ -86,6 +87,8 @@ describe.each(RELEASES.filter(({ format }) => format >= 6))(
       for (const topic of ['state', 'spoilt', 'shortened'])
         for (const value of ['first', 'second', 'third']) await write(released, topic, value);
       await writeTopic(bootstrap, 'state', [{ key: 'third', value: null }]);
+      // The next record must begin a new segment, since the cleaner leaves the last one alone.
+      await sleep(2 * Number(COMPACT_AT_ONCE['segment.ms']));
       await write(released, 'state', 'last');
       await expect.poll(() => valuesIn(released, 'state')).toEqual(['first', 'second', 'last']);
       await deleteRecords(port, 'shortened', 0, 2);
