@@ -9,6 +9,7 @@ import {
   readMetaProperties,
 } from '../../../../broker/log/directories/meta-properties.ts';
 import { KafkaError } from '../../../../common/protocol/errors.ts';
+import { returnFreedMemory } from '../../../../common/runtime/node/freed-memory.ts';
 import { NodeRuntime, type NodeRuntimeOptions } from '../../../../common/runtime/node/node-runtime.ts';
 import { createPinoLogger } from '../../../../common/runtime/node/pino-logger.ts';
 import { spareDescriptors } from '../../../../common/runtime/node/disk/spare-descriptors.ts';
@@ -110,6 +111,7 @@ const ACCEPT_LOG_PERIOD_MS = 10_000;
 /** The server's runtime. It logs connections that cannot be accepted, as when no descriptors are left. */
 function serverRuntime(logger: Logger, tasks: NonNullable<NodeRuntimeOptions['tasks']>): NodeRuntime {
   spareDescriptors.keep(SPARE_DESCRIPTORS);
+  returnFreedMemory();
   const runtime: NodeRuntime = new NodeRuntime({
     tasks,
     onAcceptError: error =>
