@@ -11,7 +11,7 @@ import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import { LogDamage } from './damage/log-damage.ts';
 import { LogDelay } from './delay/log-delay.ts';
-import type { FetchDataInfo, FetchIsolation, LogOffsetMetadata } from './read/fetch-data-info.ts';
+import type { FetchDataInfo, FetchIsolation, LogOffsetMetadata, LogReader } from './read/fetch-data-info.ts';
 import type { EpochEntry, LeaderEpochFileCache, OffsetAndEpoch } from './leader-epoch-file-cache.ts';
 import { LocalLog, type LocalLogOwner } from './local-log.ts';
 import type { LogAppendInfo } from './append/log-append-info.ts';
@@ -339,29 +339,19 @@ export class UnifiedLog implements LocalLogOwner {
    * `startOffset` is below `logStartOffset` or above `logEndOffset`.
    *
    * Below `localLogStartOffset` the first call starts a download and returns {@link FetchDataInfo.pending}. A later call
-   * returns the records in memory, or throws the error of the download. The reads with one `connectionId` share a
-   * limit on their downloads.
+   * returns the records in memory, or throws the error of the download.
    */
   read(
     startOffset: Offset,
     maxBytes: number,
     isolation: FetchIsolation,
     minOneMessage: boolean,
-    ignoresDelay = false,
-    connectionId?: string,
+    reader?: LogReader,
   ): FetchDataInfo {
     const { tier } = this.environment;
     if (tier !== undefined && startOffset < this.localLogStartOffset)
-      return this.tier.read(
-        tier.reads,
-        startOffset,
-        maxBytes,
-        isolation,
-        minOneMessage,
-        ignoresDelay,
-        connectionId,
-      );
-    return this.queries.read(startOffset, maxBytes, isolation, minOneMessage, ignoresDelay);
+      return this.tier.read(tier.reads, startOffset, maxBytes, isolation, minOneMessage, reader);
+    return this.queries.read(startOffset, maxBytes, isolation, minOneMessage, reader?.ignoresDelay);
   }
 
   /** Reads from below the log start, for the backup. Throws OFFSET_OUT_OF_RANGE if the segment is gone. */

@@ -8,6 +8,14 @@ import type { FileRange } from '../../../common/runtime/runtime.ts';
  */
 export type FetchIsolation = 'logEnd' | 'highWatermark' | 'txnCommitted';
 
+/** Who reads a log. */
+export interface LogReader {
+  /** Also gets the records that the topic's delay holds back. */
+  readonly ignoresDelay?: boolean | undefined;
+  /** The reads of one connection share a limit on their downloads from the tier. */
+  readonly connectionId?: string | undefined;
+}
+
 /** Consecutive whole batches of one log, in memory or still on disk. */
 export interface FetchSlice {
   /**

@@ -5,7 +5,7 @@ import type { LocalLog } from '../local-log.ts';
 import type { CutLog, LogCutter } from '../log-cutter.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import type { LogOffsets } from '../log-offsets.ts';
-import type { FetchDataInfo, FetchIsolation } from '../read/fetch-data-info.ts';
+import type { FetchDataInfo, FetchIsolation, LogReader } from '../read/fetch-data-info.ts';
 import { ListOffsetsTimestamp, type TimestampAndOffset } from '../read/log-offset-lookup.ts';
 import type { LogQueries } from '../read/log-queries.ts';
 import type { RemoteLog, RemoteRecordSource, RemoteState } from '../remote-log.ts';
@@ -27,7 +27,7 @@ export interface TieredLog extends CutLog, CopiedLog, RemotelyReadLog {
     maxBytes: number,
     isolation: FetchIsolation,
     minOneMessage: boolean,
-    ignoresDelay: boolean,
+    reader?: LogReader,
   ): FetchDataInfo;
   roll(): void;
 }
@@ -70,21 +70,20 @@ export class LogTier {
     maxBytes: number,
     isolation: FetchIsolation,
     minOneMessage: boolean,
-    ignoresDelay: boolean,
-    connectionId: string | undefined,
+    reader: LogReader | undefined,
   ): FetchDataInfo {
     const { local, offsets } = this.parts;
     local.checkOnline();
     offsets.checkInRange(startOffset);
     const onlyCommitted = isolation === 'txnCommitted';
     const bound =
-      isolation === 'logEnd' ? offsets.highWatermark : offsets.upperBound(isolation, ignoresDelay);
+      isolation === 'logEnd' ? offsets.highWatermark : offsets.upperBound(isolation, reader?.ignoresDelay);
     const maxOffset = onlyCommitted ? this.log.damage.decidedEnd(startOffset, bound) : bound;
     const request = { startOffset, maxOffset, maxBytes, minOneMessage, onlyCommitted };
     if (startOffset >= maxOffset || (maxBytes <= 0 && !minOneMessage)) return withoutRecords(request);
-    const found = reads.read(this.log, this.readableRemote(), request, connectionId);
+    const found = reads.read(this.log, this.readableRemote(), request, reader?.connectionId);
     return 'continuesAt' in found
-      ? this.log.read(found.continuesAt, maxBytes, isolation, minOneMessage, ignoresDelay)
+      ? this.log.read(found.continuesAt, maxBytes, isolation, minOneMessage, reader)
       : found;
   }
 

@@ -1,12 +1,17 @@
 import type { BrokerEpoch, Int64, LeaderEpoch, Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
-import type { AbortedTransaction, FetchDataInfo, FetchIsolation } from '../../log/read/fetch-data-info.ts';
+import type {
+  AbortedTransaction,
+  FetchDataInfo,
+  FetchIsolation,
+  LogReader,
+} from '../../log/read/fetch-data-info.ts';
 
 /** The replica id of a fetcher that is not a replica. */
 export const CONSUMER = -1;
 
 /** The request-level parameters of a fetch. */
-export interface FetchParams {
+export interface FetchParams extends LogReader {
   /** The broker id of a follower, or {@link CONSUMER}. */
   readonly replicaId: number;
   /** The follower's broker epoch; -1 if not sent. */
@@ -18,8 +23,6 @@ export interface FetchParams {
   readonly maxBytes: number;
   /** Applies to consumers only; a follower reads up to the log end offset. */
   readonly isolation: FetchIsolation;
-  /** The consumer also gets the records that the topic's delay holds back. */
-  readonly ignoresDelay?: boolean;
   /** The consumer's rack, or ''. Set only if the consumer may be redirected to a follower (KIP-392). */
   readonly clientRack: string | undefined;
   /**
@@ -27,8 +30,6 @@ export interface FetchParams {
    * unless consumers read from them: a response per advance would double the replication requests.
    */
   readonly ignoresHighWatermark: boolean;
-  /** Tells consumers apart, for their shares of the downloads from the tier. */
-  readonly connectionId?: string;
   /** Whether the answer can carry ranges of files. `DiskReader.leaveInFile` decides which records stay in theirs. */
   readonly sendsFiles?: boolean;
   /** Whether the consumer may read a topic; left out where everybody may read everything. */

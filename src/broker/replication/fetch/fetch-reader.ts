@@ -168,7 +168,7 @@ export class FetchReader {
     maxBytes: number,
     minOneMessage: boolean,
   ): FetchPartitionResult {
-    const { clientRack, isolation, ignoresDelay } = params;
+    const { clientRack, isolation } = params;
     const log =
       clientRack === undefined ? partition.leaderLog(wanted.currentLeaderEpoch) : partition.anyLog();
     partition.checkLeaderEpoch(wanted.currentLeaderEpoch);
@@ -178,14 +178,7 @@ export class FetchReader {
     const isJudge = partition.isLeader || (log.latestEpoch ?? -1) > wanted.lastFetchedEpoch;
     const divergingEpoch = isJudge ? divergence(log, wanted) : undefined;
     if (divergingEpoch !== undefined) return { ...consumerResult(log, params, wanted), divergingEpoch };
-    const data = log.read(
-      wanted.fetchOffset,
-      maxBytes,
-      isolation,
-      minOneMessage,
-      ignoresDelay,
-      params.connectionId,
-    );
+    const data = log.read(wanted.fetchOffset, maxBytes, isolation, minOneMessage, params);
     return consumerResult(log, params, wanted, data);
   }
 

@@ -4,6 +4,7 @@ import { type BrokerEpoch, min64, type Offset } from '../../../common/base/int64
 import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
 import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
+import { ListOffsetsTimestamp } from '../../log/read/log-offset-lookup.ts';
 import { mayUseReserve } from '../../metadata/topic-name.ts';
 import { Errors, errorCodeOf, errorName, KafkaError } from '../../../common/protocol/errors.ts';
 import type { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
@@ -35,8 +36,7 @@ type RequestedPartition = NonNullable<
 >[number];
 type ForgottenTopics = NonNullable<Input<typeof FetchRequest>['forgottenTopicsData']>;
 
-const LATEST = -1;
-const EARLIEST = -2;
+const { LATEST, EARLIEST } = ListOffsetsTimestamp;
 /** The first version in which the leader tells that logs have diverged. Every broker of a KRaft cluster has it. */
 const FIRST_VERSION_OF_DIVERGENCE = 12;
 const FIRST_VERSION_OF_REPLICA_STATE = 15;

@@ -1,5 +1,6 @@
 import { groupBy } from '../../../common/base/collections/lists.ts';
 import type { EndOffset } from '../../coordinator/group/share/share-group-service.ts';
+import { ListOffsetsTimestamp } from '../../log/read/log-offset-lookup.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
 import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
 import {
@@ -12,7 +13,6 @@ import type { LeaderChannel } from './leader-channel.ts';
 import { partitionsByTopic } from './partitions-by-topic.ts';
 
 const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
-const LATEST = -1;
 /** The first version that answers with one offset, not with the offsets of segments. */
 const ONE_OFFSET_MIN_VERSION = 1;
 
@@ -55,7 +55,7 @@ export class EndOffsetReader {
   private ask(leader: number, partitions: readonly TopicPartition[]): Promise<EndOffset[]> {
     const topics = partitionsByTopic(partitions, (name, indexes) => ({
       name,
-      partitions: indexes.map(partitionIndex => ({ partitionIndex, timestamp: LATEST })),
+      partitions: indexes.map(partitionIndex => ({ partitionIndex, timestamp: ListOffsetsTimestamp.LATEST })),
     }));
     return this.channel.send(leader, {
       partitions,
