@@ -63,7 +63,13 @@ async function lintC(run) {
   for (const file of readdirSync(cwd)) await run('dpkg-deb', ['-x', file, '.'], { cwd });
   const flags = ['-Wall', '-Wextra', '-Werror', '-fsyntax-only', '-isystem', join(cwd, 'usr/include')];
   const nodeHeaders = ['-isystem', join(process.execPath, '../../include/node')];
-  await run('gcc', [...flags, ...nodeHeaders, ...filesIn('test', '.c'), 'config/codecs/crc32c.c']);
+  await run('gcc', [
+    ...flags,
+    ...nodeHeaders,
+    ...filesIn('test', '.c'),
+    'config/codecs/crc32c.c',
+    'config/codecs/xxhash32.c',
+  ]);
 }
 
 function filesIn(folder, extension) {

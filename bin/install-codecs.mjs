@@ -1,5 +1,5 @@
 /*
- * `npm run codecs` compiles the addons of config/codecs/, which make lz4, zstd and CRC-32C faster. They are not
+ * `npm run codecs` compiles the addons of config/codecs/, which make lz4, zstd and checksums faster. They are not
  * dependencies of the package, because that takes a minute. Does nothing if all load, and fails if one does not load
  * afterwards.
  */
@@ -8,7 +8,12 @@ import { fileURLToPath } from 'node:url';
 
 const folder = fileURLToPath(new URL('../config/codecs', import.meta.url));
 
-const ADDONS = { lz4: 'lz4', 'zstd-napi': 'zstd-napi/binding', crc32c: './build/Release/crc32c.node' };
+const ADDONS = {
+  lz4: 'lz4',
+  'zstd-napi': 'zstd-napi/binding',
+  crc32c: './build/Release/crc32c.node',
+  xxhash32: './build/Release/xxhash32.node',
+};
 
 /** Asks a new process, because this one would remember a failure. */
 function missing() {

@@ -1,6 +1,6 @@
 import { compiledCodec, optionalModule } from '../base/optional-module.ts';
 import { corrupt } from './codec.ts';
-import { xxhash32 } from './xxhash32.ts';
+import { loadCompiledXxhash32, xxhash32 } from './xxhash32.ts';
 
 /** LZ4 blocks: the format without frame, size or checksum. */
 export interface Lz4BlockCodec {
@@ -172,7 +172,7 @@ function fromBindings(bindings: Lz4Bindings): Lz4BlockCodec {
       if (size < 0) throw corrupt('lz4', 'a block is corrupt or holds more than its frame allows');
       return size;
     },
-    checksum: bytes => bindings.utils.blockChecksum(bytes) >>> 0,
+    checksum: loadCompiledXxhash32() ?? (bytes => bindings.utils.blockChecksum(bytes) >>> 0),
   };
 }
 
@@ -200,7 +200,7 @@ function fromNapi(napi: Lz4Napi): Lz4BlockCodec {
       plain.copy(output, at);
       return plain.length;
     },
-    checksum: xxhash32,
+    checksum: loadCompiledXxhash32() ?? xxhash32,
   };
 }
 
