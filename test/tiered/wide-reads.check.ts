@@ -51,3 +51,10 @@ test('a consumer of one partition gets 30 MiB in six round trips, also beside a 
     expect(ms).toBeLessThanOrEqual(6 * STORE_MS);
   }
 });
+
+test('48 consumers of one partition waste only the bytes that are on their way when they leave', async () => {
+  const topic = new WideTopic(topicOf(1, 192, 16));
+  const shape = { partitionMaxBytes: 64 * KIB, leavesAfter: 4 * MIB };
+  await topic.run(...Array.from({ length: 48 }, (_, slot) => ({ from: slot / 48, ...shape })));
+  expect(topic.downloaded - topic.delivered).toBeLessThan(64 * MIB);
+});

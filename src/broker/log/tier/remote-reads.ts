@@ -1,3 +1,4 @@
+import { memoryPool } from '../../../common/base/bytes/counted-memory.ts';
 import type { Offset } from '../../../common/base/int64.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
 import { storedBatch } from '../../../common/record/stored-batch.ts';
@@ -18,6 +19,10 @@ const BYTES_MAX = 64 * MIB;
 const READ_BYTES_MAX = 16 * MIB;
 /** The least that a read counts against {@link BYTES_MAX}. It limits the number of reads. */
 const READ_BYTES_MIN = 64 * 1024;
+/** The size of a read for which there is no room. It would wait for ever beside smaller reads. */
+const CROWDED_READ_BYTES = MIB;
+/** A buffer of the pool is up to this many times as large as the bytes that it was taken for. */
+const UNCOUNTED_FACTOR_MAX = 1.25;
 /**
  * The bytes that may be on their way to one consumer, over all its partitions: its reads, and the downloads ahead of
  * them. With 50 ms for a request to the store, they give it up to 320 MB/s.
@@ -161,11 +166,13 @@ export class RemoteReads {
     wanted: RemoteRead,
     key: Consumer['key'],
   ): Download | undefined {
-    const maxBytes = Math.min(Math.max(1, wanted.maxBytes), READ_BYTES_MAX);
-    const bytes = Math.max(maxBytes, READ_BYTES_MIN);
     const consumer = this.consumers.get(key) ?? { key, downloads: 0, bytes: 0 };
-    if (consumer.bytes >= WINDOW_BYTES || !remote.mayRead || !this.makeRoom(bytes, consumer))
-      return undefined;
+    if (consumer.bytes >= WINDOW_BYTES || !remote.mayRead) return undefined;
+    const maxBytes = [READ_BYTES_MAX, CROWDED_READ_BYTES]
+      .map(limit => Math.min(Math.max(1, wanted.maxBytes), limit))
+      .find(each => this.makeRoom(Math.max(each, READ_BYTES_MIN), consumer));
+    if (maxBytes === undefined) return undefined;
+    const bytes = Math.max(maxBytes, READ_BYTES_MIN);
     const others = consumer.downloads++;
     const aheadBytesMax = Math.max(0, Math.floor((WINDOW_BYTES - others * bytes) / (others + 1)));
     const download: Download = {
@@ -295,9 +302,20 @@ export function withoutRecords({ startOffset, onlyCommitted }: RemoteRead): Fetc
 }
 
 function recordsOf({ slices, abortedTransactions }: FetchDataInfo): RemoteRecords {
-  const own = slices.map(slice => new LoadedSlice(slice.load() as Buffer));
+  const own = slices.map(slice => ownSliceOf(slice.load() as Buffer));
   for (const slice of slices) slice.release();
   return { slices: own, abortedTransactions };
+}
+
+/** Copies a small part of a large buffer, because the memory that a download holds is counted by its records. */
+function ownSliceOf(bytes: Buffer): LoadedSlice {
+  if (bytes.buffer.byteLength <= Math.max(bytes.length, READ_BYTES_MIN) * UNCOUNTED_FACTOR_MAX)
+    return new LoadedSlice(bytes);
+  const copy = memoryPool.take(bytes.length);
+  bytes.copy(copy.bytes);
+  const slice = new LoadedSlice(copy.bytes);
+  copy.release();
+  return slice;
 }
 
 function release({ outcome }: Download): void {

@@ -10,6 +10,7 @@ import type { RemoteSegment, TopicIdPartition } from '../remote-segment.ts';
 import { StoreError } from '../store/object-store.ts';
 import { DownloadCache } from './download-cache.ts';
 import { CHUNK_BYTES, ENTRY_BYTES, RangeCache } from './range-cache.ts';
+import { ReadHints } from './read-hints.ts';
 import { isPlausibleIndex } from './remote-indexes.ts';
 
 const MIB = 1024 * 1024;
@@ -36,6 +37,7 @@ export interface RemoteReadStats {
 
 /** Downloads and caches the records and indexes of remote segments for one broker. Methods reject with `StoreError`. */
 export class RemoteReader {
+  readonly hints = new ReadHints();
   private readonly runtime: Runtime;
   private readonly logger: LimitedLogger;
   private readonly options: RemoteReaderOptions;
@@ -65,7 +67,7 @@ export class RemoteReader {
       sizeOf: index => ENTRY_BYTES + (index?.length ?? 0),
     });
     this.records = new RangeCache(runtime, async (segment, target, position) => {
-      await (await this.open(segment)).read(target, position);
+      await this.withOpen(segment, open => open.read(target, position));
       this.lastError = undefined;
     });
     this.rate = new SampledRate(
@@ -157,7 +159,7 @@ export class RemoteReader {
   /** An index of a segment; `undefined` if it was stored without one. */
   index(segment: RemoteSegment, kind: IndexKind): Promise<Buffer | undefined> {
     const download = async (): Promise<Buffer | undefined> => {
-      const index = await (await this.open(segment)).index(kind);
+      const index = await this.withOpen(segment, open => open.index(kind));
       if (index === undefined || isPlausibleIndex(kind, index, segment)) return index;
       throw await this.damaged(segment, `its index of ${kind} does not fit it`);
     };
@@ -185,6 +187,18 @@ export class RemoteReader {
   close(): void {
     this.isClosed = true;
     this.forget({ id: '' });
+  }
+
+  /** After a failure the segment is opened anew: its manifest may have been damaged on the way. */
+  private async withOpen<Result>(
+    segment: RemoteSegment,
+    use: (open: OpenSegment) => Promise<Result>,
+  ): Promise<Result> {
+    const open = await this.open(segment);
+    return use(open).catch((error: unknown) => {
+      this.segments.forget(segment.id);
+      throw error;
+    });
   }
 
   private open(segment: RemoteSegment): Promise<OpenSegment> {

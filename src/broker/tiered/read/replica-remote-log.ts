@@ -23,26 +23,14 @@ import { type EvidenceSource, SegmentEvidence } from '../segment-evidence.ts';
 import { StoreError } from '../store/object-store.ts';
 import { abortedTransactionsOf, firstInSegment } from './remote-lookups.ts';
 import { CHUNK_BYTES } from './range-cache.ts';
+import type { ReadHint } from './read-hints.ts';
 import type { RemoteReader } from './remote-reader.ts';
 import { type CheckedBatches, SegmentCursor, STEP_BYTES_MIN } from './segment-cursor.ts';
 
-/** The number of readers of one partition whose places are remembered. */
-const HINTS_MAX = 16;
 /** Nothing is downloaded early for a reader that has stayed away for so long: it might expire unread. */
 const SLOW_READER_MS = 10_000;
 /** The part of a read that may be downloaded twice, because the cache cannot keep it. */
 const WASTED_SHARE_MAX = 1 / 8;
-
-/** Where a read has ended. A reader that continues there reads in order, so its next records are prefetched. */
-interface ReadHint {
-  readonly segmentId: RemoteSegment['id'];
-  readonly position: number;
-  readonly aheadBytes: number;
-  /** The size of the largest batch of the read. */
-  readonly batchBytes: number;
-  /** Monotonic clock. */
-  readonly endedMs: number;
-}
 
 /** Offsets that only lost segments had. `to` is exclusive. */
 export interface LostRange {
@@ -67,7 +55,6 @@ export class ReplicaRemoteLog implements RemoteLog {
     | (ReplicaHistory & { readonly all: PartitionSegments; readonly lineage: Lineage })
     | undefined;
   private sound: { readonly of: Lineage; readonly lost: unknown; readonly lineage: Lineage } | undefined;
-  private hints: Map<Offset, ReadHint> | undefined;
 
   /** `log` must have a topic id. `isInDoubt` tells whether a deletion of a segment may be on its way to the catalog. */
   constructor(
@@ -175,7 +162,7 @@ export class ReplicaRemoteLog implements RemoteLog {
   read(request: RemoteRead): Promise<FetchDataInfo | undefined> {
     const { startOffset } = request;
     return this.run(startOffset, async () => {
-      const hint = this.hints?.get(startOffset);
+      const hint = this.reader.hints.at(this.partition, startOffset);
       const { stepBytes, aheadBytes } = this.sizesOf(request, hint);
       for (let offset = startOffset; offset < this.log.localLogStartOffset; ) {
         const segment = await this.segmentWith(offset);
@@ -212,7 +199,8 @@ export class ReplicaRemoteLog implements RemoteLog {
   ): { stepBytes: number; aheadBytes: number } {
     const stepBytes = Math.max(maxBytes, STEP_BYTES_MIN);
     // A consumer of few partitions saves a round trip if its first download also serves its next reads.
-    if (hint === undefined) return { stepBytes: Math.max(stepBytes, aheadBytesMax >> 4), aheadBytes: 0 };
+    const firstBytes = this.reader.hasRoomForRest ? aheadBytesMax >> 4 : 0;
+    if (hint === undefined) return { stepBytes: Math.max(stepBytes, firstBytes), aheadBytes: 0 };
     if (this.clock.monotonicMs() - hint.endedMs < SLOW_READER_MS) {
       const aheadBytes = Math.min(aheadBytesMax, 2 * Math.max(hint.aheadBytes, CHUNK_BYTES));
       if (aheadBytes >= Math.min(stepBytes, CHUNK_BYTES)) return { stepBytes, aheadBytes };
@@ -239,7 +227,7 @@ export class ReplicaRemoteLog implements RemoteLog {
     const empty = withoutRecords(request);
     if (batches.length === 0) return empty;
     const { end, nextOffset } = batches.at(-1)!;
-    this.remember(request.startOffset, nextOffset, {
+    reader.hints.move(this.partition, request.startOffset, nextOffset, {
       segmentId: segment.id,
       position: position + end,
       aheadBytes,
@@ -258,13 +246,6 @@ export class ReplicaRemoteLog implements RemoteLog {
     const slice = new LoadedSlice(memory.bytes.subarray(batches[0]!.position, end));
     reader.countRead(slice.sizeInBytes);
     return { ...empty, slices: [slice], sizeInBytes: slice.sizeInBytes, abortedTransactions };
-  }
-
-  private remember(startOffset: Offset, nextOffset: Offset, hint: ReadHint): void {
-    const hints = (this.hints ??= new Map());
-    hints.delete(startOffset);
-    hints.set(nextOffset, hint);
-    if (hints.size > HINTS_MAX) hints.delete(hints.keys().next().value);
   }
 
   offsetByTimestamp(target: Timestamp): Promise<TimestampAndOffset | undefined> {

@@ -126,6 +126,17 @@ describe('a fetch of remote offsets', () => {
     expect(readAll().map(({ slices }) => slices.length)).toEqual([3, 3, 3, 3, 3, 3]);
   });
 
+  it('gives a large read less, if only a small one has room', async () => {
+    const cluster = await offloadedPartitions(6);
+    cluster.holdStore();
+    for (const [partition, mib] of [16, 16, 16, 15, 16, 16].entries())
+      cluster
+        .broker(1)
+        .partition(partition)
+        .log!.read(0, mib * MIB, 'highWatermark', true);
+    expect(cluster.tier.reads.map(({ maxBytes }) => maxBytes / MIB)).toEqual([16, 16, 16, 15, 1]);
+  });
+
   it('has at most 16 MiB on their way to one connection, and leaves room for other readers', async () => {
     const cluster = await offloadedPartitions(18);
     cluster.holdStore();

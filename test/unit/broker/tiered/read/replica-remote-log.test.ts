@@ -44,7 +44,12 @@ function setUp(configLines = '') {
   const logger = new MemoryLogger();
   const catalog = new MemoryCatalog();
   const stored = new Map();
-  const store = { requests: [] as string[], bytes: 0, before: undefined as (() => unknown) | undefined };
+  const store = {
+    requests: [] as string[],
+    bytes: 0,
+    opens: 0,
+    before: undefined as (() => unknown) | undefined,
+  };
   const request = async (what: string) => {
     store.requests.push(what);
     await store.before?.();
@@ -62,7 +67,14 @@ function setUp(configLines = '') {
     },
   });
   const config = brokerConfig(configLines);
-  const reader = new RemoteReader(runtime, logger, { store: { open } as never, config: () => config });
+  const counted = (segment: RemoteSegment) => {
+    store.opens++;
+    return open(segment);
+  };
+  const reader = new RemoteReader(runtime, logger, {
+    store: { open: counted } as never,
+    config: () => config,
+  });
   const log = {
     topicId: ORDERS.topicId,
     topicPartition: { topic: ORDERS.topic, partition: ORDERS.partition },
@@ -265,6 +277,15 @@ describe('a damaged object', () => {
     expect((await readAll()).error).toBeDefined();
     log[100]! ^= 1;
     expect(await readAll()).toEqual({ bytes: log, error: undefined });
+  });
+
+  test('is opened anew after a failed download, since its manifest may have been wrong', async () => {
+    const { add, readAll, store } = setUp();
+    const { log } = add(0, 5, batches(0, 6));
+    store.before = () => Promise.reject(new StoreError('damaged', 'its checksum is wrong'));
+    expect((await readAll()).error).toBeDefined();
+    store.before = undefined;
+    expect([await readAll(), store.opens]).toEqual([{ bytes: log, error: undefined }, 2]);
   });
 
   test('gives no wrong record if it is an offset index, even one that is evicted during the read', async () => {

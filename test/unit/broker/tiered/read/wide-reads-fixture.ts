@@ -43,6 +43,8 @@ export class WideTopic {
   downloaded = 0;
   delivered = 0;
   cacheBytesMax = 0;
+  /** The largest buffer of which an answer was a part. */
+  heldBytesMax = 0;
   readonly runtime: ManualRuntime;
   readonly reader: RemoteReader;
   private readonly reads: RemoteReads;
@@ -159,6 +161,7 @@ export class WideTopic {
         const data = this.reads.read(log, remote, request, connectionId);
         for (const slice of 'slices' in data ? data.slices : []) {
           const bytes = slice.load() as Buffer;
+          this.heldBytesMax = Math.max(this.heldBytesMax, bytes.buffer.byteLength);
           const position = this.positions[each.startOffset]!;
           if (!bytes.equals(this.records.subarray(position, position + bytes.length)))
             throw new Error(`wrong records at offset ${each.startOffset}`);

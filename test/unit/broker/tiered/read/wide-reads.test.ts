@@ -15,3 +15,9 @@ test('a consumer of one partition has 16 MiB on their way after its first two re
   const [ms] = await topic.run({ partitionMaxBytes: 128 * KIB });
   expect(ms).toBeLessThan(3 * STORE_MS);
 });
+
+test('a small read does not hold the larger buffer of its download', async () => {
+  const topic = new WideTopic({ partitions: 1, partitionBytes: 2 * MIB, batchBytes: 16 * KIB });
+  await topic.run({ partitionMaxBytes: 64 * KIB });
+  expect(topic.heldBytesMax).toBeLessThanOrEqual(80 * KIB);
+});
