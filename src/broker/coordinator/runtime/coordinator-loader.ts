@@ -6,6 +6,7 @@ import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { LoopShare } from '../../../common/runtime/turn-budget.ts';
 import type { CoordinatorRecordSerde, CoordinatorShard } from './coordinator-shard.ts';
+import { OpenTransactions } from './open-transactions.ts';
 import type { CoordinatorPartition, PartitionReader } from './partition-writer.ts';
 
 const READ_BYTES_MAX = 256 * 1024;
@@ -58,12 +59,14 @@ export async function loadShard<R>(
   const bounds = reader.bounds(partition);
   if (bounds === undefined) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
   const counts: Counts = { records: 0, skipped: 0, unreadable: 0 };
+  const open = new OpenTransactions(target.shard);
   let offset = bounds.logStartOffset;
   let emptyReads = 0;
   for (;;) {
     const now = reader.bounds(partition);
     if (now === undefined) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
     if (offset >= now.logEndOffset) {
+      open.abortDoubtful();
       registry.takeSnapshot(offset);
       return { endOffset: offset, highWatermark: now.highWatermark, ...counts };
     }
@@ -76,6 +79,7 @@ export async function loadShard<R>(
       if (!target.isWanted()) return undefined;
       if (next > offset) {
         counts.unreadable++;
+        open.onGap();
         target.onUnreadable(offset, `the offsets below ${next} are damaged, and were not repaired`);
       }
       offset = next;
@@ -87,7 +91,7 @@ export async function loadShard<R>(
     for (const batch of storedBatchesOf(buffer)) {
       if (batch.nextOffset <= offset) continue;
       if (batch.nextOffset > now.highWatermark) registry.takeSnapshot(next);
-      for (const _ of replayBatch(batch, offset, serde, target, counts)) {
+      for (const _ of replayBatch(batch, offset, serde, target, counts, open)) {
         if (!turns.isOver) continue;
         await turns.next();
         if (!target.isWanted()) return undefined;
@@ -109,15 +113,18 @@ function* replayBatch<R>(
   serde: CoordinatorRecordSerde<R>,
   { shard, onUnreadable }: LoadTarget<R>,
   counts: Counts,
+  open: OpenTransactions,
 ): Generator<void> {
   const skip = (offset: Offset, reason: string): void => {
     counts.unreadable++;
     onUnreadable(offset, reason);
   };
   if (!batch.isValid()) {
+    open.onGap();
     skip(batch.baseOffset, 'the checksum of the batch is wrong');
     return;
   }
+  open.onBatch(batch);
   const producerId = batch.isTransactional ? batch.producerId : -1;
   const { producerEpoch, isControlBatch } = batch;
   let next = batch.baseOffset;

@@ -10,6 +10,7 @@ import type {
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { markerOf } from '../../log/log-fixture.ts';
 import { MemoryPartitions } from '../memory-partition.ts';
 import { outcomeOf, type Pending } from '../pending.ts';
 
@@ -32,7 +33,9 @@ class MapShard implements CoordinatorShard<Record> {
     else this.map.set(key, value);
   }
 
-  replayEndTransactionMarker(): void {}
+  replayEndTransactionMarker(producerId: unknown, _epoch: number, committed: boolean): void {
+    this.events.push(`${committed ? 'commit' : 'abort'} ${producerId}`);
+  }
 
   onLoaded(): void {
     this.events.push('loaded');
@@ -449,6 +452,28 @@ describe('a shard', () => {
     await load;
     expect([h.get('a'), h.get('c')]).toEqual([value, '3']);
     expect(h.logger.messages('error')).toHaveLength(nextOffset - 1);
+  });
+
+  it('aborts the transactions whose markers may have been in skipped bytes', async () => {
+    const h = new Harness();
+    const record = { key: Buffer.from('a'), value: Buffer.from('1'), timestamp: 0 };
+    const dataOf = (producerId: number) =>
+      new RecordBatchBuilder({ producerId, producerEpoch: 0, baseSequence: 0, isTransactional: true })
+        .append(record)
+        .build();
+    const batches = [dataOf(1), dataOf(2), dataOf(3), markerOf(1, 0, false)];
+    batches.push(dataOf(1), markerOf(1, 0, true), markerOf(2, 0, true), dataOf(4));
+    for (const batch of batches) h.partitions.append({ topic: 'state', partition: 0 }, 0, batch);
+    const read = h.partitions.read.bind(h.partitions);
+    h.partitions.read = async (partition, offset) => {
+      if (offset === 3) throw new KafkaError(Errors.CORRUPT_MESSAGE);
+      return read(partition, offset, 1);
+    };
+    Object.assign(h.partitions, { afterDamage: async () => 4 });
+    const load = h.runtime.load(0, 1);
+    await h.clock.settle();
+    await load;
+    expect(h.shards[0]!.events).toEqual(['abort 1', 'commit 1', 'commit 2', 'abort 3', 'loaded']);
   });
 
   it('writes a bounded number of lines about records that it cannot read', async () => {
