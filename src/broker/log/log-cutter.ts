@@ -238,7 +238,7 @@ export class LogCutter {
           { log: log.directory, segment: segment.baseOffset, nowMs, ...segment.indexes.maxTimestampSoFar() },
         ),
       );
-      const deletable = this.withoutHeld([...limits.keys()]);
+      const deletable = this.withoutUndecided(this.withoutHeld([...limits.keys()]));
       for (const limit of new Set(limits.values())) {
         const beyond = deletable.filter(segment => limits.get(segment) === limit);
         this.report(beyond, this.causeOf(limit));
@@ -265,6 +265,19 @@ export class LogCutter {
     const endOf = (segment: LogSegment): Offset => log.segments.endOf(segment, log.stagedEndOffset);
     const allowed = log.retentionAllowedUpTo(endOf(due.at(-1)!));
     return due.filter(segment => endOf(segment) <= allowed);
+  }
+
+  /**
+   * The first of the segments `due`, up to one whose damage may hide a marker. Its records go now, and its file after
+   * the repair, which then needs no copy. Only a repair ends the transaction.
+   */
+  private withoutUndecided(due: LogSegment[]): LogSegment[] {
+    const { environment, log } = this;
+    const slot = due.findIndex(segment => log.damage.mayHideMarker(segment));
+    if (slot < 0 || environment.damage?.mayRepair() !== true) return due;
+    const endOffset = log.segments.endOf(due.at(-1)!, log.stagedEndOffset);
+    this.maybeIncrementLogStartOffset(endOffset, 'segment deletion');
+    return due.slice(0, slot);
   }
 
   /** Deletes the segments below the base offset `upTo`, which are in the tier. Returns their number. */

@@ -147,6 +147,9 @@ export class LogDamage {
   suspectReplayed(): void {
     for (const segment of this.log.segments.all)
       if (segment.hasMisledReplay) this.suspect(segment, segment.writtenBytes, 'start');
+    // Known damage may now hide a marker, and `scrub-checkpoint` must say so before a crash.
+    const hiding = this.all.find(({ segment }) => this.mayHideMarker(segment));
+    if (hiding !== undefined) this.environment.damage?.announce(this.log, hiding, 'found');
   }
 
   /**

@@ -117,3 +117,29 @@ test('a log start beyond the segment of a lost marker leaves no transaction open
   const again = await own.restart('kill');
   expect(again.log.producerState.firstUndecidedOffset).toBeUndefined();
 });
+
+test('retention removes the segment of a lost marker, and leaves no transaction open', async () => {
+  const before = await filled();
+  before.append([keyedBatch([['key', 'plain']])]);
+  await before.until(before.opened.manager.checkpointHighWatermarks());
+  before.flip(9, 69, 0x03);
+  const own = await before.restart('kill');
+  const { log } = own;
+  log.roll();
+  own.append([keyedBatch([['key', 'kept']])]);
+  log.updateConfig({ ...log.config, retentionBytes: 1 });
+  expect([log.deleteOldSegments(), log.logStartOffset]).toEqual([0, 11]);
+  await own.repairFrom();
+  expect([log.deleteOldSegments(), log.lastStableOffset]).toEqual([1, 12]);
+  expect((await own.restart('kill')).log.producerState.firstUndecidedOffset).toBeUndefined();
+});
+
+test('known damage that a truncation has replayed stays undecided over a crash', async () => {
+  const before = await (await filled()).restart('stop', undefined, CONFIG, SCRUBBED);
+  before.flip(5, 69, 0x03);
+  await before.scrub();
+  await before.pass(200);
+  before.log.truncateTo(9);
+  await before.pass(200);
+  expect(`${before.runtime.disk.contentOf('/data/scrub-checkpoint')}`).toMatch(/ start 4$/m);
+});

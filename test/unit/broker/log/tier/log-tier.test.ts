@@ -107,7 +107,7 @@ describe('local retention', () => {
     expect(starts(log)).toEqual([0, 4]);
     expect(() => log.read(0, 10_000, 'txnCommitted', true)).toThrow('may hide the end of the transaction');
     log.roll();
-    await expect(log.openCopy(8)).rejects.toThrow('no later segment is copied');
+    await expect(log.openCopy(6)).rejects.toThrow('no later segment is copied');
   });
 
   it('keeps the producers of remote segments if a power loss undoes a part of a deletion', async () => {
