@@ -32,6 +32,7 @@ interface Copy {
  * | not compacted | have every offset, and fill the place of the damaged bytes          | all of them               |
  * | not compacted | have the first offsets, and fit into that place                     | a part; the rest is later |
  * | any           | include the damaged batches, as their checksums or records show     | those batches             |
+ * | compacted     | are of a replica, have every offset, and are all markers            | all of them               |
  * | compacted     | are of a replica, and change no answer: {@link CompactedComparison} | all of them               |
  */
 export class PatchFinder {
@@ -66,6 +67,8 @@ export class PatchFinder {
     if (!log.mayBeCompacted || !source.isReplica)
       throw new RepairRefusedError('its batches are not those that were damaged');
     const isWhole = copy.isContiguous && batches.every(hasAllRecords);
+    // Compaction changes only the time of a marker that it keeps, and a marker brings back no key.
+    if (isWhole && batches.every(batch => batch.isControlBatch)) return this.patchOf(batches);
     await new CompactedComparison(log, damage, new CheckedCopy(log, source), this.pause).run(
       batches,
       isWhole,

@@ -53,6 +53,26 @@ describe('a compacted log takes only its own batches from a copy that has more',
   });
 });
 
+test('a marker that a replay has missed is taken from a copy that has compacted its transaction', async () => {
+  const history = [
+    put(['x', '1']),
+    inTransaction(0, ['x', '2']),
+    ABORT,
+    inTransaction(1, ['y', '1']),
+    COMMIT,
+  ];
+  const [own, other] = await Promise.all([replicaOf(history, 0), replicaOf(history, 2)]);
+  own.flip(2, 69, 0x03);
+  own.log.truncateTo(7);
+  await own.repairFrom(other.source);
+  expect([own.reasons, own.log.damage.all]).toEqual(['', []]);
+  const values = (await readCommitted(own.log)).slice(0, 2);
+  expect(values).toMatchObject([
+    { key: 'x', value: '1' },
+    { key: 'y', value: '1' },
+  ]);
+});
+
 describe('a batch that is compacted otherwise is taken, and the answers stay,', () => {
   test.each<[string, Buffer[], number, [number, number]]>([
     [
