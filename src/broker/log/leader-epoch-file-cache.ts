@@ -1,9 +1,13 @@
+import { crc32c } from '../../common/base/bytes/crc32c.ts';
 import type { LeaderEpoch, Offset } from '../../common/base/int64.ts';
 import { INT64_MAX, max64, min64, parseInt64 } from '../../common/base/int64.ts';
 import type { RecordBatch } from '../../common/record/record-batch.ts';
 import type { Disk } from '../../common/runtime/runtime.ts';
 import { CheckpointFile, CorruptCheckpointError } from './directories/checkpoint-file.ts';
 import { type NextContent, ReplacedFile } from './disk/replaced-file.ts';
+
+/** Shows that a file had a checksum, even if that is damaged. See {@link withChecksum}. */
+const CHECKSUM_TRACE = /[ \t]{2}/;
 
 export interface EpochEntry {
   readonly epoch: LeaderEpoch;
@@ -52,7 +56,12 @@ export class LeaderEpochFileCache {
   load(): void {
     this.epochs = [];
     if (!this.fileExists) return;
-    this.epochs = entriesOf(CheckpointFile.read(this.disk, this.path) ?? [], this.path);
+    if (this.disk.statSync(this.path) === undefined) return;
+    const content = this.disk.readFileSync(this.path);
+    const entries = parseEpochs(content, this.path);
+    if (CHECKSUM_TRACE.test(content.toString('latin1')) && !content.equals(withChecksum(entries)))
+      throw new CorruptCheckpointError(this.path, 'its checksum is wrong');
+    this.epochs = entries;
   }
 
   get entries(): readonly EpochEntry[] {
@@ -211,7 +220,7 @@ export class LeaderEpochFileCache {
   persist(): void {
     if (!this.changed && !this.isReplacing) return;
     if (this.stored.length > 0 || this.fileExists) {
-      this.file.replaceNow(formatEpochs(this.stored));
+      this.file.replaceNow(withChecksum(this.stored));
       this.fileExists = true;
     }
     this.isReplacing = false;
@@ -241,7 +250,7 @@ export class LeaderEpochFileCache {
     const onReplaced = (): void => {
       this.isReplacing = false;
     };
-    return { content: formatEpochs(this.stored), onReplaced, isDirectoryGone: () => !isLogThere() };
+    return { content: withChecksum(this.stored), onReplaced, isDirectoryGone: () => !isLogThere() };
   }
 
   /** The entries for the file. */
@@ -268,6 +277,17 @@ export function addToRuns(runs: EpochRun[], batch: RecordBatch): void {
 /** The content of a `leader-epoch-checkpoint` with `entries`. */
 export function formatEpochs(entries: readonly EpochEntry[]): Buffer {
   return CheckpointFile.format(entries.map(({ epoch, startOffset }) => `${epoch} ${startOffset}`));
+}
+
+/**
+ * As {@link formatEpochs}, with the CRC-32C of that content at the end of the last entry: a space for each 0, and a tab
+ * for each 1. Apache Kafka and earlier releases ignore white space there, and would refuse or misread anything else.
+ */
+function withChecksum(entries: readonly EpochEntry[]): Buffer {
+  const content = formatEpochs(entries);
+  if (entries.length === 0) return content;
+  const bits = crc32c(content).toString(2).padStart(32, '0');
+  return Buffer.from(`${content.subarray(0, -1)}${bits.replaceAll('0', ' ').replaceAll('1', '\t')}\n`);
 }
 
 /** Reads the content of a `leader-epoch-checkpoint`. Throws {@link CorruptCheckpointError}, which names it `name`. */

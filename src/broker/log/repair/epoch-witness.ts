@@ -1,4 +1,5 @@
 import { add64, max64, min64, type Offset } from '../../../common/base/int64.ts';
+import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { storedBatchAt } from '../../../common/record/stored-batch.ts';
 import type { Damage } from '../damage/log-damage.ts';
 import { addToRuns, type EpochRun } from '../leader-epoch-file-cache.ts';
@@ -7,7 +8,7 @@ import type { UnifiedLog } from '../unified-log.ts';
 import { CheckedCopy } from './checked-copy.ts';
 import { type CopySource, RepairRefusedError } from './copy-source.ts';
 import { readBytes, soundSteps } from './local-bytes.ts';
-import { PATCH_BYTES_MAX } from './patch.ts';
+import { PATCH_BYTES_MAX, type Patch } from './patch.ts';
 
 /**
  * For a source that contradicts the recorded leader epochs at `offset`. Returns the source's epochs from there up to
@@ -42,14 +43,41 @@ export async function epochsOfSource(
  * epochs, if it fits between its neighbours. Nothing shows which of the two is wrong, and no other copy depends on it.
  */
 export async function epochOfOnlyCopy(log: UnifiedLog, damage: Damage): Promise<EpochRun[]> {
-  const { kind, segment, position, endPosition, firstOffset, endOffset } = damage;
-  if (kind !== 'epoch' || endPosition - position > PATCH_BYTES_MAX) return [];
+  const { position, endPosition, firstOffset, endOffset } = damage;
+  const batch = await batchWithOddEpoch(log, damage);
+  if (batch?.sizeInBytes !== endPosition - position || !fitsNeighbours(log, damage, batch)) return [];
+  return [{ epoch: batch.partitionLeaderEpoch, startOffset: firstOffset, endOffset }];
+}
+
+/**
+ * The last resort for a batch whose only fault is an epoch that cannot lie between its neighbours: the patch that gives
+ * it the recorded one.
+ */
+export async function withRecordedEpoch(log: UnifiedLog, damage: Damage): Promise<Patch | undefined> {
+  const { position, endPosition, firstOffset, endOffset } = damage;
+  const batch = await batchWithOddEpoch(log, damage);
+  const epoch = log.damage.epochAt(firstOffset);
+  // The epoch of the last batch may be the only sign that the recorded epochs lack their last entry.
+  if (batch?.sizeInBytes !== endPosition - position || epoch === undefined || endOffset >= log.logEndOffset)
+    return undefined;
+  if (fitsNeighbours(log, damage, batch)) return undefined;
+  batch.setPartitionLeaderEpoch(epoch);
+  const source = 'the damaged batch, with the recorded leader epoch';
+  return { damage, endPosition, endOffset, records: batch.bytes, isCompactedOtherwise: false, source };
+}
+
+/** The first batch of `damage`, if only its leader epoch is in doubt. */
+export async function batchWithOddEpoch(log: UnifiedLog, damage: Damage): Promise<RecordBatch | undefined> {
+  const { kind, segment, position, endPosition } = damage;
+  if (kind !== 'epoch' || endPosition - position > PATCH_BYTES_MAX) return undefined;
   const batch = storedBatchAt(await readBytes(log, segment, position, endPosition), 0);
-  if (batch?.sizeInBytes !== endPosition - position) return [];
+  return batch?.isValid() === true ? batch : undefined;
+}
+
+function fitsNeighbours(log: UnifiedLog, { firstOffset, endOffset }: Damage, batch: RecordBatch): boolean {
   const epoch = batch.partitionLeaderEpoch;
   const lowest = log.damage.epochAt(add64(firstOffset, -1)) ?? 0;
-  const fits = epoch >= lowest && epoch <= (log.damage.epochAt(endOffset) ?? -1);
-  return fits ? [{ epoch, startOffset: firstOffset, endOffset }] : [];
+  return epoch >= lowest && epoch <= (log.damage.epochAt(endOffset) ?? -1);
 }
 
 async function firstSoundBatch(

@@ -8,11 +8,13 @@ import {
   MAGIC_V2,
   RecordBatch,
 } from '../../../common/record/record-batch.ts';
+import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import { batchBeforeFlip, CERTAIN_FLIP_BYTES } from '../damage/flipped-bit.ts';
 import type { Damage } from '../damage/log-damage.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { CheckedCopy } from './checked-copy.ts';
 import { type CopySource, RepairRefusedError } from './copy-source.ts';
+import { batchWithOddEpoch } from './epoch-witness.ts';
 import { readBytes } from './local-bytes.ts';
 import { PATCH_BYTES_MAX, type Patch } from './patch.ts';
 
@@ -50,6 +52,21 @@ export async function undoFlip(
   const source = 'the damaged batch, with one bit turned back';
   const patch = { damage, endPosition, endOffset, records: batch.bytes, isCompactedOtherwise: false, source };
   return isProven ? patch : undefined;
+}
+
+/** Whether the first damaged batch has a right checksum, and `patch` has other records at its offsets. */
+export async function replacesSoundRecords(log: UnifiedLog, patch: Patch): Promise<boolean> {
+  const own = await batchWithOddEpoch(log, patch.damage);
+  if (own === undefined) return false;
+  for (const other of storedBatchesOf(patch.records)) {
+    if (other.baseOffset > own.lastOffset) break;
+    if (other.crc === own.crc) continue;
+    const mine = new Map(recordsOf(own)?.map(record => [record.offset, record]));
+    const isKept = (record: KafkaRecord): boolean =>
+      mine.has(record.offset) && isSameRecord(record, mine.get(record.offset)!);
+    if (!log.mayBeCompacted || recordsOf(other)?.every(isKept) !== true) return true;
+  }
+  return false;
 }
 
 /** Flips each bit of the base offset and of the leader epoch in turn. A batch is valid until the next one. */

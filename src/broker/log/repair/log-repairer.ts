@@ -11,8 +11,8 @@ import type { LogSegment } from '../segment/log-segment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { OtherEpochError } from './checked-copy.ts';
 import { type CopySource, RepairRefusedError } from './copy-source.ts';
-import { epochOfOnlyCopy, epochsOfSource } from './epoch-witness.ts';
-import { undoFlip } from './flip-undo.ts';
+import { epochOfOnlyCopy, epochsOfSource, withRecordedEpoch } from './epoch-witness.ts';
+import { replacesSoundRecords, undoFlip } from './flip-undo.ts';
 import { PatchFinder } from './patch-finder.ts';
 import { mendsAll, PATCH_BYTES_MAX, type Patch } from './patch.ts';
 import { SegmentRepair } from './segment-repair.ts';
@@ -261,8 +261,8 @@ async function trustOwnEpochs(
 }
 
 /**
- * Returns the first patch that mends all, or else the longest, or else an undone flip, or else each source's reason. If
- * a source shows that the recorded leader epochs are wrong, they are corrected, and the search is repeated once.
+ * Returns the first patch that mends all, or else the longest, or else the mended batch, or else each source's reason.
+ * If a source shows that the recorded leader epochs are wrong, they are corrected, and the search is repeated once.
  */
 async function findPatch(
   log: UnifiedLog,
@@ -289,6 +289,10 @@ async function findPatch(
     await pause();
     try {
       const patch = await new PatchFinder(log, damage, source, pause).find();
+      if (await replacesSoundRecords(log, patch))
+        throw new RepairRefusedError(
+          'it has another history: its records differ from those of a sound batch',
+        );
       if (mendsAll(patch) || patch.records.length >= PATCH_BYTES_MAX) return patch;
       if (patch.records.length > (longest?.records.length ?? 0)) longest = patch;
     } catch (error) {
@@ -303,7 +307,7 @@ async function findPatch(
     if (log.damage.correctEpochs(runs, source.name)) return findPatch(log, damage, sources, repair, true);
   }
   const undone = log.mayBeCompacted ? await undoFlip(log, damage, sources, pause) : undefined;
-  return longest ?? undone ?? { reasons };
+  return longest ?? undone ?? (await withRecordedEpoch(log, damage)) ?? { reasons };
 }
 
 function offsetsOf(log: UnifiedLog, damage: Damage): LogFields {

@@ -9,6 +9,10 @@ import { CatalogRebuild } from './catalog-rebuild.ts';
 import { type ReplicaTerm, Superseded } from './replica-term.ts';
 import { surveyMs, type TierContext } from './tier-context.ts';
 
+const STALE_EPOCHS_ADVICE =
+  'If its leader-epoch-checkpoint was edited or is an old copy, stop the broker, remove that file, and start the ' +
+  'broker: it reads the epochs back from the tier. Otherwise: ';
+
 /**
  * Closes the gap of a tiered log (`ReplicaTerm.gap`), in three cases:
  *
@@ -109,7 +113,8 @@ function unmatchedProblem(term: ReplicaTerm, start: Offset, isCatalogWhole: bool
     : 'Restore the records from a backup, or let consumers continue at that offset.';
   return (
     `The tier has segments below offset ${start} that cannot be matched with this replica. They are kept, but not ` +
-    `served from here. ${term.hasFollowers ? 'Let another replica lead.' : alone}`
+    `served from here. ${term.log.hasAllEpochs ? STALE_EPOCHS_ADVICE : ''}` +
+    (term.hasFollowers ? 'Let another replica lead.' : alone)
   );
 }
 

@@ -100,7 +100,9 @@ describe('a partition that is deleted', () => {
     await runtime.settle();
     disk.release();
     await Promise.all(flushes);
-    expect(disk.contentOf(`${DIRECTORY}/leader-epoch-checkpoint`).toString()).toBe('0\n1\n5 0\n');
+    expect(disk.contentOf(`${DIRECTORY}/leader-epoch-checkpoint`).toString()).toMatch(
+      /^0\n1\n5 0[ \t]{32}\n$/,
+    );
   });
 });
 

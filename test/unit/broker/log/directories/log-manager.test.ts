@@ -33,7 +33,7 @@ describe('LogManager', () => {
     expect(text('replication-offset-checkpoint')).toMatch(/^0\n3\norders 0 4\nempty 3 0\n#crc32c 0 \d+\n$/);
     expect(text('log-start-offset-checkpoint')).toMatch(/^0\n2\norders 0 2\n#crc32c 0 \d+\n$/);
     expect(text('orders-0/partition.metadata')).toBe(`version: 0\ntopic_id: ${ID}`);
-    expect(text('orders-0/leader-epoch-checkpoint')).toBe('0\n1\n2 2\n');
+    expect(text('orders-0/leader-epoch-checkpoint')).toMatch(/^0\n1\n2 2[ \t]{32}\n$/);
     expect(
       runtime.disk
         .paths()

@@ -1,4 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { CorruptCheckpointError } from '../../../../../src/broker/log/directories/checkpoint-file.ts';
+import { formatEpochs, LeaderEpochFileCache } from '../../../../../src/broker/log/leader-epoch-file-cache.ts';
+import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 import { rangesOf } from '../damage/damage-fixture.ts';
 import { batchOf, DIRECTORY, readAll } from '../log-fixture.ts';
 import { Replica, uncheckedSource } from './repair-fixture.ts';
@@ -21,13 +24,45 @@ async function filled(segmentBytes = 5 * SIZE): Promise<Replica> {
   return replica;
 }
 
+/** The file has no checksum, as if Apache Kafka or an earlier release had written it. */
 async function withEntry(right: string, wrong: string): Promise<Replica> {
   const before = await filled();
   const { disk } = before.runtime;
   return before.restart('stop', () =>
-    disk.damage(FILE, disk.contentOf(FILE).indexOf(`\n${right}\n`) + 1, Buffer.from(wrong)),
+    disk.setContent(FILE, Buffer.from(`${formatEpochs(EPOCHS)}`.replace(`\n${right}\n`, `\n${wrong}\n`))),
   );
 }
+
+test('no flipped bit in a leader-epoch-checkpoint gives other epochs', async () => {
+  const { runtime } = await (await filled()).restart('stop');
+  const content = runtime.disk.contentOf(FILE);
+  for (let bit = 0; bit < content.length * 8; bit++) {
+    const flipped = Buffer.from(content);
+    flipped[bit >> 3]! ^= 1 << (bit & 7);
+    runtime.disk.setContent(FILE, flipped);
+    expect(() => new LeaderEpochFileCache(runtime.disk, FILE, true).load()).toThrow(CorruptCheckpointError);
+  }
+});
+
+test('a start rebuilds a leader-epoch-checkpoint whose checksum is wrong', async () => {
+  const before = await filled();
+  const { disk } = before.runtime;
+  const own = await before.restart('stop', () =>
+    disk.damage(FILE, disk.contentOf(FILE).indexOf('4 12'), Buffer.from('4 13')),
+  );
+  expect(own.log.epochEntries).toEqual(EPOCHS);
+});
+
+test('a source that agrees with a wrong entry replaces no sound records', async () => {
+  const [own, other] = await Promise.all([withEntry('4 12', '4 14'), filled()]);
+  const diverged = other.bytes;
+  const batch = new RecordBatch(diverged, 6 * SIZE);
+  diverged[batch.end - 2]! ^= 1;
+  batch.setPartitionLeaderEpoch(1);
+  batch.updateCrc();
+  await own.repairFrom(uncheckedSource(diverged), other.source);
+  expect([own.bytes, own.log.epochEntries, rangesOf(own.log)]).toEqual([other.bytes, EPOCHS, []]);
+});
 
 describe.each([
   ['1 0', '3 0', 2],
@@ -91,10 +126,11 @@ describe('the recorded epochs stay', () => {
     expect([rangesOf(own.log), own.log.epochEntries]).toEqual([['checksum 16..18'], EPOCHS]);
   });
 
-  test('if the epoch of a batch of the only replica does not fit between its neighbours', async () => {
+  test('if the epoch of a batch of the only replica does not fit between its neighbours, and it is repaired', async () => {
     const own = await filled();
+    const pristine = own.bytes;
     own.flip(16, 15, 0x02);
     await own.repairFrom();
-    expect([rangesOf(own.log), own.log.epochEntries]).toEqual([['epoch 16..18'], EPOCHS]);
+    expect([rangesOf(own.log), own.log.epochEntries, own.bytes]).toEqual([[], EPOCHS, pristine]);
   });
 });

@@ -56,6 +56,16 @@ describe('the history is read back from the tier, and nothing is deleted before'
     expect(cluster.status(1).problem).toBeUndefined();
   });
 
+  test('after the removal of a wrong epoch file without a checksum, as the message advises', async () => {
+    const cluster = await threeEpochs();
+    await restartAfter(cluster, 1, { [EPOCHS]: '0\n3\n1 10\n2 20\n3 40\n' });
+    await cluster.rounds(3);
+    expect(cluster.status(1).problem).toContain('remove that file');
+    await restartAfter(cluster, 1, { [EPOCHS]: undefined });
+    await cluster.rounds(3);
+    expect(await cluster.consume(1)).toEqual(texts(10, 45));
+  });
+
   test('on a follower too', async () => {
     const cluster = await TieredCluster.open([1, 2], { localRetentionMs: 0 });
     await cluster.writeSegments(2, [1, 2]);
