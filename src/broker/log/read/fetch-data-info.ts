@@ -8,7 +8,7 @@ import type { FileRange } from '../../../common/runtime/runtime.ts';
  */
 export type FetchIsolation = 'logEnd' | 'highWatermark' | 'txnCommitted';
 
-/** Who reads a log. */
+/** The client of a read. */
 export interface LogReader {
   /** Also gets the records that the topic's delay holds back. */
   readonly ignoresDelay?: boolean | undefined;

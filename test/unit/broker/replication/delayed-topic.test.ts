@@ -134,7 +134,7 @@ describe('a topic with a delay', () => {
     const delay = log.delay!;
     const refresh = delay.refresh.bind(delay);
     // A search in the tier can take this long.
-    delay.refresh = () => sleep(cluster.clock, 2_000).then(refresh);
+    delay.refresh = () => sleep(cluster.clock.timers, 2_000).then(refresh);
     const entry = { topicPartition: { topic: TOPIC, partition: 0 }, offset: -1 };
     const deleted = new Promise(resolve => leader.replicaManager.deleteRecords([entry], 500, resolve));
     await cluster.run(3_000);
