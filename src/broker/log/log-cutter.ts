@@ -24,6 +24,7 @@ export interface CutLog extends RetainedLog {
   readonly producerState: ProducerStateManager;
   readonly damage: LogDamage;
   readonly checkpointedRecoveryPoint: Offset;
+  readonly isShortOfSpace: boolean;
   cleanerCheckpoint: Offset | undefined;
   updateHighWatermark(offset: Offset): Offset;
   retentionAllowedUpTo(due: Offset): Offset;
@@ -269,12 +270,12 @@ export class LogCutter {
 
   /**
    * The first of the segments `due`, up to one whose damage may hide a marker. Its records go now, and its file after
-   * the repair, which then needs no copy. Only a repair ends the transaction.
+   * the repair, which then needs no copy. Only a repair ends the transaction. A full disk cannot wait for one.
    */
   private withoutUndecided(due: LogSegment[]): LogSegment[] {
     const { environment, log } = this;
     const slot = due.findIndex(segment => log.damage.mayHideMarker(segment));
-    if (slot < 0 || environment.damage?.mayRepair() !== true) return due;
+    if (slot < 0 || log.isShortOfSpace || environment.damage?.mayRepair() !== true) return due;
     const endOffset = log.segments.endOf(due.at(-1)!, log.stagedEndOffset);
     this.maybeIncrementLogStartOffset(endOffset, 'segment deletion');
     return due.slice(0, slot);

@@ -62,8 +62,7 @@ export async function replacesSoundRecords(log: UnifiedLog, patch: Patch): Promi
     if (other.baseOffset > own.lastOffset) break;
     if (other.crc === own.crc) continue;
     const mine = new Map(recordsOf(own)?.map(record => [record.offset, record]));
-    const isKept = (record: KafkaRecord): boolean =>
-      mine.has(record.offset) && isSameRecord(record, mine.get(record.offset)!);
+    const isKept = (record: KafkaRecord): boolean => isSameRecord(record, mine.get(record.offset) ?? record);
     if (!log.mayBeCompacted || recordsOf(other)?.every(isKept) !== true) return true;
   }
   return false;
