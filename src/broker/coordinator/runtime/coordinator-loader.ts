@@ -1,4 +1,4 @@
-import { add64, type Offset } from '../../../common/base/int64.ts';
+import { add64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
 import type { SnapshotRegistry } from '../../../common/base/collections/snapshot-registry.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { ControlRecordType } from '../../../common/record/control-records.ts';
@@ -6,7 +6,6 @@ import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { LoopShare } from '../../../common/runtime/turn-budget.ts';
 import type { CoordinatorRecordSerde, CoordinatorShard } from './coordinator-shard.ts';
-import { OpenTransactions } from './open-transactions.ts';
 import type { CoordinatorPartition, PartitionReader } from './partition-writer.ts';
 
 const READ_BYTES_MAX = 256 * 1024;
@@ -38,6 +37,9 @@ export interface LoadSummary {
   readonly unreadable: number;
 }
 
+/** The producer epochs of the transactions that have no marker so far. */
+type OpenTransactions = Map<ProducerId, number>;
+
 type Counts = { -readonly [name in 'records' | 'skipped' | 'unreadable']: LoadSummary[name] };
 
 /**
@@ -59,14 +61,13 @@ export async function loadShard<R>(
   const bounds = reader.bounds(partition);
   if (bounds === undefined) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
   const counts: Counts = { records: 0, skipped: 0, unreadable: 0 };
-  const open = new OpenTransactions(target.shard);
+  const open: OpenTransactions = new Map();
   let offset = bounds.logStartOffset;
   let emptyReads = 0;
   for (;;) {
     const now = reader.bounds(partition);
     if (now === undefined) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
     if (offset >= now.logEndOffset) {
-      open.abortDoubtful();
       registry.takeSnapshot(offset);
       return { endOffset: offset, highWatermark: now.highWatermark, ...counts };
     }
@@ -79,7 +80,7 @@ export async function loadShard<R>(
       if (!target.isWanted()) return undefined;
       if (next > offset) {
         counts.unreadable++;
-        open.onGap();
+        abortAll(open, target.shard);
         target.onUnreadable(offset, `the offsets below ${next} are damaged, and were not repaired`);
       }
       offset = next;
@@ -106,6 +107,12 @@ export async function loadShard<R>(
   }
 }
 
+/** Skipped bytes may have held markers, and a transaction must not get the outcome of its producer's next one. */
+function abortAll<R>(open: OpenTransactions, shard: CoordinatorShard<R>): void {
+  for (const [producerId, epoch] of open) shard.replayEndTransactionMarker(producerId, epoch, false);
+  open.clear();
+}
+
 /** Yields every few records, also inside a batch, so that the event loop can do other work. */
 function* replayBatch<R>(
   batch: RecordBatch,
@@ -120,13 +127,14 @@ function* replayBatch<R>(
     onUnreadable(offset, reason);
   };
   if (!batch.isValid()) {
-    open.onGap();
+    abortAll(open, shard);
     skip(batch.baseOffset, 'the checksum of the batch is wrong');
     return;
   }
-  open.onBatch(batch);
   const producerId = batch.isTransactional ? batch.producerId : -1;
   const { producerEpoch, isControlBatch } = batch;
+  if (isControlBatch) open.delete(producerId);
+  else if (batch.isTransactional) open.set(producerId, producerEpoch);
   let next = batch.baseOffset;
   try {
     for (const { offset, key, value } of batch.records()) {

@@ -461,19 +461,19 @@ describe('a shard', () => {
       new RecordBatchBuilder({ producerId, producerEpoch: 0, baseSequence: 0, isTransactional: true })
         .append(record)
         .build();
-    const batches = [dataOf(1), dataOf(2), dataOf(3), markerOf(1, 0, false)];
-    batches.push(dataOf(1), markerOf(1, 0, true), markerOf(2, 0, true), dataOf(4));
+    const batches = [dataOf(1), dataOf(2), markerOf(2, 0, true), markerOf(1, 0, false)];
+    batches.push(dataOf(1), markerOf(1, 0, true), dataOf(3));
     for (const batch of batches) h.partitions.append({ topic: 'state', partition: 0 }, 0, batch);
     const read = h.partitions.read.bind(h.partitions);
     h.partitions.read = async (partition, offset) => {
       if (offset === 3) throw new KafkaError(Errors.CORRUPT_MESSAGE);
       return read(partition, offset, 1);
     };
-    Object.assign(h.partitions, { afterDamage: async () => 4 });
+    Object.assign(h.partitions, { afterDamage: async () => 5 });
     const load = h.runtime.load(0, 1);
     await h.clock.settle();
     await load;
-    expect(h.shards[0]!.events).toEqual(['abort 1', 'commit 1', 'commit 2', 'abort 3', 'loaded']);
+    expect(h.shards[0]!.events).toEqual(['commit 2', 'abort 1', 'commit 1', 'loaded']);
   });
 
   it('writes a bounded number of lines about records that it cannot read', async () => {
