@@ -1,7 +1,9 @@
+import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { add64, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import { storedBatchAt } from '../../../common/record/stored-batch.ts';
+import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { Damage } from '../damage/log-damage.ts';
+import { hasOddEpoch } from '../damage/segment-check.ts';
 import { addToRuns, type EpochRun } from '../leader-epoch-file-cache.ts';
 import { runInTurns } from '../segment/read-steps.ts';
 import type { UnifiedLog } from '../unified-log.ts';
@@ -43,9 +45,9 @@ export async function epochsOfSource(
  * epochs, if it fits between its neighbours. Nothing shows which of the two is wrong, and no other copy depends on it.
  */
 export async function epochOfOnlyCopy(log: UnifiedLog, damage: Damage): Promise<EpochRun[]> {
-  const { position, endPosition, firstOffset, endOffset } = damage;
+  const { firstOffset, endOffset } = damage;
   const batch = await batchWithOddEpoch(log, damage);
-  if (batch?.sizeInBytes !== endPosition - position || !fitsNeighbours(log, damage, batch)) return [];
+  if (batch === undefined || !fitsNeighbours(log, damage, batch)) return [];
   return [{ epoch: batch.partitionLeaderEpoch, startOffset: firstOffset, endOffset }];
 }
 
@@ -54,24 +56,40 @@ export async function epochOfOnlyCopy(log: UnifiedLog, damage: Damage): Promise<
  * it the recorded one.
  */
 export async function withRecordedEpoch(log: UnifiedLog, damage: Damage): Promise<Patch | undefined> {
-  const { position, endPosition, firstOffset, endOffset } = damage;
+  const { endPosition, firstOffset, endOffset } = damage;
   const batch = await batchWithOddEpoch(log, damage);
   const epoch = log.damage.epochAt(firstOffset);
   // The epoch of the last batch may be the only sign that the recorded epochs lack their last entry.
-  if (batch?.sizeInBytes !== endPosition - position || epoch === undefined || endOffset >= log.logEndOffset)
-    return undefined;
+  if (batch === undefined || epoch === undefined || endOffset >= log.logEndOffset) return undefined;
   if (fitsNeighbours(log, damage, batch)) return undefined;
   batch.setPartitionLeaderEpoch(epoch);
   const source = 'the damaged batch, with the recorded leader epoch';
   return { damage, endPosition, endOffset, records: batch.bytes, isCompactedOtherwise: false, source };
 }
 
-/** The first batch of `damage`, if only its leader epoch is in doubt. */
-export async function batchWithOddEpoch(log: UnifiedLog, damage: Damage): Promise<RecordBatch | undefined> {
-  const { kind, segment, position, endPosition } = damage;
-  if (kind !== 'epoch' || endPosition - position > PATCH_BYTES_MAX) return undefined;
-  const batch = storedBatchAt(await readBytes(log, segment, position, endPosition), 0);
-  return batch?.isValid() === true ? batch : undefined;
+/** The batches of `damage` of which only the leader epoch is in doubt, as far as their lengths lead. By offset. */
+export async function batchesWithOddEpoch(log: UnifiedLog, damage: Damage): Promise<RecordBatch[]> {
+  const { segment, position, endPosition, endOffset } = damage;
+  const bytes = await readBytes(log, segment, position, Math.min(endPosition, position + PATCH_BYTES_MAX));
+  const odd: RecordBatch[] = [];
+  try {
+    for (const batch of storedBatchesOf(bytes)) {
+      if (!batch.isValid()) continue;
+      const { baseOffset } = batch;
+      const isInPlace =
+        baseOffset >= (odd.at(-1)?.nextOffset ?? damage.firstOffset) && baseOffset < endOffset;
+      if (isInPlace && batch.lastOffset < endOffset && hasOddEpoch(batch, log.damage)) odd.push(batch);
+    }
+  } catch (error) {
+    if (!(error instanceof MalformedError)) throw error;
+  }
+  return odd;
+}
+
+/** The batch that is all of `damage`, if only its leader epoch is in doubt. */
+async function batchWithOddEpoch(log: UnifiedLog, damage: Damage): Promise<RecordBatch | undefined> {
+  const [batch] = damage.kind === 'epoch' ? await batchesWithOddEpoch(log, damage) : [];
+  return batch?.sizeInBytes === damage.endPosition - damage.position ? batch : undefined;
 }
 
 function fitsNeighbours(log: UnifiedLog, { firstOffset, endOffset }: Damage, batch: RecordBatch): boolean {

@@ -14,7 +14,7 @@ import type { Damage } from '../damage/log-damage.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { CheckedCopy } from './checked-copy.ts';
 import { type CopySource, RepairRefusedError } from './copy-source.ts';
-import { batchWithOddEpoch } from './epoch-witness.ts';
+import { batchesWithOddEpoch } from './epoch-witness.ts';
 import { readBytes } from './local-bytes.ts';
 import { PATCH_BYTES_MAX, type Patch } from './patch.ts';
 
@@ -54,18 +54,26 @@ export async function undoFlip(
   return isProven ? patch : undefined;
 }
 
-/** Whether the first damaged batch has a right checksum, and `patch` has other records at its offsets. */
+/** Whether `patch` may have other records in the place of a batch whose only fault is its leader epoch. */
 export async function replacesSoundRecords(log: UnifiedLog, patch: Patch): Promise<boolean> {
-  const own = await batchWithOddEpoch(log, patch.damage);
-  if (own === undefined) return false;
-  for (const other of storedBatchesOf(patch.records)) {
-    if (other.baseOffset > own.lastOffset) break;
-    if (other.crc === own.crc) continue;
-    const mine = new Map(recordsOf(own)?.map(record => [record.offset, record]));
-    const isKept = (record: KafkaRecord): boolean => isSameRecord(record, mine.get(record.offset) ?? record);
-    if (!log.mayBeCompacted || recordsOf(other)?.every(isKept) !== true) return true;
+  const own = await batchesWithOddEpoch(log, patch.damage);
+  let slot = 0;
+  for (const other of own.length === 0 ? [] : storedBatchesOf(patch.records)) {
+    while (slot < own.length && own[slot]!.lastOffset < other.baseOffset) slot++;
+    for (let at = slot; at < own.length && own[at]!.baseOffset <= other.lastOffset; at++)
+      if (other.crc !== own[at]!.crc && !(log.mayBeCompacted && agree(own[at]!, other))) return true;
   }
   return false;
+}
+
+/** Whether both batches can be read, and have the same records at the offsets that they share. */
+function agree(one: RecordBatch, other: RecordBatch): boolean {
+  const records = recordsOf(one);
+  if (records === undefined) return false;
+  const byOffset = new Map(records.map(record => [record.offset, record]));
+  const isSame = (record: KafkaRecord): boolean =>
+    isSameRecord(record, byOffset.get(record.offset) ?? record);
+  return recordsOf(other)?.every(isSame) === true;
 }
 
 /** Flips each bit of the base offset and of the leader epoch in turn. A batch is valid until the next one. */

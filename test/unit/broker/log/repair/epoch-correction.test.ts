@@ -53,8 +53,13 @@ test('a start rebuilds a leader-epoch-checkpoint whose checksum is wrong', async
   expect(own.log.epochEntries).toEqual(EPOCHS);
 });
 
-test('a source that agrees with a wrong entry replaces no sound records', async () => {
+test.each([
+  ['alone', () => {}],
+  ['behind a damaged batch', (own: Replica) => own.flip(10)],
+  ['before a damaged length', (own: Replica) => own.flip(14, 9)],
+])('a source that agrees with a wrong entry replaces no sound batch %s', async (_, damage) => {
   const [own, other] = await Promise.all([withEntry('4 12', '4 14'), filled()]);
+  damage(own);
   const diverged = other.bytes;
   const batch = new RecordBatch(diverged, 6 * SIZE);
   diverged[batch.end - 2]! ^= 1;
