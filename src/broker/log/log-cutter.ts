@@ -275,7 +275,15 @@ export class LogCutter {
   private withoutUndecided(due: LogSegment[]): LogSegment[] {
     const { environment, log } = this;
     const slot = due.findIndex(segment => log.damage.mayHideMarker(segment));
-    if (slot < 0 || log.isShortOfSpace || environment.damage?.mayRepair() !== true) return due;
+    if (slot < 0) return due;
+    if (log.isShortOfSpace || environment.damage?.mayRepair() !== true) {
+      environment.logger.warn(
+        'retention deletes damage that may hide the end of a transaction: if read_committed consumers wait, find ' +
+          'the transaction with odradek txn hanging, and end it with odradek txn abort',
+        { log: log.directory, undecidedOffset: due[slot]!.undecidedOffset },
+      );
+      return due;
+    }
     const endOffset = log.segments.endOf(due.at(-1)!, log.stagedEndOffset);
     this.maybeIncrementLogStartOffset(endOffset, 'segment deletion');
     return due.slice(0, slot);

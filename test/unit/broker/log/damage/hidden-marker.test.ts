@@ -118,20 +118,36 @@ test('a log start beyond the segment of a lost marker leaves no transaction open
   expect(again.log.producerState.firstUndecidedOffset).toBeUndefined();
 });
 
-test('retention removes the segment of a lost marker, and leaves no transaction open', async () => {
+/** The last commit marker is damaged, and its segment is due. One record follows, at offset 11. */
+async function withExpiredMarker(options: Parameters<Replica['restart']>[3] = {}): Promise<Replica> {
   const before = await filled();
   before.append([keyedBatch([['key', 'plain']])]);
   await before.until(before.opened.manager.checkpointHighWatermarks());
   before.flip(9, 69, 0x03);
-  const own = await before.restart('kill');
-  const { log } = own;
-  log.roll();
+  const own = await before.restart('kill', undefined, undefined, options);
+  own.log.roll();
   own.append([keyedBatch([['key', 'kept']])]);
-  log.updateConfig({ ...log.config, retentionBytes: 1 });
+  own.log.updateConfig({ ...own.log.config, retentionBytes: 1 });
+  return own;
+}
+
+test('retention removes the segment of a lost marker, and leaves no transaction open', async () => {
+  const own = await withExpiredMarker();
+  const { log } = own;
   expect([log.deleteOldSegments(), log.logStartOffset]).toEqual([0, 11]);
   await own.repairFrom();
   expect([log.deleteOldSegments(), log.lastStableOffset]).toEqual([1, 12]);
   expect((await own.restart('kill')).log.producerState.firstUndecidedOffset).toBeUndefined();
+});
+
+test('retention without repairs warns of the open transaction, whose abort hides no later record', async () => {
+  const own = await withExpiredMarker({ mayRepair: () => false });
+  const { log } = own;
+  expect([log.deleteOldSegments(), log.lastStableOffset]).toEqual([1, 11]);
+  expect(own.logger.messages('warn').join()).toContain('odradek txn abort');
+  expect(log.producerState.activeProducers.get(7)?.currentTxnFirstOffset).toBe(8);
+  own.append([markerOf(7, 0, false)]);
+  expect(await readCommitted(log)).toMatchObject([{ value: 'kept' }]);
 });
 
 test('known damage that a truncation has replayed stays undecided over a crash', async () => {
