@@ -24,6 +24,8 @@ export interface LoadTarget<R> {
   isWanted(): boolean;
   /** Called for a record that is skipped because it cannot be read, or for a whole batch with its first offset. */
   onUnreadable(offset: Offset, reason: string): void;
+  /** Called with the offset behind each damage that is skipped. */
+  onDamage(endOffset: Offset): void;
 }
 
 export interface LoadSummary {
@@ -82,6 +84,7 @@ export async function loadShard<R>(
         counts.unreadable++;
         abortAll(open, target.shard);
         target.onUnreadable(offset, `the offsets below ${next} are damaged, and were not repaired`);
+        target.onDamage(next);
       }
       offset = next;
       continue;
@@ -91,8 +94,16 @@ export async function loadShard<R>(
     let next = offset;
     for (const batch of storedBatchesOf(buffer)) {
       if (batch.nextOffset <= offset) continue;
+      const isValid = batch.isValid();
+      // The log checks the first batch of a read, and then has it repaired.
+      if (!isValid && next > offset) break;
       if (batch.nextOffset > now.highWatermark) registry.takeSnapshot(next);
-      for (const _ of replayBatch(batch, offset, serde, target, counts, open)) {
+      if (!isValid) {
+        counts.unreadable++;
+        abortAll(open, target.shard);
+        target.onUnreadable(batch.baseOffset, 'the checksum of the batch is wrong');
+      }
+      for (const _ of isValid ? replayBatch(batch, offset, serde, target, counts, open) : []) {
         if (!turns.isOver) continue;
         await turns.next();
         if (!target.isWanted()) return undefined;
@@ -126,11 +137,6 @@ function* replayBatch<R>(
     counts.unreadable++;
     onUnreadable(offset, reason);
   };
-  if (!batch.isValid()) {
-    abortAll(open, shard);
-    skip(batch.baseOffset, 'the checksum of the batch is wrong');
-    return;
-  }
   const producerId = batch.isTransactional ? batch.producerId : -1;
   const { producerEpoch, isControlBatch } = batch;
   if (isControlBatch) open.delete(producerId);

@@ -124,4 +124,6 @@ export interface PartitionReader {
    * be repaired, later the one behind the damage. `undefined` if the failure has another cause.
    */
   afterDamage?(partition: CoordinatorPartition, offset: Offset): Promise<Offset | undefined>;
+  /** Whether the damage has gone behind which {@link afterDamage} has continued at `endOffset`. */
+  isRepaired?(partition: CoordinatorPartition, endOffset: Offset): boolean;
 }

@@ -166,4 +166,9 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
   async afterDamage({ topic, partition }: CoordinatorPartition, offset: Offset): Promise<Offset | undefined> {
     return this.replicaManager.partition(topic, partition)?.log?.damage.outwait(offset, DAMAGE_PATIENCE_MS);
   }
+
+  isRepaired({ topic, partition }: CoordinatorPartition, endOffset: Offset): boolean {
+    const log = this.replicaManager.partition(topic, partition)?.log;
+    return log?.isOffline === false && !log.damage.all.some(damage => damage.endOffset === endOffset);
+  }
 }

@@ -28,6 +28,7 @@ async function electedWithSlowDisk() {
       shard: { replay: ignore, replayEndTransactionMarker: ignore, onLoaded: ignore, onUnloaded: ignore },
       isWanted: () => true,
       onUnreadable: ignore,
+      onDamage: ignore,
     },
   ).catch((error: unknown) => error);
   await cluster.run(1_000);
