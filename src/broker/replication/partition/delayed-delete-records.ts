@@ -34,10 +34,6 @@ export interface DeleteRecordsOptions {
 /** The new log start offsets, by entry index. */
 type Deletions = Map<number, { partition: Partition; offset: Offset }>;
 
-/** The pseudo entry indexes that stand for the pending checkpoint write, and for the searches for due records. */
-const CHECKPOINTS = -1;
-const SEARCHES = -2;
-
 /**
  * A DeleteRecords request (KIP-107). The local log start offsets advance at once and are checkpointed. The request then
  * waits until every live replica has advanced its own. REQUEST_TIMED_OUT does not undo the deletion.
@@ -46,7 +42,7 @@ export class DelayedDeleteRecords {
   private readonly options: DeleteRecordsOptions;
   private readonly results: DeleteRecordsResult[];
   private readonly onComplete: DeleteRecordsCallback;
-  /** The cancel functions of the pending waits, by entry index. */
+  /** What the timeout does to each entry that has no result yet, by entry index. */
   private readonly cancels = new Map<number, () => void>();
   private readonly timer: Timer;
 
@@ -65,30 +61,23 @@ export class DelayedDeleteRecords {
 
   /** A topic with a delay first looks for its due records. Its name may belong to a new topic afterwards. */
   private run(entries: readonly DeleteRecordsEntry[]): void {
-    const wanted: Deletions = new Map();
-    const searches: Promise<void>[] = [];
+    const atOnce: Deletions = new Map();
     for (const [index, entry] of entries.entries()) {
       try {
-        const partition = this.partitionOf(entry);
-        const { delay } = partition.leaderLog();
-        if (delay !== undefined) searches.push(delay.refresh());
-        wanted.set(index, { partition, offset: entry.offset });
+        const deletion = { partition: this.partitionOf(entry), offset: entry.offset };
+        const search = deletion.partition.leaderLog().delay?.refresh();
+        this.cancels.set(index, () => this.onTimeout(index, deletion.partition));
+        // After the timeout nothing is deleted: the offset -1 would take records that became due since.
+        const deleteLater = (): void => {
+          if (this.cancels.has(index)) this.delete(new Map([[index, deletion]]));
+        };
+        if (search === undefined) atOnce.set(index, deletion);
+        else void search.then(deleteLater, deleteLater);
       } catch (error) {
         this.fail(index, error);
       }
     }
-    if (searches.length === 0) this.delete(wanted);
-    else this.deleteAfter(searches, wanted);
-  }
-
-  /** A request that has timed out deletes nothing any more: the offset -1 would take records that became due since. */
-  private deleteAfter(searches: readonly Promise<void>[], wanted: Deletions): void {
-    this.cancels.set(SEARCHES, () => {
-      for (const [index, { partition }] of wanted) this.onTimeout(index, partition);
-    });
-    void Promise.allSettled(searches).then(() => {
-      if (this.cancels.delete(SEARCHES)) this.delete(wanted);
-    });
+    this.delete(atOnce);
   }
 
   private delete(wanted: Deletions): void {
@@ -96,25 +85,24 @@ export class DelayedDeleteRecords {
     const deleted: Deletions = new Map();
     for (const [index, { partition, offset }] of wanted) {
       try {
-        deleted.set(index, { partition, offset: partition.deleteRecordsOnLeader(offset) });
+        const start = partition.deleteRecordsOnLeader(offset);
         logDirs.add(partition.leaderLog().logDirectory);
+        deleted.set(index, { partition, offset: start });
       } catch (error) {
         this.fail(index, error);
+        this.cancels.delete(index);
       }
     }
     if (deleted.size > 0) this.persist(logDirs, deleted);
-    else this.done(CHECKPOINTS);
+    else this.answerIfDone();
   }
 
   /** Checkpoints before the response: records reported as deleted must not reappear after a crash (S6). */
   private persist(logDirs: ReadonlySet<string>, deleted: Deletions): void {
-    this.cancels.set(CHECKPOINTS, () => {
-      for (const [index, { partition }] of deleted) this.onTimeout(index, partition);
-    });
     void this.options.persist(logDirs).then(() => {
-      if (!this.cancels.has(CHECKPOINTS)) return;
+      if (this.cancels.size === 0) return;
       for (const [index, { partition, offset }] of deleted) this.wait(index, partition, offset);
-      this.done(CHECKPOINTS);
+      this.answerIfDone();
     });
   }
 
@@ -140,15 +128,20 @@ export class DelayedDeleteRecords {
 
   private wait(index: number, partition: Partition, offset: Offset): void {
     const result = this.results[index]!;
+    this.cancels.delete(index);
     try {
       result.lowWatermark = partition.lowWatermark;
       if (result.lowWatermark >= offset) return;
       const cancel = partition.awaitLowWatermark(offset, (error, lowWatermark) => {
         if (error === undefined) result.lowWatermark = lowWatermark;
         else this.fail(index, error);
-        this.done(index);
+        this.cancels.delete(index);
+        this.answerIfDone();
       });
-      this.cancels.set(index, cancel);
+      this.cancels.set(index, () => {
+        cancel();
+        result.errorCode = Errors.REQUEST_TIMED_OUT;
+      });
     } catch (error) {
       this.fail(index, error);
     }
@@ -158,18 +151,14 @@ export class DelayedDeleteRecords {
     this.results[index] = { errorCode: errorCodeOf(error), lowWatermark: -1 };
   }
 
-  private done(index: number): void {
-    this.cancels.delete(index);
+  private answerIfDone(): void {
     if (this.cancels.size > 0) return;
     this.timer.cancel();
     this.onComplete(this.results);
   }
 
   private expire(): void {
-    for (const [index, cancel] of this.cancels) {
-      cancel();
-      if (index >= 0) this.results[index]!.errorCode = Errors.REQUEST_TIMED_OUT;
-    }
+    for (const cancel of this.cancels.values()) cancel();
     this.cancels.clear();
     this.onComplete(this.results);
   }

@@ -9,10 +9,10 @@ import { batch, type TestBroker, TestCluster, TOPIC, TOPIC_ID } from './replicat
 const HOUR_MS = 3_600_000;
 
 /** Two replicas with a delay of one second, and one record that was appended at the time 0. */
-async function started(logDirs = ['/data']) {
+async function started(logDirs = ['/data'], partitions = 1) {
   const logConfig = { deliveryDelayMs: 1_000, messageTimestampType: 'LogAppendTime' } as const;
   const cluster = new TestCluster([1, 2], { logConfig, logDirs });
-  await cluster.start({ replicas: [1, 2] });
+  await cluster.start(...Array.from({ length: partitions }, () => ({ replicas: [1, 2] })));
   const [leader, follower] = [cluster.broker(1), cluster.broker(2)];
   const appended = leader.append(batch());
   await cluster.clock.settle();
@@ -128,17 +128,20 @@ describe('a topic with a delay', () => {
     expect(await deleted).toEqual([{ errorCode: Errors.NONE, lowWatermark: 1 }]);
   });
 
-  it('deletes nothing for a request that has timed out during the search', async () => {
-    const { cluster, leader } = await started();
+  it('deletes nothing after a search that outlasts the request, which holds up no other partition', async () => {
+    const { cluster, leader } = await started(undefined, 2);
     const { log } = leader;
     const delay = log.delay!;
     const refresh = delay.refresh.bind(delay);
     // A search in the tier can take this long.
     delay.refresh = () => sleep(cluster.clock.timers, 2_000).then(refresh);
-    const entry = { topicPartition: { topic: TOPIC, partition: 0 }, offset: -1 };
-    const deleted = new Promise(resolve => leader.replicaManager.deleteRecords([entry], 500, resolve));
+    const entries = [0, 1].map(partition => ({ topicPartition: { topic: TOPIC, partition }, offset: -1 }));
+    const deleted = new Promise(resolve => leader.replicaManager.deleteRecords(entries, 500, resolve));
     await cluster.run(3_000);
-    expect(await deleted).toEqual([{ errorCode: Errors.REQUEST_TIMED_OUT, lowWatermark: 0 }]);
+    expect(await deleted).toEqual([
+      { errorCode: Errors.REQUEST_TIMED_OUT, lowWatermark: 0 },
+      { errorCode: Errors.NONE, lowWatermark: 0 },
+    ]);
     expect([log.logStartOffset, log.dueOffset]).toEqual([0, 1]);
   });
 
