@@ -20,7 +20,7 @@ import { produceBatches } from './tool-side.ts';
  * two topics, broker 2 has a first batch of ten records that differs from broker 1's.
  */
 
-const TOPICS = ['equal', 'other-bytes', 'other-offsets'];
+const TOPICS = ['equal', 'other-bytes', 'other-offsets', 'long'];
 const PATIENCE_MS = 120_000;
 const SCRIPT = join(projectRoot, 'bin/kafka-replica-verification.sh');
 
@@ -49,7 +49,7 @@ beforeAll(async () => {
   for (const name of TOPICS) await createTopic(cluster, { name, partitions: 1, assignments: [[1, 2]] });
   await cluster.waitUntilHealthy(TOPICS);
   await createTopic(cluster, { name: 'alone', partitions: 1, assignments: [[2]] });
-  for (const name of TOPICS) await produceBatches(cluster, name, 0, 3, 10);
+  for (const name of TOPICS) await produceBatches(cluster, name, 0, name === 'long' ? 1_000 : 3, 10);
   await cluster.node(2).process.stop();
   changeFirstBatch('other-bytes', ({ buffer, end }) => buffer.write('y', end - 2));
   changeFirstBatch('other-offsets', ({ buffer }) => buffer.writeInt32BE(8, LAST_OFFSET_DELTA_POSITION));
@@ -103,6 +103,22 @@ test('both report offsets that differ, and ours ends', async () => {
   const line = "TIME: partition other-offsets-0: replica 1's offset 9 doesn't match replica 2's offset 8";
   for (const { lines } of both) await expect.poll(() => [...lines], { timeout: PATIENCE_MS }).toContain(line);
   expect((await both[0]!.command.result).exitCode).toBe(1);
+});
+
+test.each([
+  ['at the end', 'max lag is 0', 0, /^$/],
+  ['too early', 'process is started', 1, /stopped too early: records of 1 of 1 partitions, such as long-0/],
+])('ours is stopped %s', async (_, lastLine, exitCode, warning) => {
+  const args = ['--broker-list', cluster.bootstrap, '--topics-include', 'long', '--time', '-2'];
+  const { child, result } = startCommand(
+    SCRIPT,
+    [...args, '--fetch-size', '1', '--report-interval-ms', '1'],
+    {
+      onLine: line => line.includes(lastLine) && !child.killed && child.kill('SIGINT'),
+      allowedExitCodes: [1],
+    },
+  );
+  expect(await result).toMatchObject({ exitCode, stderr: expect.stringMatching(warning) });
 });
 
 test('ours reports no lag of a partition whose replicas have all stopped answering', async () => {

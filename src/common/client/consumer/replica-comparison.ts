@@ -48,6 +48,8 @@ interface Progress extends ComparedPartition {
   offset: Offset;
   /** The highest one that any replica has reported. */
   highWatermark: Offset;
+  /** The high watermark after the first round in which all replicas have answered. */
+  firstEnd?: Offset;
   /** The committed batches of the last round, or the reason why there are none; by replica. */
   readonly fetched: Map<number, readonly RecordBatch[] | string>;
 }
@@ -84,6 +86,12 @@ export class ReplicaComparison {
       offset,
       lag: isUnanswered(fetched) ? undefined : diff64(highWatermark, offset),
     })).reduce((largest, each) => ((each.lag ?? Infinity) > (largest.lag ?? Infinity) ? each : largest));
+  }
+
+  /** The partitions that are not yet compared up to the end that they had in the beginning. */
+  get unfinished(): string[] {
+    const all = [...this.partitions.values()];
+    return all.filter(({ offset, firstEnd }) => offset < (firstEnd ?? Infinity)).map(({ key }) => key);
   }
 
   /**
@@ -182,6 +190,8 @@ function* compare(progress: Progress): Generator<ReplicaFinding> {
     if (typeof batches === 'string') yield { kind: 'unreadable', partition, replica, reason: batches };
     lists.push(typeof batches === 'string' ? [] : batches);
   }
+  if (replicas.every(replica => Array.isArray(fetched.get(replica))))
+    progress.firstEnd ??= progress.highWatermark;
   const count = Math.min(...lists.map(({ length }) => length));
   for (let index = 0; index < count; index++) {
     let first: ReplicaBatch | undefined;

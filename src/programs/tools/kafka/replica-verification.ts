@@ -75,8 +75,13 @@ export const replicaVerificationTool = kafkaTool({
         const place = `for partition ${partition} at offset ${offset}`;
         report(context, `max lag is ${lag ?? 'unknown'} ${place} among ${partitions.length} partitions`);
       }
+      const { unfinished } = comparison;
+      if (unfinished.length > 0) {
+        const share = `${unfinished.length} of ${partitions.length} partitions, such as ${unfinished[0]}`;
+        context.complain(`WARN stopped too early: records of ${share}, are not compared`);
+      }
       // A warning of the last round names a partition that is not compared to its end.
-      return hasFaults || warned.size > 0 ? 1 : 0;
+      return hasFaults || warned.size > 0 || unfinished.length > 0 ? 1 : 0;
     });
   },
 });
