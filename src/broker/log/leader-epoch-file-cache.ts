@@ -283,7 +283,7 @@ export function formatEpochs(entries: readonly EpochEntry[]): Buffer {
  * As {@link formatEpochs}, with the CRC-32C of that content at the end of the last entry: a space for each 0, and a tab
  * for each 1. Apache Kafka and earlier releases ignore white space there, and would refuse or misread anything else.
  */
-function withChecksum(entries: readonly EpochEntry[]): Buffer {
+export function withChecksum(entries: readonly EpochEntry[]): Buffer {
   const content = formatEpochs(entries);
   if (entries.length === 0) return content;
   const bits = crc32c(content).toString(2).padStart(32, '0');

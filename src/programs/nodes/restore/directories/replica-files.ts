@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { diff64, type LeaderEpoch, min64, type Offset } from '../../../../common/base/int64.ts';
 import { writeTopicId } from '../../../../broker/log/directories/partition-metadata-file.ts';
-import { formatEpochs } from '../../../../broker/log/leader-epoch-file-cache.ts';
+import { withChecksum } from '../../../../broker/log/leader-epoch-file-cache.ts';
 import {
   LEADER_EPOCH_CHECKPOINT,
   LOG_SUFFIX,
@@ -94,7 +94,7 @@ export class ReplicaFiles {
     await this.flush();
     if (this.segment === undefined)
       await this.write(offsetPrefix(baseOffset) + LOG_SUFFIX, Buffer.alloc(0), 0);
-    if (epochs.length > 0) await this.write(LEADER_EPOCH_CHECKPOINT, formatEpochs(epochs), 0);
+    if (epochs.length > 0) await this.write(LEADER_EPOCH_CHECKPOINT, withChecksum(epochs), 0);
     if (producers.length === 0) return;
     const snapshot = ProducerSnapshotFile.format(producers, producers.length);
     await this.write(offsetPrefix(baseOffset) + PRODUCER_SNAPSHOT_SUFFIX, snapshot, 0);
