@@ -138,6 +138,9 @@ describe('the executable, without any program on the PATH,', () => {
     });
     const link = (): string | undefined => /http:\S+#token=\S+/.exec(lines.join('\n'))?.[0];
     await expect.poll(link, { timeout: 150_000 }).toBeDefined();
+    // The console does not wait for the nodes.
+    const started = () => lines.filter(line => /^\d \| .*"msg":"started"/.test(line));
+    await expect.poll(started, { timeout: 150_000 }).toHaveLength(3);
 
     const address = `localhost:${ports[0]}`;
     await odradek('topic', 'create', 'events', '-p', '1', '-b', address);
