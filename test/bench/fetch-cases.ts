@@ -32,20 +32,28 @@ export async function filledTopic(
   return { topic, requests };
 }
 
+function segmentsBelow(folder: string): string[] {
+  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  return names.filter(name => name.endsWith('.log')).map(name => join(folder, name));
+}
+
 /** Drops the segments below these folders from the page cache. They must have been written back. */
 export async function dropFromCache(folders: readonly string[]): Promise<void> {
-  for (const folder of folders) {
-    const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
-    for (const name of names.filter(each => each.endsWith('.log'))) {
-      await runCommand('dd', [`if=${join(folder, name)}`, 'iflag=nocache', 'count=0', 'status=none']);
-    }
-  }
+  for (const path of folders.flatMap(segmentsBelow))
+    await runCommand('dd', [`if=${path}`, 'iflag=nocache', 'count=0', 'status=none']);
+}
+
+/** Some machines drop idle pages from the page cache although they have free memory. */
+async function readIntoCache(folder: string): Promise<void> {
+  for (const path of segmentsBelow(folder))
+    await runCommand('dd', [`if=${path}`, 'of=/dev/null', 'bs=1M', 'status=none']);
 }
 
 async function fetchRound(target: LoadTarget, scale: Scale): Promise<WarmRound> {
   const { topic } = await filledTopic(target, PARTITIONS.length, GB * scale.share);
   const readers = PARTITIONS.map(partition => ({ port: target.port, topic, partitions: [partition] }));
   return async () => {
+    await readIntoCache(target.folder.path);
     const [{ bytes, seconds, p99Ms }, cpu] = await measure(target, Load.fetch(readers, 'rewind'), scale);
     return { throughput: bytes / MB / seconds, 'broker CPU': cpu / (bytes / GB), 'latency p99': p99Ms };
   };
