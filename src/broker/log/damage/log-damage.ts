@@ -100,9 +100,13 @@ export class LogDamage {
     return decided;
   }
 
-  /** Whether the transactions may be wrong until `segment` is repaired. Its deletion would leave them wrong. */
+  /** Whether a transaction may stay open until `segment` is repaired. Its deletion would leave it open. */
   mayHideMarker(segment: LogSegment): boolean {
-    if (segment.undecidedOffset === undefined) return false;
+    return segment.undecidedOffset !== undefined && this.hasMisledTransactions(segment);
+  }
+
+  /** Whether a replay has skipped bytes of `segment`. The later transaction indexes and snapshots may lack them. */
+  hasMisledTransactions(segment: LogSegment): boolean {
     return [...segment.damage, this.suspects?.get(segment)].some(each => each?.foundBy === 'start');
   }
 
@@ -238,7 +242,9 @@ export class LogDamage {
     if (watch === undefined || watch.isStopped || this.log.isOffline) return undefined;
     if (damage === undefined && this.suspected.length === 0) return undefined;
     const isOverdue = damage !== undefined && Math.abs(runtime.clock.wallMs() - damage.foundMs) >= patienceMs;
-    if (isOverdue && (damage.firstOffset <= offset || damage.position === 0)) return damage.endOffset;
+    // The read may have passed a gap to the next segment, unless it has met other damage on the way.
+    const isNext = damage?.position === 0 && this.suspected.length === 0;
+    if (isOverdue && (damage.firstOffset <= offset || isNext)) return damage.endOffset;
     await watch.sleepers.sleep(TICK_MS);
     return offset;
   }

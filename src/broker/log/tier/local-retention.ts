@@ -29,7 +29,7 @@ export function beyondLocalRetention(log: RetainedLog, remote: RemoteLog, nowMs:
   let isConfirmed = true;
   for (const [slot, segment] of segments.all.entries()) {
     const next = segments.all[slot + 1]?.baseOffset;
-    if (log.dueOffset < (next ?? log.stagedEndOffset) || log.damage.mayHideMarker(segment)) break;
+    if (log.dueOffset < (next ?? log.stagedEndOffset) || log.damage.hasMisledTransactions(segment)) break;
     const isTooMuch = excessBytes > 0 && excessBytes >= segment.writtenBytes;
     if (!isTooMuch && segment.stagedBytes > 0 && !isOlderThan(segment, limitMs, nowMs)) break;
     if (next === undefined) {

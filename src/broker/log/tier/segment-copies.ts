@@ -88,15 +88,16 @@ async function checkBatches({ damage }: CopiedLog, segment: LogSegment, nextOffs
   );
 }
 
-/** Throws CORRUPT_MESSAGE. Behind a hidden marker, the transaction indexes and producer snapshots may be wrong. */
+/** Throws CORRUPT_MESSAGE. Behind skipped bytes, the transaction indexes and producer snapshots may be wrong. */
 function checkTransactions({ damage }: CopiedLog, { baseOffset }: LogSegment): void {
   const hiding = [...damage.all, ...damage.suspected].find(
-    ({ segment }) => segment.baseOffset <= baseOffset && !segment.deleted && damage.mayHideMarker(segment),
+    ({ segment }) =>
+      segment.baseOffset <= baseOffset && !segment.deleted && damage.hasMisledTransactions(segment),
   );
   if (hiding === undefined) return;
   throw new KafkaError(
     Errors.CORRUPT_MESSAGE,
-    `damage in ${hiding.segment.log.path} may hide the end of a transaction, so no later segment is copied until ` +
+    `damage in ${hiding.segment.log.path} may hide a part of a transaction, so no later segment is copied until ` +
       'it is repaired: see odradek why healing',
   );
 }

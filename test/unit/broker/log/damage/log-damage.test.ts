@@ -195,6 +195,20 @@ describe('a reader', () => {
     const next = () => finished(runtime, log.damage.outwait(10, 1_500));
     expect([await next(), await next(), await next()]).toEqual([10, 10, 12]);
   });
+
+  test('that meets new damage is not sent behind the old damage of a later segment', async () => {
+    const { log, runtime, size } = await filledLog(8);
+    const first = log.segments.active;
+    log.roll();
+    log.appendAsLeader(batchOf({ count: 2 }), 4);
+    await runtime.settle();
+    runtime.disk.damage(log.segments.active.log.path, 30, Buffer.from('spoilt'));
+    await finished(runtime, log.damage.check(log.segments.active, 'scrub'));
+    flip(runtime, 5 * size + 70);
+    log.damage.suspect(first, 5 * size, 'read');
+    const next = () => finished(runtime, log.damage.outwait(10, 0));
+    expect([await next(), await next(), await next()]).toEqual([10, 10, 12]);
+  });
 });
 
 describe('an entry', () => {

@@ -110,6 +110,18 @@ describe('local retention', () => {
     await expect(log.openCopy(6)).rejects.toThrow('no later segment is copied');
   });
 
+  it('waits for the repair of any damage that a start has skipped, which may begin a transaction', async () => {
+    const { log, manager, runtime, tier } = await filled();
+    await tier.copy(log, 6);
+    const segment = log.segments.floor(4)!;
+    runtime.disk.damage(segment.log.path, 30, Buffer.from('spoilt'));
+    log.damage.suspect(segment, 0, 'start');
+    await manager.cleanupLogs();
+    expect(starts(log)).toEqual([0, 4]);
+    log.roll();
+    await expect(log.openCopy(6)).rejects.toThrow('no later segment is copied');
+  });
+
   it('keeps the producers of remote segments if a power loss undoes a part of a deletion', async () => {
     const localStarts = new Set<unknown>();
     for (let share = 0; share < 40; share++) {
