@@ -22,7 +22,7 @@ const SEGMENT_BYTES_MAX = 0x7fff_ffff;
  * Puts patches into one segment. The .log is never changed in place, so a crash leaves the old bytes or the repaired
  * ones, and a socket keeps the pages that it holds:
  *
- *     1 the segment is closed, if it is the active one, and fsynced; so is the log start offset
+ *     1 the segment is closed, if it is the active one, and fsynced; so are the log start offset and the recovery point
  *     2 the damaged bytes are set aside, and fsynced
  *     3 a copy of the .log with the patches is written, and fsynced
  *     4 the checkpoints of compaction and the transactions are put right, if they need it
@@ -134,8 +134,12 @@ export class SegmentRepair {
     const end = log.segments.endOf(segment, log.stagedEndOffset);
     await log.flush(end);
     this.check();
-    // A patch ignores the records below the log start. They must not be asked for again after a crash.
-    if (log.logStartOffset > log.segments.first!.baseOffset) await log.persistLogStartOffset();
+    // A patch ignores the records below the log start. After a crash they must be neither asked for nor replayed.
+    if (log.logStartOffset > log.segments.first!.baseOffset)
+      await Promise.all([
+        log.persistLogStartOffset(),
+        this.environment.writeRecoveryPoints?.(log.logDirectory),
+      ]);
     this.check();
     if (segment.writtenBytes < segment.stagedBytes)
       throw new RepairRefusedError('the segment is still being written');

@@ -102,6 +102,17 @@ test('the deletion of the records up to the lost marker ends the damage', async 
   expect(await readCommitted(own.log)).toMatchObject([{ value: '3' }, { value: '4' }]);
 });
 
+test('a crash does not reopen a transaction whose lost marker was given up', async () => {
+  const before = await filled();
+  before.append([keyedBatch([['key', 'plain']])]);
+  await before.until(before.opened.manager.checkpointHighWatermarks());
+  before.flip(9, 69, 0x03);
+  const own = await before.restart('kill');
+  own.log.maybeIncrementLogStartOffset(10, 'DeleteRecords');
+  await own.repairFrom();
+  expect((await own.restart('kill')).log.producerState.firstUndecidedOffset).toBeUndefined();
+});
+
 test('a log start beyond the segment of a lost marker leaves no transaction open', async () => {
   const before = await filled();
   before.append([keyedBatch([['key', 'plain']])]);
