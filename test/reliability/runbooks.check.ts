@@ -1,5 +1,6 @@
-import { mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { Kafka, logLevel } from 'kafkajs';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { contentsOf, readReplica } from '../failover/replicas.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
@@ -160,6 +161,44 @@ test('a disk of a broker, and one of a dynamic voter, are replaced', async () =>
     );
     expect(values).toEqual([VALUES, VALUES, VALUES, VALUES]);
   }
+});
+
+test('a coordinator waits at damage without a copy, until its records are given up', async () => {
+  folder = temporaryFolder('runbooks');
+  const properties = {
+    'metrics.listener': `${await freePort()}`,
+    'transaction.state.log.num.partitions': '1',
+    'transaction.state.log.replication.factor': '1',
+    'transaction.state.log.min.isr': '1',
+  };
+  const nodes: NodeOptions[] = [{ id: 1, roles: ['broker', 'controller'], launch: odradek(), properties }];
+  cluster = await ClusterProcess.create({ workDirectory: folder.path, nodes });
+  await cluster.start();
+  await createTopic(cluster, { name: 'orders', partitions: 1, assignments: [[1]] });
+  const commit = async (value: string): Promise<void> => {
+    const kafka = new Kafka({ brokers: [cluster.bootstrap], logLevel: logLevel.NOTHING });
+    const producer = kafka.producer({ transactionalId: 'shop', retry: { retries: 20, maxRetryTime: 2_000 } });
+    await producer.connect();
+    const transaction = await producer.transaction();
+    await transaction.send({ topic: 'orders', messages: [{ value }] });
+    await transaction.commit();
+    await producer.disconnect();
+  };
+  await commit('before');
+
+  const { process } = cluster.node(1);
+  await process.stop();
+  const path = join(process.dataDirectory, '__transaction_state-0', `${'0'.repeat(20)}.log`);
+  writeFileSync(path, readFileSync(path).fill('spoilt', 64, 70));
+  await process.start();
+  await expect
+    .poll(async () => (await tool('why healing')).stdout)
+    .toContain('healing.coordinator.skip.enable=true');
+  expect(process.logTail()).toContain('a coordinator shard waits');
+
+  await run(snippetWith('# Give up a coordinator'), 1);
+  await commit('after');
+  expect(await tool('consume orders -e')).toMatchObject({ stdout: 'before\nafter\n' });
 });
 
 test('the replication factor is raised and lowered', async () => {

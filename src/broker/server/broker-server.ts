@@ -444,7 +444,9 @@ export class BrokerServer {
       client: this.interBrokerClient('leadership'),
       controller: shared.controllerChannel(`broker-${nodeId}-leadership`),
     });
-    const writer = new ReplicaPartitionWriter(replicaManager, transactionChannels.verifier, leadership);
+    const writer = new ReplicaPartitionWriter(replicaManager, transactionChannels.verifier, leadership, () =>
+      this.dynamicConfig.current.boolean('healing.coordinator.skip.enable'),
+    );
     const shareState = new ShareStateChannel(runtime, logger, openLeaderChannel, () => services);
     const endOffsets = new EndOffsetReader(openLeaderChannel('end-offsets'), replicaManager);
     const isExpiryPaused = () => isRetentionPaused(metadata());

@@ -24,8 +24,8 @@ export interface LoadTarget<R> {
   isWanted(): boolean;
   /** Called for a record that is skipped because it cannot be read, or for a whole batch with its first offset. */
   onUnreadable(offset: Offset, reason: string): void;
-  /** Called with the offset behind each damage that is skipped. */
-  onDamage(endOffset: Offset): void;
+  /** Called once for each offset at which the load waits for a repair. */
+  onWait(offset: Offset): void;
 }
 
 export interface LoadSummary {
@@ -48,10 +48,9 @@ type Counts = { -readonly [name in 'records' | 'skipped' | 'unreadable']: LoadSu
  * Replays a coordinator's partition, from its start to its end, into a shard. The state gets a snapshot at the last
  * batch end that the high watermark has passed, and at every batch end after it.
  *
- * A record that cannot be read is skipped: one such record, written by a client or damaged on the disk, must not take
- * all other groups or transactions of the partition down. Damage is skipped only after a wait for its repair, or for
- * another leader. Rejects with `KafkaError` of the reader, or
- * `CORRUPT_MESSAGE` where the log has no record batch at an offset below its end.
+ * A record that cannot be read is skipped: one such record, written by a client, must not take all other groups or
+ * transactions of the partition down. At damage the load waits, until the reader gives it up. Rejects with `KafkaError`
+ * of the reader, or `CORRUPT_MESSAGE` where the log has no record batch at an offset below its end.
  */
 export async function loadShard<R>(
   turns: LoopShare,
@@ -66,6 +65,7 @@ export async function loadShard<R>(
   const open: OpenTransactions = new Map();
   let offset = bounds.logStartOffset;
   let emptyReads = 0;
+  let waitOffset: Offset | undefined;
   for (;;) {
     const now = reader.bounds(partition);
     if (now === undefined) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
@@ -84,7 +84,9 @@ export async function loadShard<R>(
         counts.unreadable++;
         abortAll(open, target.shard);
         target.onUnreadable(offset, `the offsets below ${next} are damaged, and were not repaired`);
-        target.onDamage(next);
+      } else if (waitOffset !== offset) {
+        waitOffset = offset;
+        target.onWait(offset);
       }
       offset = next;
       continue;

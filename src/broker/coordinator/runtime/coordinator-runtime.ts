@@ -18,7 +18,7 @@ export interface CoordinatorRuntimeOptions<S extends CoordinatorShard<R>, R>
   readonly reader: PartitionReader;
 }
 
-/** The pause before a shard is loaded again after a failed write, and between two looks at its damage, ms. */
+/** The pause before a shard is loaded again after a failed write, ms. */
 const LOAD_AGAIN_MS = 1_000;
 /** The most unreadable records that one load logs individually. Its summary counts all of them. */
 const UNREADABLE_LINES_MAX = 20;
@@ -77,7 +77,6 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
     context.state = 'LOADING';
     const startMs = this.runtime.clock.monotonicMs();
     let unreadable = 0;
-    const damageEnds: Offset[] = [];
     try {
       writer.registerListener(context.partition, context);
       const summary = await loadShard(this.runtime.turns.loads, reader, serde, {
@@ -94,10 +93,13 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
             reason,
           });
         },
-        onDamage: endOffset => damageEnds.push(endOffset),
+        onWait: offset => {
+          const message =
+            'a coordinator shard waits for the repair of damaged records: see odradek why healing';
+          this.logger.warn(message, { topic, partition, offset });
+        },
       });
       if (summary === undefined) return;
-      if (damageEnds.length > 0) this.loadAfterRepair(context, damageEnds);
       context.activate(summary.endOffset, summary.highWatermark);
       if (context.state === 'LOADING' && this.lacksReplicas(partition)) {
         this.logger.warn('a coordinator shard can only be read: too few of its replicas are in sync', {
@@ -138,19 +140,6 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
       if (this.contexts.get(partition) !== context || context.state !== 'FAILED') return;
       this.drop(context);
       void this.load(partition, context.epoch);
-    });
-  }
-
-  /** Reloads a shard when damage that its load has skipped is repaired. */
-  private loadAfterRepair(context: CoordinatorContext<S, R>, damageEnds: readonly Offset[]): void {
-    this.runtime.timers.after(LOAD_AGAIN_MS, () => {
-      const { partition } = context;
-      if (this.contexts.get(partition.partition) !== context) return;
-      if (!damageEnds.some(endOffset => this.options.reader.isRepaired?.(partition, endOffset)))
-        return this.loadAfterRepair(context, damageEnds);
-      this.logger.info('a coordinator shard is loaded again: its damage has gone', { ...partition });
-      this.drop(context);
-      void this.load(partition.partition, context.epoch);
     });
   }
 

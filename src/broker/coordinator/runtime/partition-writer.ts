@@ -121,9 +121,7 @@ export interface PartitionReader {
   read(partition: CoordinatorPartition, offset: Offset, maxBytes: number): Promise<Buffer>;
   /**
    * To be called when {@link read} has failed. Resolves with the offset to read next: `offset` while damage may still
-   * be repaired, later the one behind the damage. `undefined` if the failure has another cause.
+   * be repaired, the one behind it once it is given up. `undefined` if the failure has another cause.
    */
   afterDamage?(partition: CoordinatorPartition, offset: Offset): Promise<Offset | undefined>;
-  /** Whether the damage has gone behind which {@link afterDamage} has continued at `endOffset`. */
-  isRepaired?(partition: CoordinatorPartition, endOffset: Offset): boolean;
 }

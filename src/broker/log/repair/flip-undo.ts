@@ -1,5 +1,5 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
-import type { Offset } from '../../../common/base/int64.ts';
+import { add64, type Offset } from '../../../common/base/int64.ts';
 import type { KafkaRecord } from '../../../common/record/record.ts';
 import {
   BATCH_LENGTH_POSITION,
@@ -56,7 +56,10 @@ export async function undoFlip(
 
 /** Whether `patch` may have other records in the place of a batch whose only fault is its leader epoch. */
 export async function replacesSoundRecords(log: UnifiedLog, patch: Patch): Promise<boolean> {
-  const own = await batchesWithOddEpoch(log, patch.damage);
+  const { damage } = patch;
+  // A batch whose epoch is below its predecessor's is damaged there, or is left over from before a truncation.
+  const lowest = log.damage.epochAt(add64(damage.firstOffset, -1)) ?? 0;
+  const own = (await batchesWithOddEpoch(log, damage)).filter(batch => batch.partitionLeaderEpoch >= lowest);
   let slot = 0;
   for (const other of own.length === 0 ? [] : storedBatchesOf(patch.records)) {
     while (slot < own.length && own[slot]!.lastOffset < other.baseOffset) slot++;

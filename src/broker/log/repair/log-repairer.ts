@@ -35,6 +35,8 @@ export interface LogRepairerOptions {
   isEnabled(): boolean;
   /** Whether the log is the replica of a partition that this broker has now. */
   isCurrent(log: UnifiedLog): boolean;
+  /** Whether a coordinator loads the log, and waits at its damage. */
+  isOfCoordinator?(log: UnifiedLog): boolean;
   /** In the order in which to try them. */
   sourcesOf(log: UnifiedLog): readonly CopySource[];
 }
@@ -185,7 +187,11 @@ export class LogRepairer {
     for (const damage of damages) {
       const now = reasons.get(damage.position);
       if (now === undefined || before?.reasons.get(damage.position)?.join() === now.join()) continue;
-      const fields = { ...offsetsOf(log, damage), reasons: now, advice: adviceFor(log, damage) };
+      const fields = {
+        ...offsetsOf(log, damage),
+        reasons: now,
+        advice: adviceFor(log, damage, this.options),
+      };
       this.logger.warn(`${NOT_REPAIRED}: nothing is cut, and the repair is tried again`, fields);
     }
   }
@@ -212,7 +218,13 @@ export class LogRepairer {
         } else {
           const state = nowMs - failure.sinceMs >= BLOCKED_AFTER_MS ? 'blocked' : 'working';
           const evidence = { ...open.evidence, reasons };
-          yield { ...open, state, message: NOT_REPAIRED, evidence, advice: adviceFor(log, damage) };
+          yield {
+            ...open,
+            state,
+            message: NOT_REPAIRED,
+            evidence,
+            advice: adviceFor(log, damage, this.options),
+          };
         }
       }
     }
@@ -284,15 +296,18 @@ async function findPatch(
     };
   const reasons = sources.length === 0 ? [NO_SOURCE] : [];
   let longest: Patch | undefined;
+  let isDisputed = false;
   const otherEpochs = new Map<CopySource, Offset>();
   for (const source of sources) {
     await pause();
     try {
       const patch = await new PatchFinder(log, damage, source, pause).find();
-      if (await replacesSoundRecords(log, patch))
+      if (await replacesSoundRecords(log, patch)) {
+        isDisputed = true;
         throw new RepairRefusedError(
           'it has another history: its records differ from those of a sound batch',
         );
+      }
       if (mendsAll(patch) || patch.records.length >= PATCH_BYTES_MAX) return patch;
       if (patch.records.length > (longest?.records.length ?? 0)) longest = patch;
     } catch (error) {
@@ -307,7 +322,7 @@ async function findPatch(
     if (log.damage.correctEpochs(runs, source.name)) return findPatch(log, damage, sources, repair, true);
   }
   const undone = log.mayBeCompacted ? await undoFlip(log, damage, sources, pause) : undefined;
-  return longest ?? undone ?? (await withRecordedEpoch(log, damage)) ?? { reasons };
+  return longest ?? undone ?? (isDisputed ? undefined : await withRecordedEpoch(log, damage)) ?? { reasons };
 }
 
 function offsetsOf(log: UnifiedLog, damage: Damage): LogFields {
@@ -329,7 +344,7 @@ function undecidedOffsetOf({
   return foundBy === 'start' && (undecidedOffset ?? Infinity) < firstOffset ? undecidedOffset : undefined;
 }
 
-function adviceFor(log: UnifiedLog, damage: Damage): string {
+function adviceFor(log: UnifiedLog, damage: Damage, options: LogRepairerOptions): string {
   const { endOffset } = damage;
   const undecidedOffset = undecidedOffsetOf(damage);
   const undecided =
@@ -340,9 +355,11 @@ function adviceFor(log: UnifiedLog, damage: Damage): string {
   const giveUp = log.config.cleanupPolicy.has('delete')
     ? ` kafka-delete-records.sh with offset ${endOffset} ends the damage, and deletes all earlier records too.`
     : '';
+  const lastResort = options.isOfCoordinator?.(log)
+    ? 'a coordinator that waits for these records goes on with healing.coordinator.skip.enable=true: see HEALING.md.'
+    : `let consumers continue at offset ${endOffset}.${undecided}${giveUp}`;
   return (
     'Start the brokers with the other replicas, and remove the causes in the reasons. If another replica is whole, ' +
-    'follow "Replace a damaged replica" in OPERATIONS.md. If no copy is left, let consumers continue at offset ' +
-    `${endOffset}.${undecided}${giveUp}`
+    `follow "Replace a damaged replica" in OPERATIONS.md. If no copy is left, ${lastResort}`
   );
 }

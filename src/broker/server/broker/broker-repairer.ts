@@ -5,6 +5,7 @@ import { FetchRequest, FetchResponse } from '../../../common/protocol/messages/0
 import type { CopySource } from '../../log/repair/copy-source.ts';
 import { LogRepairer } from '../../log/repair/log-repairer.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
+import { isInternalTopic } from '../../metadata/topic-name.ts';
 import { brokerEndPoint } from '../../replication/replication-options.ts';
 import type { BrokerServices } from '../broker-services.ts';
 
@@ -32,6 +33,7 @@ export class BrokerRepairer {
     this.repairer = new LogRepairer(logManager.environment, {
       damage: logManager.damage,
       isEnabled: logManager.damage.mayRepair,
+      isOfCoordinator: log => isInternalTopic(log.topicPartition.topic),
       isCurrent: log =>
         replicaManager.partition(log.topicPartition.topic, log.topicPartition.partition)?.log === log,
       sourcesOf: log => [...this.replicasOf(log), ...(services.tier?.copiesOf(log) ?? [])],

@@ -10,6 +10,7 @@ import type {
 } from '../../coordinator/runtime/partition-writer.ts';
 import { topicPartitionKey } from '../../log/topic-partition.ts';
 import type { VerificationGuard } from '../../log/producers/verification-guard.ts';
+import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { type Partition, requiredOffset } from '../../replication/partition/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
@@ -18,7 +19,7 @@ import type { TransactionVerifier } from '../../replication/append/transaction-v
 import type { LeadershipConfirmer } from './leadership-confirmer.ts';
 
 const ALL_REPLICAS = -1;
-/** How long a coordinator's load waits at damage. The partition's groups or transactions are not served meanwhile. */
+/** How long a coordinator's load waits at damage that it may skip. */
 const DAMAGE_PATIENCE_MS = 15_000;
 
 interface Registration {
@@ -30,6 +31,8 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
   private readonly replicaManager: ReplicaManager;
   private readonly transactionVerifier: TransactionVerifier | undefined;
   private readonly confirmer: LeadershipConfirmer | undefined;
+  /** `healing.coordinator.skip.enable` */
+  private readonly skipsDamage: () => boolean;
   private readonly listeners = new Map<string, Map<PartitionListener, Registration>>();
 
   /**
@@ -40,7 +43,9 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
     replicaManager: ReplicaManager,
     transactionVerifier?: TransactionVerifier,
     confirmer?: LeadershipConfirmer,
+    skipsDamage: () => boolean = () => false,
   ) {
+    this.skipsDamage = skipsDamage;
     this.confirmer = confirmer;
     this.replicaManager = replicaManager;
     this.transactionVerifier = transactionVerifier;
@@ -164,11 +169,10 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
   }
 
   async afterDamage({ topic, partition }: CoordinatorPartition, offset: Offset): Promise<Offset | undefined> {
-    return this.replicaManager.partition(topic, partition)?.log?.damage.outwait(offset, DAMAGE_PATIENCE_MS);
-  }
-
-  isRepaired({ topic, partition }: CoordinatorPartition, endOffset: Offset): boolean {
-    const log = this.replicaManager.partition(topic, partition)?.log;
-    return log?.isOffline === false && !log.damage.all.some(damage => damage.endOffset === endOffset);
+    const replica = this.replicaManager.partition(topic, partition);
+    // A shard without some records expires, prunes and ends transactions wrongly, and no later repair undoes that.
+    const hasNoCopy = replica?.registration.replicas.length === 1;
+    const mayGoOn = this.skipsDamage() || (hasNoCopy && topic !== InternalTopic.TRANSACTION_STATE);
+    return replica?.log?.damage.outwait(offset, mayGoOn ? DAMAGE_PATIENCE_MS : Infinity);
   }
 }

@@ -35,6 +35,13 @@ export const HEALING_KEYS = [
     'Whether damaged records are replaced by a verified copy from another replica, the tier or the backup. Brokers read it.',
   ),
   boolean(
+    'healing.coordinator.skip.enable',
+    false,
+    'LOW',
+    'Whether a coordinator gives up damaged records of its internal topic that are not repaired within 15 s. Offsets ' +
+      'can then go back, and transactions can get a wrong outcome. Brokers read it.',
+  ),
+  boolean(
     'healing.scrub.enable',
     true,
     'MEDIUM',

@@ -149,6 +149,7 @@ export class TestBroker {
       directoryIds: new Map(cluster.logDirs.map((dir, index) => [dir, directoryIdOf(index)])),
       defaultConfig: cluster.logConfig,
       minFreeBytes: () => cluster.minFreeBytes,
+      ...(!cluster.hasTailCache && { tailCacheBytes: 0 }),
       ...(cleanerConfig && { cleanerConfig: () => cleanerConfig(id) }),
       hasTier: cluster.remoteOf !== undefined,
       remoteOf: log => cluster.remoteOf?.(log),
@@ -278,6 +279,7 @@ export class TestCluster {
   cleanerConfig: ((brokerId: number) => CleanerConfig) | undefined;
   /** `log.dirs.min.free.bytes` */
   minFreeBytes = 0;
+  hasTailCache = true;
   /** Dynamic configuration of all brokers. */
   readonly rates = new Map<string, string>();
 

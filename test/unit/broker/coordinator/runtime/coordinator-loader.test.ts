@@ -5,6 +5,24 @@ import { SnapshotRegistry } from '../../../../../src/common/base/collections/sna
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { batch, TestCluster, TOPIC } from '../../replication/replication-fixture.ts';
 
+/** Resolves with the summary, or with the error. */
+function loadFrom(cluster: TestCluster, reader: ReplicaPartitionWriter, topic = TOPIC): Promise<unknown> {
+  const ignore = (): void => {};
+  return loadShard(
+    cluster.clock.turns.loads,
+    reader,
+    { serialize: () => ({ key: Buffer.alloc(0), value: null }), deserialize: () => undefined },
+    {
+      partition: { topic, partition: 0 },
+      registry: new SnapshotRegistry(),
+      shard: { replay: ignore, replayEndTransactionMarker: ignore, onLoaded: ignore, onUnloaded: ignore },
+      isWanted: () => true,
+      onUnreadable: ignore,
+      onWait: ignore,
+    },
+  ).catch((error: unknown) => error);
+}
+
 /** Broker 2 is elected, and starts a load, while its disk has not finished with the second of two batches. */
 async function electedWithSlowDisk() {
   const cluster = new TestCluster([1, 2], { logConfig: { durability: 'fsync' } });
@@ -17,20 +35,7 @@ async function electedWithSlowDisk() {
   await cluster.run(1_000);
   await cluster.elect(2, [2]);
   expect([broker.log.logEndOffset, broker.log.stagedEndOffset]).toEqual([1, 2]);
-  const ignore = (): void => {};
-  const load = loadShard(
-    cluster.clock.turns.loads,
-    new ReplicaPartitionWriter(broker.replicaManager),
-    { serialize: () => ({ key: Buffer.alloc(0), value: null }), deserialize: () => undefined },
-    {
-      partition: { topic: TOPIC, partition: 0 },
-      registry: new SnapshotRegistry(),
-      shard: { replay: ignore, replayEndTransactionMarker: ignore, onLoaded: ignore, onUnloaded: ignore },
-      isWanted: () => true,
-      onUnreadable: ignore,
-      onDamage: ignore,
-    },
-  ).catch((error: unknown) => error);
+  const load = loadFrom(cluster, new ReplicaPartitionWriter(broker.replicaManager));
   await cluster.run(1_000);
   const release = async () => {
     broker.disk.hangs = undefined;
@@ -52,4 +57,37 @@ test('a load that waits for staged batches fails if the broker has lost the part
   const { cluster, release } = await electedWithSlowDisk();
   await cluster.elect(1, [1]);
   expect(await release()).toMatchObject({ code: Errors.NOT_LEADER_OR_FOLLOWER });
+});
+
+test.each([
+  ['__consumer_offsets', [1], 'by itself'],
+  ['__consumer_offsets', [1, 2], 'only when it is told to'],
+  ['__share_group_state', [1, 2], 'only when it is told to'],
+  ['__transaction_state', [1], 'only when it is told to'],
+])('a load of %s on the replicas %j gives up damage %s', async (topic, replicas, how) => {
+  const cluster = new TestCluster(replicas);
+  cluster.hasTailCache = false;
+  await cluster.start({ replicas });
+  const broker = cluster.broker(1);
+  for (let count = 0; count < 3; count++) broker.append(batch());
+  await cluster.run(1_000);
+  const segment = broker.log.segments.active;
+  broker.disk.damage(segment.log.path, batch().length + 30, Buffer.from('spoilt'));
+  let isTold = false;
+  const replica = () => broker.partition();
+  const manager = Object.assign(Object.create(broker.replicaManager), {
+    partition: replica,
+    partitionOrThrow: replica,
+  });
+  let summary: unknown;
+  void loadFrom(cluster, new ReplicaPartitionWriter(manager, undefined, undefined, () => isTold), topic).then(
+    result => {
+      summary = result;
+    },
+  );
+  await cluster.run(20_000);
+  expect(summary !== undefined).toBe(how === 'by itself');
+  isTold = true;
+  await cluster.run(2_000);
+  expect(summary).toMatchObject({ endOffset: 3, records: 2 });
 });

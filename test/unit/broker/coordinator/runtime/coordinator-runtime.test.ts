@@ -454,27 +454,6 @@ describe('a shard', () => {
     expect(h.logger.messages('error')).toHaveLength(nextOffset - 1);
   });
 
-  it('is loaded again when skipped damage is repaired, and keeps what it has written since', async () => {
-    const h = new Harness();
-    for (const batch of [batchOf('a', '0'), batchOf('a', '1'), batchOf('b', '2'), batchOf('c', '3')])
-      h.partitions.append({ topic: 'state', partition: 0 }, 0, batch);
-    const read = h.partitions.read.bind(h.partitions);
-    let isDamaged = true;
-    h.partitions.read = async (partition, offset) => {
-      if (offset === 1 && isDamaged) throw new KafkaError(Errors.CORRUPT_MESSAGE);
-      return read(partition, offset, 1);
-    };
-    Object.assign(h.partitions, { afterDamage: async () => 3, isRepaired: () => !isDamaged });
-    void h.runtime.load(0, 1);
-    await h.clock.settle();
-    h.write([['b', 'later']]);
-    await h.clock.pass(5_000);
-    expect([h.shards.length, h.get('a')]).toEqual([1, '0']);
-    isDamaged = false;
-    await h.clock.pass(5_000);
-    expect([h.shards.length, h.get('a'), h.get('b'), h.get('c')]).toEqual([2, '1', 'later', '3']);
-  });
-
   it('asks again for a batch with a wrong checksum that the log has passed on unchecked', async () => {
     const h = new Harness();
     for (const batch of [batchOf('a', '0'), batchOf('a', '1')])

@@ -69,6 +69,21 @@ test.each([
   expect([own.bytes, own.log.epochEntries, rangesOf(own.log)]).toEqual([other.bytes, EPOCHS, []]);
 });
 
+test.each([
+  ['below', 'is replaced', 1, []],
+  ['above', 'stays damaged', 7, ['epoch 16..18']],
+])('a batch with other records and an epoch %s those around it %s', async (_, __, epoch, ranges) => {
+  const [before, other] = await Promise.all([filled(), filled()]);
+  const { path, position } = before.placeOf(16);
+  const stale = new RecordBatch(other.bytes.subarray(8 * SIZE, 9 * SIZE));
+  stale.buffer[stale.end - 2]! ^= 1;
+  stale.setPartitionLeaderEpoch(epoch);
+  stale.updateCrc();
+  const own = await before.restart('stop', () => before.runtime.disk.damage(path, position, stale.bytes));
+  await own.repairFrom(other.source);
+  expect([rangesOf(own.log), own.bytes.equals(other.bytes)]).toEqual([ranges, ranges.length === 0]);
+});
+
 describe.each([
   ['1 0', '3 0', 2],
   ['4 12', '5 12', 16],
