@@ -1,5 +1,5 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
-import { add64, max64, min64, type Offset } from '../../../common/base/int64.ts';
+import { add64, type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { Damage } from '../damage/log-damage.ts';
@@ -84,6 +84,24 @@ export async function batchesWithOddEpoch(log: UnifiedLog, damage: Damage): Prom
     if (!(error instanceof MalformedError)) throw error;
   }
   return odd;
+}
+
+/**
+ * The leader epoch of the last sound batch before `damage`, or the recorded one if that is lower: either may be wrong.
+ * 0 if no such batch is near.
+ */
+export async function epochBefore(log: UnifiedLog, damage: Damage): Promise<LeaderEpoch> {
+  const offset = add64(damage.firstOffset, -1);
+  const segment = log.segments.floor(offset);
+  if (segment === undefined) return 0;
+  const end = segment === damage.segment ? damage.position : segment.writtenBytes;
+  let epoch = 0;
+  const steps = soundSteps(log, segment, [segment.floorPosition(offset), end], batch => {
+    epoch = batch.partitionLeaderEpoch;
+    return true;
+  });
+  await runInTurns(steps, 0);
+  return Math.min(epoch, log.damage.epochAt(offset) ?? 0);
 }
 
 /** The batch that is all of `damage`, if only its leader epoch is in doubt. */

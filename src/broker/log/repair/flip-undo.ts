@@ -1,5 +1,5 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
-import { add64, type Offset } from '../../../common/base/int64.ts';
+import type { Offset } from '../../../common/base/int64.ts';
 import type { KafkaRecord } from '../../../common/record/record.ts';
 import {
   BATCH_LENGTH_POSITION,
@@ -14,7 +14,7 @@ import type { Damage } from '../damage/log-damage.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { CheckedCopy } from './checked-copy.ts';
 import { type CopySource, RepairRefusedError } from './copy-source.ts';
-import { batchesWithOddEpoch } from './epoch-witness.ts';
+import { batchesWithOddEpoch, epochBefore } from './epoch-witness.ts';
 import { readBytes } from './local-bytes.ts';
 import { PATCH_BYTES_MAX, type Patch } from './patch.ts';
 
@@ -57,9 +57,11 @@ export async function undoFlip(
 /** Whether `patch` may have other records in the place of a batch whose only fault is its leader epoch. */
 export async function replacesSoundRecords(log: UnifiedLog, patch: Patch): Promise<boolean> {
   const { damage } = patch;
+  const odd = await batchesWithOddEpoch(log, damage);
+  if (odd.length === 0) return false;
   // A batch whose epoch is below its predecessor's is damaged there, or is left over from before a truncation.
-  const lowest = log.damage.epochAt(add64(damage.firstOffset, -1)) ?? 0;
-  const own = (await batchesWithOddEpoch(log, damage)).filter(batch => batch.partitionLeaderEpoch >= lowest);
+  const lowest = await epochBefore(log, damage);
+  const own = odd.filter(batch => batch.partitionLeaderEpoch >= lowest);
   let slot = 0;
   for (const other of own.length === 0 ? [] : storedBatchesOf(patch.records)) {
     while (slot < own.length && own[slot]!.lastOffset < other.baseOffset) slot++;

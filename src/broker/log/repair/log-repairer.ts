@@ -296,14 +296,21 @@ async function findPatch(
     };
   const reasons = sources.length === 0 ? [NO_SOURCE] : [];
   let longest: Patch | undefined;
-  let isDisputed = false;
+  // A batch with a wrong epoch may be a stale one, and only another replica can show that.
+  let isInDoubt = false;
   const otherEpochs = new Map<CopySource, Offset>();
   for (const source of sources) {
     await pause();
+    let hasAnswered = false;
+    const read = async (offset: Offset): Promise<Buffer> => {
+      const bytes = await source.read(offset);
+      hasAnswered ||= bytes.length > 0;
+      return bytes;
+    };
     try {
-      const patch = await new PatchFinder(log, damage, source, pause).find();
+      const patch = await new PatchFinder(log, damage, { ...source, read }, pause).find();
       if (await replacesSoundRecords(log, patch)) {
-        isDisputed = true;
+        isInDoubt = true;
         throw new RepairRefusedError(
           'it has another history: its records differ from those of a sound batch',
         );
@@ -314,6 +321,7 @@ async function findPatch(
       if (!(error instanceof RepairRefusedError)) throw error;
       reasons.push(`${source.name}: ${error.message}`);
       if (error instanceof OtherEpochError) otherEpochs.set(source, error.offset);
+      else isInDoubt ||= source.isReplica && !hasAnswered;
     }
   }
   for (const [source, offset] of longest === undefined && !isRepeated ? otherEpochs : []) {
@@ -322,7 +330,7 @@ async function findPatch(
     if (log.damage.correctEpochs(runs, source.name)) return findPatch(log, damage, sources, repair, true);
   }
   const undone = log.mayBeCompacted ? await undoFlip(log, damage, sources, pause) : undefined;
-  return longest ?? undone ?? (isDisputed ? undefined : await withRecordedEpoch(log, damage)) ?? { reasons };
+  return longest ?? undone ?? (isInDoubt ? undefined : await withRecordedEpoch(log, damage)) ?? { reasons };
 }
 
 function offsetsOf(log: UnifiedLog, damage: Damage): LogFields {

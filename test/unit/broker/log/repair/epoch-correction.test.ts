@@ -84,6 +84,35 @@ test.each([
   expect([rangesOf(own.log), own.bytes.equals(other.bytes)]).toEqual([ranges, ranges.length === 0]);
 });
 
+test('a recorded epoch that is too high lets no other history replace a sound batch', async () => {
+  const [own, other] = await Promise.all([withEntry('4 12', '5 12'), filled()]);
+  own.flip(18);
+  const [before, diverged] = [own.bytes, other.bytes];
+  for (let slot = 6; slot < 12; slot++) {
+    const batch = new RecordBatch(diverged, slot * SIZE);
+    diverged[batch.end - 2]! ^= 1;
+    batch.setPartitionLeaderEpoch(5);
+    batch.updateCrc();
+  }
+  await own.repairFrom(uncheckedSource(diverged));
+  expect(own.bytes.subarray(10 * SIZE)).toEqual(before.subarray(10 * SIZE));
+});
+
+test('a stale batch stays damaged until another replica answers', async () => {
+  const [before, other] = await Promise.all([filled(), filled()]);
+  const { path, position } = before.placeOf(16);
+  const stale = new RecordBatch(other.bytes.subarray(8 * SIZE, 9 * SIZE));
+  stale.buffer[stale.end - 2]! ^= 1;
+  stale.setPartitionLeaderEpoch(1);
+  stale.updateCrc();
+  const own = await before.restart('stop', () => before.runtime.disk.damage(path, position, stale.bytes));
+  await own.repairFrom({ ...other.source, read: () => Promise.reject(new Error('it is not running')) });
+  expect(rangesOf(own.log)).toEqual(['epoch 16..18']);
+  own.sources = [other.source];
+  await own.pass(3_000);
+  expect([rangesOf(own.log), own.bytes]).toEqual([[], other.bytes]);
+});
+
 describe.each([
   ['1 0', '3 0', 2],
   ['4 12', '5 12', 16],
