@@ -73,9 +73,9 @@ export async function loadShard<R>(
       registry.takeSnapshot(offset);
       return { endOffset: offset, highWatermark: now.highWatermark, ...counts };
     }
-    let buffer: Buffer;
+    let batches: RecordBatch[];
     try {
-      buffer = await reader.read(partition, offset, READ_BYTES_MAX);
+      batches = await readSound(reader, partition, offset);
     } catch (error) {
       const next = await reader.afterDamage?.(partition, offset);
       if (next === undefined) throw error;
@@ -94,18 +94,9 @@ export async function loadShard<R>(
     await turns.next();
     if (!target.isWanted()) return undefined;
     let next = offset;
-    for (const batch of storedBatchesOf(buffer)) {
-      if (batch.nextOffset <= offset) continue;
-      const isValid = batch.isValid();
-      // The log checks the first batch of a read, and then has it repaired.
-      if (!isValid && next > offset) break;
+    for (const batch of batches) {
       if (batch.nextOffset > now.highWatermark) registry.takeSnapshot(next);
-      if (!isValid) {
-        counts.unreadable++;
-        abortAll(open, target.shard);
-        target.onUnreadable(batch.baseOffset, 'the checksum of the batch is wrong');
-      }
-      for (const _ of isValid ? replayBatch(batch, offset, serde, target, counts, open) : []) {
+      for (const _ of replayBatch(batch, offset, serde, target, counts, open)) {
         if (!turns.isOver) continue;
         await turns.next();
         if (!target.isWanted()) return undefined;
@@ -118,6 +109,26 @@ export async function loadShard<R>(
       throw new KafkaError(Errors.CORRUPT_MESSAGE, `no record batch at offset ${offset}`);
     offset = next;
   }
+}
+
+/** The batches from `offset` up to the first with a wrong checksum. Rejects if there is no sound one before it. */
+async function readSound(
+  reader: PartitionReader,
+  partition: CoordinatorPartition,
+  offset: Offset,
+): Promise<RecordBatch[]> {
+  const sound: RecordBatch[] = [];
+  for (const batch of storedBatchesOf(await reader.read(partition, offset, READ_BYTES_MAX))) {
+    if (batch.nextOffset <= offset) continue;
+    if (batch.isValid()) {
+      sound.push(batch);
+      continue;
+    }
+    if (sound.length > 0) break;
+    reader.suspect?.(partition, offset);
+    throw new KafkaError(Errors.CORRUPT_MESSAGE, `the batch at offset ${offset} has a wrong checksum`);
+  }
+  return sound;
 }
 
 /** Skipped bytes may have held markers, and a transaction must not get the outcome of its producer's next one. */

@@ -119,6 +119,8 @@ export interface PartitionReader {
    * of the log. Rejects with `KafkaError`.
    */
   read(partition: CoordinatorPartition, offset: Offset, maxBytes: number): Promise<Buffer>;
+  /** Has the log check the place of `offset`, for which {@link read} has returned a batch with a wrong checksum. */
+  suspect?(partition: CoordinatorPartition, offset: Offset): void;
   /**
    * To be called when {@link read} has failed. Resolves with the offset to read next: `offset` while damage may still
    * be repaired, the one behind it once it is given up. `undefined` if the failure has another cause.

@@ -141,7 +141,7 @@ export class LogDamage {
     );
   }
 
-  /** As {@link suspect}, for the segment with `offset` of a log that was just loaded. */
+  /** As {@link suspect}, for the segment with `offset`. */
   suspectAt(offset: Offset): void {
     const segment = this.log.segments.floor(offset);
     if (segment !== undefined) this.suspect(segment, segment.writtenBytes, 'load');

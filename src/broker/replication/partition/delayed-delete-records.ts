@@ -42,7 +42,7 @@ export class DelayedDeleteRecords {
   private readonly options: DeleteRecordsOptions;
   private readonly results: DeleteRecordsResult[];
   private readonly onComplete: DeleteRecordsCallback;
-  /** What the timeout does to each entry that has no result yet, by entry index. */
+  /** The timeout handlers of the entries without a result, by entry index. */
   private readonly cancels = new Map<number, () => void>();
   private readonly timer: Timer;
 

@@ -10,7 +10,6 @@ import type {
 } from '../../coordinator/runtime/partition-writer.ts';
 import { topicPartitionKey } from '../../log/topic-partition.ts';
 import type { VerificationGuard } from '../../log/producers/verification-guard.ts';
-import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { type Partition, requiredOffset } from '../../replication/partition/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
@@ -168,11 +167,13 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
     return parts.length === 1 ? parts[0]! : Buffer.concat(parts);
   }
 
+  suspect({ topic, partition }: CoordinatorPartition, offset: Offset): void {
+    this.replicaManager.partition(topic, partition)?.log?.damage.suspectAt(offset);
+  }
+
   async afterDamage({ topic, partition }: CoordinatorPartition, offset: Offset): Promise<Offset | undefined> {
     const replica = this.replicaManager.partition(topic, partition);
     // A shard without some records expires, prunes and ends transactions wrongly, and no later repair undoes that.
-    const hasNoCopy = replica?.registration.replicas.length === 1;
-    const mayGoOn = this.skipsDamage() || (hasNoCopy && topic !== InternalTopic.TRANSACTION_STATE);
-    return replica?.log?.damage.outwait(offset, mayGoOn ? DAMAGE_PATIENCE_MS : Infinity);
+    return replica?.log?.damage.outwait(offset, this.skipsDamage() ? DAMAGE_PATIENCE_MS : Infinity);
   }
 }

@@ -60,11 +60,11 @@ test('a load that waits for staged batches fails if the broker has lost the part
 });
 
 test.each([
-  ['__consumer_offsets', [1], 'by itself'],
-  ['__consumer_offsets', [1, 2], 'only when it is told to'],
-  ['__share_group_state', [1, 2], 'only when it is told to'],
-  ['__transaction_state', [1], 'only when it is told to'],
-])('a load of %s on the replicas %j gives up damage %s', async (topic, replicas, how) => {
+  ['__consumer_offsets', [1]],
+  ['__consumer_offsets', [1, 2]],
+  ['__share_group_state', [1]],
+  ['__transaction_state', [1]],
+])('a load of %s on the replicas %j gives up damage only when it is told to', async (topic, replicas) => {
   const cluster = new TestCluster(replicas);
   cluster.hasTailCache = false;
   await cluster.start({ replicas });
@@ -86,8 +86,28 @@ test.each([
     },
   );
   await cluster.run(20_000);
-  expect(summary !== undefined).toBe(how === 'by itself');
+  expect(summary).toBeUndefined();
   isTold = true;
   await cluster.run(2_000);
   expect(summary).toMatchObject({ endOffset: 3, records: 2 });
+});
+
+test('a load reads a batch again that has reached it with a wrong checksum', async () => {
+  const cluster = new TestCluster([1]);
+  await cluster.start({ replicas: [1] });
+  const broker = cluster.broker(1);
+  for (let count = 0; count < 3; count++) broker.append(batch());
+  await cluster.run(1_000);
+  const reader = new ReplicaPartitionWriter(broker.replicaManager);
+  const read = reader.read.bind(reader);
+  let reads = 0;
+  reader.read = async (partition, offset, maxBytes) => {
+    const bytes = Buffer.from(await read(partition, offset, maxBytes));
+    if (++reads <= 3) bytes[batch().length - 2]! ^= 1;
+    return bytes;
+  };
+  const load = loadFrom(cluster, reader);
+  await cluster.run(5_000);
+  expect(await load).toMatchObject({ endOffset: 3, records: 3 });
+  expect(reads).toBe(4);
 });

@@ -409,19 +409,25 @@ describe('a shard', () => {
     expect(h.now('a')).toBe('1');
   });
 
-  it('skips a damaged batch and a record that it cannot take, and says where they are', async () => {
+  it('skips damage that is given up and a record that it cannot take, and says where they are', async () => {
     const h = new Harness();
     const damaged = batchOf('a', '1');
     damaged[damaged.length - 2]! ^= 1;
     const batches = [batchOf('a', '0'), damaged, batchOf('b', 'poison'), batchOf('c', '3')];
     for (const batch of batches) h.partitions.append({ topic: 'state', partition: 0 }, 0, batch);
+    Object.assign(h.partitions, { afterDamage: async () => 2 });
     const load = h.runtime.load(0, 1);
     await h.clock.settle();
     await load;
     expect([h.get('a'), h.get('b'), h.get('c')]).toEqual(['0', undefined, '3']);
     const errors = h.logger.entries.filter(({ level }) => level === 'error').map(({ fields }) => fields);
     expect(errors).toEqual([
-      { topic: 'state', partition: 0, offset: 1, reason: 'the checksum of the batch is wrong' },
+      {
+        topic: 'state',
+        partition: 0,
+        offset: 1,
+        reason: 'the offsets below 2 are damaged, and were not repaired',
+      },
       { topic: 'state', partition: 0, offset: 2, reason: 'Error: poisoned' },
     ]);
     const write = h.write([['d', '4']]);
