@@ -86,16 +86,19 @@ test.each([
 
 test('a recorded epoch that is too high lets no other history replace a sound batch', async () => {
   const [own, other] = await Promise.all([withEntry('4 12', '5 12'), filled()]);
-  own.flip(18);
+  // The batch at offset 22 is the only sound one of its epoch, too few to correct the entry.
+  for (let offset = 12; offset < 22; offset += 2) own.flip(offset);
   const [before, diverged] = [own.bytes, other.bytes];
   for (let slot = 6; slot < 12; slot++) {
     const batch = new RecordBatch(diverged, slot * SIZE);
     diverged[batch.end - 2]! ^= 1;
     batch.setPartitionLeaderEpoch(5);
-    batch.updateCrc();
+    // The source cannot repair the segment before, so no batch confirms the entry.
+    if (slot >= 10) batch.updateCrc();
   }
   await own.repairFrom(uncheckedSource(diverged));
-  expect(own.bytes.subarray(10 * SIZE)).toEqual(before.subarray(10 * SIZE));
+  expect(own.bytes).toEqual(before);
+  expect(own.reasons).toContain('it has another history');
 });
 
 test('a stale batch stays damaged until another replica answers', async () => {
