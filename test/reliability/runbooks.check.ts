@@ -194,7 +194,7 @@ test('a coordinator waits at damage without a copy, until its records are given 
   await expect
     .poll(async () => (await tool('why healing')).stdout)
     .toContain('healing.coordinator.skip.enable=true');
-  expect(process.logTail()).toContain('a coordinator shard waits');
+  await expect.poll(() => process.logTail()).toContain('a coordinator shard waits');
 
   await run(snippetWith('# Give up a coordinator'), 1);
   await commit('after');
