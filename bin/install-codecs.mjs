@@ -29,6 +29,8 @@ if (missing().length > 0) {
   const npm = process.platform === 'win32' ? 'npm.cmd' : 'npm';
   // Compile zstd-napi on all cores. By default it downloads its binary from outside the registry.
   const env = { JOBS: 'max', ...process.env, npm_config_build_from_source: 'zstd-napi' };
+  // With these flags zstd checks the end of each stream of literals, which saves the slower check in zstd-literals.ts.
+  env.CPPFLAGS = `${env.CPPFLAGS ?? ''} -DHUF_DISABLE_FAST_DECODE -DHUF_FORCE_DECOMPRESS_X1`;
   spawnSync(npm, ['ci', '--prefix', folder, ...flags], { cwd: folder, env, stdio: ['ignore', 2, 2] });
   const failed = missing();
   if (failed.length > 0) {

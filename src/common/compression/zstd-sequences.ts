@@ -1,5 +1,6 @@
-import { corrupt } from './codec.ts';
 import type { ZstdFrame } from './zstd-frames.ts';
+import { literalsAt } from './zstd-literals.ts';
+import { bitsAt, type Distribution, readDistribution, statesOf } from './zstd-tables.ts';
 
 /*
  * Reads the sequences of a frame's compressed blocks without producing output (RFC 8878, section 3.1.1.3.2). A decoder
@@ -8,12 +9,6 @@ import type { ZstdFrame } from './zstd-frames.ts';
  *
  *     block = literals header | literals | number of sequences | modes | up to three tables | bits, read backwards
  */
-
-/** How often each code occurs among the 2^`log` states of a table; -1 for less than once. */
-interface Distribution {
-  readonly log: number;
-  readonly counts: readonly number[];
-}
 
 interface Sequences {
   readonly literalBytes: number;
@@ -36,7 +31,6 @@ const PREDEFINED: readonly Distribution[] = [
   { log: 6, counts: [1, 4, 3, ...ones(6).fill(2), ...ones(37), ...rare(7)] },
 ];
 const OFFSETS = 1;
-const CODES_MAX = 53;
 /** The extra bits that follow each code. */
 const LITERAL_BITS = [...zeros(16), 1, 1, 1, 1, 2, 2, 3, 3, 4, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16];
 const MATCH_BITS = [...zeros(32), 1, 1, 1, 1, 2, 2, 3, 3, 4, 4, 5, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16];
@@ -65,21 +59,8 @@ export function keepsLimits(input: Buffer, frame: ZstdFrame, checksBlockSizes: b
 
 /** Skips the literals of the block at `start`, and puts the block's own tables into `tables`. */
 function readSequencesHeader(input: Buffer, start: number, tables: Distribution[]): Sequences {
-  const type = input[start]! & 3;
-  const format = (input[start]! >>> 2) & 3;
-  let literalBytes: number;
-  let position: number;
-  if (type < 2) {
-    // The literals are stored, or are one repeated byte.
-    const headerBytes = format === 3 ? 3 : 1 + (format & 1);
-    literalBytes = input.readUIntLE(start, headerBytes) >>> (headerBytes === 1 ? 3 : 4);
-    position = start + headerBytes + (type === 0 ? literalBytes : 1);
-  } else {
-    const headerBytes = Math.max(3, format + 2);
-    const sizeBits = headerBytes * 4 - 2;
-    literalBytes = bitsAt(input, start, 4, sizeBits);
-    position = start + headerBytes + bitsAt(input, start, 4 + sizeBits, sizeBits);
-  }
+  const { count: literalBytes, end } = literalsAt(input, start);
+  let position = end;
   let count = input[position++]!;
   if (count === 255) {
     count = bitsAt(input, position, 0, 16) + 0x7f00;
@@ -96,64 +77,6 @@ function readSequencesHeader(input: Buffer, start: number, tables: Distribution[
     else if (mode === 2) [tables[index], position] = readDistribution(input, position);
   }
   return { literalBytes, count, start: position };
-}
-
-/** Up to 25 bits from the bit `bit` on, counted from the byte at `start`. Bytes outside the input count as zeros. */
-function bitsAt(input: Buffer, start: number, bit: number, bits: number): number {
-  const at = start + (bit >> 3);
-  const word = input[at]! | (input[at + 1]! << 8) | (input[at + 2]! << 16) | (input[at + 3]! << 24);
-  return (word >>> (bit & 7)) & ((1 << bits) - 1);
-}
-
-/** Returns the table description at `start`, and the position after it (RFC 8878, section 4.1.1). */
-function readDistribution(input: Buffer, start: number): [Distribution, number] {
-  const log = (input[start]! & 15) + 5;
-  const counts: number[] = [];
-  let bit = 4;
-  for (let left = 1 << log; left > 0; ) {
-    if (counts.length >= CODES_MAX) throw corrupt('zstd', 'a table has too many codes');
-    // The value is from 0 to left + 1. The smallest values take one bit less.
-    const bits = 32 - Math.clz32(left + 1);
-    const shortValues = (1 << bits) - 2 - left;
-    let value = bitsAt(input, start, bit, bits - 1);
-    if (value < shortValues) bit += bits - 1;
-    else {
-      value = bitsAt(input, start, bit, bits);
-      if (value >= 1 << (bits - 1)) value -= shortValues;
-      bit += bits;
-    }
-    counts.push(value - 1);
-    left -= Math.abs(value - 1);
-    for (let run = 3; value === 1 && run === 3; bit += 2) {
-      run = bitsAt(input, start, bit, 2);
-      for (let index = 0; index < run; index++) counts.push(0);
-    }
-  }
-  return [{ log, counts }, start + ((bit + 7) >> 3)];
-}
-
-/** For each state: its code in the lowest byte, then the number of bits to read, then the base of the next state. */
-function statesOf({ log, counts }: Distribution): Int32Array {
-  const size = 1 << log;
-  const states = new Int32Array(size);
-  let last = size - 1;
-  for (const [code, count] of counts.entries()) if (count < 0) states[last--] = code;
-  const step = (size >> 1) + (size >> 3) + 3;
-  let state = 0;
-  for (const [code, count] of counts.entries()) {
-    for (let index = 0; index < count; index++) {
-      states[state] = code;
-      do state = (state + step) & (size - 1);
-      while (state > last);
-    }
-  }
-  const next = counts.map(Math.abs);
-  for (state = 0; state < size; state++) {
-    const rank = next[states[state]!]!++;
-    const bits = log - (31 - Math.clz32(rank));
-    states[state]! |= (bits << 8) | (((rank << bits) - size) << 16);
-  }
-  return states;
 }
 
 /** The bytes of all matches of a block; infinite if a match is too far, or if bits are missing or left over. */

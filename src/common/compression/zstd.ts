@@ -2,10 +2,12 @@ import * as zlib from 'node:zlib';
 import { compiledCodec, requiredModule } from '../base/optional-module.ts';
 import { type CheckingCodec, corrupt, lazy, OutputBuffer, tooLarge, zlibLimit } from './codec.ts';
 import { type ZstdFrame, zstdFrames } from './zstd-frames.ts';
+import { checkLiterals, frameOfLiterals } from './zstd-literals.ts';
 import { keepsLimits } from './zstd-sequences.ts';
 
 /** The level of the Java client and of the library. */
 const DEFAULT_LEVEL = 3;
+const PROBE_BYTES = 4096;
 
 interface ZstdOptions {
   readonly params?: Record<number, number>;
@@ -55,6 +57,15 @@ interface FrameCodec extends Pick<CheckingCodec, 'compress'> {
 
 /** The common form is one frame that a streaming decoder reads: the Java client and newer librdkafka use one. */
 function zstdWith({ compress, decompress, stream }: FrameCodec): CheckingCodec {
+  const accepts = (input: Buffer): boolean => {
+    try {
+      return decompress(input, zstdFrames(input), PROBE_BYTES).length > 0;
+    } catch {
+      return false;
+    }
+  };
+  // True for the build that `npm run codecs` makes.
+  const checksLiterals = lazy(() => accepts(frameOfLiterals(1024)) && !accepts(frameOfLiterals(1020)));
   return {
     compress,
     decompress: (input, maxOutputBytes, scratch) =>
@@ -70,6 +81,7 @@ function zstdWith({ compress, decompress, stream }: FrameCodec): CheckingCodec {
         ? stream(input, frame, maxOutputBytes, scratch)
         : decompress(input, frames, maxOutputBytes, scratch);
       if (output === undefined || output.length > frame.outputBytesMax) return undefined;
+      if (!checksLiterals()) checkLiterals(input, frame);
       const checksBlockSizes = hasSeveral && !isStreamed;
       if (!checksBlockSizes && output.length <= frame.windowBytes) return output;
       return keepsLimits(input, frame, checksBlockSizes) ? output : undefined;
@@ -211,7 +223,7 @@ function compiledZstd(binding: ZstdBinding): CheckingCodec {
 }
 
 /**
- * Through `zstd-napi`, which `npm run codecs` downloads or compiles; `undefined` if it is not installed.
+ * Through `zstd-napi`, which `npm run codecs` compiles; `undefined` if it is not installed.
  * It is twice as fast as WebAssembly, and unlike node:zlib it reuses its contexts and the caller's memory.
  */
 export function loadCompiledZstd(): CheckingCodec | undefined {

@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest';
+import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
+import { CompressionType } from '../../../../src/common/compression/compression-type.ts';
+import { zstdFrames } from '../../../../src/common/compression/zstd-frames.ts';
+import { checkLiterals, frameOfLiterals } from '../../../../src/common/compression/zstd-literals.ts';
+import { IMPLEMENTATIONS, OddFrames } from '../../../support/odd-frames.ts';
+
+const SEED = Number(process.env['SEED'] ?? 7);
+const CODECS = IMPLEMENTATIONS.get(CompressionType.ZSTD)!;
+const LIMIT = 4 * 1024 * 1024;
+
+test('every implementation refuses streams with more or fewer codes than literals', () => {
+  for (const codec of CODECS) {
+    expect(codec.decompressCommon(frameOfLiterals(1024), LIMIT)).toEqual(Buffer.alloc(1024));
+    for (const count of [1000, 1020, 1023, 1025, 1028])
+      expect(() => codec.decompressCommon(frameOfLiterals(count), LIMIT)).toThrow(MalformedError);
+  }
+});
+
+test('every implementation refuses streams without the bit that marks their end', () => {
+  const payload = frameOfLiterals(1020);
+  for (let stream = 0; stream < 4; stream++) payload[payload.length - 2 - 33 * stream] = 0;
+  for (const codec of CODECS) expect(() => codec.decompressCommon(payload, LIMIT)).toThrow(MalformedError);
+});
+
+test('the literals that a compressor writes pass the check', () => {
+  const frames = new OddFrames(SEED);
+  const refused: string[] = [];
+  for (let draw = 0; draw < 60; draw++) {
+    const plain = frames.value(1 + frames.below([400, 5_000, 300_000][draw % 3]!));
+    // The weights of few and small bytes are stored uncompressed.
+    if (draw % 2 === 0) plain.set(plain.map(byte => byte % 7));
+    const payload = CODECS[draw % CODECS.length]!.compress(plain, 1 + frames.below(6));
+    try {
+      checkLiterals(payload, zstdFrames(payload)[0]!);
+    } catch (error) {
+      refused.push(`draw ${draw}: ${error}`);
+    }
+  }
+  expect(refused).toEqual([]);
+});
