@@ -197,6 +197,8 @@ test('a coordinator waits at damage without a copy, until its records are given 
   await expect.poll(() => process.logTail()).toContain('a coordinator shard waits');
 
   await run(snippetWith('# Give up a coordinator'), 1);
+  // The coordinator waits for 15 s. kafkajs asks for a producer id for about 9 s, whatever its settings.
+  await expect.poll(() => process.logTail()).toContain('skipped a record that a coordinator cannot read');
   await commit('after');
   expect(await tool('consume orders -e')).toMatchObject({ stdout: 'before\nafter\n' });
 });
