@@ -10,7 +10,7 @@ import type { UnifiedLog } from '../unified-log.ts';
 import { CheckedCopy } from './checked-copy.ts';
 import { type CopySource, RepairRefusedError } from './copy-source.ts';
 import { readBytes, soundSteps } from './local-bytes.ts';
-import { PATCH_BYTES_MAX, type Patch } from './patch.ts';
+import { PATCH_BYTES_MAX } from './patch.ts';
 
 /**
  * For a source that contradicts the recorded leader epochs at `offset`. Returns the source's epochs from there up to
@@ -51,22 +51,6 @@ export async function epochOfOnlyCopy(log: UnifiedLog, damage: Damage): Promise<
   return [{ epoch: batch.partitionLeaderEpoch, startOffset: firstOffset, endOffset }];
 }
 
-/**
- * The last resort for a batch whose only fault is an epoch that cannot lie between its neighbours: the patch that gives
- * it the recorded one.
- */
-export async function withRecordedEpoch(log: UnifiedLog, damage: Damage): Promise<Patch | undefined> {
-  const { endPosition, firstOffset, endOffset } = damage;
-  const batch = await batchWithOddEpoch(log, damage);
-  const epoch = log.damage.epochAt(firstOffset);
-  // The epoch of the last batch may be the only sign that the recorded epochs lack their last entry.
-  if (batch === undefined || epoch === undefined || endOffset >= log.logEndOffset) return undefined;
-  if (fitsNeighbours(log, damage, batch)) return undefined;
-  batch.setPartitionLeaderEpoch(epoch);
-  const source = 'the damaged batch, with the recorded leader epoch';
-  return { damage, endPosition, endOffset, records: batch.bytes, isCompactedOtherwise: false, source };
-}
-
 /** The batches of `damage` of which only the leader epoch is in doubt, as far as their lengths lead. By offset. */
 export async function batchesWithOddEpoch(log: UnifiedLog, damage: Damage): Promise<RecordBatch[]> {
   const { segment, position, endPosition, endOffset } = damage;
@@ -105,12 +89,16 @@ export async function epochBefore(log: UnifiedLog, damage: Damage): Promise<Lead
 }
 
 /** The batch that is all of `damage`, if only its leader epoch is in doubt. */
-async function batchWithOddEpoch(log: UnifiedLog, damage: Damage): Promise<RecordBatch | undefined> {
+export async function batchWithOddEpoch(log: UnifiedLog, damage: Damage): Promise<RecordBatch | undefined> {
   const [batch] = damage.kind === 'epoch' ? await batchesWithOddEpoch(log, damage) : [];
   return batch?.sizeInBytes === damage.endPosition - damage.position ? batch : undefined;
 }
 
-function fitsNeighbours(log: UnifiedLog, { firstOffset, endOffset }: Damage, batch: RecordBatch): boolean {
+export function fitsNeighbours(
+  log: UnifiedLog,
+  { firstOffset, endOffset }: Damage,
+  batch: RecordBatch,
+): boolean {
   const epoch = batch.partitionLeaderEpoch;
   const lowest = log.damage.epochAt(add64(firstOffset, -1)) ?? 0;
   return epoch >= lowest && epoch <= (log.damage.epochAt(endOffset) ?? -1);

@@ -1,6 +1,3 @@
-import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
-import type { Offset } from '../../../common/base/int64.ts';
-import type { KafkaRecord } from '../../../common/record/record.ts';
 import {
   BATCH_LENGTH_POSITION,
   LOG_OVERHEAD,
@@ -8,17 +5,14 @@ import {
   MAGIC_V2,
   RecordBatch,
 } from '../../../common/record/record-batch.ts';
-import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import { batchBeforeFlip, CERTAIN_FLIP_BYTES } from '../damage/flipped-bit.ts';
 import type { Damage } from '../damage/log-damage.ts';
 import type { UnifiedLog } from '../unified-log.ts';
-import { CheckedCopy } from './checked-copy.ts';
-import { type CopySource, RepairRefusedError } from './copy-source.ts';
-import { batchesWithOddEpoch, epochBefore } from './epoch-witness.ts';
+import type { CopySource } from './copy-source.ts';
+import { batchWithOddEpoch, fitsNeighbours } from './epoch-witness.ts';
 import { readBytes } from './local-bytes.ts';
 import { PATCH_BYTES_MAX, type Patch } from './patch.ts';
-
-const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
+import { isBorneOut } from './record-witness.ts';
 
 /**
  * The last resort in a compacted log, whose batch may exist nowhere else: the patch that undoes one flipped bit. No
@@ -31,7 +25,7 @@ export async function undoFlip(
   sources: readonly CopySource[],
   pause: () => Promise<void>,
 ): Promise<Patch | undefined> {
-  const { segment, position, endPosition, endOffset, kind } = damage;
+  const { segment, position, endPosition, kind } = damage;
   if (position === endPosition || endPosition - position > PATCH_BYTES_MAX) return undefined;
   const bytes = await readBytes(log, segment, position, endPosition);
   const isInHeader = kind === 'offset' || kind === 'epoch';
@@ -39,46 +33,37 @@ export async function undoFlip(
   for (const each of isInHeader ? headerFlips(bytes) : [batchBeforeFlip(bytes, undefined)])
     if (each !== undefined && fits(log, damage, each)) fitting.push(new RecordBatch(Buffer.from(each.bytes)));
   const [batch, ...others] = fitting;
-  const records = batch && others.length === 0 ? recordsOf(batch) : undefined;
-  if (batch === undefined || records === undefined) return undefined;
-  let isProven = !isInHeader && bytes.length <= CERTAIN_FLIP_BYTES;
-  for (const source of sources) {
-    await pause();
-    const theirs = await recordsAround(new CheckedCopy(log, source), batch);
-    const shared = records.filter(({ offset }) => theirs.has(offset));
-    if (!shared.every(record => isSameRecord(record, theirs.get(record.offset)!))) return undefined;
-    isProven ||= shared.length > 0 && shared.length === records.length;
-  }
-  const source = 'the damaged batch, with one bit turned back';
-  const patch = { damage, endPosition, endOffset, records: batch.bytes, isCompactedOtherwise: false, source };
-  return isProven ? patch : undefined;
+  if (batch === undefined || others.length > 0) return undefined;
+  const needsCopy = isInHeader || bytes.length > CERTAIN_FLIP_BYTES;
+  if (!(await isBorneOut(log, batch, sources, { needsCopy, pause }))) return undefined;
+  return patchOf(damage, batch, 'the damaged batch, with one bit turned back');
 }
 
-/** Whether `patch` may have other records in the place of a batch whose only fault is its leader epoch. */
-export async function replacesSoundRecords(log: UnifiedLog, patch: Patch): Promise<boolean> {
-  const { damage } = patch;
-  const odd = await batchesWithOddEpoch(log, damage);
-  if (odd.length === 0) return false;
-  // A batch whose epoch is below its predecessor's is damaged there, or is left over from before a truncation.
-  const lowest = await epochBefore(log, damage);
-  const own = odd.filter(batch => batch.partitionLeaderEpoch >= lowest);
-  let slot = 0;
-  for (const other of own.length === 0 ? [] : storedBatchesOf(patch.records)) {
-    while (slot < own.length && own[slot]!.lastOffset < other.baseOffset) slot++;
-    for (let at = slot; at < own.length && own[at]!.baseOffset <= other.lastOffset; at++)
-      if (other.crc !== own[at]!.crc && !(log.mayBeCompacted && agree(own[at]!, other))) return true;
-  }
-  return false;
+/**
+ * The last resort for a batch whose only fault is an epoch that cannot lie between its neighbours: the patch that gives
+ * it the recorded one. Such a batch may also be left over from before a truncation. So if the partition has other
+ * replicas, a source must have its records.
+ */
+export async function withRecordedEpoch(
+  log: UnifiedLog,
+  damage: Damage,
+  sources: readonly CopySource[],
+  pause: () => Promise<void>,
+): Promise<Patch | undefined> {
+  const batch = await batchWithOddEpoch(log, damage);
+  const epoch = log.damage.epochAt(damage.firstOffset);
+  // The epoch of the last batch may be the only sign that the recorded epochs lack their last entry.
+  if (batch === undefined || epoch === undefined || damage.endOffset >= log.logEndOffset) return undefined;
+  if (fitsNeighbours(log, damage, batch)) return undefined;
+  const needsCopy = sources.some(source => source.isReplica);
+  if (!(await isBorneOut(log, batch, sources, { needsCopy, pause }))) return undefined;
+  batch.setPartitionLeaderEpoch(epoch);
+  return patchOf(damage, batch, 'the damaged batch, with the recorded leader epoch');
 }
 
-/** Whether both batches can be read, and have the same records at the offsets that they share. */
-function agree(one: RecordBatch, other: RecordBatch): boolean {
-  const records = recordsOf(one);
-  if (records === undefined) return false;
-  const byOffset = new Map(records.map(record => [record.offset, record]));
-  const isSame = (record: KafkaRecord): boolean =>
-    isSameRecord(record, byOffset.get(record.offset) ?? record);
-  return recordsOf(other)?.every(isSame) === true;
+function patchOf(damage: Damage, batch: RecordBatch, source: string): Patch {
+  const { endPosition, endOffset } = damage;
+  return { damage, endPosition, endOffset, records: batch.bytes, isCompactedOtherwise: false, source };
 }
 
 /** Flips each bit of the base offset and of the leader epoch in turn. A batch is valid until the next one. */
@@ -98,35 +83,4 @@ function fits(log: UnifiedLog, { firstOffset, endOffset }: Damage, batch: Record
   if (baseOffset < firstOffset || baseOffset >= endOffset || batch.nextOffset > endOffset) return false;
   const isWhole = batch.sizeInBytes === batch.buffer.length && batch.isValid();
   return isWhole && batch.partitionLeaderEpoch === log.damage.epochAt(batch.lastOffset);
-}
-
-function recordsOf(batch: RecordBatch): KafkaRecord[] | undefined {
-  try {
-    return [...batch.records(DECOMPRESSED_BYTES_MAX)];
-  } catch (error) {
-    if (error instanceof MalformedError) return undefined;
-    throw error;
-  }
-}
-
-/** The records that a source has in the place of `batch`; none if it cannot be read there. */
-async function recordsAround(copy: CheckedCopy, batch: RecordBatch): Promise<Map<Offset, KafkaRecord>> {
-  try {
-    return new Map(recordsOf(await copy.at(batch.baseOffset))?.map(record => [record.offset, record]));
-  } catch (error) {
-    if (error instanceof RepairRefusedError) return new Map();
-    throw error;
-  }
-}
-
-function isSameRecord(one: KafkaRecord, other: KafkaRecord): boolean {
-  const fieldsOf = ({ key, value, headers }: KafkaRecord) => [
-    key,
-    value,
-    ...headers.flatMap(header => [Buffer.from(header.key), header.value]),
-  ];
-  const [mine, theirs] = [fieldsOf(one), fieldsOf(other)];
-  const isSame = (field: Buffer | null, at: number): boolean =>
-    field === null || theirs[at] === null ? field === theirs[at] : field.equals(theirs[at]!);
-  return one.timestamp === other.timestamp && mine.length === theirs.length && mine.every(isSame);
 }

@@ -11,10 +11,11 @@ import type { LogSegment } from '../segment/log-segment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { OtherEpochError } from './checked-copy.ts';
 import { type CopySource, RepairRefusedError } from './copy-source.ts';
-import { epochOfOnlyCopy, epochsOfSource, withRecordedEpoch } from './epoch-witness.ts';
-import { replacesSoundRecords, undoFlip } from './flip-undo.ts';
+import { epochOfOnlyCopy, epochsOfSource } from './epoch-witness.ts';
+import { undoFlip, withRecordedEpoch } from './flip-undo.ts';
 import { PatchFinder } from './patch-finder.ts';
 import { mendsAll, PATCH_BYTES_MAX, type Patch } from './patch.ts';
+import { replacesSoundRecords } from './record-witness.ts';
 import { SegmentRepair } from './segment-repair.ts';
 
 const RETRIES = new Backoff(250, 30_000);
@@ -296,32 +297,21 @@ async function findPatch(
     };
   const reasons = sources.length === 0 ? [NO_SOURCE] : [];
   let longest: Patch | undefined;
-  // A batch with a wrong epoch may be a stale one, and only another replica can show that.
-  let isInDoubt = false;
   const otherEpochs = new Map<CopySource, Offset>();
   for (const source of sources) {
     await pause();
-    let hasAnswered = false;
-    const read = async (offset: Offset): Promise<Buffer> => {
-      const bytes = await source.read(offset);
-      hasAnswered ||= bytes.length > 0;
-      return bytes;
-    };
     try {
-      const patch = await new PatchFinder(log, damage, { ...source, read }, pause).find();
-      if (await replacesSoundRecords(log, patch)) {
-        isInDoubt = true;
+      const patch = await new PatchFinder(log, damage, source, pause).find();
+      if (await replacesSoundRecords(log, patch))
         throw new RepairRefusedError(
           'it has another history: its records differ from those of a sound batch',
         );
-      }
       if (mendsAll(patch) || patch.records.length >= PATCH_BYTES_MAX) return patch;
       if (patch.records.length > (longest?.records.length ?? 0)) longest = patch;
     } catch (error) {
       if (!(error instanceof RepairRefusedError)) throw error;
       reasons.push(`${source.name}: ${error.message}`);
       if (error instanceof OtherEpochError) otherEpochs.set(source, error.offset);
-      else isInDoubt ||= source.isReplica && !hasAnswered;
     }
   }
   for (const [source, offset] of longest === undefined && !isRepeated ? otherEpochs : []) {
@@ -330,7 +320,7 @@ async function findPatch(
     if (log.damage.correctEpochs(runs, source.name)) return findPatch(log, damage, sources, repair, true);
   }
   const undone = log.mayBeCompacted ? await undoFlip(log, damage, sources, pause) : undefined;
-  return longest ?? undone ?? (isInDoubt ? undefined : await withRecordedEpoch(log, damage)) ?? { reasons };
+  return longest ?? undone ?? (await withRecordedEpoch(log, damage, sources, pause)) ?? { reasons };
 }
 
 function offsetsOf(log: UnifiedLog, damage: Damage): LogFields {

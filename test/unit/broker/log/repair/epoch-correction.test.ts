@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { CorruptCheckpointError } from '../../../../../src/broker/log/directories/checkpoint-file.ts';
 import { formatEpochs, LeaderEpochFileCache } from '../../../../../src/broker/log/leader-epoch-file-cache.ts';
+import type { CopySource } from '../../../../../src/broker/log/repair/copy-source.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 import { rangesOf } from '../damage/damage-fixture.ts';
 import { batchOf, DIRECTORY, readAll } from '../log-fixture.ts';
@@ -31,6 +32,17 @@ async function withEntry(right: string, wrong: string): Promise<Replica> {
   return before.restart('stop', () =>
     disk.setContent(FILE, Buffer.from(`${formatEpochs(EPOCHS)}`.replace(`\n${right}\n`, `\n${wrong}\n`))),
   );
+}
+
+/** The batch at offset 16 is sound, but has other records and the given epoch. */
+async function withStaleBatch(epoch: number): Promise<Replica> {
+  const before = await filled();
+  const { path, position } = before.placeOf(16);
+  const stale = new RecordBatch(before.bytes.subarray(8 * SIZE, 9 * SIZE));
+  stale.buffer[stale.end - 2]! ^= 1;
+  stale.setPartitionLeaderEpoch(epoch);
+  stale.updateCrc();
+  return before.restart('stop', () => before.runtime.disk.damage(path, position, stale.bytes));
 }
 
 test('no flipped bit in a leader-epoch-checkpoint gives other epochs', async () => {
@@ -73,13 +85,7 @@ test.each([
   ['below', 'is replaced', 1, []],
   ['above', 'stays damaged', 7, ['epoch 16..18']],
 ])('a batch with other records and an epoch %s those around it %s', async (_, __, epoch, ranges) => {
-  const [before, other] = await Promise.all([filled(), filled()]);
-  const { path, position } = before.placeOf(16);
-  const stale = new RecordBatch(other.bytes.subarray(8 * SIZE, 9 * SIZE));
-  stale.buffer[stale.end - 2]! ^= 1;
-  stale.setPartitionLeaderEpoch(epoch);
-  stale.updateCrc();
-  const own = await before.restart('stop', () => before.runtime.disk.damage(path, position, stale.bytes));
+  const [own, other] = await Promise.all([withStaleBatch(epoch), filled()]);
   await own.repairFrom(other.source);
   expect([rangesOf(own.log), own.bytes.equals(other.bytes)]).toEqual([ranges, ranges.length === 0]);
 });
@@ -101,18 +107,32 @@ test('a recorded epoch that is too high lets no other history replace a sound ba
   expect(own.reasons).toContain('it has another history');
 });
 
-test('a stale batch stays damaged until another replica answers', async () => {
-  const [before, other] = await Promise.all([filled(), filled()]);
-  const { path, position } = before.placeOf(16);
-  const stale = new RecordBatch(other.bytes.subarray(8 * SIZE, 9 * SIZE));
-  stale.buffer[stale.end - 2]! ^= 1;
-  stale.setPartitionLeaderEpoch(1);
-  stale.updateCrc();
-  const own = await before.restart('stop', () => before.runtime.disk.damage(path, position, stale.bytes));
-  await own.repairFrom({ ...other.source, read: () => Promise.reject(new Error('it is not running')) });
+/** A source whose batch at offset 16 has a flipped bit in byte `at`. */
+function flippedAt16(replica: Replica, at: number): CopySource {
+  const { bytes } = replica;
+  bytes[8 * SIZE + at]! ^= 0x10;
+  return uncheckedSource(bytes, replica.bytes);
+}
+
+test.each<[string, (other: Replica) => CopySource]>([
+  ['is down', other => ({ ...other.source, read: () => Promise.reject(new Error('it is not running')) })],
+  ['is damaged there', other => flippedAt16(other, 70)],
+  ['has a damaged epoch there', other => flippedAt16(other, 15)],
+  ['is a backup with a damaged epoch there', other => ({ ...flippedAt16(other, 15), isReplica: false })],
+])('a stale batch stays damaged while the other copy %s', async (_, sourceOf) => {
+  const other = await filled();
+  const own = await withStaleBatch(1);
+  await own.repairFrom(sourceOf(other));
   expect(rangesOf(own.log)).toEqual(['epoch 16..18']);
   own.sources = [other.source];
   await own.pass(3_000);
+  expect([rangesOf(own.log), own.bytes]).toEqual([[], other.bytes]);
+});
+
+test('a batch whose epoch is damaged in both replicas gets the recorded one', async () => {
+  const [own, other] = await Promise.all([filled(), filled()]);
+  own.flip(16, 15, 0x20);
+  await own.repairFrom(flippedAt16(other, 15));
   expect([rangesOf(own.log), own.bytes]).toEqual([[], other.bytes]);
 });
 
