@@ -111,8 +111,11 @@ export function withDecompressed<T>(
   return withScratch(
     scratch => {
       const output = codec(type).decompressCommon(input, maxOutputBytes, scratch);
-      isCommon = output !== undefined;
-      return output ?? codec(type).decompress(input, maxOutputBytes, scratch);
+      if (output !== undefined) return output;
+      isCommon = false;
+      const uncommon = codec(type).decompress(input, maxOutputBytes, scratch);
+      codec(type).checkUncommon?.(input);
+      return uncommon;
     },
     output => use(output, isCommon),
   );

@@ -86,6 +86,9 @@ function zstdWith({ compress, decompress, stream }: FrameCodec): CheckingCodec {
       if (!checksBlockSizes && output.length <= frame.windowBytes) return output;
       return keepsLimits(input, frame, checksBlockSizes) ? output : undefined;
     },
+    checkUncommon(input) {
+      if (!checksLiterals()) for (const frame of zstdFrames(input)) checkLiterals(input, frame);
+    },
   };
 }
 

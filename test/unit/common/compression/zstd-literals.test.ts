@@ -23,6 +23,19 @@ test('every implementation refuses streams without the bit that marks their end'
   for (const codec of CODECS) expect(() => codec.decompressCommon(payload, LIMIT)).toThrow(MalformedError);
 });
 
+test('every implementation refuses such streams in an uncommon form too', () => {
+  for (const codec of CODECS) {
+    const read = (count: number): void => {
+      const twoFrames = Buffer.concat([frameOfLiterals(1024), frameOfLiterals(count)]);
+      expect(codec.decompressCommon(twoFrames, LIMIT)).toBeUndefined();
+      codec.decompress(twoFrames, LIMIT);
+      codec.checkUncommon!(twoFrames);
+    };
+    read(1024);
+    expect(() => read(1020)).toThrow(MalformedError);
+  }
+});
+
 test('the literals that a compressor writes pass the check', () => {
   const frames = new OddFrames(SEED);
   const refused: string[] = [];
