@@ -190,7 +190,9 @@ describe.each(['SASL_PLAINTEXT', 'SASL_SSL'])('a login on a listener with %s', l
     const countBefore = warnings('an authentication has failed').length;
     const beginMs = performance.now();
     await harness.survives(async () => {
-      const attempts = Array.from({ length: 50 }, async () => {
+      const attempts = Array.from({ length: 50 }, async (_, turns) => {
+        // A client's first message of TLS takes milliseconds of the loop that the test shares with the broker.
+        for (let turn = 0; turn < turns; turn++) await new Promise(resolve => setImmediate(resolve));
         const client = await start();
         const startMs = performance.now();
         expect(await logIn(client, 'a guess')).toBe(Errors.SASL_AUTHENTICATION_FAILED);
