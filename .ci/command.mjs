@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -8,16 +9,29 @@ export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 /** How long the last output of an ended command may take to arrive. */
 const DRAIN_MS = 200;
 
+const LOWEST = '19';
+
+/** Linux may share the cores equally among sessions, whatever the priorities of their processes are. */
+function lowerSession(pid) {
+  try {
+    writeFileSync(`/proc/${pid}/autogroup`, LOWEST);
+  } catch {
+    // This system does not, or the command has ended.
+  }
+}
+
 /** Runs the commands of one step, one after the other, and keeps their output. All of them share the step's time limit. */
 export class StepCommands {
   output = '';
   #limitMinutes;
   #deadline;
   #env;
+  #isBackground;
   #child;
 
-  /** `env` is added to the environment of every command. */
-  constructor(limitMinutes, env) {
+  /** `env` is added to the environment of every command. In the background, commands get only idle time, and print nothing. */
+  constructor(limitMinutes, env, isBackground) {
+    this.#isBackground = isBackground;
     this.#limitMinutes = limitMinutes;
     this.#deadline = Date.now() + limitMinutes * 60_000;
     this.#env = { ...process.env, CI: '1', NO_COLOR: '1', FORCE_COLOR: '0', ...env };
@@ -28,7 +42,9 @@ export class StepCommands {
     new Promise((resolve, reject) => {
       const fail = reason => reject(new Error(`${[file, ...args].join(' ')}: ${reason}`));
       const stdio = ['ignore', 'pipe', 'pipe'];
-      const child = spawn(file, args, { cwd, env: { ...this.#env, ...env }, stdio, detached: true });
+      const [program, ...rest] = [...(this.#isBackground ? ['nice', '-n', LOWEST] : []), file, ...args];
+      const child = spawn(program, rest, { cwd, env: { ...this.#env, ...env }, stdio, detached: true });
+      if (this.#isBackground) lowerSession(child.pid);
       this.#child = child;
       for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', this.show);
       const timer = setTimeout(() => {
@@ -52,7 +68,7 @@ export class StepCommands {
 
   show = text => {
     this.output += text;
-    process.stdout.write(text);
+    if (!this.#isBackground) process.stdout.write(text);
   };
 
   /** Kills the running command and every process that it has started. */

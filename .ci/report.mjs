@@ -26,8 +26,9 @@ export function countTests(output, succeeded) {
  *
  * @param {readonly { name: string, output: string, seconds: number, passed: number, failed: number, skipped: number }[]} results
  * @param {number} seed
+ * @param {number} runSeconds
  */
-export function report(results, seed) {
+export function report(results, seed, runSeconds) {
   const total = field => results.reduce((sum, result) => sum + result[field], 0);
   const failedSteps = results.filter(({ failed }) => failed > 0);
   const slowest = results.flatMap(fileTimes).sort((a, b) => b.seconds - a.seconds);
@@ -38,7 +39,7 @@ export function report(results, seed) {
     ...failedSteps.flatMap(({ name, output }) => [`\n=== what failed in ${name}`, ...failureLines(output)]),
     '\n=== summary',
     ...results.map(summaryLine),
-    `seed ${seed}, ${total('seconds')} s`,
+    `seed ${seed}, ${runSeconds} s`,
     ...(failedSteps.length === 0 ? [] : [`To run the failed steps again with the same cases: ${again}`]),
     `${total('passed')} passed, ${total('failed')} failed\n`,
   ].join('\n');

@@ -6,7 +6,7 @@
 import { execFileSync } from 'node:child_process';
 import { root, StepCommands } from './command.mjs';
 import { countTests, report } from './report.mjs';
-import { select, UsageError } from './selection.mjs';
+import { select, stagesOf, UsageError } from './selection.mjs';
 import { STEPS } from './steps.mjs';
 
 function usage() {
@@ -42,29 +42,37 @@ function changedSince(revision) {
   }
 }
 
-async function runStep(step, seed) {
-  process.stdout.write(`\n=== ${step.name}: ${step.summary}\n`);
+const secondsSince = startedAt => Math.round((Date.now() - startedAt) / 1000);
+const heading = step => `\n=== ${step.name}: ${step.summary}\n`;
+
+async function runStep(step, seed, isBackground = false) {
+  if (!isBackground) process.stdout.write(heading(step));
   const startedAt = Date.now();
-  const commands = new StepCommands(step.limitMinutes, { SEED: String(seed) });
+  const commands = new StepCommands(step.limitMinutes, { SEED: String(seed) }, isBackground);
   // The commands have a process group of their own, which a Ctrl-C does not reach.
-  const interrupt = () => {
-    commands.kill();
-    process.exit(130);
-  };
-  process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
+  const kill = () => commands.kill();
+  process.once('exit', kill);
   let succeeded = true;
   try {
-    // Any step may be the first on a fresh clone.
-    await commands.run(process.execPath, ['bin/ensure-built.mjs', '--dev']);
-    await commands.run(process.execPath, ['bin/install-codecs.mjs']);
     await step.run(commands.run, seed);
   } catch (error) {
     succeeded = false;
     commands.show(`\n${error.message}\n`);
   }
-  process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
-  const seconds = Math.round((Date.now() - startedAt) / 1000);
-  return { name: step.name, output: commands.output, seconds, ...countTests(commands.output, succeeded) };
+  process.off('exit', kill);
+  const { output } = commands;
+  return { name: step.name, output, seconds: secondsSince(startedAt), ...countTests(output, succeeded) };
+}
+
+async function runStage({ steps, background }, seed) {
+  const beside = background && runStep(background, seed, true);
+  const results = [];
+  for (const step of steps) results.push(await runStep(step, seed));
+  if (beside === undefined) return results;
+  process.stdout.write(heading(background));
+  const result = await beside;
+  process.stdout.write(result.output);
+  return [...results, result];
 }
 
 async function main(args) {
@@ -76,9 +84,11 @@ async function main(args) {
   process.stdout.write(
     `seed ${seed}; steps: ${steps.map(({ name }) => name).join(' ') || 'none, no file has changed'}\n`,
   );
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(130));
+  const startedAt = Date.now();
   const results = [];
-  for (const step of steps) results.push(await runStep(step, seed));
-  process.stdout.write(report(results, seed));
+  for (const stage of stagesOf(steps)) results.push(...(await runStage(stage, seed)));
+  process.stdout.write(report(results, seed, secondsSince(startedAt)));
   return results.every(({ failed }) => failed === 0) ? 0 : 1;
 }
 

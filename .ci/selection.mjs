@@ -24,6 +24,23 @@ export function select(steps, args, { seed, changedSince }) {
   };
 }
 
+/**
+ * Divides the steps into stages that follow each other. The steps of a stage run in order, and its `background` step
+ * beside them.
+ *
+ * @param {readonly import('./steps.mjs').Step[]} steps
+ */
+export function stagesOf(steps) {
+  const isBeside = (step, host) => step.beside?.includes(host.name);
+  const stages = [];
+  for (const step of steps.filter(each => !steps.some(host => isBeside(each, host)))) {
+    const background = steps.find(each => isBeside(each, step));
+    if (background !== undefined && stages.at(-1)?.background === background) stages.at(-1).steps.push(step);
+    else stages.push({ steps: [step], background });
+  }
+  return stages;
+}
+
 function stepsFor(steps, args, changedSince) {
   if (args.length === 0) return steps.filter(({ isGate }) => isGate);
   if (args[0] === 'changed') {
@@ -32,7 +49,8 @@ function stepsFor(steps, args, changedSince) {
   }
   const unknown = args.filter(name => !steps.some(step => step.name === name));
   if (unknown.length > 0) throw new UsageError(`no such step: ${unknown.join(', ')}`);
-  return steps.filter(({ name }) => args.includes(name));
+  // Any run may be the first on a fresh clone.
+  return steps.filter(({ name }) => name === 'install' || args.includes(name));
 }
 
 /** Files that concern only the steps that run for every change. */

@@ -13,6 +13,7 @@ import { lint } from './lint.mjs';
  * @property {boolean} isGate
  * @property {number} limitMinutes ends a step that hangs; several times what the step takes
  * @property {readonly string[]} [concerns] path prefixes for `.ci/run changed`; without them, every change concerns the step
+ * @property {readonly string[]} [beside] the step runs in the time that these steps leave idle, if any is selected
  * @property {Checks} [checks]
  * @property {(run: Run, seed: number) => Promise<void>} run
  */
@@ -58,12 +59,27 @@ const FULL_BACKUP_SEEDS = 60;
 /** @type {readonly Omit<Step, 'isGate'>[]} */
 const GATE = [
   {
+    name: 'install',
+    summary: 'the packages, the build and the compiled codecs; every run begins with it',
+    limitMinutes: 10,
+    run: async run => {
+      await run(process.execPath, ['bin/ensure-built.mjs', '--dev']);
+      await run(process.execPath, ['bin/install-codecs.mjs']);
+    },
+  },
+  {
     name: 'test',
     summary: 'npm test',
     limitMinutes: 10,
     run: run => run('npm', ['test']),
   },
-  { name: 'lint', summary: 'format, lint rules and types', limitMinutes: 6, run: lint },
+  {
+    name: 'lint',
+    summary: 'format, lint rules and types',
+    limitMinutes: 20,
+    beside: ['test', 'slow-tests'],
+    run: lint,
+  },
   {
     name: 'slow-tests',
     summary: 'the tests that start processes or draw many cases',

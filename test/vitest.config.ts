@@ -34,6 +34,8 @@ export default defineConfig({
     ],
     // Tests start processes and write files: two at a time are what a small machine can bear.
     maxWorkers: 2,
+    // All runs share the compiled sources, which saves each of them a quarter of a minute.
+    experimental: { fsModuleCache: true },
     // For the brokers that tests start as processes. The set-up file does the same in the test's own process.
     env: { ...NO_CLOUD, ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
     setupFiles: ['test/support/overwrite-freed-memory.ts', 'test/support/seed-properties.ts'],

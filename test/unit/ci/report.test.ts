@@ -24,6 +24,7 @@ test('the report names a skipped file and the command that repeats its step, and
       { name: 'oracle', output, seconds: 2, ...countTests(output, true) },
     ],
     1234,
+    3,
   );
   expect(text).toContain('=== what failed in oracle\n ✓ test/a.check.ts (3 tests | 1 skipped)');
   expect(text).toContain('SEED=1234 .ci/run oracle\n');

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { select } from '../../../.ci/selection.mjs';
+import { select, stagesOf } from '../../../.ci/selection.mjs';
 import { STEPS } from '../../../.ci/steps.mjs';
 import { projectRoot } from '../../support/project.ts';
 
@@ -13,7 +13,7 @@ function selected(args: string[], changed: string[] = [], seed?: string) {
 }
 
 test('the gate always has the same steps and the same seed', () => {
-  const names = ['test', 'lint', 'slow-tests', 'simulation', 'released', 'first-clients'];
+  const names = ['install', 'test', 'lint', 'slow-tests', 'simulation', 'released', 'first-clients'];
   expect(selected([])).toEqual({ names, seed: 7 });
 });
 
@@ -21,6 +21,21 @@ test('the full checks have every step and a fresh seed, unless one is given', ()
   expect(selected(['all']).names).toEqual(ALL);
   expect(new Set([1, 2, 3].map(() => selected(['all']).seed)).size).toBeGreaterThan(1);
   expect(selected(['all'], [], '99').seed).toBe(99);
+});
+
+test('every step runs once, and only the linters beside others', () => {
+  const stages = (...args: string[]) =>
+    stagesOf(select(STEPS, args, { seed: undefined, changedSince: () => [] }).steps).map(stage => [
+      stage.steps.map(({ name }) => name),
+      stage.background?.name,
+    ]);
+  const alone = (name: string) => [[name], undefined];
+  expect(stages('all')).toEqual([
+    alone('install'),
+    [['test', 'slow-tests'], 'lint'],
+    ...ALL.slice(4).map(alone),
+  ]);
+  expect(stages('lint', 'stress')).toEqual(['install', 'lint', 'stress'].map(alone));
 });
 
 test('wrong arguments are refused', () => {
@@ -34,13 +49,20 @@ describe('the steps for changed files', () => {
 
   test('are few for a page of the manual, or for one suite', () => {
     expect(stepsFor('docs/contributors/RAFT.md')).toEqual([
+      'install',
       'test',
       'lint',
       'slow-tests',
       'slow-tools',
       'clients',
     ]);
-    expect(stepsFor('test/stress/groups.check.ts')).toEqual(['test', 'lint', 'slow-tests', 'stress']);
+    expect(stepsFor('test/stress/groups.check.ts')).toEqual([
+      'install',
+      'test',
+      'lint',
+      'slow-tests',
+      'stress',
+    ]);
   });
 
   test('have the simulator for the log, but not for a tool', () => {
