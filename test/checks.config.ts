@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { NO_CLOUD } from './support/no-cloud.ts';
+import { QUICK_LOADING } from './support/quick-loading.ts';
 
 /** The checks that measure time, memory or failures under load. Each has the machine to itself. */
 const ALONE = [
@@ -16,7 +17,6 @@ const patience = {
   hookTimeout: 420_000,
   expect: { poll: { timeout: 60_000 } },
   env: { ...NO_CLOUD, ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
-  experimental: { fsModuleCache: true },
 };
 
 /**
@@ -35,6 +35,7 @@ export default defineConfig({
           // Most of them wait for a client or for a virtual machine to start.
           maxWorkers: 2,
           sequence: { groupOrder: 0 },
+          ...QUICK_LOADING,
           ...patience,
         },
       },
@@ -45,6 +46,7 @@ export default defineConfig({
           maxWorkers: 1,
           maxConcurrency: 2,
           sequence: { groupOrder: 1 },
+          ...QUICK_LOADING,
           ...patience,
         },
       },

@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { NO_CLOUD } from './support/no-cloud.ts';
+import { QUICK_LOADING } from './support/quick-loading.ts';
 
 const SLOW = 'test/**/*.slow.test.ts';
 /** The slow files that get a process of their own: they reset modules, or measure its memory or its turns. */
@@ -34,8 +35,7 @@ export default defineConfig({
     ],
     // Tests start processes and write files: two at a time are what a small machine can bear.
     maxWorkers: 2,
-    // All runs share the compiled sources, which saves each of them a quarter of a minute.
-    experimental: { fsModuleCache: true },
+    ...QUICK_LOADING,
     // For the brokers that tests start as processes. The set-up file does the same in the test's own process.
     env: { ...NO_CLOUD, ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
     setupFiles: ['test/support/overwrite-freed-memory.ts', 'test/support/seed-properties.ts'],

@@ -42,8 +42,9 @@ export async function builtRelease(commit: string): Promise<string> {
     );
     await runCommand('tar', ['-xf', archive, '-C', folder]);
     rmSync(archive);
-    await runCommand('npm', ['ci'], { cwd: folder, timeoutMs: 300_000 });
-    await runCommand('node', ['bin/ensure-built.mjs'], { cwd: folder, timeoutMs: 120_000 });
+    // The scripts of the first releases compile an optional addon for lz4, which takes longer than all the rest.
+    await runCommand('npm', ['ci', '--ignore-scripts'], { cwd: folder, timeoutMs: 300_000 });
+    await runCommand('node', ['bin/ensure-built.mjs'], { cwd: folder, timeoutMs: 300_000 });
   });
   return folder;
 }
