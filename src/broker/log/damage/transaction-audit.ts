@@ -69,14 +69,14 @@ export class TransactionAudit {
     this.lastMarkers.clear();
     // No aborted record is left in the compacted part.
     const cleanEnd = log.cleanerCheckpoint ?? 0;
-    if (segment === log.segments.first || baseOffset <= cleanEnd) return true;
+    if (baseOffset <= cleanEnd || baseOffset <= log.logStartOffset) return true;
     let snapshot: Buffer | undefined;
     try {
       snapshot = log.producerState.readSnapshot(baseOffset);
     } catch {
       // The next whole pass needs no snapshot.
     }
-    if (snapshot === undefined) return false;
+    if (snapshot === undefined) return segment === log.segments.first;
     const firsts = ProducerSnapshotFile.parse(snapshot).flatMap(
       ({ producerId, currentTxnFirstOffset: first }) =>
         first !== undefined && first >= cleanEnd && first >= log.logStartOffset

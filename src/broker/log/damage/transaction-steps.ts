@@ -25,7 +25,8 @@ export function noteSteps(steps: TransactionStep[], batch: RecordBatch, expected
   else if (batch.count > 0) steps.push({ kind, producerId, offset, lastOffset });
 }
 
-function outcomeOf(batch: RecordBatch): 'commit' | 'abort' | undefined {
+/** Of a control batch; `undefined` if it has no marker that can be read. */
+export function outcomeOf(batch: RecordBatch): 'commit' | 'abort' | undefined {
   try {
     const marker = readEndTxnMarker(batch);
     return marker && (marker.isAbort ? 'abort' : 'commit');

@@ -18,6 +18,7 @@ import { type CopiedLog, openCopy } from './segment-copies.ts';
 
 /** The log that a {@link LogTier} belongs to. */
 export interface TieredLog extends CutLog, CopiedLog, RemotelyReadLog {
+  cleanerCheckpoint: Offset | undefined;
   readonly remote: RemoteLog | undefined;
   readonly isFuture: boolean;
   readonly hasAllEpochs: boolean;

@@ -1,26 +1,17 @@
 import { max64, type Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { OffsetOrder } from '../../../common/record/offset-order.ts';
-import type { LogDamage } from '../damage/log-damage.ts';
-import { epochsBetween, formatEpochs, type LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
+import { epochsBetween, formatEpochs } from '../leader-epoch-file-cache.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { collectAbortedTxns, type TransactionalLog } from '../read/aborted-transactions.ts';
 import { DiskBytes } from '../segment/disk-bytes.ts';
 import type { IndexFile } from '../segment/index-file.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
-import { runInTurns } from '../segment/read-steps.ts';
 import type { ClosedSegment, SegmentCopy, SegmentIndexFiles } from '../segment-copy.ts';
-import { logChangedError, type SnapshottedLog, snapshotAt } from './boundary-snapshots.ts';
-
-/** A segment that this process has written so lately is copied without a check: its batches were checked then. */
-const TRUSTED_MS = 600_000;
+import { logChangedError, snapshotAt } from './boundary-snapshots.ts';
+import { type CheckedLog, checkBeforeCopy } from './copy-checks.ts';
 
 /** The log whose segments are copied. */
-export interface CopiedLog extends SnapshottedLog, TransactionalLog {
-  readonly leaderEpochCache: LeaderEpochFileCache;
-  readonly damage: LogDamage;
-  storageError(error: unknown): unknown;
-}
+export type CopiedLog = CheckedLog & TransactionalLog;
 
 /** See `UnifiedLog.closedSegments`. Throws `DiskError`. */
 export function closedSegments({ segments, logEndOffset }: CopiedLog, from: Offset): ClosedSegment[] {
@@ -56,16 +47,12 @@ export async function openCopy(
   let producerSnapshot: Buffer;
   try {
     producerSnapshot = await snapshotAt(environment, log, nextOffset);
-    const writtenMsAgo = environment.runtime.clock.wallMs() - (segment.lastStagedMs ?? 0);
-    const isTrusted = writtenMsAgo <= TRUSTED_MS && segment.damage.length === 0;
-    if (!isGone() && !isTrusted) await checkBatches(log, segment, nextOffset);
-    if (!isGone()) await runInTurns(segment.indexes.prepareSteps(), 0);
+    if (!isGone()) await checkBeforeCopy(environment, log, segment, isGone);
   } catch (error) {
     if (isGone()) return undefined;
     throw error;
   }
   if (isGone()) return undefined;
-  checkTransactions(log, segment);
   const below = log.leaderEpochCache.entries.filter(({ startOffset }) => startOffset < nextOffset);
   const epochs = epochsBetween(below, max64(baseOffset, log.logStartOffset), nextOffset);
   const indexes = {
@@ -74,53 +61,6 @@ export async function openCopy(
     leaderEpochs: formatEpochs(below),
   };
   return { ...describe(segment, nextOffset), epochs, indexes, ...holdOpen(log, segment) };
-}
-
-/** Throws CORRUPT_MESSAGE. A damaged copy in the tier would let the other replicas delete their sound ones. */
-async function checkBatches({ damage }: CopiedLog, segment: LogSegment, nextOffset: Offset): Promise<void> {
-  const position = segment.damage[0]?.position ?? (await firstBadPosition(damage, segment, nextOffset));
-  if (position === undefined) return;
-  damage.suspect(segment, position, 'upload');
-  throw new KafkaError(
-    Errors.CORRUPT_MESSAGE,
-    `${segment.log.path} is damaged at position ${position}, so it is not copied: let another replica lead the ` +
-      'partition. If there is none, see docs/operators/TIERED-STORAGE.md',
-  );
-}
-
-/** Throws CORRUPT_MESSAGE. Behind skipped bytes, the transaction indexes and producer snapshots may be wrong. */
-function checkTransactions({ damage }: CopiedLog, { baseOffset }: LogSegment): void {
-  const hiding = [...damage.all, ...damage.suspected].find(
-    ({ segment }) =>
-      segment.baseOffset <= baseOffset && !segment.deleted && damage.hasMisledTransactions(segment),
-  );
-  if (hiding === undefined) return;
-  throw new KafkaError(
-    Errors.CORRUPT_MESSAGE,
-    `damage in ${hiding.segment.log.path} may hide a part of a transaction, so no later segment is copied until ` +
-      'it is repaired: see odradek why healing',
-  );
-}
-
-async function firstBadPosition(
-  damage: LogDamage,
-  segment: LogSegment,
-  nextOffset: Offset,
-): Promise<number | undefined> {
-  const order = new OffsetOrder(segment.baseOffset);
-  const { outcome, position } = await runInTurns(
-    segment.scanSteps(
-      0,
-      segment.writtenBytes,
-      (batch, _, successor) =>
-        batch.isValid() &&
-        order.accept(batch, successor ?? nextOffset) &&
-        !damage.doubtsEpochOf(batch, segment),
-    ),
-    0,
-  );
-  const lacksEnd = order.expected < nextOffset && damage.gaps.mustReachNext(segment);
-  return outcome === 'end' && !lacksEnd ? undefined : position;
 }
 
 function indexesOf(

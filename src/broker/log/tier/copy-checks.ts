@@ -1,0 +1,107 @@
+import { min64 } from '../../../common/base/int64.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { OffsetOrder } from '../../../common/record/offset-order.ts';
+import type { DamagedLog } from '../damage/damaged-log.ts';
+import type { LogDamage } from '../damage/log-damage.ts';
+import { TransactionAudit } from '../damage/transaction-audit.ts';
+import { outcomeOf } from '../damage/transaction-steps.ts';
+import type { LogEnvironment } from '../log-environment.ts';
+import type { LogSegment } from '../segment/log-segment.ts';
+import { runInTurns } from '../segment/read-steps.ts';
+import { snapshotAt } from './boundary-snapshots.ts';
+
+export interface CheckedLog extends DamagedLog {
+  readonly damage: LogDamage;
+}
+
+/**
+ * Checks the batches and the transaction index of a closed segment, and prepares its indexes. A bad copy in the tier
+ * would let the other replicas delete their sound ones. Rejects with CORRUPT_MESSAGE or with a `DiskError`. The
+ * outcome means nothing if `isGone` is true afterwards.
+ */
+export async function checkBeforeCopy(
+  environment: LogEnvironment,
+  log: CheckedLog,
+  segment: LogSegment,
+  isGone: () => boolean,
+): Promise<void> {
+  const { indexes } = segment;
+  refuseDamage(log, segment);
+  const { badPosition, hasAborts } = await scan(log, segment);
+  if (isGone()) return;
+  refuseDamage(log, segment, badPosition);
+  await runInTurns(indexes.prepareSteps(), 0);
+  if (isGone()) return;
+  const isAudited = hasAborts || !indexes.transactions.isEmpty;
+  if (isAudited) await auditIndex(environment, log, segment);
+  if (isGone()) return;
+  refuseDamage(log, segment);
+  refuseHiddenTransactions(log, segment);
+  if (isAudited && indexes.needsAudit)
+    throw new KafkaError(
+      Errors.CORRUPT_MESSAGE,
+      `${indexes.transactions.index.file.path} is wrong, or cannot be checked while the partition has damage, so its ` +
+        'segment is not copied: let another replica lead the partition, or see odradek why healing',
+    );
+}
+
+async function scan(
+  { damage, segments }: CheckedLog,
+  segment: LogSegment,
+): Promise<{ readonly badPosition: number | undefined; readonly hasAborts: boolean }> {
+  const nextOffset = segments.higher(segment.baseOffset)!.baseOffset;
+  const order = new OffsetOrder(segment.baseOffset);
+  let hasAborts = false;
+  const steps = segment.scanSteps(0, segment.writtenBytes, (batch, _, successor) => {
+    if (!batch.isValid() || !order.accept(batch, successor ?? nextOffset)) return false;
+    hasAborts ||= batch.isControlBatch && outcomeOf(batch) === 'abort';
+    return !damage.doubtsEpochOf(batch, segment);
+  });
+  const { outcome, position } = await runInTurns(steps, 0);
+  const lacksEnd = order.expected < nextOffset && damage.gaps.mustReachNext(segment);
+  return { badPosition: outcome === 'end' && !lacksEnd ? undefined : position, hasAborts };
+}
+
+/** Only the batches from an entry's first offset on can show that this offset is too low. */
+async function auditIndex(environment: LogEnvironment, log: CheckedLog, segment: LogSegment): Promise<void> {
+  const { segments, damage } = log;
+  const { transactions } = segment.indexes;
+  if (damage.all.length > 0) return;
+  let from = segment.baseOffset;
+  for (let slot = 0; slot < transactions.entries; slot++)
+    from = min64(from, transactions.entry(slot).firstOffset);
+  const audited = [...segments.overlapping(from, segment.baseOffset), segment];
+  if (audited[0] !== segments.first) await snapshotAt(environment, log, audited[0]!.baseOffset);
+  const audit = new TransactionAudit(environment, log);
+  for (const each of audited)
+    if ((await damage.check(each, 'upload', undefined, audit)) === undefined) return;
+}
+
+/** `position` is that of a bad batch which the log may not know yet. */
+function refuseDamage(
+  { damage }: CheckedLog,
+  segment: LogSegment,
+  position = segment.damage[0]?.position,
+): void {
+  if (position === undefined) return;
+  damage.suspect(segment, position, 'upload');
+  throw new KafkaError(
+    Errors.CORRUPT_MESSAGE,
+    `${segment.log.path} is damaged at position ${position}, so it is not copied: let another replica lead the ` +
+      'partition. If there is none, see docs/operators/TIERED-STORAGE.md',
+  );
+}
+
+/** Behind skipped bytes, the transaction indexes and producer snapshots may be wrong. */
+function refuseHiddenTransactions({ damage }: CheckedLog, { baseOffset }: LogSegment): void {
+  const hiding = [...damage.all, ...damage.suspected].find(
+    ({ segment }) =>
+      segment.baseOffset <= baseOffset && !segment.deleted && damage.hasMisledTransactions(segment),
+  );
+  if (hiding === undefined) return;
+  throw new KafkaError(
+    Errors.CORRUPT_MESSAGE,
+    `damage in ${hiding.segment.log.path} may hide a part of a transaction, so no later segment is copied until ` +
+      'it is repaired: see odradek why healing',
+  );
+}
