@@ -43,6 +43,10 @@ export async function takeOver(context: ToolContext, args: StoreArguments): Prom
     const [setting] = await ownSettings(client, [{ type: ConfigType.broker, name: '' }], [RESTORED_FROM_KEY]);
     const name = setting?.value ?? undefined;
     const reports = await describeTier(client);
+    if (reports.length === 0)
+      throw new ToolError(
+        'no broker is serving, so none can take the store over. Run this again when one is',
+      );
     const silent = reports.filter(isSilent);
     for (const { broker, error } of silent) {
       const problem = `broker ${broker} does not answer (${error!.message}), so it may stay fenced`;

@@ -1,19 +1,23 @@
+import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../../../../support/free-ports.ts';
 import { BACKUP_KEY, RestoreSite } from '../../../../../support/restore-site.ts';
 
 test('a broker that does not answer stops a take-over, and --force goes on with a warning', async () => {
   const site = new RestoreSite();
   onTestFinished(() => site.close());
   mkdirSync(join(site.root, 'store'));
-  const [closed] = await freePorts(1);
+  // The node of another test could take a port that is merely free.
+  const mute = createServer(socket => socket.destroy()).listen(0, '127.0.0.1');
+  onTestFinished(() => void mute.close());
+  await once(mute, 'listening');
   const address = await site.configure(['server.properties'], 'data', [
     'remote.log.storage.system.enable=true',
     `remote.log.storage.url=${join(site.root, 'store')}`,
     `backup.key=${BACKUP_KEY}`,
-    `advertised.listeners=PLAINTEXT://127.0.0.1:${closed}`,
+    `advertised.listeners=PLAINTEXT://127.0.0.1:${(mute.address() as AddressInfo).port}`,
   ]);
   site.format('server.properties');
   await site.start('server.properties');
