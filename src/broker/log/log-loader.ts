@@ -3,7 +3,13 @@ import { add64, max64, min64, type Offset, sub64 } from '../../common/base/int64
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import type { RecordBatch } from '../../common/record/record-batch.ts';
-import { damageBeforeEnd, hasTornEpoch, judgeInRecovery } from './damage/damage-in-recovery.ts';
+import {
+  damageBeforeEnd,
+  endBeforeMove,
+  hasTornEpoch,
+  judgeInRecovery,
+  type Recovery,
+} from './damage/damage-in-recovery.ts';
 import { EpochLearner } from './damage/epoch-learner.ts';
 import { CorruptCheckpointError } from './directories/checkpoint-file.ts';
 import { type EpochEntry, LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
@@ -483,7 +489,11 @@ class LogLoader {
       if (segment !== first) producers.takeSnapshot();
       expected = segment.baseOffset;
       const end = this.segments.higher(segment.baseOffset)?.baseOffset;
-      const take = (batch: RecordBatch, position?: number): boolean => {
+      let movedEnd: Offset | undefined;
+      const take = (batch: RecordBatch, position?: number, successor?: Offset): boolean => {
+        const isLast = end === undefined && (successor === undefined || successor < batch.nextOffset);
+        movedEnd = isLast && position !== undefined ? this.endBeforeMove(batch, expected, gaps) : undefined;
+        if (movedEnd !== undefined || !segment.canHold(batch.lastOffset)) return false;
         const isUnsynced = position !== undefined && batch.baseOffset >= this.options.recoveryPoint;
         if (isUnsynced && hasTornEpoch(batch, position, learner.lastSeen)) return false;
         if (batch.baseOffset !== expected) gaps = true;
@@ -492,7 +502,8 @@ class LogLoader {
         updateProducerState(producers, batch, segment);
         return true;
       };
-      const pass = this.damagePasser(segment, end, take, offset => {
+      const ends = () => ({ nextSegmentOffset: end, endBeforeMove: movedEnd });
+      const pass = this.damagePasser(segment, ends, take, offset => {
         expected = offset;
       });
       const bytesCut = yield* segment.recover(config.indexIntervalBytes, end, take, pass);
@@ -515,10 +526,17 @@ class LogLoader {
     if (cut) this.reportCut(expected);
   }
 
+  private endBeforeMove(batch: RecordBatch, expected: Offset, hasGaps: boolean): Offset | undefined {
+    const { recoveryPoint, highWatermark = 0, shape } = this.options;
+    if (this.environment.damage === undefined) return undefined;
+    const mayHaveGaps = hasGaps || shape === undefined || expected < shape.gapsEnd;
+    return endBeforeMove(batch, expected, { recoveryPoint, highWatermark }, mayHaveGaps);
+  }
+
   /** Returns the `pass` of {@link LogSegment.recover}. `skipTo` gets the offset behind damage that is kept. */
   private damagePasser(
     segment: LogSegment,
-    nextSegmentOffset: Offset | undefined,
+    ends: () => Pick<Recovery, 'nextSegmentOffset' | 'endBeforeMove'>,
     take: (batch: RecordBatch) => void,
     skipTo: (offset: Offset) => void,
   ): (bad: ScanPlace) => ReadSteps<ScanPlace | undefined> {
@@ -528,11 +546,7 @@ class LogLoader {
     let rereadPosition: number | undefined;
     return function* (bad) {
       if (environment.damage === undefined) return undefined;
-      const verdict = yield* judgeInRecovery(segment, bad, {
-        recoveryPoint,
-        highWatermark,
-        nextSegmentOffset,
-      });
+      const verdict = yield* judgeInRecovery(segment, bad, { recoveryPoint, highWatermark, ...ends() });
       if (verdict === 'cut' || (verdict === 'sound' && rereadPosition === bad.position)) return undefined;
       rereadPosition = bad.position;
       if (verdict === 'sound') return bad;

@@ -35,6 +35,8 @@ export interface Recovery {
   readonly highWatermark: Offset;
   /** The base offset of the next segment; `undefined` in the last one. */
   readonly nextSegmentOffset: Offset | undefined;
+  /** The true end of the bad batch, if {@link endBeforeMove} has refused it. */
+  readonly endBeforeMove: Offset | undefined;
 }
 
 export interface KeptDamage {
@@ -67,7 +69,8 @@ export function* judgeInRecovery(
   const end = segment.writtenBytes;
   const file = segment.log.pin();
   try {
-    const log = { file, end, endOffset: nextSegmentOffset ?? INT64_MAX, epochAt: () => undefined };
+    const logEnd = nextSegmentOffset ?? recovery.endBeforeMove ?? INT64_MAX;
+    const log = { file, end, endOffset: logEnd, epochAt: () => undefined };
     const [range] = (yield* judgeSteps(log, place, place.position + 1)).ranges;
     if (range === undefined) return 'sound';
     const isAtEnd = range.endPosition === end;
@@ -88,6 +91,23 @@ export function* judgeInRecovery(
   } finally {
     segment.log.unpin();
   }
+}
+
+/**
+ * For the last batch of a log, whose base offset no successor can confirm. If it has probably moved up from `expected`,
+ * returns the offset at which it would end there. The evidence is a checkpoint at that offset. In a log without gaps
+ * the gap itself is the evidence, unless a checkpoint reaches the batch's end.
+ */
+export function endBeforeMove(
+  batch: RecordBatch,
+  expected: Offset,
+  { recoveryPoint, highWatermark }: Pick<Recovery, 'recoveryPoint' | 'highWatermark'>,
+  mayHaveGaps: boolean,
+): Offset | undefined {
+  if (batch.magic !== MAGIC_V2 || batch.baseOffset <= expected) return undefined;
+  if (max64(recoveryPoint, highWatermark) >= batch.nextOffset) return undefined;
+  const end = add64(expected, batch.lastOffsetDelta + 1);
+  return end === recoveryPoint || end === highWatermark || !mayHaveGaps ? end : undefined;
 }
 
 /** A range has no marker if its lengths lead from batch to batch, and no batch has the size or the flag of one. */

@@ -393,14 +393,14 @@ export class LogSegment {
 
   /**
    * Reads and checks all batches, rebuilds the indexes, and cuts the .log after the last valid batch. Each valid batch
-   * is passed to `take`, which may refuse it. At a bad one `pass` returns the place to go on from, or `undefined` for a
-   * cut. Returns the number of bytes cut. `end` is the base offset of the next segment. Only for a log that is still
-   * being opened.
+   * is passed to `take`, which may refuse it, and must if {@link canHold} does. At a bad one `pass` returns the place
+   * to go on from, or `undefined` for a cut. Returns the number of bytes cut. `end` is the base offset of the next
+   * segment. Only for a log that is still being opened.
    */
   *recover(
     indexIntervalBytes: number,
     end: Offset | undefined,
-    take: (batch: RecordBatch, position: number) => boolean,
+    take: BatchVisitor,
     pass: (bad: ScanPlace) => ReadSteps<ScanPlace | undefined>,
   ): ReadSteps<number> {
     this.indexes.reset();
@@ -412,7 +412,7 @@ export class LogSegment {
       const order = new OffsetOrder(offset);
       const visit: BatchVisitor = (batch, position, successor) => {
         if (!isConsistent(batch) || !order.accept(batch, successor ?? end)) return false;
-        if (!this.canHold(batch.lastOffset) || !batch.isValid() || !take(batch, position)) return false;
+        if (!batch.isValid() || !take(batch, position, successor)) return false;
         this.index(batch, position, batch.sizeInBytes, indexIntervalBytes);
         offset = order.expected;
         return true;

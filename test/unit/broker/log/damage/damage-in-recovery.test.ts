@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { COMPACT } from '../cleaner/cleaner-fixture.ts';
 import { batchOf, closeManager, markerOf, openLog, readAll } from '../log-fixture.ts';
 import { afterKill, FIRST_FILE, filledLog, finished, flip, pass, rangesOf } from './damage-fixture.ts';
 
@@ -16,6 +17,10 @@ describe('a recovery', () => {
     ['framing', 4, 16, 1],
     ['checksum', 7, 26, 3],
     ['framing', 7, 9, 0],
+    ['offset', 7, 7, 0],
+    ['offset', 7, 7, 5],
+    ['offset', 7, 3, 0],
+    ['offset', 7, 0, 6],
   ])('keeps committed records around a flipped bit (%s, batch %i, byte %i)', async (kind, slot, at, bit) => {
     const filled = await filledLog(8);
     flip(filled.runtime, slot * filled.size + at, bit);
@@ -34,6 +39,34 @@ describe('a recovery', () => {
     flip(filled.runtime, 5 * filled.size + 70);
     const { log, logger } = await afterKill(filled);
     expect([log.logEndOffset, log.damage.all, cutsOf(logger)]).toEqual([10, [], []]);
+  });
+
+  test('cuts a last batch that has moved up, if no checkpoint reaches it', async () => {
+    const filled = await filledLog(7);
+    await closeManager(filled);
+    const again = await openLog({}, filled.runtime);
+    again.log.appendAsLeader(batchOf({ count: 2 }), 4);
+    await again.runtime.settle();
+    flip(again.runtime, 7 * filled.size + 7, 5);
+    const { log } = await afterKill(again);
+    expect([log.logEndOffset, log.sizeInBytes]).toEqual([14, 7 * filled.size]);
+  });
+
+  test.each([
+    ['the log is compacted', COMPACT, 14],
+    ['the high watermark confirms it', {}, 48],
+  ])('keeps a last batch behind a gap if %s', async (_, config, highWatermark) => {
+    const filled = await filledLog(7, 10, config);
+    await closeManager(filled);
+    const again = await openLog(config, filled.runtime);
+    const batch = batchOf({ count: 2 });
+    batch.writeBigInt64BE(46n, 0);
+    batch.writeInt32BE(4, 12);
+    again.log.appendAsFollower(batch);
+    await again.runtime.settle();
+    again.log.updateHighWatermark(highWatermark);
+    const { log } = await afterKill(again);
+    expect([log.logEndOffset, rangesOf(log)]).toEqual([48, []]);
   });
 
   test('cuts at a sector that was never written, and names the committed offsets', async () => {
