@@ -13,6 +13,7 @@ test.each([1, 2])(
         'a stopped broker was damaged',
         'a damaged replica was truncated',
         'three killed brokers were damaged',
+        'the last batch of a killed broker was moved',
         'a digit of the leader epochs was changed',
       ]),
     );

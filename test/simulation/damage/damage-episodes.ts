@@ -64,7 +64,7 @@ export class DamageEpisodes {
   }
 
   private *run(): Steps {
-    const episodes = [this.stopOne, this.deposeLeader, this.stopOne, this.killAll];
+    const episodes = [this.stopOne, this.deposeLeader, this.stopOne, this.killAll, this.moveLast];
     for (let count = 0; ; count++) {
       yield () => this.isAtRest;
       yield* episodes[count % episodes.length]!.call(this);
@@ -116,6 +116,25 @@ export class DamageEpisodes {
     world.sometimes('three killed brokers were damaged');
   }
 
+  /** No batch behind it shows that its base offset is too high. */
+  private *moveLast(): Steps {
+    const { world, random } = this;
+    const node = random.pick(this.brokers);
+    const { path } = logOf(node)!.segments.active.log;
+    world.kill(node);
+    const batch = batchesIn(node.disk, path).at(-1)!;
+    const offset = Number(batch.baseOffset);
+    const bit = random.pick(
+      [0, 1, 2, 3, 4, 5, 20, 40].filter(each => (offset >> each) % 2 === 0 || each > 31),
+    );
+    const bytes = Buffer.from(batch.bytes);
+    bytes.writeBigInt64BE(BigInt(offset + 2 ** bit));
+    world.damage(node, path, batch.position, bytes.subarray(0, OFFSET_BYTES));
+    this.spoilt.push({ node, path, bytes, offset });
+    yield* this.restart([node], offset, Number(batch.nextOffset));
+    world.sometimes('the last batch of a killed broker was moved');
+  }
+
   private *deposeLeader(): Steps {
     const { world } = this;
     const node = this.brokers.find(each => leads(each, PLACE));
@@ -137,8 +156,8 @@ export class DamageEpisodes {
     world.sometimes('a damaged replica was truncated');
   }
 
-  /** A start must keep all records below `endOffset`. */
-  private *restart(nodes: readonly ClusterNode[], endOffset: number): Steps {
+  /** A start must keep all records below `endOffset`, and find none from `endMax` on. */
+  private *restart(nodes: readonly ClusterNode[], endOffset: number, endMax = Infinity): Steps {
     const { world } = this;
     const loading = new Set(nodes);
     for (const node of nodes) world.start(node);
@@ -150,6 +169,8 @@ export class DamageEpisodes {
         loading.delete(node);
         const message = `the start of ${node.process.name} has cut the offsets ${end} to ${endOffset - 1}`;
         if (end < endOffset) world.violation({ invariant: 'S4', message });
+        if (end > endMax)
+          world.violation({ invariant: 'S4', message: `${node.process.name} ends at ${end}, not ${endMax}` });
       }
     });
     yield () => nodes.every(({ isUp }) => isUp);

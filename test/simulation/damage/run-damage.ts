@@ -29,6 +29,7 @@ export function runDamage(seed: number): Promise<SeedResult> {
       'replica.fetch.wait.max.ms': '100',
       'replica.fetch.max.bytes': '100000',
       'replica.high.watermark.checkpoint.interval.ms': '100',
+      'log.flush.offset.checkpoint.interval.ms': '500',
       'log.initial.task.delay.ms': '0',
       'log.retention.check.interval.ms': '100',
       'healing.scrub.interval.ms': '1500',
