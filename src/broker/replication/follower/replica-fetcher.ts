@@ -483,11 +483,9 @@ export class ReplicaFetcher {
       return;
     }
     const { logStartOffset: before } = state.log;
-    // Retention, or switching the tier off, may have moved the start here first. Remote deletion waits for the news.
+    // Retention, or switching the tier off, may have moved the start here first. Deletions wait for the news.
     const isUntold =
-      state.savedStartOffset === undefined &&
-      state.toldStartOffset < min64(before, logStartOffset) &&
-      state.log.remote !== undefined;
+      state.savedStartOffset === undefined && state.toldStartOffset < min64(before, logStartOffset);
     if (!state.onLeaderOffsets(highWatermark, logStartOffset) && !isUntold) return;
     state.savedStartOffset ??= isUntold ? state.toldStartOffset : before;
     this.unsavedStarts.add(state);

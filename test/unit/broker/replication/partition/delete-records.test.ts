@@ -44,6 +44,15 @@ describe('DeleteRecords', () => {
     for (const id of [2, 3]) expect(cluster.broker(id).log.logStartOffset).toBe(4);
   });
 
+  it("is answered on an idle partition if a follower's own retention has passed the offset", async () => {
+    const cluster = await clusterOf([1, 2], 10);
+    cluster.broker(2).log.maybeIncrementLogStartOffset(6, 'DeleteRecords');
+    await cluster.clock.pass(1_000);
+    const outcome = deleteRecords(cluster.broker(1), 4);
+    await cluster.clock.pass(2_000);
+    expect(outcome.result).toEqual({ errorCode: Errors.NONE, lowWatermark: 4 });
+  });
+
   it('deletes all that is committed for -1, and nothing for an offset that is gone already', async () => {
     const cluster = await clusterOf([1], 10);
     for (const offset of [-1, 3]) {
