@@ -1,4 +1,12 @@
-import { add64, INT64_MAX, type LeaderEpoch, max64, type Offset } from '../../../common/base/int64.ts';
+import {
+  add64,
+  INT64_MAX,
+  type LeaderEpoch,
+  max64,
+  type Offset,
+  readInt64,
+  writeInt64,
+} from '../../../common/base/int64.ts';
 import {
   BATCH_LENGTH_POSITION,
   LOG_OVERHEAD,
@@ -41,7 +49,7 @@ export interface Recovery {
 
 export interface KeptDamage {
   readonly range: DamagedRange;
-  /** The range as it was, if it is one batch with one flipped bit. */
+  /** The range as it was, if it is one batch with one flipped bit or a raised base offset. */
   readonly batch: RecordBatch | undefined;
   readonly mayHideMarker: boolean;
 }
@@ -53,6 +61,7 @@ export interface KeptDamage {
  * | the bad bytes                                                        |      |
  * |----------------------------------------------------------------------|------|
  * | are neither below the recovery point nor below the high watermark    | cut  |
+ * | begin with a valid batch whose base offset is known to be too high   | kept |
  * | are one batch with one flipped bit, which no torn sector explains    | kept |
  * | are the end of the log                                               | cut  |
  * | end at or below the recovery point                                   | kept |
@@ -77,6 +86,9 @@ export function* judgeInRecovery(
     const isLogEnd = isAtEnd && nextSegmentOffset === undefined;
     const sectors = yield* sectorsOf(file, range, end);
     const bytes = sectors?.subarray(0, range.endPosition - range.position);
+    const raised =
+      bytes && raisedBatchOf(bytes, range, isLogEnd ? [recoveryPoint, highWatermark] : [range.endOffset]);
+    if (raised !== undefined) return raised;
     const zeros = sectors === undefined ? [] : zeroEndsOf(sectors, range);
     const batch = bytes && batchBeforeFlip(bytes, range.kind === 'offset' ? place.offset : undefined);
     if (batch !== undefined && batch.baseOffset >= place.offset && batch.nextOffset <= range.endOffset) {
@@ -91,6 +103,26 @@ export function* judgeInRecovery(
   } finally {
     segment.log.unpin();
   }
+}
+
+/**
+ * The first batch of a range, if its base offset is too high, and the batch behind it or one of `ends` says where it
+ * belongs. No torn write raises an offset.
+ */
+function raisedBatchOf(bytes: Buffer, range: DamagedRange, ends: readonly Offset[]): KeptDamage | undefined {
+  if (range.kind !== 'offset' || bytes[MAGIC_POSITION] !== MAGIC_V2) return undefined;
+  const { baseOffset, lastOffsetDelta, sizeInBytes } = new RecordBatch(bytes);
+  const endOffset = add64(range.firstOffset, lastOffsetDelta + 1);
+  const successors = sizeInBytes + LOG_OVERHEAD <= bytes.length ? [readInt64(bytes, sizeInBytes)] : ends;
+  if (baseOffset <= range.firstOffset || !successors.includes(endOffset)) return undefined;
+  const original = Buffer.from(bytes.subarray(0, sizeInBytes));
+  writeInt64(original, 0, range.firstOffset);
+  const endPosition = range.position + sizeInBytes;
+  return {
+    range: { ...range, endPosition, endOffset },
+    batch: new RecordBatch(original),
+    mayHideMarker: false,
+  };
 }
 
 /**

@@ -8,7 +8,7 @@ import { outcomeOf } from '../damage/transaction-steps.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { runInTurns } from '../segment/read-steps.ts';
-import { snapshotAt } from './boundary-snapshots.ts';
+import { logChangedError, snapshotAt } from './boundary-snapshots.ts';
 
 export interface CheckedLog extends DamagedLog {
   readonly damage: LogDamage;
@@ -37,7 +37,8 @@ export async function checkBeforeCopy(
   if (isGone()) return;
   refuseDamage(log, segment);
   refuseHiddenTransactions(log, segment);
-  if (isAudited && indexes.needsAudit)
+  // The copy rebuilds a lost index itself.
+  if (isAudited && indexes.needsAudit && !indexes.transactionsLost)
     throw new KafkaError(
       Errors.CORRUPT_MESSAGE,
       `${indexes.transactions.index.file.path} is wrong, or cannot be checked while the partition has damage, so its ` +
@@ -73,8 +74,11 @@ async function auditIndex(environment: LogEnvironment, log: CheckedLog, segment:
   const audited = [...segments.overlapping(from, segment.baseOffset), segment];
   if (audited[0] !== segments.first) await snapshotAt(environment, log, audited[0]!.baseOffset);
   const audit = new TransactionAudit(environment, log);
-  for (const each of audited)
-    if ((await damage.check(each, 'upload', undefined, audit)) === undefined) return;
+  for (const each of audited) {
+    const found = await damage.check(each, 'upload', undefined, audit);
+    if (each.deleted) throw logChangedError();
+    if (found === undefined) return;
+  }
 }
 
 /** `position` is that of a bad batch which the log may not know yet. */

@@ -17,6 +17,8 @@ describe('a recovery', () => {
     ['framing', 4, 16, 1],
     ['checksum', 7, 26, 3],
     ['framing', 7, 9, 0],
+    ['offset', 6, 7, 0],
+    ['offset', 6, 7, 5],
     ['offset', 7, 7, 0],
     ['offset', 7, 7, 5],
     ['offset', 7, 3, 0],
@@ -39,6 +41,18 @@ describe('a recovery', () => {
     flip(filled.runtime, 5 * filled.size + 70);
     const { log, logger } = await afterKill(filled);
     expect([log.logEndOffset, log.damage.all, cutsOf(logger)]).toEqual([10, [], []]);
+  });
+
+  test('keeps a last batch with a raised offset, and the one that is appended before the next crash', async () => {
+    const filled = await filledLog(8);
+    for (const bit of [5, 6]) flip(filled.runtime, 7 * filled.size + 7, bit);
+    const opened = await afterKill(filled);
+    opened.log.appendAsLeader(batchOf({ count: 2, timestamp: 2000 }), 4);
+    await opened.runtime.settle();
+    opened.log.updateHighWatermark(18);
+    const { log } = await afterKill(opened);
+    expect([log.logEndOffset, rangesOf(log)]).toEqual([18, ['offset 14..16']]);
+    expect(await readAll(log, 16)).toHaveLength(2);
   });
 
   test('cuts a last batch that has moved up, if no checkpoint reaches it', async () => {

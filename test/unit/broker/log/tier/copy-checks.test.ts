@@ -64,6 +64,15 @@ describe.each(['is local', 'is only in the tier'])('if the segment before %s, a 
   });
 });
 
+test('an index that cannot be read is rebuilt for its copy, also with repairs switched off', async () => {
+  const before = await filled();
+  const { disk } = before.runtime;
+  const right = Buffer.from(disk.contentOf(INDEX));
+  const options = { hasTier: true, mayRepair: () => false };
+  const own = await before.restart('stop', () => disk.damage(INDEX, 0, Buffer.of(9)), CONFIG, options);
+  expect((await copyOf(own, 3))!.indexes.transactions).toEqual(right);
+});
+
 test('an index of an earlier process is not copied while damage prevents its check', async () => {
   const own = await (await filled()).restart('stop', undefined, CONFIG, { hasTier: true });
   own.flip(0);
