@@ -73,8 +73,10 @@ describe('kafkajs', () => {
     expect(await admin.createTopics({ topics: [{ topic: TOPIC, numPartitions: 2 }] })).toBe(false);
     await admin.createPartitions({ topicPartitions: [{ topic: TOPIC, count: PARTITIONS }] });
     expect(await admin.listTopics()).toContain(TOPIC);
-    const { topics } = await admin.fetchTopicMetadata({ topics: [TOPIC] });
-    expect(topics[0]?.partitions.map(({ leader }) => leader)).toEqual([1, 1, 1]);
+    // A controller in another process may answer before the broker has applied the change.
+    const partitions = async () =>
+      (await admin.fetchTopicMetadata({ topics: [TOPIC] })).topics[0]?.partitions;
+    await expect.poll(partitions).toMatchObject([{ leader: 1 }, { leader: 1 }, { leader: 1 }]);
     const cluster = await admin.describeCluster();
     expect(cluster.brokers).toEqual([{ nodeId: 1, host: '127.0.0.1', port: target.broker.port }]);
     expect(cluster.clusterId).toBe('b2RyYWRlay10ZXN0LWNsdQ');
@@ -83,14 +85,10 @@ describe('kafkajs', () => {
       validateOnly: false,
       resources: [{ ...resource, configEntries: [{ name: 'retention.ms', value: '98765' }] }],
     });
-    const { resources } = await admin.describeConfigs({
-      includeSynonyms: false,
-      resources: [{ ...resource, configNames: ['retention.ms'] }],
-    });
-    expect(resources[0]?.configEntries[0]).toMatchObject({
-      configName: 'retention.ms',
-      configValue: '98765',
-    });
+    const query = { includeSynonyms: false, resources: [{ ...resource, configNames: ['retention.ms'] }] };
+    await expect
+      .poll(async () => (await admin.describeConfigs(query)).resources[0]?.configEntries[0])
+      .toMatchObject({ configName: 'retention.ms', configValue: '98765' });
     await admin.disconnect();
   });
 
@@ -171,8 +169,7 @@ describe('kafkajs', () => {
     const [committed] = await admin.fetchOffsets({ groupId: 'kafkajs-group', topics: [TOPIC] });
     expect(committed?.partitions.find(({ partition }) => partition === 0)?.offset).toBe('5');
     await admin.deleteTopics({ topics: [TOPIC, 'idempotent'] });
-    const left = await admin.listTopics();
-    expect(left).not.toContain(TOPIC);
+    await expect.poll(() => admin.listTopics()).not.toContain(TOPIC);
     await admin.disconnect();
   });
 });
