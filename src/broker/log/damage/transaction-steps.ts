@@ -25,7 +25,7 @@ export function noteSteps(steps: TransactionStep[], batch: RecordBatch, expected
   else if (batch.count > 0) steps.push({ kind, producerId, offset, lastOffset });
 }
 
-/** Of a control batch; `undefined` if it has no marker that can be read. */
+/** The outcome that a control batch marks; `undefined` if its marker cannot be read. */
 export function outcomeOf(batch: RecordBatch): 'commit' | 'abort' | undefined {
   try {
     const marker = readEndTxnMarker(batch);

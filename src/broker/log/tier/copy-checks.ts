@@ -10,7 +10,7 @@ import type { LogSegment } from '../segment/log-segment.ts';
 import { runInTurns } from '../segment/read-steps.ts';
 import { logChangedError, snapshotAt } from './boundary-snapshots.ts';
 
-export interface CheckedLog extends DamagedLog {
+export interface UploadedLog extends DamagedLog {
   readonly damage: LogDamage;
 }
 
@@ -21,7 +21,7 @@ export interface CheckedLog extends DamagedLog {
  */
 export async function checkBeforeCopy(
   environment: LogEnvironment,
-  log: CheckedLog,
+  log: UploadedLog,
   segment: LogSegment,
   isGone: () => boolean,
 ): Promise<void> {
@@ -47,7 +47,7 @@ export async function checkBeforeCopy(
 }
 
 async function scan(
-  { damage, segments }: CheckedLog,
+  { damage, segments }: UploadedLog,
   segment: LogSegment,
 ): Promise<{ readonly badPosition: number | undefined; readonly hasAborts: boolean }> {
   const nextOffset = segments.higher(segment.baseOffset)!.baseOffset;
@@ -64,7 +64,7 @@ async function scan(
 }
 
 /** Only the batches from an entry's first offset on can show that this offset is too low. */
-async function auditIndex(environment: LogEnvironment, log: CheckedLog, segment: LogSegment): Promise<void> {
+async function auditIndex(environment: LogEnvironment, log: UploadedLog, segment: LogSegment): Promise<void> {
   const { segments, damage } = log;
   const { transactions } = segment.indexes;
   if (damage.all.length > 0) return;
@@ -83,7 +83,7 @@ async function auditIndex(environment: LogEnvironment, log: CheckedLog, segment:
 
 /** `position` is that of a bad batch which the log may not know yet. */
 function refuseDamage(
-  { damage }: CheckedLog,
+  { damage }: UploadedLog,
   segment: LogSegment,
   position = segment.damage[0]?.position,
 ): void {
@@ -97,7 +97,7 @@ function refuseDamage(
 }
 
 /** Behind skipped bytes, the transaction indexes and producer snapshots may be wrong. */
-function refuseHiddenTransactions({ damage }: CheckedLog, { baseOffset }: LogSegment): void {
+function refuseHiddenTransactions({ damage }: UploadedLog, { baseOffset }: LogSegment): void {
   const hiding = [...damage.all, ...damage.suspected].find(
     ({ segment }) =>
       segment.baseOffset <= baseOffset && !segment.deleted && damage.hasMisledTransactions(segment),

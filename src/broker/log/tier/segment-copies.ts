@@ -8,10 +8,10 @@ import type { IndexFile } from '../segment/index-file.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { ClosedSegment, SegmentCopy, SegmentIndexFiles } from '../segment-copy.ts';
 import { logChangedError, snapshotAt } from './boundary-snapshots.ts';
-import { type CheckedLog, checkBeforeCopy } from './copy-checks.ts';
+import { type UploadedLog, checkBeforeCopy } from './copy-checks.ts';
 
 /** The log whose segments are copied. */
-export type CopiedLog = CheckedLog & TransactionalLog;
+export type CopiedLog = UploadedLog & TransactionalLog;
 
 /** See `UnifiedLog.closedSegments`. Throws `DiskError`. */
 export function closedSegments({ segments, logEndOffset }: CopiedLog, from: Offset): ClosedSegment[] {
