@@ -41,7 +41,10 @@ export class TieredCluster extends TestCluster {
   async offload(partition = 0): Promise<void> {
     const leader = this.leaderOf(partition);
     const log = leader.partition(partition).log!;
-    await this.tier.copy(log);
+    // The audit of a transaction index takes turns of the event loop.
+    const copied = this.tier.copy(log);
+    await this.clock.settle();
+    await copied;
     await leader.logManager.cleanupTieredLog(log);
   }
 
