@@ -5,6 +5,7 @@ import { SimExecutor } from './sim-executor.ts';
 import { ProcessNetwork, type SimNetwork } from './sim-network.ts';
 import type { SimRandom } from './sim-random.ts';
 import type { SimEvent, SimScheduler } from './sim-scheduler.ts';
+import { MemoryBudget } from '../../src/common/runtime/memory-budget.ts';
 
 /** The time on a right clock at the start of a run. */
 export const WALL_START_MS = 1_700_000_000_000;
@@ -93,6 +94,7 @@ export class SimProcess {
     return {
       clock: this.clock,
       timers,
+      memory: new MemoryBudget(),
       turns: new TurnBudget({ clock: this.clock, timers }),
       random,
       disk,

@@ -12,6 +12,7 @@ import type {
 import { TurnBudget } from '../../src/common/runtime/turn-budget.ts';
 import { runTask } from './executor-tasks.ts';
 import { MemoryDisk } from './memory-disk.ts';
+import { MemoryBudget } from '../../src/common/runtime/memory-budget.ts';
 
 /** Where the wall clock of a {@link ManualRuntime} begins. Producers of much older batches count as expired. */
 export const NOW_MS = 1_700_000_000_000;
@@ -41,6 +42,7 @@ export class ManualRuntime implements Runtime {
   readonly clock: Clock;
   readonly timers: Timers;
   turns = new TurnBudget(this);
+  memory = new MemoryBudget();
   readonly random: Random;
   readonly disk: MemoryDisk;
   readonly network: ManualNetwork;

@@ -1,5 +1,6 @@
 import type { Kerberos } from './kerberos.ts';
 import type { TurnBudget } from './turn-budget.ts';
+import type { MemoryBudget } from './memory-budget.ts';
 
 /**
  * The effects of a broker, as interfaces. Everything outside `runtime/node/` reaches time, timers, randomness, files,
@@ -11,6 +12,7 @@ export interface Runtime {
   readonly timers: Timers;
   /** The time that all long work of this node shares in a turn of the event loop. */
   readonly turns: TurnBudget;
+  readonly memory: MemoryBudget;
   readonly random: Random;
   readonly disk: Disk;
   /** Absent if the runtime cannot tell whether a socket holds a page of a file. */

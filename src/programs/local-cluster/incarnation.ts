@@ -28,6 +28,7 @@ import { TurnBudget } from '../../common/runtime/turn-budget.ts';
 import { nextTurn } from '../../common/runtime/waits.ts';
 import type { ListenerTlsInput } from '../../common/security/tls/listener-tls.ts';
 import { READ_TLS_TASK, readTlsInWorker } from '../../common/security/tls/read-tls-task.ts';
+import { MemoryBudget } from '../../common/runtime/memory-budget.ts';
 
 /**
  * The runtime of one run of a node. It simulates `kill -9` inside a process that keeps running.
@@ -40,6 +41,7 @@ export class Incarnation implements Runtime {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly turns = new TurnBudget(this);
+  readonly memory: MemoryBudget;
   readonly random: Random;
   readonly disk: Disk;
   readonly pageCache: Runtime['pageCache'];
@@ -62,6 +64,8 @@ export class Incarnation implements Runtime {
     this.life = life;
     this.runtime = runtime;
     this.clock = runtime.clock;
+    // A usual cluster has three nodes, which share the process with the program that has started them.
+    this.memory = new MemoryBudget(runtime.memory.totalBytes / 4);
     this.random = runtime.random;
     this.pageCache = runtime.pageCache;
     this.http = runtime.http;

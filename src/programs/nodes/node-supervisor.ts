@@ -3,6 +3,7 @@ import { Backoff } from '../../common/base/backoff.ts';
 import { Sleepers } from '../../common/runtime/waits.ts';
 import { type LogFormat, SUPERVISED_VARIABLE, type SupervisedNode } from './supervised-node.ts';
 import type { NodeContext } from './node-context.ts';
+import { NODES_VARIABLE } from '../../common/runtime/memory-budget.ts';
 
 /** The size of the thread pool for file operations, divided among the nodes of a machine. */
 const POOL_THREADS = 16;
@@ -173,6 +174,7 @@ function startProcess(
     cwd: context.workingDirectory,
     env: {
       UV_THREADPOOL_SIZE: String(Math.max(4, Math.ceil(POOL_THREADS / sharers))),
+      [NODES_VARIABLE]: String(sharers),
       ...context.environment,
       [SUPERVISED_VARIABLE]: '1',
       // The node sees only a pipe, although its lines end up on a terminal.

@@ -57,7 +57,7 @@ export interface LogManagerOptions extends DescriptorLimits {
    */
   readonly tailCacheBytes?: number;
   readonly tailCacheBytesPerLog?: number;
-  /** Memory for the indexes of segments. Default 32 MiB. */
+  /** Memory for the indexes of segments. Default: their part of the memory budget. */
   readonly indexMemoryBytes?: number;
   readonly verifyChecksumsOnRead?: boolean;
   /** log.flush.scheduler.interval.ms. Default: never. */
@@ -142,7 +142,7 @@ export class LogManager {
     this.runtime = runtime;
     this.logger = logger;
     this.options = options;
-    const tailCacheBytes = options.tailCacheBytes ?? 2 * MIB;
+    const tailCacheBytes = options.tailCacheBytes ?? runtime.memory.tailCache.limitBytes;
     const disk = new DirectoryLanes(runtime, options.logDirs, options);
     this.disk = disk;
     this.damage = new DamageWatch(runtime.timers, options.mayRepair);
@@ -151,7 +151,7 @@ export class LogManager {
       runtime,
       logger,
       disk,
-      indexMemory: new IndexMemory(options.indexMemoryBytes ?? 32 * MIB),
+      indexMemory: new IndexMemory(options.indexMemoryBytes ?? runtime.memory.indexes.limitBytes),
       tailCache: new TailCache(tailCacheBytes, options.tailCacheBytesPerLog ?? MIB),
       writer: new LogWriter(runtime.timers, options.writeMode ?? 'adaptive'),
       producerIdExpirationMs: options.producerIdExpirationMs ?? (() => 86_400_000),
@@ -164,6 +164,8 @@ export class LogManager {
       firstKeptDeleted: (log: UnifiedLog) => this.cleanerGuard?.firstKeptDeleted(log),
       verifyChecksumsOnRead: options.verifyChecksumsOnRead ?? false,
     };
+    runtime.memory.indexes.usedBytes = () => this.environment.indexMemory.bytes;
+    runtime.memory.tailCache.usedBytes = () => this.environment.tailCache.bytes;
     this.directories = new LogDirectories(
       disk,
       logger,

@@ -14,10 +14,8 @@ import { cutAt } from '../read/batch-cuts.ts';
 import type { RemoteRead, RemoteRecordSource } from '../remote-log.ts';
 
 const MIB = 1024 * 1024;
-/** The memory for all remote reads that are running or wait for their reader. */
-const BYTES_MAX = 64 * MIB;
 const READ_BYTES_MAX = 16 * MIB;
-/** The least that a read counts against {@link BYTES_MAX}. It limits the number of reads. */
+/** The least that a read counts against the budget. It limits the number of reads. */
 const READ_BYTES_MIN = 64 * 1024;
 /** The size of a read for which there is no room. It would wait for ever beside smaller reads. */
 const CROWDED_READ_BYTES = MIB;
@@ -99,6 +97,7 @@ export class RemoteReads {
 
   constructor(runtime: Runtime) {
     this.runtime = runtime;
+    runtime.memory.tierReads.usedBytes = () => this.bytes;
   }
 
   /**
@@ -196,13 +195,15 @@ export class RemoteReads {
   /** Evicts served downloads first. Slow consumers evict little of each other: it would be downloaded again. */
   private makeRoom(bytes: number, consumer: Consumer): boolean {
     const nowMs = this.runtime.clock.monotonicMs();
+    const { limitBytes } = this.runtime.memory.tierReads;
+    if (bytes > limitBytes) return false;
     for (const ageMs of [Number.POSITIVE_INFINITY, consumer.bytes === 0 ? PROTECT_MS : ABANDONED_MS]) {
       for (const download of this.all()) {
-        if (this.bytes + bytes <= BYTES_MAX) return true;
+        if (this.bytes + bytes <= limitBytes) return true;
         if (nowMs - download.endedMs >= ageMs) this.drop(download);
       }
     }
-    return this.bytes + bytes <= BYTES_MAX;
+    return this.bytes + bytes <= limitBytes;
   }
 
   private async run(download: Download, remote: RemoteRecordSource): Promise<void> {

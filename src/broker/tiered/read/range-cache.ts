@@ -9,15 +9,14 @@ const MIB = 1024 * 1024;
 export const CHUNK_BYTES = MIB;
 /** The memory that an entry of a cache takes beside its content. */
 export const ENTRY_BYTES = 512;
-const BYTES_MAX = 48 * MIB;
-/** The parts of {@link BYTES_MAX} that may be kept for each purpose, for all readers together. */
-const KEPT_BYTES_MAX = { ahead: 32 * MIB, rest: 16 * MIB } as const;
+/** The parts of the budget that may be kept for each purpose, for all readers together. */
+const KEPT_SHARES = { ahead: 2 / 3, rest: 1 / 3 } as const;
 const UNUSED_MS = 30_000;
 /** The time between two looks for unused ranges. */
 const SWEEP_MS = 5_000;
 
 /** `ahead`: downloaded before a reader asks for it. `rest`: downloaded by a read, and left over by it. */
-type Purpose = keyof typeof KEPT_BYTES_MAX;
+type Purpose = keyof typeof KEPT_SHARES;
 
 /** The bytes of one download. */
 interface Range {
@@ -48,6 +47,7 @@ export class RangeCache {
   /** The size of all ranges, also of running downloads. */
   bytes = 0;
   private readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
+  private readonly bytesMax: number;
   private readonly download: Download;
   /** The ranges of each segment by position. They do not overlap. */
   private readonly segments = new Map<RemoteSegment['id'], Range[]>();
@@ -56,14 +56,16 @@ export class RangeCache {
   private readonly keptBytes: Record<Purpose, number> = { ahead: 0, rest: 0 };
   private timer: Timer | undefined;
 
-  constructor(runtime: Pick<Runtime, 'clock' | 'timers'>, download: Download) {
+  constructor(runtime: Pick<Runtime, 'clock' | 'timers' | 'memory'>, download: Download) {
     this.runtime = runtime;
     this.download = download;
+    this.bytesMax = runtime.memory.tierRecords.limitBytes;
+    runtime.memory.tierRecords.usedBytes = () => this.bytes;
   }
 
   /** Whether the rest of a read that begins now can be kept. The other half of the room is for running reads. */
   get hasRoomForRest(): boolean {
-    return this.keptBytes.rest < KEPT_BYTES_MAX.rest / 2;
+    return this.keptBytes.rest < (this.bytesMax * KEPT_SHARES.rest) / 2;
   }
 
   /** Returns `length` bytes of a segment, which must lie within it. The caller releases them. */
@@ -100,7 +102,7 @@ export class RangeCache {
     const from = Math.min(position, known?.kept?.from ?? position);
     const bytes = ENTRY_BYTES + (known === undefined ? missingBytes : known.end - from);
     const ownBytes = known?.kept?.purpose === purpose ? keptSizeOf(known) : 0;
-    if (this.keptBytes[purpose] - ownBytes + bytes > KEPT_BYTES_MAX[purpose]) return undefined;
+    if (this.keptBytes[purpose] - ownBytes + bytes > this.bytesMax * KEPT_SHARES[purpose]) return undefined;
     if (known === undefined && missingBytes === 0) return undefined;
     const range = known ?? this.start(segment, position, missingBytes);
     this.touch(range, { purpose, from });
@@ -165,7 +167,7 @@ export class RangeCache {
   /** Frees the least recently used bytes that are kept for no reader. */
   private evict(): void {
     for (const range of this.ranges) {
-      if (this.bytes <= BYTES_MAX) return;
+      if (this.bytes <= this.bytesMax) return;
       const { memory, kept, start, end } = range;
       if (memory === undefined || range.users > 0) continue;
       if (kept === undefined) this.drop(range);

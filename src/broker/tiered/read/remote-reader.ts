@@ -13,9 +13,6 @@ import { CHUNK_BYTES, ENTRY_BYTES, RangeCache } from './range-cache.ts';
 import { ReadHints } from './read-hints.ts';
 import { isPlausibleIndex } from './remote-indexes.ts';
 
-const MIB = 1024 * 1024;
-/** Apache Kafka keeps 1 GiB of indexes on disk. Here they are in memory. */
-const INDEXES_BYTES_MAX = 32 * MIB;
 const OPEN_SEGMENTS_MAX = 2_000;
 const LOG_PERIOD_MS = 60_000;
 
@@ -62,10 +59,14 @@ export class RemoteReader {
     });
     this.indexes = new DownloadCache(runtime, {
       bytesMax: () =>
-        Math.min(INDEXES_BYTES_MAX, config().long('remote.log.index.file.cache.total.size.bytes')),
+        Math.min(
+          runtime.memory.tierIndexes.limitBytes,
+          config().long('remote.log.index.file.cache.total.size.bytes'),
+        ),
       unusedMsMax,
       sizeOf: index => ENTRY_BYTES + (index?.length ?? 0),
     });
+    runtime.memory.tierIndexes.usedBytes = () => this.indexes.bytes;
     this.records = new RangeCache(runtime, async (segment, target, position) => {
       await this.withOpen(segment, open => open.read(target, position));
       this.lastError = undefined;

@@ -20,6 +20,7 @@ import { NodeNetwork } from './network/node-network.ts';
 import { NodeProcessStats } from './node-process-stats.ts';
 import { NodeRandom } from './node-random.ts';
 import { pageCache } from './disk/page-cache.ts';
+import { processMemoryBudget } from './node-memory.ts';
 
 export interface NodeRuntimeOptions {
   /** The tasks that {@link Executor.run} knows. */
@@ -33,6 +34,7 @@ export class NodeRuntime implements Runtime {
   readonly clock: Clock = new NodeClock();
   readonly timers: Timers = new NodeTimers();
   readonly turns = new TurnBudget(this);
+  readonly memory = processMemoryBudget();
   readonly random: Random = new NodeRandom();
   readonly disk: Disk = new NodeDisk();
   readonly pageCache: Runtime['pageCache'] = pageCache;

@@ -22,6 +22,7 @@ import { MemoryCatalog } from '../../../support/memory-catalog.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
 import { segmentOf } from '../tiered/catalog/catalog-fixture.ts';
 import { entry, imageOf, ledBy, manifest, noPause, piece, TOPIC_ID, TOPIC_RECORD } from './backup-samples.ts';
+import { MemoryBudget } from '../../../../src/common/runtime/memory-budget.ts';
 
 export const MINUTE = 60_000;
 export const HOUR = 60 * MINUTE;
@@ -42,6 +43,7 @@ export class World {
   readonly runtime = {
     ...this.manual,
     timers: this.timers,
+    memory: new MemoryBudget(),
     turns: new TurnBudget({ clock: this.manual.clock, timers: this.timers }),
     clock: { ...this.manual.clock, wallMs: () => this.manual.clock.wallMs() + this.jumpMs },
   };

@@ -63,6 +63,7 @@ async function start({ logDirs, metadataLogDir, disk, durability }: BrokerUnderT
     clock,
     timers,
     turns,
+    memory,
     random,
     network,
     executor,
@@ -70,7 +71,7 @@ async function start({ logDirs, metadataLogDir, disk, durability }: BrokerUnderT
   } = new NodeRuntime({ tasks: WORKER_TASKS });
   broker = await TestBroker.start({
     logger,
-    runtime: { clock, timers, turns, random, network, executor, disk: disk ?? own },
+    runtime: { clock, timers, turns, memory, random, network, executor, disk: disk ?? own },
     properties: {
       'log.dirs': logDirs.join(','),
       'metadata.log.dir': metadataLogDir,
