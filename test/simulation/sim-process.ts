@@ -1,5 +1,5 @@
 import type { Clock, Runtime, Timer, Timers } from '../../src/common/runtime/runtime.ts';
-import { TurnBudget } from '../../src/common/runtime/turn-budget.ts';
+import { steppingBudget } from '../support/stepping-budget.ts';
 import { MountedDisk, type SimDisk } from './sim-disk.ts';
 import { SimExecutor } from './sim-executor.ts';
 import { ProcessNetwork, type SimNetwork } from './sim-network.ts';
@@ -13,6 +13,9 @@ export const WALL_START_MS = 1_700_000_000_000;
 const TURN_MS = 0.02;
 /** The descriptors of Node itself: the standard streams and the event loop. */
 const NODE_DESCRIPTORS = 20;
+
+/** The time that one step of a loop counts as, by incarnation. */
+const STEP_MS = [1, 0.3, 0.01];
 
 export interface ProcessOptions {
   readonly name: string;
@@ -95,7 +98,8 @@ export class SimProcess {
       clock: this.clock,
       timers,
       memory: new MemoryBudget(),
-      turns: new TurnBudget({ clock: this.clock, timers }),
+      // With the slowest steps, even the loops over the few partitions of a simulated node yield.
+      turns: steppingBudget({ clock: this.clock, timers }, STEP_MS[incarnation % STEP_MS.length]),
       random,
       disk,
       network: new ProcessNetwork(this, this.network, incarnation),

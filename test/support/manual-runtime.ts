@@ -9,10 +9,11 @@ import type {
   Timer,
   Timers,
 } from '../../src/common/runtime/runtime.ts';
-import { TurnBudget } from '../../src/common/runtime/turn-budget.ts';
+import type { TurnBudget } from '../../src/common/runtime/turn-budget.ts';
 import { runTask } from './executor-tasks.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import { MemoryBudget } from '../../src/common/runtime/memory-budget.ts';
+import { steppingBudget } from './stepping-budget.ts';
 
 /** Where the wall clock of a {@link ManualRuntime} begins. Producers of much older batches count as expired. */
 export const NOW_MS = 1_700_000_000_000;
@@ -41,8 +42,8 @@ export class ManualRuntime implements Runtime {
   nowMs = 0;
   readonly clock: Clock;
   readonly timers: Timers;
-  turns = new TurnBudget(this);
   memory = new MemoryBudget();
+  turns: TurnBudget = steppingBudget(this);
   readonly random: Random;
   readonly disk: MemoryDisk;
   readonly network: ManualNetwork;
@@ -123,7 +124,7 @@ export class ManualRuntime implements Runtime {
   die(): void {
     this.endOfTurn = [];
     this.waiting.clear();
-    this.turns = new TurnBudget(this);
+    this.turns = steppingBudget(this);
   }
 
   private after(delayMs: number, callback: () => void): Timer {

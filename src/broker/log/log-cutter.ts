@@ -14,6 +14,9 @@ import { type DeletionCause, reportDeletion } from './segment/deletion-report.ts
 import type { LogSegment, SegmentFiles } from './segment/log-segment.ts';
 import type { LogSegments } from './segment/log-segments.ts';
 
+/** The most segments of one deletion, which has one line in the broker's log and one fsync of the directory. */
+export const DELETION_SEGMENTS_MAX = 64;
+
 /** The log that a {@link LogCutter} changes. */
 export interface CutLog extends RetainedLog {
   readonly highWatermark: Offset;
@@ -239,7 +242,8 @@ export class LogCutter {
           { log: log.directory, segment: segment.baseOffset, nowMs, ...segment.indexes.maxTimestampSoFar() },
         ),
       );
-      const deletable = this.withoutUndecided(this.withoutHeld([...limits.keys()]));
+      const allowed = this.withoutUndecided(this.withoutHeld([...limits.keys()]));
+      const deletable = allowed.slice(0, DELETION_SEGMENTS_MAX);
       for (const limit of new Set(limits.values())) {
         const beyond = deletable.filter(segment => limits.get(segment) === limit);
         this.report(beyond, this.causeOf(limit));

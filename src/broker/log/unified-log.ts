@@ -487,7 +487,7 @@ export class UnifiedLog implements LocalLogOwner {
   /**
    * Deletes the segments that `retention.ms`, `retention.bytes` or the log start offset allow to delete, but none that
    * reaches {@link dueOffset} (S9). Their files are renamed to `.deleted` now and removed after
-   * `file.delete.delay.ms`. Returns the number of segments.
+   * `file.delete.delay.ms`. Returns the number of segments. If that is `DELETION_SEGMENTS_MAX`, more may be due.
    */
   deleteOldSegments(): number {
     this.dropRemotePartIfUntiered();

@@ -1,7 +1,6 @@
 import type { Uuid } from '../../common/base/uuid.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import type { Runtime, Timer } from '../../common/runtime/runtime.ts';
-import { startsTurn } from './partition-turns.ts';
 import {
   type SharePartition,
   type ShareRead,
@@ -119,8 +118,9 @@ export class ShareFetch {
     this.hasProgress = false;
     const wasExpired = this.isExpired;
     const found: Found = { reads: [], errors: [], sizeInBytes: 0, isRemote: false };
+    const isTurnOver = this.runtime.turns.answers.begin();
     for (let index = 0; index < this.targets.length; index++) {
-      if (startsTurn(index)) await this.runtime.turns.answers.next();
+      if (isTurnOver()) await this.runtime.turns.answers.next();
       if (this.isDone) return;
       this.read(index, found);
     }
@@ -170,8 +170,9 @@ export class ShareFetch {
     const { memberId, maxRecords, isStrict, batchSize } = this.params;
     const results = [...errors];
     let left = maxRecords;
-    for (const [index, { target, source, read }] of reads.entries()) {
-      if (startsTurn(index)) await this.runtime.turns.answers.next();
+    const isTurnOver = this.runtime.turns.answers.begin();
+    for (const { target, source, read } of reads) {
+      if (isTurnOver()) await this.runtime.turns.answers.next();
       if (left <= 0 || this.isDone) break;
       const wanted = {
         memberId,

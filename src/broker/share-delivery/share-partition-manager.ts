@@ -1,6 +1,5 @@
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import type { DeadLetterCount } from './dead-letter-queue.ts';
-import { mapInTurns } from './partition-turns.ts';
 import { ShareFetch, type ShareFetchParams, type ShareFetchResult } from './share-fetch.ts';
 import type { ShareLogs, ShareTopicPartition } from './share-log.ts';
 import { type ShareAcknowledgement, SharePartition, type ShareServices } from './share-partition.ts';
@@ -122,10 +121,10 @@ export class SharePartitionManager {
     const partitions = [...(this.groups.get(groupId)?.values() ?? [])];
     const { answers } = this.options.runtime.turns;
     // Between two turns, the member may open a new session and acquire records.
-    await mapInTurns(answers, partitions, async partition => {
+    await answers.map(partitions, async partition => {
       if (this.sessions.find(groupId, memberId) === undefined) await partition.release(memberId);
     });
-    await mapInTurns(answers, partitions, async partition => {
+    await answers.map(partitions, async partition => {
       if (!this.sessions.hasGroup(groupId)) partition.setWanted(false);
     });
   }

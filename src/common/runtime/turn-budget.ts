@@ -4,6 +4,8 @@ const TURN_MS = 20;
 const CARRIED_MS_MAX = 4;
 /** The most loops of one kind that continue in one turn. Each costs a callback, also if no time is left for it. */
 const LOOPS_MAX = 64;
+/** The time that a new loop may run before it needs its share, ms. Short loops therefore never wait. */
+const HEAD_START_MS = 1;
 
 /** The parts of the runtime that the budget needs. */
 interface EventLoop {
@@ -100,6 +102,35 @@ export class LoopShare extends Share {
     if (this.isOver) await this.next();
   };
 
+  /** Begins a loop that is usually short. Returns its test for {@link isOver}, which allows for the head start. */
+  begin(): () => boolean {
+    const { clock } = this.loop;
+    const ownEndMs = clock.monotonicMs() + HEAD_START_MS;
+    return () => clock.monotonicMs() >= Math.max(ownEndMs, this.endMs);
+  }
+
+  /** Calls `step` for each item, in as many turns as that takes. The first call is made at once. */
+  async each<Item>(items: Iterable<Item>, step: (item: Item) => void): Promise<void> {
+    let isOver: (() => boolean) | undefined;
+    for (const item of items) {
+      if (isOver === undefined) isOver = this.begin();
+      else if (isOver()) await this.next();
+      step(item);
+    }
+  }
+
+  /** As `Promise.all(items.map(start))`, with the calls spread as by {@link each}. */
+  async map<Item, Result>(items: Iterable<Item>, start: (item: Item) => Promise<Result>): Promise<Result[]> {
+    const results: Promise<Result>[] = [];
+    await this.each(items, item => {
+      const result = start(item);
+      // The last line reports a rejection. It must not count as unhandled before then.
+      result.catch(() => {});
+      results.push(result);
+    });
+    return Promise.all(results);
+  }
+
   protected override schedule(): void {
     super.schedule();
     // A loop continues only after the callback that woke it has returned, so each further loop needs its own callback.
@@ -132,8 +163,10 @@ export class TurnBudget {
   readonly metrics: LoopShare;
   /** Work that no client waits for: retention, snapshots, the tier and the backup. */
   readonly background: LoopShare;
+  private readonly loop: EventLoop;
 
   constructor(loop: EventLoop) {
+    this.loop = loop;
     const all: Share[] = [];
     this.requests = { broker: new CallShare(loop, all, 20), controller: new CallShare(loop, all, 20) };
     this.operations = new CallShare(loop, all, 8);
@@ -141,5 +174,12 @@ export class TurnBudget {
     this.loads = new LoopShare(loop, all, 4, 1);
     this.metrics = new LoopShare(loop, all, 4);
     this.background = new LoopShare(loop, all, 2);
+  }
+
+  /** Begins work that waits for no share. Returns a test of whether the work must continue in the next turn. */
+  beginUrgent(): () => boolean {
+    const { clock } = this.loop;
+    const endMs = clock.monotonicMs() + TURN_MS;
+    return () => clock.monotonicMs() >= endMs;
   }
 }

@@ -16,9 +16,6 @@ import {
   UncleanableLogError,
 } from './log-cleaning.ts';
 
-/** The number of logs to check before yielding to the event loop. */
-const LOGS_PER_TURN = 64;
-
 /** The logs that a {@link LogCleaner} works on. */
 export interface CleanedLogs {
   /** The current logs of all partitions, without future logs. */
@@ -107,10 +104,10 @@ export class LogCleaner {
     const { turns } = this.environment.runtime;
     let dirtiest: UnifiedLog | undefined;
     let highestRatio = -1;
-    let seen = 0;
+    const isOver = turns.background.begin();
     for (const log of [...this.logs.all]) {
       if (!allowsCompaction(log.config) || !this.isCandidate(log)) continue;
-      if (++seen % LOGS_PER_TURN === 0) await turns.background.next();
+      if (isOver()) await turns.background.next();
       if (!this.isWanted(log)) continue;
       const range = this.rangeOf(log);
       if (range === undefined || range.cleanableBytes === 0) continue;

@@ -19,6 +19,7 @@ import { describeLogDir, type LogDirDescription } from './log-dir-description.ts
 import { type CheckpointKind, LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { loadLogDirectory } from './log-directory-loader.ts';
+import { DELETION_SEGMENTS_MAX } from '../log-cutter.ts';
 import type { LogEnvironment, TierEnvironment } from '../log-environment.ts';
 import { deleteDirectoryName, logDirectoryName, strayDirectoryName } from '../log-file-names.ts';
 import { loadLog } from '../log-loader.ts';
@@ -97,12 +98,6 @@ export interface LogManagerOptions extends DescriptorLimits {
 }
 
 const MIB = 1024 * 1024;
-/** The number of logs that a periodic task handles before it yields to the event loop. */
-const LOGS_PER_TURN = 64;
-/**
- * The number of logs that get a new configuration in one turn. One takes 16 us if its topic has its own configuration.
- */
-const CONFIGS_PER_TURN = 1_000;
 const CLOSES_AT_ONCE = 8;
 const SLOW_LOG_PERIOD_MS = 60_000;
 /** The interval between checks of the free space. Other processes write to the disk too. */
@@ -110,7 +105,7 @@ const SPACE_CHECK_MS = 1_000;
 
 /** All logs of a broker, in one or more log directories. */
 export class LogManager {
-  readonly retentionHolds = new RetentionHolds<UnifiedLog>(log => this.cleanupLog(log));
+  readonly retentionHolds = new RetentionHolds<UnifiedLog>(log => void this.cleanupLog(log));
   /** Set by the backup. */
   cleanerGuard: CleanerGuard | undefined;
   readonly environment: LogEnvironment;
@@ -472,19 +467,9 @@ export class LogManager {
   updateAllConfigs(): void {
     const logs = [...this.registry.all()];
     for (const log of logs) this.outdated.add(log);
-    const next = (): void => {
-      // Cache the configurations for one turn only, since they may change before the next one.
-      const configs = new Map<string, LogConfig>();
-      for (const log of logs.splice(0, CONFIGS_PER_TURN)) {
-        const { topic } = log.topicPartition;
-        const config = configs.get(topic) ?? this.configOf(topic);
-        configs.set(topic, config);
-        log.updateConfig(config);
-        this.outdated.delete(log);
-      }
-      if (logs.length > 0 && !this.stopped) this.runtime.turns.background.wait(next);
-    };
-    next();
+    void this.runtime.turns.background.each(logs, log => {
+      if (!this.stopped) this.updateIfOutdated(log);
+    });
   }
 
   /** Whether retention and compaction may work on the log. Brings its configuration up to date first. */
@@ -597,12 +582,13 @@ export class LogManager {
    */
   async cleanupLogs(): Promise<number> {
     let deleted = 0;
-    let seen = 0;
+    const { background } = this.runtime.turns;
+    const isOver = background.begin();
     const local: Promise<number>[] = [];
     for (const log of [...this.registry.current]) {
       if (this.stopped) break;
-      if (++seen % LOGS_PER_TURN === 0) await this.runtime.turns.background.next();
-      deleted += this.cleanupLog(log);
+      if (isOver()) await background.next();
+      deleted += await this.cleanupLog(log);
       if (log.isTiered) local.push(this.deleteCopiedSegments(log));
     }
     for (const count of local) deleted += await count;
@@ -615,7 +601,7 @@ export class LogManager {
    */
   async cleanupTieredLog(log: UnifiedLog): Promise<void> {
     if (!this.cleansUp || !log.isTiered) return;
-    this.cleanupLog(log);
+    await this.cleanupLog(log);
     await this.deleteCopiedSegments(log);
   }
 
@@ -635,7 +621,16 @@ export class LogManager {
     this.logger.error('old segments of a log could not be deleted', { log: log.directory, error });
   }
 
-  private cleanupLog(log: UnifiedLog): number {
+  /** Applies the retention to one log, and returns the number of deleted segments. Never rejects. */
+  private async cleanupLog(log: UnifiedLog): Promise<number> {
+    for (let deleted = 0; ; await this.runtime.turns.background.next()) {
+      const count = this.deleteOldSegments(log);
+      deleted += count;
+      if (count < DELETION_SEGMENTS_MAX) return deleted;
+    }
+  }
+
+  private deleteOldSegments(log: UnifiedLog): number {
     if (this.stopped || log.isOffline || !this.mayLoseRecords(log)) return 0;
     // Skip a log that is being compacted: deleting segments now would waste that work. The next check deletes them.
     if (this.cleaner?.isCleaning(log) === true) return 0;

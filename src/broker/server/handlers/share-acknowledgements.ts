@@ -2,7 +2,6 @@ import { groupBy } from '../../../common/base/collections/lists.ts';
 import type { Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { mapInTurns } from '../../share-delivery/partition-turns.ts';
 import { AcknowledgeType } from '../../share-delivery/record-state.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { endpointForClient, leaderIdAndEpoch } from './partition-metadata.ts';
@@ -61,7 +60,7 @@ export function acknowledgeAll(
   const types = apiVersion >= FIRST_VERSION_OF_RENEWAL ? AcknowledgeType.RENEW : AcknowledgeType.REJECT;
   const metadata = broker.metadata().topics;
   const all = topics.flatMap(({ topicId, partitions }) => partitions.map(data => ({ topicId, data })));
-  return mapInTurns(broker.runtime.turns.answers, all, async ({ topicId, data }) => {
+  return broker.runtime.turns.answers.map(all, async ({ topicId, data }) => {
     const { partitionIndex: partition, acknowledgementBatches: batches } = data;
     const topic = metadata.topicById(topicId);
     try {

@@ -10,8 +10,6 @@ import type { CatalogCursor } from './catalog-cursor.ts';
 const LONG_POLL_MS = 10_000;
 const RETRY_MIN_MS = 100;
 const RETRY_MAX_MS = 5_000;
-/** About 5 ms of work. */
-const RECORDS_PER_TURN = 1000;
 
 export interface CatalogFetcherOptions {
   readonly runtime: Runtime;
@@ -124,12 +122,12 @@ export class CatalogFetcher {
     this.stopping.signal.throwIfAborted();
     if (answer.hasDiverged || answer.errorCode === Errors.OFFSET_OUT_OF_RANGE) return this.relocate(cursor);
     if (answer.errorCode !== Errors.NONE) throw new KafkaError(answer.errorCode);
+    const { background } = this.options.runtime.turns;
+    const isOver = background.begin();
     for (const batch of batchesOf(answer.records)) {
       cursor.apply(batch);
-      const turn = Math.floor(this.appliedRecords / RECORDS_PER_TURN);
       this.appliedRecords += batch.count;
-      if (Math.floor(this.appliedRecords / RECORDS_PER_TURN) === turn) continue;
-      await this.unlessStopped(this.options.runtime.turns.background.next());
+      if (isOver()) await this.unlessStopped(background.next());
     }
     cursor.onFetched(answer.logStartOffset);
   }

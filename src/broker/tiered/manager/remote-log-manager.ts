@@ -28,9 +28,6 @@ import type { PartitionTierStatus, TierTotals, UnknownTopic } from './tier-statu
 import { UntieredStart } from './untiered-start.ts';
 import { WorkQueue } from './work-queue.ts';
 
-/** The number of replicas that the manager looks at before it yields to the event loop. */
-const LOOKS_PER_TURN = 256;
-
 export interface RemoteLogManagerOptions extends Omit<TierContext, 'totals' | 'readDeletions'> {
   readonly reader: RemoteReader;
   readonly replicas: {
@@ -254,12 +251,9 @@ export class RemoteLogManager {
   }
 
   private lookAtPending(): void {
-    let looks = 0;
+    const { background } = this.options.runtime.turns;
+    const isOver = background.begin();
     for (const replica of this.pending) {
-      if (++looks > LOOKS_PER_TURN) {
-        this.options.runtime.turns.background.wait(() => this.lookAtPending());
-        return;
-      }
       try {
         this.look(replica);
       } catch (error) {
@@ -267,7 +261,9 @@ export class RemoteLogManager {
         this.failures.report('copy', error, { ...replica.log?.topicPartition });
       }
       this.pending.delete(replica);
+      if (isOver()) break;
     }
+    if (this.pending.size > 0) background.wait(() => this.lookAtPending());
   }
 
   private look(replica: TierReplica): void {
