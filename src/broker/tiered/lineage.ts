@@ -93,6 +93,26 @@ export class Lineage {
     return candidates.filter(({ startOffset }) => startOffset < to);
   }
 
+  /**
+   * The first wanted segment with offsets in [`from`, `to`). Without one, the last segment before `to` or before a gap;
+   * `undefined` if no segment has `from`.
+   */
+  firstWanted(
+    from: Offset,
+    to: Offset,
+    isWanted: (segment: RemoteSegment) => boolean,
+  ): RemoteSegment | undefined {
+    const { chain } = this;
+    let found: RemoteSegment | undefined;
+    for (let slot = this.slotFrom(from), next = from; slot < chain.length; slot++) {
+      if (chain[slot]!.startOffset > next) break;
+      found = chain[slot]!;
+      next = add64(found.endOffset, 1);
+      if (next >= to || isWanted(found)) break;
+    }
+    return found;
+  }
+
   /** The first offset at or above `from` that no segment has. */
   firstMissingFrom(from: Offset): Offset {
     let next = from;

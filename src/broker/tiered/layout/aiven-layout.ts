@@ -1,5 +1,5 @@
 import { ByteReader } from '../../../common/base/bytes/byte-reader.ts';
-import { crc32c } from '../../../common/base/bytes/crc32c.ts';
+import { continueCrc32c, crc32c } from '../../../common/base/bytes/crc32c.ts';
 import { prepareCodecs } from '../../../common/compression/codecs.ts';
 import type { SegmentIndexFiles } from '../../log/segment-copy.ts';
 import { type RemoteSegment, SegmentState, type TopicIdPartition } from '../remote-segment.ts';
@@ -95,7 +95,17 @@ export class AivenLayout implements SegmentStore {
         log === undefined
           ? objects.readRange(stem + LOG, position, target)
           : this.compressed.read(log, target, position),
-      index: kind => this.readIndex(stem + INDEXES, manifest, kind),
+      index: async kind => {
+        const { value } = await this.scanIndex(stem + INDEXES, manifest, kind, Infinity).next();
+        return value?.length === 0 && kind === 'producerSnapshot' ? undefined : value;
+      },
+      scanIndex: (kind, pieceBytes) => this.scanIndex(stem + INDEXES, manifest, kind, pieceBytes),
+      readIndex: async (kind, target, position) => {
+        const place = manifest.indexes.get(kind);
+        if (place === undefined)
+          throw damagedObject(objects, stem + MANIFEST, `it names no ${INDEX_NAMES.get(kind)} index`);
+        await objects.readRange(stem + INDEXES, place.position + position, target);
+      },
     };
   }
 
@@ -196,20 +206,26 @@ export class AivenLayout implements SegmentStore {
     return { ...manifest, hasChecksums, checksum: crc32c(bytes) };
   }
 
-  private async readIndex(
+  private async *scanIndex(
     key: string,
-    manifest: StoredManifest,
+    { indexes, hasChecksums }: StoredManifest,
     kind: IndexKind,
-  ): Promise<Buffer | undefined> {
-    const place = manifest.indexes.get(kind);
-    if (place === undefined) return undefined;
-    const { position, size } = place;
-    const bytes = Buffer.allocUnsafeSlow(size + (manifest.hasChecksums ? CHECKSUM_BYTES : 0));
-    await this.objects.readRange(key, position, bytes);
-    if (manifest.hasChecksums && bytes.readUInt32BE(size) !== crc32c(bytes, 0, size)) {
-      throw damagedObject(this.objects, key, `the checksum of its ${INDEX_NAMES.get(kind)} index is wrong`);
+    pieceBytes: number,
+  ): AsyncGenerator<Buffer, undefined> {
+    const place = indexes.get(kind);
+    if (place === undefined) return;
+    let checksum = 0;
+    for (let at = 0; at === 0 || at < place.size; at += pieceBytes) {
+      const size = Math.min(pieceBytes, place.size - at);
+      const endsWithChecksum = hasChecksums && at + size === place.size;
+      const bytes = Buffer.allocUnsafeSlow(size + (endsWithChecksum ? CHECKSUM_BYTES : 0));
+      await this.objects.readRange(key, place.position + at, bytes);
+      const piece = bytes.subarray(0, size);
+      checksum = continueCrc32c(checksum, piece);
+      if (endsWithChecksum && bytes.readUInt32BE(size) !== checksum)
+        throw damagedObject(this.objects, key, `the checksum of its ${INDEX_NAMES.get(kind)} index is wrong`);
+      yield piece;
     }
-    return size === 0 && kind === 'producerSnapshot' ? undefined : bytes.subarray(0, size);
   }
 
   /** The key of a segment without the ending. Custom metadata can move it, but only to a key that ends with its id. */

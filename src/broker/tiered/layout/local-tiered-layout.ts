@@ -69,6 +69,18 @@ export class LocalTieredLayout implements SegmentStore {
       name: `${objects.name}/${stem}${LOG}`,
       read: (target, position) => objects.readRange(stem + LOG, position, target),
       index,
+      async *scanIndex(kind, pieceBytes) {
+        const key = stem + ENDINGS[kind];
+        const listed = (await objects.list(key)).find(each => each.key === key);
+        // `index` decides whether a missing file is in order.
+        const size = listed?.sizeInBytes ?? (await index(kind))?.length ?? 0;
+        for (let at = 0; at < size; at += pieceBytes) {
+          const piece = Buffer.allocUnsafeSlow(Math.min(pieceBytes, size - at));
+          await objects.readRange(key, at, piece);
+          yield piece;
+        }
+      },
+      readIndex: (kind, target, position) => objects.readRange(stem + ENDINGS[kind], position, target),
     };
   }
 

@@ -12,6 +12,13 @@ export interface OpenSegment {
   read(target: Buffer, position: number): Promise<void>;
   /** Returns `undefined` if the segment was stored without this index. Verifies the checksum if there is one. */
   index(kind: IndexKind): Promise<Buffer | undefined>;
+  /**
+   * Yields an index in pieces of `pieceBytes`; nothing if the segment was stored without it. A wrong checksum rejects in
+   * place of the last piece, so no piece may be trusted before the end.
+   */
+  scanIndex(kind: IndexKind, pieceBytes: number): AsyncIterable<Buffer>;
+  /** Fills `target` with the bytes of an index from `position` on. The caller must verify them. */
+  readIndex(kind: IndexKind, target: Buffer, position: number): Promise<void>;
 }
 
 /** The objects of remote segments, in one layout. Methods reject with `StoreError`. */

@@ -37,12 +37,13 @@ export class DownloadCache<Value> {
     this.rules = rules;
   }
 
-  get(key: string, download: () => Promise<Value>): Promise<Value> {
+  /** All calls with one key must download the same type. */
+  get<Wanted extends Value>(key: string, download: () => Promise<Wanted>): Promise<Wanted> {
     const entry = this.entries.get(key) ?? this.start(key, download);
     this.entries.delete(key);
     this.entries.set(key, entry);
     entry.usedMs = this.runtime.clock.monotonicMs();
-    return entry.loading;
+    return entry.loading as Promise<Wanted>;
   }
 
   /** Drops the entries whose keys start with `prefix`. */

@@ -5,7 +5,7 @@ import { CorruptSnapshotError, ProducerSnapshotFile } from '../../log/producers/
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { RemoteSegment } from '../remote-segment.ts';
 import { StoreError } from '../store/object-store.ts';
-import { abortedFrom, offsetBelowTimestamp } from './remote-indexes.ts';
+import { abortedFrom, endsBelow, offsetBelowTimestamp } from './remote-indexes.ts';
 import { CHUNK_BYTES } from './range-cache.ts';
 import type { RemoteReader } from './remote-reader.ts';
 import { SegmentCursor } from './segment-cursor.ts';
@@ -17,11 +17,7 @@ export async function firstInSegment(
   target: Timestamp,
   from: Offset,
 ): Promise<TimestampAndOffset | undefined> {
-  const times = await reader.index(segment, 'times');
-  const start = max64(
-    from,
-    times === undefined ? segment.startOffset : offsetBelowTimestamp(times, segment, target),
-  );
+  const start = max64(from, await offsetBelowTimestamp(reader, segment, target));
   const cursor = await SegmentCursor.before(reader, segment, start);
   for (
     let read = await cursor.next(CHUNK_BYTES / 16);
@@ -43,8 +39,8 @@ export async function firstInSegment(
 
 /**
  * The aborted transactions that overlap [`from`, `to`), where `from` is in the tier. Their markers may be in any later
- * segment, remote or local. `segmentWith` rejects if the tier lacks an offset: markers may be missing with it. That
- * does no harm if all transactions of the range have ended before that offset.
+ * segment, remote or local. `segmentWith` may pass over segments without aborts, and rejects if the tier lacks an offset:
+ * markers may be missing with it. That does no harm if all transactions of the range have ended before that offset.
  */
 export async function abortedTransactionsOf(
   reader: RemoteReader,
@@ -80,12 +76,12 @@ export async function abortedTransactionsOf(
       throw error;
     }
     last = segment;
-    const index = segment.isTxnIndexEmpty ? undefined : await reader.index(segment, 'transactions');
-    for (const { producerId, firstOffset, lastStableOffset } of index === undefined
-      ? []
-      : abortedFrom(index, next)) {
-      if (firstOffset < to) found.push({ producerId, firstOffset });
-      if (lastStableOffset >= to) return found;
+    const pages = segment.isTxnIndexEmpty ? [] : reader.pagesFrom(segment, 'transactions', endsBelow(next));
+    for await (const page of pages) {
+      for (const { producerId, firstOffset, lastStableOffset } of abortedFrom(page, next)) {
+        if (firstOffset < to) found.push({ producerId, firstOffset });
+        if (lastStableOffset >= to) return found;
+      }
     }
     next = add64(segment.endOffset, 1);
   }

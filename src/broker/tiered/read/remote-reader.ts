@@ -2,6 +2,7 @@ import type { MemoryReference } from '../../../common/base/bytes/counted-memory.
 import { add64 } from '../../../common/base/int64.ts';
 import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
 import { SampledRate } from '../../../common/base/metrics/sampled-rate.ts';
+import { Slots } from '../../../common/base/slots.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
@@ -9,11 +10,14 @@ import type { IndexKind, OpenSegment, SegmentStore } from '../layout/segment-sto
 import type { RemoteSegment, TopicIdPartition } from '../remote-segment.ts';
 import { StoreError } from '../store/object-store.ts';
 import { DownloadCache } from './download-cache.ts';
+import { IndexOutline } from './index-outline.ts';
 import { CHUNK_BYTES, ENTRY_BYTES, RangeCache } from './range-cache.ts';
 import { ReadHints } from './read-hints.ts';
-import { isPlausibleIndex } from './remote-indexes.ts';
+import type { EntryTest, IndexPages, SearchedKind } from './remote-indexes.ts';
 
 const OPEN_SEGMENTS_MAX = 2_000;
+/** Each pass over an index holds a piece of 1 MiB. */
+const INDEX_PASSES_MAX = 32;
 const LOG_PERIOD_MS = 60_000;
 
 export interface RemoteReaderOptions {
@@ -33,13 +37,14 @@ export interface RemoteReadStats {
 }
 
 /** Downloads and caches the records and indexes of remote segments for one broker. Methods reject with `StoreError`. */
-export class RemoteReader {
+export class RemoteReader implements IndexPages {
   readonly hints = new ReadHints();
   private readonly runtime: Runtime;
   private readonly logger: LimitedLogger;
   private readonly options: RemoteReaderOptions;
   private readonly segments: DownloadCache<OpenSegment>;
-  private readonly indexes: DownloadCache<Buffer | undefined>;
+  private readonly indexes: DownloadCache<IndexOutline | Buffer | undefined>;
+  private readonly indexPasses = new Slots(INDEX_PASSES_MAX);
   private readonly records: RangeCache;
   private readonly rate: SampledRate;
   private readonly counts = { requests: 0, bytes: 0, errors: 0, running: 0 };
@@ -64,7 +69,7 @@ export class RemoteReader {
           config().long('remote.log.index.file.cache.total.size.bytes'),
         ),
       unusedMsMax,
-      sizeOf: index => ENTRY_BYTES + (index?.length ?? 0),
+      sizeOf: index => ENTRY_BYTES + (index?.byteLength ?? 0),
     });
     runtime.memory.tierIndexes.usedBytes = () => this.indexes.bytes;
     this.records = new RangeCache(runtime, async (segment, target, position) => {
@@ -157,14 +162,30 @@ export class RemoteReader {
     }
   }
 
-  /** An index of a segment; `undefined` if it was stored without one. */
-  index(segment: RemoteSegment, kind: IndexKind): Promise<Buffer | undefined> {
-    const download = async (): Promise<Buffer | undefined> => {
-      const index = await this.withOpen(segment, open => open.index(kind));
-      if (index === undefined || isPlausibleIndex(kind, index, segment)) return index;
-      throw await this.damaged(segment, `its index of ${kind} does not fit it`);
-    };
-    return this.indexes.get(`${segment.id} ${kind}`, download);
+  /** The producer snapshot or the leader epochs of a segment; `undefined` if it was stored without them. */
+  index(segment: RemoteSegment, kind: Exclude<IndexKind, SearchedKind>): Promise<Buffer | undefined> {
+    return this.indexes.get(`${segment.id} ${kind}`, () => this.withOpen(segment, open => open.index(kind)));
+  }
+
+  async *pagesFrom(segment: RemoteSegment, kind: SearchedKind, isBefore: EntryTest): AsyncIterable<Buffer> {
+    const { pause } = this.runtime.turns.answers;
+    const cached = <Part extends IndexOutline | Buffer>(
+      name: string | number,
+      read: (open: OpenSegment) => Promise<Part | undefined>,
+    ): Promise<Part> =>
+      this.indexes.get(`${segment.id} ${kind} ${name}`, async () => {
+        const part = await this.withOpen(segment, read);
+        if (part === undefined) throw await this.damaged(segment, `its index of ${kind} does not fit it`);
+        return part;
+      });
+    const outline = await cached('outline', open =>
+      this.indexPasses.run(() => IndexOutline.read(open, segment, kind, pause)),
+    );
+    const first = outline.find(isBefore);
+    for (let page = first; page < outline.pages; page++) {
+      if (page > first) await pause();
+      yield outline.onlyPage ?? (await cached(page, open => outline.readPage(open, kind, page)));
+    }
   }
 
   /**

@@ -238,7 +238,7 @@ export class ReplicaRemoteLog implements RemoteLog {
     this.readAhead(segment, position + end, aheadBytes);
     const needsAborted = request.onlyCommitted && batches.some(batch => batch.isTransactional);
     const abortedTransactions = needsAborted
-      ? await abortedTransactionsOf(reader, log, offset => this.segmentWith(offset), [
+      ? await abortedTransactionsOf(reader, log, offset => this.segmentWith(offset, hasAborts), [
           request.startOffset,
           nextOffset,
         ])
@@ -253,8 +253,7 @@ export class ReplicaRemoteLog implements RemoteLog {
     return this.run(undefined, async () => {
       // Segments can expire, and the local start can rise, during each wait.
       for (let next: Offset = 0; (next = max64(next, log.logStartOffset)) < log.localLogStartOffset; ) {
-        const known = this.segmentWith(next);
-        const segment = known instanceof Promise ? await known : known;
+        const segment = await this.segmentWith(next, each => each.maxTimestamp >= target);
         const found =
           segment.maxTimestamp < target
             ? undefined
@@ -372,19 +371,27 @@ export class ReplicaRemoteLog implements RemoteLog {
     return this.catalog.catchUp(this.partition).catch(() => Promise.reject(this.notLoadedError()));
   }
 
-  /** The segment that has `offset`. If the catalog has none, it is brought up to date first. */
-  private segmentWith(offset: Offset): RemoteSegment | Promise<RemoteSegment> {
-    const next = (): RemoteSegment | undefined => {
+  /**
+   * The segment that has `offset`, or a later one if all before that are unwanted. If the catalog has no segment with
+   * `offset`, it is brought up to date first.
+   */
+  private segmentWith(
+    offset: Offset,
+    isWanted: (segment: RemoteSegment) => boolean = () => true,
+  ): RemoteSegment | Promise<RemoteSegment> {
+    const find = (): RemoteSegment | undefined => {
       const lineage = this.loadedLineage();
+      const sound = this.soundLineage!.firstWanted(offset, this.log.localLogStartOffset, isWanted);
       // A lost segment is tried if no other one has the offset: it may be back, or lack only an index.
-      const [sound] = this.soundLineage!.holdersOf(offset, add64(offset, 1));
-      return sound ?? lineage.chain[lineage.slotFrom(offset)];
+      return sound ?? lineage.holdersOf(offset, add64(offset, 1))[0];
     };
-    const segment = next();
-    if (segment !== undefined && segment.startOffset <= offset) return segment;
+    const segment = find();
+    if (segment !== undefined) return segment;
     return this.catchUp().then(() => {
-      const later = next();
-      if (later !== undefined && later.startOffset <= offset) return later;
+      const found = find();
+      if (found !== undefined) return found;
+      const lineage = this.loadedLineage();
+      const later = lineage.chain[lineage.slotFrom(offset)];
       const { localLogStartOffset } = this.log;
       const end = min64(later?.startOffset ?? localLogStartOffset, localLogStartOffset);
       throw new StoreError(
@@ -394,6 +401,10 @@ export class ReplicaRemoteLog implements RemoteLog {
       );
     });
   }
+}
+
+function hasAborts({ isTxnIndexEmpty }: RemoteSegment): boolean {
+  return !isTxnIndexEmpty;
 }
 
 /** The leading batches that a read may return. */

@@ -59,8 +59,7 @@ export class SegmentCursor {
    */
   static async before(reader: RemoteReader, segment: RemoteSegment, offset: Offset): Promise<SegmentCursor> {
     try {
-      const index = offset > segment.startOffset ? await reader.index(segment, 'offsets') : undefined;
-      const position = index === undefined ? 0 : positionBelow(index, segment, offset);
+      const position = offset > segment.startOffset ? await positionBelow(reader, segment, offset) : 0;
       if (position === 0) return new SegmentCursor(reader, segment);
       // One request gets the header of the batch and, if the batch is small, its records.
       (

@@ -6,7 +6,7 @@ interface PortableChecksums {
 }
 interface NativeChecksums {
   crc32(bytes: Uint8Array): number;
-  crc32c(bytes: Uint8Array): number;
+  crc32c(bytes: Uint8Array, before?: number): number;
 }
 
 /** One checksum in its two implementations. `native` is `undefined` where no binary fits the platform. */
@@ -51,6 +51,11 @@ const ieee = fastest(crc32Implementations);
 export function crc32c(bytes: Uint8Array, start = 0, end: number = bytes.length): number {
   if (compiledCrc32c !== undefined) return compiledCrc32c(bytes, start, end);
   return castagnoli(start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end));
+}
+
+/** The CRC-32C of earlier bytes, which have the checksum `before`, followed by `bytes`. No bytes have the checksum 0. */
+export function continueCrc32c(before: number, bytes: Uint8Array): number {
+  return (native?.crc32c(bytes, before) ?? portableCastagnoli.buf(bytes, before)) >>> 0;
 }
 
 /** CRC-32 (IEEE) of the bytes from `start` to `end` (exclusive), unsigned: the checksum of a v0 or v1 message. */

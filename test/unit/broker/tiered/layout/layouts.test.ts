@@ -85,6 +85,18 @@ describe.each([
     expect(await listed(store)).toEqual({ segments: [SEGMENT], damaged: [] });
   });
 
+  test('returns an index in pieces, and any part of it', async () => {
+    const opened = await (await written(open)).store.open(SEGMENT);
+    for (const kind of ['times', 'transactions'] as const) {
+      const pieces: Buffer[] = [];
+      for await (const piece of opened.scanIndex(kind, 3)) pieces.push(piece);
+      expect([Buffer.concat(pieces), pieces[0]!.length], kind).toEqual([INDEXES[kind], 3]);
+      const part = Buffer.alloc(2);
+      await opened.readIndex(kind, part, 1);
+      expect(part, kind).toEqual(INDEXES[kind]!.subarray(1, 3));
+    }
+  });
+
   test('tells a segment without aborted transactions from one that is gone', async () => {
     const { store } = await written(open, SEGMENT, { ...INDEXES, transactions: undefined });
     expect(await (await store.open(SEGMENT)).index('transactions')).toBeUndefined();

@@ -15,7 +15,9 @@ import { StoreError } from '../../../../../src/broker/tiered/store/object-store.
 import { brokerConfig } from '../../../../support/broker-config.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { MemoryCatalog } from '../../../../support/memory-catalog.ts';
+import { finished } from '../../log/damage/damage-fixture.ts';
 import { ORDERS, segmentOf } from '../catalog/catalog-fixture.ts';
+import { indexReads } from './index-fixture.ts';
 
 const EPOCHS = [{ epoch: 3, startOffset: 0 }];
 
@@ -47,6 +49,7 @@ function setUp(configLines = '') {
   const store = {
     requests: [] as string[],
     bytes: 0,
+    indexBytes: 0,
     opens: 0,
     before: undefined as (() => unknown) | undefined,
   };
@@ -61,10 +64,13 @@ function setUp(configLines = '') {
       await request(`${startOffset}@${Math.floor(position / CHUNK_BYTES)}`);
       stored.get(id).log.copy(target, 0, position, position + target.length);
     },
-    index: async (kind: string) => {
-      await request(`${startOffset} ${kind}`);
-      return stored.get(id)[kind] && Buffer.from(stored.get(id)[kind]);
-    },
+    ...indexReads(
+      kind => stored.get(id)[kind],
+      (bytes, kind) => {
+        store.indexBytes += bytes;
+        return request(`${startOffset} ${kind}`);
+      },
+    ),
   });
   const config = brokerConfig(configLines);
   const counted = (segment: RemoteSegment) => {
@@ -327,6 +333,59 @@ describe('aborted transactions', () => {
     add(4, 7, batches(4, 8), abortedIndex([7, 0, 5, 4]).subarray(1));
     await expect(read(0, { onlyCommitted: true })).rejects.toThrow('index of transactions');
     expect((await read(0)).bases).toEqual([0, 2]);
+  });
+});
+
+describe('indexes of many pages', () => {
+  const BATCHES = 8_000;
+  const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true };
+  const parts = Array.from({ length: BATCHES }, (_, slot) => batch(2 * slot, 1, producer));
+  const aborts = parts.map((_, slot) => [slot, 2 * slot, 2 * slot + 1, 2 * slot + 2]);
+
+  /** The cache is smaller than the index of transactions. */
+  function setUpLarge() {
+    const { add, read, log, runtime, remote, store } = setUp(
+      'remote.log.index.file.cache.total.size.bytes=200000',
+    );
+    log.logEndOffset = 2 * BATCHES;
+    const objects = add(0, 2 * BATCHES - 1, parts, abortedIndex(...aborts));
+    const limits = {
+      maxOffset: 2 * BATCHES,
+      maxBytes: 2 * parts[0]!.length,
+      onlyCommitted: true,
+      aheadBytesMax: 0,
+    };
+    const readTwo = (slot: number) => finished(runtime, read(2 * slot, limits));
+    const offsetAt = async (time: number) =>
+      (await finished(runtime, remote.offsetByTimestamp(time)))?.offset;
+    return { objects, store, readTwo, offsetAt };
+  }
+
+  test('are downloaded whole once, and then by the page, also at the ends of pages', async () => {
+    const { store, readTwo, offsetAt } = setUpLarge();
+    await Promise.all([readTwo(1), offsetAt(100)]);
+    for (const slot of [0, 1022, 1023, 1024, 1025, 1026, 7998, 4095, 7168]) {
+      store.indexBytes = 0;
+      const { bases, data } = await readTwo(slot);
+      expect(bases).toEqual([2 * slot, 2 * slot + 2]);
+      expect(data!.abortedTransactions!.map(each => each.producerId)).toEqual([slot, slot + 1]);
+      expect(await offsetAt(20 * slot + 5)).toBe(2 * slot + 1);
+      expect(store.indexBytes).toBeLessThan(100_000);
+    }
+  });
+
+  test('give no wrong answer from a page that is damaged after the index was verified', async () => {
+    const { objects, readTwo } = setUpLarge();
+    await readTwo(1);
+    // The last byte of a producer id, which only a checksum can judge.
+    objects.transactions![5_000 * 34 + 9]! ^= 1;
+    await expect(readTwo(5_000)).rejects.toThrow('index of transactions');
+  });
+
+  test('are refused if the order breaks between two pages', async () => {
+    const { objects, offsetAt } = setUpLarge();
+    writeInt64(objects.times, 1024 * 12, 1);
+    await expect(offsetAt(100)).rejects.toThrow('index of times');
   });
 });
 

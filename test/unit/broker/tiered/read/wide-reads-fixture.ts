@@ -10,6 +10,7 @@ import { brokerConfig } from '../../../../support/broker-config.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { MemoryCatalog } from '../../../../support/memory-catalog.ts';
 import { ORDERS, segmentOf } from '../catalog/catalog-fixture.ts';
+import { indexReads } from './index-fixture.ts';
 
 export const KIB = 1024;
 export const MIB = 1024 * KIB;
@@ -124,15 +125,14 @@ export class WideTopic {
         await send(target.length);
         this.records.copy(target, 0, position);
       },
-      index: async () => {
+      ...indexReads(() => {
         const index = Buffer.alloc(8 * (this.positions.length - 2));
         for (const [slot, position] of this.positions.slice(1, -1).entries()) {
           index.writeInt32BE(slot + 1, 8 * slot);
           index.writeInt32BE(position, 8 * slot + 4);
         }
-        await send(index.length);
         return index;
-      },
+      }, send),
     };
   }
 
