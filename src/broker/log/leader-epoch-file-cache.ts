@@ -111,21 +111,27 @@ export class LeaderEpochFileCache {
     const { latest } = this;
     if (epoch < 0 || latest === undefined || epoch > latest.epoch) return undefined;
     if (epoch === latest.epoch) return { leaderEpoch: epoch, offset: logEndOffset };
-    const higher = this.epochs.findIndex(entry => entry.epoch > epoch);
+    const higher = this.countUpTo('epoch', epoch);
     const floor = this.epochs[higher - 1];
     return { leaderEpoch: floor?.epoch ?? epoch, offset: this.epochs[higher]!.startOffset };
   }
 
   /** The leader epoch of the record at `offset`. */
   epochForOffset(offset: Offset): LeaderEpoch | undefined {
+    const count = this.countUpTo('startOffset', offset);
+    return count === 0 ? undefined : this.epochs[count - 1]!.epoch;
+  }
+
+  /** The number of entries whose `field` is at most `limit`. */
+  private countUpTo(field: keyof EpochEntry, limit: LeaderEpoch | Offset): number {
     const { epochs } = this;
     let low = 0;
     for (let high = epochs.length; low < high; ) {
       const middle = (low + high) >>> 1;
-      if (epochs[middle]!.startOffset <= offset) low = middle + 1;
+      if (epochs[middle]![field] <= limit) low = middle + 1;
       else high = middle;
     }
-    return low === 0 ? undefined : epochs[low - 1]!.epoch;
+    return low;
   }
 
   /**

@@ -5,17 +5,18 @@ import type { LogDamage } from './damage/log-damage.ts';
 import type { LocalLog } from './local-log.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import type { LogOffsets } from './log-offsets.ts';
-import { replayProducerState } from './log-replay.ts';
+import { replaySteps } from './log-replay.ts';
 import type { EpochEntry, LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
 import { deletableSegments, type RetainedLog, type RetentionLimit } from './log-retention.ts';
 import type { LogRoller } from './log-roller.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
 import { type DeletionCause, reportDeletion } from './segment/deletion-report.ts';
-import type { LogSegment, SegmentFiles } from './segment/log-segment.ts';
+import type { LogSegment, SegmentCutPoint, SegmentFiles } from './segment/log-segment.ts';
 import type { LogSegments } from './segment/log-segments.ts';
 
 /** The most segments of one deletion, which has one line in the broker's log and one fsync of the directory. */
 export const DELETION_SEGMENTS_MAX = 64;
+import { checkedSteps, type ReadSteps } from './segment/read-steps.ts';
 
 /** The log that a {@link LogCutter} changes. */
 export interface CutLog extends RetainedLog {
@@ -49,6 +50,12 @@ export interface StartMove {
   readonly requestedOffset: Offset;
 }
 
+interface TruncationPlan {
+  readonly cut: SegmentCutPoint;
+  /** The producer state at the cut, unless the log's state can return there by itself. */
+  readonly replayed?: ProducerStateManager;
+}
+
 /**
  * Truncates one log, moves its log start offset, deletes old segments, and replaces segments by compacted ones. Updates
  * producer state, leader epochs and checkpoints accordingly.
@@ -77,8 +84,8 @@ export class LogCutter {
 
   // Truncation.
 
-  /** See `UnifiedLog.truncateTo`. */
-  truncateTo(target: Offset): boolean {
+  /** See `UnifiedLog.truncationSteps`. */
+  *truncationSteps(target: Offset, isWanted: () => boolean): ReadSteps<boolean> {
     const { local, log } = this;
     const { leaderEpochCache } = log;
     local.prepareToTruncate();
@@ -93,10 +100,8 @@ export class LogCutter {
       this.truncateFullyAndStartAt(start, start);
       return true;
     }
+    const { cut, replayed } = yield* this.planSteps(target, isWanted);
     local.dir.onDisk(() => {
-      // The first epoch may begin earlier than its entry says, because that follows the log start offset.
-      const later = leaderEpochCache.entries.slice(1).find(({ startOffset }) => startOffset >= target);
-      const cut = local.findCut(target, later?.epoch);
       const { offset } = cut;
       if (cut.gapFrom !== undefined) log.damage.gaps.allowUpTo(offset);
       const lowered = this.lowerCheckpoints(offset);
@@ -108,9 +113,46 @@ export class LogCutter {
       leaderEpochCache.truncateFromEnd(offset);
       this.finishTruncation(lowered);
       log.producerState.clearVerifications();
-      this.rebuildProducerState(offset);
+      this.rewindProducerState(offset, replayed);
     });
     return true;
+  }
+
+  /**
+   * Does the reads of a truncation. The log stays whole and usable meanwhile. Throws NOT_LEADER_OR_FOLLOWER if it
+   * changes in a way that the result depends on.
+   */
+  private *planSteps(target: Offset, isWanted: () => boolean): ReadSteps<TruncationPlan> {
+    const { local, log } = this;
+    const { rewinds, stagedEndOffset, segments } = local;
+    let needed = [segments.floor(target)!];
+    const check = (): void => {
+      local.checkOnline();
+      const isSame = local.rewinds === rewinds && local.stagedEndOffset === stagedEndOffset;
+      if (isSame && !local.isClosing && isWanted() && !needed.some(segment => segment.deleted)) return;
+      throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the replica has changed before its truncation');
+    };
+    function* plan(): ReadSteps<TruncationPlan> {
+      // The first epoch may begin earlier than its entry says, because that follows the log start offset.
+      const later = log.leaderEpochCache.entries.slice(1).find(({ startOffset }) => startOffset >= target);
+      const cut = local.findCut(target, later?.epoch);
+      if (log.producerState.canUndoTo(cut.offset)) return { cut };
+      const before = segments.overlapping(0, cut.offset);
+      const replayed = yield* log.producerState.scratchSteps(
+        min64(log.logStartOffset, cut.offset),
+        cut.offset,
+      );
+      const first = before.findLastIndex(segment => segment.baseOffset <= replayed.mapEndOffset);
+      needed = [...before.slice(Math.max(0, first)), ...needed];
+      check();
+      yield* replaySteps(replayed, segments, cut.offset, cut.position);
+      return { cut, replayed };
+    }
+    try {
+      return yield* checkedSteps(plan(), check);
+    } catch (error) {
+      throw local.dir.storageError(error);
+    }
   }
 
   /** See `UnifiedLog.truncateFullyAndStartAt`. */
@@ -133,15 +175,15 @@ export class LogCutter {
 
   /**
    * Lets an empty log continue at `offset`, with the records below it in the tier. `epochs` and the producer snapshot
-   * at `offset` must be on disk.
+   * at `offset` must be on disk. `producers` is a scratch state from that snapshot.
    */
-  skipTo(offset: Offset, epochs: readonly EpochEntry[]): void {
+  skipTo(offset: Offset, epochs: readonly EpochEntry[], producers: ProducerStateManager): void {
     const { local, log, offsets } = this;
     const { leaderEpochCache, producerState } = log;
     local.truncateFullyAndStartAt(offset);
     leaderEpochCache.clear();
     for (const { epoch, startOffset } of epochs) leaderEpochCache.assign(epoch, startOffset);
-    producerState.truncateAndReload(offsets.logStartOffset, offset, this.environment.runtime.clock.wallMs());
+    producerState.truncateTo(offsets.logStartOffset, offset, producers);
     offsets.updateFirstUnstableOffset();
     log.updateHighWatermark(offset);
   }
@@ -154,7 +196,7 @@ export class LogCutter {
     const keepsFirst =
       leaderEpochCache.earliest?.startOffset === offset && leaderEpochCache.entries.length === 1;
     if (!keepsFirst) leaderEpochCache.truncateFromEnd(offset);
-    this.rebuildProducerState(offset);
+    this.rewindProducerState(offset);
   }
 
   /**
@@ -189,18 +231,11 @@ export class LogCutter {
     else local.finishTruncation(lowered, () => log.persistBesideSegments());
   }
 
-  private rebuildProducerState(endOffset: Offset): void {
+  private rewindProducerState(endOffset: Offset, replayed?: ProducerStateManager): void {
     const { offsets } = this;
-    const { producerState, segments } = this.log;
-    const before = new Map(producerState.activeProducers);
-    const nowMs = this.environment.runtime.clock.wallMs();
-    producerState.truncateAndReload(offsets.logStartOffset, endOffset, nowMs);
-    replayProducerState(producerState, segments, endOffset);
-    this.log.damage.suspectReplayed();
-    for (const [producerId, entry] of producerState.activeProducers) {
-      const known = before.get(producerId);
-      if (known !== undefined && known !== entry) entry.recall(known, endOffset);
-    }
+    const { producerState, damage } = this.log;
+    producerState.truncateTo(offsets.logStartOffset, endOffset, replayed);
+    damage.suspectReplayed();
     // Replayed transaction markers do not count as replicated yet. Without this the last stable offset would decrease
     // (T5).
     producerState.onHighWatermarkUpdated(offsets.highWatermark);

@@ -10,6 +10,7 @@ import type { IndexMemory } from './segment/index-memory.ts';
 import type { LogWriter } from './append/log-writer.ts';
 import type { SegmentEnvironment } from './segment/segment-indexes.ts';
 import type { TailCache } from './read/tail-cache.ts';
+import type { ProducerEnvironment } from './producers/producer-state-manager.ts';
 import type { RemoteLog } from './remote-log.ts';
 import type { RetentionHolds } from './retention-holds.ts';
 import type { RemoteReads } from './tier/remote-reads.ts';
@@ -22,14 +23,12 @@ export interface TierEnvironment {
 }
 
 /** Shared by all logs of a broker. */
-export interface LogEnvironment extends SegmentEnvironment {
+export interface LogEnvironment extends SegmentEnvironment, Omit<ProducerEnvironment, 'disk'> {
   readonly runtime: Runtime;
   readonly logger: Logger;
   readonly indexMemory: IndexMemory;
   readonly tailCache: TailCache;
   readonly writer: LogWriter;
-  /** Returns the current `producer.id.expiration.ms`. */
-  readonly producerIdExpirationMs: () => number;
   /** Whether an append that begins a transaction needs a {@link VerificationGuard}. Called at each such append. */
   readonly verifiesTransactions: () => boolean;
   /** Writes the cleaner checkpoint of a log directory. Resolves when it is on disk. */

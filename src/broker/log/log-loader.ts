@@ -69,6 +69,8 @@ export interface LoadOptions {
   readonly isCompacted?: boolean;
   /** From the checkpoint of the recovery points; `undefined` if another program has written it, or it lacks the log. */
   readonly shape?: LogShape | undefined;
+  /** The caller has the producer state in memory and passes it to `takeOver`, so none is read. */
+  readonly inheritsProducers?: boolean;
   /** The directory was just created and is empty. */
   readonly isNew?: boolean;
   readonly topicId?: Uuid | undefined;
@@ -199,8 +201,10 @@ class LogLoader {
     else if (lostStart !== undefined) this.addLostSegment(lostStart);
     const logStartOffset = this.logStart();
     yield* this.fitEpochs(logStartOffset, nextOffset, end.lastEpoch);
-    producers.truncateAndReload(logStartOffset, nextOffset, this.nowMs());
+    if (options.inheritsProducers === true) producers.settleAt(nextOffset);
+    yield* producers.loadSteps(logStartOffset, nextOffset);
     yield* replaySteps(producers, this.segments, nextOffset);
+    producers.finishLoading();
     const topicId = options.topicId ?? this.readTopicId();
     const isUnsynced = !options.hadCleanShutdown && options.recoveryPoint === 0 && nextOffset > 0;
     return {
@@ -425,13 +429,8 @@ class LogLoader {
       const offset = name.endsWith(PRODUCER_SNAPSHOT_SUFFIX) ? offsetFromFileName(name) : undefined;
       if (offset !== undefined) snapshots.push(offset);
     }
-    this.producers = new ProducerStateManager(
-      environment.disk,
-      environment.logger,
-      options.directory,
-      snapshots,
-      environment.producerIdExpirationMs,
-    );
+    this.producers = new ProducerStateManager(environment, options.directory, snapshots);
+    this.producers.onHighWatermarkUpdated(options.highWatermark ?? 0);
     if (this.segments.size > 0) {
       const bases = new Set(this.segments.all.map(segment => segment.baseOffset));
       this.producers.removeStraySnapshots(bases, this.segments.active.baseOffset);
@@ -465,7 +464,7 @@ class LogLoader {
     if (first === undefined) return;
     // The rebuilt indexes must be fsynced before a later start may trust them. A lower recovery point ensures that.
     this.recoveredFrom = min64(this.recoveredFrom, first.baseOffset);
-    producers.truncateAndReload(this.logStart(), first.baseOffset, this.nowMs());
+    yield* producers.loadSteps(this.logStart(), first.baseOffset);
     yield* replaySteps(producers, this.segments, first.baseOffset);
 
     let expected: Offset = first.baseOffset;

@@ -1,11 +1,11 @@
-import { INT64_MAX, max64, type Offset } from '../../common/base/int64.ts';
+import { INT64_MAX, type Offset } from '../../common/base/int64.ts';
 import type { RecordBatch } from '../../common/record/record-batch.ts';
 import { judgeSteps } from './damage/segment-check.ts';
 import type { BatchVisitor } from './segment/batch-scanner.ts';
-import type { LogSegment } from './segment/log-segment.ts';
+import type { LogSegment, SegmentCutPoint } from './segment/log-segment.ts';
 import type { LogSegments } from './segment/log-segments.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
-import { type ReadSteps, runNow } from './segment/read-steps.ts';
+import type { ReadSteps } from './segment/read-steps.ts';
 
 /**
  * Updates the producer state with a batch of `segment`. If the batch ends an aborted transaction, adds that to the
@@ -27,33 +27,30 @@ export function updateProducerState(
   state.completeTxn(completed);
 }
 
-/** Updates the producer state with all batches from its end offset up to `endOffset`, on the event loop. */
-export function replayProducerState(
-  state: ProducerStateManager,
-  segments: LogSegments,
-  endOffset: Offset,
-): void {
-  runNow(replaySteps(state, segments, endOffset));
-}
-
-/** As {@link replayProducerState}, with a pause at each read. Only for a log that is still being opened. */
+/**
+ * Updates a scratch state, or that of a log that is being opened, with all batches from its end offset up to
+ * `endOffset`. `cutPosition` is set if the segment of that offset is about to be cut there.
+ */
 export function* replaySteps(
   state: ProducerStateManager,
   segments: LogSegments,
   endOffset: Offset,
+  cutPosition = Infinity,
 ): ReadSteps<void> {
   const from = state.mapEndOffset;
-  if (from < endOffset) {
-    for (const segment of segments.overlapping(from, endOffset)) {
-      if (segment.writtenBytes === 0) continue;
-      // The state is built from damaged bytes or without them, so it must be built again after a repair.
-      segment.damage = segment.damage.map(each =>
-        each.endOffset > from ? { ...each, foundBy: 'start' } : each,
-      );
-      yield* replaySegment(state, segment, from, endOffset, segments.endOf(segment, INT64_MAX));
-    }
+  if (from >= endOffset) return;
+  const last = segments.floor(endOffset);
+  for (const segment of segments.overlapping(from, endOffset)) {
+    if (segment.writtenBytes === 0) continue;
+    // The state is built from damaged bytes or without them, so it must be built again after a repair.
+    segment.damage = segment.damage.map(each =>
+      each.endOffset > from ? { ...each, foundBy: 'start' } : each,
+    );
+    const end = { offset: endOffset, position: segment === last ? cutPosition : Infinity };
+    yield* replaySegment(state, segment, from, end, segments.endOf(segment, INT64_MAX));
   }
-  state.updateMapEndOffset(max64(from, endOffset));
+  // The offsets of replayed batches may be damaged, so they cannot guide an undo.
+  state.settleAt(endOffset);
 }
 
 /**
@@ -64,7 +61,7 @@ function* replaySegment(
   state: ProducerStateManager,
   segment: LogSegment,
   from: Offset,
-  endOffset: Offset,
+  { offset: endOffset, position: cutPosition }: SegmentCutPoint,
   segmentEndOffset: Offset,
 ): ReadSteps<void> {
   let start = 0;
@@ -84,7 +81,11 @@ function* replaySegment(
   const noteDamageBefore = (position: number): void => {
     if (
       segment.damage.some(
-        each => takenPosition < each.position && each.position <= position && each.endOffset > from,
+        each =>
+          takenPosition < each.position &&
+          each.position <= position &&
+          each.position < cutPosition &&
+          each.endOffset > from,
       )
     )
       segment.noteUndecided(state.firstUndecidedOffset);
@@ -107,7 +108,8 @@ function* replaySegment(
     return true;
   };
   for (;;) {
-    const { outcome, position } = yield* segment.scanSteps(start, segment.writtenBytes, visit);
+    const end = Math.min(segment.writtenBytes, cutPosition);
+    const { outcome, position } = yield* segment.scanSteps(start, end, visit);
     if (outcome === 'end') return noteDamageBefore(position);
     if (outcome === 'stopped' && !isInDoubt) return;
     if (rereadPosition === takenPosition) {

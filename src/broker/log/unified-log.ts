@@ -25,6 +25,7 @@ import { LogQueries } from './read/log-queries.ts';
 import { LogRoller } from './log-roller.ts';
 import type { LogSegment, SegmentFiles } from './segment/log-segment.ts';
 import type { LogSegments } from './segment/log-segments.ts';
+import { type ReadSteps, runNow } from './segment/read-steps.ts';
 import { writeTopicId } from './directories/partition-metadata-file.ts';
 import type { ProducerStateEntry } from './producers/producer-state-entry.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
@@ -307,6 +308,7 @@ export class UnifiedLog implements LocalLogOwner {
 
   /** For {@link LocalLog}. */
   onLogEndOffsetAdvanced(): void {
+    this.producerState.onLogEndOffsetAdvanced(this.local.logEndOffset);
     this.listener?.onLogEndOffsetAdvanced?.(this);
   }
 
@@ -322,11 +324,13 @@ export class UnifiedLog implements LocalLogOwner {
 
   /** For {@link LocalLog}. */
   onClosed(): void {
+    this.producerState.release();
     this.delay?.stop();
   }
 
   /** Fails all pending appends, because the log directory is offline. */
   markOffline(): void {
+    this.producerState.release();
     this.delay?.stop();
     this.local.markOffline();
   }
@@ -457,11 +461,19 @@ export class UnifiedLog implements LocalLogOwner {
   /**
    * Removes the records at and above `offset`. Returns whether there were any. The log ends lower if a base offset
    * at the cut is damaged. With pooled writes wait for {@link settled} first.
+   *
+   * All reads come first, and the log changes in the last step. Throws NOT_LEADER_OR_FOLLOWER, and removes nothing, if
+   * the log changes or `isWanted` turns false during a read.
    */
-  truncateTo(offset: Offset): boolean {
-    const isCut = this.cutter.truncateTo(offset);
+  *truncationSteps(offset: Offset, isWanted: () => boolean): ReadSteps<boolean> {
+    const isCut = yield* this.cutter.truncationSteps(offset, isWanted);
     if (isCut) this.removals.truncateTo(this.stagedEndOffset);
     return isCut;
+  }
+
+  /** {@link truncationSteps} on the event loop. For the metadata log, which has no producers to replay. */
+  truncateTo(offset: Offset): boolean {
+    return runNow(this.truncationSteps(offset, () => true));
   }
 
   /** Adds to {@link lossEpochs}. It reaches the disk with the next checkpoint of the high watermarks. */

@@ -39,7 +39,7 @@ export const logMutants: readonly Mutant[] = [
         'addBatch',
         original =>
           function (this: Inner, producerEpoch: number, batch: Inner) {
-            this.retained = [];
+            this.lastBatch = undefined;
             original.call(this, producerEpoch, batch);
           },
       ),
@@ -73,7 +73,7 @@ export const logMutants: readonly Mutant[] = [
     name: 'producer-state-survives-truncation',
     description: 'What a truncation takes from the log stays in the state of the producers.',
     caughtBy: ['T1'],
-    apply: () => patch(LogCutter, 'rebuildProducerState', () => () => {}),
+    apply: () => patch(LogCutter, 'rewindProducerState', () => () => {}),
   },
   {
     name: 'producer-state-lost-at-restart',
@@ -82,11 +82,11 @@ export const logMutants: readonly Mutant[] = [
     apply: () =>
       patch(
         ProducerStateManager,
-        'loadFromSnapshot',
+        'latestSnapshotSteps',
         original =>
-          function (this: Inner, ...given: Inner[]) {
-            original.apply(this, given);
-            this.producers.clear();
+          function* (this: Inner, ...given: Inner[]) {
+            yield* original.apply(this, given);
+            this.producers.entries.clear();
           },
       ),
   },

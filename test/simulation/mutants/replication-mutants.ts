@@ -176,12 +176,12 @@ export const replicationMutants: readonly Mutant[] = [
     description: 'A follower cuts its log to its high watermark when it gets a new leader (before KIP-101).',
     caughtBy: ['R4', 'R3', 'R8'],
     apply: () =>
-      patch(
+      patchGetter(
         FetcherPartition,
-        'prepare',
+        'hasUnverifiableEnd',
         () =>
-          function (this: Inner, logger: Inner) {
-            if (this.log.logEndOffset > this.log.highWatermark) this.truncate(this.log.highWatermark, logger);
+          function (this: Inner) {
+            return this.log.logEndOffset > this.log.highWatermark;
           },
       ),
   },
@@ -195,7 +195,7 @@ export const replicationMutants: readonly Mutant[] = [
         'truncate',
         original =>
           function (this: Inner, offset: Inner, logger: Inner) {
-            original.call(this, offset > 0 ? Number(offset) - 1 : offset, logger);
+            return original.call(this, offset > 0 ? Number(offset) - 1 : offset, logger);
           },
       ),
   },

@@ -150,7 +150,9 @@ export class AppendQueue {
   private onWriteFailed(appends: readonly PendingAppend[], error: Error): void {
     const failed = [...appends, ...this.staged];
     this.staged = [];
-    const refusal = this.owner.undoWrite(error, failed, this.unsynced.at(-1)?.endOffset);
+    // A duplicate has the end offset of its original.
+    const written = this.unsynced.findLast(append => !append.duplicate);
+    const refusal = this.owner.undoWrite(error, failed, written?.endOffset);
     if (refusal === undefined) {
       this.unsynced.push(...failed);
       this.owner.onError(error);

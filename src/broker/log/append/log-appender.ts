@@ -17,6 +17,7 @@ import { type AppendedRecords, PendingAppend } from './pending-append.ts';
 import type { BatchMetadata } from '../producers/producer-state-entry.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import { startOfBatchAround, runsOf, validateReplicated } from './replicated-records.ts';
+import { topicPartitionKey } from '../topic-partition.ts';
 import type { VerificationGuard } from '../producers/verification-guard.ts';
 
 /**
@@ -94,6 +95,8 @@ export class LogAppender {
         if (duplicate !== undefined) return this.duplicateOf(duplicate, leaderEpoch, valid.recordCount);
       }
       this.validateProducers(valid.records, origin, options);
+      if (origin === 'client' && !this.producerState.activeProducers.has(first.producerId))
+        this.environment.producerBudget?.admit(topicPartitionKey(local.topicPartition), first);
     }
     options.admit?.(first, this.isFirstOfProducer(first));
     return this.stage(valid, leaderEpoch, nowMs, valid.firstOffset);
@@ -111,6 +114,8 @@ export class LogAppender {
     const whole = validateReplicated(records, around ?? stagedEndOffset);
     if (around !== undefined) log.truncateFullyAndStartAt(around, logStartOffset);
     const nowMs = this.environment.runtime.clock.wallMs();
+    if (leaderHighWatermark === undefined || stagedEndOffset < leaderHighWatermark)
+      this.producerState.onCatchingUp(stagedEndOffset);
     let pending: LogAppendInfo | undefined;
     for (const run of runsOf(whole, local.config.segmentBytes)) {
       // One fetch can return batches of several leader epochs.

@@ -155,6 +155,7 @@ export class FutureLogs {
         config: current.config,
         hadCleanShutdown: true,
         recoveryPoint: future.logEndOffset,
+        inheritsProducers: true,
         logStartOffset: current.logStartOffset,
         remoteStart: this.environment.tier && 'given',
       });

@@ -31,6 +31,7 @@ import { reportDeletion } from '../segment/deletion-report.ts';
 import type { RemoteLog } from '../remote-log.ts';
 import { RemoteReads } from '../tier/remote-reads.ts';
 import { RetentionHolds } from '../retention-holds.ts';
+import { ProducerBudget } from '../producers/producer-budget.ts';
 import { TailCache } from '../read/tail-cache.ts';
 import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
 import { UnifiedLog } from '../unified-log.ts';
@@ -150,6 +151,7 @@ export class LogManager {
       tailCache: new TailCache(tailCacheBytes, options.tailCacheBytesPerLog ?? MIB),
       writer: new LogWriter(runtime.timers, options.writeMode ?? 'adaptive'),
       producerIdExpirationMs: options.producerIdExpirationMs ?? (() => 86_400_000),
+      producerBudget: new ProducerBudget(runtime.memory.producers, runtime.clock, this.logger),
       verifiesTransactions: options.verifiesTransactions ?? (() => false),
       writeCleanerCheckpoint: logDir => this.checkpointOf('writeCleanerOffsets', logDir),
       writeRecoveryPoints: logDir => this.checkpointOf('writeRecoveryPoints', logDir),
@@ -547,9 +549,15 @@ export class LogManager {
     scheduler.every(options.highWatermarkCheckpointMs ?? 5_000, () => {
       void directories.checkpoint('writeHighWatermarks');
     });
-    scheduler.every(options.producerIdExpirationCheckMs ?? 600_000, () => {
+    const { producerIdExpirationCheckMs = 600_000 } = options;
+    scheduler.repeat(producerIdExpirationCheckMs, async () => {
       const nowMs = this.runtime.clock.wallMs();
-      for (const log of this.registry.current) log.producerState.removeExpiredProducers(nowMs);
+      const logs = this.registry.current;
+      function* steps(): Generator<void, void> {
+        for (const log of logs) yield* log.producerState.expirySteps(nowMs);
+      }
+      await this.runtime.turns.background.each(steps(), () => {});
+      return producerIdExpirationCheckMs;
     });
   }
 

@@ -157,6 +157,7 @@ export class ReplacementLogs {
         config: current.config,
         hadCleanShutdown: true,
         recoveryPoint: copy.logEndOffset,
+        inheritsProducers: true,
         // The checkpoint has the old start. The next fetch raises it.
         logStartOffset: current.logStartOffset,
       });

@@ -1,11 +1,15 @@
+import { writeInt16BE, writeInt32BE } from '../../../common/base/bytes/big-endian.ts';
 import { crc32c } from '../../../common/base/bytes/crc32c.ts';
 import { readInt64, writeInt64 } from '../../../common/base/int64.ts';
 import { NO_SEQUENCE } from '../../../common/record/record.ts';
+import type { DiskFile } from '../../../common/runtime/runtime.ts';
+import type { ReadSteps } from '../segment/read-steps.ts';
 import { ProducerStateEntry } from './producer-state-entry.ts';
 
 const VERSION = 1;
 const HEADER_BYTES = 10;
 const ENTRY_BYTES = 46;
+const READ_BYTES = 128 * 1024;
 
 /** A producer snapshot has a wrong checksum or version. The file is removed, and an older snapshot is used. */
 export class CorruptSnapshotError extends Error {
@@ -36,12 +40,12 @@ export const ProducerSnapshotFile = {
     for (const entry of entries) {
       const last = entry.lastBatch;
       writeInt64(bytes, at, entry.producerId);
-      bytes.writeInt16BE(entry.producerEpoch, at + 8);
-      bytes.writeInt32BE(last?.lastSequence ?? NO_SEQUENCE, at + 10);
+      writeInt16BE(bytes, entry.producerEpoch, at + 8);
+      writeInt32BE(bytes, last?.lastSequence ?? NO_SEQUENCE, at + 10);
       writeInt64(bytes, at + 14, last?.lastOffset ?? -1);
-      bytes.writeInt32BE(last?.offsetDelta ?? 0, at + 22);
+      writeInt32BE(bytes, last?.offsetDelta ?? 0, at + 22);
       writeInt64(bytes, at + 26, entry.lastTimestamp);
-      bytes.writeInt32BE(entry.coordinatorEpoch, at + 34);
+      writeInt32BE(bytes, entry.coordinatorEpoch, at + 34);
       writeInt64(bytes, at + 38, entry.currentTxnFirstOffset ?? -1);
       at += ENTRY_BYTES;
     }
@@ -51,38 +55,67 @@ export const ProducerSnapshotFile = {
 
   /** Reads a snapshot. Throws {@link CorruptSnapshotError}. */
   parse(bytes: Buffer): ProducerStateEntry[] {
-    if (bytes.length < HEADER_BYTES) throw new CorruptSnapshotError(`${bytes.length} bytes are too few`);
-    const version = bytes.readInt16BE(0);
-    if (version !== VERSION) throw new CorruptSnapshotError(`version ${version} is not known`);
-    if (bytes.readUInt32BE(2) !== crc32c(bytes, 6)) throw new CorruptSnapshotError('the checksum is wrong');
-    const count = bytes.readInt32BE(6);
-    if (count < 0 || HEADER_BYTES + count * ENTRY_BYTES > bytes.length) {
-      throw new CorruptSnapshotError(`${count} entries do not fit in ${bytes.length} bytes`);
+    return Array.from({ length: checkedCount(bytes) }, (_, slot) => entryAt(bytes, slot));
+  },
+
+  /** Returns the number of entries. Throws {@link CorruptSnapshotError}. */
+  check: checkedCount,
+
+  /**
+   * Returns the content of a snapshot, and passes its entries to `take` between the reads. Throws
+   * {@link CorruptSnapshotError} at the end, and the entries must then be discarded.
+   */
+  *readSteps(file: DiskFile, take?: (entry: ProducerStateEntry) => void): ReadSteps<Buffer> {
+    // On a slow disk the size is right only after a read, which waits for the deferred writes.
+    const head = Buffer.allocUnsafe(HEADER_BYTES);
+    let position = yield { file, target: head, length: head.length, position: 0 };
+    const bytes = Buffer.concat([head], position < head.length ? position : file.sizeSync());
+    const count = take === undefined || bytes.length < HEADER_BYTES ? 0 : bytes.readInt32BE(6);
+    for (let slot = 0; ; position += READ_BYTES) {
+      const whole = Math.floor((Math.min(position, bytes.length) - HEADER_BYTES) / ENTRY_BYTES);
+      for (; slot < Math.min(count, whole); slot++) take!(entryAt(bytes, slot));
+      if (position >= bytes.length) break;
+      const target = bytes.subarray(position, position + READ_BYTES);
+      yield { file, target, length: target.length, position };
     }
-    const entries: ProducerStateEntry[] = [];
-    for (let at = HEADER_BYTES; entries.length < count; at += ENTRY_BYTES) {
-      const epoch = bytes.readInt16BE(at + 8);
-      const timestamp = readInt64(bytes, at + 26);
-      const txnFirstOffset = readInt64(bytes, at + 38);
-      const entry = new ProducerStateEntry(
-        readInt64(bytes, at),
-        epoch,
-        bytes.readInt32BE(at + 34),
-        timestamp,
-        txnFirstOffset >= 0 ? txnFirstOffset : undefined,
-      );
-      const lastOffset = readInt64(bytes, at + 14);
-      if (lastOffset >= 0) {
-        const lastSequence = bytes.readInt32BE(at + 10);
-        entry.addBatch(epoch, {
-          lastSequence,
-          lastOffset,
-          offsetDelta: bytes.readInt32BE(at + 22),
-          timestamp,
-        });
-      }
-      entries.push(entry);
-    }
-    return entries;
+    checkedCount(bytes);
+    return bytes;
   },
 };
+
+function checkedCount(bytes: Buffer): number {
+  if (bytes.length < HEADER_BYTES) throw new CorruptSnapshotError(`${bytes.length} bytes are too few`);
+  const version = bytes.readInt16BE(0);
+  if (version !== VERSION) throw new CorruptSnapshotError(`version ${version} is not known`);
+  if (bytes.readUInt32BE(2) !== crc32c(bytes, 6)) throw new CorruptSnapshotError('the checksum is wrong');
+  const count = bytes.readInt32BE(6);
+  if (count < 0 || HEADER_BYTES + count * ENTRY_BYTES > bytes.length) {
+    throw new CorruptSnapshotError(`${count} entries do not fit in ${bytes.length} bytes`);
+  }
+  return count;
+}
+
+function entryAt(bytes: Buffer, slot: number): ProducerStateEntry {
+  const at = HEADER_BYTES + slot * ENTRY_BYTES;
+  const epoch = bytes.readInt16BE(at + 8);
+  const timestamp = readInt64(bytes, at + 26);
+  const txnFirstOffset = readInt64(bytes, at + 38);
+  const entry = new ProducerStateEntry(
+    readInt64(bytes, at),
+    epoch,
+    bytes.readInt32BE(at + 34),
+    timestamp,
+    txnFirstOffset >= 0 ? txnFirstOffset : undefined,
+  );
+  const lastOffset = readInt64(bytes, at + 14);
+  if (lastOffset >= 0) {
+    const lastSequence = bytes.readInt32BE(at + 10);
+    entry.addBatch(epoch, {
+      lastSequence,
+      lastOffset,
+      offsetDelta: bytes.readInt32BE(at + 22),
+      timestamp,
+    });
+  }
+  return entry;
+}

@@ -3,6 +3,9 @@ import { decrementSequence, NO_PRODUCER_EPOCH, NO_SEQUENCE } from '../../../comm
 
 /** The number of batches to remember for each producer: the most requests that a producer may have in flight. */
 const BATCHES_TO_RETAIN = 5;
+/** The heap of an entry with one batch and its slot in a map, and of each further batch, as measured with V8. */
+const ENTRY_BYTES = 224;
+const BATCH_BYTES = 104;
 
 /** The sequence and offset of one batch of a producer. */
 export interface BatchMetadata {
@@ -13,18 +16,14 @@ export interface BatchMetadata {
   readonly timestamp: Timestamp;
 }
 
-/** The last batches of an earlier producer epoch, oldest first. */
-interface EarlierEpoch {
-  readonly producerEpoch: number;
-  readonly batches: readonly BatchMetadata[];
-}
+const NO_BATCHES: readonly BatchMetadata[] = [];
 
 export function firstOffsetOf(batch: BatchMetadata): Offset {
   return sub64(batch.lastOffset, batch.offsetDelta);
 }
 
-function firstSequenceOf(batch: BatchMetadata): number {
-  return decrementSequence(batch.lastSequence, batch.offsetDelta);
+function hasSequences(batch: BatchMetadata, first: number, last: number): boolean {
+  return batch.lastSequence === last && decrementSequence(last, batch.offsetDelta) === first;
 }
 
 /** The state of one producer in a log: its epoch, its last batches, and the start of its open transaction. */
@@ -36,16 +35,9 @@ export class ProducerStateEntry {
   lastTimestamp: Timestamp;
   /** The first offset of the open transaction; `undefined` if there is none. */
   currentTxnFirstOffset: Offset | undefined;
-  /** The offset of the producer's first batch or marker; `undefined` if the entry comes from a snapshot. */
-  knownSince: Offset | undefined;
-  /** The last batches, oldest first. */
-  private retained: BatchMetadata[] = [];
-  /** The batches before {@link retained}, up to the same number. They are needed if the later ones are undone. */
-  private pushedOut: BatchMetadata[] = [];
-  /**
-   * The batches of the last earlier epoch with batches. They are needed if the start of the current epoch is undone.
-   */
-  private ofEarlierEpoch: EarlierEpoch | undefined;
+  lastBatch: BatchMetadata | undefined;
+  /** The batches before {@link lastBatch}, oldest first. Copies of the entry share the array, so it never changes. */
+  private earlier = NO_BATCHES;
 
   constructor(
     producerId: ProducerId,
@@ -61,83 +53,72 @@ export class ProducerStateEntry {
     this.currentTxnFirstOffset = currentTxnFirstOffset;
   }
 
+  /** The last batches, oldest first. */
   get batches(): readonly BatchMetadata[] {
-    return this.retained;
+    return this.lastBatch === undefined ? NO_BATCHES : [...this.earlier, this.lastBatch];
   }
 
   get isEmpty(): boolean {
-    return this.retained.length === 0;
+    return this.lastBatch === undefined;
   }
 
-  get lastBatch(): BatchMetadata | undefined {
-    return this.retained[this.retained.length - 1];
+  get hasEarlierBatches(): boolean {
+    return this.earlier.length > 0;
   }
 
   get lastSequence(): number {
     return this.lastBatch?.lastSequence ?? NO_SEQUENCE;
   }
 
+  get heapBytes(): number {
+    return ENTRY_BYTES + this.earlier.length * BATCH_BYTES;
+  }
+
+  copy(): ProducerStateEntry {
+    const copy = new ProducerStateEntry(
+      this.producerId,
+      this.producerEpoch,
+      this.coordinatorEpoch,
+      this.lastTimestamp,
+      this.currentTxnFirstOffset,
+    );
+    copy.lastBatch = this.lastBatch;
+    copy.earlier = this.earlier;
+    return copy;
+  }
+
   addBatch(producerEpoch: number, batch: BatchMetadata): void {
     if (producerEpoch !== this.producerEpoch) this.beginEpoch(producerEpoch);
-    if (this.retained.length >= BATCHES_TO_RETAIN) {
-      this.pushedOut.push(this.retained.shift()!);
-      if (this.pushedOut.length > BATCHES_TO_RETAIN) this.pushedOut.shift();
+    const { earlier, lastBatch } = this;
+    if (lastBatch !== undefined) {
+      // An array that grows by `push` would reserve room for 17 items.
+      const kept = Math.min(earlier.length, BATCHES_TO_RETAIN - 2);
+      const next = new Array<BatchMetadata>(kept + 1);
+      for (let slot = 0; slot < kept; slot++) next[slot] = earlier[earlier.length - kept + slot]!;
+      next[kept] = lastBatch;
+      this.earlier = next;
     }
-    this.retained.push(batch);
+    this.lastBatch = batch;
     this.lastTimestamp = batch.timestamp;
   }
 
   private beginEpoch(producerEpoch: number): void {
-    if (!this.isEmpty)
-      this.ofEarlierEpoch = { producerEpoch: this.producerEpoch, batches: this.remembered() };
-    this.retained = [];
-    this.pushedOut = [];
+    this.lastBatch = undefined;
+    this.earlier = NO_BATCHES;
     this.producerEpoch = producerEpoch;
   }
 
   /**
-   * Restores older batches from `before`, the entry before a truncation to `endOffset`. A snapshot has only the last
-   * batch, and without the others a retry of one would look like a sequence gap.
+   * Restores older batches below `endOffset` from `before`, the entry that this one replaces. A snapshot has only the
+   * last batch, and without the others a retry of one would look like a sequence gap.
    */
   recall(before: ProducerStateEntry, endOffset: Offset): void {
-    const [first] = this.retained;
-    if (first === undefined) return;
-    const older = before
-      .rememberedOf(this.producerEpoch)
-      .filter(({ lastOffset }) => lastOffset < endOffset && lastOffset < first.lastOffset);
-    this.retained = [...older, ...this.retained].slice(-BATCHES_TO_RETAIN);
-  }
-
-  /** Whether {@link undo} can restore the state before `offset`. There are no markers at or above `markersEnd`. */
-  canUndo(offset: Offset, markersEnd: Offset): boolean {
-    const { lastBatch } = this;
-    if (lastBatch === undefined || lastBatch.lastOffset < offset) return true;
-    const before = this.remembered().findLast(({ lastOffset }) => lastOffset < offset);
-    // If a marker came between that batch and `offset`, the time of the last event is the marker's, which is not
-    // remembered.
-    return before !== undefined && (this.coordinatorEpoch < 0 || before.lastOffset >= markersEnd);
-  }
-
-  /** Removes the batches at and above `offset`. */
-  undo(offset: Offset): void {
-    const { currentTxnFirstOffset, lastBatch } = this;
-    if (lastBatch === undefined || lastBatch.lastOffset < offset) return;
-    const before = this.remembered().filter(({ lastOffset }) => lastOffset < offset);
-    this.retained = before.slice(-BATCHES_TO_RETAIN);
-    this.pushedOut = before.slice(0, -BATCHES_TO_RETAIN);
-    this.lastTimestamp = this.lastBatch!.timestamp;
-    if (currentTxnFirstOffset !== undefined && currentTxnFirstOffset >= offset)
-      this.currentTxnFirstOffset = undefined;
-  }
-
-  private rememberedOf(producerEpoch: number): readonly BatchMetadata[] {
-    if (producerEpoch === this.producerEpoch) return this.remembered();
-    const { ofEarlierEpoch } = this;
-    return ofEarlierEpoch?.producerEpoch === producerEpoch ? ofEarlierEpoch.batches : [];
-  }
-
-  private remembered(): readonly BatchMetadata[] {
-    return [...this.pushedOut, ...this.retained];
+    const first = this.earlier[0] ?? this.lastBatch;
+    if (first === undefined || before.producerEpoch !== this.producerEpoch) return;
+    const older = before.batches.filter(
+      ({ lastOffset }) => lastOffset < endOffset && lastOffset < first.lastOffset,
+    );
+    if (older.length > 0) this.earlier = [...older, ...this.earlier].slice(1 - BATCHES_TO_RETAIN);
   }
 
   /** Ends the open transaction with a marker. In a new producer epoch the sequences start again. */
@@ -155,10 +136,11 @@ export class ProducerStateEntry {
     lastSequence: number,
   ): BatchMetadata | undefined {
     if (producerEpoch !== this.producerEpoch) return undefined;
-    for (const batch of this.retained) {
-      if (batch.lastSequence === lastSequence && firstSequenceOf(batch) === firstSequence) return batch;
-    }
-    return undefined;
+    for (const batch of this.earlier) if (hasSequences(batch, firstSequence, lastSequence)) return batch;
+    const { lastBatch } = this;
+    return lastBatch !== undefined && hasSequences(lastBatch, firstSequence, lastSequence)
+      ? lastBatch
+      : undefined;
   }
 }
 

@@ -1,29 +1,32 @@
-import { diff64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
+import { invariant } from '../../../common/base/assert.ts';
+import { add64, diff64, INT64_MAX, min64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { ControlRecordType } from '../../../common/record/control-records.ts';
-import { NO_PRODUCER_EPOCH, NO_PRODUCER_ID, NO_SEQUENCE } from '../../../common/record/record.ts';
+import { NO_PRODUCER_ID } from '../../../common/record/record.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import type { Disk } from '../../../common/runtime/runtime.ts';
+import type { Clock, Disk, DiskFile } from '../../../common/runtime/runtime.ts';
 import type { AppendOrigin } from '../append-origin.ts';
 import { offsetPrefix, PRODUCER_SNAPSHOT_SUFFIX } from '../log-file-names.ts';
 import { CorruptSnapshotError, ProducerSnapshotFile } from './producer-snapshot-file.ts';
 import { type BatchMetadata, batchMetadata, ProducerStateEntry } from './producer-state-entry.ts';
+import type { ReadSteps } from '../segment/read-steps.ts';
+import type { ProducerBudget } from './producer-budget.ts';
+import { ProducerTable } from './producer-table.ts';
+import { staleEpoch, validateSequence } from './sequence-checks.ts';
+import { UndoJournal } from './undo-journal.ts';
+import { type CompletedTxn, UnstableTransactions } from './unstable-transactions.ts';
 import { type VerificationGuard, VerificationStateEntry } from './verification-guard.ts';
 
-/** A transaction that a marker has ended. */
-export interface CompletedTxn {
-  readonly producerId: ProducerId;
-  readonly firstOffset: Offset;
-  /** The offset of the marker. */
-  readonly lastOffset: Offset;
-  readonly isAborted: boolean;
-}
-
-interface TxnMetadata {
-  readonly producerId: ProducerId;
-  readonly firstOffset: Offset;
-  lastOffset: Offset | undefined;
+/** Shared by the producer states of all logs. */
+export interface ProducerEnvironment {
+  readonly disk: Disk;
+  readonly logger: Logger;
+  readonly runtime: { readonly clock: Pick<Clock, 'wallMs'> };
+  /** Returns the current `producer.id.expiration.ms`. */
+  readonly producerIdExpirationMs: () => number;
+  /** `undefined` for the metadata log, which has no producers. */
+  readonly producerBudget?: ProducerBudget;
 }
 
 const PRODUCER_EPOCH_MAX = 0x7fff;
@@ -34,35 +37,27 @@ const PRODUCER_EPOCH_MAX = 0x7fff;
  */
 export class ProducerStateManager {
   private readonly directory: string;
-  private readonly disk: Disk;
-  private readonly logger: Logger;
-  private readonly expirationMs: () => number;
-  private readonly producers = new Map<ProducerId, ProducerStateEntry>();
+  private readonly environment: ProducerEnvironment;
+  /** Set in a scratch state: the state that the log uses. */
+  private live: ProducerStateManager | undefined;
+  private producers = new ProducerTable();
   /** The producers that wait for the verification of a new transaction, which has no records in the log yet. */
   private readonly verifications = new Map<ProducerId, VerificationStateEntry>();
-  /** The open transactions by first offset, oldest first. */
-  private readonly ongoing = new Map<Offset, TxnMetadata>();
-  /** Transactions whose marker is not below the high watermark yet. */
-  private readonly unreplicated = new Map<Offset, TxnMetadata>();
+  private transactions = new UnstableTransactions();
+  private journal = new UndoJournal(0);
   /** The offsets of the snapshot files, ascending. */
   private snapshots: Offset[] = [];
   private endOffset: Offset = 0;
-  /** The state up to here comes from a snapshot or includes a marker, so that it cannot be undone in memory. */
-  private undoableFrom: Offset = 0;
   private lastSnapshot: Offset = 0;
+  private highWatermark: Offset = 0;
+  /** The batches come from the log's files. No other code then drops the state that is no longer needed. */
+  private isReplaying = false;
 
-  constructor(
-    disk: Disk,
-    logger: Logger,
-    directory: string,
-    snapshots: readonly Offset[],
-    expirationMs: () => number,
-  ) {
-    this.disk = disk;
-    this.logger = logger;
+  constructor(environment: ProducerEnvironment, directory: string, snapshots: readonly Offset[]) {
+    this.environment = environment;
     this.directory = directory;
     this.snapshots = [...snapshots].sort((a, b) => (a < b ? -1 : 1));
-    this.expirationMs = expirationMs;
+    this.producers.chargeTo(environment.producerBudget);
   }
 
   /** The state includes all batches below this offset. */
@@ -71,33 +66,20 @@ export class ProducerStateManager {
   }
 
   get activeProducers(): ReadonlyMap<ProducerId, ProducerStateEntry> {
-    return this.producers;
+    return this.producers.entries;
   }
 
   get snapshotOffsets(): readonly Offset[] {
     return this.snapshots;
   }
 
-  get isEmpty(): boolean {
-    return this.producers.size === 0 && this.unreplicated.size === 0;
-  }
-
   /** The first offset of the oldest transaction that is open, or whose marker is not replicated yet. */
   get firstUnstableOffset(): Offset | undefined {
-    let first: Offset | undefined;
-    for (const txn of this.ongoing.values()) {
-      first = txn.firstOffset;
-      break;
-    }
-    for (const txn of this.unreplicated.values()) {
-      if (first === undefined || txn.firstOffset < first) first = txn.firstOffset;
-    }
-    return first;
+    return this.transactions.firstOffset;
   }
 
   get firstUndecidedOffset(): Offset | undefined {
-    for (const txn of this.ongoing.values()) return txn.firstOffset;
-    return undefined;
+    return this.transactions.firstOpenOffset();
   }
 
   hasOngoingTransaction(producerId: ProducerId, producerEpoch: number): boolean {
@@ -165,16 +147,19 @@ export class ProducerStateManager {
     const { producerId } = batch;
     if (producerId === NO_PRODUCER_ID) return undefined;
     if (batch.isTransactional) this.endVerification(batch);
+    if (this.isReplaying) this.boundReplay();
     if (batch.isControlBatch) return this.updateWithMarker(batch);
     const { baseOffset, lastOffset, producerEpoch } = batch;
-    const entry = this.entryOf(producerId, baseOffset);
+    const entry = this.entryToChange(producerId, lastOffset);
+    const { heapBytes } = entry;
     entry.addBatch(
       producerEpoch,
       batchMetadata(batch.lastSequence, baseOffset, lastOffset, batch.maxTimestamp),
     );
+    this.producers.grow(entry.heapBytes - heapBytes);
     if (batch.isTransactional && entry.currentTxnFirstOffset === undefined) {
       entry.currentTxnFirstOffset = baseOffset;
-      this.ongoing.set(baseOffset, { producerId, firstOffset: baseOffset, lastOffset: undefined });
+      this.transactions.begin(baseOffset);
     }
     return undefined;
   }
@@ -182,10 +167,10 @@ export class ProducerStateManager {
   private updateWithMarker(batch: RecordBatch): CompletedTxn | undefined {
     const marker = readEndTxnMarker(batch);
     if (marker === undefined) return undefined;
-    const entry = this.entryOf(batch.producerId, batch.baseOffset);
-    this.undoableFrom = batch.nextOffset;
-    const firstOffset = entry.currentTxnFirstOffset;
+    const entry = this.entryToChange(batch.producerId, batch.baseOffset);
+    const { currentTxnFirstOffset: firstOffset, heapBytes } = entry;
     entry.endTransaction(batch.producerEpoch, marker.coordinatorEpoch, batch.maxTimestamp);
+    this.producers.grow(entry.heapBytes - heapBytes);
     if (firstOffset === undefined) return undefined;
     return {
       producerId: batch.producerId,
@@ -195,13 +180,12 @@ export class ProducerStateManager {
     };
   }
 
-  private entryOf(producerId: ProducerId, offset: Offset): ProducerStateEntry {
-    let entry = this.producers.get(producerId);
-    if (entry === undefined) {
-      entry = new ProducerStateEntry(producerId);
-      entry.knownSince = offset;
-      this.producers.set(producerId, entry);
-    }
+  private entryToChange(producerId: ProducerId, offset: Offset): ProducerStateEntry {
+    const known = this.producers.get(producerId);
+    this.journal.add({ offset, producerId, before: known?.copy() });
+    if (known !== undefined) return known;
+    const entry = new ProducerStateEntry(producerId);
+    this.producers.add(entry, offset);
     return entry;
   }
 
@@ -283,77 +267,94 @@ export class ProducerStateManager {
     if (!isOfNext) this.verifications.delete(batch.producerId);
   }
 
-  /**
-   * Takes the state of `from`, which must not be used afterwards. Both describe the same records, but `from` also knows
-   * producers whose records were deleted, and its guards stay valid. Rewrites the latest snapshot, if there is one.
-   */
-  takeOver(from: ProducerStateManager): void {
-    this.clear();
-    for (const [producerId, entry] of from.producers) this.producers.set(producerId, entry);
-    for (const [offset, txn] of from.ongoing) this.ongoing.set(offset, txn);
-    for (const [offset, txn] of from.unreplicated) this.unreplicated.set(offset, txn);
-    for (const [producerId, entry] of from.verifications) this.verifications.set(producerId, entry);
-    this.undoableFrom = this.endOffset;
-    if (this.snapshots.includes(this.endOffset)) this.writeSnapshot();
-  }
-
-  /** Adds what `before` knows of the batches below `logStartOffset`, which a replay has not seen. */
-  recall(before: ReadonlyMap<ProducerId, ProducerStateEntry>, logStartOffset: Offset): void {
-    for (const [producerId, known] of before) {
-      const entry = this.producers.get(producerId);
-      if (entry !== undefined) entry.recall(known, logStartOffset);
-      else if (known.currentTxnFirstOffset === undefined) this.producers.set(producerId, known);
-    }
-  }
-
   /** Cancels all verifications, because the log was truncated after they started. */
   clearVerifications(): void {
     this.verifications.clear();
   }
 
+  // Offsets.
+
   /** The last stable offset after `completed` is removed from the open transactions. */
   lastStableOffsetAfter(completed: CompletedTxn): Offset {
-    for (const txn of this.ongoing.values()) {
-      if (txn.producerId !== completed.producerId) return txn.firstOffset;
-    }
-    return typeof completed.lastOffset === 'number' ? completed.lastOffset + 1 : completed.lastOffset + 1n;
+    return this.transactions.firstOpenOffset(completed.firstOffset) ?? add64(completed.lastOffset, 1);
   }
 
   completeTxn(completed: CompletedTxn): void {
-    const txn = this.ongoing.get(completed.firstOffset);
-    if (txn === undefined) return;
-    this.ongoing.delete(completed.firstOffset);
-    txn.lastOffset = completed.lastOffset;
-    this.unreplicated.set(txn.firstOffset, txn);
+    this.transactions.complete(completed);
   }
 
-  /** Removes the transactions whose marker is below `highWatermark`, so that it is replicated. */
+  /** The markers below `highWatermark` are replicated, and only an unclean election can undo the batches there. */
   onHighWatermarkUpdated(highWatermark: Offset): void {
-    if (this.unreplicated.size === 0) return;
-    for (const [firstOffset, txn] of this.unreplicated) {
-      if (txn.lastOffset !== undefined && txn.lastOffset < highWatermark)
-        this.unreplicated.delete(firstOffset);
-    }
+    this.highWatermark = highWatermark;
+    this.transactions.forgetBelow(highWatermark);
+    this.journal.forgetBelow(highWatermark);
+  }
+
+  onLogEndOffsetAdvanced(logEndOffset: Offset): void {
+    this.journal.shorten(logEndOffset);
+  }
+
+  onLogStartOffsetIncremented(logStartOffset: Offset): void {
+    this.transactions.forgetBelow(logStartOffset);
+    if (this.endOffset < logStartOffset) this.endOffset = logStartOffset;
+    this.lastSnapshot = this.snapshots.at(-1) ?? logStartOffset;
   }
 
   updateMapEndOffset(offset: Offset): void {
     this.endOffset = offset;
   }
 
-  removeExpiredProducers(nowMs: number): void {
-    for (const [producerId, entry] of this.producers) {
-      if (this.isExpired(entry, nowMs)) this.producers.delete(producerId);
+  // Expiry.
+
+  /** Removes the expired producers. The state may be used and changed at each pause. */
+  *expirySteps(nowMs: number): Generator<void, void> {
+    const { producers, environment } = this;
+    const isExpired = this.expiryTest(nowMs);
+    for (const entry of producers.entries.values()) {
+      if (isExpired(entry)) producers.set(entry.producerId, undefined);
+      yield;
     }
-    const expirationMs = this.expirationMs();
-    for (const [producerId, { timestampMs }] of this.verifications) {
-      if (nowMs - timestampMs >= expirationMs) this.verifications.delete(producerId);
-    }
+    const expiredMs = nowMs - environment.producerIdExpirationMs();
+    for (const [producerId, { timestampMs }] of this.verifications)
+      if (timestampMs <= expiredMs) this.verifications.delete(producerId);
+    yield;
   }
 
-  private isExpired(entry: ProducerStateEntry, nowMs: number): boolean {
-    return (
-      entry.currentTxnFirstOffset === undefined && diff64(nowMs, entry.lastTimestamp) >= this.expirationMs()
-    );
+  /** A scratch state keeps all producers that the log still knows. */
+  private expiryTest(
+    nowMs = this.environment.runtime.clock.wallMs(),
+  ): (entry: ProducerStateEntry) => boolean {
+    const expirationMs = this.environment.producerIdExpirationMs();
+    return entry =>
+      entry.currentTxnFirstOffset === undefined &&
+      diff64(nowMs, entry.lastTimestamp) >= expirationMs &&
+      this.live?.producers.get(entry.producerId) === undefined;
+  }
+
+  /**
+   * Call it before batches from `offset` on are copied from a log that has committed them. Days of expired producers
+   * can arrive between two periodic checks, so they are removed here if memory is tight.
+   */
+  onCatchingUp(offset: Offset): void {
+    if (this.producers.isDueForThinning && this.environment.producerBudget?.isTight === true)
+      this.producers.thin(offset, this.expiryTest());
+  }
+
+  private boundReplay(): void {
+    this.onHighWatermarkUpdated(this.highWatermark);
+    this.journal.shorten(INT64_MAX);
+    if (this.producers.isDueForThinning) this.thinReplayed();
+  }
+
+  /** The batches above a known high watermark are recent, whatever their timestamps say. */
+  private thinReplayed(): void {
+    const spares = this.highWatermark > 0 && this.environment.producerBudget?.isTight !== true;
+    this.producers.thin(spares ? this.highWatermark : INT64_MAX, this.expiryTest());
+  }
+
+  /** Takes the state out of the budget, because the log is closed or offline. */
+  release(): void {
+    this.producers.chargeTo(undefined);
   }
 
   // Snapshots.
@@ -366,14 +367,14 @@ export class ProducerStateManager {
   private writeSnapshot(): void {
     this.addSnapshot(
       this.endOffset,
-      ProducerSnapshotFile.format(this.producers.values(), this.producers.size),
+      ProducerSnapshotFile.format(this.activeProducers.values(), this.activeProducers.size),
     );
     this.lastSnapshot = this.endOffset;
   }
 
   /** Writes `content` as the snapshot at `offset`. The state in memory stays as it is. */
   addSnapshot(offset: Offset, content: Buffer): void {
-    const file = this.disk.openSync(this.snapshotPath(offset), 'write');
+    const file = this.environment.disk.openSync(this.snapshotPath(offset), 'write');
     try {
       // No fsync: an incomplete snapshot has a wrong checksum, and the state can be rebuilt from the log.
       file.writeSync([content], 0);
@@ -390,8 +391,8 @@ export class ProducerStateManager {
   readSnapshot(offset: Offset): Buffer | undefined {
     if (!this.snapshots.includes(offset)) return undefined;
     try {
-      const content = this.disk.readFileSync(this.snapshotPath(offset));
-      ProducerSnapshotFile.parse(content);
+      const content = this.environment.disk.readFileSync(this.snapshotPath(offset));
+      ProducerSnapshotFile.check(content);
       return content;
     } catch (error) {
       if (isDamagedSnapshot(error)) return undefined;
@@ -400,101 +401,34 @@ export class ProducerStateManager {
   }
 
   /**
-   * Restores the state at `logEndOffset`: from memory if all batches above it are remembered, else from the latest
-   * snapshot in (`logStartOffset`, `logEndOffset`]. Removes the snapshots outside of that range. The caller must then
-   * replay the batches from {@link mapEndOffset} on.
+   * The content of the snapshot at `offset`. `take` gets its entries. Returns `undefined` if the file is missing or
+   * corrupt, and those entries must then be discarded.
    */
-  truncateAndReload(logStartOffset: Offset, logEndOffset: Offset, nowMs: number): void {
-    for (const offset of [...this.snapshots]) {
-      if (offset > logEndOffset || offset <= logStartOffset) this.removeSnapshot(offset);
-    }
-    if (logEndOffset === this.endOffset || this.undo(logEndOffset)) {
-      this.onLogStartOffsetIncremented(logStartOffset);
-      return;
-    }
-    const ended = [...this.unreplicated.values()];
-    this.clear();
-    this.loadFromSnapshot(logStartOffset, nowMs);
-    // Snapshots do not contain these transactions. Without them the last stable offset would pass their records too
-    // early.
-    for (const txn of ended) {
-      if (txn.lastOffset! < logEndOffset) this.unreplicated.set(txn.firstOffset, txn);
-    }
-  }
-
-  /**
-   * Removes the batches at and above `offset`. Returns `false` if the earlier state of some producer is not remembered.
-   */
-  private undo(offset: Offset): boolean {
-    if (offset > this.endOffset || offset < this.undoableFrom) return false;
-    const isNew = ({ knownSince }: ProducerStateEntry): boolean =>
-      knownSince !== undefined && knownSince >= offset;
-    for (const entry of this.producers.values())
-      if (!isNew(entry) && !entry.canUndo(offset, this.undoableFrom)) return false;
-    for (const [producerId, entry] of this.producers) {
-      if (isNew(entry)) this.producers.delete(producerId);
-      else entry.undo(offset);
-    }
-    for (const firstOffset of this.ongoing.keys())
-      if (firstOffset >= offset) this.ongoing.delete(firstOffset);
-    this.endOffset = offset;
-    return true;
-  }
-
-  private loadFromSnapshot(logStartOffset: Offset, nowMs: number): void {
-    for (;;) {
-      const offset = this.snapshots.at(-1);
-      this.endOffset = offset ?? logStartOffset;
-      this.undoableFrom = this.endOffset;
-      this.lastSnapshot = this.endOffset;
-      if (offset === undefined) return;
-      try {
-        const entries = ProducerSnapshotFile.parse(this.disk.readFileSync(this.snapshotPath(offset)));
-        const open: TxnMetadata[] = [];
-        for (const entry of entries) {
-          if (this.isExpired(entry, nowMs)) continue;
-          this.producers.set(entry.producerId, entry);
-          const firstOffset = entry.currentTxnFirstOffset;
-          if (firstOffset !== undefined)
-            open.push({ producerId: entry.producerId, firstOffset, lastOffset: undefined });
-        }
-        open.sort((a, b) => (a.firstOffset < b.firstOffset ? -1 : 1));
-        for (const txn of open) this.ongoing.set(txn.firstOffset, txn);
-        return;
-      } catch (error) {
-        if (!isDamagedSnapshot(error)) throw error;
-        this.logger.warn('a producer snapshot is corrupt; using an older one', {
-          path: this.snapshotPath(offset),
-          reason: error.message,
-        });
-        this.removeSnapshot(offset);
-      }
+  *readSnapshotSteps(
+    offset: Offset,
+    take?: (entry: ProducerStateEntry) => void,
+  ): ReadSteps<Buffer | undefined> {
+    if (!this.snapshots.includes(offset)) return undefined;
+    const path = this.snapshotPath(offset);
+    let file: DiskFile | undefined;
+    try {
+      file = this.environment.disk.openSync(path, 'read');
+      return yield* ProducerSnapshotFile.readSteps(file, take);
+    } catch (error) {
+      if (!isDamagedSnapshot(error)) throw error;
+      this.environment.logger.warn('a producer snapshot is corrupt; using an older one', {
+        path,
+        reason: error.message,
+      });
+      return undefined;
+    } finally {
+      file?.closeSync();
     }
   }
 
-  /** Clears the state of a log that was emptied and continues at `offset`. */
-  truncateFullyAndStartAt(offset: Offset): void {
-    this.clear();
-    this.clearVerifications();
-    for (const snapshot of [...this.snapshots]) this.removeSnapshot(snapshot);
-    this.endOffset = offset;
-    this.undoableFrom = offset;
-    this.lastSnapshot = offset;
-  }
-
-  private clear(): void {
-    this.producers.clear();
-    this.ongoing.clear();
-    this.unreplicated.clear();
-  }
-
-  onLogStartOffsetIncremented(logStartOffset: Offset): void {
-    for (const [firstOffset, txn] of this.unreplicated) {
-      if (txn.lastOffset !== undefined && txn.lastOffset < logStartOffset)
-        this.unreplicated.delete(firstOffset);
-    }
-    if (this.endOffset < logStartOffset) this.endOffset = logStartOffset;
-    this.lastSnapshot = this.snapshots.at(-1) ?? logStartOffset;
+  private removeSnapshotsOutside(logStartOffset: Offset, logEndOffset: Offset): void {
+    for (const offset of this.snapshots.filter(each => each > logEndOffset || each <= logStartOffset))
+      this.removeSnapshot(offset);
   }
 
   /**
@@ -512,44 +446,157 @@ export class ProducerStateManager {
   removeSnapshot(offset: Offset): void {
     const slot = this.snapshots.indexOf(offset);
     if (slot < 0) return;
-    this.disk.removeFileSync(this.snapshotPath(offset));
+    this.environment.disk.removeFileSync(this.snapshotPath(offset));
     this.snapshots.splice(slot, 1);
   }
 
   snapshotPath(offset: Offset): string {
     return `${this.directory}/${offsetPrefix(offset)}${PRODUCER_SNAPSHOT_SUFFIX}`;
   }
+
+  // Loading.
+
+  /**
+   * For a log that is being opened: goes to `logEndOffset` in memory, or else to the latest snapshot in
+   * (`logStartOffset`, `logEndOffset`]. Removes the snapshots outside of that range. The caller must then replay the
+   * batches from {@link mapEndOffset} on, and call {@link finishLoading}.
+   */
+  *loadSteps(logStartOffset: Offset, logEndOffset: Offset): ReadSteps<void> {
+    this.isReplaying = true;
+    if (this.canUndoTo(logEndOffset)) return this.truncateTo(logStartOffset, logEndOffset);
+    this.removeSnapshotsOutside(logStartOffset, logEndOffset);
+    yield* this.latestSnapshotSteps(logStartOffset, logEndOffset);
+    this.removeSnapshotsOutside(logStartOffset, this.endOffset);
+  }
+
+  finishLoading(): void {
+    this.thinReplayed();
+    this.highWatermark = min64(this.highWatermark, this.endOffset);
+    this.isReplaying = false;
+  }
+
+  /**
+   * Returns a separate state from the latest snapshot in (`logStartOffset`, `offset`], for a replay of the batches from
+   * its {@link mapEndOffset} on. This state and the files stay as they are.
+   */
+  *scratchSteps(logStartOffset: Offset, offset: Offset): ReadSteps<ProducerStateManager> {
+    const scratch = new ProducerStateManager(this.environment, this.directory, this.snapshots);
+    scratch.live = this;
+    scratch.isReplaying = true;
+    scratch.highWatermark = this.highWatermark;
+    yield* scratch.latestSnapshotSteps(logStartOffset, offset);
+    return scratch;
+  }
+
+  private *latestSnapshotSteps(logStartOffset: Offset, endOffset: Offset): ReadSteps<void> {
+    // Snapshots lack the unreplicated markers. Without them the last stable offset would rise too early.
+    const { transactions } = this.live ?? this;
+    const isExpired = this.expiryTest();
+    for (const offset of this.snapshots
+      .filter(each => each > logStartOffset && each <= endOffset)
+      .reverse()) {
+      this.startEmptyAt(offset);
+      const open: Offset[] = [];
+      const content = yield* this.readSnapshotSteps(offset, entry => {
+        if (!isExpired(entry)) this.producers.set(entry.producerId, entry);
+        if (entry.currentTxnFirstOffset !== undefined) open.push(entry.currentTxnFirstOffset);
+      });
+      if (content !== undefined) return this.transactions.rewindTo(offset, open, transactions);
+    }
+    this.startEmptyAt(logStartOffset);
+  }
+
+  private startEmptyAt(offset: Offset): void {
+    this.replace(new ProducerTable(), new UnstableTransactions(), offset);
+    this.lastSnapshot = offset;
+  }
+
+  private replace(producers: ProducerTable, transactions: UnstableTransactions, endOffset: Offset): void {
+    this.release();
+    if (this.live === undefined) producers.chargeTo(this.environment.producerBudget);
+    this.producers = producers;
+    this.transactions = transactions;
+    this.settleAt(endOffset);
+  }
+
+  /** Sets {@link mapEndOffset}. The batches below it can no longer be undone in memory. */
+  settleAt(offset: Offset): void {
+    this.endOffset = offset;
+    this.journal = new UndoJournal(offset);
+  }
+
+  /**
+   * Takes the state of `from`, which describes the same records and is empty afterwards. It may also know
+   * producers whose records were deleted, and its guards stay valid. Rewrites the latest snapshot, if there is one.
+   */
+  takeOver(from: ProducerStateManager): void {
+    const { endOffset } = this;
+    const { producers, transactions, activeProducers } = from;
+    // If this write fails, `from` is still whole.
+    if (this.snapshots.includes(endOffset))
+      this.addSnapshot(
+        endOffset,
+        ProducerSnapshotFile.format(activeProducers.values(), activeProducers.size),
+      );
+    from.startEmptyAt(endOffset);
+    this.replace(producers, transactions, endOffset);
+    for (const [producerId, entry] of from.verifications) this.verifications.set(producerId, entry);
+  }
+
+  /** Adds what `before` knows of the batches below `logStartOffset`, which a replay has not seen. */
+  recall(before: ReadonlyMap<ProducerId, ProducerStateEntry>, logStartOffset: Offset): void {
+    this.producers.recall(before, logStartOffset);
+    for (const known of before.values()) {
+      if (known.currentTxnFirstOffset === undefined && this.producers.get(known.producerId) === undefined)
+        this.producers.set(known.producerId, known);
+    }
+  }
+
+  // Truncation.
+
+  /** Whether {@link truncateTo} needs no replayed state. */
+  canUndoTo(offset: Offset): boolean {
+    return offset >= this.journal.startOffset && offset <= this.endOffset;
+  }
+
+  /**
+   * Goes to the state at `logEndOffset`, and removes the snapshots outside of (`logStartOffset`, `logEndOffset`].
+   * `replayed` is a scratch state at that offset.
+   */
+  truncateTo(logStartOffset: Offset, logEndOffset: Offset, replayed?: ProducerStateManager): void {
+    this.removeSnapshotsOutside(logStartOffset, logEndOffset);
+    if (replayed === undefined) this.undoTo(logEndOffset);
+    else {
+      replayed.producers.recall(this.activeProducers, logEndOffset);
+      this.replace(replayed.producers, replayed.transactions, logEndOffset);
+    }
+    this.onLogStartOffsetIncremented(logStartOffset);
+  }
+
+  private undoTo(offset: Offset): void {
+    invariant(this.canUndoTo(offset), 'S7', () => `the producer state at ${offset} is not remembered`);
+    const reopened = new Map<ProducerId, Offset | undefined>();
+    for (const { producerId, before } of this.journal.takeFrom(offset)) {
+      this.producers.set(producerId, before);
+      reopened.set(producerId, before?.currentTxnFirstOffset);
+    }
+    this.transactions.rewindTo(
+      offset,
+      [...reopened.values()].filter(first => first !== undefined),
+    );
+    this.endOffset = offset;
+  }
+
+  /** Clears the state of a log that was emptied and continues at `offset`. */
+  truncateFullyAndStartAt(offset: Offset): void {
+    this.clearVerifications();
+    for (const snapshot of [...this.snapshots]) this.removeSnapshot(snapshot);
+    this.startEmptyAt(offset);
+  }
 }
 
 function isDamagedSnapshot(error: unknown): error is Error {
   return error instanceof CorruptSnapshotError || (error as { code?: string }).code === 'ENOENT';
-}
-
-function staleEpoch(
-  batch: { readonly producerId: ProducerId; readonly producerEpoch: number },
-  entry: ProducerStateEntry,
-): KafkaError {
-  return new KafkaError(
-    Errors.INVALID_PRODUCER_EPOCH,
-    `epoch ${batch.producerEpoch} of producer ${batch.producerId} is older than ${entry.producerEpoch}`,
-  );
-}
-
-function validateSequence(batch: RecordBatch, entry: ProducerStateEntry): void {
-  const { producerEpoch, baseSequence } = batch;
-  if (producerEpoch !== entry.producerEpoch) {
-    if (baseSequence === 0 || entry.producerEpoch === NO_PRODUCER_EPOCH) return;
-    throw new KafkaError(
-      Errors.OUT_OF_ORDER_SEQUENCE_NUMBER,
-      `sequence ${baseSequence} begins epoch ${producerEpoch} of producer ${batch.producerId}, which has to begin at 0`,
-    );
-  }
-  const last = entry.isEmpty ? NO_SEQUENCE : entry.lastSequence;
-  if (baseSequence === last + 1 || (baseSequence === 0 && last === 0x7fff_ffff)) return;
-  throw new KafkaError(
-    Errors.OUT_OF_ORDER_SEQUENCE_NUMBER,
-    `sequence ${baseSequence} of producer ${batch.producerId} does not follow ${last}, the last one written`,
-  );
 }
 
 interface EndTxnMarker {

@@ -1,10 +1,11 @@
 import type { Offset } from '../../../common/base/int64.ts';
 import type { AbortedTransaction } from './fetch-data-info.ts';
 import type { LogEnvironment } from '../log-environment.ts';
-import { replayProducerState, updateProducerState } from '../log-replay.ts';
+import { replaySteps, updateProducerState } from '../log-replay.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
-import { ProducerStateManager } from '../producers/producer-state-manager.ts';
+import { runNow } from '../segment/read-steps.ts';
+import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import type { AbortedTxn } from '../segment/transaction-index.ts';
 
 /** The log whose aborted transactions are looked up. */
@@ -68,24 +69,12 @@ export function readTransactionIndexes(
 
 /** Rebuilds the transaction index of `segment` from the producer state at its base offset and from its batches. */
 function rebuildTransactionIndex(
-  environment: LogEnvironment,
+  _environment: LogEnvironment,
   log: TransactionalLog,
   segment: LogSegment,
 ): void {
-  const { disk, logger, runtime } = environment;
-  const { baseOffset } = segment;
-  const snapshots = log.producerState.snapshotOffsets.filter(
-    offset => offset > log.logStartOffset && offset <= baseOffset,
-  );
-  const state = new ProducerStateManager(
-    disk,
-    logger,
-    log.directory,
-    snapshots,
-    () => Number.POSITIVE_INFINITY,
-  );
-  state.truncateAndReload(log.logStartOffset, baseOffset, runtime.clock.wallMs());
-  replayProducerState(state, log.segments, baseOffset);
+  const state = runNow(log.producerState.scratchSteps(log.logStartOffset, segment.baseOffset));
+  runNow(replaySteps(state, log.segments, segment.baseOffset));
   segment.indexes.transactions.index.reset();
   segment.scan(0, segment.writtenBytes, batch => {
     updateProducerState(state, batch, segment);

@@ -3,9 +3,9 @@ import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { ProducerSnapshotFile } from '../producers/producer-snapshot-file.ts';
-import { ProducerStateManager } from '../producers/producer-state-manager.ts';
+import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
-import { runInTurns, runNow } from '../segment/read-steps.ts';
+import { checkedSteps, runInTurns, runNow } from '../segment/read-steps.ts';
 import type { AbortedTxn } from '../segment/transaction-index.ts';
 import { syncSnapshot } from '../tier/boundary-snapshots.ts';
 import type { UnifiedLog } from '../unified-log.ts';
@@ -28,31 +28,28 @@ export class TransactionRebuild {
   private readonly patches: readonly Patch[];
   /** Throws if the repair is over. */
   private readonly check: () => void;
-  private readonly state: ProducerStateManager;
+  /** Set by {@link run}. */
+  private state!: ProducerStateManager;
   /** The aborted transactions of the segment that is being replayed. */
   private aborted: AbortedTxn[] = [];
   /** The position up to which that segment is replayed. */
   private position = 0;
 
   constructor(environment: LogEnvironment, log: UnifiedLog, patches: readonly Patch[], check: () => void) {
-    const { disk, logger } = environment;
-    const { baseOffset } = patches[0]!.damage.segment;
     this.environment = environment;
     this.log = log;
     this.patches = patches;
     this.check = check;
-    const snapshots = log.producerState.snapshotOffsets.filter(
-      offset => offset > log.logStartOffset && offset <= baseOffset,
-    );
-    this.state = new ProducerStateManager(disk, logger, log.directory, snapshots, () => Infinity);
   }
 
   /** Without `isWhole` only the segment's own index is rebuilt. Rejects with `RepairRefusedError` or a `DiskError`. */
   async run(isWhole: boolean): Promise<void> {
-    const { environment, log, state } = this;
+    const { environment, log } = this;
     const { baseOffset } = this.patches[0]!.damage.segment;
-    state.truncateAndReload(log.logStartOffset, baseOffset, environment.runtime.clock.wallMs());
-    let segment = log.segments.floor(state.mapEndOffset) ?? log.segments.first!;
+    const segments = [...log.segments.all];
+    const steps = log.producerState.scratchSteps(log.logStartOffset, baseOffset);
+    this.state = await runInTurns(checkedSteps(steps, this.check));
+    let segment = segments.findLast(each => each.baseOffset <= this.state.mapEndOffset) ?? segments[0]!;
     for (;;) {
       await this.replay(segment);
       const isAffected = segment.baseOffset >= baseOffset;

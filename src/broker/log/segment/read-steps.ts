@@ -16,6 +16,27 @@ export interface ReadStep {
  */
 export type ReadSteps<T> = Generator<ReadStep, T, number>;
 
+/** Calls `check` after each read of `steps`, also after a failed one. If it throws, the steps end with its error. */
+export function* checkedSteps<T>(steps: ReadSteps<T>, check: () => void): ReadSteps<T> {
+  try {
+    let step = steps.next();
+    while (step.done !== true) {
+      let resume: () => typeof step;
+      try {
+        const count = yield step.value;
+        resume = () => steps.next(count);
+      } catch (error) {
+        resume = () => steps.throw(error);
+      }
+      check();
+      step = resume();
+    }
+    return step.value;
+  } finally {
+    steps.return(undefined as T);
+  }
+}
+
 /** Runs all reads on the event loop. */
 export function runNow<T>(steps: ReadSteps<T>): T {
   let step = steps.next();

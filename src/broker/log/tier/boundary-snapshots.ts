@@ -1,11 +1,11 @@
-import type { Offset } from '../../../common/base/int64.ts';
+import { type Offset, sub64 } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { replaySteps } from '../log-replay.ts';
 import { CorruptSnapshotError, ProducerSnapshotFile } from '../producers/producer-snapshot-file.ts';
-import { ProducerStateManager } from '../producers/producer-state-manager.ts';
+import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
-import { runInTurns } from '../segment/read-steps.ts';
+import { checkedSteps, type ReadSteps, runInTurns } from '../segment/read-steps.ts';
 
 /** The log whose producer snapshots are needed. */
 export interface SnapshottedLog {
@@ -25,34 +25,21 @@ export function logChangedError(): KafkaError {
  * Returns the producer snapshot at `offset`, the base offset of a segment. A missing or damaged snapshot is replayed
  * from the batches and written. Rejects with a `DiskError` or with {@link logChangedError}.
  */
-export async function snapshotAt(
-  { disk, logger, runtime }: LogEnvironment,
-  log: SnapshottedLog,
-  offset: Offset,
-): Promise<Buffer> {
-  const { life, producerState, segments } = log;
-  const stored = producerState.readSnapshot(offset);
+export async function snapshotAt(log: SnapshottedLog, offset: Offset): Promise<Buffer> {
+  const { life } = log;
+  const first = log.segments.first!;
+  const check = (): void => {
+    if (log.life !== life || first.deleted) throw logChangedError();
+  };
+  return runInTurns(checkedSteps(snapshotSteps(log, offset), check));
+}
+
+function* snapshotSteps(log: SnapshottedLog, offset: Offset): ReadSteps<Buffer> {
+  const { producerState } = log;
+  const stored = yield* producerState.readSnapshotSteps(offset);
   if (stored !== undefined) return stored;
-  const from = producerState.snapshotOffsets
-    .filter(each => each > log.logStartOffset && each < offset)
-    .findLast(each => producerState.readSnapshot(each) !== undefined);
-  const never = (): number => Number.POSITIVE_INFINITY;
-  const state = new ProducerStateManager(
-    disk,
-    logger,
-    log.directory,
-    from === undefined ? [] : [from],
-    never,
-  );
-  state.truncateAndReload(log.logStartOffset, offset, runtime.clock.wallMs());
-  const first = segments.floor(state.mapEndOffset) ?? segments.first!;
-  const hasChanged = (): boolean => log.life !== life || first.deleted;
-  try {
-    await runInTurns(replaySteps(state, segments, offset), 0);
-  } catch (error) {
-    if (!hasChanged()) throw error;
-  }
-  if (hasChanged()) throw logChangedError();
+  const state = yield* producerState.scratchSteps(log.logStartOffset, sub64(offset, 1));
+  yield* replaySteps(state, log.segments, offset);
   const content = ProducerSnapshotFile.format(state.activeProducers.values(), state.activeProducers.size);
   producerState.addSnapshot(offset, content);
   return content;
@@ -76,7 +63,7 @@ export async function syncSnapshot(
 export function checkedSnapshot(content: Buffer | undefined, offset: Offset): Buffer {
   if (content === undefined || content.length === 0) return ProducerSnapshotFile.format([], 0);
   try {
-    ProducerSnapshotFile.parse(content);
+    ProducerSnapshotFile.check(content);
     return content;
   } catch (error) {
     if (!(error instanceof CorruptSnapshotError)) throw error;

@@ -72,7 +72,7 @@ async function auditIndex(environment: LogEnvironment, log: UploadedLog, segment
   for (let slot = 0; slot < transactions.entries; slot++)
     from = min64(from, transactions.entry(slot).firstOffset);
   const audited = [...segments.overlapping(from, segment.baseOffset), segment];
-  if (audited[0] !== segments.first) await snapshotAt(environment, log, audited[0]!.baseOffset);
+  if (audited[0] !== segments.first) await snapshotAt(log, audited[0]!.baseOffset);
   const audit = new TransactionAudit(environment, log);
   for (const each of audited) {
     const found = await damage.check(each, 'upload', undefined, audit);

@@ -3,6 +3,8 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { type EpochEntry, epochsBetween } from '../leader-epoch-file-cache.ts';
 import type { LocalLog } from '../local-log.ts';
 import type { CutLog, LogCutter } from '../log-cutter.ts';
+import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
+import { runInTurns } from '../segment/read-steps.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import type { LogOffsets } from '../log-offsets.ts';
 import type { FetchDataInfo, FetchIsolation, LogReader } from '../read/fetch-data-info.ts';
@@ -178,7 +180,7 @@ export class LogTier {
       () => local.flush(upTo),
       () => local.persistBesideSegments(),
       ...starts.flatMap(offset => [
-        () => snapshotAt(environment, log, offset),
+        () => snapshotAt(log, offset),
         () => syncSnapshot(environment, log, offset),
       ]),
       () => environment.disk.syncDirectory(log.directory),
@@ -235,7 +237,7 @@ export class LogTier {
     return this.onDisk(async () => {
       const nextOffset = log.localLogStartOffset;
       const epochs = log.leaderEpochCache.entries.filter(({ startOffset }) => startOffset < nextOffset);
-      return { nextOffset, epochs, producerSnapshot: await snapshotAt(this.environment, log, nextOffset) };
+      return { nextOffset, epochs, producerSnapshot: await snapshotAt(log, nextOffset) };
     });
   }
 
@@ -257,6 +259,7 @@ export class LogTier {
       cutter.truncateFullyAndStartAt(logStartOffset, logStartOffset);
       if (nextOffset <= logStartOffset) return;
       const { life } = log;
+      let producers: ProducerStateManager | undefined;
       const steps = [
         () => local.settled(),
         () => (log.isFuture ? undefined : this.persistLogStartOffset()),
@@ -267,6 +270,10 @@ export class LogTier {
         },
         () => syncSnapshot(environment, log, nextOffset),
         () => environment.disk.syncDirectory(log.directory),
+        async () => {
+          producers = await runInTurns(producerState.scratchSteps(logStartOffset, nextOffset));
+          if (producers.mapEndOffset !== nextOffset) throw logChangedError();
+        },
       ];
       try {
         for (const step of steps) {
@@ -283,7 +290,7 @@ export class LogTier {
         }
         throw error;
       }
-      local.dir.onDisk(() => cutter.skipTo(nextOffset, epochs));
+      local.dir.onDisk(() => cutter.skipTo(nextOffset, epochs, producers!));
       await local.syncNames();
     });
   }

@@ -46,7 +46,7 @@ export async function openCopy(
   if (nextOffset > log.logEndOffset || isGone()) return undefined;
   let producerSnapshot: Buffer;
   try {
-    producerSnapshot = await snapshotAt(environment, log, nextOffset);
+    producerSnapshot = await snapshotAt(log, nextOffset);
     if (!isGone()) await checkBeforeCopy(environment, log, segment, isGone);
   } catch (error) {
     if (isGone()) return undefined;

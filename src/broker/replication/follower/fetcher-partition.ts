@@ -1,5 +1,6 @@
 import { diff64, type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
+import type { ReadSteps } from '../../log/segment/read-steps.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
 import type { Partition } from '../partition/partition.ts';
@@ -11,7 +12,7 @@ export type FetchedPartition = FetchResponse['responses'][number]['partitions'][
  * | status   | meaning                                                                                        |
  * |----------|------------------------------------------------------------------------------------------------|
  * | fetching | it is in the fetcher's session, or in its next request                                          |
- * | waiting  | an error, the throttle, or appends that are not written yet: it is left out until that is over  |
+ * | waiting  | an error, the throttle, a truncation or unwritten appends:   it is left out until that is over  |
  * | removed  | another leader, another epoch, or no replica here any more: responses for it are dropped        |
  */
 export type FetcherPartitionStatus = 'fetching' | 'waiting' | 'removed';
@@ -28,6 +29,8 @@ export class FetcherPartition {
   status: FetcherPartitionStatus = 'fetching';
   /** A request has listed this partition, so a response may contain it. */
   isRequested = false;
+  /** A truncation waits for its turn or for its reads. The partition must not be fetched meanwhile. */
+  isTruncating = false;
   /** Failures in a row. */
   failures = 0;
   /** Records from this leader have been appended in this epoch. */
@@ -82,14 +85,12 @@ export class FetcherPartition {
   }
 
   /**
-   * Truncates a log without leader epochs to its high watermark, as Kafka did before epochs existed: nothing shows
-   * which later records the leader has.
+   * Whether the log must be truncated to its high watermark before a fetch, as Kafka did before leader epochs existed.
+   * Without epochs nothing shows which later records the leader has.
    */
-  prepare(logger: Logger): void {
+  get hasUnverifiableEnd(): boolean {
     const { log } = this;
-    if (log.latestEpoch === undefined && log.logEndOffset > log.highWatermark) {
-      this.truncate(log.highWatermark, logger);
-    }
+    return log.latestEpoch === undefined && log.logEndOffset > log.highWatermark;
   }
 
   /**
@@ -147,23 +148,23 @@ export class FetcherPartition {
    * remain, the log restarts at `leaderStart`. Otherwise a power failure before the new start is on disk could leave
    * the two replicas with different records (R1).
    */
-  truncateToDivergence(
+  *truncateToDivergence(
     leaderEpoch: LeaderEpoch,
     leaderEnd: Offset,
     leaderStart: Offset,
     logger: Logger,
-  ): void {
+  ): ReadSteps<void> {
     const { log } = this;
     const ours = log.endOffsetForEpoch(leaderEpoch);
     let offset = log.logEndOffset;
     if (ours === undefined || ours.leaderEpoch === leaderEpoch) offset = min64(offset, leaderEnd);
     if (ours !== undefined) offset = min64(offset, ours.offset);
-    this.truncate(offset, logger);
+    yield* this.truncate(offset, logger);
     if (offset <= leaderStart && log.logStartOffset < leaderStart) log.truncateFullyAndStartAt(leaderStart);
   }
 
   /** Removes the records at and after `offset` (R8). */
-  truncate(offset: Offset, logger: Logger): void {
+  *truncate(offset: Offset, logger: Logger): ReadSteps<void> {
     const { log } = this;
     const fields = {
       partition: this.partition.name,
@@ -173,17 +174,18 @@ export class FetcherPartition {
       leaderId: this.leaderId,
       leaderEpoch: this.leaderEpoch,
     };
-    if (offset < log.highWatermark) {
+    const { lastFetchedEpoch } = this;
+    yield* log.truncationSteps(offset, () => this.status !== 'removed');
+    if (offset < fields.highWatermark) {
       this.isUnclean = true;
       // The election may be long past. Any epoch after those of this log has begun without the records.
-      log.noteLoss((log.latestEpoch ?? -1) + 1);
+      log.noteLoss(lastFetchedEpoch + 1);
       logger.warn(
         'a log is cut below its high watermark, as after an unclean election: committed records are lost',
         fields,
       );
-    } else if (offset < log.logEndOffset) {
+    } else if (offset < fields.from) {
       logger.info('a log is cut to where it parts from that of the leader', fields);
     }
-    log.truncateTo(offset);
   }
 }

@@ -5,6 +5,7 @@ import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
 import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { ListOffsetsTimestamp } from '../../log/read/log-offset-lookup.ts';
+import { type ReadSteps, runInTurns } from '../../log/segment/read-steps.ts';
 import { mayUseReserve } from '../../metadata/topic-name.ts';
 import { Errors, errorCodeOf, errorName, KafkaError } from '../../../common/protocol/errors.ts';
 import type { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
@@ -87,6 +88,8 @@ export class ReplicaFetcher {
   private readonly unsavedStarts = new Set<FetcherPartition>();
   private backoffTimer: Timer | undefined;
   private failures = 0;
+  /** The number of truncations in progress. */
+  private truncations = 0;
   /** The number of partitions that are not paused. */
   private fetching = 0;
   private logStartsAskedMs = Number.NEGATIVE_INFINITY;
@@ -117,19 +120,38 @@ export class ReplicaFetcher {
     partition.status = 'waiting';
     partition.log.writeStaged();
     const settled = partition.log.settled();
-    if (settled === undefined) {
-      partition.prepare(this.logger);
-      this.resume(partition);
-    } else void settled.then(() => this.begin(partition));
+    if (settled === undefined) this.begin(partition);
+    else void settled.then(() => this.begin(partition));
   }
 
-  private begin(partition: FetcherPartition): void {
-    if (partition.status !== 'waiting') return;
-    this.resume(partition);
+  private begin(state: FetcherPartition): void {
+    if (state.status !== 'waiting') return;
+    if (!state.hasUnverifiableEnd) this.resume(state);
+    else {
+      this.truncate(state, state.truncate(state.log.highWatermark, this.logger)).then(
+        () => this.resume(state),
+        error => {
+          if (state.status !== 'waiting') return;
+          this.onPartitionFailure(state, error);
+          const retry = (): void => {
+            this.timers.delete(state);
+            this.begin(state);
+          };
+          this.timers.set(state, this.runtime.timers.after(this.backoffMs(state.failures), retry));
+        },
+      );
+    }
+  }
+
+  /** Runs the steps of a truncation. A change of leader can cause thousands of them, so they take turns. */
+  private async truncate(state: FetcherPartition, steps: ReadSteps<void>): Promise<void> {
+    state.isTruncating = true;
     try {
-      partition.prepare(this.logger);
-    } catch (error) {
-      this.onPartitionFailure(partition, error);
+      if (this.truncations++ > 0) await this.runtime.turns.answers.next();
+      if (state.status !== 'removed') await runInTurns(steps);
+    } finally {
+      this.truncations--;
+      state.isTruncating = false;
     }
   }
 
@@ -368,21 +390,21 @@ export class ReplicaFetcher {
       void this.resolveOutOfRange(outOfRange).then(() => round.end());
     }
     round.end();
-    if (round.appending.size > 0) this.leaveSlowOnes(round);
+    if (round.changing.size > 0) this.leaveSlowOnes(round);
   }
 
-  /** Pauses partitions with a slow append until it is written, so that partitions on other disks do not wait. */
+  /** Pauses partitions with a slow append or truncation until it is done, so that the others do not wait. */
   private leaveSlowOnes(round: Round): void {
     const timer = this.runtime.timers.after(SLOW_DISK_MS, () => {
       this.diskTimers.delete(timer);
-      for (const state of round.appending) {
-        round.appending.delete(state);
+      for (const state of round.changing) {
+        round.changing.delete(state);
         this.leaveOut(state);
         round.end();
       }
     });
     this.diskTimers.add(timer);
-    round.onAppended = () => {
+    round.onChanged = () => {
       if (this.diskTimers.delete(timer)) timer.cancel();
     };
   }
@@ -413,22 +435,10 @@ export class ReplicaFetcher {
       }
       const { divergingEpoch, logStartOffset, records } = fetched;
       if (divergingEpoch.epoch >= 0 || divergingEpoch.endOffset >= 0) {
-        const { fetchOffset, lastFetchedEpoch } = state;
-        const { epoch, endOffset } = divergingEpoch;
-        state.truncateToDivergence(epoch, endOffset, logStartOffset, this.logger);
-        if (state.fetchOffset >= fetchOffset && state.lastFetchedEpoch >= lastFetchedEpoch) {
-          throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the leader names no point of divergence');
-        }
-        // The leader must have the records it sent in this epoch. Truncating and refetching could loop forever.
-        if (state.hasAppended) {
-          state.contradictions++;
-          throw new KafkaError(
-            Errors.UNKNOWN_SERVER_ERROR,
-            'the leader denies records that it has given itself',
-          );
-        }
-        this.changed.add(state);
-      } else if (!state.confirm(logStartOffset)) {
+        this.truncateIn(round, state, this.divergenceSteps(state, fetched));
+        return;
+      }
+      if (!state.confirm(logStartOffset)) {
         this.changed.add(state);
       } else {
         const obstacle = this.options.resyncs.admit(state, fetched);
@@ -446,6 +456,46 @@ export class ReplicaFetcher {
     }
   }
 
+  private *divergenceSteps(
+    state: FetcherPartition,
+    { divergingEpoch, logStartOffset }: FetchedPartition,
+  ): ReadSteps<void> {
+    const { fetchOffset, lastFetchedEpoch } = state;
+    const { epoch, endOffset } = divergingEpoch;
+    yield* state.truncateToDivergence(epoch, endOffset, logStartOffset, this.logger);
+    if (state.fetchOffset >= fetchOffset && state.lastFetchedEpoch >= lastFetchedEpoch) {
+      throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the leader names no point of divergence');
+    }
+    // The leader must have the records it sent in this epoch. Truncating and refetching could loop forever.
+    if (state.hasAppended) {
+      state.contradictions++;
+      throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the leader denies records that it has given itself');
+    }
+    state.failures = state.contradictions;
+  }
+
+  private truncateIn(round: Round, state: FetcherPartition, steps: ReadSteps<void>): void {
+    const onEnd = this.awaitDisk(round, state, () => this.changed.add(state));
+    this.truncate(state, steps).then(() => onEnd(), onEnd);
+  }
+
+  /** Lets the next fetch wait for a change of the log: see {@link leaveSlowOnes}. Returns the callback for its end. */
+  private awaitDisk(round: Round, state: FetcherPartition, onDone: () => void): (error?: unknown) => void {
+    round.begin();
+    round.changing.add(state);
+    return error => {
+      const isInTime = round.changing.delete(state);
+      if (!isInTime) this.resume(state);
+      if (state.status === 'fetching') {
+        if (error !== undefined) this.onPartitionFailure(state, error);
+        else onDone();
+      }
+      if (!isInTime) return;
+      if (round.changing.size === 0) round.onChanged?.();
+      round.end();
+    };
+  }
+
   private append(state: FetcherPartition, fetched: FetchedPartition, records: Buffer, round: Round): void {
     const { log } = state;
     if (lacksRoom(state)) {
@@ -461,20 +511,9 @@ export class ReplicaFetcher {
       state.savedStartOffset ??= baseOffset;
       this.unsavedStarts.add(state);
     }
-    round.begin();
-    round.appending.add(state);
+    const onEnd = this.awaitDisk(round, state, () => this.onAppended(state, fetched, records.length));
     log.writeStaged();
-    info.onWritten(error => {
-      const isInTime = round.appending.delete(state);
-      if (!isInTime) this.resume(state);
-      if (state.status === 'fetching') {
-        if (error !== undefined) this.onPartitionFailure(state, error);
-        else this.onAppended(state, fetched, records.length);
-      }
-      if (!isInTime) return;
-      if (round.appending.size === 0) round.onAppended?.();
-      round.end();
-    });
+    info.onWritten(onEnd);
   }
 
   private takeOffsets(state: FetcherPartition, { highWatermark, logStartOffset }: FetchedPartition): void {
@@ -613,6 +652,7 @@ export class ReplicaFetcher {
       for (const state of states) {
         const start = starts.get(state);
         if (state.status !== 'waiting' || start === undefined || start instanceof KafkaError) continue;
+        if (state.isTruncating) continue;
         const { logStartOffset: before } = state.log;
         if (!state.followLogStart(start.offset)) continue;
         state.savedStartOffset ??= before;
@@ -639,7 +679,7 @@ export class ReplicaFetcher {
         if (state.status !== 'fetching') continue;
         try {
           this.moveIntoRange(state, answerFor(earliest, state).offset, answerFor(latest, state).offset);
-          this.changed.add(state);
+          if (state.status === 'fetching') this.changed.add(state);
         } catch (error) {
           this.onPartitionFailure(state, error);
         }
@@ -652,7 +692,8 @@ export class ReplicaFetcher {
   private moveIntoRange(state: FetcherPartition, leaderStart: Offset, leaderEnd: Offset): void {
     const { log } = state;
     if (leaderEnd < log.logEndOffset) {
-      state.truncate(leaderEnd, this.logger);
+      this.leaveOut(state);
+      this.resumeAfter(state, this.truncate(state, state.truncate(leaderEnd, this.logger)));
     } else if (leaderStart > log.logEndOffset) {
       if (log.hasNoRoom) {
         // Restarting the log creates files. Deleting the old records first may free space for them.
@@ -717,10 +758,10 @@ const EXPECTED_ERRORS: ReadonlySet<number> = new Set([
 
 /** The pending work from one fetch response. The next request is sent when all of it is done. */
 class Round {
-  /** The partitions with records from this response that are not written yet. */
-  readonly appending = new Set<FetcherPartition>();
-  /** Called when `appending` becomes empty. */
-  onAppended: (() => void) | undefined;
+  /** The partitions whose append or truncation for this response is not done yet. */
+  readonly changing = new Set<FetcherPartition>();
+  /** Called when `changing` becomes empty. */
+  onChanged: (() => void) | undefined;
   private readonly onDone: () => void;
   /** Starts at 1, for the handling of the response itself. */
   private pending = 1;

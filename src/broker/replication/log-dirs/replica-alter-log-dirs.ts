@@ -1,5 +1,7 @@
+import { min64, type Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { LogManager } from '../../log/directories/log-manager.ts';
+import { runInTurns } from '../../log/segment/read-steps.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { nextTurn, Sleepers } from '../../../common/runtime/waits.ts';
@@ -167,7 +169,11 @@ export class ReplicaAlterLogDirsManager {
       await beginAnew(move);
       return false;
     }
-    align(current, future);
+    const cut = align(current, future);
+    if (cut !== undefined) {
+      await runInTurns(future.truncationSteps(cut, () => !move.isEnded));
+      return false;
+    }
     if (future.logEndOffset < current.localLogStartOffset) {
       await this.skipRemotePart(move);
       return false;
@@ -216,6 +222,8 @@ export class ReplicaAlterLogDirsManager {
     // The current log may have been truncated meanwhile. The copy is truncated to match before it is used.
     if (move.isEnded) return;
     const bytes = await appended(future, parts);
+    // The copy has no high watermark, and would otherwise keep all its ended transactions in memory.
+    future.producerState.onHighWatermarkUpdated(min64(current.highWatermark, future.logEndOffset));
     move.isClose = future.logEndOffset >= logEndOffset;
     await this.pay(bytes);
   }
@@ -229,8 +237,8 @@ export class ReplicaAlterLogDirsManager {
     const nowMs = this.runtime.clock.monotonicMs();
     move.firstTryMs ??= nowMs;
     current.finishAppends(nowMs - move.firstTryMs >= QUIET_WAIT_MS);
-    align(current, future);
-    if (future.logEndOffset < current.localLogStartOffset) return false;
+    if (align(current, future) !== undefined || future.logEndOffset < current.localLogStartOffset)
+      return false;
     while (future.logEndOffset < current.logEndOffset) {
       const { slices } = current.read(future.logEndOffset, CHUNK_BYTES, 'logEnd', true);
       const parts: Buffer[] = [];
@@ -300,33 +308,30 @@ function appended(future: UnifiedLog, parts: readonly Buffer[]): Promise<number>
   });
 }
 
-/** Removes from `future` the records that `current` has deleted or truncated since they were copied. */
-function align(current: UnifiedLog, future: UnifiedLog): void {
-  cutDivergence(current, future);
+/**
+ * Empties `future` if `current` has deleted or truncated all its records since they were copied. If only its end must
+ * go, returns the offset to truncate it to.
+ */
+function align(current: UnifiedLog, future: UnifiedLog): Offset | undefined {
+  const cut = divergence(current, future);
+  if (cut === 'all') future.truncateFullyAndStartAt(current.logStartOffset);
+  else if (cut !== undefined) return cut;
   // `current` has no epochs below its start, so records that end there cannot be compared (R1).
   const start = current.logStartOffset;
   if (future.logEndOffset <= start && future.logStartOffset < start) future.truncateFullyAndStartAt(start);
+  return undefined;
 }
 
 /** Leader epochs locate the divergence, as between replicas. */
-function cutDivergence(current: UnifiedLog, future: UnifiedLog): void {
+function divergence(current: UnifiedLog, future: UnifiedLog): Offset | 'all' | undefined {
   const epoch = future.latestEpoch;
-  if (epoch === undefined) {
-    if (future.logEndOffset > current.logEndOffset) {
-      future.truncateFullyAndStartAt(current.logStartOffset);
-    }
-    return;
-  }
+  if (epoch === undefined) return future.logEndOffset > current.logEndOffset ? 'all' : undefined;
   const end = current.endOffsetForEpoch(epoch);
-  if (end === undefined) {
-    future.truncateFullyAndStartAt(current.logStartOffset);
-    return;
-  }
+  if (end === undefined) return 'all';
   const own = future.endOffsetForEpoch(end.leaderEpoch)?.offset ?? future.logStartOffset;
   const offset = own < end.offset ? own : end.offset;
-  if (end.leaderEpoch === epoch && offset >= future.logEndOffset) return;
-  if (offset < future.logStartOffset) future.truncateFullyAndStartAt(current.logStartOffset);
-  else future.truncateTo(offset);
+  if (end.leaderEpoch === epoch && offset >= future.logEndOffset) return undefined;
+  return offset < future.logStartOffset ? 'all' : offset;
 }
 
 function fieldsOf({ partition, current, future }: Move) {

@@ -5,7 +5,7 @@ import type { ClientQuotaEntity } from '../../metadata/image/client-quotas-image
 import type { Clock } from '../../../common/runtime/runtime.ts';
 import { type ClientLimit, ClientQuotaLimits } from './client-quota-limits.ts';
 import type { QuotaUsage } from './quota-usage.ts';
-import { RecentMap } from './recent-map.ts';
+import { RecentMap } from '../../../common/base/recent-map.ts';
 
 /** The client that sent a request. {@link RequestContext} has these fields. */
 export interface QuotaClient {

@@ -4,7 +4,7 @@ import { type RateWindow, SampledRate } from '../../../common/base/metrics/sampl
 import { ClientQuotaKey } from '../../../common/config/keys/quota-keys.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
 import type { QuotaUsage } from './quota-usage.ts';
-import { RecentMap } from './recent-map.ts';
+import { RecentMap } from '../../../common/base/recent-map.ts';
 
 /** The limits for new connections per second, independent of the client. */
 export interface ConnectionRateLimits {

@@ -17,7 +17,16 @@ class Harness {
   constructor(logStartOffset = 10) {
     const disk = new MemoryDisk();
     disk.makeDirectorySync('/p');
-    this.producerState = new ProducerStateManager(disk, silentLogger, '/p', [], () => 86_400_000);
+    this.producerState = new ProducerStateManager(
+      {
+        disk: disk,
+        logger: silentLogger,
+        runtime: { clock: { wallMs: () => 0 } },
+        producerIdExpirationMs: () => 86_400_000,
+      },
+      '/p',
+      [],
+    );
     this.offsets = new LogOffsets(this.log, this.producerState, logStartOffset);
   }
 

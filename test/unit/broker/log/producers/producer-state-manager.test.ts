@@ -2,15 +2,18 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { ProducerStateManager } from '../../../../../src/broker/log/producers/producer-state-manager.ts';
+import { runNow } from '../../../../../src/broker/log/segment/read-steps.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 import { MemoryDisk } from '../../../../support/memory-disk.ts';
 import { NOW_MS } from '../../../../support/manual-runtime.ts';
 import { batchOf, markerOf } from '../log-fixture.ts';
 
-function managerOn(disk: MemoryDisk, snapshots: number[] = []): ProducerStateManager {
+function managerOn(disk: MemoryDisk, snapshots: number[] = [], nowMs = NOW_MS): ProducerStateManager {
   disk.makeDirectorySync('/p');
-  return new ProducerStateManager(disk, silentLogger, '/p', snapshots, () => 86_400_000);
+  const runtime = { clock: { wallMs: () => nowMs } };
+  const environment = { disk, logger: silentLogger, runtime, producerIdExpirationMs: () => 86_400_000 };
+  return new ProducerStateManager(environment, '/p', snapshots);
 }
 
 const refusal = (code: number) => expect.objectContaining({ code });
@@ -142,7 +145,7 @@ describe('ProducerStateManager', () => {
         }
         if (snapshotAt === 0 || split === log.length) return;
         const resumed = managerOn(disk, [snapshotAt]);
-        resumed.truncateAndReload(0, snapshotAt, NOW_MS);
+        runNow(resumed.loadSteps(0, snapshotAt));
         expect(resumed.mapEndOffset).toBe(snapshotAt);
         for (const batch of log.slice(split)) apply(resumed, batch);
         const left = stateOf(resumed);
@@ -175,7 +178,7 @@ describe('ProducerStateManager', () => {
         for (const batch of log) apply(manager, batch);
         const kept = log.slice(0, -1 - count);
         const end = kept.at(-1)?.nextOffset ?? 0;
-        manager.truncateAndReload(0, end, NOW_MS);
+        runNow(manager.loadSteps(0, end));
         if (manager.mapEndOffset === end && end !== 0) fromMemory++;
         for (const batch of kept) if (batch.baseOffset >= manager.mapEndOffset) apply(manager, batch);
         const expected = managerOn(new MemoryDisk());
@@ -206,15 +209,15 @@ describe('ProducerStateManager', () => {
       damaged[at]! ^= 1;
       disk.setContent(newer, at % 2 === 0 ? damaged : content.subarray(0, at));
       const again = managerOn(disk, [1, 2]);
-      again.truncateAndReload(0, 2, NOW_MS);
+      runNow(again.loadSteps(0, 2));
       expect([again.mapEndOffset, again.activeProducers.get(1)?.lastSequence, disk.statSync(newer)]).toEqual([
         1,
         0,
         undefined,
       ]);
     }
-    const late = managerOn(disk, [1]);
-    late.truncateAndReload(0, 1, NOW_MS + 86_400_000);
+    const late = managerOn(disk, [1], NOW_MS + 86_400_000);
+    runNow(late.loadSteps(0, 1));
     expect(late.activeProducers.size).toBe(0);
   });
 });
