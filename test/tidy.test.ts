@@ -100,6 +100,9 @@ const INLINE_WAITS: readonly RegExp[] = [
   /\b([\w.]*Ms) = Math\.min\((?:[\w.]+, )?(?:\d+ \* [\w.]*Ms|\1 \* \d+)\b|Ms \*= \d/g,
 ];
 
+/** Forms of a loop that yields after a number of steps, whatever they cost. */
+const YIELDS_BY_COUNT = /_PER_TURN\b|[a-z]PerTurn\b|% [\w.]+ === 0\) (yield;|await .*([tT]urn|next))/;
+
 interface SourceFile {
   /** From the root, with slashes. */
   readonly path: string;
@@ -299,6 +302,10 @@ describe('sources', () => {
     'delayMs *= 2;',
   ])('may not wait like this: %j', code => {
     expect(inlineWaitsIn(code)).toHaveLength(1);
+  });
+
+  test('yield by the time in runtime.turns, not by a count', () => {
+    expect(found(pure, YIELDS_BY_COUNT)).toEqual([]);
   });
 
   test('keep no mutable state in modules', () => {

@@ -49,13 +49,11 @@ import type { DescribedShareGroup } from './group/share/describe-share-group.ts'
 import type { ShareGroupConfig } from './group/share/share-group-config.ts';
 import { ShareGroupService, type ShareGroupServiceOptions } from './group/share/share-group-service.ts';
 import type { DescribedStreamsGroup } from './group/streams/describe-streams-group.ts';
-import { entriesOf } from './group/streams/endpoint-partitions.ts';
 import type { StreamsGroupConfig } from './group/streams/streams-group-config.ts';
 import type { StreamsHeartbeatResult } from './group/streams/streams-group-manager.ts';
 import { validateStreamsHeartbeat } from './group/streams/streams-heartbeat-validation.ts';
 import { validateDescription } from './group/streams/topology-description.ts';
 import { type GrownTopic, TopicArrivals } from './group/classic/topic-arrivals.ts';
-import { EntryPacer } from './runtime/entry-pacer.ts';
 import { coordinatorErrorOf } from './runtime/coordinator-errors.ts';
 import { coordinatorPartitionOf } from './runtime/coordinator-partition.ts';
 import { CoordinatorRuntime } from './runtime/coordinator-runtime.ts';
@@ -81,8 +79,6 @@ export interface GroupCoordinatorOptions {
   readonly partitionCount: () => number | undefined;
 }
 
-/** The array entries of large answers that are encoded in one turn of the event loop: a few ms of work. */
-const ANSWER_ENTRIES_PER_TURN = 20_000;
 /** The members that one operation removes. The records of an operation are replayed without a pause. */
 const LEAVING_MEMBERS_MAX = 25;
 
@@ -103,8 +99,8 @@ export class GroupCoordinator {
   private readonly config: GroupCoordinatorConfig;
   private readonly partitionCount: () => number | undefined;
   private readonly shards: CoordinatorRuntime<GroupCoordinatorShard, GroupRecord>;
+  private readonly runtime: Runtime;
   private readonly arrivals: TopicArrivals;
-  private readonly largeAnswers: EntryPacer;
   private readonly consumerConfig: () => ConsumerGroupConfig;
   private readonly streamsConfig: () => StreamsGroupConfig;
   private newestTopicVersion: Offset | undefined;
@@ -125,8 +121,8 @@ export class GroupCoordinator {
       // time.
       newestTopicVersion: () => (this.newestTopicVersion ??= metadata().highestOffset),
     };
+    this.runtime = runtime;
     this.partitionCount = partitionCount;
-    this.largeAnswers = new EntryPacer(runtime, ANSWER_ENTRIES_PER_TURN);
     this.shards = new CoordinatorRuntime(runtime, logger.child('group-coordinator'), {
       topic: InternalTopic.CONSUMER_OFFSETS,
       serde: groupRecordSerde(() => metadata().features.metadataVersion),
@@ -299,8 +295,8 @@ export class GroupCoordinator {
     const result = await this.writeUnconfirmed(request.groupId, shard =>
       shard.streamsHeartbeat(context, request),
     );
-    const endpoints = result.answer.partitionsByUserEndpoint;
-    if (endpoints) await this.largeAnswers.admit(entriesOf(endpoints));
+    // The large answers of all members become ready at one moment, and encoding them takes long.
+    if (result.answer.partitionsByUserEndpoint) await this.runtime.turns.answers.next();
     return result;
   }
 

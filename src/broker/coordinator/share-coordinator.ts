@@ -41,8 +41,8 @@ export interface ShareCoordinatorOptions {
   readonly partitionCount: () => number | undefined;
 }
 
-/** The partitions of a request that are handled in one turn of the event loop: a few ms of work. */
-export const PARTITIONS_PER_TURN = 500;
+/** The size of a request whose operations are all submitted at once, so that a later request cannot overtake them. */
+export const ORDERED_PARTITIONS_MAX = 500;
 
 type Operation<P> = (
   shard: ShareCoordinatorShard,
@@ -163,7 +163,7 @@ export class ShareCoordinator implements ShareStatePersister {
     return this.each('readSummary', request, (shard, key) => shard.readSummary(key));
   }
 
-  /** The operations for the first {@link PARTITIONS_PER_TURN} partitions are submitted before this returns. */
+  /** The operations for the first {@link ORDERED_PARTITIONS_MAX} partitions are submitted before this returns. */
   private async each<Api extends ShareStateApi, P extends { readonly partition: number }>(
     api: Api,
     { groupId, topics }: ShareStateRequest<P>,
@@ -171,7 +171,8 @@ export class ShareCoordinator implements ShareStatePersister {
   ): Promise<ShareStateAnswer<Api>> {
     const answers = new Map<Uuid, Map<number, Promise<SharePartitionResult>>>();
     const isServed = groupId !== '' && topics.every(({ partitions }) => partitions.length > 0);
-    let left = PARTITIONS_PER_TURN;
+    let submitted = 0;
+    const isOver = this.runtime.turns.answers.begin();
     for (const { topicId, partitions } of isServed ? topics : []) {
       let ofTopic = answers.get(topicId);
       if (ofTopic === undefined) answers.set(topicId, (ofTopic = new Map()));
@@ -181,9 +182,7 @@ export class ShareCoordinator implements ShareStatePersister {
           data.partition,
           this.one(api, key, shard => operation(shard, key, data)),
         );
-        if (--left > 0) continue;
-        await this.runtime.turns.answers.next();
-        left = PARTITIONS_PER_TURN;
+        if (++submitted >= ORDERED_PARTITIONS_MAX && isOver()) await this.runtime.turns.answers.next();
       }
     }
     const results: ShareStateResponse['results'] = [];

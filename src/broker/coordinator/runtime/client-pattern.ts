@@ -19,9 +19,6 @@ export interface ClientPatternOptions {
  * over the limits is refused like a malformed one.
  */
 export class ClientPattern {
-  /** The matching steps allowed in one turn of the event loop: about 10 ms. */
-  static readonly STEPS_PER_TURN = 300_000;
-
   private readonly expression: { testExact(text: string): boolean; programSize(): number };
 
   /** Throws `INVALID_REGULAR_EXPRESSION`. */
@@ -36,7 +33,7 @@ export class ClientPattern {
     }
   }
 
-  /** Estimates the work of matching `name`, in the unit of {@link ClientPattern.STEPS_PER_TURN}. */
+  /** Estimates the work of matching `name`, in steps of about 30 ns. */
   steps(name: string): number {
     return this.expression.programSize() * (name.length + 1);
   }

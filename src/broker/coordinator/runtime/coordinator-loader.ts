@@ -9,10 +9,6 @@ import type { CoordinatorRecordSerde, CoordinatorShard } from './coordinator-sha
 import type { CoordinatorPartition, PartitionReader } from './partition-writer.ts';
 
 const READ_BYTES_MAX = 256 * 1024;
-/** The number of records between two readings of the clock. */
-const RECORDS_PER_LOOK = 200;
-/** The clock is also read before each record with a value of this size, bytes. */
-const LARGE_VALUE_BYTES = 1024;
 /** The most empty reads in a row at one offset. Compaction can explain a few; more mean a corrupt log. */
 const EMPTY_READS_MAX = 10;
 
@@ -160,7 +156,7 @@ function* replayBatch<R>(
       next = add64(offset, 1);
       if (offset < fromOffset) continue;
       counts.records++;
-      if (counts.records % RECORDS_PER_LOOK === 0 || (value?.length ?? 0) >= LARGE_VALUE_BYTES) yield;
+      yield;
       if (isControlBatch) {
         const type = key !== null && key.length >= 4 ? key.readInt16BE(2) : -1;
         if (type === ControlRecordType.COMMIT || type === ControlRecordType.ABORT) {

@@ -1,39 +1,37 @@
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 
 /**
- * Spreads work that becomes ready at one moment over turns of the event loop, in the order of its arrival. An example
- * is the encoding of all answers that wait for the same records. It counts entries, because the work follows too late
- * for the node's budget to measure it.
+ * Spreads many small pieces of work that become ready at one moment over turns of the event loop, in the order of their
+ * arrival. Together they take one place among the loops that wait for the budget.
  */
 export class EntryPacer {
   private readonly runtime: Runtime;
-  private readonly entriesPerTurn: number;
-  private readonly waiting: { readonly entries: number; readonly resolve: () => void }[] = [];
-  /** The entries admitted since the last pause. They may span several turns, which only makes a pause come early. */
-  private entries = 0;
+  private readonly waiting = new Set<() => void>();
+  private isAdmitting = false;
 
-  constructor(runtime: Runtime, entriesPerTurn: number) {
+  constructor(runtime: Runtime) {
     this.runtime = runtime;
-    this.entriesPerTurn = entriesPerTurn;
   }
 
-  /** Resolves when the caller may work on this many entries. */
-  async admit(entries: number): Promise<void> {
-    if (this.waiting.length === 0 && this.entries < this.entriesPerTurn) {
-      this.entries += entries;
-      return;
-    }
-    if (this.waiting.length === 0) this.runtime.turns.answers.wait(this.nextTurn);
-    return new Promise(resolve => this.waiting.push({ entries, resolve }));
+  /** Resolves when the caller may continue. */
+  admit(): Promise<void> {
+    return new Promise(resolve => {
+      this.waiting.add(resolve);
+      if (!this.isAdmitting) void this.admitAll();
+    });
   }
 
-  private readonly nextTurn = (): void => {
-    this.entries = 0;
-    while (this.waiting.length > 0 && this.entries < this.entriesPerTurn) {
-      const { entries, resolve } = this.waiting.shift()!;
-      this.entries += entries;
+  private async admitAll(): Promise<void> {
+    this.isAdmitting = true;
+    const { answers } = this.runtime.turns;
+    const isOver = answers.begin();
+    for (const resolve of this.waiting) {
+      this.waiting.delete(resolve);
       resolve();
+      // Each wait lets the admitted callers run, so that their time counts.
+      await undefined;
+      if (isOver()) await answers.next();
     }
-    if (this.waiting.length > 0) this.runtime.turns.answers.wait(this.nextTurn);
-  };
+    this.isAdmitting = false;
+  }
 }

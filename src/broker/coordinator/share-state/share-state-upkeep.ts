@@ -15,9 +15,6 @@ export interface ShareStateUpkeepOptions {
   readonly deleteRecords: (offset: Offset) => void;
 }
 
-/** The states that are visited in one turn of the event loop: a few ms of work. */
-const STATES_PER_TURN = 2_000;
-
 const PRUNE_KEY = 'prune';
 const COLD_KEY = 'snapshot-cold-partitions';
 
@@ -119,7 +116,8 @@ export class ShareStateUpkeep {
     onEnd: () => void,
   ): Result {
     const records: ShareRecord[] = [];
-    for (let i = 0; i < STATES_PER_TURN; i++) {
+    const isOver = this.context.runtime.turns.background.begin();
+    do {
       const next = states.next();
       if (next.done === true) {
         const onCompleted = (code?: number): void => {
@@ -129,7 +127,7 @@ export class ShareStateUpkeep {
       }
       const record = visit(next.value);
       if (record !== undefined) records.push(record);
-    }
+    } while (!isOver());
     this.context.timer.schedule(timerKey, 0, () => this.walk(timerKey, states, visit, onEnd));
     return { records, response: undefined, atomic: false };
   }

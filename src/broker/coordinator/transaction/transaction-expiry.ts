@@ -13,10 +13,8 @@ import { isIdle, TransactionState } from './transaction-state.ts';
 
 type Result = CoordinatorResult<void, TransactionRecord>;
 
-/** The most transactions that are aborted in one turn of the event loop. */
-const ABORTS_PER_TURN = 500;
-/** The ids that are checked in one turn of the event loop: about 5 ms of work. */
-const IDS_PER_TURN = 10_000;
+/** The most transactions whose aborts are written together. */
+const ABORTS_MAX = 500;
 
 const ABORT_KEY = 'abort-timed-out';
 const EXPIRE_KEY = 'expire-ids';
@@ -62,7 +60,7 @@ export class TransactionExpiry {
     let delayMs = this.config.abortTimedOutIntervalMs;
     for (const transactionalId of this.manager.openTransactions()) {
       if (!this.isTimedOut(transactionalId)) continue;
-      if (aborts.length === ABORTS_PER_TURN) {
+      if (aborts.length === ABORTS_MAX) {
         delayMs = 0;
         break;
       }
@@ -118,7 +116,8 @@ export class TransactionExpiry {
     const records: TransactionRecord[] = [];
     const ids = (this.ids ??= this.transactions.keys());
     let delayMs = 0;
-    for (let i = 0; i < IDS_PER_TURN; i++) {
+    const isOver = this.context.runtime.turns.background.begin();
+    do {
       const next = ids.next();
       if (next.done === true) {
         this.ids = undefined;
@@ -126,7 +125,7 @@ export class TransactionExpiry {
         break;
       }
       if (this.isExpired(next.value)) records.push({ transactionalId: next.value, metadata: null });
-    }
+    } while (!isOver());
     this.context.timer.schedule(EXPIRE_KEY, delayMs, () => this.removeExpired());
     if (records.length > 0) {
       this.context.logger.info('removing expired transactional ids', {

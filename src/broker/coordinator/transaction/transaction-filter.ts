@@ -39,12 +39,6 @@ export class TransactionFilter {
         : new TransactionalIdPattern(transactionalIdPattern);
   }
 
-  /** Estimates the work of {@link matches}, as a fraction of one turn of the event loop. */
-  cost(transactionalId: string): number {
-    const matching = this.pattern?.steps(transactionalId) ?? 0;
-    return COST_OF_ENTRY + matching / TransactionalIdPattern.STEPS_PER_TURN;
-  }
-
   /** Throws `INVALID_REGULAR_EXPRESSION`. */
   matches(transactionalId: string, metadata: TransactionMetadata): boolean {
     if (this.producerIds?.has(metadata.producerId) === false) return false;
@@ -55,6 +49,3 @@ export class TransactionFilter {
     return this.pattern?.matches(transactionalId) ?? true;
   }
 }
-
-/** Without a pattern, one turn checks 10,000 ids. */
-const COST_OF_ENTRY = 1 / 10_000;

@@ -323,7 +323,7 @@ export class TransactionManager {
   }
 
   /**
-   * Adds the ids that match `filter` to `listed`, until one turn's work is done. The next call continues `ids`. Returns
+   * Adds the ids that match `filter` to `listed`, until the turn's time is over. The next call continues `ids`. Returns
    * whether all ids have been checked. Throws `INVALID_REGULAR_EXPRESSION`.
    */
   list(
@@ -332,15 +332,15 @@ export class TransactionManager {
     listed: ListedTransaction[],
     committedOffset: Offset,
   ): boolean {
-    for (let cost = 0; cost < 1; ) {
+    const isOver = this.context.runtime.turns.answers.begin();
+    do {
       const { done, value: transactionalId } = ids.next();
       if (done === true) return true;
-      cost += filter.cost(transactionalId);
       const metadata = this.transactions.get(transactionalId, committedOffset);
       if (metadata === undefined || !filter.matches(transactionalId, metadata)) continue;
       const { producerId, state } = metadata;
       listed.push({ transactionalId, producerId, transactionState: TRANSACTION_STATE_NAMES[state] });
-    }
+    } while (!isOver());
     return false;
   }
 

@@ -1,4 +1,4 @@
-import type { Timers } from '../../../common/runtime/runtime.ts';
+import type { Runtime } from '../../../common/runtime/runtime.ts';
 
 /** The queue of staged appends of one log. */
 export interface StagedAppends {
@@ -12,22 +12,19 @@ export interface StagedAppends {
  */
 export type WriteMode = 'synchronous' | 'pooled' | 'adaptive';
 
-/** The most logs that are written in one turn. A write that must open its file first takes about 0.1 ms. */
-const LOGS_PER_TURN = 250;
-
 /**
  * Writes the staged appends of all logs of a broker at the end of each turn of the event loop, with one gathered write
- * per log. If very many logs wait, the later ones are written in the next turns, in their order.
+ * per log. If that takes too long, the later logs are written in the next turns, in their order.
  */
 export class LogWriter {
   readonly mode: WriteMode;
-  private readonly timers: Timers;
+  private readonly runtime: Pick<Runtime, 'timers' | 'turns'>;
   private queues: StagedAppends[] = [];
   private gatherers: (() => void)[] = [];
   private scheduled = false;
 
-  constructor(timers: Timers, mode: WriteMode = 'synchronous') {
-    this.timers = timers;
+  constructor(runtime: Pick<Runtime, 'timers' | 'turns'>, mode: WriteMode = 'synchronous') {
+    this.runtime = runtime;
     this.mode = mode;
   }
 
@@ -49,7 +46,7 @@ export class LogWriter {
   private runSoon(): void {
     if (this.scheduled) return;
     this.scheduled = true;
-    this.timers.soon(() => this.run());
+    this.runtime.timers.soon(() => this.run());
   }
 
   private run(): void {
@@ -66,8 +63,9 @@ export class LogWriter {
     const { queues } = this;
     this.queues = [];
     let done = 0;
+    const isOver = this.runtime.turns.beginUrgent();
     try {
-      while (done < queues.length && done < LOGS_PER_TURN) queues[done++]!.write();
+      while (done < queues.length && (done === 0 || !isOver())) queues[done++]!.write();
     } finally {
       // Even if a callback throws, the remaining logs come first in the next turn.
       if (done < queues.length) {

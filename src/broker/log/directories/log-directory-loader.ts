@@ -10,8 +10,6 @@ import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
 import { UnifiedLog } from '../unified-log.ts';
 
 const CLUSTER_METADATA_TOPIC = '__cluster_metadata';
-/** The number of logs to load before yielding to the event loop. */
-const LOGS_PER_TURN = 64;
 const FLUSHES_AT_ONCE = 8;
 
 /** Receives the partitions that {@link loadLogDirectory} finds in a log directory. */
@@ -39,6 +37,7 @@ export async function loadLogDirectory(
   const lossEpochs = directory.readLossEpochs();
   const unsynced: UnifiedLog[] = [];
   let loaded = 0;
+  const isOver = runtime.turns.loads.begin();
   for (const entry of disk.readDirectorySync(directory.path)) {
     if (!entry.isDirectory) continue;
     const parsed = parseLogDirectoryName(entry.name);
@@ -93,7 +92,8 @@ export async function loadLogDirectory(
       log.cleanerCheckpoint = min64(cleanedUpTo, log.logEndOffset);
     if (log.owesSync) unsynced.push(log);
     found.onLog(log);
-    if (++loaded % LOGS_PER_TURN === 0) await runtime.turns.loads.next();
+    loaded++;
+    if (isOver()) await runtime.turns.loads.next();
   }
   // fsync before anybody relies on the log end offsets: replicas and clients take them for a guarantee.
   while (unsynced.length > 0) await Promise.all(unsynced.splice(0, FLUSHES_AT_ONCE).map(log => log.flush()));

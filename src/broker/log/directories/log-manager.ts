@@ -149,7 +149,7 @@ export class LogManager {
       disk,
       indexMemory: new IndexMemory(options.indexMemoryBytes ?? runtime.memory.indexes.limitBytes),
       tailCache: new TailCache(tailCacheBytes, options.tailCacheBytesPerLog ?? MIB),
-      writer: new LogWriter(runtime.timers, options.writeMode ?? 'adaptive'),
+      writer: new LogWriter(runtime, options.writeMode ?? 'adaptive'),
       producerIdExpirationMs: options.producerIdExpirationMs ?? (() => 86_400_000),
       producerBudget: new ProducerBudget(runtime.memory.producers, runtime.clock, this.logger),
       verifiesTransactions: options.verifiesTransactions ?? (() => false),
@@ -467,11 +467,14 @@ export class LogManager {
 
   /** Gives every log the current configuration of its topic, in several turns of the event loop if there are many. */
   updateAllConfigs(): void {
-    const logs = [...this.registry.all()];
-    for (const log of logs) this.outdated.add(log);
-    void this.runtime.turns.background.each(logs, log => {
-      if (!this.stopped) this.updateIfOutdated(log);
-    });
+    const { turns } = this.runtime;
+    // A client may rely on the change as soon as it is answered, so as many logs as possible get it at once.
+    const isOver = turns.beginUrgent();
+    for (const log of this.registry.all()) {
+      this.outdated.add(log);
+      if (!isOver()) this.updateIfOutdated(log);
+    }
+    void turns.background.each(this.outdated, log => this.stopped || this.updateIfOutdated(log));
   }
 
   /** Whether retention and compaction may work on the log. Brings its configuration up to date first. */

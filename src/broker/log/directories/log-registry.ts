@@ -6,6 +6,8 @@ export class LogRegistry {
   private readonly currentLogs = new Map<string, UnifiedLog>();
   /** Future logs: copies that will replace the current log when a replica moves to another log directory. */
   private readonly futureLogs = new Map<string, UnifiedLog>();
+  /** The partitions that have a current or a future log. */
+  private readonly byTopic = new Map<string, Set<number>>();
   /** Second copies of a partition that were found while loading. */
   private readonly duplicateLogs: UnifiedLog[] = [];
 
@@ -38,10 +40,16 @@ export class LogRegistry {
   /** Adds a log, in place of any other log of the same partition. */
   set(log: UnifiedLog): void {
     this.logsOf(log.isFuture).set(topicPartitionKey(log.topicPartition), log);
+    const { topic, partition } = log.topicPartition;
+    this.byTopic.set(topic, (this.byTopic.get(topic) ?? new Set<number>()).add(partition));
   }
 
   remove(log: UnifiedLog): void {
     this.logsOf(log.isFuture).delete(topicPartitionKey(log.topicPartition));
+    if (this.get(log.topicPartition, !log.isFuture) !== undefined) return;
+    const { topic, partition } = log.topicPartition;
+    const partitions = this.byTopic.get(topic);
+    if (partitions?.delete(partition) && partitions.size === 0) this.byTopic.delete(topic);
   }
 
   /** Returns the duplicates found since the last call. */
@@ -57,7 +65,12 @@ export class LogRegistry {
 
   /** The logs of a topic, including future ones. */
   *ofTopic(topic: string): Iterable<UnifiedLog> {
-    for (const log of this.all()) if (log.topicPartition.topic === topic) yield log;
+    for (const partition of this.byTopic.get(topic) ?? []) yield* this.ofPartition({ topic, partition });
+  }
+
+  /** The current and the future log of a partition, if it has them. */
+  ofPartition(topicPartition: TopicPartition): UnifiedLog[] {
+    return [this.get(topicPartition), this.get(topicPartition, true)].filter(log => log !== undefined);
   }
 
   currentIn(logDir: string): UnifiedLog[] {

@@ -234,9 +234,12 @@ export class TopicsDelta {
   }
 
   private *topicsNamed(name: string): Iterable<TopicDelta | TopicImage> {
-    const ids = new Set([...this.image.byId.keys(), ...this.changedTopics.keys()]);
-    for (const id of ids) {
-      const topic = this.topic(id);
+    const ids =
+      name === ''
+        ? [...this.image.byId.keys(), ...this.changedTopics.keys()]
+        : [this.image.topic(name)?.id, this.createdTopics.get(name)];
+    for (const id of new Set(ids)) {
+      const topic = id === undefined ? undefined : this.topic(id);
       if (topic !== undefined && (name === '' || topic.name === name)) yield topic;
     }
   }

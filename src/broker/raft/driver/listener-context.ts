@@ -6,8 +6,8 @@ import { RecordsSnapshotReader } from '../storage/snapshot-file.ts';
 
 /** The most bytes that are read from the log for one listener in one turn of the event loop. */
 const CATCH_UP_BYTES = 256 * 1024;
-/** The most records that a listener gets in one turn from memory. It processes them in the same turn. */
-const RECORDS_PER_TURN = 500;
+/** The most records from memory in one call of a listener, which applies them as one change. */
+const DELIVERY_RECORDS_MAX = 500;
 
 /** The position of one listener in the log. */
 export class ListenerContext {
@@ -65,7 +65,7 @@ export function forOneTurn(batches: readonly CommittedBatch[]): readonly Committ
   let records = 0;
   const end = batches.findIndex(batch => {
     records += batch.records.length;
-    return records > RECORDS_PER_TURN;
+    return records > DELIVERY_RECORDS_MAX;
   });
   return end === -1 ? batches : batches.slice(0, Math.max(1, end));
 }

@@ -32,8 +32,6 @@ const FIRST_VERSION_OF: ReadonlyMap<Timestamp, number> = new Map([
 ]);
 
 type RequestedPartition = ListOffsetsRequest['topics'][number]['partitions'][number];
-/** The most look-ups by time in one turn of the event loop. Each may take 0.2 ms. */
-const LOOKUPS_PER_TURN = 16;
 
 interface ListedOffset {
   readonly errorCode: number;
@@ -72,7 +70,7 @@ export const listOffsetsHandler = defineHandler({
     }
     const topics: { name: string; partitions: ListedPartition[] }[] = [];
     const inTier: Promise<void>[] = [];
-    let lookups = 0;
+    const isOver = broker.runtime.turns.answers.begin();
     for (const { name, partitions } of request.topics) {
       if (mayDescribe?.(name) === false) {
         topics.push({ name, partitions: partitions.map(forbidden) });
@@ -85,8 +83,7 @@ export const listOffsetsHandler = defineHandler({
           listed.push({ ...NONE, partitionIndex, errorCode: Errors.INVALID_REQUEST });
           continue;
         }
-        if (readsRecords(timestamp) && ++lookups % LOOKUPS_PER_TURN === 0)
-          await broker.runtime.turns.answers.next();
+        if (isOver()) await broker.runtime.turns.answers.next();
         const found = listOne(context, request, name, wanted, broker);
         if (!readsTier(timestamp, broker.replicaManager.partition(name, partitionIndex)?.log)) {
           listed.push({ partitionIndex, ...(await found) });

@@ -15,8 +15,8 @@ import { defineHandler } from './handler.ts';
 type RequestedMarker = WriteTxnMarkersRequest['markers'][number];
 
 const ALL_REPLICAS = -1;
-/** The most markers in one turn of the event loop: about 1 ms of work, or 50 ms if each of them rolls a segment. */
-const MARKERS_PER_TURN = 100;
+/** The most markers in one append: about 1 ms of work, or 50 ms if each of them rolls a segment. */
+const APPEND_MARKERS_MAX = 100;
 
 /** Errors of a group coordinator that is not ready. They are returned as NOT_LEADER_OR_FOLLOWER, which is retried. */
 const NOT_READY: ReadonlySet<number> = new Set([
@@ -43,7 +43,7 @@ export const writeTxnMarkers = defineHandler({
       'markers of one turn are appended in the order of the requests, and only the wait for replicas overlaps',
     allows: ({ markers }) =>
       markers.flatMap(({ topics }) => topics).reduce((sum, topic) => sum + topic.partitionIndexes.length, 0) <
-      MARKERS_PER_TURN,
+      APPEND_MARKERS_MAX,
   },
   handle(_context, request, broker, rights) {
     // Check ClusterAction first: the audit log records each use of Alter, and a coordinator's markers are not
@@ -77,7 +77,7 @@ export async function writeTransactionMarkers(
     written.catch(() => {});
     writes.push(written);
   };
-  let left = MARKERS_PER_TURN;
+  let left = APPEND_MARKERS_MAX;
   for (const requested of markers) {
     const marker = markerOf(requested);
     let partitions: TopicPartition[] = [];
@@ -87,7 +87,7 @@ export async function writeTransactionMarkers(
       begin(marker, partitions);
       partitions = [];
       await nextTurn(broker.runtime.timers);
-      left = MARKERS_PER_TURN;
+      left = APPEND_MARKERS_MAX;
     }
     if (partitions.length > 0) begin(marker, partitions);
   }

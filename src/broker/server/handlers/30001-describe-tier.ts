@@ -6,7 +6,6 @@ import {
 import type { Input } from '../../../common/protocol/schema.ts';
 import { defineHandler } from './handler.ts';
 
-const PARTITIONS_PER_TURN = 200;
 /** Replaces a problem for a client that must not learn the names and addresses of the store. */
 const HIDDEN = 'to see the reason, you need Describe on the cluster';
 
@@ -32,7 +31,7 @@ export const describeTier = defineHandler({
       wanted === null ? rights.allowsQuietly('Describe Topic', topic) : topic === wanted;
     const partitions: TierPartition[] = [];
     const keptCopies: DescribeTierResponse['keptCopies'][number][] = [];
-    let seen = 0;
+    const isOver = runtime.turns.answers.begin();
     for (const replica of [...replicaManager.partitions()]) {
       const { log, topicPartition } = replica;
       if (log === undefined || !isAsked(topicPartition.topic)) continue;
@@ -41,7 +40,7 @@ export const describeTier = defineHandler({
         partitions.push({ ...topicPartition, ...status, problem: shown(status.problem) });
       const kept = !replica.isLeader && log.isTiered ? log.remote?.keptCopy : undefined;
       if (kept !== undefined) keptCopies.push({ ...topicPartition, ...kept });
-      if (++seen % PARTITIONS_PER_TURN === 0) await runtime.turns.answers.next();
+      if (isOver()) await runtime.turns.answers.next();
     }
     const { backup } = tier;
     return {

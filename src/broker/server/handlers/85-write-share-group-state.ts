@@ -1,5 +1,5 @@
 import { SOFTWARE_NAME } from '../../../common/client/connection/client-connection.ts';
-import { PARTITIONS_PER_TURN } from '../../coordinator/share-coordinator.ts';
+import { ORDERED_PARTITIONS_MAX } from '../../coordinator/share-coordinator.ts';
 import { failedAnswer } from '../../coordinator/share-state/share-state-apis.ts';
 import {
   WriteShareGroupStateRequest,
@@ -20,7 +20,7 @@ export const writeShareGroupState = defineHandler({
   overlap: {
     reason: 'a shard applies the writes of one turn in their order, and only the wait for replicas overlaps',
     allows: ({ topics }) =>
-      topics.reduce((sum, { partitions }) => sum + partitions.length, 0) < PARTITIONS_PER_TURN,
+      topics.reduce((sum, { partitions }) => sum + partitions.length, 0) < ORDERED_PARTITIONS_MAX,
   },
   handle: ({ software }, request, broker) =>
     broker.shareCoordinator.write(request, software?.name === SOFTWARE_NAME),

@@ -3,22 +3,18 @@ import type { MetricSource } from '../../../common/base/metrics/metrics-registry
 import { isTieredTopic } from '../../../common/config/topic/topic-config.ts';
 import type { BrokerServices } from '../broker-services.ts';
 
-/** The number of replicas to check before yielding to the event loop. */
-const REPLICAS_PER_TURN = 2_000;
-
 /** The stored configuration values that this broker cannot apply. Normally these metrics have no samples. */
 export function configMetrics(broker: BrokerServices): MetricSource {
   return function* write(page) {
     const suspended = new Set<string>();
     const tiered = new Set<string>();
     const { configs } = broker.metadata();
-    let seen = 0;
     for (const { log, topicPartition } of broker.replicaManager.partitions()) {
       const { topic } = topicPartition;
       if (log === undefined && broker.tier === undefined && isTieredTopic(configs.topic(topic)))
         tiered.add(topic);
       if (log !== undefined && log.config.unreadableKeys.length > 0) suspended.add(topic);
-      if (++seen % REPLICAS_PER_TURN === 0) yield;
+      yield;
     }
     const list = (name: string, help: string, label: string, values: Iterable<string>): void => {
       page.open(name, 'gauge', help);

@@ -7,7 +7,6 @@ import type { TlsStores } from '../network/tls-stores.ts';
 import { RecentRate } from './recent-rate.ts';
 
 const DAY_MS = 86_400_000;
-const CONNECTIONS_PER_TURN = 500;
 /** The most client software names to report. Clients choose the names. */
 const SOFTWARE_MAX = 200;
 
@@ -69,7 +68,6 @@ function* writeOpenConnections(page: MetricPage, servers: readonly SocketServer[
   const bySoftware = new Map<string, number>();
   let requests = 0;
   let answers = 0;
-  let seen = 0;
   for (const connection of servers.flatMap(server => [...server.openConnections()])) {
     if (connection.hasWaitingRequest) requests++;
     answers += connection.waitingAnswers;
@@ -79,7 +77,7 @@ function* writeOpenConnections(page: MetricPage, servers: readonly SocketServer[
     let labels = labelsOf(software?.name, software?.version);
     if (!bySoftware.has(labels) && bySoftware.size >= SOFTWARE_MAX) labels = labelsOf();
     bySoftware.set(labels, (bySoftware.get(labels) ?? 0) + 1);
-    if (++seen % CONNECTIONS_PER_TURN === 0) yield;
+    yield;
   }
   const channel = 'kafka_network_requestchannel';
   page.single(

@@ -7,9 +7,6 @@ import type { TopicsImage } from '../../metadata/image/topics-image.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
 import { writeQuantiles } from './quantiles.ts';
 
-/** The number of topics to check before yielding to the event loop. */
-const TOPICS_PER_TURN = 50;
-
 /** The cluster as a controller sees it. */
 export function controllerMetrics(
   clock: Clock,
@@ -24,13 +21,12 @@ export function controllerMetrics(
     if (counted?.topics !== topics) {
       let offline = 0;
       let imbalanced = 0;
-      let looked = 0;
       for (const { partitions } of topics.topics()) {
         for (const { leader, replicas } of partitions) {
           if (leader === NO_LEADER) offline++;
           if (leader !== replicas[0]) imbalanced++;
         }
-        if (++looked % TOPICS_PER_TURN === 0) yield;
+        yield;
       }
       counted = { topics, offline, imbalanced };
     }

@@ -1,4 +1,4 @@
-import { type MetricPage, metricLabels, SAMPLES_PER_TURN } from '../../../common/base/metrics/metric-page.ts';
+import { type MetricPage, metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
@@ -39,7 +39,6 @@ export function fetchMetrics(clock: Clock, replicaManager: ReplicaManager): Metr
 
 function* writeLags(page: MetricPage, { fetchers }: ReplicaManager): Iterable<void> {
   let longest = 0;
-  let written = 0;
   page.open(
     'kafka_server_fetcherlagmetrics_consumerlag',
     'gauge',
@@ -52,7 +51,7 @@ function* writeLags(page: MetricPage, { fetchers }: ReplicaManager): Iterable<vo
       const { topic, partition } = topicPartition;
       page.add(lag, metricLabels({ clientId, topic, partition }));
     }
-    if (++written % SAMPLES_PER_TURN === 0) yield;
+    yield;
   }
   page.open('kafka_server_replicafetchermanager_maxlag', 'gauge', 'The largest of these lags.');
   page.add(longest, FETCHER_LABELS);

@@ -11,8 +11,6 @@ const ANSWER_TIMEOUT_MS = 4_000;
 const ANSWER_MAX_BYTES = 16 * 1024 * 1024;
 /** The most partitions to track end offsets for. No lag is reported for further partitions. */
 const PARTITIONS_MAX = 50_000;
-/** The number of groups to check before yielding to the event loop. */
-const GROUPS_PER_TURN = 50;
 
 /** How far a group, or a share group, is behind in a partition. */
 export interface Lag {
@@ -79,7 +77,7 @@ export class GroupLag {
     const { topics } = metadata();
     const histories = new Map<string, EndOffsetHistory>();
     const elsewhere: TopicPartition[] = [];
-    let looked = 0;
+    const isOver = runtime.turns.metrics.begin();
     for (const partitions of this.partitions()) {
       for (const { topic, partition } of partitions) {
         const topicPartition = { topic, partition };
@@ -92,7 +90,7 @@ export class GroupLag {
         if (end !== undefined) history.add(end, runtime.clock.monotonicMs());
         else elsewhere.push(topicPartition);
       }
-      if (++looked % GROUPS_PER_TURN === 0) await runtime.turns.metrics.next();
+      if (isOver()) await runtime.turns.metrics.next();
     }
     this.histories = histories;
     // A leader that does not answer is asked again the next time.

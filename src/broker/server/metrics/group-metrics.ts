@@ -7,7 +7,6 @@ import type { GroupLag, Lag } from './group-lag.ts';
 /** Limits, because clients choose group ids: on the sums per group and topic, and on the partitions with details. */
 const SUMS_MAX = 10_000;
 const PARTITIONS_MAX = 20_000;
-const GROUPS_PER_TURN = 20;
 
 /** The states that Apache Kafka counts. */
 const CLASSIC_STATES = ['PreparingRebalance', 'CompletingRebalance', 'Stable', 'Empty', 'Dead'];
@@ -51,7 +50,7 @@ export function groupMetrics(coordinator: GroupCoordinator, groupLag: GroupLag):
         const labels = metricLabels({ consumergroup: groupId, topic, partition });
         rows.push({ labels, offset: committedOffset, lag });
       }
-      if (groups % GROUPS_PER_TURN === 0) yield;
+      yield;
     }
     const manager = 'kafka_coordinator_group_groupmetadatamanager';
     page.single(`${manager}_numgroups`, 'gauge', 'Groups of this broker.', groups);

@@ -1,10 +1,5 @@
 import { diff64, type Offset } from '../../../common/base/int64.ts';
-import {
-  type MetricPage,
-  metricLabels,
-  partitionLabels,
-  SAMPLES_PER_TURN,
-} from '../../../common/base/metrics/metric-page.ts';
+import { type MetricPage, metricLabels, partitionLabels } from '../../../common/base/metrics/metric-page.ts';
 import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
@@ -103,7 +98,7 @@ export function replicaMetrics(replicaManager: ReplicaManager): MetricSource {
       const { topic, partition: index } = partition.topicPartition;
       partitions.push(partition);
       labels.push(partitionLabels(topic, index));
-      if (partitions.length % SAMPLES_PER_TURN === 0) yield;
+      yield;
     }
     writeSummary(page, replicaManager, partitions);
     yield;
@@ -111,7 +106,7 @@ export function replicaMetrics(replicaManager: ReplicaManager): MetricSource {
       page.open(name, 'gauge', help);
       for (let index = 0; index < partitions.length; index++) {
         page.add(value(partitions[index]!), labels[index]);
-        if (index % SAMPLES_PER_TURN === 0) yield;
+        yield;
       }
     }
     for (const [name, help, value] of LEADER_GAUGES) {
@@ -119,7 +114,7 @@ export function replicaMetrics(replicaManager: ReplicaManager): MetricSource {
       for (let index = 0; index < partitions.length; index++) {
         const offset = partitions[index]!.isLeader ? value(partitions[index]!) : undefined;
         if (offset !== undefined) page.add(offset, labels[index]);
-        if (index % SAMPLES_PER_TURN === 0) yield;
+        yield;
       }
     }
   };
@@ -134,10 +129,9 @@ function* writeTraffic(page: MetricPage, replicaManager: ReplicaManager): Iterab
   for (const [field, name, help] of TOPIC_TRAFFIC) {
     page.open(`kafka_server_brokertopicmetrics_${name}_total`, 'counter', `${help} Without topic: of all.`);
     page.add(traffic[field]);
-    let written = 0;
     for (const [labels, ofTopic] of topics) {
       page.add(ofTopic[field], labels);
-      if (++written % SAMPLES_PER_TURN === 0) yield;
+      yield;
     }
   }
   for (const [field, name, help] of BROKER_TRAFFIC) {

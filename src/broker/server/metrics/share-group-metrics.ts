@@ -7,7 +7,6 @@ import type { GroupLag } from './group-lag.ts';
 
 /** The most group and topic pairs to report. Clients choose the group ids. */
 const SUMS_MAX = 10_000;
-const PARTITIONS_PER_TURN = 200;
 
 interface Backlog {
   readonly labels: string;
@@ -24,10 +23,9 @@ export function shareGroupMetrics(
   return function* write(page) {
     /** By topic, then by group. */
     const backlogs = new Map<string, Map<string, Backlog>>();
-    let partitions = 0;
     let count = 0;
     for (const { groupId, topicId, partition, startOffset } of coordinator.startOffsets()) {
-      if (++partitions % PARTITIONS_PER_TURN === 0) yield;
+      yield;
       const topic = metadata().topics.byId.get(topicId)?.name;
       const lag = topic === undefined ? undefined : groupLag.lagOf({ topic, partition }, startOffset);
       if (topic === undefined || lag === undefined) continue;

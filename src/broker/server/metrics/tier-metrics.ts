@@ -1,4 +1,4 @@
-import { type MetricPage, metricLabels, SAMPLES_PER_TURN } from '../../../common/base/metrics/metric-page.ts';
+import { type MetricPage, metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { PartitionTierStatus } from '../../tiered/manager/tier-status.ts';
@@ -117,7 +117,6 @@ function* writeTopics(page: MetricPage, tier: BrokerTier, replicaManager: Replic
   const all = TOPIC_GAUGES.map(() => 0);
   const byTopic = new Map<string, number[]>();
   let failing = 0;
-  let seen = 0;
   for (const { log, isLeader, topicPartition } of replicaManager.partitions()) {
     if (!isLeader && log?.isTiered && log.remote?.keptCopy !== undefined) failing++;
     const status = log !== undefined && isLeader ? tier.statusOf(log) : undefined;
@@ -130,8 +129,7 @@ function* writeTopics(page: MetricPage, tier: BrokerTier, replicaManager: Replic
       }
       if (status.problem !== undefined) failing++;
     }
-    // The status of a partition goes through all its remote segments.
-    if (status !== undefined || ++seen % SAMPLES_PER_TURN === 0) yield;
+    yield;
   }
   page.single(
     'odradek_tier_failing_partitions',
@@ -144,7 +142,7 @@ function* writeTopics(page: MetricPage, tier: BrokerTier, replicaManager: Replic
     page.add(all[slot]!);
     for (const [topic, sums] of byTopic) {
       page.add(sums[slot]!, metricLabels({ topic }));
-      if (++seen % SAMPLES_PER_TURN === 0) yield;
+      yield;
     }
   }
 }

@@ -1,9 +1,4 @@
-import {
-  MetricPage,
-  metricLabels,
-  partitionLabels,
-  SAMPLES_PER_TURN,
-} from '../../../common/base/metrics/metric-page.ts';
+import { MetricPage, metricLabels, partitionLabels } from '../../../common/base/metrics/metric-page.ts';
 import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { NO_LEADER, type PartitionRegistration } from '../../metadata/image/partition-registration.ts';
@@ -68,7 +63,6 @@ function* writeTopics(
   isOwn: (state: PartitionRegistration) => boolean,
 ): Iterable<void> {
   const own: [labels: string, state: PartitionRegistration][] = [];
-  let seen = 0;
   page.open('kafka_topic_partitions', 'gauge', 'Partitions of a topic.');
   for (const { name: topic, partitions } of topics.topics()) {
     for (const [partition, state] of partitions.entries()) {
@@ -76,14 +70,14 @@ function* writeTopics(
         if (partition === 0) page.add(partitions.length, metricLabels({ topic }));
         own.push([partitionLabels(topic, partition), state]);
       }
-      if (++seen % SAMPLES_PER_TURN === 0) yield;
+      yield;
     }
   }
   for (const [name, help, value] of PARTITION_GAUGES) {
     page.open(`kafka_topic_partition_${name}`, 'gauge', help);
     for (const [labels, state] of own) {
       page.add(value(state), labels);
-      if (++seen % SAMPLES_PER_TURN === 0) yield;
+      yield;
     }
   }
 }

@@ -120,7 +120,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
       disk,
       indexMemory: new IndexMemory(INDEX_MEMORY_BYTES),
       tailCache: new TailCache(TAIL_CACHE_BYTES, TAIL_CACHE_BYTES),
-      writer: new LogWriter(runtime.timers, 'synchronous'),
+      writer: new LogWriter(runtime, 'synchronous'),
       verifiesTransactions: () => false,
       producerIdExpirationMs: () => Number.MAX_SAFE_INTEGER,
       verifyChecksumsOnRead: true,

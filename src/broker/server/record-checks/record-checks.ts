@@ -1,4 +1,4 @@
-import { type MetricPage, metricLabels, SAMPLES_PER_TURN } from '../../../common/base/metrics/metric-page.ts';
+import { type MetricPage, metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import { RECORD_CHECK_KEY_NAMES } from '../../../common/config/keys/topic-keys.ts';
 import { demandOf } from '../../../common/config/topic/topic-config.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
@@ -77,9 +77,9 @@ export class RecordChecks {
   *write(page: MetricPage): Iterable<void> {
     for (const [field, help] of this.topics.size === 0 ? [] : COUNTERS) {
       page.open(`odradek_schema_${field}_batches_total`, 'counter', help);
-      for (const [index, { name, counts }] of [...this.topics.values()].entries()) {
+      for (const { name, counts } of [...this.topics.values()]) {
         page.add(counts[field], metricLabels({ topic: name }));
-        if (index % SAMPLES_PER_TURN === 0) yield;
+        yield;
       }
     }
   }

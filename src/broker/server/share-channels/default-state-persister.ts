@@ -27,9 +27,6 @@ const RETRY = new Backoff(20, 1_000);
 /** The most partitions in one request. */
 const PARTITIONS_MAX = 1_000;
 
-/** The partitions that are asked for, and those that are answered, in one turn of the event loop: a few ms each. */
-const PARTITIONS_PER_TURN = 100;
-
 /** Errors after which a call is tried again, possibly at another coordinator. */
 const PASSING: ReadonlySet<number> = new Set([
   Errors.NOT_COORDINATOR,
@@ -102,8 +99,8 @@ export class DefaultStatePersister {
       keyOf: ({ key }) => key,
       send: (leader, calls) => this.request(leader, calls),
     });
-    this.asking = new EntryPacer(runtime, PARTITIONS_PER_TURN);
-    this.answering = new EntryPacer(runtime, PARTITIONS_PER_TURN);
+    this.asking = new EntryPacer(runtime);
+    this.answering = new EntryPacer(runtime);
   }
 
   /** Returns the persister of the group coordinator, or that of the partitions' leader. */
@@ -136,7 +133,7 @@ export class DefaultStatePersister {
     const lastAttemptMs = this.runtime.clock.monotonicMs() + ATTEMPTS_MS;
     const askOne = async (topicId: Uuid, data: PartitionCall['data']): Promise<SharePartitionResult> => {
       const decision = owner && { owner, leadership: owner(groupId, topicId, data.partition) };
-      await this.asking.admit(1);
+      await this.asking.admit();
       const key = sharePartitionKey(groupId, topicId, data.partition);
       const result = await new Promise<SharePartitionResult>(resolve =>
         this.begin({
@@ -151,7 +148,7 @@ export class DefaultStatePersister {
           resolve,
         }),
       );
-      await this.answering.admit(1);
+      await this.answering.admit();
       return result;
     };
     const asked = topics.map(({ topicId, partitions }) => ({

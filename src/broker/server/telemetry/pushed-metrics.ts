@@ -7,7 +7,6 @@ const POINTS_MAX = 50_000;
 /** The most metric names on a page. Clients choose the names. */
 const NAMES_MAX = 1_000;
 const NAME_MAX_LENGTH = 150;
-const SAMPLES_PER_TURN = 100;
 
 /** The client that has pushed. */
 export interface PushingClient {
@@ -63,20 +62,19 @@ export class PushedMetrics {
   /** Writes the metrics of all clients. */
   *write(page: MetricPage): Iterable<void> {
     const families = new Map<string, Series[]>();
-    let looked = 0;
     for (const series of [...this.clients.values()]) {
       for (const each of series.values()) {
         const family = families.get(each.family);
         if (family !== undefined) family.push(each);
         else if (families.size < NAMES_MAX) families.set(each.family, [each]);
-        if (++looked % SAMPLES_PER_TURN === 0) yield;
+        yield;
       }
     }
     for (const [family, series] of families) {
       page.open(family, 'untyped', 'Pushed by clients.');
       for (const { value, labels } of series) {
         page.add(value, labels);
-        if (++looked % SAMPLES_PER_TURN === 0) yield;
+        yield;
       }
     }
   }

@@ -3,9 +3,6 @@ import { crc32c } from '../bytes/crc32c.ts';
 /** The types of Prometheus. */
 export type MetricType = 'counter' | 'gauge' | 'untyped';
 
-/** The number of samples that a source writes before it yields to the event loop. */
-export const SAMPLES_PER_TURN = 200;
-
 /** The longest text of a label, in UTF-16 units. Clients choose some of the texts. */
 const LABEL_MAX_LENGTH = 200;
 const ESCAPED: Readonly<Record<string, string>> = { '\\': '\\\\', '"': '\\"', '\n': '\\n' };

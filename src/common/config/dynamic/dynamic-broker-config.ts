@@ -24,8 +24,8 @@ export type ConfigListener = (config: KafkaConfig, before: KafkaConfig | undefin
 export class DynamicBrokerConfig {
   readonly staticConfig: KafkaConfig;
   private config: KafkaConfig;
-  /** The log configuration of topics without overrides, which is most topics. */
-  private logDefaults: LogConfig | undefined;
+  /** By the overrides of a topic. All topics without overrides share one entry. */
+  private logConfigs = new WeakMap<ReadonlyMap<string, string>, LogConfig>();
   /** The arguments of the last {@link update}. */
   private stored: readonly ReadonlyMap<string, string>[] = [];
   private readonly listeners: ConfigListener[] = [];
@@ -39,11 +39,11 @@ export class DynamicBrokerConfig {
     return this.config;
   }
 
-  /** The configuration of the logs of a topic with `own` values. */
+  /** The configuration of the logs of a topic with `own` values, which must not change afterwards. */
   logConfig(own: ReadonlyMap<string, string>): LogConfig {
-    if (own.size > 0) return logConfigOf(this.config, own);
-    this.logDefaults ??= logConfigOf(this.config, own);
-    return this.logDefaults;
+    let config = this.logConfigs.get(own);
+    if (config === undefined) this.logConfigs.set(own, (config = logConfigOf(this.config, own)));
+    return config;
   }
 
   /** Calls `listener` now, and after each change. */
@@ -65,7 +65,7 @@ export class DynamicBrokerConfig {
     const changes = changedKeys(before, config);
     // Without a changed key, the source of a value or the unreadable keys may still differ.
     this.config = config;
-    this.logDefaults = undefined;
+    this.logConfigs = new WeakMap();
     if (changes.length > 0) for (const listener of this.listeners) listener(config, before);
     return changes;
   }

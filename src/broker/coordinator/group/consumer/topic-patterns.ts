@@ -26,17 +26,14 @@ export async function resolvePatterns(
   const timestampMs = runtime.clock.wallMs();
   const version: Offset = image.highestOffset;
   const resolved = new Map<string, ResolvedPattern>();
-  let steps = 0;
+  const isOver = runtime.turns.answers.begin();
   for (const pattern of patterns) {
     const topics: string[] = [];
     const compiled = compiledOrNothing(pattern, logger);
     if (compiled !== undefined) {
       for (const { name } of image.topics.topics()) {
-        steps += compiled.steps(name);
         if (compiled.matches(name) && mayDescribe?.(name) !== false) topics.push(name);
-        if (steps < ClientPattern.STEPS_PER_TURN) continue;
-        steps = 0;
-        await runtime.turns.answers.next();
+        if (isOver()) await runtime.turns.answers.next();
       }
     }
     resolved.set(pattern, { topics: topics.sort(), version, timestampMs });

@@ -43,14 +43,6 @@ export class EndpointLists {
   }
 }
 
-/** The number of endpoints and topics in a list: a measure of the work to encode it. */
-export function entriesOf(list: readonly EndpointPartitions[]): number {
-  let entries = list.length;
-  for (const { activePartitions = [], standbyPartitions = [] } of list)
-    entries += activePartitions.length + standbyPartitions.length;
-  return entries;
-}
-
 function partitionsOf(
   tasks: Tasks,
   { subtopologies }: ConfiguredTopology,

@@ -1,12 +1,15 @@
 import { expect, test } from 'vitest';
 import { LogWriter } from '../../../../../src/broker/log/append/log-writer.ts';
 import type { Timers } from '../../../../../src/common/runtime/runtime.ts';
+import { TurnBudget } from '../../../../../src/common/runtime/turn-budget.ts';
 
-/** A writer whose turns of the event loop end when the test says so. */
+/** A writer whose turns of the event loop end when the test says so. Each write takes 1 ms. */
 function manualWriter() {
   const due: (() => void)[] = [];
-  const writer = new LogWriter({ soon: callback => void due.push(callback) } as Timers);
   const events: string[] = [];
+  const timers = { soon: callback => void due.push(callback) } as Timers;
+  const turns = new TurnBudget({ clock: { monotonicMs: () => events.length }, timers });
+  const writer = new LogWriter({ timers, turns });
   const append = (name: string) => () => writer.schedule({ write: () => void events.push(name) });
   const endTurn = (): void => {
     for (const callback of due.splice(0)) callback();
@@ -47,12 +50,12 @@ test('an append that throws loses no other', () => {
   expect(events).toEqual(['before', 'after']);
 });
 
-test('very many logs are written in several turns, in their order', () => {
+test('logs whose writes take long are written in several turns, in their order', () => {
   const { events, append, endTurn } = manualWriter();
-  const names = Array.from({ length: 300 }, (_, index) => `log ${index}`);
+  const names = Array.from({ length: 30 }, (_, index) => `log ${index}`);
   for (const name of names) append(name)();
   endTurn();
-  expect(events).toEqual(names.slice(0, 250));
+  expect(events).toEqual(names.slice(0, 20));
   append('later')();
   endTurn();
   expect(events).toEqual([...names, 'later']);
