@@ -17,7 +17,7 @@ import {
   type DeleteRecordsCallback,
   type DeleteRecordsEntry,
 } from './partition/delayed-delete-records.ts';
-import { DelayedFetch, type FetchRead, type FetchSteps, onlyAwaitsTier } from './fetch/delayed-fetch.ts';
+import { DelayedFetch, type FetchSteps } from './fetch/delayed-fetch.ts';
 import { type AppendCallback, DelayedProduce } from './append/delayed-produce.ts';
 import { CONSUMER, type FetchParams } from './fetch/fetch-params.ts';
 import { DamagePatience } from './fetch/damage-patience.ts';
@@ -127,7 +127,12 @@ export class ReplicaManager {
     this.logManager = logManager;
     this.options = options;
     const slots = config().int('max.incremental.fetch.session.cache.slots');
-    this.fetchSessions = new FetchSessions(runtime.clock, runtime.random, slots);
+    this.fetchSessions = new FetchSessions(
+      runtime.clock,
+      runtime.random,
+      slots,
+      runtime.memory.fetchSessions,
+    );
     this.alterPartitions = new AlterPartitionManager(runtime.timers, logger, {
       brokerId,
       brokerEpoch,
@@ -476,28 +481,17 @@ export class ReplicaManager {
     context: FetchContext,
     onComplete: (reads: readonly TargetRead[]) => void,
   ): (() => void) | undefined {
-    const complete = (read: FetchRead): void => {
-      this.reader.recordSent(params, read.reads);
-      onComplete(params.replicaId === CONSUMER ? this.damagePatience.soften(read.reads) : read.reads);
-    };
-    const first = this.reader.readAll(params, context);
-    const { minBytes, maxWaitMs } = params;
-    const isEmpty = context.isFull && first.reads.length === 0;
-    const isDue = first.mustAnswer || first.sizeInBytes >= minBytes || maxWaitMs <= 0 || isEmpty;
-    const isEnough = isDue && !onlyAwaitsTier(first);
-    if (isEnough && !first.isCold) {
-      complete(first);
-      return undefined;
-    }
     const steps: FetchSteps = {
-      read: () => this.reader.readAll(params, context),
+      read: targets => this.reader.readAll(params, context, targets),
       load: (read, isOver) => this.reader.load(params, context, read, isOver),
       tierWaitMs: () => this.options.config().int('remote.fetch.max.wait.ms'),
     };
-    const delayed = new DelayedFetch(this.runtime.timers, context, params, steps, complete);
-    if (isEnough) delayed.finish(first);
-    else delayed.pass(first);
-    return () => delayed.cancel();
+    const fetch = new DelayedFetch(this.runtime, context, params, steps, reads => {
+      this.reader.recordSent(params, reads);
+      onComplete(params.replicaId === CONSUMER ? this.damagePatience.soften(reads) : reads);
+    });
+    fetch.start();
+    return fetch.isDone ? undefined : () => fetch.cancel();
   }
 
   // Roles.

@@ -56,8 +56,6 @@ interface Found {
 export class ShareFetch {
   private readonly runtime: Runtime;
   private readonly params: ShareFetchParams;
-  /** The limits for each partition. */
-  private readonly limits: ShareReadLimits;
   private readonly targets: readonly ShareFetchTarget[];
   private readonly onComplete: (results: readonly ShareFetchResult[]) => void;
   /** The opened share partition of each target, by index. */
@@ -79,8 +77,6 @@ export class ShareFetch {
   ) {
     this.runtime = runtime;
     this.params = params;
-    const maxBytes = Math.max(1, Math.floor(params.maxBytes / Math.max(1, targets.length)));
-    this.limits = { maxBytes, minBytes: params.minBytes, maxRecords: params.maxRecords };
     this.targets = targets;
     this.onComplete = onComplete;
     this.isExpired = params.maxWaitMs <= 0 || params.maxRecords <= 0 || targets.length === 0;
@@ -103,6 +99,7 @@ export class ShareFetch {
   private end(): void {
     this.isDone = true;
     this.timer?.cancel();
+    this.runtime.memory.responses.stopWaiting(this.onRecords);
     for (const stop of this.stopWaiting.splice(0)) stop();
   }
 
@@ -117,16 +114,17 @@ export class ShareFetch {
     this.isLooking = true;
     this.hasProgress = false;
     const wasExpired = this.isExpired;
+    const limits = this.limits();
     const found: Found = { reads: [], errors: [], sizeInBytes: 0, isRemote: false };
     const isTurnOver = this.runtime.turns.answers.begin();
     for (let index = 0; index < this.targets.length; index++) {
       if (isTurnOver()) await this.runtime.turns.answers.next();
       if (this.isDone) return;
-      this.read(index, found);
+      this.read(index, limits, found);
     }
-    const { reads, errors, sizeInBytes, isRemote } = found;
-    const isEnough = sizeInBytes > 0 && (sizeInBytes >= this.params.minBytes || wasExpired || isRemote);
-    const results = isEnough ? await this.acquireAll(reads, errors) : errors;
+    const { errors, sizeInBytes, isRemote } = found;
+    const isEnough = sizeInBytes > 0 && (sizeInBytes >= limits.minBytes || wasExpired || isRemote);
+    const results = isEnough ? await this.acquireIfRoom(found) : errors;
     this.isLooking = false;
     if (this.isDone) return;
     if (results.length > 0 || wasExpired) {
@@ -138,13 +136,37 @@ export class ShareFetch {
     if (this.hasProgress || this.isExpired) this.lookSoon();
   }
 
+  /** The limits for each partition. A fetch does not wait for more bytes than the budget lets it read. */
+  private limits(): ShareReadLimits {
+    const { minBytes, maxRecords } = this.params;
+    const totalBytes = Math.min(this.params.maxBytes, this.runtime.memory.responses.roomBytes);
+    const maxBytes = Math.max(1, Math.floor(totalBytes / Math.max(1, this.targets.length)));
+    const isShrunk = totalBytes < this.params.maxBytes && maxBytes < minBytes;
+    return { maxBytes, minBytes: isShrunk ? 1 : minBytes, maxRecords };
+  }
+
+  /** Acquires nothing while the budget is full. The fetch then looks again when there is room. */
+  private async acquireIfRoom({ reads, errors, sizeInBytes }: Found): Promise<readonly ShareFetchResult[]> {
+    const { responses } = this.runtime.memory;
+    if (responses.isFull) {
+      responses.wait(this.onRecords);
+      return errors;
+    }
+    responses.take(sizeInBytes);
+    try {
+      return await this.acquireAll(reads, errors);
+    } finally {
+      responses.release(sizeInBytes);
+    }
+  }
+
   /** Plans a read of the target at `index`, and adds it to `found`. */
-  private read(index: number, found: Found): void {
+  private read(index: number, limits: ShareReadLimits, found: Found): void {
     const target = this.targets[index]!;
     const source = this.sourceOf(index);
     try {
       if (source instanceof KafkaError) throw source;
-      const read = source.read(this.limits, found.sizeInBytes === 0);
+      const read = source.read(limits, found.sizeInBytes === 0);
       if (read === undefined) return;
       found.reads.push({ target, source, read });
       found.sizeInBytes += read.data.sizeInBytes;
@@ -199,7 +221,7 @@ export class ShareFetch {
   private wait(): void {
     this.timer ??= this.runtime.timers.after(this.params.maxWaitMs, () => {
       this.isExpired = true;
-      if (!this.isLooking) void this.look();
+      this.lookSoon();
     });
   }
 
@@ -207,7 +229,7 @@ export class ShareFetch {
     if (this.isLooking) this.hasProgress = true;
     if (this.isScheduled || this.isLooking || this.isDone) return;
     this.isScheduled = true;
-    this.runtime.timers.soon(() => {
+    this.runtime.turns.fetches.wait(() => {
       this.isScheduled = false;
       if (!this.isDone && !this.isLooking) void this.look();
     });

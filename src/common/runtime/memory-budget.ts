@@ -1,3 +1,5 @@
+import { ResponseBudget } from './response-budget.ts';
+
 const MIB = 1024 * 1024;
 /** A smaller total would leave some parts no room for one batch of the default size. */
 const TOTAL_BYTES_MIN = 64 * MIB;
@@ -28,7 +30,7 @@ export class MemoryBudget {
   readonly totalBytes: number;
   readonly parts: MemoryPart[] = [];
   /** Responses to clients, from the read of their records until the socket has taken them. */
-  readonly responses: MemoryPart;
+  readonly responses: ResponseBudget;
   /** The state of idempotent and transactional producers in all logs. */
   readonly producers: MemoryPart;
   /** The indexes of local segments. */
@@ -43,7 +45,8 @@ export class MemoryBudget {
 
   constructor(totalBytes = DEFAULT_TOTAL_BYTES) {
     this.totalBytes = Math.max(TOTAL_BYTES_MIN, Math.floor(totalBytes));
-    this.responses = this.part('responses', 25, 256 * MIB);
+    this.responses = new ResponseBudget(this.limitOf(25, 256 * MIB));
+    this.parts.push(this.responses);
     this.producers = this.part('producers', 35);
     this.indexes = this.part('indexes', 7, 32 * MIB);
     this.fetchSessions = this.part('fetch_sessions', 10);
@@ -54,9 +57,12 @@ export class MemoryBudget {
   }
 
   /** Memory above `usefulBytes` does more good in the page cache. */
-  private part(name: string, percent: number, usefulBytes = Number.POSITIVE_INFINITY): MemoryPart {
-    const limitBytes = Math.min(usefulBytes, Math.floor((this.totalBytes * percent) / 100));
-    const part = { name, limitBytes, usedBytes: () => 0 };
+  private limitOf(percent: number, usefulBytes = Number.POSITIVE_INFINITY): number {
+    return Math.min(usefulBytes, Math.floor((this.totalBytes * percent) / 100));
+  }
+
+  private part(name: string, percent: number, usefulBytes?: number): MemoryPart {
+    const part = { name, limitBytes: this.limitOf(percent, usefulBytes), usedBytes: () => 0 };
     this.parts.push(part);
     return part;
   }

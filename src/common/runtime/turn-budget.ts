@@ -156,6 +156,8 @@ export class TurnBudget {
   readonly requests: { readonly broker: CallShare; readonly controller: CallShare };
   /** The operations of all coordinators. */
   readonly operations: CallShare;
+  /** Consumers' fetches that records or their deadline have woken. */
+  readonly fetches: LoopShare;
   /** Requests and searches that take several turns. */
   readonly answers: LoopShare;
   /** The loading of logs and of coordinators' shards, one of them in each turn. */
@@ -170,6 +172,7 @@ export class TurnBudget {
     const all: Share[] = [];
     this.requests = { broker: new CallShare(loop, all, 20), controller: new CallShare(loop, all, 20) };
     this.operations = new CallShare(loop, all, 8);
+    this.fetches = new LoopShare(loop, all, 20, 1024);
     this.answers = new LoopShare(loop, all, 8);
     this.loads = new LoopShare(loop, all, 4, 1);
     this.metrics = new LoopShare(loop, all, 4);

@@ -1,13 +1,21 @@
-import type { Timer, Timers } from '../../../common/runtime/runtime.ts';
-import type { FetchParams } from './fetch-params.ts';
+import { SMALL_RESPONSE_BYTES } from '../../../common/runtime/response-budget.ts';
+import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
+import { CONSUMER, type FetchParams } from './fetch-params.ts';
 import type { FetchContext } from './fetch-session.ts';
-import { releaseRead, type TargetRead } from './fetch-target.ts';
+import { type FetchTarget, releaseRead, type TargetRead } from './fetch-target.ts';
+
+/** A full fetch of more partitions queues with the long answers, so that other fetches do not wait behind it. */
+const NARROW_PARTITIONS_MAX = 64;
 
 /** The result of one pass over the due partitions of a fetch. */
 export interface FetchRead {
   readonly reads: readonly TargetRead[];
   /** The total over all partitions; an estimate while records are still on disk. */
   readonly sizeInBytes: number;
+  /** The size limit of the response: that of the request, or less if memory is short. */
+  readonly maxBytes: number;
+  /** The partitions have `minBytes`, or a wait cannot make the response larger. */
+  readonly isEnough: boolean;
   /** The response must not wait: it has an error or a diverging epoch. */
   readonly mustAnswer: boolean;
   /** Some of the records have to be read from disk. */
@@ -16,14 +24,10 @@ export interface FetchRead {
   readonly awaitsTier: boolean;
 }
 
-/** Whether `read` has nothing to tell yet but may get records from the tier. */
-export function onlyAwaitsTier({ awaitsTier, sizeInBytes, mustAnswer }: FetchRead): boolean {
-  return awaitsTier && sizeInBytes === 0 && !mustAnswer;
-}
-
 /** Where a {@link DelayedFetch} gets its records from. */
 export interface FetchSteps {
-  read(): FetchRead;
+  /** Reads `targets`; by default all that are due. */
+  read(targets?: readonly FetchTarget[]): FetchRead;
   /** Loads the on-disk records of `read`. It may stop early once `isOver` returns true. */
   load(read: FetchRead, isOver: () => boolean): Promise<FetchRead>;
   /** `remote.fetch.max.wait.ms` */
@@ -31,73 +35,107 @@ export interface FetchSteps {
 }
 
 /**
- * A fetch that found less than `minBytes`, or must read from disk. It does not poll: partitions wake it when they have
- * more to read. It rereads at most once per event loop turn, since one turn writes to many partitions.
+ * A fetch, which may wait for `minBytes`, for the disk or for memory. It does not poll: partitions wake it when they have
+ * more to read. It rereads at most once per event loop turn, since one turn writes to many partitions. Consumers that
+ * wake or expire together are spread over turns.
  *
  * While it has no records and waits for the tier, `remote.fetch.max.wait.ms` takes the place of `maxWaitMs`.
  */
 export class DelayedFetch {
-  private readonly timers: Timers;
+  isDone = false;
+  private readonly runtime: Runtime;
   private readonly context: FetchContext;
-  private readonly minBytes: number;
+  private readonly params: FetchParams;
   private readonly steps: FetchSteps;
-  private readonly onComplete: (read: FetchRead) => void;
-  private readonly timer: Timer;
+  private readonly onComplete: (reads: readonly TargetRead[]) => void;
+  private readonly isWide: boolean;
+  private timer: Timer | undefined;
   private tierTimer: Timer | undefined;
   private isTierWaitOver = false;
   private isScheduled = false;
   private isLoading = false;
   /** A partition reported progress during the disk read. */
   private hasProgress = false;
-  private isExpired = false;
-  private isDone = false;
+  private isExpired: boolean;
 
   constructor(
-    timers: Timers,
+    runtime: Runtime,
     context: FetchContext,
-    params: Pick<FetchParams, 'minBytes' | 'maxWaitMs' | 'ignoresHighWatermark'>,
+    params: FetchParams,
     steps: FetchSteps,
-    onComplete: (read: FetchRead) => void,
+    onComplete: (reads: readonly TargetRead[]) => void,
   ) {
-    this.timers = timers;
+    this.runtime = runtime;
     this.context = context;
-    this.minBytes = params.minBytes;
+    this.params = params;
     this.steps = steps;
     this.onComplete = onComplete;
-    this.timer = timers.after(Math.max(0, params.maxWaitMs), () => this.expire());
-    const { ignoresHighWatermark } = params;
-    context.listen(progress => {
+    this.isWide = context.isFull && context.due().length > NARROW_PARTITIONS_MAX;
+    this.isExpired = params.maxWaitMs <= 0 || (context.isFull && context.due().length === 0);
+  }
+
+  /** Answers at once, or begins to wait. */
+  start(): void {
+    this.look();
+    if (this.isDone) return;
+    const { maxWaitMs, ignoresHighWatermark } = this.params;
+    this.timer = this.runtime.timers.after(Math.max(0, maxWaitMs), () => this.expire());
+    this.context.listen(progress => {
       if (progress !== 'highWatermark' || !ignoresHighWatermark) this.lookSoon();
     });
   }
 
-  private lookSoon(): void {
+  private readonly lookSoon = (): void => {
     if (this.isLoading) this.hasProgress = true;
     if (this.isScheduled || this.isLoading || this.isDone) return;
     this.isScheduled = true;
-    this.timers.soon(() => {
+    const look = (): void => {
       this.isScheduled = false;
-      if (this.isDone || this.isLoading) return;
-      this.look();
-    });
+      if (!this.isDone && !this.isLoading && this.mayBeDue()) this.look();
+    };
+    const { timers, turns } = this.runtime;
+    if (this.params.replicaId !== CONSUMER) timers.soon(look);
+    else (this.isWide ? turns.answers : turns.fetches).wait(look);
+  };
+
+  /** Spares a wide fetch the read of its idle partitions until the others have enough. */
+  private mayBeDue(): boolean {
+    if (!this.isWide || this.isExpired) return true;
+    const read = this.steps.read(this.context.due().filter(target => !target.isIdle));
+    this.pass(read);
+    return this.isDue(read) && (read.mustAnswer || !this.waitsForMemory(read));
   }
 
   private look(): void {
     const read = this.steps.read();
-    const isEnough = this.isExpired || read.mustAnswer || read.sizeInBytes >= this.minBytes;
-    if (isEnough && !this.waitsForTier(read)) this.finish(read);
-    else this.pass(read);
+    if (!this.isDue(read)) this.pass(read);
+    else if (this.waitsForMemory(read)) {
+      this.pass(read);
+      if (this.isExpired || read.mustAnswer) this.complete(read.reads.map(withoutRecords));
+    } else if (read.isCold) void this.load(read);
+    else this.complete(read.reads);
   }
 
-  private waitsForTier(read: FetchRead): boolean {
-    return !this.isTierWaitOver && onlyAwaitsTier(read);
+  private isDue({ mustAnswer, isEnough, awaitsTier, sizeInBytes }: FetchRead): boolean {
+    if (mustAnswer) return true;
+    const waitsForTier = awaitsTier && sizeInBytes === 0 && !this.isTierWaitOver;
+    return (isEnough || this.isExpired) && !waitsForTier;
   }
 
-  /** Drops `read`, which has too little, and goes on waiting. */
-  pass(read: FetchRead): void {
+  /** Whether the budget has no room for `read`. The fetch then looks again when there is room. */
+  private waitsForMemory({ isCold, sizeInBytes }: FetchRead): boolean {
+    const { responses } = this.runtime.memory;
+    if (!responses.isFull || this.params.replicaId !== CONSUMER) return false;
+    if (!isCold && sizeInBytes <= SMALL_RESPONSE_BYTES) return false;
+    responses.wait(this.lookSoon);
+    return true;
+  }
+
+  /** Drops `read`, and goes on waiting. */
+  private pass(read: FetchRead): void {
     read.reads.forEach(releaseRead);
     if (!read.awaitsTier) return;
-    this.tierTimer ??= this.timers.after(this.steps.tierWaitMs(), () => {
+    this.tierTimer ??= this.runtime.timers.after(this.steps.tierWaitMs(), () => {
       this.isTierWaitOver = true;
       this.expire();
     });
@@ -105,7 +143,7 @@ export class DelayedFetch {
 
   private expire(): void {
     this.isExpired = true;
-    if (!this.isDone && !this.isLoading) this.look();
+    this.lookSoon();
   }
 
   /** Ends the wait without an answer: the client is gone. */
@@ -117,15 +155,11 @@ export class DelayedFetch {
 
   private end(): void {
     this.isDone = true;
-    this.timer.cancel();
     this.tierTimer?.cancel();
+    this.runtime.memory.responses.stopWaiting(this.lookSoon);
+    if (this.timer === undefined) return;
+    this.timer.cancel();
     this.context.listen(undefined);
-  }
-
-  /** Responds with `read`, after loading its on-disk records. */
-  finish(read: FetchRead): void {
-    if (read.isCold) void this.load(read);
-    else this.complete(read);
   }
 
   private async load(read: FetchRead): Promise<void> {
@@ -134,16 +168,19 @@ export class DelayedFetch {
     const loaded = await this.steps.load(read, () => this.isDone);
     this.isLoading = false;
     if (this.isDone) loaded.reads.forEach(releaseRead);
-    else if (loaded.sizeInBytes > 0 || loaded.mustAnswer || (this.isExpired && !this.waitsForTier(loaded)))
-      this.complete(loaded);
+    else if (this.isDue(loaded)) this.complete(loaded.reads);
     else {
       this.pass(loaded);
       if (this.hasProgress) this.lookSoon();
     }
   }
 
-  private complete(read: FetchRead): void {
+  private complete(reads: readonly TargetRead[]): void {
     this.end();
-    this.onComplete(read);
+    this.onComplete(reads);
   }
+}
+
+function withoutRecords({ target, result }: TargetRead): TargetRead {
+  return { target, result: { ...result, data: undefined } };
 }

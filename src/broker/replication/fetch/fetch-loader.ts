@@ -4,11 +4,14 @@ import type { Timers } from '../../../common/runtime/runtime.ts';
 import type { FetchRead } from './delayed-fetch.ts';
 import type { FetchPartitionResult } from './fetch-params.ts';
 import { type FetchTarget, releaseRead, type TargetRead } from './fetch-target.ts';
+import type { ResponseBudget } from '../../../common/runtime/response-budget.ts';
 
 /** How long an answer waits for the disk when it can leave partitions out, ms. */
 const PATIENCE_MS = 100;
 /** How long records that loaded too late for a response are kept, in ms. */
 const KEEP_LATE_MS = 10_000;
+/** An empty budget has room for this many loads, however large a topic's batches may be. */
+const LOADS_MIN = 32;
 
 export interface FetchLoaderOptions {
   readonly timers: Timers;
@@ -17,8 +20,8 @@ export interface FetchLoaderOptions {
   readonly isolation: FetchIsolation;
   /** See `FetchParams.sendsFiles`. */
   readonly sendsFiles: boolean;
-  /** The size limit of the whole response. */
-  readonly maxBytes: number;
+  /** Counts the records while they are loaded. Undefined for a follower. */
+  readonly budget: ResponseBudget | undefined;
   /** Returns the requested targets that may have records. */
   readonly due: () => readonly FetchTarget[];
   /** Reads more targets for a response that already holds `sizeInBytes`. */
@@ -36,7 +39,29 @@ export interface FetchLoaderOptions {
  * waiting then and goes into that response.
  */
 export async function loadFetch(first: FetchRead, options: FetchLoaderOptions): Promise<FetchRead> {
-  const { timers, isSession, maxBytes, due, readMore, isOver } = options;
+  let heldBytes = 0;
+  const hold = (bytes: number): void => {
+    options.budget?.take(bytes);
+    options.budget?.release(heldBytes);
+    heldBytes = bytes;
+  };
+  try {
+    return await loadInPasses(first, options, hold);
+  } finally {
+    // The connection counts the response from here on, before any other fetch is planned.
+    hold(0);
+  }
+}
+
+/** `hold` sets the bytes that the fetch counts against the budget. */
+async function loadInPasses(
+  first: FetchRead,
+  options: FetchLoaderOptions,
+  hold: (bytes: number) => void,
+): Promise<FetchRead> {
+  const { timers, isSession, budget, due, readMore, isOver } = options;
+  const { maxBytes } = first;
+  let isBacklogged = backlogTest(options, maxBytes);
   const answer = new Map<FetchTarget, TargetRead>();
   /** Targets with nothing more to read. */
   const settled = new Set<FetchTarget>();
@@ -46,7 +71,11 @@ export async function loadFetch(first: FetchRead, options: FetchLoaderOptions): 
   let mustAnswer = false;
   let awaitsTier = false;
   for (let pass = first; ; ) {
-    const loads = pass.reads.map(read => loadTarget(read, options));
+    const sizes = loadSizes(pass, sizeInBytes === 0, budget);
+    const loads = pass.reads.map((read, index) =>
+      sizes[index]! > 0 && isBacklogged(read.target) ? undefined : loadTarget(read, options),
+    );
+    hold(sizes.reduce((sum, size, index) => sum + (loads[index] instanceof Promise ? size : 0), sizeInBytes));
     const mayBeLate = isSession && pass.isCold;
     const loaded = mayBeLate ? await inTime(loads, timers) : await Promise.all(loads);
     const isFirst = sizeInBytes === 0;
@@ -56,8 +85,8 @@ export async function loadFetch(first: FetchRead, options: FetchLoaderOptions): 
       if (read === undefined) {
         const { target } = pass.reads[index]!;
         settled.add(target);
-        void Promise.resolve(loads[index]!).then(releaseRead);
-        keepLate(target, timers);
+        void Promise.resolve(loads[index]).then(late => late && releaseRead(late));
+        keepLate(target, sizes[index]!, options);
         continue;
       }
       const { target, result } = read;
@@ -76,11 +105,50 @@ export async function loadFetch(first: FetchRead, options: FetchLoaderOptions): 
     for (const { target } of planned) tried.add(target);
     if (planned.length === 0 || sizeInBytes * 2 > maxBytes || isOver()) break;
     const isEmpty = sizeInBytes === 0;
-    const rest = due().filter(target => !settled.has(target) && (isEmpty || !tried.has(target)));
+    isBacklogged = backlogTest(options, maxBytes);
+    const rest = due().filter(
+      target => !settled.has(target) && (isEmpty || !tried.has(target)) && !isBacklogged(target),
+    );
     if (rest.length === 0) break;
+    hold(sizeInBytes);
     pass = readMore(rest, sizeInBytes);
   }
-  return { reads: [...answer.values()], sizeInBytes, mustAnswer, isCold: false, awaitsTier };
+  const reads = [...answer.values()];
+  return { reads, sizeInBytes, maxBytes, isEnough: sizeInBytes > 0, mustAnswer, isCold: false, awaitsTier };
+}
+
+/**
+ * The memory that each read of `pass` may take when it is loaded. With `isFirst`, the first batch may exceed its limit,
+ * so it counts as the topic's largest.
+ */
+function loadSizes(pass: FetchRead, isFirst: boolean, budget: ResponseBudget | undefined): number[] {
+  let mayExceed = isFirst;
+  return pass.reads.map(({ target, result: { data } }) => {
+    if (budget === undefined || data === undefined) return 0;
+    const isCut = mayExceed && data.sizeInBytes >= Math.min(pass.maxBytes, target.wanted.maxBytes);
+    mayExceed &&= data.sizeInBytes === 0;
+    if (isInMemory(data)) return 0;
+    const batchBytes = isCut ? (target.partition?.log?.config.maxMessageBytes ?? 0) : 0;
+    return Math.max(data.sizeInBytes, Math.min(batchBytes, Math.floor(budget.limitBytes / LOADS_MIN)));
+  });
+}
+
+/**
+ * Returns a test of whether a target's disk still owes the session half a response. No further read starts there, or a
+ * slow disk would take the whole budget.
+ */
+function backlogTest(
+  { isSession, due }: FetchLoaderOptions,
+  maxBytes: number,
+): (target: FetchTarget) => boolean {
+  const owed = new Map<string | undefined, number>();
+  for (const { pendingLoad, partition } of isSession ? due() : []) {
+    if (pendingLoad?.late?.isRunning !== true) continue;
+    const directory = partition?.log?.logDirectory;
+    owed.set(directory, (owed.get(directory) ?? 0) + pendingLoad.late.bytes);
+  }
+  return ({ pendingLoad, partition }) =>
+    pendingLoad?.late?.isRunning !== false && (owed.get(partition?.log?.logDirectory) ?? 0) * 2 > maxBytes;
 }
 
 function mayHaveMore({ data, isAtEnd }: FetchPartitionResult): boolean {
@@ -89,7 +157,7 @@ function mayHaveMore({ data, isAtEnd }: FetchPartitionResult): boolean {
 
 /** The results of `loads`, undefined for those that are not there within {@link PATIENCE_MS}. */
 function inTime(
-  loads: readonly (TargetRead | Promise<TargetRead>)[],
+  loads: readonly (TargetRead | Promise<TargetRead> | undefined)[],
   timers: Timers,
 ): Promise<(TargetRead | undefined)[]> {
   return new Promise(resolve => {
@@ -108,15 +176,16 @@ function inTime(
 }
 
 /** Keeps a late read for a while, and wakes the waiting fetch when the read finishes. */
-function keepLate(target: FetchTarget, timers: Timers): void {
-  const late = target.pendingLoad;
-  if (late === undefined || late.isLate) return;
-  late.isLate = true;
-  void late.read.then(() => {
-    if (target.pendingLoad !== late) return;
-    timers.after(KEEP_LATE_MS, () => {
-      if (target.pendingLoad === late) target.setPendingLoad(undefined);
-    });
+function keepLate(target: FetchTarget, bytes: number, { timers, budget }: FetchLoaderOptions): void {
+  const load = target.pendingLoad;
+  if (load === undefined || load.late !== undefined) return;
+  budget?.take(bytes);
+  const late = { bytes, isRunning: true, release: () => budget?.release(bytes) };
+  load.late = late;
+  void load.read.then(() => {
+    late.isRunning = false;
+    if (target.pendingLoad !== load) return;
+    load.timer = timers.after(KEEP_LATE_MS, () => target.setPendingLoad(undefined));
     // A target without a partition has left the session.
     if (target.partition !== undefined) target.onPartitionProgress('logEnd');
   });
@@ -143,7 +212,7 @@ function loadTarget(
   const { leaderEpoch } = partition;
   let load = target.pendingLoad;
   if (load?.fetchOffset !== fetchOffset || load.leaderEpoch !== leaderEpoch || load.isolation !== isolation) {
-    load = { fetchOffset, leaderEpoch, isolation, read: loadFrom(read, data), isLate: false };
+    load = { fetchOffset, leaderEpoch, isolation, read: loadFrom(read, data) };
     target.setPendingLoad(load);
   }
   const { highWatermark, lastStableOffset, logStartOffset } = result;

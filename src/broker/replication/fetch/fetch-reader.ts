@@ -23,6 +23,8 @@ import type { FetchSource } from '../partition/replica.ts';
 import { rackAwareReplica } from './replica-selector.ts';
 import { isThrottledReplica, type ReplicationQuota } from '../replication-quota.ts';
 import type { TopicTraffic } from '../topic-traffic.ts';
+import type { ResponseBudget } from '../../../common/runtime/response-budget.ts';
+import { availableBytes } from './available-bytes.ts';
 
 /** The dependencies of a {@link FetchReader}. */
 export interface FetchReaderOptions {
@@ -52,12 +54,14 @@ export interface FetchReaderOptions {
 export class FetchReader {
   private readonly clock: Clock;
   private readonly timers: Timers;
+  private readonly budget: ResponseBudget;
   private readonly logger: Logger;
   private readonly options: FetchReaderOptions;
 
-  constructor({ clock, timers }: Runtime, logger: Logger, options: FetchReaderOptions) {
+  constructor({ clock, timers, memory }: Runtime, logger: Logger, options: FetchReaderOptions) {
     this.clock = clock;
     this.timers = timers;
+    this.budget = memory.responses;
     this.logger = logger;
     this.options = options;
   }
@@ -72,19 +76,22 @@ export class FetchReader {
     targets: readonly FetchTarget[] = context.due(),
     sizeBefore = 0,
   ): FetchRead {
+    const isConsumer = params.replicaId === CONSUMER;
+    const maxBytes = isConsumer ? Math.min(params.maxBytes, this.budget.roomBytes) : params.maxBytes;
     const reads: TargetRead[] = [];
     let sizeInBytes = sizeBefore;
     let mustAnswer = false;
     let isCold = false;
     let awaitsTier = false;
     for (const target of targets) {
-      const left = params.maxBytes - sizeInBytes;
+      const left = maxBytes - sizeInBytes;
       if (left <= 0 && !context.isFull) {
-        if (params.replicaId === CONSUMER) break;
+        if (isConsumer) break;
         // The response is full, but still record the follower's position: other requests may wait for it.
         if (!target.isNamed) continue;
       }
       const result = this.readOne(params, context.source, target, left, sizeInBytes === 0);
+      target.isIdle = result.isAtEnd;
       if (result.isAtEnd && !context.isFull && !target.isNews(result)) {
         context.settle(target);
         continue;
@@ -104,7 +111,11 @@ export class FetchReader {
         // A DeleteRecords request may be waiting for the followers to advance their log start offsets.
         (params.replicaId !== CONSUMER && target.isNewStart(result));
     }
-    return { reads, sizeInBytes, mustAnswer, isCold, awaitsTier };
+    const minBytes = Math.min(params.minBytes, maxBytes);
+    const isEnough =
+      sizeInBytes >= minBytes ||
+      (sizeInBytes > 0 && reads.reduce((sum, read) => sum + availableBytes(read, params), 0) >= minBytes);
+    return { reads, sizeInBytes, maxBytes, isEnough, mustAnswer, isCold, awaitsTier };
   }
 
   /** Loads the on-disk records that {@link readAll} found. If they are few, it reads other partitions too. */
@@ -119,7 +130,7 @@ export class FetchReader {
       isSession: !context.isFull,
       isolation: params.isolation,
       sendsFiles: params.sendsFiles === true,
-      maxBytes: params.maxBytes,
+      budget: params.replicaId === CONSUMER ? this.budget : undefined,
       due: () => context.due(),
       readMore: (targets, sizeInBytes) => this.readAll(params, context, targets, sizeInBytes),
       isOver,

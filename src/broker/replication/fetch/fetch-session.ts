@@ -5,6 +5,7 @@ import { CONSUMER, type FetchPartition } from './fetch-params.ts';
 import { FetchTarget, type FetchTargetOwner, type TargetRead } from './fetch-target.ts';
 import type { PartitionProgress } from '../partition/partition-waits.ts';
 import type { FetchSource } from '../partition/replica.ts';
+import type { MemoryPart } from '../../../common/runtime/memory-budget.ts';
 
 /**
  * Incremental fetches (KIP-227): a client names its partitions once and then only what changed, and the answers hold
@@ -26,6 +27,8 @@ export const NO_SESSION = 0;
 
 /** Until then a session that is in use is not evicted for a new one, ms. Kafka's figure. */
 const EVICTION_MIN_MS = 120_000;
+/** The heap that a partition of a session takes, beside two copies of its topic's name. */
+const TARGET_BYTES = 400;
 
 /** A partition as a Fetch request names it: by topic name up to v12, by topic id from v13. */
 export interface RequestedPartition extends FetchPartition {
@@ -83,6 +86,10 @@ function keyOf(
   return `${usesTopicIds ? partition.topicId : partition.topic}-${partition.partition}`;
 }
 
+function bytesOf(key: string): number {
+  return TARGET_BYTES + 2 * key.length;
+}
+
 /** An incremental fetch session: the client's partitions, and which of them have changed. */
 class FetchSession implements FetchTargetOwner, FetchSource, FetchContext {
   readonly id: number;
@@ -93,6 +100,8 @@ class FetchSession implements FetchTargetOwner, FetchSource, FetchContext {
   readonly createdMs: number;
   lastFetchMs: number;
   epoch = 1;
+  /** The estimated memory of the targets. */
+  bytes = 0;
   readonly errorCode = Errors.NONE;
   readonly isFull = false;
   /** The targets to read, in order. A target that returned records moves to the end. */
@@ -113,6 +122,7 @@ class FetchSession implements FetchTargetOwner, FetchSource, FetchContext {
   }
 
   private add(key: string, target: FetchTarget): void {
+    this.bytes += bytesOf(key);
     this.targets.set(key, target);
     this.dueTargets.add(target);
   }
@@ -150,6 +160,7 @@ class FetchSession implements FetchTargetOwner, FetchSource, FetchContext {
   private forget(key: string): void {
     const target = this.targets.get(key);
     if (target === undefined) return;
+    this.bytes -= bytesOf(key);
     this.targets.delete(key);
     this.dueTargets.delete(target);
     this.release(target);
@@ -259,17 +270,21 @@ class FullFetch implements FetchTargetOwner, FetchContext {
   }
 }
 
-/** The fetch sessions of a broker, at most `slots` of them. */
+/** The fetch sessions of a broker, at most `slots` of them. Consumers get none beyond the memory budget. */
 export class FetchSessions {
   /** Sessions that were ended to make room for another. */
   evictions = 0;
   private readonly clock: Clock;
   private readonly random: Random;
   private readonly slots: number;
+  private readonly memory: MemoryPart;
+  private bytes = 0;
   /** Least recently used first. */
   private readonly sessions = new Map<number, FetchSession>();
 
-  constructor(clock: Clock, random: Random, slots: number) {
+  constructor(clock: Clock, random: Random, slots: number, memory: MemoryPart) {
+    this.memory = memory;
+    memory.usedBytes = () => this.bytes;
     this.clock = clock;
     this.random = random;
     this.slots = slots;
@@ -297,7 +312,9 @@ export class FetchSessions {
       return refused(Errors.FETCH_SESSION_ID_NOT_FOUND);
     if (session.epoch !== request.sessionEpoch) return refused(Errors.INVALID_FETCH_SESSION_EPOCH);
     if (session.usesTopicIds !== request.usesTopicIds) return refused(Errors.FETCH_SESSION_TOPIC_ID_ERROR);
+    const bytesBefore = session.bytes;
     session.update(request, names);
+    this.bytes += session.bytes - bytesBefore;
     if (session.targets.size === 0) {
       this.remove(session);
       return refused(Errors.NONE);
@@ -306,24 +323,30 @@ export class FetchSessions {
     session.lastFetchMs = this.clock.monotonicMs();
     this.sessions.delete(session.id);
     this.sessions.set(session.id, session);
-    return session;
+    if (session.bytes <= bytesBefore || this.makeMemory(0, session.lastFetchMs) || session.isFollower)
+      return session;
+    this.evict(session);
+    return refused(Errors.FETCH_SESSION_ID_NOT_FOUND);
   }
 
-  /** The id of a new session for `request`, or {@link NO_SESSION} where all slots are taken. */
+  /** The id of a new session for `request`, or {@link NO_SESSION} if there is no slot or no memory for it. */
   private create(request: FetchSessionRequest, targets: readonly FetchTarget[]): number {
     const nowMs = this.clock.monotonicMs();
     const isFollower = request.replicaId !== CONSUMER;
+    const keys = request.partitions.map(requested => keyOf(requested, request.usesTopicIds));
+    const bytes = keys.reduce((sum, key) => sum + bytesOf(key), 0);
+    if (!this.makeMemory(bytes, nowMs) && !isFollower) return NO_SESSION;
     if (targets.length === 0 || !this.makeRoom(targets.length, isFollower, nowMs)) return NO_SESSION;
     const session = new FetchSession(this.newId(), request, nowMs);
-    for (const [index, requested] of request.partitions.entries()) {
-      session.take(keyOf(requested, request.usesTopicIds), targets[index]!);
-    }
+    for (const [index, key] of keys.entries()) session.take(key, targets[index]!);
+    this.bytes += session.bytes;
     this.sessions.set(session.id, session);
     return session.id;
   }
 
   private remove(session: FetchSession | undefined): boolean {
     if (session === undefined) return false;
+    this.bytes -= session.bytes;
     session.end();
     return this.sessions.delete(session.id);
   }
@@ -331,6 +354,16 @@ export class FetchSessions {
   private evict(session: FetchSession): boolean {
     this.evictions++;
     return this.remove(session);
+  }
+
+  /** Evicts idle sessions until `bytes` more fit into the budget. Returns whether they fit. */
+  private makeMemory(bytes: number, nowMs: number): boolean {
+    const fits = (): boolean => this.bytes + bytes <= this.memory.limitBytes;
+    for (const session of this.sessions.values()) {
+      if (fits() || nowMs - session.lastFetchMs <= EVICTION_MIN_MS) break;
+      this.evict(session);
+    }
+    return fits();
   }
 
   private newId(): number {

@@ -4,6 +4,7 @@ import { Errors } from '../../../common/protocol/errors.ts';
 import type { FetchPartition, FetchPartitionResult } from './fetch-params.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { PartitionProgress, PartitionWatcher } from '../partition/partition-waits.ts';
+import type { Timer } from '../../../common/runtime/runtime.ts';
 
 /** The session or fetch that is notified when a target may have more to read. */
 export interface FetchTargetOwner {
@@ -21,8 +22,10 @@ export interface PendingLoad {
   readonly isolation: FetchIsolation;
   /** Never rejects: a failure is in the result. */
   readonly read: Promise<TargetRead>;
-  /** A response was already sent without these records. */
-  isLate: boolean;
+  /** Set when a response was sent without these records. They then count against the budget until `release`. */
+  late?: { readonly bytes: number; isRunning: boolean; release(): void };
+  /** Drops late records that no fetch takes. */
+  timer?: Timer;
 }
 
 /**
@@ -34,6 +37,8 @@ export class FetchTarget implements PartitionWatcher {
   owner: FetchTargetOwner;
   /** The current request lists this partition, and the follower's state has not been updated yet. */
   isNamed = true;
+  /** The last read was at the end of the partition, which has reported no progress since. */
+  isIdle = false;
   private load: PendingLoad | undefined;
   private highWatermark: Int64 = -1;
   private logStartOffset: Int64 = -1;
@@ -56,7 +61,12 @@ export class FetchTarget implements PartitionWatcher {
 
   /** Replaces the pending load. The former one is released after its waiting fetches have made their own slices. */
   setPendingLoad(load: PendingLoad | undefined): void {
-    void this.load?.read.then(releaseRead);
+    const former = this.load;
+    former?.timer?.cancel();
+    void former?.read.then(read => {
+      releaseRead(read);
+      former.late?.release();
+    });
     this.load = load;
   }
 
@@ -70,6 +80,7 @@ export class FetchTarget implements PartitionWatcher {
   }
 
   onPartitionProgress(progress: PartitionProgress): void {
+    this.isIdle = false;
     this.owner.onTargetProgress(this, progress);
   }
 

@@ -2,7 +2,7 @@ import type { Offset } from '../../../common/base/int64.ts';
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import type { FetchRequest } from '../../../common/protocol/messages/01-fetch.ts';
-import { type DownConversion, downConvert } from '../../../common/record/down-convert.ts';
+import { downConvert } from '../../../common/record/down-convert.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { FetchPartition } from '../../replication/fetch/fetch-params.ts';
@@ -23,30 +23,32 @@ export function hasOldFormat(version: number): boolean {
   return version < FIRST_VERSION_OF_MAGIC_2;
 }
 
-/** Converts records to the newest format that clients of `version` can read. */
-export function inVersion(version: number, records: Buffer[], wanted: FetchPartition): Buffer[] {
-  if (!hasOldFormat(version)) return records;
+/** Converts records to the newest format that clients of an old `version` can read. Yields after each batch. */
+export function* inOldFormat(
+  version: number,
+  records: readonly Buffer[],
+  wanted: FetchPartition,
+): Generator<void, Buffer> {
   const magic = version >= FIRST_VERSION_OF_MAGIC_1 ? 1 : 0;
   const converted: Buffer[] = [];
-  let nextOffset = wanted.fetchOffset;
-  let bytesLeft = wanted.maxBytes;
-  for (const slice of records) {
-    if (bytesLeft <= 0) break;
-    let conversion: DownConversion;
-    try {
-      conversion = downConvert(slice, magic, nextOffset, bytesLeft);
-    } catch (error) {
-      // The converted records are returned. The next fetch begins with the ones that cannot be converted.
-      if (bytesLeft < wanted.maxBytes) break;
-      throw error;
+  let bytes = 0;
+  try {
+    for (const slice of records) {
+      for (const { position, end } of storedBatchesOf(slice)) {
+        if (bytes >= wanted.maxBytes) break;
+        const messages = downConvert(slice.subarray(position, end), magic, wanted.fetchOffset).records;
+        converted.push(messages);
+        bytes += messages.length;
+        yield;
+      }
     }
-    // Up to v2 an answer is cut at the requested size, even within a message. The client then asks for more.
-    const bytesMax = version <= LAST_VERSION_OF_HARD_LIMITS ? bytesLeft : conversion.records.length;
-    converted.push(conversion.records.subarray(0, bytesMax));
-    bytesLeft -= conversion.records.length;
-    nextOffset = conversion.nextOffset;
+  } catch (error) {
+    // The converted records are returned. The next fetch begins with the ones that cannot be converted.
+    if (bytes === 0) throw error;
   }
-  return converted;
+  // Up to v2 an answer is cut at the requested size, even within a message. The client then asks for more.
+  const isCut = version <= LAST_VERSION_OF_HARD_LIMITS && bytes > 0;
+  return Buffer.concat(converted, isCut ? Math.min(bytes, wanted.maxBytes) : bytes);
 }
 
 /**
@@ -59,17 +61,19 @@ export async function behindUnreadable(
   broker: BrokerServices,
   mayRead?: (topic: string) => boolean,
 ): Promise<FetchRequest> {
-  const topics = await Promise.all(
-    request.topics.map(async each => {
-      if (mayRead?.(each.topic) === false) return each;
-      const partitions = await Promise.all(
-        each.partitions.map(async wanted => {
-          return { ...wanted, fetchOffset: await readableFrom(each.topic, wanted, broker) };
-        }),
-      );
-      return { ...each, partitions };
-    }),
-  );
+  const { answers } = broker.runtime.turns;
+  const isTurnOver = answers.begin();
+  const topics: FetchRequest['topics'][number][] = [];
+  // One partition at a time, because each look holds a batch in memory.
+  for (const each of request.topics) {
+    const partitions = [...each.partitions];
+    topics.push({ ...each, partitions });
+    if (mayRead?.(each.topic) === false) continue;
+    for (const [index, wanted] of partitions.entries()) {
+      if (isTurnOver()) await answers.next();
+      partitions[index] = { ...wanted, fetchOffset: await readableFrom(each.topic, wanted, broker) };
+    }
+  }
   return { ...request, topics };
 }
 
@@ -88,11 +92,15 @@ async function readableFrom(
       // A look at the tier starts the download that the fetch gets, so it has the size of the fetch.
       const size = offset < log.localLogStartOffset ? partitionMaxBytes : maxBytes;
       const { slices } = log.read(offset, size, 'highWatermark', true);
-      for (const slice of slices) {
-        for (const batch of storedBatchesOf(await slice.load())) {
-          if (isReadable(batch, offset)) return offset;
-          offset = batch.nextOffset;
+      try {
+        for (const slice of slices) {
+          for (const batch of storedBatchesOf(await slice.load())) {
+            if (isReadable(batch, offset)) return offset;
+            offset = batch.nextOffset;
+          }
         }
+      } finally {
+        for (const slice of slices) slice.release();
       }
       if (offset === before) return offset;
     }

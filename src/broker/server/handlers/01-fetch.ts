@@ -28,9 +28,10 @@ import { type Answer, defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { leaderIdAndEpoch } from './partition-metadata.ts';
 import { knownErrorCode } from './storage-error.ts';
-import { behindUnreadable, hasOldFormat, inVersion } from './01-fetch-old-formats.ts';
+import { behindUnreadable, hasOldFormat, inOldFormat } from './01-fetch-old-formats.ts';
 
 const READ_COMMITTED = 1;
+const NO_RECORDS: readonly Buffer[] = [];
 /** The size of the length field in front of a response. */
 const LENGTH_BYTES = 4;
 const FIRST_VERSION_OF_STORAGE_ERROR = 6;
@@ -133,11 +134,12 @@ function serve(
         return;
       }
       const { sessionId, included } = session.finish(reads);
-      const answers = included.map(read => answerOf(context, read));
-      if (hasOldFormat(context.apiVersion))
-        broker.replicaManager.traffic.fetchConversions += answers.filter(
-          ({ records }) => records.length > 0,
-        ).length;
+      const answers = included.map(answerOf);
+      if (hasOldFormat(context.apiVersion)) {
+        const converting = convertAll(context, answers, broker).finally(() => reads.forEach(releaseRead));
+        resolve(converting.then(converted => responseOf(context, sessionId, converted, broker)));
+        return;
+      }
       context.onSent?.(() => reads.forEach(releaseRead));
       resolve(responseOf(context, sessionId, answers, broker));
     });
@@ -287,18 +289,38 @@ function uvarintBytes(value: number): number {
   return bytes;
 }
 
-/** The records of one partition, in the format of the request's version. None has to be loaded any more. */
-function answerOf(context: RequestContext, { target, result }: TargetRead): PartitionAnswer {
-  const { wanted } = target;
-  const inFile = result.data?.inFile;
-  if (inFile !== undefined) return { wanted, result, errorCode: result.errorCode, records: [inFile] };
-  try {
-    const records = (result.data?.slices ?? []).map(slice => slice.load() as Buffer);
-    const inFormat = inVersion(context.apiVersion, records, wanted);
-    return { wanted, result, errorCode: result.errorCode, records: inFormat };
-  } catch (error) {
-    return unreadable(wanted, result, error);
+/** The records of one partition as they are stored. None has to be loaded any more. */
+function answerOf({ target: { wanted }, result }: TargetRead): PartitionAnswer {
+  const { data, errorCode } = result;
+  if (data === undefined || data.sizeInBytes === 0) return { wanted, result, errorCode, records: NO_RECORDS };
+  const records = data.inFile ? [data.inFile] : data.slices.map(slice => slice.load() as Buffer);
+  return { wanted, result, errorCode, records };
+}
+
+/** Converts the records to an old format, over several turns. Meanwhile both forms count against the budget. */
+async function convertAll(
+  { apiVersion }: RequestContext,
+  stored: readonly PartitionAnswer[],
+  { runtime: { memory, turns }, replicaManager }: BrokerServices,
+): Promise<PartitionAnswer[]> {
+  const heldBytes = 2 * stored.reduce((sum, { result }) => sum + (result.data?.sizeInBytes ?? 0), 0);
+  memory.responses.take(heldBytes);
+  const isTurnOver = turns.answers.begin();
+  const answers = [...stored];
+  for (const [index, answer] of stored.entries()) {
+    if (answer.records.length === 0) continue;
+    try {
+      const steps = inOldFormat(apiVersion, answer.records as Buffer[], answer.wanted);
+      let step = steps.next();
+      for (; !step.done; step = steps.next()) if (isTurnOver()) await turns.answers.next();
+      answers[index] = { ...answer, records: [step.value] };
+      replicaManager.traffic.fetchConversions++;
+    } catch (error) {
+      answers[index] = unreadable(answer.wanted, answer.result, error);
+    }
   }
+  memory.responses.release(heldBytes);
+  return answers;
 }
 
 function unreadable(wanted: FetchPartition, result: FetchPartitionResult, error: unknown): PartitionAnswer {

@@ -39,10 +39,13 @@ export const shareFetch = defineHandler({
     const isFinal = request.shareSessionEpoch === FINAL_EPOCH;
     const isFetch = !isFinal && !isRenewal;
     const fetching = isFetch ? fetch(context, request, session, broker, mayRead) : [];
-    const [acknowledged, fetched] = await Promise.all([acknowledging, fetching]);
+    const [acknowledged, fetched] = await Promise.all([
+      acknowledging,
+      counted(fetching, acknowledging, broker),
+    ]);
     if (isFinal) void broker.sharePartitions.endSession(session);
     if (fetched === undefined) return undefined;
-    const sizeInBytes = fetched.reduce((size, { records }) => size + bytesOf(records), 0);
+    const sizeInBytes = sizeOf(fetched);
     const empty = isFetch ? session.alsoListed(fetched).map(id => ({ error: undefined, ...id })) : [];
     return {
       // The records are already acquired, so the client gets them and is throttled afterwards.
@@ -54,6 +57,24 @@ export const shareFetch = defineHandler({
     };
   },
 });
+
+/** Returns the fetched records, which count against the budget while they wait for the acknowledgements. */
+async function counted(
+  fetching: Results | Promise<Results | undefined>,
+  acknowledging: unknown,
+  { runtime }: BrokerServices,
+): Promise<Results | undefined> {
+  const fetched = await fetching;
+  const bytes = sizeOf(fetched ?? []);
+  runtime.memory.responses.take(bytes);
+  await Promise.allSettled([acknowledging]);
+  runtime.memory.responses.release(bytes);
+  return fetched;
+}
+
+function sizeOf(fetched: Results): number {
+  return fetched.reduce((size, { records }) => size + bytesOf(records), 0);
+}
 
 function bytesOf(records: readonly Buffer[] | undefined): number {
   return (records ?? []).reduce((size, { length }) => size + length, 0);

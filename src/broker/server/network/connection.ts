@@ -6,9 +6,11 @@ import type { CallShare } from '../../../common/runtime/turn-budget.ts';
 import type { Identity } from '../modules/module-types.ts';
 import type { RequestAccount, RequestBudget } from './request-budget.ts';
 import type { Outcome, Peer, RequestRouter, RoutedContext, RoutedRequest } from './request-router.ts';
-import { UnanswerableRequestError, withOwnMemory } from './request-codec.ts';
+import { UnanswerableRequestError } from './request-codec.ts';
 import { SaslAuthenticator } from './sasl-authenticator.ts';
 import type { SaslListener } from './sasl-listener.ts';
+import { ResponseSender } from './response-sender.ts';
+import { SMALL_RESPONSE_BYTES } from '../../../common/runtime/response-budget.ts';
 
 /** The settings and services that all connections of one endpoint share. */
 export interface ConnectionOwner {
@@ -73,6 +75,10 @@ const RUN_MS_MAX = 10;
 const PARTIAL_FRAME_MS = 30_000;
 /** The time that a peer has to read the last answer before the connection is closed. */
 const CLOSING_MS = 5_000;
+/** The time for which a client may read nothing of a large response while the memory of responses is scarce. */
+const STALL_MS = 5_000;
+/** The APIs whose handlers fit their responses into the budget. */
+const FETCH_APIS: ReadonlySet<number> = new Set([ApiKeys.FETCH, ApiKeys.SHARE_FETCH]);
 
 /** A request that has started and is not answered yet. */
 interface Exchange {
@@ -107,7 +113,7 @@ interface Decoded {
  * handler declares an `Overlap`. Answers leave in the same order, and all that are ready at one moment leave in one
  * write. A connection starts nothing new while it has too many requests or bytes in flight, or while its peer does not
  * read what was answered; it then stops reading, so that what it holds stays bounded. A `RequestBudget`
- * bounds the requests of all clients together.
+ * bounds the requests of all clients together, and the `ResponseBudget` their responses.
  *
  * A client that has used more than its quota allows is answered at once, and told for how long it is throttled. The
  * connection is then muted for that time: it reads nothing and starts nothing, which costs other connections nothing.
@@ -129,6 +135,7 @@ export class Connection implements Peer {
   private readonly runtime: Runtime;
   private readonly share: CallShare;
   private readonly socket: Socket;
+  private readonly sender: ResponseSender;
   private readonly owner: ConnectionOwner;
   private readonly decoder: FrameDecoder;
   private readonly authenticator: SaslAuthenticator | undefined;
@@ -168,7 +175,9 @@ export class Connection implements Peer {
   /** The time of the last received bytes. All complete frames were complete then. */
   private arrivedMs: number;
   private frameBegunMs: number;
-  private lastBufferedBytes = 0;
+  private lastUnsentBytes = 0;
+  /** The last time at which the peer read something or had nothing to read. */
+  private lastReadMs = 0;
   /** Called when the connection closes; `undefined` until the first callback is added. */
   private disconnectCallbacks: Set<() => void> | undefined;
 
@@ -176,6 +185,7 @@ export class Connection implements Peer {
     this.runtime = runtime;
     this.share = runtime.turns.requests[peer.listenerKind];
     this.socket = socket;
+    this.sender = new ResponseSender(socket, runtime.memory.responses);
     this.principal = peer.principal;
     this.listenerName = peer.listenerName;
     this.listenerKind = peer.listenerKind;
@@ -266,14 +276,26 @@ export class Connection implements Peer {
 
   /** Closes the connection at once. Requests in flight continue, and their answers are dropped. */
   destroy(): void {
+    this.sender.clear();
     this.socket.destroy();
   }
 
   /** Closes the connection if one of its deadlines has passed. Called every second or so. */
   checkDeadlines(nowMs: number): void {
-    const { bufferedBytes } = this.socket;
-    if (bufferedBytes < this.lastBufferedBytes) this.lastActiveMs = nowMs;
-    this.lastBufferedBytes = bufferedBytes;
+    const { unsentBytes, heldBytes } = this.sender;
+    if (unsentBytes < this.lastUnsentBytes) this.lastActiveMs = this.lastReadMs = nowMs;
+    this.lastUnsentBytes = unsentBytes;
+    const isStalled = heldBytes > SMALL_RESPONSE_BYTES / 2 && nowMs - this.lastReadMs > STALL_MS;
+    if (isStalled && this.runtime.memory.responses.isScarce) {
+      this.drop(
+        'a connection is closed because its client does not read, and other responses need the memory',
+        {
+          address: this.clientAddress,
+          heldBytes,
+        },
+      );
+      return;
+    }
     if (this.account?.isStalling(this.reading)) {
       this.drop('a connection is closed because its request does not start, and others wait for its bytes', {
         key: 'queued.max.request.bytes',
@@ -296,7 +318,7 @@ export class Connection implements Peer {
       return;
     }
     const isHeldBack = this.muteTimer !== undefined || this.account?.isWaiting === true;
-    const waiting = isHeldBack || (this.exchanges.length > 0 && bufferedBytes === 0);
+    const waiting = isHeldBack || (this.exchanges.length > 0 && unsentBytes === 0);
     const { maxIdleMs } = this.owner.options;
     if (!waiting && maxIdleMs >= 0 && nowMs - this.lastActiveMs > maxIdleMs) this.destroy();
   }
@@ -318,8 +340,10 @@ export class Connection implements Peer {
   }
 
   private onDrain(): void {
-    this.lastActiveMs = this.runtime.clock.monotonicMs();
-    this.pump();
+    this.lastActiveMs = this.lastReadMs = this.runtime.clock.monotonicMs();
+    this.sender.onDrain();
+    if (this.state === 'closing') this.flush();
+    else this.pump();
   }
 
   private onClose(): void {
@@ -327,6 +351,8 @@ export class Connection implements Peer {
     this.state = 'closed';
     this.parked = undefined;
     this.muteTimer?.cancel();
+    this.runtime.memory.responses.stopWaiting(this.schedulePump);
+    this.sender.clear();
     const unanswered = this.exchanges.splice(0);
     this.owner.onClosed(this);
     for (const exchange of unanswered) this.abandon(exchange);
@@ -387,7 +413,7 @@ export class Connection implements Peer {
       this.muteTimer === undefined &&
       this.exchanges.length < IN_FLIGHT_MAX &&
       this.inFlightBytes < IN_FLIGHT_BYTES_MAX &&
-      this.readyBytes + this.socket.bufferedBytes <= UNSENT_BYTES_MAX
+      this.readyBytes + Math.max(this.sender.unsentBytes, this.sender.heldBytes) <= UNSENT_BYTES_MAX
     );
   }
 
@@ -397,7 +423,7 @@ export class Connection implements Peer {
     const next = this.parked ?? this.decodeNext(nowMs);
     if (next === undefined) return false;
     const { request, frameBytes } = next;
-    if (this.running > 0 && !this.mayOverlap(request)) {
+    if ((this.running > 0 && !this.mayOverlap(request)) || this.waitsForMemory(request)) {
       this.parked = next;
       return false;
     }
@@ -431,6 +457,14 @@ export class Connection implements Peer {
     } else {
       this.complete(exchange, outcome);
     }
+    return true;
+  }
+
+  /** Whether the budget has no room for a response that may be large. The connection then goes on when there is room. */
+  private waitsForMemory({ context }: RoutedRequest): boolean {
+    const { responses } = this.runtime.memory;
+    if (!responses.isFull || this.role === 'node' || !responses.largeApis.has(context.apiKey)) return false;
+    responses.wait(this.schedulePump);
     return true;
   }
 
@@ -536,11 +570,14 @@ export class Connection implements Peer {
     exchange.outcome = outcome;
     if (--this.running === 0) this.lastStarted = undefined;
     if (outcome === 'close') this.isEnding = true;
-    const { throttleMs } = exchange.context;
+    const { throttleMs, apiKey } = exchange.context;
     if (throttleMs > 0) this.mute(throttleMs);
-    if (typeof outcome !== 'string') {
-      for (const chunk of outcome) this.readyBytes += chunk.length;
-    }
+    if (typeof outcome === 'string') return;
+    let bytes = 0;
+    for (const chunk of outcome) bytes += chunk.length;
+    this.readyBytes += bytes;
+    if (bytes > UNSENT_BYTES_MAX && !FETCH_APIS.has(apiKey))
+      this.runtime.memory.responses.largeApis.add(apiKey);
   }
 
   private mute(forMs: number): void {
@@ -572,13 +609,13 @@ export class Connection implements Peer {
     });
   }
 
-  private schedulePump(): void {
+  private readonly schedulePump = (): void => {
     if (this.pumpScheduled) return;
     this.pumpScheduled = true;
     // Nodes never wait for clients: a late heartbeat fences a broker.
     if (this.role === 'node') this.runtime.timers.soon(() => this.resumePump());
     else this.share.wait(() => this.resumePump());
-  }
+  };
 
   private resumePump(): void {
     this.pumpScheduled = false;
@@ -616,7 +653,7 @@ export class Connection implements Peer {
     }
     if (chunks !== undefined) this.write(chunks, sent);
     if (done !== undefined) this.measure(done, chunks !== undefined);
-    if (this.state === 'closing' && exchanges.length === 0 && !this.endSent) {
+    if (this.state === 'closing' && exchanges.length === 0 && this.sender.isFlushed && !this.endSent) {
       this.endSent = true;
       this.socket.end();
     }
@@ -624,17 +661,14 @@ export class Connection implements Peer {
   }
 
   private write(answers: (Buffer | FileRange)[], callbacks: readonly (() => void)[] | undefined): void {
-    const { socket } = this;
     this.lastActiveMs = this.runtime.clock.monotonicMs();
-    // A peer that does not read must not keep the memory alive that its answers share with those of others.
-    const chunks = socket.bufferedBytes > 0 ? answers.map(withOwnMemory) : answers;
+    if (this.sender.heldBytes === 0) this.lastReadMs = this.lastActiveMs;
     const onWritten =
       callbacks &&
       ((): void => {
         for (const callback of callbacks) callback();
       });
-    if (chunks.every(Buffer.isBuffer)) socket.write(chunks, onWritten);
-    else socket.writeWithFiles!(chunks, onWritten);
+    this.sender.send(answers, onWritten, this.role === 'node');
   }
 
   private measure(done: readonly Exchange[], isWritten: boolean): void {

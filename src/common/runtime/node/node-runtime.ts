@@ -21,6 +21,7 @@ import { NodeProcessStats } from './node-process-stats.ts';
 import { NodeRandom } from './node-random.ts';
 import { pageCache } from './disk/page-cache.ts';
 import { processMemoryBudget } from './node-memory.ts';
+import type { MemoryBudget } from '../memory-budget.ts';
 
 export interface NodeRuntimeOptions {
   /** The tasks that {@link Executor.run} knows. */
@@ -34,7 +35,8 @@ export class NodeRuntime implements Runtime {
   readonly clock: Clock = new NodeClock();
   readonly timers: Timers = new NodeTimers();
   readonly turns = new TurnBudget(this);
-  readonly memory = processMemoryBudget();
+  /** Made on first use: that takes 4 ms, and only nodes need it. */
+  declare readonly memory: MemoryBudget;
   readonly random: Random = new NodeRandom();
   readonly disk: Disk = new NodeDisk();
   readonly pageCache: Runtime['pageCache'] = pageCache;
@@ -80,5 +82,10 @@ export class NodeRuntime implements Runtime {
     const executor = new NodeExecutor(this.tasks);
     this.executor = executor;
     this.runTransfer = (location, input) => executor.runTransfer(location, input);
+    let memory: MemoryBudget | undefined;
+    Object.defineProperty(this, 'memory', {
+      enumerable: true,
+      get: () => (memory ??= processMemoryBudget()),
+    });
   }
 }

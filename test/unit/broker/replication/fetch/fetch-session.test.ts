@@ -29,11 +29,12 @@ class ManualClock implements Clock {
   }
 }
 
-function sessions(slots = 2): { sessions: FetchSessions; clock: ManualClock } {
+function sessions(slots = 2, limitBytes = 1_000_000) {
+  const memory = { name: 'sessions', limitBytes, usedBytes: () => 0 };
   let id = 100;
   const random: Random = { bytes: size => Buffer.alloc(size), below: () => id++ };
   const clock = new ManualClock();
-  return { sessions: new FetchSessions(clock, random, slots), clock };
+  return { sessions: new FetchSessions(clock, random, slots, memory), clock, memory };
 }
 
 function wanted(partition: number, fetchOffset = 0, topic = 't'): RequestedPartition {
@@ -208,4 +209,18 @@ describe('fetch sessions', () => {
     expect(consumer()).toBe(0);
     expect(follower()).toBe(0);
   });
+});
+
+it('only followers get or enlarge a session beyond the memory budget, and idle sessions make room', () => {
+  const { sessions: all, clock, memory } = sessions(10, 1_000);
+  const begin = (replicaId = CONSUMER) =>
+    all.open({ ...request(0, 0, [wanted(0), wanted(1)]), replicaId }, names).finish([]).sessionId;
+  const first = begin();
+  expect(begin()).toBe(0);
+  expect(all.open(request(first, 1, [wanted(2)]), names).errorCode).toBe(Errors.FETCH_SESSION_ID_NOT_FOUND);
+  expect(memory.usedBytes()).toBe(0);
+  expect([begin(), begin(2)]).not.toContain(0);
+  clock.nowMs += 200_000;
+  expect(begin()).not.toBe(0);
+  expect(all.size).toBe(1);
 });

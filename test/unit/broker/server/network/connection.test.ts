@@ -614,3 +614,60 @@ describe('what a connection answers', () => {
     expect(socket.writes.flatMap(correlationIds)).toEqual([1]);
   });
 });
+
+describe('a large response that the client does not read', () => {
+  const records = Buffer.alloc(5_000_000, 'records');
+
+  beforeEach(async () => {
+    socket.draining = false;
+    socket.receive(requestFrame(FetchRequest, 12, {}, 1));
+    const answer = { errorCode: 0, responses: [{ topic: 't', partitions: [{ records }] }] };
+    fetches[0]!.resolve(answer);
+    await settle();
+  });
+
+  test('counts against the budget, and leaves in pieces before the connection ends', () => {
+    expect(runtime.memory.responses.usedBytes()).toBeGreaterThan(records.length);
+    connection.shutdown();
+    expect(socket.ended).toBe(false);
+    socket.drain();
+    expect([socket.writes.length, socket.ended]).toEqual([3, true]);
+    const { responses } = responseBody(FetchResponse, 12, Buffer.concat(socket.writes));
+    expect(responses[0]!.partitions[0]!.records!.equals(records)).toBe(true);
+    expect(runtime.memory.responses.usedBytes()).toBe(0);
+  });
+
+  test('frees its part of the budget when the client leaves', () => {
+    socket.destroy();
+    expect(runtime.memory.responses.usedBytes()).toBe(0);
+  });
+
+  test('closes the connection only if memory is scarce and nothing was read for 5 s', () => {
+    const { responses } = runtime.memory;
+    connection.checkDeadlines(10_000);
+    responses.take(responses.limitBytes);
+    socket.bufferedBytes--;
+    connection.checkDeadlines(11_000);
+    connection.checkDeadlines(15_000);
+    expect(closed).toBe(false);
+    connection.checkDeadlines(17_000);
+    expect(closed).toBe(true);
+    expect(responses.usedBytes()).toBe(responses.limitBytes);
+  });
+});
+
+test('while the budget of responses is full, only the APIs with large responses wait', async () => {
+  const { responses } = runtime.memory;
+  responses.take(responses.limitBytes - 1);
+  onApiVersions = () => ({ errorCode: 0, apiKeys: Array(200_000).fill({}) });
+  socket.draining = false;
+  socket.receive(requestFrame(ApiVersionsRequest, 0, {}));
+  const [large, small] = [new FakeSocket(), new FakeSocket()];
+  for (const each of [large, small]) open(each);
+  large.receive(requestFrame(ApiVersionsRequest, 0, {}));
+  small.receive(beat(1));
+  expect([large.writes.length, waiting.length]).toEqual([0, 1]);
+  socket.drain();
+  await runtime.settle();
+  expect(correlationIds(Buffer.concat(large.writes))).toEqual([1]);
+});

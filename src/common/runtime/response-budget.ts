@@ -1,0 +1,69 @@
+/** A response of this size is never refused or made smaller. Socket buffers usually take it at once. */
+export const SMALL_RESPONSE_BYTES = 64 * 1024;
+
+/**
+ * Counts the memory of responses to clients. Replication does not count and never waits here.
+ *
+ * | in use      | effect                                                                                    |
+ * |-------------|-------------------------------------------------------------------------------------------|
+ * | below half  | a fetch may take half of the rest of that half                                            |
+ * | above half  | a fetch may take 1/128 of the rest, so that hundreds of slow consumers leave room for all |
+ * | above 7/8   | connections that hold memory and read nothing are closed                                  |
+ * | all         | large responses wait                                                                      |
+ *
+ * No response waits while it holds memory, so there is no deadlock. A response that may start may exceed the limit, so a
+ * batch of any size gets through.
+ */
+export class ResponseBudget {
+  readonly name = 'responses';
+  readonly limitBytes: number;
+  /** The APIs that have had large responses which cannot be made smaller, since the budget was last empty. */
+  readonly largeApis = new Set<number>();
+  private readonly waiting = new Set<() => void>();
+  private bytes = 0;
+
+  constructor(limitBytes: number) {
+    this.limitBytes = limitBytes;
+  }
+
+  usedBytes(): number {
+    return this.bytes;
+  }
+
+  /** The most bytes of records for a response that is planned now. */
+  get roomBytes(): number {
+    const { limitBytes, bytes } = this;
+    return Math.floor(
+      Math.max((limitBytes / 2 - bytes) / 2, (limitBytes - bytes) / 128, SMALL_RESPONSE_BYTES),
+    );
+  }
+
+  get isScarce(): boolean {
+    return this.bytes > (this.limitBytes * 7) / 8;
+  }
+
+  get isFull(): boolean {
+    return this.bytes >= this.limitBytes;
+  }
+
+  take(bytes: number): void {
+    this.bytes += bytes;
+  }
+
+  release(bytes: number): void {
+    this.bytes -= bytes;
+    if (this.bytes === 0 && this.largeApis.size > 0) this.largeApis.clear();
+    if (this.waiting.size === 0 || this.isFull) return;
+    for (const wake of this.waiting) wake();
+    this.waiting.clear();
+  }
+
+  /** Calls `wake` once, when the budget is no longer full. `wake` must only schedule work. */
+  wait(wake: () => void): void {
+    this.waiting.add(wake);
+  }
+
+  stopWaiting(wake: () => void): void {
+    this.waiting.delete(wake);
+  }
+}
