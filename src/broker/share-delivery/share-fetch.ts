@@ -45,8 +45,8 @@ interface Found {
   }[];
   readonly errors: ShareFetchResult[];
   sizeInBytes: number;
-  /** Some records come from the tier. A wait would not add to them. */
-  isRemote: boolean;
+  /** A wait would not add to one of the reads. */
+  isFinal: boolean;
 }
 
 /**
@@ -115,15 +115,15 @@ export class ShareFetch {
     this.hasProgress = false;
     const wasExpired = this.isExpired;
     const limits = this.limits();
-    const found: Found = { reads: [], errors: [], sizeInBytes: 0, isRemote: false };
+    const found: Found = { reads: [], errors: [], sizeInBytes: 0, isFinal: false };
     const isTurnOver = this.runtime.turns.answers.begin();
     for (let index = 0; index < this.targets.length; index++) {
       if (isTurnOver()) await this.runtime.turns.answers.next();
       if (this.isDone) return;
       this.read(index, limits, found);
     }
-    const { errors, sizeInBytes, isRemote } = found;
-    const isEnough = sizeInBytes > 0 && (sizeInBytes >= limits.minBytes || wasExpired || isRemote);
+    const { errors, sizeInBytes, isFinal } = found;
+    const isEnough = sizeInBytes > 0 && (sizeInBytes >= limits.minBytes || wasExpired || isFinal);
     const results = isEnough ? await this.acquireIfRoom(found) : errors;
     this.isLooking = false;
     if (this.isDone) return;
@@ -170,7 +170,7 @@ export class ShareFetch {
       if (read === undefined) return;
       found.reads.push({ target, source, read });
       found.sizeInBytes += read.data.sizeInBytes;
-      found.isRemote ||= read.data.isRemote === true;
+      found.isFinal ||= read.isFinal;
     } catch (error) {
       found.errors.push(failed(target, error));
     }

@@ -28,6 +28,8 @@ export interface ShareLog {
   refreshEnd?(): Promise<void> | undefined;
   /** As `UnifiedLog.read`. Throws KafkaError if the broker does not lead the partition or its disk has failed. */
   read(offset: Offset, maxBytes: number, isolation: FetchIsolation, minOneMessage: boolean): FetchDataInfo;
+  /** Whether a read begins in an older segment than {@link endOffset}. A wait does not add to it then. */
+  isInOlderSegment?(data: FetchDataInfo, isolation: FetchIsolation): boolean;
   /** The first offset with this timestamp or a later one; `undefined` if there is none. */
   offsetForTimestamp(timestamp: Timestamp): Promise<Offset | undefined>;
   /**

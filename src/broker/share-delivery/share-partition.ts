@@ -70,6 +70,8 @@ export interface ShareReadLimits {
 
 /** A planned read whose records are about to be acquired. */
 export interface ShareRead {
+  /** The records come from the tier or from an older segment. A wait would not add to them. */
+  readonly isFinal: boolean;
   readonly offset: Offset;
   /** The first part of the read. */
   readonly data: FetchDataInfo;
@@ -292,7 +294,9 @@ export class SharePartition {
     const { maxBytes, maxRecords, minBytes } = limits;
     const wantedBytes = Math.max(minBytes, Math.ceil(maxRecords * this.recordBytes) + SPARE_BYTES);
     const data = this.log.read(offset, Math.min(maxBytes, wantedBytes), isolation, minOneMessage);
-    return data.sizeInBytes === 0 ? undefined : { offset, data, maxBytes };
+    if (data.sizeInBytes === 0) return undefined;
+    const isFinal = data.isRemote === true || this.log.isInOlderSegment?.(data, isolation) === true;
+    return { offset, data, maxBytes, isFinal };
   }
 
   /**

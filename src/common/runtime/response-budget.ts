@@ -1,4 +1,4 @@
-/** A response of this size is never refused or made smaller. Socket buffers usually take it at once. */
+/** No response is made smaller than this. Socket buffers usually take it at once. */
 export const SMALL_RESPONSE_BYTES = 64 * 1024;
 
 /**
@@ -11,8 +11,8 @@ export const SMALL_RESPONSE_BYTES = 64 * 1024;
  * | above 7/8   | connections that hold memory and read nothing are closed                                  |
  * | all         | large responses wait                                                                      |
  *
- * No response waits while it holds memory, so there is no deadlock. A response that may start may exceed the limit, so a
- * batch of any size gets through.
+ * No response waits while it holds memory, so there is no deadlock. A response that may start may exceed the limit,
+ * so a batch of any size gets through.
  */
 export class ResponseBudget {
   readonly name = 'responses';

@@ -1,6 +1,9 @@
 import { storedBatch } from '../../../common/record/stored-batch.ts';
 import { CONSUMER, type FetchParams } from './fetch-params.ts';
 import type { TargetRead } from './fetch-target.ts';
+import type { Offset } from '../../../common/base/int64.ts';
+import type { FetchDataInfo } from '../../log/read/fetch-data-info.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
 
 /**
  * The bytes of a partition that count towards `minBytes`, as in Apache Kafka: all that the fetcher may read, up to the
@@ -16,11 +19,16 @@ export function availableBytes({ target, result }: TargetRead, params: FetchPara
   // No batch fits, or the follower is throttled.
   if (last === undefined) return isConsumer ? target.wanted.maxBytes : 0;
   const end = isConsumer ? log.upperBound(params.isolation, params.ignoresDelay) : log.logEndOffset;
-  const next = log.segments.higher(data.fetchOffset.segmentBaseOffset);
-  if (next !== undefined && next.baseOffset <= end) return Number.POSITIVE_INFINITY;
+  if (isInOlderSegment(log, data, end)) return Number.POSITIVE_INFINITY;
   if (!last.isLoaded) return data.sizeInBytes;
   const records = last.load() as Buffer;
   let batch = storedBatch(records, 0);
   while (batch.end < records.length) batch = storedBatch(records, batch.end);
   return batch.nextOffset < end ? Math.max(data.sizeInBytes, target.wanted.maxBytes) : data.sizeInBytes;
+}
+
+/** Whether `data` begins in an older segment than the offset `end`. */
+export function isInOlderSegment(log: UnifiedLog, data: FetchDataInfo, end: Offset): boolean {
+  const next = log.segments.higher(data.fetchOffset.segmentBaseOffset);
+  return next !== undefined && next.baseOffset <= end;
 }

@@ -5,7 +5,7 @@ import type { FetchContext } from './fetch-session.ts';
 import { type FetchTarget, releaseRead, type TargetRead } from './fetch-target.ts';
 
 /** A full fetch of more partitions queues with the long answers, so that other fetches do not wait behind it. */
-const NARROW_PARTITIONS_MAX = 64;
+export const NARROW_PARTITIONS_MAX = 64;
 
 /** The result of one pass over the due partitions of a fetch. */
 export interface FetchRead {

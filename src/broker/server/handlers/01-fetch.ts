@@ -29,6 +29,7 @@ import type { RequestContext } from '../network/request-context.ts';
 import { leaderIdAndEpoch } from './partition-metadata.ts';
 import { knownErrorCode } from './storage-error.ts';
 import { behindUnreadable, hasOldFormat, inOldFormat } from './01-fetch-old-formats.ts';
+import { NARROW_PARTITIONS_MAX } from '../../replication/fetch/delayed-fetch.ts';
 
 const READ_COMMITTED = 1;
 const NO_RECORDS: readonly Buffer[] = [];
@@ -70,6 +71,12 @@ export const fetchHandler = defineHandler({
   response: FetchResponse,
   authorize: ['Read Topic', 'ClusterAction Cluster'],
   isExempt: (context, request) => followerIdOf(context, request) !== CONSUMER,
+  // Wide fetches queue with the long answers, so that a burst of them does not delay the start of other requests.
+  prepare(request, broker) {
+    const partitions = request.topics.reduce((sum, topic) => sum + topic.partitions.length, 0);
+    const isConsumer = request.replicaId < 0 && request.replicaState.replicaId < 0;
+    return isConsumer && partitions > NARROW_PARTITIONS_MAX ? broker.runtime.turns.answers.next() : undefined;
+  },
   handle(context, request, broker, rights) {
     const isConsumer = followerIdOf(context, request) === CONSUMER;
     if (!isConsumer && !rights.allows('ClusterAction Cluster')) return refusedFollower(request);

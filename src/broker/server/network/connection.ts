@@ -10,7 +10,6 @@ import { UnanswerableRequestError } from './request-codec.ts';
 import { SaslAuthenticator } from './sasl-authenticator.ts';
 import type { SaslListener } from './sasl-listener.ts';
 import { ResponseSender } from './response-sender.ts';
-import { SMALL_RESPONSE_BYTES } from '../../../common/runtime/response-budget.ts';
 
 /** The settings and services that all connections of one endpoint share. */
 export interface ConnectionOwner {
@@ -75,7 +74,7 @@ const RUN_MS_MAX = 10;
 const PARTIAL_FRAME_MS = 30_000;
 /** The time that a peer has to read the last answer before the connection is closed. */
 const CLOSING_MS = 5_000;
-/** The time for which a client may read nothing of a large response while the memory of responses is scarce. */
+/** The time for which a client may read nothing of its response while the memory of responses is scarce. */
 const STALL_MS = 5_000;
 /** The APIs whose handlers fit their responses into the budget. */
 const FETCH_APIS: ReadonlySet<number> = new Set([ApiKeys.FETCH, ApiKeys.SHARE_FETCH]);
@@ -285,7 +284,7 @@ export class Connection implements Peer {
     const { unsentBytes, heldBytes } = this.sender;
     if (unsentBytes < this.lastUnsentBytes) this.lastActiveMs = this.lastReadMs = nowMs;
     this.lastUnsentBytes = unsentBytes;
-    const isStalled = heldBytes > SMALL_RESPONSE_BYTES / 2 && nowMs - this.lastReadMs > STALL_MS;
+    const isStalled = heldBytes > 0 && nowMs - this.lastReadMs > STALL_MS;
     if (isStalled && this.runtime.memory.responses.isScarce) {
       this.drop(
         'a connection is closed because its client does not read, and other responses need the memory',
@@ -460,7 +459,7 @@ export class Connection implements Peer {
     return true;
   }
 
-  /** Whether the budget has no room for a response that may be large. The connection then goes on when there is room. */
+  /** Whether the budget has no room for a response that may be large. The request then waits for room. */
   private waitsForMemory({ context }: RoutedRequest): boolean {
     const { responses } = this.runtime.memory;
     if (!responses.isFull || this.role === 'node' || !responses.largeApis.has(context.apiKey)) return false;

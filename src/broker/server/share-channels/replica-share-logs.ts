@@ -9,6 +9,7 @@ import type {
   ShareLogs,
   ShareTopicPartition,
 } from '../../share-delivery/share-log.ts';
+import { isInOlderSegment } from '../../replication/fetch/available-bytes.ts';
 
 /** Gives share groups the logs of the partitions that this broker leads. */
 export class ReplicaShareLogs implements ShareLogs {
@@ -64,6 +65,10 @@ class ReplicaShareLog implements ShareLog, PartitionWatcher {
 
   read(offset: Offset, maxBytes: number, isolation: FetchIsolation, minOneMessage: boolean): FetchDataInfo {
     return this.partition.leaderLog().read(offset, maxBytes, isolation, minOneMessage);
+  }
+
+  isInOlderSegment(data: FetchDataInfo, isolation: FetchIsolation): boolean {
+    return isInOlderSegment(this.partition.leaderLog(), data, this.endOffset(isolation));
   }
 
   async offsetForTimestamp(timestamp: Timestamp): Promise<Offset | undefined> {

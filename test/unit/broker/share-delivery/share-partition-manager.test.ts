@@ -183,6 +183,19 @@ describe('a fetch', () => {
     expect(recordsOf(other.result!)).toEqual(['1:b', '2:c', '3:d']);
   });
 
+  it('waits while the budget of responses is full, and then not for more bytes than there is room for', async () => {
+    const { responses } = world.runtime.memory;
+    responses.take(responses.limitBytes);
+    const waiting = ann.begin({ minBytes: 500_000 });
+    world.log.append(['a']);
+    await world.runtime.settle();
+    expect(waiting.result).toBeUndefined();
+    responses.release(1);
+    await world.runtime.settle();
+    expect(recordsOf(waiting.result!)).toEqual(['0:a']);
+    expect(responses.usedBytes()).toBe(responses.limitBytes - 1);
+  });
+
   it('acquires nothing for a client that is gone', async () => {
     const waiting = ann.begin();
     await world.runtime.settle();

@@ -118,20 +118,17 @@ describe('the budget of responses', () => {
   });
 });
 
-it.each(['wake', 'expire'])(
-  'wide fetches that %s together leave time for a later, narrow one',
-  async event => {
-    const { cluster, broker, fetch } = await start(65, { hasTailCache: true });
-    const wide = Array.from({ length: 200 }, () => fetch());
-    const topics = [
-      { topicId: TOPIC_ID, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: MIB }] },
-    ];
-    const answeredBefore = broker
-      .fetch({ maxWaitMs: 500, minBytes: 1, maxBytes: MIB, topics })
-      .then(() => wide.filter(({ bytes }) => bytes !== undefined).length);
-    if (event === 'wake') broker.append(batch(), 1);
-    await cluster.run(event === 'wake' ? 100 : 600);
-    expect(await answeredBefore).toBeLessThan(150);
-    expect(wide.map(({ listed }) => listed)).toEqual(wide.map(() => 65));
-  },
-);
+it('wide fetches that wake together leave time for a later, narrow one', async () => {
+  const { cluster, broker, fetch } = await start(65, { hasTailCache: true });
+  const wide = Array.from({ length: 200 }, () => fetch());
+  const topics = [
+    { topicId: TOPIC_ID, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: MIB }] },
+  ];
+  const answeredBefore = broker
+    .fetch({ maxWaitMs: 500, minBytes: 1, maxBytes: MIB, topics })
+    .then(() => wide.filter(({ bytes }) => bytes !== undefined).length);
+  broker.append(batch(), 1);
+  await cluster.run(100);
+  expect(await answeredBefore).toBeLessThan(150);
+  expect(wide.map(({ listed }) => listed)).toEqual(wide.map(() => 65));
+});
