@@ -22,11 +22,16 @@ export class UnpublishedPieces {
   /** For each leadership, in the order of their offsets and without overlaps. */
   private readonly byTerm = new Map<string, Piece[]>();
   /** The objects whose write the store has confirmed. */
-  private readonly stored = new Set<string>();
+  private stored = new Set<string>();
 
   /** The pieces that the store has confirmed. */
   get all(): Piece[] {
     return [...this.byTerm.values()].flat().filter(({ object }) => this.stored.has(object));
+  }
+
+  /** The names of the objects that the store has confirmed. */
+  get objects(): ReadonlySet<string> {
+    return this.stored;
   }
 
   /** Replaces the pieces that have any of its offsets. */
@@ -65,13 +70,14 @@ export class UnpublishedPieces {
 
   /** Forgets all other pieces, and those whose write has failed. Call it only while no write runs. */
   keep(isKept: (piece: Piece, term: string) => boolean): void {
+    const { stored } = this;
+    this.stored = new Set();
     for (const [term, pieces] of this.byTerm) {
-      const kept = pieces.filter(piece => this.stored.has(piece.object) && isKept(piece, term));
+      const kept = pieces.filter(piece => isKept(piece, term) && stored.has(piece.object));
+      for (const { object } of kept) this.stored.add(object);
       if (kept.length > 0) this.byTerm.set(term, kept);
       else this.byTerm.delete(term);
     }
-    const objects = new Set(this.all.map(({ object }) => object));
-    for (const object of this.stored) if (!objects.has(object)) this.stored.delete(object);
   }
 }
 

@@ -175,7 +175,7 @@ export class BackupFolder {
   async survey(pause = async (): Promise<void> => {}, untilMs = Infinity): Promise<BackupSurvey> {
     // In this order, the list of objects has all that the listed manifests need.
     const listed = await this.listManifests();
-    const objects = [...listed, ...(await this.list(OBJECTS))];
+    const objects = listed.concat(await this.list(OBJECTS, pause));
     if (untilMs === Infinity) return { ...(await this.readState(listed, pause)), objects };
     const { points } = await this.listPoints();
     const facts = { backup: this.name, manifests: listed, points, pins: await this.listPins() };
@@ -217,14 +217,17 @@ export class BackupFolder {
     return { manifests, entries, damaged };
   }
 
-  private async list(part: string): Promise<BackupObject[]> {
+  private async list(part: string, pause?: () => Promise<void>): Promise<BackupObject[]> {
     const prefix = this.prefix + part;
-    return (await this.store.list(prefix)).flatMap(({ key, sizeInBytes }) => {
+    const objects: BackupObject[] = [];
+    for (const { key, sizeInBytes } of await this.store.list(prefix)) {
       const name = key.slice(prefix.length);
-      if (!isObjectName(name)) return [];
+      if (!isObjectName(name)) continue;
       const [brokerId, round, last] = name.split('-').map(Number) as [number, number, number];
-      return [{ key, name, sizeInBytes, brokerId, round, capturedMs: part === MANIFESTS ? last : undefined }];
-    });
+      objects.push({ key, name, sizeInBytes, brokerId, round, capturedMs: part === MANIFESTS ? last : undefined });
+      await pause?.();
+    }
+    return objects;
   }
 }
 

@@ -156,6 +156,19 @@ export function sizeOfPieces(pieces: readonly Piece[]): number {
   return pieces.reduce((sum, { sizeInBytes }) => sum + sizeInBytes, 0);
 }
 
+/** Removes the objects that `entries` name from `names`. A set of all named objects would grow with the records. */
+export async function removeNamed(
+  names: Set<string> | Map<string, unknown>,
+  entries: Iterable<PartitionEntry>,
+  pause?: () => Promise<void>,
+): Promise<void> {
+  for (const { pieces } of entries) {
+    if (names.size === 0) return;
+    for (const { object } of pieces) names.delete(object);
+    await pause?.();
+  }
+}
+
 export function framed(body: readonly Buffer[]): Buffer {
   const bytes = Buffer.concat([MAGIC, Buffer.from([0, VERSION]), ...body, Buffer.alloc(CRC_BYTES)]);
   const end = bytes.length - CRC_BYTES;

@@ -5,14 +5,23 @@ import { type Piece, SEALED } from './backup-format.ts';
 export type ObjectPart = Pick<Piece, 'object' | 'position' | 'sizeInBytes' | 'level'>;
 
 /** The names of the objects that the survey lacks, or shows with a wrong size. The parts must be older than it. */
-export function lostObjects({ objects }: BackupSurvey, needed: Iterable<ObjectPart>): Set<string> {
-  const sizes = new Map(
-    objects.filter(({ capturedMs }) => capturedMs === undefined).map(each => [each.name, each.sizeInBytes]),
-  );
+export async function lostObjects(
+  { objects }: BackupSurvey,
+  needed: readonly (readonly ObjectPart[])[],
+  pause: () => Promise<void>,
+): Promise<Set<string>> {
+  const sizes = new Map<string, number>();
+  for (const { name, sizeInBytes, capturedMs } of objects) {
+    if (capturedMs === undefined) sizes.set(name, sizeInBytes);
+    await pause();
+  }
   const lost = new Set<string>();
-  for (const { object, position, sizeInBytes, level } of needed) {
-    const size = sizes.get(object) ?? -1;
-    if (level === SEALED ? size !== sizeInBytes : size < position + sizeInBytes) lost.add(object);
+  for (const parts of needed) {
+    for (const { object, position, sizeInBytes, level } of parts) {
+      const size = sizes.get(object) ?? -1;
+      if (level === SEALED ? size !== sizeInBytes : size < position + sizeInBytes) lost.add(object);
+    }
+    await pause();
   }
   return lost;
 }

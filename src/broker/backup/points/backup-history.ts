@@ -21,9 +21,9 @@ export class BackupHistory {
   readonly doubles: readonly Point[];
   readonly pins: readonly Pin[];
   readonly survey: BackupSurvey;
+  readonly pause: (() => Promise<void>) | undefined;
   private readonly contents: ReadonlyMap<string, PointContent | undefined>;
   private readonly manifestNames: ReadonlySet<string>;
-  private readonly pause: (() => Promise<void>) | undefined;
 
   private constructor(
     parts: Pick<BackupHistory, 'folder' | 'points' | 'doubles' | 'pins' | 'survey'>,

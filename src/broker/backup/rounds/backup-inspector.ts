@@ -73,7 +73,8 @@ export class BackupInspector {
     const warnings = [await this.otherKeys.warning(survey)].filter(each => each !== undefined);
     for (const warning of warnings) if (!this.warnings.includes(warning)) logger.warn(warning);
     this.warnings = warnings;
-    const keys = this.leftovers.due(survey, this.rounds.inUse());
+    const unpublished = await this.leftovers.unpublished(survey);
+    const keys = this.leftovers.due(unpublished, own => this.rounds.unused(own));
     if (keys.length > 0 && mayWrite()) await store.remove(keys);
   }
 

@@ -7,6 +7,7 @@ import {
   encodeManifest,
   entryKey,
   type PartitionEntry,
+  removeNamed,
   SEALED,
   sizeOfPieces,
 } from '../format/backup-format.ts';
@@ -97,32 +98,37 @@ export class BackupRounds {
     const own = this.ownParts();
     this.surveysRunning++;
     const survey = await this.context.folder.survey(this.context.pause).finally(() => this.surveysRunning--);
-    if (number < this.surveyed.number) return survey;
-    if (this.round === undefined) this.resume(survey);
-    const { brokerId } = this.context;
+    const { brokerId, pause } = this.context;
     const ownEntries = new Set(survey.manifests.find(({ object }) => object.brokerId === brokerId)?.entries);
     const entries = new Map([...survey.entries].filter(([, entry]) => !ownEntries.has(entry)));
     const allEntries = new Map<string, PartitionEntry[]>();
-    for (const entry of survey.manifests.flatMap(each => each.entries))
+    for (const entry of survey.manifests.flatMap(each => each.entries)) {
       allEntries.set(entryKey(entry), [...(allEntries.get(entryKey(entry)) ?? []), entry]);
+      await pause();
+    }
+    const missing = await lostObjects(survey, [...own, ...piecesOf(entries)], pause);
+    if (number < this.surveyed.number) return survey;
+    if (this.round === undefined) this.resume(survey);
     this.surveyed = {
       number,
       entries,
       allEntries,
       epochs: new Map(led.map(each => [entryKey(each), each.leaderEpoch])),
     };
-    this.missing = lostObjects(survey, [...own, ...[...entries.values()].flatMap(({ pieces }) => pieces)]);
+    this.missing = missing;
     const damage = this.damageOf(led);
     if (damage !== undefined && this.damage === undefined) this.context.logger.warn(damage);
     this.damage = damage;
     return survey;
   }
 
-  /** Returns a test for the objects of this broker that a later manifest can name. It holds for this turn only. */
-  inUse(): (object: BackupObject) => boolean {
-    const names = new Set(this.ownParts().map(({ object }) => object));
-    for (const { object } of this.reusable ?? []) names.add(object);
-    return ({ name, round }) => names.has(name) || (this.reusable !== undefined && round === this.round);
+  /** The objects among `own` that no later manifest of this broker can name. The result holds for this turn only. */
+  unused(own: readonly BackupObject[]): BackupObject[] {
+    const earlier = own.filter(({ round }) => this.reusable === undefined || round !== this.round);
+    if (earlier.length === 0) return [];
+    const left = new Map(earlier.map(each => [each.name, each]));
+    for (const parts of [...this.ownParts(), this.reusable ?? []]) for (const { object } of parts) left.delete(object);
+    return [...left.values()];
   }
 
   /** Surveys the folder if the round needs that. Resolves with the reason that a partition without a survey has. */
@@ -193,8 +199,9 @@ export class BackupRounds {
     const manifest = { ...head, metadataObject: metadata.object, entries: [...entries.values()] };
     const bytes = await encodeManifest(manifest, pause);
     // Even a write that fails may arrive. From then on the sweep may remove the objects that it does not name.
-    const named = new Set(manifest.entries.flatMap(({ pieces }) => pieces.map(({ object }) => object)));
-    unpublished.keep(({ object }) => named.has(object));
+    const unnamed = new Set(unpublished.objects);
+    await removeNamed(unnamed, manifest.entries, pause);
+    unpublished.keep(({ object }) => !unnamed.has(object));
     await uploads.put(folder.manifestKey(`${context.brokerId}-${round}-${capturedMs}`), bytes);
     unpublished.keep(() => false);
     this.entries = entries;
@@ -202,7 +209,7 @@ export class BackupRounds {
     this.damage = this.damageOf(led);
     const gaps = [...gapsAtCapture, ...next.gaps];
     if (this.damage !== undefined) gaps.push({ problem: this.damage, isUsual: true });
-    const sizeInBytes = sizeOfPieces(led.flatMap(each => entries.get(entryKey(each))?.pieces ?? []));
+    const sizeInBytes = led.reduce((sum, each) => sum + sizeOfPieces(entries.get(entryKey(each))?.pieces ?? []), 0);
     return { capturedAtMs, sizeInBytes, gap: gaps.find(({ isUsual }) => !isUsual) ?? gaps[0] };
   }
 
@@ -233,9 +240,8 @@ export class BackupRounds {
     return gaps;
   }
 
-  private ownParts(): ObjectPart[] {
-    const published = [...this.entries.values()].flatMap(({ pieces }) => pieces);
-    return [...published, ...this.unpublished.all, ...(this.metadata === undefined ? [] : [this.metadata])];
+  private ownParts(): (readonly ObjectPart[])[] {
+    return [...piecesOf(this.entries), this.unpublished.all, this.metadata === undefined ? [] : [this.metadata]];
   }
 
   private damageOf(led: readonly LedPartition[]): string | undefined {
@@ -255,6 +261,10 @@ export class BackupRounds {
     const manifest = survey.manifests.find(({ object }) => object.brokerId === brokerId);
     this.entries = new Map(manifest?.entries.map(entry => [entryKey(entry), entry]));
   }
+}
+
+function piecesOf(entries: ReadonlyMap<string, PartitionEntry>): (readonly ObjectPart[])[] {
+  return Array.from(entries.values(), ({ pieces }) => pieces);
 }
 
 /** Most new images differ only in their offset, and share all parts with the image before. */

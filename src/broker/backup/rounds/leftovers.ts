@@ -1,5 +1,6 @@
 import type { BackupContext } from '../backup-context.ts';
 import type { BackupObject, BackupSurvey } from '../format/backup-folder.ts';
+import { removeNamed } from '../format/backup-format.ts';
 
 /** A manifest whose write was given up may still arrive, and name the objects of its round. */
 const OWN_GRACE_MAX_MS = 300_000;
@@ -19,26 +20,29 @@ export class Leftovers {
     this.context = context;
   }
 
-  /** Returns the keys to remove. `inUse` has the objects that a later manifest of this broker can name. */
-  due({ objects, manifests, damaged }: BackupSurvey, inUse: (object: BackupObject) => boolean): string[] {
-    const { brokerId, config, runtime, metadata, hasSession } = this.context;
+  /** The objects of rounds that no manifest has followed, as far as no manifest names them. */
+  async unpublished({ objects, manifests, damaged }: BackupSurvey): Promise<BackupObject[]> {
+    if (damaged.length > 0) return [];
     const published = new Map<number, number>();
     for (const each of objects) {
       if (each.capturedMs !== undefined)
         published.set(each.brokerId, Math.max(each.round, published.get(each.brokerId) ?? 0));
     }
+    const later = objects.filter(({ round, brokerId }) => round > (published.get(brokerId) ?? 0));
+    const left = new Map(later.map(each => [each.name, each]));
     // A broker's manifests may be lost, while its successor needs its objects.
-    const named = new Set(
-      manifests.flatMap(({ entries }) => entries.flatMap(({ pieces }) => pieces.map(({ object }) => object))),
-    );
+    for (const { entries } of manifests) await removeNamed(left, entries, this.context.pause);
+    return [...left.values()];
+  }
+
+  /** Returns the keys to remove. `unused` returns the objects that no later manifest of this broker can name. */
+  due(unpublished: readonly BackupObject[], unused: (own: BackupObject[]) => BackupObject[]): string[] {
+    const { brokerId, config, runtime, metadata, hasSession } = this.context;
     const isAbsent = (id: number): boolean => hasSession() && metadata().cluster.broker(id)?.fenced !== false;
-    const left = objects.filter(
-      each =>
-        damaged.length === 0 &&
-        each.round > (published.get(each.brokerId) ?? 0) &&
-        !named.has(each.name) &&
-        (each.brokerId === brokerId ? !inUse(each) : isAbsent(each.brokerId)),
-    );
+    const left = [
+      ...unused(unpublished.filter(each => each.brokerId === brokerId)),
+      ...unpublished.filter(each => each.brokerId !== brokerId && isAbsent(each.brokerId)),
+    ];
     const nowMs = runtime.clock.monotonicMs();
     const before = this.seenSince;
     this.seenSince = new Map(left.map(({ key }) => [key, before.get(key) ?? nowMs]));

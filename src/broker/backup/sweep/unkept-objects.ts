@@ -1,4 +1,5 @@
 import type { BackupObject } from '../format/backup-folder.ts';
+import { removeNamed } from '../format/backup-format.ts';
 import type { BackupHistory } from '../points/backup-history.ts';
 import { areAdjacent, type Point, roundIn, startOfRun } from '../format/point-format.ts';
 
@@ -12,7 +13,7 @@ export async function removeUnkept(
   historyFromMs: number,
   mayWrite: () => boolean,
 ): Promise<void> {
-  const { folder, doubles, pins, survey } = history;
+  const { folder, doubles, pins, survey, pause } = history;
   const [first] = history.points;
   // The states before the very first point stay as long as that point is in the history.
   if (first === undefined || (first.sequence === 1 && first.clockMs > historyFromMs)) return;
@@ -42,10 +43,17 @@ export async function removeUnkept(
     [...points, ...pins].flatMap(point => history.contentOf(point)?.manifests.map(({ name }) => name) ?? []),
   );
   for (const { object } of survey.manifests) manifests.add(object.name);
-  const unneeded = new Map(old.filter(each => each.capturedMs === undefined).map(each => [each.name, each]));
+  const unneeded = new Map<string, BackupObject>();
+  for (const each of old) {
+    if (each.capturedMs === undefined) unneeded.set(each.name, each);
+    await pause?.();
+  }
   for await (const needs of history.needs(history.startsOfRuns(points))) {
-    for (const name of needs.objects()) unneeded.delete(name);
-    for (const { object } of needs.unpinned.flatMap(({ pieces }) => pieces)) unneeded.delete(object);
+    for (const name of needs.objects()) {
+      unneeded.delete(name);
+      await pause?.();
+    }
+    await removeNamed(unneeded, needs.unpinned, pause);
   }
   await remove(old.filter(({ name, capturedMs }) => capturedMs !== undefined && !manifests.has(name)));
   await remove([...unneeded.values()]);

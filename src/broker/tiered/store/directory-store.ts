@@ -133,13 +133,12 @@ export class DirectoryStore implements ObjectStore {
     const step = <T>(work: () => Promise<T>): Promise<T> => this.call(this.reads, 'list', prefix, work);
     const visit = async (folder: string, start: string): Promise<void> => {
       for (const { name, isDirectory } of await step(() => this.entriesOf(folder))) {
-        const path = join(folder, name);
         if (isDirectory) {
           const below = start + (name.endsWith(CONTINUED) ? name.slice(0, -CONTINUED.length) : `${name}/`);
           const isWanted = below.startsWith(prefix) || prefix.startsWith(below);
-          if (isWanted && name !== UPLOADS) await visit(path, below);
+          if (isWanted && name !== UPLOADS) await visit(join(folder, name), below);
         } else if ((start + name).startsWith(prefix)) {
-          const stat = await step(() => this.stat(path));
+          const stat = await step(() => this.stat(join(folder, name)));
           if (stat !== undefined) found.push({ key: start + name, sizeInBytes: stat.size });
         }
       }
