@@ -28,8 +28,8 @@ const FRAME_VERSION = 1;
 /** A value whose first byte is higher is text or other data that no broker has written. */
 const PLAUSIBLE_FRAME_VERSION_MAX = 8;
 const VERSION = 0;
-/** Half of the default of `max.message.bytes`. */
-const BATCH_MAX_BYTES = 512 * 1024;
+/** A batch is encoded in one step, and every broker applies it in one. This size holds about 900 updates. */
+const BATCH_MAX_BYTES = 64 * 1024;
 
 interface Change {
   readonly partition: TopicIdPartition;

@@ -70,7 +70,7 @@ export function expiredUpTo(log: RetainedPartition, nowMs: number): NewLogStart 
       continue;
     }
     if (retentionBytes < 0) break;
-    bytesFrom ??= certainBytes([...chain.map(rangeOf), ...log.localSegments()]);
+    bytesFrom ??= certainBytes(chain, log.localSegments());
     if (bytesFrom(offset) < retentionBytes) break;
     result = { offset, limit: 'retention.bytes' };
   }
@@ -91,16 +91,27 @@ function rangeOf(segment: RemoteSegment): ClosedSegment {
  * Returns a function that gives the bytes which the log certainly has from an offset on: the largest sum of segments
  * that do not overlap. The size of an overlap is not known, and too high an estimate would delete records early.
  */
-function certainBytes(ranges: SizedRange[]): (offset: Offset) => number {
-  const sorted = ranges
-    .filter(({ baseOffset, nextOffset }) => baseOffset < nextOffset)
-    .sort((a, b) => compare64(a.baseOffset, b.baseOffset));
+function certainBytes(
+  chain: readonly RemoteSegment[],
+  local: readonly SizedRange[],
+): (offset: Offset) => number {
+  // This runs in every round, so it makes no object for a remote segment.
+  const own = local.map(each => ({
+    ...each,
+    startOffset: each.baseOffset,
+    endOffset: add64(each.nextOffset, -1),
+  }));
+  const sorted = [...chain, ...own]
+    .filter(({ startOffset, endOffset }) => startOffset <= endOffset)
+    .sort((a, b) => compare64(a.startOffset, b.startOffset));
   const sums = new Float64Array(sorted.length + 1);
   const bytesFrom = (offset: Offset): number =>
-    sums[countWhile(sorted.length, slot => sorted[slot]!.baseOffset < offset)]!;
+    sums[countWhile(sorted.length, slot => sorted[slot]!.startOffset < offset)]!;
   for (let slot = sorted.length - 1; slot >= 0; slot--) {
-    const { sizeInBytes, nextOffset } = sorted[slot]!;
-    sums[slot] = Math.max(sums[slot + 1]!, sizeInBytes + bytesFrom(nextOffset));
+    const { sizeInBytes, endOffset } = sorted[slot]!;
+    let after = slot + 1;
+    while (after < sorted.length && sorted[after]!.startOffset <= endOffset) after++;
+    sums[slot] = Math.max(sums[slot + 1]!, sizeInBytes + sums[after]!);
   }
   return bytesFrom;
 }

@@ -85,13 +85,15 @@ export class SegmentExpirer {
 
   /** Begins the deletion of all segments that are due, and completes some. Returns false if none is due. */
   async step(term: ReplicaTerm): Promise<boolean> {
-    const { catalog } = this.context;
+    const { catalog, runtime } = this.context;
     const { partition } = term.remote;
     const start = term.agreedStart;
     const unmarked = (): RemoteSegment[] => this.deletable(term, start).filter(each => !isMarked(each));
     if (unmarked().length > 0) {
       await term.log.persistLogStartOffset();
       await catalog.catchUp(partition);
+      // All partitions that wait for the catalog continue in the same turn.
+      await runtime.turns.background.pause();
       // Decide anew: the configuration may have changed during the waits.
       const ids = unmarked().map(({ id }) => id);
       if (ids.length > 0) await catalog.update(partition, ids, SegmentState.DELETE_STARTED);

@@ -115,14 +115,13 @@ test('changed and cut records are decoded or refused, and nothing else is thrown
   );
 });
 
-test('many records are split into batches that a broker accepts, and a group stays together', () => {
+test('many records are split into batches that a broker applies in a short step, and a group stays together', () => {
   const groups = Array.from({ length: 4000 }, (_, number) =>
     finishedSegmentRecords(segmentOf(ORDERS, number)),
   );
   const batches = Array.from(catalogBatches(groups, 0), bytes => new RecordBatch(bytes));
-  expect(batches.map(({ count, sizeInBytes }) => count % 2 === 0 && sizeInBytes < 1_000_000)).toEqual([
-    true,
-    true,
+  expect(batches.length).toBeGreaterThan(1);
+  expect(batches.filter(({ count, sizeInBytes }) => count % 2 !== 0 || sizeInBytes > 70_000)).toEqual([
   ]);
   expect(batches[0]!.count + batches[1]!.count).toBe(8000);
 });
