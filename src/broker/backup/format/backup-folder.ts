@@ -224,7 +224,14 @@ export class BackupFolder {
       const name = key.slice(prefix.length);
       if (!isObjectName(name)) continue;
       const [brokerId, round, last] = name.split('-').map(Number) as [number, number, number];
-      objects.push({ key, name, sizeInBytes, brokerId, round, capturedMs: part === MANIFESTS ? last : undefined });
+      objects.push({
+        key,
+        name,
+        sizeInBytes,
+        brokerId,
+        round,
+        capturedMs: part === MANIFESTS ? last : undefined,
+      });
       await pause?.();
     }
     return objects;

@@ -127,7 +127,8 @@ export class BackupRounds {
     const earlier = own.filter(({ round }) => this.reusable === undefined || round !== this.round);
     if (earlier.length === 0) return [];
     const left = new Map(earlier.map(each => [each.name, each]));
-    for (const parts of [...this.ownParts(), this.reusable ?? []]) for (const { object } of parts) left.delete(object);
+    for (const parts of [...this.ownParts(), this.reusable ?? []])
+      for (const { object } of parts) left.delete(object);
     return [...left.values()];
   }
 
@@ -209,7 +210,10 @@ export class BackupRounds {
     this.damage = this.damageOf(led);
     const gaps = [...gapsAtCapture, ...next.gaps];
     if (this.damage !== undefined) gaps.push({ problem: this.damage, isUsual: true });
-    const sizeInBytes = led.reduce((sum, each) => sum + sizeOfPieces(entries.get(entryKey(each))?.pieces ?? []), 0);
+    const sizeInBytes = led.reduce(
+      (sum, each) => sum + sizeOfPieces(entries.get(entryKey(each))?.pieces ?? []),
+      0,
+    );
     return { capturedAtMs, sizeInBytes, gap: gaps.find(({ isUsual }) => !isUsual) ?? gaps[0] };
   }
 
@@ -241,7 +245,11 @@ export class BackupRounds {
   }
 
   private ownParts(): (readonly ObjectPart[])[] {
-    return [...piecesOf(this.entries), this.unpublished.all, this.metadata === undefined ? [] : [this.metadata]];
+    return [
+      ...piecesOf(this.entries),
+      this.unpublished.all,
+      this.metadata === undefined ? [] : [this.metadata],
+    ];
   }
 
   private damageOf(led: readonly LedPartition[]): string | undefined {

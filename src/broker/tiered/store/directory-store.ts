@@ -9,7 +9,8 @@ import type {
   Runtime,
 } from '../../../common/runtime/runtime.ts';
 import { DiskLane } from './disk-lane.ts';
-import { byKey, type ObjectSource, type ObjectStore, type StoredObject, StoreError } from './object-store.ts';
+import { sortedByKey } from './key-order.ts';
+import { type ObjectSource, type ObjectStore, type StoredObject, StoreError } from './object-store.ts';
 
 /** The folder, beside the objects, in which files are written before they get their names. */
 const UPLOADS = '.uploads';
@@ -145,7 +146,7 @@ export class DirectoryStore implements ObjectStore {
     };
     const start = prefix.slice(0, prefix.lastIndexOf('/') + 1);
     await visit(start === '' ? this.name : this.pathOf(start.slice(0, -1)), start);
-    return found.sort(byKey);
+    return sortedByKey(found, this.runtime.turns.background);
   }
 
   async remove(keys: readonly string[]): Promise<void> {

@@ -31,11 +31,6 @@ export interface StoredObject {
   readonly sizeInBytes: number;
 }
 
-/** The order of a list. */
-export function byKey(a: StoredObject, b: StoredObject): number {
-  return a.key < b.key ? -1 : Number(a.key > b.key);
-}
-
 /**
  * A bucket or a directory. Keys have `/` between their parts. An object appears whole or not at all, and is durable
  * when `put` resolves. An operation that makes no progress for some time fails. All reject with {@link StoreError}.

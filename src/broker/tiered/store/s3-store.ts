@@ -3,8 +3,8 @@ import { mapLimited } from '../../../common/base/slots.ts';
 import type { S3Config } from '../../../common/config/tier/s3-config.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { md5Of } from './md5-task.ts';
+import { sortedByKey } from './key-order.ts';
 import {
-  byKey,
   type ObjectSource,
   type ObjectStore,
   OptionalRightError,
@@ -99,16 +99,17 @@ export class S3Store implements ObjectStore {
 
   async list(prefix: string): Promise<StoredObject[]> {
     const request = { verb: 'list', right: 's3:ListBucket', key: prefix, element: 'ListBucketResult' };
-    const sizes = new Map<string, number>();
+    const found = new Map<string, StoredObject>();
     const markers = { 'continuation-token': 'NextContinuationToken' };
     for await (const page of this.pages(request, { 'list-type': '2', prefix }, markers)) {
       for (const entry of elementsOf(page, 'Contents')) {
         const key = textOf(entry, 'Key') ?? '';
         // Consoles make empty objects that stand for folders.
-        if (key.startsWith(prefix) && !key.endsWith('/')) sizes.set(key, Number(textOf(entry, 'Size') ?? 0));
+        if (key.startsWith(prefix) && !key.endsWith('/'))
+          found.set(key, { key, sizeInBytes: Number(textOf(entry, 'Size') ?? 0) });
       }
     }
-    return [...sizes].map(([key, sizeInBytes]) => ({ key, sizeInBytes })).sort(byKey);
+    return sortedByKey([...found.values()], this.runtime.turns.background);
   }
 
   async remove(keys: readonly string[]): Promise<void> {

@@ -94,7 +94,11 @@ export class NodeDisk implements Disk {
   }
 
   async readDirectory(path: string): Promise<DiskEntry[]> {
-    return this.entriesOf(path, await fs.promises.readdir(path, { withFileTypes: true }));
+    // `readdir` would make the objects of all entries in one turn: 180 ms for 250,000 files.
+    const entries: DiskEntry[] = [];
+    for await (const entry of await fs.promises.opendir(path, { bufferSize: 1024 }))
+      entries.push(...this.entriesOf(path, [entry]));
+    return entries;
   }
 
   private entriesOf(path: string, entries: readonly fs.Dirent[]): DiskEntry[] {

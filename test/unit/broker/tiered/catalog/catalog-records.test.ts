@@ -121,7 +121,6 @@ test('many records are split into batches that a broker applies in a short step,
   );
   const batches = Array.from(catalogBatches(groups, 0), bytes => new RecordBatch(bytes));
   expect(batches.length).toBeGreaterThan(1);
-  expect(batches.filter(({ count, sizeInBytes }) => count % 2 !== 0 || sizeInBytes > 70_000)).toEqual([
-  ]);
-  expect(batches[0]!.count + batches[1]!.count).toBe(8000);
+  expect(batches.filter(({ count, sizeInBytes }) => count % 2 !== 0 || sizeInBytes > 70_000)).toEqual([]);
+  expect(batches.reduce((sum, { count }) => sum + count, 0)).toBe(8000);
 });
