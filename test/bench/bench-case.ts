@@ -70,6 +70,8 @@ export interface BenchContext extends Round {
   readonly broker: BrokerProcess;
   /** Memory that the broker uses once all garbage is collected; for a case that says `looksAtLiveMemory`. */
   liveBytes(): Promise<number>;
+  /** Runs `load`. Returns the longest turn of Odradek's event loop in ms if the case says `looksAtTurns`, else NaN. */
+  longestTurnOf(load: () => Promise<unknown>): Promise<number>;
 }
 
 export interface ClusterBenchContext extends Round {
@@ -93,6 +95,8 @@ export interface WarmCase extends CaseInfo {
   readonly setup: Setup;
   /** The least warm-up, for a load so light that compilers need long. */
   readonly warmUpSeconds?: number;
+  /** No round of the warm-up begins later than this. */
+  readonly warmUpSecondsMax?: number;
   /** Makes what all rounds need. `atEnd` takes functions that run after the last round, also after a failure. */
   prepare(
     brokers: WarmBrokers,
@@ -109,6 +113,8 @@ export interface BenchCase extends CaseInfo {
   readonly properties?: Readonly<Record<string, string>>;
   /** Has a probe loaded into the broker, which costs some of its time to start. */
   readonly looksAtLiveMemory?: boolean;
+  /** Has another probe loaded instead, at the same cost. */
+  readonly looksAtTurns?: boolean;
   run(context: BenchContext): Promise<Figures>;
 }
 

@@ -8,14 +8,20 @@ import {
   ListOffsetsResponse,
 } from '../../src/common/protocol/messages/02-list-offsets.ts';
 import { MetadataRequest, MetadataResponse } from '../../src/common/protocol/messages/03-metadata.ts';
+import {
+  IncrementalAlterConfigsRequest,
+  IncrementalAlterConfigsResponse,
+} from '../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import type { Infer } from '../../src/common/protocol/schema.ts';
 import { projectRoot } from '../support/project.ts';
 import { runCommand } from '../support/run-command.ts';
-import { BenchConnection } from './bench-connection.ts';
+import { BenchConnection, check } from './bench-connection.ts';
 import type { LoadResult } from './load.ts';
 import type { LoadOptions } from './load-generator.ts';
 
 const PATIENCE_MS = 120_000;
+const TOPIC_RESOURCE = 2;
+const SET = 0;
 
 /** Creates topics one after the other, as a tool would, over one connection. They get the default number of replicas. */
 export async function createTopics(
@@ -35,6 +41,22 @@ export async function createTopics(
     if (code !== 0) throw new Error(`creating ${name} was answered with error ${code}`);
   }
   client.close();
+}
+
+export async function setTopicConfig(
+  port: number,
+  topic: string,
+  name: string,
+  value: string,
+): Promise<void> {
+  const client = await BenchConnection.open(port);
+  const answer = await client.send(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, 1, {
+    resources: [
+      { resourceType: TOPIC_RESOURCE, resourceName: topic, configs: [{ name, configOperation: SET, value }] },
+    ],
+  });
+  client.close();
+  check(`changing ${topic}`, answer.responses[0]!.errorCode);
 }
 
 /** Partition indexes by the name of their topic. */

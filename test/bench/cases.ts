@@ -10,6 +10,7 @@ import { GROUP_CASES } from './group-cases.ts';
 import { JAVA_CLIENT_CASES, JAVA_CLIENT_CLUSTER_CASES, produceOverTls } from './java-client-cases.ts';
 import { metrics } from './metrics-case.ts';
 import { offsetsLoad } from './offsets-load-case.ts';
+import { oldRequests, oldRestart } from './old-broker-cases.ts';
 import { CODEC_CASES, keyedOnCluster, REQUEST_CASES, rawProduceOverTls } from './produce-cases.ts';
 import { schemaRegistry } from './registry-case.ts';
 import { hostScale } from './scale-case.ts';
@@ -33,6 +34,7 @@ export const GROUPS: Readonly<Record<string, readonly AnyBenchCase[]>> = {
   security: [rawProduceOverTls, produceOverTls, tlsStorm, acl],
   groups: [...GROUP_CASES, shareGroup],
   footprint: [start, connections, transactionalIds, clusterStart, commands],
+  'old-broker': [oldRequests, oldRestart],
   tier: [tierCopyAndRead, tierSlowStore, tierStart],
   console: [webConsole, searchTopic, searchFailover, schemaRegistry],
   long: [memory, manyPartitions, offsetsLoad, compaction, failover, clusterPartitions, metrics, hostScale],

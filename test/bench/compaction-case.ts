@@ -1,15 +1,10 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from '../../src/common/protocol/messages/44-incremental-alter-configs.ts';
 import { activeSegmentStart, cleanedUpTo, segmentFiles } from '../support/log-directory-files.ts';
 import { runCommand } from '../support/run-command.ts';
 import type { BenchCase } from './bench-case.ts';
-import { createServingTopics } from './bench-client.ts';
-import { BenchConnection } from './bench-connection.ts';
+import { createServingTopics, setTopicConfig } from './bench-client.ts';
 import { fillWithKeys, KEYED_RECORD_BYTES } from './keyed-records.ts';
 import { PacedProducer } from './paced-producer.ts';
 
@@ -22,8 +17,6 @@ const SEGMENTS = 10;
 const SEGMENT_BYTES_MAX = 1_073_741_824;
 const LOOK_EVERY_MS = 20;
 const PATIENCE_MS = 900_000;
-const TOPIC_RESOURCE = 2;
-const SET = 0;
 
 /** What of a log the cleaner may work on: all but its last segment. */
 interface CleanablePart {
@@ -37,18 +30,6 @@ function cleanablePart(dataDirectory: string): CleanablePart {
   const files = segmentFiles(dataDirectory, TOPIC, 0).slice(0, -1);
   const bytes = files.reduce((sum, name) => sum + statSync(join(folder, name)).size, 0);
   return { bytes, endOffset: activeSegmentStart(dataDirectory, TOPIC, 0) };
-}
-
-async function setDirtyRatio(port: number, value: string): Promise<void> {
-  const client = await BenchConnection.open(port);
-  const configs = [{ name: 'min.cleanable.dirty.ratio', configOperation: SET, value }];
-  const answer = await client.send(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, 1, {
-    resources: [{ resourceType: TOPIC_RESOURCE, resourceName: TOPIC, configs }],
-    validateOnly: false,
-  });
-  client.close();
-  const code = answer.responses[0]?.errorCode;
-  if (code !== 0) throw new Error(`changing ${TOPIC} was answered with error ${code}`);
 }
 
 function p99(latencies: readonly number[]): number {
@@ -113,7 +94,7 @@ export const compaction: BenchCase = {
       const without = p99(producer.takeLatencies());
       const cpuBefore = broker.cpuSeconds();
       const startedAt = performance.now();
-      await setDirtyRatio(port, '0.01');
+      await setTopicConfig(port, TOPIC, 'min.cleanable.dirty.ratio', '0.01');
       let peak = 0;
       while (cleanedUpTo(dataDirectory, TOPIC, 0) < part.endOffset) {
         if (performance.now() - startedAt > PATIENCE_MS)

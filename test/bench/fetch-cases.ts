@@ -44,16 +44,15 @@ export async function dropFromCache(folders: readonly string[]): Promise<void> {
 }
 
 /** Some machines drop idle pages from the page cache although they have free memory. */
-async function readIntoCache(folder: string): Promise<void> {
-  for (const path of segmentsBelow(folder))
-    await runCommand('dd', [`if=${path}`, 'of=/dev/null', 'bs=1M', 'status=none']);
+export async function readIntoCache(paths: readonly string[]): Promise<void> {
+  for (const path of paths) await runCommand('dd', [`if=${path}`, 'of=/dev/null', 'bs=1M', 'status=none']);
 }
 
 async function fetchRound(target: LoadTarget, scale: Scale): Promise<WarmRound> {
   const { topic } = await filledTopic(target, PARTITIONS.length, GB * scale.share);
   const readers = PARTITIONS.map(partition => ({ port: target.port, topic, partitions: [partition] }));
   return async () => {
-    await readIntoCache(target.folder.path);
+    await readIntoCache(segmentsBelow(target.folder.path));
     const [{ bytes, seconds, p99Ms }, cpu] = await measure(target, Load.fetch(readers, 'rewind'), scale);
     return { throughput: bytes / MB / seconds, 'broker CPU': cpu / (bytes / GB), 'latency p99': p99Ms };
   };

@@ -52,9 +52,9 @@ function textOf(block: string): string {
   const measured = measuredOf(cases);
   const table = (LOAD_GROUPS.includes(block) ? loadTable : figureTable)(measured);
   const missing = cases.filter(bench => !measured.some(each => each.bench === bench));
-  return missing.length === 0
-    ? table
-    : `${table}\nNot measured: ${missing.map(({ name }) => `\`${name}\``).join(', ')}.`;
+  if (missing.length === 0) return table;
+  const note = `Not measured: ${missing.map(({ name }) => `\`${name}\``).join(', ')}.`;
+  return measured.length === 0 ? note : `${table}\n${note}`;
 }
 
 /** Returns the text of a page with the stored results between its markers. */

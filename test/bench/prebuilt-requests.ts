@@ -37,13 +37,14 @@ export function plainBatch(recordBytes: number, count: number): Buffer {
   return batch({ records: Array.from({ length: count }, () => ({ value })) });
 }
 
-/** A request with acks=all and one batch for each partition. */
+/** A request with one batch for each partition. */
 export function produceFrame(
   topic: string,
   partitionData: readonly { readonly index: number; readonly records: Buffer }[],
+  acks = ACKS_ALL,
 ): Buffer {
   const topicData = [{ name: topic, partitionData: [...partitionData] }];
-  return frame(ProduceRequest, PRODUCE_VERSION, { acks: ACKS_ALL, timeoutMs: 30_000, topicData });
+  return frame(ProduceRequest, PRODUCE_VERSION, { acks, timeoutMs: 30_000, topicData });
 }
 
 /** The bytes of the batches in a request of {@link produceFrame}. */
@@ -81,7 +82,7 @@ export class MovingFetch {
   private readonly partitions: readonly number[];
 
   /** With a `maxWaitMs` of 0 the end of the log gives an empty answer at once. */
-  constructor(topic: string, partitions: readonly number[], maxWaitMs: number) {
+  constructor(topic: string, partitions: readonly number[], maxWaitMs: number, isolationLevel = 0) {
     this.partitions = partitions;
     const wanted = partitions.map(partition => ({
       partition,
@@ -90,6 +91,7 @@ export class MovingFetch {
     }));
     this.request = frame(FetchRequest, FETCH_VERSION, {
       maxWaitMs,
+      isolationLevel,
       minBytes: 1,
       maxBytes: 50 * PARTITION_FETCH_BYTES,
       sessionEpoch: -1,
@@ -136,9 +138,18 @@ export class MovingFetch {
     if (last >= 0) this.moveTo(partition, answer.readUIntBE(last + 2, 6) + answer.readInt32BE(last + 23) + 1);
   }
 
-  private moveTo(partition: number, offset: number): void {
+  moveTo(partition: number, offset: number): void {
+    this.request.writeUIntBE(offset, this.positionOf(partition), 6);
+  }
+
+  offsetOf(partition: number): number {
+    return this.request.readUIntBE(this.positionOf(partition), 6);
+  }
+
+  /** Of the lower six bytes of a partition's fetch offset in the request. */
+  private positionOf(partition: number): number {
     const fromEnd = (this.partitions.length - this.partitions.indexOf(partition)) * FETCH_PARTITION_BYTES;
-    this.request.writeUIntBE(offset, this.request.length - FETCH_TAIL_BYTES - fromEnd + 10, 6);
+    return this.request.length - FETCH_TAIL_BYTES - fromEnd + 10;
   }
 }
 

@@ -1,4 +1,5 @@
 import { tmpdir } from 'node:os';
+import { LoopProbe } from '../stress/loop-watch.ts';
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { ClusterProcess, combinedNodes } from '../support/cluster-process.ts';
@@ -123,7 +124,7 @@ async function warmUp(bench: WarmCase, brokers: LoadTarget, round: WarmRound): P
   const seen: number[] = [];
   let best = 0;
   let steadyRounds = 0;
-  for (let seconds = 0; seconds < WARM_UP_SECONDS_MAX; ) {
+  for (let seconds = 0; seconds < (bench.warmUpSecondsMax ?? WARM_UP_SECONDS_MAX); ) {
     const value = (await round())[figure]!;
     const score = better === 'more' ? value : 1 / value;
     seconds = (performance.now() - startedAt) / 1000;
@@ -140,14 +141,17 @@ async function runOnNewBroker(launch: BrokerLaunch, bench: BenchCase, scale: Sca
   const folder = temporaryFolder(`bench-${bench.name}`);
   const memory = launch.name === 'odradek' ? new LiveMemory(folder.path) : undefined;
   const probed = bench.looksAtLiveMemory ? (memory?.watched(launch) ?? launch) : launch;
-  const broker = await BrokerProcess.create(probed, {
+  const turns = launch.name === 'odradek' && bench.looksAtTurns ? new LoopProbe(folder.path) : undefined;
+  const broker = await BrokerProcess.create(turns?.watched(launch, false) ?? probed, {
     workDirectory: folder.path,
     properties: bench.properties ?? {},
   });
   const liveBytes = (): Promise<number> => memory?.bytesOf(broker.pid) ?? javaLiveBytes(broker.pid);
+  const longestTurnOf = async (load: () => Promise<unknown>): Promise<number> =>
+    turns ? (await turns.measure(broker, load)).longestStallMs : load().then(() => Number.NaN);
   try {
     const startMs = await broker.start();
-    return await bench.run({ broker, liveBytes, scale, workDirectory: folder.path, startMs });
+    return await bench.run({ broker, liveBytes, longestTurnOf, scale, workDirectory: folder.path, startMs });
   } finally {
     await broker.kill();
     folder.remove();

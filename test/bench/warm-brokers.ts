@@ -60,6 +60,7 @@ export interface LoadTarget {
 /** One or three nodes of one kind that serve many rounds, so that their compilers finish their work only once. */
 export class WarmBrokers implements LoadTarget {
   readonly name: string;
+  readonly launch: BrokerLaunch;
   readonly nodes: readonly BrokerProcess[];
   readonly tls: TlsAccess | undefined;
   readonly folder: ReturnType<typeof temporaryFolder>;
@@ -69,12 +70,13 @@ export class WarmBrokers implements LoadTarget {
   private readonly topics = new Set<string>();
 
   private constructor(
-    name: string,
+    launch: BrokerLaunch,
     nodes: readonly BrokerProcess[],
     folder: WarmBrokers['folder'],
     tls?: TlsAccess,
   ) {
-    this.name = name;
+    this.name = launch.name;
+    this.launch = launch;
     this.nodes = nodes;
     this.folder = folder;
     this.tls = tls;
@@ -97,7 +99,7 @@ export class WarmBrokers implements LoadTarget {
         : (
             await ClusterProcess.create({ workDirectory, nodes: combinedNodes(launch), properties })
           ).nodes.map(node => node.process);
-    const brokers = new WarmBrokers(launch.name, nodes, folder, tls?.access);
+    const brokers = new WarmBrokers(launch, nodes, folder, tls?.access);
     try {
       await Promise.all(nodes.map(node => node.start()));
     } catch (error) {

@@ -1,9 +1,11 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import { type BrokerLaunch, type BrokerOptions, BrokerProcess } from '../support/broker-process.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { odradek } from '../support/odradek-process.ts';
+import { projectRoot } from '../support/project.ts';
 
 const PATIENCE_MS = 60_000;
 const LOOK_EVERY_MS = 5;
@@ -33,12 +35,12 @@ export interface LoadFigures {
  */
 export class LoopWatch {
   readonly broker: BrokerProcess;
-  private readonly file: string;
+  private readonly probe: LoopProbe;
   private readonly removeFolder: () => void;
 
-  private constructor(broker: BrokerProcess, file: string, removeFolder: () => void) {
+  private constructor(broker: BrokerProcess, probe: LoopProbe, removeFolder: () => void) {
     this.broker = broker;
-    this.file = file;
+    this.probe = probe;
     this.removeFolder = removeFolder;
   }
 
@@ -52,14 +54,14 @@ export class LoopWatch {
     { collectsGarbage = true } = {},
   ): Promise<LoopWatch> {
     const folder = temporaryFolder(label);
-    const file = join(folder.path, 'loop-watch.json');
+    const probe = new LoopProbe(folder.path);
     try {
-      const broker = await BrokerProcess.create(withProbe(file, collectsGarbage), {
+      const broker = await BrokerProcess.create(probe.watched(odradek(), collectsGarbage), {
         workDirectory: folder.path,
         ...options,
       });
       await broker.start();
-      return new LoopWatch(broker, file, folder.remove);
+      return new LoopWatch(broker, probe, folder.remove);
     } catch (error) {
       folder.remove();
       throw error;
@@ -67,15 +69,8 @@ export class LoopWatch {
   }
 
   /** Runs `load` and returns its cost to the broker. One measurement runs at a time. */
-  async measure(load: () => Promise<unknown>): Promise<LoadFigures> {
-    await this.signalProbe();
-    try {
-      await load();
-    } catch (error) {
-      if (this.broker.unexpectedExit === undefined) await this.signalProbe();
-      throw error;
-    }
-    return JSON.parse(await this.signalProbe()) as LoadFigures;
+  measure(load: () => Promise<unknown>): Promise<LoadFigures> {
+    return this.probe.measure(this.broker, load);
   }
 
   /** Ends the broker and removes its folder. */
@@ -83,26 +78,45 @@ export class LoopWatch {
     await this.broker.kill();
     this.removeFolder();
   }
+}
 
-  private async signalProbe(): Promise<string> {
+/** The probe of a {@link LoopWatch}, for a broker that the caller starts. */
+export class LoopProbe {
+  private readonly file: string;
+
+  constructor(workDirectory: string) {
+    this.file = join(workDirectory, 'loop-watch.json');
+  }
+
+  /** `launch` with the probe in the broker. */
+  watched(launch: BrokerLaunch, collectsGarbage: boolean): BrokerLaunch {
+    const env = {
+      ...process.env,
+      NODE_OPTIONS: `--import=${pathToFileURL(join(projectRoot, 'test/stress/loop-probe.mjs'))}`,
+      LOOP_WATCH_FILE: this.file,
+      LOOP_WATCH_COLLECTS: String(collectsGarbage),
+    };
+    return { ...launch, command: (...args) => ({ ...launch.command(...args), env }) };
+  }
+
+  async measure(broker: BrokerProcess, load: () => Promise<unknown>): Promise<LoadFigures> {
+    await this.signal(broker);
+    try {
+      await load();
+    } catch (error) {
+      if (broker.unexpectedExit === undefined) await this.signal(broker);
+      throw error;
+    }
+    return JSON.parse(await this.signal(broker)) as LoadFigures;
+  }
+
+  private async signal(broker: BrokerProcess): Promise<string> {
     rmSync(this.file, { force: true });
-    process.kill(this.broker.pid, 'SIGUSR2');
+    process.kill(broker.pid, 'SIGUSR2');
     for (let waitedMs = 0; waitedMs < PATIENCE_MS; waitedMs += LOOK_EVERY_MS) {
       await sleep(LOOK_EVERY_MS);
       if (existsSync(this.file)) return readFileSync(this.file, 'utf8');
     }
-    throw new Error(`the probe in the broker did not answer:\n${this.broker.logTail()}`);
+    throw new Error(`the probe in the broker did not answer:\n${broker.logTail()}`);
   }
-}
-
-function withProbe(file: string, collectsGarbage: boolean): BrokerLaunch {
-  const launch = odradek();
-  const probe = new URL('./loop-probe.mjs', import.meta.url).href;
-  const env = {
-    ...process.env,
-    NODE_OPTIONS: `--import=${probe}`,
-    LOOP_WATCH_FILE: file,
-    LOOP_WATCH_COLLECTS: String(collectsGarbage),
-  };
-  return { ...launch, command: (...args) => ({ ...launch.command(...args), env }) };
 }
