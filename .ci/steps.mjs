@@ -201,6 +201,13 @@ const FULL = [
     ...checks({ paths: ['test/migration/'], env: { QUICK: '1' } }),
   },
   {
+    name: 'take-over',
+    summary: 'three brokers take over more data from Apache Kafka than the machine has memory, under traffic',
+    limitMinutes: 65,
+    concerns: [...CORE, ...DRIVERS, ...tests('take-over')],
+    ...checks({ paths: ['test/take-over/'] }),
+  },
+  {
     name: 'kerberos',
     summary:
       'logins by Kerberos with a real KDC: clients, failures, rules, and a move from Apache Kafka and back',

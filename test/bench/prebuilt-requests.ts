@@ -37,14 +37,13 @@ export function plainBatch(recordBytes: number, count: number): Buffer {
   return batch({ records: Array.from({ length: count }, () => ({ value })) });
 }
 
-/** A request with one batch for each partition. */
+/** A request with acks=all and one batch for each partition. */
 export function produceFrame(
   topic: string,
   partitionData: readonly { readonly index: number; readonly records: Buffer }[],
-  acks = ACKS_ALL,
 ): Buffer {
   const topicData = [{ name: topic, partitionData: [...partitionData] }];
-  return frame(ProduceRequest, PRODUCE_VERSION, { acks, timeoutMs: 30_000, topicData });
+  return frame(ProduceRequest, PRODUCE_VERSION, { acks: ACKS_ALL, timeoutMs: 30_000, topicData });
 }
 
 /** The bytes of the batches in a request of {@link produceFrame}. */

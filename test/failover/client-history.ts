@@ -37,8 +37,11 @@ export class ClientHistory {
   private readonly nextRead: number[];
   /** Each commit that was acknowledged and when, in ms, by partition. */
   private readonly commits: { readonly offset: number; readonly time: number }[][];
+  private readonly firstOffset: number;
 
-  constructor(client: ClientName, partitions: number) {
+  /** All offsets of the history count from `firstOffset`, where the client began in each partition. */
+  constructor(client: ClientName, partitions: number, firstOffset = 0) {
+    this.firstOffset = firstOffset;
     this.client = client;
     this.partitions = partitions;
     const each = <T>(value: () => T): T[] => Array.from({ length: partitions }, value);
@@ -77,9 +80,12 @@ export class ClientHistory {
   /** One line of the program, and the time at which it came. */
   take(line: string, now: number): void {
     const [kind, first = '', second = '', third = ''] = line.split('\t');
+    const offset = second === '-1' ? -1 : Number(second) - this.firstOffset;
+    if (offset < 0 && /^\d+$/.test(second))
+      this.problems.push(`an offset is below ${this.firstOffset}: ${line}`);
     switch (kind) {
       case 'acked':
-        this.acked.push({ partition: Number(first), offset: Number(second), number: Number(third) });
+        this.acked.push({ partition: Number(first), offset, number: Number(third) });
         this.ackedAt[Number(first)]?.push(now);
         return;
       case 'failed':
@@ -90,10 +96,10 @@ export class ClientHistory {
         this.sent = Number(first);
         return;
       case 'read':
-        this.takeRead(Number(first), Number(second), third, now);
+        this.takeRead(Number(first), offset, third, now);
         return;
       case 'committed':
-        this.takeCommit(Number(first), Number(second), now);
+        this.takeCommit(Number(first), offset, now);
         return;
       case 'note':
         this.notes.push(line);

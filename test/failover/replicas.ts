@@ -112,15 +112,16 @@ export interface LogContents {
   readonly batchOf: (offset: number) => string;
 }
 
-/** Reads a log from offset 0 on; a gap in the offsets and a wrong checksum are errors. */
-export function contentsOf(replica: Replica | undefined): LogContents {
+/** Reads a log from `firstOffset` on, and counts offsets from there. A gap and a wrong checksum are errors. */
+export function contentsOf(replica: Replica | undefined, firstOffset = 0): LogContents {
   const bytes = replica?.bytes ?? Buffer.alloc(0);
   const values: string[] = [];
   const positions: number[] = [];
   for (const batch of batchesOf(bytes)) {
     if (!batch.isValid()) throw new Error(`the batch at offset ${batch.baseOffset} has a wrong checksum`);
     for (const { offset, value } of batch.records()) {
-      if (offset !== values.length) throw new Error(`offset ${offset} where ${values.length} was due`);
+      const due = firstOffset + values.length;
+      if (offset !== due) throw new Error(`offset ${offset} where ${due} was due`);
       values.push(value?.toString() ?? '');
       positions.push(batch.position);
     }

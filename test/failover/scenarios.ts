@@ -53,7 +53,10 @@ async function waitForOthers(arena: Arena): Promise<void> {
 }
 
 /** The replicas of each partition, the first one last: every partition gets another preferred leader. */
-async function rotatedReplicas(arena: Arena, topic: string): Promise<Map<number, readonly number[]>> {
+async function rotatedReplicas(
+  arena: Pick<Arena, 'cluster'>,
+  topic: string,
+): Promise<Map<number, readonly number[]>> {
   const { topics } = await arena.cluster.metadata([topic]);
   const partitions = topics[0]?.partitions ?? [];
   return new Map(
@@ -78,7 +81,7 @@ async function moveLeadersInQuickSuccession(arena: Arena): Promise<void> {
 }
 
 /** Gives every partition another preferred leader and elects it. */
-export async function moveLeaders(arena: Arena): Promise<void> {
+export async function moveLeaders(arena: Pick<Arena, 'cluster' | 'topics'>): Promise<void> {
   for (const topic of arena.topics) {
     const before = await leadersOf(arena.cluster, topic);
     const replicas = await rotatedReplicas(arena, topic);

@@ -25,26 +25,34 @@ export class Traffic {
   readonly group: string;
   private program: Program | undefined;
 
-  private constructor(client: ClientName, partitions: number) {
-    this.history = new ClientHistory(client, partitions);
+  private constructor(client: ClientName, partitions: number, firstOffset: number) {
+    this.history = new ClientHistory(client, partitions, firstOffset);
     this.topic = Traffic.topicOf(client);
-    this.group = `group-${client}`;
+    this.group = Traffic.groupOf(client);
   }
 
   static topicOf(client: ClientName): string {
     return `traffic-${client}`;
   }
 
+  static groupOf(client: ClientName): string {
+    return `group-${client}`;
+  }
+
+  /** With a `firstOffset`, each partition must end there, and the group must have committed it. */
   static async start(
     client: ClientName,
     bootstrap: string,
     partitions: number,
     perSecond: number,
+    { firstOffset = 0, lifeMs = PROGRAM_MS } = {},
   ): Promise<Traffic> {
-    const traffic = new Traffic(client, partitions);
+    const traffic = new Traffic(client, partitions, firstOffset);
     const { topic, group, history } = traffic;
     const settings = { bootstrap, topic, partitions, perSecond, group };
-    traffic.program = await startProgram(client, settings, line => history.take(line, performance.now()));
+    traffic.program = await startProgram(client, settings, lifeMs, line =>
+      history.take(line, performance.now()),
+    );
     return traffic;
   }
 
@@ -102,6 +110,7 @@ export class Traffic {
 async function startProgram(
   client: ClientName,
   settings: ProgramArguments,
+  lifeMs: number,
   say: (line: string) => void,
 ): Promise<Program> {
   if (client === 'kafkajs') {
@@ -114,7 +123,7 @@ async function startProgram(
   const { child, result } = startCommand(
     file,
     [...args, bootstrap, topic, `${partitions}`, `${perSecond}`, group],
-    { keepInputOpen: true, timeoutMs: PROGRAM_MS, onLine: say },
+    { keepInputOpen: true, timeoutMs: lifeMs, onLine: say },
   );
   return {
     drain: () => child.stdin?.write('drain\n'),

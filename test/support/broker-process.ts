@@ -13,6 +13,25 @@ export interface BrokerLaunch {
   command(configFile: string, workDirectory: string): ServerCommand;
 }
 
+/** A node that is started as `first` until `replace` is called, and as `second` from its next start on. */
+export function replaceable(
+  first: BrokerLaunch,
+  second: BrokerLaunch,
+): { launch: BrokerLaunch; replace(): void } {
+  let current = first;
+  const launch: BrokerLaunch = {
+    name: 'replaceable',
+    format: (...args) => first.format(...args),
+    command: (...args) => current.command(...args),
+  };
+  return {
+    launch,
+    replace() {
+      current = second;
+    },
+  };
+}
+
 export interface BrokerOptions {
   /** A folder of its own: holds the config file, the output and, unless told otherwise, the data. */
   readonly workDirectory: string;

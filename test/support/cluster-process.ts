@@ -30,6 +30,8 @@ export interface ClusterOptions {
    * which can be changed (KIP-853).
    */
   readonly quorum?: 'static' | 'dynamic';
+  /** Leaves the usual properties out, so that the nodes have the defaults of their program. */
+  readonly hasDefaults?: boolean;
   /** For every node; follow the usual ones. */
   readonly properties?: Readonly<Record<string, string>>;
 }
@@ -74,6 +76,8 @@ const USUAL_PROPERTIES: Readonly<Record<string, string>> = {
   'group.initial.rebalance.delay.ms': '0',
 };
 
+const NO_USUAL_PROPERTIES = Object.fromEntries(Object.keys(USUAL_PROPERTIES).map(key => [key, null]));
+
 /** Of the tool that formats: the node is no voter, or not yet one. */
 export const NO_INITIAL_CONTROLLERS = '--no-initial-controllers';
 
@@ -107,7 +111,7 @@ export class ClusterProcess {
         properties: {
           ...nodeProperties(node, port, controllerPort),
           ...quorum.properties,
-          ...USUAL_PROPERTIES,
+          ...(options.hasDefaults ? NO_USUAL_PROPERTIES : USUAL_PROPERTIES),
           ...options.properties,
           ...node.properties,
         },
