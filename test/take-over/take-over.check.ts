@@ -42,7 +42,8 @@ test(`three brokers take over ${(BYTES / GB).toFixed(1)} GB from Apache Kafka, l
 }, async () => {
   checkSize();
   for (const client of CLIENTS) await commandOf(client);
-  const program = replaceable(await apacheKafka(), odradek());
+  // The JVM's second compiler pays only with much data.
+  const program = replaceable(await apacheKafka('4.4.0', IS_SMALL ? undefined : SHIPPED_FLAGS), odradek());
   const folder = temporaryFolder('take-over');
   onTestFinished(folder.remove);
   const cluster = await ClusterProcess.create({
