@@ -38,7 +38,11 @@ export default defineConfig({
     ...QUICK_LOADING,
     // For the brokers that tests start as processes. The set-up file does the same in the test's own process.
     env: { ...NO_CLOUD, ODRADEK_OVERWRITE_FREED_MEMORY: '1' },
-    setupFiles: ['test/support/overwrite-freed-memory.ts', 'test/support/seed-properties.ts'],
+    setupFiles: [
+      'test/support/overwrite-freed-memory.ts',
+      'test/support/seed-properties.ts',
+      'test/support/check-turn-reads.ts',
+    ],
     // Far more than anything takes: a slow machine fails no test.
     testTimeout: 120_000,
     hookTimeout: 120_000,

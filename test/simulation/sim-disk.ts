@@ -9,6 +9,7 @@ import type {
   OpenMode,
 } from '../../src/common/runtime/runtime.ts';
 import { type DiskOperation, type Fault, MemoryDisk, type MemoryFile } from '../support/memory-disk.ts';
+import { turnReads } from '../support/turn-reads.ts';
 import type { SimProcess } from './sim-process.ts';
 import type { SimRandom } from './sim-random.ts';
 
@@ -210,7 +211,7 @@ export class MountedDisk implements Disk {
         if (!process.isCurrent(incarnation)) return;
         let settle: () => void;
         try {
-          const value = run();
+          const value = turnReads.offLoop(run);
           settle = () => resolve(value);
         } catch (error) {
           settle = () => reject(error as Error);

@@ -1,5 +1,6 @@
 import type { Clock, Runtime, Timer, Timers } from '../../src/common/runtime/runtime.ts';
 import { steppingBudget } from '../support/stepping-budget.ts';
+import { turnReads } from '../support/turn-reads.ts';
 import { MountedDisk, type SimDisk } from './sim-disk.ts';
 import { SimExecutor } from './sim-executor.ts';
 import { ProcessNetwork, type SimNetwork } from './sim-network.ts';
@@ -214,9 +215,11 @@ export class SimProcess {
   private runNow(run: () => void): void {
     const { incarnation } = this;
     this.scheduler.current = this.name;
+    turnReads.beginTurn();
     if (this.callbackMs > 0) this.busyUntilMs = this.scheduler.nowMs + this.callbackMs;
     try {
       run();
+      turnReads.check();
     } catch (error) {
       // A process that died in the middle of this turn has thrown because of that.
       if (this.isCurrent(incarnation)) this.onUncaught(this, error);

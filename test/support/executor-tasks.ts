@@ -4,6 +4,7 @@ import { SCAN_BATCH_TASK, scanBatch } from '../../src/broker/log/append/large-ba
 import { READ_KEYS_TASK, readKeysOfBatch } from '../../src/broker/share-delivery/record-keys.ts';
 import { SELECT_RECORDS_TASK, selectRecords } from '../../src/broker/share-delivery/record-selector.ts';
 import type { Disk, ExecutorTask } from '../../src/common/runtime/runtime.ts';
+import { turnReads } from './turn-reads.ts';
 
 /** What the workers of a server know. */
 const executorTasks = new Map<string, ExecutorTask>([
@@ -18,5 +19,5 @@ const executorTasks = new Map<string, ExecutorTask>([
 export function runTask(task: string, input: unknown, disk: Disk): unknown {
   const found = executorTasks.get(task);
   if (found === undefined) throw new Error(`no task '${task}' is registered`);
-  return structuredClone(found(structuredClone(input) as never, { disk }));
+  return structuredClone(turnReads.offLoop(() => found(structuredClone(input) as never, { disk })));
 }

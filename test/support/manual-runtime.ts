@@ -14,6 +14,7 @@ import { runTask } from './executor-tasks.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import { MemoryBudget } from '../../src/common/runtime/memory-budget.ts';
 import { steppingBudget } from './stepping-budget.ts';
+import { turnReads } from './turn-reads.ts';
 
 /** Where the wall clock of a {@link ManualRuntime} begins. Producers of much older batches count as expired. */
 export const NOW_MS = 1_700_000_000_000;
@@ -79,11 +80,13 @@ export class ManualRuntime implements Runtime {
 
   /** Runs what waits for the end of the turn, and what that makes wait, until there is nothing left. */
   turn(): void {
-    while (this.endOfTurn.length > 0) this.turnOnce();
+    do this.turnOnce();
+    while (this.endOfTurn.length > 0);
   }
 
   /** Runs what waits for the end of the turn; what that makes wait is for the next one. */
   turnOnce(): void {
+    turnReads.beginTurn();
     const callbacks = this.endOfTurn;
     this.endOfTurn = [];
     for (const callback of callbacks) callback();

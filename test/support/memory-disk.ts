@@ -9,6 +9,7 @@ import type {
   OpenMode,
 } from '../../src/common/runtime/runtime.ts';
 import { LockedError } from '../../src/common/runtime/runtime.ts';
+import { turnReads } from './turn-reads.ts';
 
 const SECTOR_BYTES = 512;
 const PAGE_BYTES = 4096;
@@ -374,7 +375,9 @@ export class MemoryDisk implements Disk {
 
   readFileSync(path: string): Buffer {
     this.check('read', path);
-    return Buffer.from(this.file(path).content);
+    const { content } = this.file(path);
+    turnReads.count(path, content.length);
+    return Buffer.from(content);
   }
 
   replaceFileSync(path: string, content: Uint8Array): void {
@@ -625,12 +628,13 @@ export class MemoryFile implements DiskFile {
     this.checkOpen();
     this.disk.check('read', this.path, length);
     const end = Math.min(position + length, this.inode.size);
+    turnReads.count(this.path, Math.max(0, end - position));
     return end <= position ? 0 : this.inode.bytes.copy(target, offset, position, end);
   }
 
   async read(target: Buffer, offset: number, length: number, position: number): Promise<number> {
     await this.disk.nextStep(this.path);
-    return this.readSync(target, offset, length, position);
+    return turnReads.offLoop(() => this.readSync(target, offset, length, position));
   }
 
   /** These bytes as sendfile gives them to a socket: parts of pages, which change if the file is written there. */

@@ -21,6 +21,7 @@ import { LogReader } from './read/log-reader.ts';
 import { CLEANED_SUFFIX, PARTITION_METADATA, SWAP_SUFFIX } from './log-file-names.ts';
 import type { LogSegment, SegmentCutPoint, SegmentFiles } from './segment/log-segment.ts';
 import { type LogSegments, openSegment } from './segment/log-segments.ts';
+import type { ReadSteps } from './segment/read-steps.ts';
 import { SegmentCut } from './segment/segment-cut.ts';
 import type { PendingAppend } from './append/pending-append.ts';
 import type { TailCacheOfLog } from './read/tail-cache.ts';
@@ -366,9 +367,10 @@ export class LocalLog implements AppendQueueOwner {
   }
 
   /** See {@link LogSegment.findCut}. `offset` must not be below the first segment. */
-  findCut(offset: Offset, laterEpoch: LeaderEpoch | undefined): SegmentCutPoint {
+  *findCut(offset: Offset, laterEpoch: LeaderEpoch | undefined): ReadSteps<SegmentCutPoint> {
     const segment = this.segments.floor(offset)!;
-    const cut = segment.findCut(offset, this.segments.endOf(segment, this.stagedEnd), laterEpoch);
+    const cut = yield* segment.findCut(offset, this.segments.endOf(segment, this.stagedEnd), laterEpoch);
+    yield* segment.indexes.prepareCutSteps(cut.offset);
     const { gapFrom, position } = cut;
     if (gapFrom === undefined) return cut;
     const isLost = position === segment.writtenBytes && this.owner.damage.gaps.mustReachNext(segment);
@@ -571,13 +573,13 @@ export class LocalLog implements AppendQueueOwner {
   replaceLogFile(old: LogSegment, path: string, logBytes: number): LogSegment {
     const { environment, currentDirectory, config } = this;
     const { offsets, times, transactions } = old.indexes;
-    const hasTransactionIndex = transactions.index.file.exists;
+    const hasTransactionIndex = transactions.file.exists;
     const files = { logBytes, hasLog: true, hasOffsetIndex: false, hasTimeIndex: false, hasTransactionIndex };
     const segment = openSegment(environment, currentDirectory, config, old.baseOffset, files, old.createdMs);
     segment.recordsWrittenMs = old.lastWrittenMs;
     segment.indexes.needsAudit = old.indexes.needsAudit;
-    offsets.index.file.remove();
-    times.index.file.remove();
+    offsets.file.remove();
+    times.file.remove();
     environment.disk.renameSync(path, old.log.path);
     // Work on the old bytes ends as after a truncation. Its readers plan their reads again.
     this.rewindCount++;

@@ -135,7 +135,7 @@ export class LogCutter {
     function* plan(): ReadSteps<TruncationPlan> {
       // The first epoch may begin earlier than its entry says, because that follows the log start offset.
       const later = log.leaderEpochCache.entries.slice(1).find(({ startOffset }) => startOffset >= target);
-      const cut = local.findCut(target, later?.epoch);
+      const cut = yield* local.findCut(target, later?.epoch);
       if (log.producerState.canUndoTo(cut.offset)) return { cut };
       const before = segments.overlapping(0, cut.offset);
       const replayed = yield* log.producerState.scratchSteps(

@@ -594,9 +594,8 @@ class LogLoader {
         this.warn('a base offset near the end of the log is damaged, and reads of it fail', {
           path: active.log.path,
         });
-        yield* active.indexes.prepareSteps();
+        yield* active.indexes.prepareCutSteps(knownEnd);
         active.indexes.truncateTo(knownEnd);
-        active.indexes.endAt(active.writtenBytes, knownEnd);
         return { nextOffset: knownEnd, lastEpoch };
       }
       if (knownEnd !== undefined && (yield* this.keepsDamageBefore(knownEnd)))

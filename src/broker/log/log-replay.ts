@@ -14,7 +14,7 @@ import type { ReadSteps } from './segment/read-steps.ts';
 export function updateProducerState(
   state: ProducerStateManager,
   batch: RecordBatch,
-  segment: LogSegment,
+  segment: Pick<LogSegment, 'indexes'>,
 ): void {
   const completed = state.update(batch);
   if (completed === undefined) return;
@@ -64,11 +64,7 @@ function* replaySegment(
   { offset: endOffset, position: cutPosition }: SegmentCutPoint,
   segmentEndOffset: Offset,
 ): ReadSteps<void> {
-  let start = 0;
-  if (segment.baseOffset < from) {
-    yield* segment.indexes.prepareSteps();
-    start = segment.floorPosition(from);
-  }
+  let start = yield* segment.indexes.floorSteps(from);
   let takenPosition = -1;
   /** The `takenPosition` from which the bytes were read again. */
   let rereadPosition: number | undefined;

@@ -11,7 +11,7 @@ import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import { LogDamage } from './damage/log-damage.ts';
 import { LogDelay } from './delay/log-delay.ts';
-import type { FetchDataInfo, FetchIsolation, LogOffsetMetadata, LogReader } from './read/fetch-data-info.ts';
+import type { FetchDataInfo, FetchIsolation, LogReader } from './read/fetch-data-info.ts';
 import type { EpochEntry, LeaderEpochFileCache, OffsetAndEpoch } from './leader-epoch-file-cache.ts';
 import { LocalLog, type LocalLogOwner } from './local-log.ts';
 import type { LogAppendInfo } from './append/log-append-info.ts';
@@ -364,14 +364,6 @@ export class UnifiedLog implements LocalLogOwner {
   }
 
   /**
-   * The position of `offset` in its segment: exact if the batch is in the tail cache, else that of an index entry
-   * before it.
-   */
-  offsetMetadata(offset: Offset): LogOffsetMetadata {
-    return this.queries.offsetMetadata(offset);
-  }
-
-  /**
    * Returns the first record whose timestamp is >= `target`, or the offset for a special target: -1 latest (limited by
    * `isolation`), -2 earliest, -3 the record with the highest timestamp, -4 earliest local, -5 latest tiered, -6
    * earliest not yet in the tier. `undefined` if there is none. Returns a promise if much of the log has to be read, or
@@ -625,14 +617,6 @@ export class UnifiedLog implements LocalLogOwner {
     return this.local.isClosed ? -1 : this.local.rewinds;
   }
 
-  /**
-   * On a slow disk, reads an index that {@link collectAbortedTxns} needs off the event loop. Call it again when the
-   * promise resolves, until it returns `undefined`. Throws KAFKA_STORAGE_ERROR.
-   */
-  readTransactionIndexes(from: Offset, to: Offset): Promise<void> | undefined {
-    return this.queries.readTransactionIndexes(from, to);
-  }
-
   /** Resolves when workers can find the files under their current paths; `undefined` if they can now. */
   changesDone(): Promise<void> | undefined {
     return this.dir.changesDone(this.directory)?.catch(error => {
@@ -641,7 +625,7 @@ export class UnifiedLog implements LocalLogOwner {
   }
 
   /** The aborted transactions that overlap [`from`, `to`), in the order of their markers. */
-  collectAbortedTxns(from: Offset, to: Offset): AbortedTxn[] {
+  collectAbortedTxns(from: Offset, to: Offset): Promise<AbortedTxn[]> {
     return this.queries.collectAbortedTxns(from, to);
   }
 

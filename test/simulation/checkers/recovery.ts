@@ -3,6 +3,7 @@ import { offsetByTimestamp } from '../../../src/broker/log/read/log-offset-looku
 import { runNow } from '../../../src/broker/log/segment/read-steps.ts';
 import type { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
 import { batchesOf } from '../../../src/common/record/record-batch.ts';
+import { turnReads } from '../../support/turn-reads.ts';
 import type { WorldView } from '../simulation-types.ts';
 import { Findings, type Violation } from './checker.ts';
 import { isCompacted } from './compaction.ts';
@@ -120,15 +121,16 @@ function checkLog(
   const starts = new Set(places.map(({ segment, position }) => `${segment} ${position}`));
   for (let index = 0; index < places.length; index += step) {
     const { baseOffset, segment, position, records: own } = places[index]!;
-    const found = log.offsetMetadata(baseOffset);
-    const { segmentBaseOffset, relativePositionInSegment } = found;
-    const isBatch = starts.has(`${segmentBaseOffset} ${relativePositionInSegment}`);
-    if (segmentBaseOffset !== segment || relativePositionInSegment > position || !isBatch)
+    turnReads.beginTurn();
+    const { baseOffset: segmentBaseOffset, indexes } = log.segments.floor(baseOffset)!;
+    const floor = runNow(indexes.floorSteps(baseOffset));
+    const isBatch = starts.has(`${segmentBaseOffset} ${floor}`);
+    if (segmentBaseOffset !== segment || floor > position || !isBatch)
       findings.add(
         'S3',
         atMs,
         `${where}: offset ${baseOffset} lies in segment ${segment} at ${position}, it is looked for in ` +
-          `${segmentBaseOffset} at ${relativePositionInSegment}`,
+          `${segmentBaseOffset} at ${floor}`,
       );
     const target = own[0]?.timestamp;
     if (target === undefined) continue;

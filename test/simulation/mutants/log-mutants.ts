@@ -7,7 +7,6 @@ import { LogSegment } from '../../../src/broker/log/segment/log-segment.ts';
 import { OffsetIndex } from '../../../src/broker/log/segment/offset-index.ts';
 import { ProducerStateEntry } from '../../../src/broker/log/producers/producer-state-entry.ts';
 import { ProducerStateManager } from '../../../src/broker/log/producers/producer-state-manager.ts';
-import { runNow } from '../../../src/broker/log/segment/read-steps.ts';
 import { SegmentCut } from '../../../src/broker/log/segment/segment-cut.ts';
 import { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
 import { MetadataLoader } from '../../../src/broker/metadata/loader/metadata-loader.ts';
@@ -148,11 +147,11 @@ export const logMutants: readonly Mutant[] = [
     apply: () =>
       patch(
         OffsetIndex,
-        'slotFor',
+        'countBelow',
         original =>
-          function (this: Inner, offset: Inner) {
-            const slot = original.call(this, offset);
-            return slot >= 0 && slot + 1 < this.entries ? slot + 1 : slot;
+          function* (this: Inner, offset: Inner): Generator<Inner, number, number> {
+            const count = yield* original.call(this, offset);
+            return count > 0 && count < this.entries ? count + 1 : count;
           },
       ),
   },
@@ -217,22 +216,6 @@ export const logMutants: readonly Mutant[] = [
         original =>
           function (this: Inner) {
             this.segment.sentBytes = 0;
-            return original.call(this);
-          },
-      ),
-  },
-  {
-    name: 'end-of-unwritten-segment',
-    description: 'The end of a rolled segment is remembered before its last appends are written.',
-    caughtBy: ['R4', 'S1'],
-    apply: () =>
-      patch(
-        LogSegment,
-        'endOffset',
-        original =>
-          function (this: Inner) {
-            if (this.writtenBytes < this.stagedBytes && this.indexes.prepare())
-              this.knownEndOffset = runNow<Inner>(this.nextOffsetSteps()).nextOffset;
             return original.call(this);
           },
       ),

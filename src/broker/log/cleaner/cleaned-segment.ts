@@ -74,7 +74,7 @@ export class CleanedSegment {
     return {
       ...this.target,
       logBytes: segment.writtenBytes,
-      hasTransactionIndex: segment.indexes.transactions.index.file.exists,
+      hasTransactionIndex: segment.indexes.transactions.file.exists,
     };
   }
 

@@ -3,6 +3,7 @@ import { TransactionAudit } from '../damage/transaction-audit.ts';
 import { CLEANED_SUFFIX } from '../log-file-names.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { LogSegment, NEW_SEGMENT_FILES } from '../segment/log-segment.ts';
+import { runInTurns } from '../segment/read-steps.ts';
 import type { AbortedTxn } from '../segment/transaction-index.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import type { LastOfProducer } from './batch-filter.ts';
@@ -238,7 +239,7 @@ export class LogCleaning {
     let transactions = withAborted(NO_TRANSACTIONS, aborted);
     let clearMap = true;
     for (const [slot, segment] of dirty.entries()) {
-      const from = segment.baseOffset < firstDirtyOffset ? this.floorPosition(segment, firstDirtyOffset) : 0;
+      const from = await this.floorPosition(segment, firstDirtyOffset);
       let isFull = false;
       for (let source = this.sourceOf(segment, from); source.position < source.end && !isFull; ) {
         const result = await this.step({ kind: 'map', map, clearMap, source, transactions });
@@ -264,19 +265,17 @@ export class LogCleaning {
   }
 
   private async abortedTxns(from: Offset, to: Offset): Promise<AbortedTxn[]> {
-    for (;;) {
-      const reading = this.log.readTransactionIndexes(from, to);
-      if (reading === undefined) return this.log.collectAbortedTxns(from, to);
-      await reading;
-      this.check();
-    }
+    return this.log.collectAbortedTxns(from, to).finally(() => this.check());
   }
 
-  private floorPosition(segment: LogSegment, offset: Offset): number {
+  private async floorPosition(segment: LogSegment, offset: Offset): Promise<number> {
     try {
-      return segment.floorPosition(offset);
+      return await runInTurns(segment.indexes.floorSteps(offset));
     } catch (error) {
-      throw this.log.storageError(error);
+      this.check();
+      throw segment.deleted
+        ? new CleaningAbortedError('a segment was deleted')
+        : this.log.storageError(error);
     }
   }
 

@@ -9,6 +9,7 @@ import type { LogEnvironment } from '../log-environment.ts';
 import { type DamagedRange, type DamageFinder, isSameRange } from '../segment/damaged-range.ts';
 import type { Damage, LogSegment } from '../segment/log-segment.ts';
 import type { DamageSink } from './damage-watch.ts';
+import { runNow } from '../segment/read-steps.ts';
 import type { DamagedLog } from './damaged-log.ts';
 import { epochBeforeFlip } from './epoch-learner.ts';
 import { type CheckPlace, hasOddEpoch, type Judgement } from './segment-check.ts';
@@ -169,7 +170,7 @@ export class LogDamage {
     const segment = segments.floor(startOffset);
     let isAlone = false;
     try {
-      segment?.scan(segment.floorPosition(startOffset), segment.writtenBytes, batch => {
+      segment?.scan(runNow(segment.indexes.floorSteps(startOffset)), segment.writtenBytes, batch => {
         isAlone = batch.nextOffset === stagedEndOffset && batch.lastOffset >= startOffset;
         return batch.lastOffset < startOffset;
       });
@@ -262,22 +263,21 @@ export class LogDamage {
   ): Promise<Damage[] | undefined> {
     const inspection = this.inspect(segment);
     if (inspection === undefined) return undefined;
-    audit?.begin(segment);
+    await audit?.begin(segment);
+    const onAuditError = (error: unknown): void => {
+      if (!inspection.isOutdated && !(this.log.storageError(error) instanceof KafkaError)) throw error;
+    };
     let place: CheckPlace = { position: 0, offset: segment.baseOffset };
     do {
       const slice = await this.checkSlice(inspection, segment, place, place.position + SLICE_BYTES, foundBy);
       if (slice === undefined || (await pace?.(slice.next.position - place.position)) === false)
         return undefined;
-      audit?.take(slice.steps);
+      if (!inspection.isOutdated) await audit?.take(slice.steps).catch(onAuditError);
       place = slice.next;
     } while (place.position < inspection.end);
     const end = this.log.segments.endOf(segment, inspection.endOffset);
     if (place.offset === end && !inspection.isOutdated) this.gaps.onWhole(segment);
-    await audit
-      ?.finish(segment, place.offset, () => inspection.isOutdated)
-      .catch(error => {
-        if (!inspection.isOutdated && !(this.log.storageError(error) instanceof KafkaError)) throw error;
-      });
+    await audit?.finish(segment, place.offset, () => inspection.isOutdated).catch(onAuditError);
     return [...segment.damage];
   }
 

@@ -1,3 +1,4 @@
+import { invariant } from '../../../common/base/assert.ts';
 import type { Offset } from '../../../common/base/int64.ts';
 import type { DiskError, DiskFile } from '../../../common/runtime/runtime.ts';
 import { isDiskError, type LogEnvironment } from '../log-environment.ts';
@@ -117,6 +118,7 @@ export class SegmentInspection {
     try {
       let step = steps.next();
       while (step.done !== true) {
+        invariant(typeof step.value !== 'function', 'inspection', 'a check uses no index');
         const { file, target, length, position } = step.value;
         const result = await readFromDisk(file, target, length, position).catch((error: Error) => error);
         await this.environment.runtime.turns.background.pause();

@@ -2,9 +2,10 @@ import { add64, diff64, max64, min64, type Offset, type Timestamp } from '../../
 import { OffsetOrder } from '../../../common/record/offset-order.ts';
 import { TimestampType } from '../../../common/record/record.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import { maxTimestampOf, type OffsetLookupLog, SegmentGoneError } from '../read/log-offset-lookup.ts';
+import { maxTimestampOf, type OffsetLookupLog } from '../read/log-offset-lookup.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
+import { SegmentGoneError } from '../segment/segment-indexes.ts';
 
 export type SearchedLog = Pick<OffsetLookupLog, 'segments' | 'damage' | 'logEndOffset'>;
 
@@ -35,8 +36,7 @@ export function* searchDue(log: SearchedLog, from: Offset, to: Offset, latestMs:
       if (offset >= segment.baseOffset) offset = end;
     } else if ((yield* maxTimestampOf(segment)).timestamp <= latestMs) offset = end;
     else {
-      yield* segment.indexes.prepareSteps();
-      const indexed = segment.indexes.times.lookup(latestMs);
+      const indexed = yield* segment.indexes.timeUntil(latestMs);
       if (indexed.timestamp >= 0) offset = max64(offset, min64(add64(indexed.offset, 1), end));
       const found = yield* searchSegment(log, segment, offset, end, latestMs);
       if (found.timestamp !== undefined) return found;
@@ -98,22 +98,18 @@ function* scan(
 ): ReadSteps<boolean> {
   if (from >= to) return true;
   if (segment.deleted) throw new SegmentGoneError();
-  yield* segment.indexes.prepareSteps();
+  const start = yield* segment.indexes.floorSteps(from);
   const order = new OffsetOrder(segment.baseOffset);
   const end = log.segments.endOf(segment, log.logEndOffset);
   let badPosition: number | undefined;
-  const scanned = yield* segment.scanSteps(
-    segment.floorPosition(from),
-    segment.writtenBytes,
-    (batch, at, successor) => {
-      const isInOrder = order.accept(batch, successor ?? end);
-      if (isInOrder && batch.lastOffset < from) return true;
-      if (isInOrder && batch.baseOffset >= to) return false;
-      if (isInOrder && batch.isValid()) return visit(batch);
-      badPosition ??= at;
-      return true;
-    },
-  );
+  const scanned = yield* segment.scanSteps(start, segment.writtenBytes, (batch, at, successor) => {
+    const isInOrder = order.accept(batch, successor ?? end);
+    if (isInOrder && batch.lastOffset < from) return true;
+    if (isInOrder && batch.baseOffset >= to) return false;
+    if (isInOrder && batch.isValid()) return visit(batch);
+    badPosition ??= at;
+    return true;
+  });
   if (scanned.outcome === 'malformed' || scanned.outcome === 'incomplete') badPosition ??= scanned.position;
   if (badPosition !== undefined) log.damage.suspect(segment, badPosition, 'lookup');
   return badPosition === undefined;

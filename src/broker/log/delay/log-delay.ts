@@ -4,7 +4,7 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { Clock, Timer } from '../../../common/runtime/runtime.ts';
 import { isDiskError, type LogEnvironment } from '../log-environment.ts';
-import { SegmentGoneError } from '../read/log-offset-lookup.ts';
+import { SegmentGoneError } from '../segment/segment-indexes.ts';
 import { runInTurns } from '../segment/read-steps.ts';
 import { AppendTimes } from './append-times.ts';
 import { type DueEnd, isStamped, type SearchedLog, searchDue } from './due-search.ts';

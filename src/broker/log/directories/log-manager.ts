@@ -649,8 +649,10 @@ export class LogManager {
       log.rollIfDue();
       const deleted = log.deleteOldSegments();
       // Retention stops at a segment whose indexes are being read. Continue when its age is known.
-      const oldest = log.segments.all.find(segment => segment.writtenBytes > 0);
-      oldest?.indexes.preparing?.then(
+      const undated = log.segments.all.find(
+        ({ writtenBytes, indexes }) => writtenBytes > 0 && !indexes.knowsMaxTimestamp,
+      );
+      undated?.indexes.preparing?.then(
         () => this.cleanupLog(log),
         () => {},
       );

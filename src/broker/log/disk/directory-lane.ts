@@ -4,6 +4,7 @@ import { type DeferredChange, DeferredChanges } from './deferred-changes.ts';
 import { BEHIND, DEFERRING, type DiskState, FAST, SLOW } from './disk-state.ts';
 import { DiskStopwatch } from './disk-stopwatch.ts';
 import { FairSlots, type WorkKind } from './fair-slots.ts';
+import { ReadAllowance } from './read-allowance.ts';
 
 /** A write on the event loop that takes this long, in ms, marks the disk as slow. */
 const SLOW_WRITE_MS = 20;
@@ -29,6 +30,7 @@ const RECOVERY_MAX_MS = 10_000;
  */
 export class DirectoryLane {
   readonly changes: DeferredChanges;
+  readonly readAllowance: ReadAllowance;
   /** The bytes of all writes that {@link writeNow} and {@link write} have finished. */
   writtenBytes = 0;
   private readonly clock: Clock;
@@ -53,6 +55,7 @@ export class DirectoryLane {
 
   constructor(clock: Clock, timers: Timers, limit: number, logDir = '') {
     this.changes = new DeferredChanges(logDir, operation => this.runChange(operation));
+    this.readAllowance = new ReadAllowance(clock, timers);
     this.clock = clock;
     this.timers = timers;
     this.slots = new FairSlots(limit);

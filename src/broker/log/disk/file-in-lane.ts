@@ -7,6 +7,7 @@ import type { DirectoryLane } from './directory-lane.ts';
 import type { DiskState } from './disk-state.ts';
 import type { WorkKind } from './fair-slots.ts';
 import { isNoRoom } from './log-dir-space.ts';
+import type { ReadAllowance } from './read-allowance.ts';
 import { sameFile } from './same-file.ts';
 
 const CLOSED = Object.assign(new Error('EBADF: a file of a log is used after it was closed'), {
@@ -65,6 +66,10 @@ export class FileInLane implements DiskFile, CachedFile {
 
   get diskState(): DiskState {
     return this.lane.stateAt(this.path);
+  }
+
+  get readAllowance(): ReadAllowance {
+    return this.lane.readAllowance;
   }
 
   get isOpening(): boolean {

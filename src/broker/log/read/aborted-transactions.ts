@@ -1,85 +1,132 @@
 import type { Offset } from '../../../common/base/int64.ts';
-import type { AbortedTransaction } from './fetch-data-info.ts';
+import { sleep } from '../../../common/runtime/waits.ts';
+import { unlessFull } from '../disk/log-dir-space.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { replaySteps, updateProducerState } from '../log-replay.ts';
+import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
-import { runNow } from '../segment/read-steps.ts';
-import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
-import type { AbortedTxn } from '../segment/transaction-index.ts';
+import { type ReadSteps, runInTurns, runNow } from '../segment/read-steps.ts';
+import type { AbortedTxn, TransactionIndex } from '../segment/transaction-index.ts';
+
+const WRITE_POLL_MS = 5;
 
 /** The log whose aborted transactions are looked up. */
 export interface TransactionalLog {
-  readonly directory: string;
+  readonly life: number;
+  readonly isOffline: boolean;
   readonly logStartOffset: Offset;
-  readonly logEndOffset: Offset;
+  readonly stagedEndOffset: Offset;
   readonly segments: LogSegments;
   readonly producerState: ProducerStateManager;
 }
 
-/** Returns the aborted transactions that overlap [`startOffset`, `upperBound`), as needed by consumers. */
-export function abortedTransactions(
-  environment: LogEnvironment,
-  log: TransactionalLog,
-  startOffset: Offset,
-  upperBound: Offset,
-): AbortedTransaction[] {
-  const found = collectAbortedTxns(environment, log, startOffset, upperBound);
-  return found.map(({ producerId, firstOffset }) => ({ producerId, firstOffset }));
-}
+/** The running rebuilds, which all readers of a segment share. */
+const rebuilds = new WeakMap<LogSegment, Promise<void>>();
 
 /**
- * Returns the aborted transactions that overlap [`startOffset`, `upperBound`), in the order of their markers. Rebuilds
- * damaged transaction indexes.
+ * The aborted transactions that overlap [`from`, `to`), in the order of their markers. Returns `undefined` if the log
+ * has changed between two steps. Throws `DiskError`.
  */
-export function collectAbortedTxns(
+export function* abortedSteps(
   environment: LogEnvironment,
   log: TransactionalLog,
-  startOffset: Offset,
-  upperBound: Offset,
-): AbortedTxn[] {
+  from: Offset,
+  to: Offset,
+): ReadSteps<AbortedTxn[] | undefined> {
   const found: AbortedTxn[] = [];
-  for (const segment of log.segments.overlapping(startOffset, log.logEndOffset)) {
-    const { indexes } = segment;
-    if (indexes.transactions.isEmpty && !indexes.transactionsLost) continue;
-    if (!indexes.transactions.index.isLoaded || !segment.log.diskState.defers) indexes.prepareNow();
-    if (indexes.transactionsLost) rebuildTransactionIndex(environment, log, segment);
-    if (indexes.transactions.collect(startOffset, upperBound, found)) break;
+  for (const segment of log.segments.overlapping(from, log.stagedEndOffset)) {
+    if (segment.indexes.transactions.isEmpty) continue;
+    const { length } = found;
+    const isComplete = yield* withTransactionIndex(environment, log, segment, index => {
+      found.length = length;
+      return index.collect(from, to, found);
+    });
+    if (isComplete === undefined) return undefined;
+    if (isComplete) break;
   }
   return found;
 }
 
 /**
- * On a slow disk, starts to read the transaction indexes that {@link collectAbortedTxns} would read on the event loop.
- * Returns the segment whose indexes are being read; `undefined` if none is needed.
+ * Runs `steps` on the transaction index of `segment`, and again after its rebuild if it is corrupt. Returns `undefined`
+ * if the log has changed between two steps. Throws `DiskError`. Not for `runNow`.
  */
-export function readTransactionIndexes(
+export function* withTransactionIndex<T>(
+  environment: LogEnvironment,
   log: TransactionalLog,
-  startOffset: Offset,
-  upperBound: Offset,
-): LogSegment | undefined {
-  if (!log.segments.active.log.diskState.defers) return undefined;
-  for (const segment of log.segments.overlapping(startOffset, log.logEndOffset)) {
-    const { indexes } = segment;
-    if (!indexes.transactions.index.isLoaded && !indexes.prepare()) return segment;
-    if (indexes.transactions.collect(startOffset, upperBound, [])) break;
+  segment: LogSegment,
+  steps: (index: TransactionIndex) => ReadSteps<T>,
+): ReadSteps<T | undefined> {
+  const { transactions } = segment.indexes;
+  const hasChanged = changeOf(log, [segment]);
+  try {
+    while (!hasChanged()) {
+      if (transactions.isLost) yield () => sharedRebuild(environment, log, segment);
+      else {
+        const result = yield* transactions.use(() => steps(transactions));
+        if (result !== undefined && !hasChanged()) return result;
+      }
+    }
+  } catch (error) {
+    if (!hasChanged()) throw error;
   }
   return undefined;
 }
 
-/** Rebuilds the transaction index of `segment` from the producer state at its base offset and from its batches. */
-function rebuildTransactionIndex(
-  _environment: LogEnvironment,
+function changeOf(log: TransactionalLog, segments: readonly LogSegment[]): () => boolean {
+  const { life } = log;
+  return () => life < 0 || log.life !== life || log.isOffline || segments.some(({ deleted }) => deleted);
+}
+
+function sharedRebuild(
+  environment: LogEnvironment,
   log: TransactionalLog,
   segment: LogSegment,
-): void {
-  const state = runNow(log.producerState.scratchSteps(log.logStartOffset, segment.baseOffset));
-  runNow(replaySteps(state, log.segments, segment.baseOffset));
-  segment.indexes.transactions.index.reset();
-  segment.scan(0, segment.writtenBytes, batch => {
-    updateProducerState(state, batch, segment);
-    return true;
-  });
-  segment.indexes.transactionsLost = false;
-  segment.indexes.persist();
+): Promise<void> {
+  let running = rebuilds.get(segment);
+  if (running === undefined) {
+    running = rebuild(environment, log, segment).finally(() => rebuilds.delete(segment));
+    rebuilds.set(segment, running);
+    // The reader that has started it may not wait for it.
+    running.catch(() => {});
+  }
+  return running;
+}
+
+/**
+ * Rebuilds a lost index from the producer state at the segment's base offset and from its batches. Appends go on
+ * meanwhile. Leaves the index lost if the log changes in another way.
+ */
+async function rebuild(
+  environment: LogEnvironment,
+  log: TransactionalLog,
+  segment: LogSegment,
+): Promise<void> {
+  const { baseOffset, stagedBytes, indexes } = segment;
+  const { transactions } = indexes;
+  const { version, entries } = transactions;
+  const scratch = { indexes: indexes.scratch() };
+  const replayed = [...log.segments.overlapping(0, baseOffset), segment];
+  const hasChanged = changeOf(log, replayed);
+  function* replay(): ReadSteps<void> {
+    const state = yield* log.producerState.scratchSteps(log.logStartOffset, baseOffset);
+    while (replayed.length > 1 && replayed[1]!.baseOffset <= state.mapEndOffset) replayed.shift();
+    yield* replaySteps(state, log.segments, baseOffset);
+    yield* segment.scanSteps(0, stagedBytes, batch => {
+      updateProducerState(state, batch, scratch);
+      return log.life >= 0;
+    });
+  }
+  try {
+    while (segment.writtenBytes < stagedBytes && !hasChanged())
+      await sleep(environment.runtime.timers, WRITE_POLL_MS);
+    await runInTurns(replay(), 0);
+  } catch (error) {
+    if (!hasChanged()) throw error;
+  }
+  if (hasChanged() || transactions.version !== version) return;
+  const rebuilt = scratch.indexes.transactions;
+  runNow(transactions.visit(entries, transactions.entries, txn => rebuilt.append(txn)));
+  unlessFull(() => transactions.replace(rebuilt));
 }

@@ -32,7 +32,7 @@ export interface ReadHint {
   readonly position: number;
 }
 
-interface ReadLimits {
+export interface ReadLimits {
   readonly startOffset: Offset;
   readonly maxBytes: number;
   readonly maxOffset: Offset;
@@ -85,19 +85,14 @@ export class DiskReader {
 
   /**
    * The whole batches from the one that holds `startOffset`, or follows it, up to `maxBytes` and to those that end at
-   * `maxOffset` or above (not included). `firstPosition` is at or before that batch. With `staysInSegment` the
-   * following segments are not read. Empty if the log has changed since the read was planned: the reader then plans a
-   * new one. CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR; OFFSET_OUT_OF_RANGE if the segment was deleted meanwhile.
+   * `maxOffset` or above (not included). `firstPosition` is at or before that batch. Empty if the log has changed since
+   * the read was planned: the reader then plans a new one. CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR; OFFSET_OUT_OF_RANGE
+   * if the segment was deleted meanwhile.
    */
-  async load(
-    firstSegment: LogSegment,
-    firstPosition: number,
-    limits: ReadLimits,
-    staysInSegment: boolean,
-  ): Promise<MemoryReference> {
+  async load(firstSegment: LogSegment, firstPosition: number, limits: ReadLimits): Promise<MemoryReference> {
     const read: DiskRead = { ...limits, buffers: [] };
     try {
-      return new MemoryReference(await this.loadAcross(firstSegment, firstPosition, read, staysInSegment));
+      return new MemoryReference(await this.loadAcross(firstSegment, firstPosition, read));
     } finally {
       for (const memory of read.buffers) memory.release();
     }
@@ -111,11 +106,8 @@ export class DiskReader {
   leaveInFile(
     segment: LogSegment,
     position: number,
-    startOffset: Offset,
-    maxBytes: number,
-    maxOffset: Offset,
-    isolation: FetchIsolation,
-  ): FileRange | undefined {
+    { startOffset, maxBytes, maxOffset, isolation }: ReadLimits,
+  ): { readonly range: FileRange; readonly nextOffset: Offset } | undefined {
     const { environment, directory } = this;
     // Followers read beyond the high watermark. A truncation can cut there, and would then end their connection.
     if (isolation === 'logEnd') return undefined;
@@ -149,7 +141,10 @@ export class DiskReader {
     if (run === undefined || !segment.recentChecks.covers(run.position, run.position + run.length, nowMs))
       return undefined;
     this.setHint(segment, run.position + run.length, run.nextOffset);
-    return new SegmentRange(this.context, segment, run.position, run.length);
+    return {
+      range: new SegmentRange(this.context, segment, run.position, run.length),
+      nextOffset: run.nextOffset,
+    };
   }
 
   /** Whether `position` is known to be exact for `offset`. */
@@ -158,12 +153,7 @@ export class DiskReader {
     return hint?.segment === segment && hint.position === position;
   }
 
-  private async loadAcross(
-    firstSegment: LogSegment,
-    firstPosition: number,
-    read: DiskRead,
-    staysInSegment: boolean,
-  ): Promise<Buffer> {
+  private async loadAcross(firstSegment: LogSegment, firstPosition: number, read: DiskRead): Promise<Buffer> {
     let segment = firstSegment;
     let position = firstPosition;
     for (;;) {
@@ -172,11 +162,6 @@ export class DiskReader {
       // After a compaction the next segment is not the one that followed when the read was planned.
       if (segment.replaced) return EMPTY;
       this.context.damage.checkGap(segment, read.startOffset);
-      if (staysInSegment) {
-        // Without the hint the next plan uses the index, and finds that this segment does not hold the offset.
-        this.hints.delete(read.startOffset);
-        return EMPTY;
-      }
       const next = this.segments.higher(segment.baseOffset);
       if (next === undefined) return EMPTY;
       segment = next;
@@ -272,8 +257,13 @@ export class DiskReader {
         this.checkPassed(skipped, segment);
         return undefined;
       }
+      // A first batch that is too large would be read only to be left out.
+      const isWanted = bytes.length - at >= HEADER_SIZE_UP_TO_MAGIC && order.expected === startOffset;
+      if (isWanted && !minOneMessage && more > maxBytes) return EMPTY;
       // The buffer ends inside a batch that the read needs: read again from the start of that batch.
       position += at;
+      // Only the buffer with the last skipped batch is still needed.
+      if (at > 0) for (const earlier of read.buffers.splice(0, read.buffers.length - 1)) earlier.release();
       wanted = Math.max(wanted, more);
     }
   }

@@ -69,12 +69,10 @@ export interface AbortedTransaction {
   readonly firstOffset: Offset;
 }
 
-/** The position of an offset in the log. Two of them give the number of bytes that a fetch could return. */
+/** An offset, and the segment in which a read of it begins. */
 export interface LogOffsetMetadata {
   readonly offset: Offset;
   readonly segmentBaseOffset: Offset;
-  /** The position in bytes of the offset's batch, or somewhat before it. */
-  readonly relativePositionInSegment: number;
 }
 
 /** The result of {@link UnifiedLog.read}. */
@@ -85,7 +83,10 @@ export interface FetchDataInfo {
   readonly inFile?: FileRange;
   /** The size of all slices together, or of `inFile`. */
   readonly sizeInBytes: number;
-  /** Only with `txnCommitted`. May include transactions without any of the returned records. */
+  /**
+   * Only with `txnCommitted`. For records on disk, the list is filled when they are loaded or left in their file. It may
+   * include transactions without any of the returned records.
+   */
   readonly abortedTransactions: readonly AbortedTransaction[] | undefined;
   /** Set if the records are on their way from the tier. There are no slices: read again when it has resolved. */
   readonly pending?: Promise<void>;

@@ -7,6 +7,7 @@ import type { LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
+import { SegmentGoneError } from '../segment/segment-indexes.ts';
 import type { TimestampOffset } from '../segment/time-index.ts';
 import type { TimestampAndOffset } from './timestamp-and-offset.ts';
 
@@ -34,9 +35,6 @@ export interface OffsetLookupLog {
   readonly lastStableOffset: Offset;
   readonly dueOffset: Offset;
 }
-
-/** A segment was deleted or replaced between two steps of a look-up, which must start again. */
-export class SegmentGoneError extends Error {}
 
 /**
  * See {@link UnifiedLog.fetchOffsetByTimestamp}. `bound` is the exclusive upper bound of the offsets that the reader
@@ -75,7 +73,9 @@ export function* offsetByTimestamp(
 function* firstFrom(log: OffsetLookupLog, target: Timestamp): ReadSteps<TimestampAndOffset | undefined> {
   for (const segment of [...log.segments.all]) {
     if (segment.writtenBytes === 0) continue;
-    if ((yield* maxTimestampOf(segment)).timestamp < target) continue;
+    const { indexes } = segment;
+    if (!indexes.knowsMaxTimestamp) yield* indexes.lookUp();
+    if (indexes.maxTimestampSoFar().timestamp < target) continue;
     const found = yield* searchSegment(log, segment, target, log.logStartOffset);
     if (found === undefined) continue;
     // No index may have the times of lost records.
@@ -90,7 +90,7 @@ function* firstFrom(log: OffsetLookupLog, target: Timestamp): ReadSteps<Timestam
 
 export function* maxTimestampOf(segment: LogSegment): ReadSteps<TimestampOffset> {
   if (segment.deleted) throw new SegmentGoneError();
-  if (!segment.indexes.knowsMaxTimestamp) yield* segment.indexes.prepareSteps();
+  if (!segment.indexes.knowsMaxTimestamp) yield* segment.indexes.lookUp();
   return segment.indexes.maxTimestampSoFar();
 }
 
@@ -101,10 +101,10 @@ function* searchSegment(
   target: Timestamp,
   startOffset: Offset,
 ): ReadSteps<TimestampAndOffset | undefined> {
-  if (segment.deleted) throw new SegmentGoneError();
-  yield* segment.indexes.prepareSteps();
   // All records before that batch have lower timestamps than `target`.
-  const from = max64(segment.indexes.times.lookup(target).offset, startOffset);
+  const indexed = yield* segment.indexes.timeUntil(target);
+  const from = max64(indexed.offset, startOffset);
+  const floor = from === indexed.offset ? indexed.position : yield* segment.indexes.floorSteps(from);
   let found: TimestampAndOffset | undefined;
   const order = new OffsetOrder(segment.baseOffset);
   const end = log.segments.endOf(segment, log.logEndOffset);
@@ -116,7 +116,7 @@ function* searchSegment(
     );
   };
   const passed = segment.damage.findLast(({ endOffset }) => endOffset <= from);
-  const start = Math.max(segment.floorPosition(from), passed?.endPosition ?? 0);
+  const start = Math.max(floor, passed?.endPosition ?? 0);
   const ahead = segment.damage.find(({ firstOffset, endOffset }) => endOffset > max64(from, firstOffset));
   const { outcome, position } = yield* segment.scanSteps(
     start,
@@ -162,28 +162,13 @@ function* offsetOfMaxTimestamp(
     if (candidate.writtenBytes === 0) continue;
     if (below !== undefined && candidate.baseOffset >= below) break;
     let latest = yield* maxTimestampOf(candidate);
-    if (below !== undefined && latest.offset >= below) latest = yield* maxTimestampBelow(candidate, below);
+    if (below !== undefined && latest.offset >= below)
+      latest = yield* candidate.indexes.maxTimestampBelow(below);
     if (latest.timestamp <= highest.timestamp) continue;
     segment = candidate;
     highest = latest;
   }
   return segment && (yield* searchSegment(log, segment, highest.timestamp, 0));
-}
-
-function* maxTimestampBelow(segment: LogSegment, below: Offset): ReadSteps<TimestampOffset> {
-  if (segment.deleted) throw new SegmentGoneError();
-  yield* segment.indexes.prepareSteps();
-  let highest = segment.indexes.times.lastBelow(below);
-  yield* segment.scanSteps(
-    segment.floorPosition(below),
-    segment.writtenBytes,
-    ({ lastOffset, maxTimestamp }) => {
-      if (lastOffset >= below) return false;
-      if (maxTimestamp > highest.timestamp) highest = { timestamp: maxTimestamp, offset: lastOffset };
-      return true;
-    },
-  );
-  return highest;
 }
 
 /**

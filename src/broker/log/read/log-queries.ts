@@ -1,28 +1,20 @@
 import type { Offset, Timestamp } from '../../../common/base/int64.ts';
-import {
-  abortedTransactions,
-  collectAbortedTxns,
-  readTransactionIndexes,
-  type TransactionalLog,
-} from './aborted-transactions.ts';
-import type { FetchDataInfo, FetchIsolation, LogOffsetMetadata } from './fetch-data-info.ts';
+import { abortedSteps, type TransactionalLog } from './aborted-transactions.ts';
+import type { FetchDataInfo, FetchIsolation } from './fetch-data-info.ts';
 import type { LocalLog } from '../local-log.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import {
   legacyFetchOffsetsBefore,
   offsetByTimestamp,
   type OffsetLookupLog,
-  SegmentGoneError,
   type TimestampAndOffset,
 } from './log-offset-lookup.ts';
 import type { LogOffsets } from '../log-offsets.ts';
 import { type ReadSteps, runInTurns } from '../segment/read-steps.ts';
+import { SegmentGoneError } from '../segment/segment-indexes.ts';
 import type { AbortedTxn } from '../segment/transaction-index.ts';
 
-interface QueriedLog extends OffsetLookupLog, TransactionalLog {
-  /** Changes whenever a running look-up may have read data that is no longer valid. */
-  readonly life: number;
-}
+type QueriedLog = OffsetLookupLog & TransactionalLog;
 
 /** Reads one log for clients and followers: records, offsets by timestamp, aborted transactions. */
 export class LogQueries {
@@ -53,32 +45,18 @@ export class LogQueries {
     const bound = offsets.upperBound(isolation, ignoresDelay);
     const maxOffset = committed ? this.log.damage.decidedEnd(startOffset, bound) : bound;
     if (startOffset >= maxOffset || (maxBytes <= 0 && !minOneMessage)) {
+      const segment = local.segments.floor(startOffset) ?? local.segments.active;
       return {
-        fetchOffset: this.offsetMetadata(startOffset),
+        fetchOffset: { offset: startOffset, segmentBaseOffset: segment.baseOffset },
         slices: [],
         sizeInBytes: 0,
         abortedTransactions: committed ? [] : undefined,
       };
     }
-    const { fetchOffset, slices, sizeInBytes, upperBound } = local.reader.plan(
-      startOffset,
-      maxBytes,
-      maxOffset,
-      minOneMessage,
-      isolation,
+    return local.reader.plan(
+      { startOffset, maxBytes, maxOffset, minOneMessage, isolation },
+      committed ? end => abortedSteps(this.environment, this.log, startOffset, end) : undefined,
     );
-    const unread = committed
-      ? local.dir.onDisk(() => readTransactionIndexes(this.log, startOffset, upperBound))
-      : undefined;
-    if (unread !== undefined) {
-      for (const slice of slices) slice.release();
-      const waiting = local.reader.emptyAfterIndexes(unread, sizeInBytes);
-      return { fetchOffset, slices: [waiting], sizeInBytes, abortedTransactions: [] };
-    }
-    const aborted = committed
-      ? local.dir.onDisk(() => abortedTransactions(this.environment, this.log, startOffset, upperBound))
-      : undefined;
-    return { fetchOffset, slices, sizeInBytes, abortedTransactions: aborted };
   }
 
   /** See `UnifiedLog.readDeleted`. */
@@ -86,13 +64,13 @@ export class LogQueries {
     const { local } = this;
     local.checkOnline();
     if (startOffset < local.segments.first!.baseOffset) this.offsets.checkInRange(startOffset);
-    return local.reader.plan(startOffset, maxBytes, local.logEndOffset, true, 'logEnd');
-  }
-
-  /** See `UnifiedLog.offsetMetadata`. */
-  offsetMetadata(offset: Offset): LogOffsetMetadata {
-    const { local } = this;
-    return local.reader.offsetMetadata(offset, local.logEndOffset);
+    return local.reader.plan({
+      startOffset,
+      maxBytes,
+      maxOffset: local.logEndOffset,
+      minOneMessage: true,
+      isolation: 'logEnd',
+    });
   }
 
   /** See `UnifiedLog.fetchOffsetByTimestamp`. */
@@ -128,16 +106,17 @@ export class LogQueries {
     return local.dir.onDisk(() => legacyFetchOffsetsBefore(log, timestamp, maxOffsets));
   }
 
-  /** See `UnifiedLog.readTransactionIndexes`. */
-  readTransactionIndexes(from: Offset, to: Offset): Promise<void> | undefined {
-    const { local, log } = this;
-    const segment = local.dir.onDisk(() => readTransactionIndexes(log, from, to));
-    return segment && local.reader.indexesRead(segment);
-  }
-
   /** See `UnifiedLog.collectAbortedTxns`. */
-  collectAbortedTxns(from: Offset, to: Offset): AbortedTxn[] {
+  async collectAbortedTxns(from: Offset, to: Offset): Promise<AbortedTxn[]> {
     const { environment, local, log } = this;
-    return local.dir.onDisk(() => collectAbortedTxns(environment, log, from, to));
+    try {
+      for (;;) {
+        local.checkOnline();
+        const found = await runInTurns(abortedSteps(environment, log, from, to));
+        if (found !== undefined) return found;
+      }
+    } catch (error) {
+      throw local.dir.storageError(error);
+    }
   }
 }

@@ -1,26 +1,36 @@
 import { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
 import { min64, type Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
+import type { FileRange } from '../../../common/runtime/runtime.ts';
 import type { LogDamage } from '../damage/log-damage.ts';
 import type { LogDirectoryState, LogEnvironment } from '../log-environment.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
+import { type ReadSteps, runIfQuick, runInTurns } from '../segment/read-steps.ts';
+import { SegmentGoneError } from '../segment/segment-indexes.ts';
 import { cutAt, skipBelow } from './batch-cuts.ts';
-import { DiskReader } from './disk-reader.ts';
+import { DiskReader, type ReadLimits } from './disk-reader.ts';
 import {
-  type FetchIsolation,
+  type AbortedTransaction,
+  type FetchDataInfo,
   type FetchSlice,
   LoadedSlice,
-  type LogOffsetMetadata,
 } from './fetch-data-info.ts';
 import type { TailCacheOfLog } from './tail-cache.ts';
 
-export interface ReadPlan {
-  readonly fetchOffset: LogOffsetMetadata;
-  readonly slices: readonly FetchSlice[];
-  readonly sizeInBytes: number;
-  /** An offset above all records of the slices. Except with `txnCommitted` it may simply be the `maxOffset` of the plan. */
-  readonly upperBound: Offset;
+/** Finds the aborted transactions of a read that ends below `end`. Returns `undefined` if the log changes meanwhile. */
+type AbortedSearch = (end: Offset) => ReadSteps<readonly AbortedTransaction[] | undefined>;
+
+/** A planned read from disk. */
+interface ColdRead {
+  readonly limits: ReadLimits;
+  readonly segment: LogSegment;
+  /** `undefined` if the index could not tell at once. */
+  readonly position: number | undefined;
+  readonly search: AbortedSearch | undefined;
+  /** Gets the result of `search`. */
+  readonly aborted: AbortedTransaction[];
 }
 
 /** Plans the reads of one log: from the tail cache if it holds the start offset, else one read from disk. */
@@ -30,6 +40,8 @@ export class LogReader {
   private readonly tail: TailCacheOfLog;
   private readonly disk: DiskReader;
   private readonly damage: LogDamage;
+  /** The number of calls of {@link forgetPlaces}. */
+  private changes = 0;
 
   constructor(
     environment: LogEnvironment,
@@ -48,63 +60,29 @@ export class LogReader {
 
   /** Forgets where earlier reads ended. To be called when the log was changed other than by an append. */
   forgetPlaces(): void {
+    this.changes++;
     this.disk.forgetHints();
   }
 
   /**
    * Plans to read the batches from the one that holds `startOffset` up to the first that ends at `maxOffset` or above
-   * (not included). With the isolation `txnCommitted`, no slice reads past `upperBound`.
+   * (not included). `search` is set for a reader that needs the aborted transactions.
    */
-  plan(
-    startOffset: Offset,
-    maxBytes: number,
-    maxOffset: Offset,
-    minOneMessage: boolean,
-    isolation: FetchIsolation,
-  ): ReadPlan {
-    return (
-      this.planCached(startOffset, maxBytes, maxOffset, minOneMessage) ??
-      this.planCold(startOffset, maxBytes, maxOffset, minOneMessage, isolation)
-    );
-  }
-
-  /** The position of `offset` in its segment: exact if the tail cache holds the batch, else that of an index entry. */
-  offsetMetadata(offset: Offset, logEndOffset: Offset): LogOffsetMetadata {
-    const { active } = this.segments;
-    if (offset >= logEndOffset) {
-      return { offset, segmentBaseOffset: active.baseOffset, relativePositionInSegment: active.writtenBytes };
-    }
-    const entry = this.tail.at(this.tail.find(offset));
-    if (entry !== undefined) {
-      return {
-        offset,
-        segmentBaseOffset: entry.segment.baseOffset,
-        relativePositionInSegment: entry.position,
-      };
-    }
-    const segment = this.segments.floor(offset) ?? active;
-    const position = segment.writtenBytes === 0 ? 0 : this.floorPosition(segment, offset);
-    return { offset, segmentBaseOffset: segment.baseOffset, relativePositionInSegment: position };
+  plan(limits: ReadLimits, search?: AbortedSearch): FetchDataInfo {
+    return this.planCached(limits, search) ?? this.planCold(limits, search);
   }
 
   private planCached(
-    startOffset: Offset,
-    maxBytes: number,
-    maxOffset: Offset,
-    minOneMessage: boolean,
-  ): ReadPlan | undefined {
+    { startOffset, maxBytes, maxOffset, minOneMessage }: ReadLimits,
+    search: AbortedSearch | undefined,
+  ): FetchDataInfo | undefined {
     const { tail } = this;
     let slot = tail.find(startOffset);
     if (slot < 0) return undefined;
     let entry = tail.at(slot)!;
-    const skipped = skipBelow(entry.records, startOffset);
-    const fetchOffset = {
-      offset: startOffset,
-      segmentBaseOffset: entry.segment.baseOffset,
-      relativePositionInSegment: entry.position + skipped,
-    };
+    const fetchOffset = { offset: startOffset, segmentBaseOffset: entry.segment.baseOffset };
     const slices: FetchSlice[] = [];
-    let from = skipped;
+    let from = skipBelow(entry.records, startOffset);
     let taken = 0;
     let upperBound = startOffset;
     for (;;) {
@@ -126,167 +104,98 @@ export class LogReader {
       entry = next;
       from = 0;
     }
-    return { fetchOffset, slices, sizeInBytes: taken, upperBound };
+    const abortedTransactions = search && this.quickly(search(upperBound))?.map(forConsumer);
+    if (search === undefined || abortedTransactions !== undefined)
+      return { fetchOffset, slices, sizeInBytes: taken, abortedTransactions };
+    for (const slice of slices) slice.release();
+    return undefined;
   }
 
-  private planCold(
-    startOffset: Offset,
-    maxBytes: number,
-    maxOffset: Offset,
-    minOneMessage: boolean,
-    isolation: FetchIsolation,
-  ): ReadPlan {
-    const isBounded = isolation === 'txnCommitted';
+  private planCold(limits: ReadLimits, search: AbortedSearch | undefined): FetchDataInfo {
+    const { startOffset, maxBytes } = limits;
+    const { segments, damage } = this;
     const hinted = this.disk.hintFor(startOffset);
-    let segment = hinted?.segment ?? this.segments.floor(startOffset);
+    let segment = hinted?.segment ?? segments.floor(startOffset);
     if (segment === undefined)
       throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, `no segment holds offset ${startOffset}`);
-    let position =
-      hinted?.position ?? (segment.writtenBytes === 0 ? 0 : this.floorPosition(segment, startOffset));
-    // On a slow disk, waiting for the index takes less time than reading the segment from its start.
-    const awaitsIndex =
-      hinted === undefined && segment.indexes.preparing !== undefined && segment.log.diskState.defers;
-    if (awaitsIndex)
-      return this.planAfterIndex(segment, startOffset, maxBytes, maxOffset, minOneMessage, isolation);
-    // If no batch at the end of the segment holds the offset (after compaction, for example), start in the next one.
-    while (
-      position >= segment.writtenBytes ||
-      (hinted === undefined && this.endsBelow(segment, startOffset))
-    ) {
-      const next = this.segments.higher(segment.baseOffset);
-      if (next === undefined) break;
-      this.damage.checkGap(segment, startOffset);
-      segment = next;
-      position = 0;
+    while (segment.writtenBytes === 0 && segment !== segments.active) {
+      damage.checkGap(segment, startOffset);
+      segment = segments.higher(segment.baseOffset)!;
     }
-    const fetchOffset = {
-      offset: startOffset,
-      segmentBaseOffset: segment.baseOffset,
-      relativePositionInSegment: position,
-    };
-    const sizeInBytes = Math.min(maxBytes, segment.writtenBytes - position);
-    if (sizeInBytes <= 0 && !minOneMessage)
-      return { fetchOffset, slices: [], sizeInBytes: 0, upperBound: startOffset };
-    // With a hint, `position` is exact. Without one it comes from an index entry, somewhat before the batch.
-    let upperBound = maxOffset;
-    if (isBounded) {
-      upperBound =
-        hinted !== undefined
-          ? this.upperBound(segment, position + sizeInBytes, maxOffset)
-          : this.upperBoundFrom(segment, startOffset, maxBytes, maxOffset);
-    }
-    const staysInSegment = isBounded && hinted !== undefined;
+    const position = hinted?.position ?? this.quickly(segment.indexes.floorSteps(startOffset));
+    // If no batch at the end of the segment holds the offset, as after compaction, the read goes on in the next one.
+    const mayGoOn =
+      hinted === undefined &&
+      segment !== segments.active &&
+      startOffset > (segment.indexes.offsets.last?.offset ?? segment.baseOffset) &&
+      !damage.gaps.mustReachNext(segment);
+    const sizeInBytes = mayGoOn ? maxBytes : Math.min(maxBytes, segment.writtenBytes - (position ?? 0));
+    const read: ColdRead = { limits, segment, position, search, aborted: [] };
     const slice = new ColdSlice(
       sizeInBytes,
-      () =>
-        this.disk.load(
-          segment,
-          position,
-          { startOffset, maxBytes, maxOffset, minOneMessage, isolation },
-          staysInSegment,
-        ),
-      () => this.disk.leaveInFile(segment, position, startOffset, maxBytes, maxOffset, isolation),
+      () => this.load(read),
+      () => this.leaveInFile(read),
     );
-    return { fetchOffset, slices: [slice], sizeInBytes, upperBound };
-  }
-
-  /** Plans a read that begins when the indexes of `segment` are in memory. A bounded read must be planned again then. */
-  private planAfterIndex(
-    segment: LogSegment,
-    startOffset: Offset,
-    maxBytes: number,
-    maxOffset: Offset,
-    minOneMessage: boolean,
-    isolation: FetchIsolation,
-  ): ReadPlan {
-    const fetchOffset = {
-      offset: startOffset,
-      segmentBaseOffset: segment.baseOffset,
-      relativePositionInSegment: 0,
+    return {
+      fetchOffset: { offset: startOffset, segmentBaseOffset: segment.baseOffset },
+      slices: sizeInBytes > 0 || limits.minOneMessage ? [slice] : [],
+      sizeInBytes,
+      abortedTransactions: search && read.aborted,
     };
-    const sizeInBytes = Math.min(maxBytes, segment.writtenBytes);
-    if (isolation === 'txnCommitted') {
-      const slices = [this.emptyAfterIndexes(segment, sizeInBytes)];
-      return { fetchOffset, slices, sizeInBytes, upperBound: startOffset };
-    }
-    const slice = new ColdSlice(sizeInBytes, async () => {
-      await this.indexesRead(segment);
-      const position = segment.deleted ? 0 : this.floorPosition(segment, startOffset);
-      return this.disk.load(
-        segment,
-        position,
-        { startOffset, maxBytes, maxOffset, minOneMessage, isolation },
-        false,
-      );
-    });
-    return { fetchOffset, slices: [slice], sizeInBytes, upperBound: maxOffset };
   }
 
-  /** A slice that waits for the indexes of `segment` and then has no batches, so that its reader plans a new read. */
-  emptyAfterIndexes(segment: LogSegment, sizeInBytes: number): FetchSlice {
-    return new ColdSlice(sizeInBytes, async () => {
-      await this.indexesRead(segment);
-      return new MemoryReference(Buffer.alloc(0));
-    });
-  }
-
-  /** Resolves when no read of the indexes of `segment` is running. Rejects with KAFKA_STORAGE_ERROR. */
-  async indexesRead(segment: LogSegment): Promise<void> {
+  /** The result of `steps`, if they need no wait. Otherwise {@link load} repeats them, and reports their errors. */
+  private quickly<T>(steps: ReadSteps<T | undefined>): T | undefined {
     try {
-      await segment.indexes.preparing;
+      return runIfQuick(steps);
     } catch (error) {
-      if (!segment.deleted) throw this.directory.storageError(error);
+      if (this.directory.storageError(error) instanceof KafkaError) return undefined;
+      throw error;
     }
   }
 
-  private floorPosition(segment: LogSegment, offset: Offset): number {
+  private leaveInFile({ limits, segment, position, search, aborted }: ColdRead): FileRange | undefined {
+    const run = position === undefined ? undefined : this.disk.leaveInFile(segment, position, limits);
+    if (run === undefined || search === undefined) return run?.range;
+    return fill(aborted, this.quickly(search(run.nextOffset))) ? run.range : undefined;
+  }
+
+  /** Has no batches if the log has changed since the read was planned: the reader then plans a new one. */
+  private async load({ limits, segment, position, search, aborted }: ColdRead): Promise<MemoryReference> {
+    const { changes } = this;
+    const { truncations, deleted } = segment;
+    let records: MemoryReference | undefined;
     try {
-      return segment.floorPosition(offset);
+      const start = position ?? (await runInTurns(segment.indexes.floorSteps(limits.startOffset)));
+      if (segment.truncations !== truncations) return noRecords();
+      records = await this.disk.load(segment, start, limits);
+      if (search === undefined || records.bytes.length === 0) return records;
+      let end = limits.startOffset;
+      for (const batch of storedBatchesOf(records.bytes)) end = batch.nextOffset;
+      const found = await runInTurns(search(end));
+      // Compaction and retention take the entries of the transaction indexes with them.
+      if (this.changes === changes && !deleted && fill(aborted, found)) return records;
     } catch (error) {
-      throw this.directory.storageError(error);
+      if (!(error instanceof SegmentGoneError)) throw this.directory.storageError(error);
     }
+    records?.release();
+    return noRecords();
   }
+}
 
-  /** An offset above all records of the batches that start before `position`; at most `maxOffset`. */
-  private upperBound(segment: LogSegment, position: number, maxOffset: Offset): Offset {
-    const next = this.segments.higher(segment.baseOffset)?.baseOffset ?? maxOffset;
-    const { offsets } = segment.indexes;
-    const entry = offsets.index.isLoaded ? offsets.firstAtOrAfter(position) : undefined;
-    return min64(maxOffset, entry?.offset ?? next);
-  }
+function noRecords(): MemoryReference {
+  return new MemoryReference(Buffer.alloc(0));
+}
 
-  /** Whether `segment` is closed and all its records are below `offset`. */
-  private endsBelow(segment: LogSegment, offset: Offset): boolean {
-    if (segment === this.segments.active || segment.baseOffset > offset) return false;
-    if (segment.indexes.offsets.firstAbove(offset) !== undefined) return false;
-    // The end offset is unknown if the end is damaged. The read itself then finds out whether the offset is there.
-    const end = this.endOffset(segment);
-    return end !== undefined && end <= offset;
-  }
+function forConsumer({ producerId, firstOffset }: AbortedTransaction): AbortedTransaction {
+  return { producerId, firstOffset };
+}
 
-  private endOffset(segment: LogSegment): Offset | undefined {
-    try {
-      return segment.endOffset();
-    } catch (error) {
-      throw this.directory.storageError(error);
-    }
-  }
-
-  /** An offset above all records that a read of `maxBytes` (at least one batch) from `startOffset` on can return. */
-  private upperBoundFrom(
-    segment: LogSegment,
-    startOffset: Offset,
-    maxBytes: number,
-    maxOffset: Offset,
-  ): Offset {
-    const { offsets } = segment.indexes;
-    const start = offsets.index.isLoaded ? offsets.firstAbove(startOffset) : undefined;
-    if (start !== undefined)
-      return this.upperBound(segment, start.position + Math.max(maxBytes, 1), maxOffset);
-    // If the end of a closed segment is damaged, the read may continue in the next segments.
-    const mayGoOn = segment !== this.segments.active && this.endOffset(segment) === undefined;
-    return mayGoOn ? maxOffset : this.upperBound(segment, segment.writtenBytes, maxOffset);
-  }
+/** Returns whether the search had a result. */
+function fill(aborted: AbortedTransaction[], found: readonly AbortedTransaction[] | undefined): boolean {
+  aborted.length = 0;
+  for (const txn of found ?? []) aborted.push(forConsumer(txn));
+  return found !== undefined;
 }
 
 /** Batches that are still on disk. */

@@ -7,7 +7,6 @@ import { CleanedTransactions, NO_TRANSACTIONS, withAborted } from '../cleaner/cl
 import type { Damage } from '../damage/log-damage.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { runInTurns } from '../segment/read-steps.ts';
-import type { AbortedTxn } from '../segment/transaction-index.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import type { CheckedCopy } from './checked-copy.ts';
 import { RepairRefusedError } from './copy-source.ts';
@@ -69,7 +68,7 @@ export class CompactedComparison {
     // Damage that a start has found is missing from the transaction index.
     if (others.some(each => each.foundBy === 'start') || (!isWhole && others[0] !== damage))
       throw new RepairRefusedError('it is compacted otherwise, and this log has too little left to compare');
-    const aborted = await this.abortedTransactions();
+    const aborted = await this.log.collectAbortedTxns(this.log.logStartOffset, this.log.logEndOffset);
     this.transactions = new CleanedTransactions(withAborted(NO_TRANSACTIONS, aborted));
     const markers = new Set(
       patch.filter(each => each.isControlBatch && each.count > 0).map(each => each.baseOffset),
@@ -91,16 +90,6 @@ export class CompactedComparison {
     for (const { offset } of this.open.values())
       if (offset < lastStableOffset)
         throw refusal(`would leave the records at offset ${offset} without a marker`);
-  }
-
-  private async abortedTransactions(): Promise<AbortedTxn[]> {
-    const { log } = this;
-    for (;;) {
-      const reading = log.readTransactionIndexes(log.logStartOffset, log.logEndOffset);
-      if (reading === undefined) return log.collectAbortedTxns(log.logStartOffset, log.logEndOffset);
-      await reading;
-      await this.pause();
-    }
   }
 
   private async takeEarlier(batch: RecordBatch, isWhole: boolean): Promise<void> {

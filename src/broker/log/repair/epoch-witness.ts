@@ -2,7 +2,7 @@ import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { add64, type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
-import type { Damage } from '../damage/log-damage.ts';
+import type { Damage, LogSegment } from '../segment/log-segment.ts';
 import { hasOddEpoch } from '../damage/segment-check.ts';
 import { addToRuns, type EpochRun } from '../leader-epoch-file-cache.ts';
 import { runInTurns } from '../segment/read-steps.ts';
@@ -80,7 +80,7 @@ export async function epochBefore(log: UnifiedLog, damage: Damage): Promise<Lead
   if (segment === undefined) return 0;
   const end = segment === damage.segment ? damage.position : segment.writtenBytes;
   let epoch = 0;
-  const steps = soundSteps(log, segment, [segment.floorPosition(offset), end], batch => {
+  const steps = soundSteps(log, segment, [await floorOf(segment, offset), end], batch => {
     epoch = batch.partitionLeaderEpoch;
     return true;
   });
@@ -104,6 +104,14 @@ export function fitsNeighbours(
   return epoch >= lowest && epoch <= (log.damage.epochAt(endOffset) ?? -1);
 }
 
+async function floorOf(segment: LogSegment, offset: Offset): Promise<number> {
+  try {
+    return await runInTurns(segment.indexes.floorSteps(offset));
+  } catch (error) {
+    throw segment.deleted ? new RepairRefusedError('this log was compacted or shortened meanwhile') : error;
+  }
+}
+
 async function firstSoundBatch(
   log: UnifiedLog,
   offset: Offset,
@@ -113,7 +121,7 @@ async function firstSoundBatch(
   for (const segment of [...log.segments.overlapping(offset, log.logEndOffset)]) {
     await pause();
     if (segment.deleted) return undefined;
-    const steps = soundSteps(log, segment, [segment.floorPosition(offset), segment.writtenBytes], batch => {
+    const steps = soundSteps(log, segment, [await floorOf(segment, offset), segment.writtenBytes], batch => {
       if (batch.lastOffset >= offset) addToRuns(found, batch);
       return found.length === 0;
     });

@@ -117,7 +117,10 @@ export class TransactionRebuild {
     runNow(soundSteps(log, segment, [this.position, segment.writtenBytes], this.take));
     const next = log.segments.higher(segment.baseOffset);
     if (!isAffected) return next;
-    if (!segment.indexes.replaceAbortedTxns(this.aborted))
+    const rebuilt = segment.indexes.scratch().transactions;
+    for (const txn of this.aborted) rebuilt.append(txn);
+    const { transactions } = segment.indexes;
+    if (!transactions.isKnownToEqual(rebuilt) && !transactions.replace(rebuilt))
       throw new RepairRefusedError('a transaction index cannot be written now');
     if (!isWhole) return segment.flush().then(() => next);
     const { producerState } = log;

@@ -1,13 +1,21 @@
+import { countWhile } from '../../../common/base/collections/count-while.ts';
+import type { Int64, Offset } from '../../../common/base/int64.ts';
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
+import type { CachedPage, IndexMemory } from './index-memory.ts';
 import type { LogFile } from './log-file.ts';
 import type { ReadSteps } from './read-steps.ts';
 
 const EMPTY = Buffer.alloc(0);
-const INITIAL_ENTRIES = 32;
-/** The first read of a file whose size is not known. */
-const FIRST_READ_BYTES = 64 * 1024;
+const PAGE_ENTRIES = 256;
+/** The last entries, which stay in memory after they were written. */
+export const KEPT_ENTRIES = 16;
+/** This many new entries are worth a write. */
+const WRITE_ENTRIES = 96;
+/** A search guesses this many pages from the keys, which mostly grow evenly. Then it bisects. */
+const GUESSES = 4;
+const SIZE_PROBE_BYTES = 16 * 1024;
 
-/** An index file has impossible entries. The segment rebuilds it from its batches. */
+/** An index file has impossible entries. It is rebuilt from the batches. */
 export class CorruptIndexError extends Error {
   constructor(path: string, reason: string) {
     super(`${path}: ${reason}`);
@@ -15,167 +23,336 @@ export class CorruptIndexError extends Error {
   }
 }
 
+/** The entries of the slots [`first`, `end`), at the start of `bytes`. */
+export interface IndexPage {
+  readonly first: number;
+  readonly end: number;
+  readonly bytes: Buffer;
+}
+
+/** Reads a field that never decreases from one entry to the next. */
+export type KeyReader = (bytes: Buffer, at: number) => Int64;
+
 /**
- * A file with entries of a fixed size. It is read into memory when it is first needed. New entries are only in memory
- * until {@link persist}; after a crash, recovery rebuilds the indexes above the recovery point.
+ * A file with sorted entries of a fixed size. Only its tail is in memory. The other entries are read and checked by
+ * page, and {@link IndexMemory} caches the pages.
+ *
+ *     0                          tail.first          persisted            tail.end
+ *     ├──── only in the file ────────┼──── in both ──────┼─── only in memory ──┤
+ *
+ * After a crash, recovery rebuilds the indexes above the recovery point. All steps throw {@link CorruptIndexError}. If
+ * {@link version} has changed since they began, neither their result nor that error means anything.
  */
-export class IndexFile {
+export abstract class IndexFile<Entry> {
   readonly file: LogFile;
-  readonly entrySize: number;
-  private bytes: Buffer = EMPTY;
-  private count = 0;
-  private loaded: boolean;
-  /** The number of entries at the start of the file that are the same as in memory. */
+  readonly entryBytes: number;
+  /** Changes whenever entries are removed or replaced. */
+  version = 0;
+  protected tail = { first: 0, end: 0, bytes: EMPTY as Buffer };
+  private readonly memory: IndexMemory;
+  private pages: Map<number, IndexPage & CachedPage> | undefined;
+  private opened: boolean;
+  /** The first slot that this process has filled. */
+  private firstOwn = 0;
+  /** The number of entries that the file has. */
   private persisted = 0;
   /** The length of the file. After a crash of Kafka it has zeros behind the entries. */
   private fileBytes = 0;
-  private unsynced = false;
-  /** The file is replaced as a whole: a crash in a write could leave one that is incomplete and looks sound. */
-  private isFileDamaged = false;
+  protected unsynced = false;
 
-  constructor(file: LogFile, entrySize: number) {
+  constructor(file: LogFile, memory: IndexMemory, entryBytes: number) {
     this.file = file;
-    this.entrySize = entrySize;
-    this.loaded = !file.exists;
+    this.memory = memory;
+    this.entryBytes = entryBytes;
+    this.opened = !file.exists;
   }
 
-  get isLoaded(): boolean {
-    return this.loaded;
+  protected abstract entryAt(bytes: Buffer, at: number): Entry;
+
+  /** Whether the entry at `at` is possible, also behind the one before it in `bytes`. */
+  protected abstract isSound(bytes: Buffer, at: number): boolean;
+
+  /** Whether the slot at `at` is one of those that Kafka preallocates, and leaves in the file after a crash. */
+  protected abstract isPadding(bytes: Buffer, at: number, slots: number): boolean;
+
+  /** The members below need an open index. */
+  get isOpen(): boolean {
+    return this.opened;
   }
 
-  /** Whether the entries are in memory, and the file was written with exactly these. */
-  get isStored(): boolean {
-    const used = this.count * this.entrySize;
-    return this.loaded && this.file.exists && this.persisted === this.count && this.fileBytes === used;
-  }
-
-  /** The memory that {@link unload} would free, in bytes. */
-  get memoryBytes(): number {
-    return this.bytes.length;
-  }
-
-  /** The number of entries. Valid only after the file was loaded. */
   get entries(): number {
-    return this.count;
+    return this.tail.end;
   }
 
-  /** The buffer with the entries in its first `entries * entrySize` bytes. */
-  get buffer(): Buffer {
-    return this.bytes;
+  get last(): Entry | undefined {
+    return this.entries === 0 ? undefined : this.entryIn(this.tail, this.entries - 1);
   }
 
-  /**
-   * Reads the file, unless it is loaded already. `countUsed` returns the number of entries without padding. Returns
-   * whether this call has loaded the file; `false` also if another caller did so during the read. Throws
-   * {@link CorruptIndexError} if the file is gone, or its size is not a multiple of the entry size.
-   */
-  *load(countUsed: (bytes: Buffer, slots: number) => number): ReadSteps<boolean> {
-    if (this.loaded) return false;
-    let bytes: Buffer;
+  /** Whether this process has made the entry, and has had it in memory since. */
+  isOwn(slot: number): boolean {
+    return slot >= this.firstOwn && slot >= this.tail.first;
+  }
+
+  // Reading.
+
+  /** Counts the entries and reads the last ones, unless the index is open already. */
+  *open(): ReadSteps<void> {
+    if (this.opened) return;
+    const { entryBytes } = this;
     try {
-      bytes = yield* this.readWhole();
+      const size = yield* this.unlessRemoved(sizeOf(this.file));
+      if (size % entryBytes !== 0) throw this.corrupt(`${size} bytes are no multiple of ${entryBytes}`);
+      const slots = size / entryBytes;
+      let tail = yield* this.read(slots - KEPT_ENTRIES, slots);
+      if (slots > 0 && this.isPadding(tail.bytes, tail.bytes.length - entryBytes, slots)) {
+        const used = yield* this.countUsed(slots);
+        tail = yield* this.read(used - KEPT_ENTRIES, used);
+      }
+      if (this.opened) return;
+      this.tail = this.checked(tail);
+      this.firstOwn = this.persisted = tail.end;
+      this.fileBytes = size;
+      this.opened = true;
     } catch (error) {
-      if (!this.file.forgetIfRemoved(error)) throw error;
-      if (this.loaded) return false;
-      throw new CorruptIndexError(this.file.path, 'another program has removed it');
-    }
-    if (this.loaded) return false;
-    if (bytes.length % this.entrySize !== 0) {
-      throw new CorruptIndexError(
-        this.file.path,
-        `${bytes.length} bytes are no multiple of ${this.entrySize}`,
-      );
-    }
-    this.count = countUsed(bytes, bytes.length / this.entrySize);
-    // Keep only the entries in memory, not the padding.
-    const used = this.count * this.entrySize;
-    this.bytes = used * 2 < bytes.length ? Buffer.from(bytes.subarray(0, used)) : bytes;
-    this.fileBytes = bytes.length;
-    this.persisted = this.count;
-    this.loaded = true;
-    return true;
-  }
-
-  private *readWhole(): ReadSteps<Buffer> {
-    const file = this.file.pin();
-    try {
-      if (this.file.diskState.defers) return yield* readWithoutSize(file);
-      const length = file.sizeSync();
-      const target = Buffer.allocUnsafeSlow(length);
-      const count = yield { file, target, length, position: 0 };
-      return target.subarray(0, count);
+      // Another caller may have opened and changed the file meanwhile.
+      if (!this.opened || !(error instanceof CorruptIndexError)) throw error;
     } finally {
-      this.file.unpin();
-      // Close the file now: it will not be read again soon, and the number of open files is limited.
+      // Most indexes are opened only for their last entry, and the number of open files is limited.
       this.file.close();
     }
   }
 
-  /** Takes the entries of `other`, which must not be used afterwards. {@link persist} writes them to this file. */
-  takeFrom(other: IndexFile): void {
-    this.reset();
-    this.bytes = other.bytes;
-    this.count = other.count;
+  private *countUsed(slots: number): ReadSteps<number> {
+    let [low, high] = [0, slots];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.isPadding((yield* this.read(middle, middle + 1)).bytes, 0, slots)) high = middle;
+      else low = middle + 1;
+    }
+    return low;
   }
 
-  /** Removes all entries, before the index is rebuilt. */
-  reset(): void {
-    this.bytes = EMPTY;
-    this.count = 0;
-    this.loaded = true;
-    this.persisted = 0;
+  *entry(slot: number): ReadSteps<Entry> {
+    return this.entryIn(this.pageInMemory(slot) ?? (yield* this.page(slot)), slot);
+  }
+
+  protected entryIn({ bytes, first }: IndexPage, slot: number): Entry {
+    return this.entryAt(bytes, (slot - first) * this.entryBytes);
+  }
+
+  /** The number of entries whose key is at most `key`. */
+  protected *countUpTo(keyAt: KeyReader, key: Int64): ReadSteps<number> {
+    const { entryBytes } = this;
+    // The result lies between `low` and `high`. The keys are those of the entries just outside.
+    let low = 0;
+    let high = this.entries;
+    let lowKey = 0;
+    let highKey = 0;
+    for (let step = 0; low < high; step++) {
+      const share = (Number(key) - lowKey) / (highKey - lowKey);
+      const guess = step < 2 + GUESSES && share >= 0 && share < 1 ? share : 0.5;
+      const slot = step === 0 ? high - 1 : step === 1 ? low : low + Math.floor((high - low) * guess);
+      const { first, end, bytes } = this.pageInMemory(slot) ?? (yield* this.page(slot));
+      const firstKey = keyAt(bytes, 0);
+      const lastKey = keyAt(bytes, (end - first - 1) * entryBytes);
+      if (firstKey > key) {
+        high = first;
+        highKey = Number(firstKey);
+      } else if (lastKey <= key) {
+        low = end;
+        lowKey = Number(lastKey);
+      } else return first + countWhile(end - first, each => keyAt(bytes, each * entryBytes) <= key);
+    }
+    return low;
+  }
+
+  private pageInMemory(slot: number): IndexPage | undefined {
+    const { tail } = this;
+    if (slot >= tail.first && slot < tail.end) return tail;
+    const page = this.pages?.get(Math.floor(slot / PAGE_ENTRIES));
+    if (page === undefined || slot >= page.end) return undefined;
+    page.usedLately = true;
+    return page;
+  }
+
+  /** The entries around `slot`. They are valid until the next step. */
+  *page(slot: number): ReadSteps<IndexPage> {
+    const known = this.pageInMemory(slot);
+    if (known !== undefined) return known;
+    if (slot >= this.entries) throw this.corrupt(`it has no entry ${slot}`);
+    const { version, memory } = this;
+    const number = Math.floor(slot / PAGE_ENTRIES);
+    // With one entry of each neighbour, every entry of the page is checked against both sides.
+    const last = Math.min((number + 1) * PAGE_ENTRIES, this.tail.first);
+    const read = this.checked(yield* this.read(number * PAGE_ENTRIES - 1, last + 1));
+    if (this.version !== version) throw this.corrupt('it has changed');
+    const first = number * PAGE_ENTRIES;
+    const bytes = read.bytes.subarray((first - read.first) * this.entryBytes);
+    const pages = (this.pages ??= new Map());
+    const page = { first, end: last, bytes, usedLately: false, evict: () => pages.delete(number) };
+    const shorter = pages.get(number);
+    if (shorter !== undefined) memory.remove(shorter);
+    pages.set(number, page);
+    memory.add(page);
+    return page;
+  }
+
+  /** The bytes of all entries. Only for a copy of the index. */
+  *content(): ReadSteps<Buffer> {
+    const { entries, entryBytes } = this;
+    const content = Buffer.allocUnsafeSlow(entries * entryBytes);
+    for (let slot = 0; slot < entries; ) {
+      const { first, end, bytes } = yield* this.page(slot);
+      bytes.copy(content, first * entryBytes, 0, (end - first) * entryBytes);
+      slot = end;
+    }
+    return content;
+  }
+
+  private *read(from: number, end: number): ReadSteps<IndexPage> {
+    const first = Math.max(0, from);
+    const length = (end - first) * this.entryBytes;
+    if (length === 0) return { first, end, bytes: EMPTY };
+    const target = Buffer.allocUnsafeSlow(length);
+    const count = yield* this.unlessRemoved(this.file.readSteps(target, first * this.entryBytes));
+    if (count < length) throw this.corrupt('it is shorter than it was');
+    return { first, end, bytes: target };
+  }
+
+  private *unlessRemoved<T>(steps: ReadSteps<T>): ReadSteps<T> {
+    const { file } = this;
+    try {
+      if (file.exists) return yield* steps;
+    } catch (error) {
+      if (!file.forgetIfRemoved(error)) throw error;
+    }
+    throw this.corrupt('another program has removed it');
+  }
+
+  private checked(page: IndexPage): IndexPage {
+    const { bytes, first, end } = page;
+    for (let slot = first; slot < end; slot++)
+      if (!this.isSound(bytes, (slot - first) * this.entryBytes))
+        throw this.corrupt(`entry ${slot} is impossible or out of order`);
+    return page;
+  }
+
+  private corrupt(reason: string): CorruptIndexError {
+    return new CorruptIndexError(this.file.path, reason);
+  }
+
+  /** Frees the cached pages. */
+  forgetPages(): void {
+    for (const page of this.pages?.values() ?? []) this.memory.remove(page);
+    this.pages = undefined;
+  }
+
+  // Changing.
+
+  /** Adds an entry. Returns its position in the bytes of {@link tail}, where the caller must write it. */
+  protected reserve(): number {
+    const { tail, entryBytes } = this;
+    const at = (tail.end - tail.first) * entryBytes;
+    if (at + entryBytes > tail.bytes.length) {
+      const larger = Buffer.alloc(Math.max(2 * KEPT_ENTRIES * entryBytes, at * 2));
+      tail.bytes.copy(larger, 0, 0, at);
+      tail.bytes = larger;
+    }
+    tail.end++;
+    return at;
+  }
+
+  /** Removes all entries, or takes those of `other`, which has no file and must not be used afterwards. */
+  reset(other?: IndexFile<Entry>): void {
+    this.replaceTail(other?.tail ?? { first: 0, end: 0, bytes: EMPTY });
+    this.opened = true;
+    this.firstOwn = this.persisted = 0;
     // A length that is too high makes the next persist cut the file.
     this.fileBytes = this.file.exists ? Number.MAX_SAFE_INTEGER : 0;
   }
 
-  /** As {@link reset}, for a file whose damage must stay visible until all entries are on disk. */
-  resetDamaged(): void {
-    this.reset();
-    this.isFileDamaged = true;
-  }
+  /** The number of entries for offsets below `offset`. */
+  abstract countBelow(offset: Offset): ReadSteps<number>;
 
-  /** Adds an entry. Returns its position in {@link buffer}, where the caller must write it. */
-  reserve(): number {
-    const at = this.count * this.entrySize;
-    if (at + this.entrySize > this.bytes.length) {
-      const larger = Buffer.alloc(Math.max(INITIAL_ENTRIES * this.entrySize, this.bytes.length * 2));
-      this.bytes.copy(larger, 0, 0, at);
-      this.bytes = larger;
-    }
-    this.count++;
-    return at;
-  }
-
-  truncateToEntries(count: number): void {
-    if (count >= this.count) return;
-    this.count = count;
+  /** Removes the entries at or above `offset`. Nothing else may use the index between the steps. */
+  *truncateTo(offset: Offset): ReadSteps<void> {
+    const count = yield* this.countBelow(offset);
+    if (count >= this.entries) return;
+    const { first, bytes } = count === 0 ? { first: 0, bytes: EMPTY } : yield* this.page(count - 1);
+    this.firstOwn = first < this.tail.first ? count : Math.min(this.firstOwn, count);
     this.persisted = Math.min(this.persisted, count);
+    this.replaceTail({ first, end: count, bytes });
+  }
+
+  private replaceTail(tail: IndexPage): void {
+    this.version++;
+    this.forgetPages();
+    this.tail = tail;
+  }
+
+  // Writing.
+
+  /** Whether the file was written with exactly the current entries. */
+  get isStored(): boolean {
+    const { entries } = this;
+    const isWhole = this.persisted === entries && this.fileBytes === entries * this.entryBytes;
+    return this.opened && this.file.exists && isWhole;
+  }
+
+  /** Whether it is time to {@link persist} the new entries, so that their memory is freed. */
+  get isWriteDue(): boolean {
+    return this.tail.end - this.persisted >= WRITE_ENTRIES;
   }
 
   /**
    * Writes the new entries and cuts the file to their length. Creates the file even without entries, as Kafka expects.
    */
   persist(): void {
-    if (!this.loaded || this.isStored) return;
-    const used = this.count * this.entrySize;
-    if (this.isFileDamaged) {
-      if (!this.file.replace(this.bytes.subarray(0, used))) return;
-      this.isFileDamaged = false;
-      this.persisted = this.count;
-      this.fileBytes = used;
-      return;
-    }
-    const handle = this.file.open();
-    if (this.fileBytes > used) handle.truncateSync(used);
+    this.trim();
+    if (!this.opened || this.isStored) return;
+    const { entryBytes, entries } = this;
+    const handle = this.openToWrite();
+    if (this.fileBytes > entries * entryBytes) handle.truncateSync(entries * entryBytes);
     // If the write fails, the length of the file is unknown. This value makes the next persist cut it.
     this.fileBytes = Number.MAX_SAFE_INTEGER;
-    if (this.persisted < this.count) {
-      const from = this.persisted * this.entrySize;
-      handle.writeSync([this.bytes.subarray(from, used)], from);
-    }
-    this.persisted = this.count;
-    this.fileBytes = used;
+    if (this.persisted < entries)
+      handle.writeSync([this.tailFrom(this.persisted)], this.persisted * entryBytes);
     this.unsynced = true;
+    this.onStored();
+  }
+
+  /** A file that another program has removed is created again. The zeros in front of its tail lead to a rebuild. */
+  protected openToWrite(): DiskFile {
+    const { file } = this;
+    try {
+      if (file.exists) return file.open();
+    } catch (error) {
+      if (!file.forgetIfRemoved(error)) throw error;
+    }
+    this.persisted = this.tail.first;
+    return file.open();
+  }
+
+  /** The bytes of the entries from `slot` on, which must be in memory. */
+  tailFrom(slot = this.tail.first): Buffer {
+    const { first, end, bytes } = this.tail;
+    return bytes.subarray((slot - first) * this.entryBytes, (end - first) * this.entryBytes);
+  }
+
+  protected onStored(): void {
+    this.persisted = this.entries;
+    this.fileBytes = this.entries * this.entryBytes;
+    this.trim();
+  }
+
+  /** Frees the entries that can be read from the file. A read on the event loop would miss a deferred write. */
+  trim(): void {
+    const first = this.persisted - KEPT_ENTRIES;
+    if (first < this.tail.first + KEPT_ENTRIES || this.file.diskState.isBehind) return;
+    const kept = this.tailFrom(first);
+    const bytes = Buffer.allocUnsafeSlow(kept.length);
+    kept.copy(bytes);
+    this.tail = { first, end: this.entries, bytes };
   }
 
   /** Whether {@link persist} has written entries that are not synced yet. */
@@ -200,22 +377,18 @@ export class IndexFile {
     this.unsynced = false;
     this.file.open().syncSync();
   }
-
-  /** Frees the memory if all entries are in the file. The next use reads them again. */
-  unload(): void {
-    if (!this.isStored || this.file.diskState.isBehind) return;
-    this.bytes = EMPTY;
-    this.count = 0;
-    this.persisted = 0;
-    this.loaded = false;
-  }
 }
 
-/** Reads a whole file without asking for its size on the event loop. */
-function* readWithoutSize(file: DiskFile): ReadSteps<Buffer> {
-  for (let length = FIRST_READ_BYTES; ; length *= 4) {
-    const target = Buffer.allocUnsafeSlow(length);
-    const count = yield { file, target, length, position: 0 };
-    if (count < length) return Buffer.from(target.subarray(0, count));
+/** The size of a file. On a slow disk it is found by reads, because only those run off the event loop. */
+function* sizeOf(file: LogFile): ReadSteps<number> {
+  if (!file.diskState.defers) return file.open().sizeSync();
+  const target = Buffer.allocUnsafeSlow(SIZE_PROBE_BYTES);
+  let [low, high] = [0, Number.POSITIVE_INFINITY];
+  while (low < high) {
+    const position = Math.min(low * 8, Math.floor((low + high) / 2));
+    const count = yield* file.readSteps(target, position);
+    if (count > 0) low = position + count;
+    if (count < target.length) high = position + count;
   }
+  return low;
 }

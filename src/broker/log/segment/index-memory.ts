@@ -1,26 +1,21 @@
-/** The indexes of one segment, which can be unloaded because they can be read from disk again. */
-export interface UnloadableIndexes {
-  readonly memoryBytes: number;
-  unload(): void;
-}
+/** The objects around the bytes of one page. */
+const PAGE_OVERHEAD_BYTES = 400;
 
-/** Loaded indexes, in a list that is ordered by their last use. */
-interface Entry {
-  readonly indexes: UnloadableIndexes;
-  bytes: number;
-  older: Entry | undefined;
-  newer: Entry | undefined;
+/** A page of an index file, which can be read again. */
+export interface CachedPage {
+  readonly bytes: Buffer;
+  usedLately: boolean;
+  /** Makes the index forget the page. */
+  evict(): void;
 }
 
 /**
- * Limits the memory that the indexes of all segments use together. Above the limit it unloads the least recently used
- * indexes first. Every append touches its indexes, so a touch only relinks an entry and allocates nothing.
+ * Limits the memory of the cached pages of all indexes. Pages that were not used lately go first (second-chance
+ * algorithm). A miss costs one small read, so the limit does not depend on the size of the logs.
  */
 export class IndexMemory {
   private readonly maxBytes: number;
-  private readonly entries = new Map<UnloadableIndexes, Entry>();
-  private oldest: Entry | undefined;
-  private newest: Entry | undefined;
+  private readonly pages = new Set<CachedPage>();
   private totalBytes = 0;
 
   constructor(maxBytes: number) {
@@ -31,51 +26,25 @@ export class IndexMemory {
     return this.totalBytes;
   }
 
-  touch(indexes: UnloadableIndexes): void {
-    // Appends touch the indexes of the same segment again and again.
-    if (indexes === this.newest?.indexes) return;
-    const bytes = indexes.memoryBytes;
-    if (bytes === 0) {
-      this.forget(indexes);
-      return;
-    }
-    let entry = this.entries.get(indexes);
-    if (entry === undefined) {
-      entry = { indexes, bytes: 0, older: undefined, newer: undefined };
-      this.entries.set(indexes, entry);
-    } else {
-      this.unlink(entry);
-    }
-    this.totalBytes += bytes - entry.bytes;
-    entry.bytes = bytes;
-    this.linkAsNewest(entry);
-    while (this.totalBytes > this.maxBytes && this.oldest !== entry) {
-      const { indexes: evicted } = this.oldest!;
-      evicted.unload();
-      this.forget(evicted);
+  add(page: CachedPage): void {
+    const { pages, maxBytes } = this;
+    pages.add(page);
+    this.totalBytes += page.bytes.length + PAGE_OVERHEAD_BYTES;
+    if (this.totalBytes <= maxBytes) return;
+    // Evict several pages at a time, because each walk first passes over the slots of the evicted ones.
+    for (const oldest of pages) {
+      if (this.totalBytes <= maxBytes * 0.99) break;
+      if (oldest.usedLately) {
+        oldest.usedLately = false;
+        pages.delete(oldest);
+        pages.add(oldest);
+      } else this.remove(oldest);
     }
   }
 
-  forget(indexes: UnloadableIndexes): void {
-    const entry = this.entries.get(indexes);
-    if (entry === undefined) return;
-    this.entries.delete(indexes);
-    this.unlink(entry);
-    this.totalBytes -= entry.bytes;
-  }
-
-  private unlink({ older, newer }: Entry): void {
-    if (older === undefined) this.oldest = newer;
-    else older.newer = newer;
-    if (newer === undefined) this.newest = older;
-    else newer.older = older;
-  }
-
-  private linkAsNewest(entry: Entry): void {
-    entry.older = this.newest;
-    entry.newer = undefined;
-    if (this.newest === undefined) this.oldest = entry;
-    else this.newest.newer = entry;
-    this.newest = entry;
+  remove(page: CachedPage): void {
+    if (!this.pages.delete(page)) return;
+    this.totalBytes -= page.bytes.length + PAGE_OVERHEAD_BYTES;
+    page.evict();
   }
 }

@@ -7,6 +7,7 @@ import type { DiskState } from '../disk/disk-state.ts';
 import type { FileOwner } from '../disk/file-in-lane.ts';
 import { lostFile } from '../disk/lost-file.ts';
 import { DELETED_SUFFIX } from '../log-file-names.ts';
+import type { ReadSteps } from './read-steps.ts';
 
 /** A file of a log. It is opened when it is used, and closed when the `DescriptorCache` needs its place. */
 export class LogFile implements FileOwner {
@@ -88,6 +89,7 @@ export class LogFile implements FileOwner {
   /** Returns whether `error` shows that another program has removed the file. The next write then creates it. */
   forgetIfRemoved(error: unknown): boolean {
     if (!this.isRemoved(error)) return false;
+    this.close();
     this.existsNow = false;
     this.lastIdentity = undefined;
     return true;
@@ -98,6 +100,16 @@ export class LogFile implements FileOwner {
     const handle = this.open();
     this.pins++;
     return handle;
+  }
+
+  /** Fills `target` with the bytes at `position`. Returns their count, which is lower only at the end of the file. */
+  *readSteps(target: Buffer, position: number): ReadSteps<number> {
+    const file = this.pin();
+    try {
+      return yield { file, target, length: target.length, position };
+    } finally {
+      this.unpin();
+    }
   }
 
   unpin(): void {

@@ -10,14 +10,13 @@ import {
 } from '../../../common/base/int64.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { OffsetOrder } from '../../../common/record/offset-order.ts';
-import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import { MAGIC_V2, RECORD_BATCH_OVERHEAD, RecordBatch } from '../../../common/record/record-batch.ts';
 import { storedBatch } from '../../../common/record/stored-batch.ts';
 import { type BatchVisitor, isConsistent, type ScanResult, scanSteps } from './batch-scanner.ts';
 import { type DamagedRange, type DamageFinder, isFramed } from './damaged-range.ts';
 import type { DirectoryNames } from '../disk/directory-names.ts';
 import { DELETED_SUFFIX, LOG_SUFFIX, offsetPrefix, rollMarkName } from '../log-file-names.ts';
 import { LogFile } from './log-file.ts';
-import type { OffsetPosition } from './offset-index.ts';
 import { type ReadSteps, runInTurns, runNow } from './read-steps.ts';
 import { RecentChecks } from './recent-checks.ts';
 import { type IndexFilesOnDisk, type SegmentEnvironment, SegmentIndexes } from './segment-indexes.ts';
@@ -129,8 +128,7 @@ export class LogSegment {
 
   private readonly environment: SegmentEnvironment;
   private firstBatchTimestampMs: Timestamp | undefined;
-  private knownEndOffset: Offset | undefined;
-  /** The first timestamp or the end offset is being read off the event loop. */
+  /** The first timestamp is being read off the event loop. */
   private isReadingAside = false;
 
   constructor(
@@ -170,7 +168,7 @@ export class LogSegment {
 
   /**
    * Whether a new segment must begin before an append of `bytes` that ends at `lastOffset` and has timestamps up to
-   * `maxTimestamp`.
+   * `maxTimestamp`. Also does the I/O of the indexes that is due, so that {@link stage} cannot fail halfway.
    */
   shouldRoll(
     config: LogConfig,
@@ -187,7 +185,8 @@ export class LogSegment {
       return true;
     if (!this.canHold(lastOffset)) return true;
     if (this.stagedBytes === 0) return false;
-    this.indexes.prepareNow();
+    this.indexes.prepareToAdd();
+    this.indexes.persistIfDue();
     return this.indexes.isFull(config.maxIndexSize);
   }
 
@@ -205,38 +204,37 @@ export class LogSegment {
     return this.firstBatchTimestampMs;
   }
 
-  /** Returns whether {@link firstBatchTimestamp} answers without a read from a slow disk. If not, starts that read. */
+  /**
+   * Returns whether {@link firstBatchTimestamp} answers without a read. If not, that read runs off the event loop, and
+   * its errors are left to the reads of records.
+   */
   prepareFirstTimestamp(): boolean {
-    if (this.firstBatchTimestampMs !== undefined || this.writtenBytes === 0 || !this.log.diskState.defers)
-      return true;
-    this.readAside(this.firstTimestampSteps());
-    return false;
-  }
-
-  private *firstTimestampSteps(): ReadSteps<void> {
-    const { truncations } = this;
-    yield* this.scanSteps(0, this.writtenBytes, batch => {
-      if (this.truncations === truncations) this.firstBatchTimestampMs = batch.maxTimestamp;
-      return false;
-    });
-  }
-
-  /** Runs `steps` off the event loop, unless others are running. Errors are left to the reads of records. */
-  private readAside(steps: ReadSteps<void>): void {
-    if (this.isReadingAside) return;
-    const reading = runInTurns(steps, 0);
-    if (reading === undefined) return;
+    if (this.firstBatchTimestampMs !== undefined || this.writtenBytes === 0) return true;
+    if (this.isReadingAside) return false;
+    const reading = runInTurns(this.firstTimestampSteps());
+    if (reading === undefined) return true;
     this.isReadingAside = true;
     const onEnd = (): void => {
       this.isReadingAside = false;
     };
     reading.then(onEnd, onEnd);
+    return false;
+  }
+
+  private *firstTimestampSteps(): ReadSteps<void> {
+    const { truncations } = this;
+    const take = (batch: RecordBatch): boolean => {
+      if (this.truncations === truncations) this.firstBatchTimestampMs = batch.maxTimestamp;
+      return false;
+    };
+    const header = yield* this.headerSteps(0);
+    if (header?.magic === MAGIC_V2 && this.damage.length === 0) take(header);
+    else yield* this.scanSteps(0, this.writtenBytes, take);
   }
 
   /** Reserves the next bytes of the .log for whole batches, and indexes them. Returns the position to write them to. */
   stage(records: Buffer, indexIntervalBytes: number): number {
-    this.indexes.prepareNow();
-    this.knownEndOffset = undefined;
+    this.indexes.prepareToAdd();
     const start = this.stagedBytes;
     for (let at = 0; at < records.length; ) {
       const batch = storedBatch(records, at);
@@ -289,17 +287,12 @@ export class LogSegment {
     }
   }
 
-  /**
-   * The position of a batch that ends below `offset`, from the offset index, or else the start of the segment. The
-   * offsets of the first batch of a read cannot be checked, so it must not be the wanted one.
-   */
-  floorPosition(offset: Offset): number {
-    return this.entryBelow(offset)?.position ?? 0;
-  }
-
-  /** `undefined` also while the indexes are being rebuilt. */
-  private entryBelow(offset: Offset): OffsetPosition | undefined {
-    return this.indexes.prepare() ? this.indexes.offsets.lookup(add64(offset, -1)) : undefined;
+  /** The bytes at `position` as the header of a batch, unchecked; `undefined` if the segment ends before. */
+  *headerSteps(position: number): ReadSteps<RecordBatch | undefined> {
+    const length = RECORD_BATCH_OVERHEAD;
+    if (position + length > this.writtenBytes) return undefined;
+    const target = Buffer.allocUnsafe(length);
+    return (yield* this.log.readSteps(target, position)) === length ? new RecordBatch(target) : undefined;
   }
 
   /**
@@ -307,19 +300,18 @@ export class LogSegment {
    * that it lies below `offset`. Otherwise the log ends where that batch may begin, so that no gap hides a loss. `end` is
    * the offset after the segment. `laterEpoch` is the first leader epoch that begins at or above `offset`.
    */
-  findCut(offset: Offset, end: Offset, laterEpoch: LeaderEpoch = Infinity): SegmentCutPoint {
-    this.indexes.prepareNow();
+  *findCut(offset: Offset, end: Offset, laterEpoch: LeaderEpoch = Infinity): ReadSteps<SegmentCutPoint> {
+    const below = yield* this.indexes.entryBelow(offset);
     const damage = this.damage.findLast(({ firstOffset }) => firstOffset <= offset);
     if (damage !== undefined && offset < damage.endOffset)
       return { offset: damage.firstOffset, position: damage.position };
-    const below = this.entryBelow(offset);
     const entry = below !== undefined && below.position >= (damage?.endPosition ?? 0) ? below : undefined;
     const order = new OffsetOrder(damage?.endOffset ?? this.baseOffset);
     let doubted: SegmentCutPoint | undefined;
     let gapFrom = order.expected;
     const from = entry?.position ?? damage?.endPosition ?? 0;
     const to = this.damage.find(({ position }) => position >= from)?.position ?? this.writtenBytes;
-    const { outcome, position } = this.scan(from, to, (batch, at, successor) => {
+    const { outcome, position } = yield* this.scanSteps(from, to, (batch, at, successor) => {
       const lowest = entry === undefined ? order.expected : max64(order.expected, add64(entry.offset, 1));
       const isSound = order.accept(batch, successor ?? end);
       if (isSound && batch.lastOffset < offset) gapFrom = order.expected;
@@ -362,31 +354,12 @@ export class LogSegment {
     let from = 0;
     if (this.writtenBytes > SHORT_SEGMENT_BYTES) {
       yield* this.indexes.prepareSteps();
-      from = this.floorPosition(this.indexes.offsets.lastEntry()?.offset ?? this.baseOffset);
+      from = yield* this.indexes.floorSteps(this.indexes.offsets.last?.offset ?? this.baseOffset);
+      // The first append needs it, and cannot wait for the disk.
+      yield* this.firstTimestampSteps();
     }
     const end = yield* this.scanSteps(from, this.writtenBytes, visit);
     return { end, nextOffset: order.expected, lastEpoch, isOutOfOrder };
-  }
-
-  /**
-   * The offset after the last record, read from the .log once and then remembered. `undefined` if the end of the
-   * segment is damaged, while the indexes are being rebuilt, until a slow disk has delivered the end, and while appends
-   * are unwritten, which also happens after a roll.
-   */
-  endOffset(): Offset | undefined {
-    if (this.knownEndOffset !== undefined) return this.knownEndOffset;
-    if (this.writtenBytes < this.stagedBytes || !this.indexes.prepare()) return undefined;
-    if (this.log.diskState.defers) this.readAside(this.endOffsetSteps());
-    else runNow(this.endOffsetSteps());
-    return this.knownEndOffset;
-  }
-
-  private *endOffsetSteps(): ReadSteps<void> {
-    const { truncations, writtenBytes } = this;
-    const { nextOffset, end, isOutOfOrder } = yield* this.nextOffsetSteps(batch => batch.isValid());
-    const isUnchanged = this.truncations === truncations && this.stagedBytes === writtenBytes;
-    if (end.outcome === 'end' && !isOutOfOrder && isUnchanged && this.damage.length === 0)
-      this.knownEndOffset = nextOffset;
   }
 
   // Changing.
@@ -414,6 +387,7 @@ export class LogSegment {
         if (!isConsistent(batch) || !order.accept(batch, successor ?? end)) return false;
         if (!batch.isValid() || !take(batch, position, successor)) return false;
         this.index(batch, position, batch.sizeInBytes, indexIntervalBytes);
+        this.indexes.persistIfDue();
         offset = order.expected;
         return true;
       };
@@ -429,7 +403,7 @@ export class LogSegment {
       this.writtenBytes = validBytes;
     }
     this.syncedBytes = 0;
-    if (validBytes > 0 || this.indexes.offsets.index.file.exists) {
+    if (validBytes > 0 || this.indexes.offsets.file.exists) {
       this.indexes.addMaxTimestamp();
       this.indexes.persist();
     }
@@ -442,12 +416,11 @@ export class LogSegment {
    */
   truncateTo({ offset, position }: SegmentCutPoint, cutsFile: boolean): number {
     invariant(this.stagedBytes === this.writtenBytes, 'truncate', () => `${this.log.path} has staged bytes`);
-    this.indexes.prepareNow();
     const truncated = this.writtenBytes - position;
     this.damage = this.damage.filter(each => each.position < position);
     if (truncated === 0) return 0;
+    this.indexes.prepareToAdd();
     this.truncations++;
-    this.indexes.truncateTo(offset);
     if (cutsFile) {
       const file = this.log.open();
       file.truncateSync(position);
@@ -466,21 +439,18 @@ export class LogSegment {
    */
   dropStaged(offset: Offset): void {
     this.truncations++;
-    this.indexes.prepareNow();
-    this.indexes.truncateTo(offset);
     if (this.log.exists) this.log.open().truncateSync(this.writtenBytes);
     this.endAt(this.writtenBytes, offset);
   }
 
-  /** Sets the end of the .log to `position`, after the index entries from `offset` on were removed. */
+  /** Ends the segment at `position`, and its indexes at `offset`. */
   private endAt(position: number, offset: Offset): void {
-    this.knownEndOffset = undefined;
     this.damage = this.damage.filter(({ endPosition }) => endPosition <= position);
     this.recentChecks.clear();
     this.stagedBytes = position;
     this.writtenBytes = position;
     if (position === 0) this.firstBatchTimestampMs = undefined;
-    this.indexes.endAt(position, offset);
+    this.indexes.truncateTo(offset);
   }
 
   // Files.

@@ -2,22 +2,31 @@ import { add64, min64, type Offset, type Timestamp } from '../../../common/base/
 import { OffsetOrder } from '../../../common/record/offset-order.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
-import { isNoRoom } from '../disk/log-dir-space.ts';
+import { unlessFull } from '../disk/log-dir-space.ts';
 import { OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../log-file-names.ts';
 import type { BatchVisitor, ScanResult } from './batch-scanner.ts';
 import { LogFile } from './log-file.ts';
-import { CorruptIndexError } from './index-file.ts';
+import { CorruptIndexError, type IndexFile, KEPT_ENTRIES } from './index-file.ts';
 import type { IndexMemory } from './index-memory.ts';
-import { OFFSET_INDEX_ENTRY_BYTES, OffsetIndex } from './offset-index.ts';
+import {
+  entryBelow,
+  lastTime,
+  type SearchedSegment,
+  type TimePlace,
+  UNINDEXED_BYTES_MAX,
+} from './index-search.ts';
+import { OFFSET_INDEX_ENTRY_BYTES, OffsetIndex, type OffsetPosition } from './offset-index.ts';
 import { type ReadSteps, runInTurns, runNow } from './read-steps.ts';
 import { TIME_INDEX_ENTRY_BYTES, TimeIndex, type TimestampOffset } from './time-index.ts';
 import { type AbortedTxn, TransactionIndex } from './transaction-index.ts';
 
 const DEFAULT_INDEX_INTERVAL_BYTES = 4096;
-/** The most bytes between two index entries, except for a single larger batch. */
-const UNINDEXED_BYTES_MAX = 4 * 1024 * 1024;
-/** Enough to read the index files of a segment and to verify them. A rebuild from a larger .log exceeds it. */
-const PREPARE_NOW_BYTES = 16 * 1024 * 1024;
+/** A rebuild has all its entries in memory, and many can run at once. So a large segment gets sparser indexes. */
+const REBUILT_ENTRIES_MAX = 16_384;
+/** Enough to verify the indexes of a segment, and to rebuild those of a short one. */
+const PREPARE_NOW_BYTES = 1024 * 1024;
+/** If one look-up finds rebuilt files corrupt this often, the disk does not return what was written. */
+const REBUILDS_MAX = 3;
 const NO_INDEX_FILES: IndexFilesOnDisk = {
   hasOffsetIndex: false,
   hasTimeIndex: false,
@@ -38,32 +47,33 @@ export interface IndexFilesOnDisk {
 }
 
 /** The segment that is indexed: its .log is verified against the indexes, and they are rebuilt from it. */
-export interface IndexedSegment {
-  readonly baseOffset: Offset;
+export interface IndexedSegment extends SearchedSegment {
   readonly log: LogFile;
   readonly stagedBytes: number;
-  readonly writtenBytes: number;
+  readonly truncations: number;
+  readonly deleted: boolean;
   canHold(offset: Offset): boolean;
-  scanSteps(from: number, to: number, visit: BatchVisitor): ReadSteps<ScanResult>;
 }
+
+/** A segment was deleted or replaced between two steps of a look-up, which must start again. */
+export class SegmentGoneError extends Error {}
 
 type IndexedBatch = Pick<RecordBatch, 'lastOffset' | 'maxTimestamp'>;
 
 /**
- * The offset, time and transaction index of one segment. They are read from disk when they are first needed, verified
- * against the .log, and rebuilt from it if they are missing or damaged. {@link IndexMemory} may unload them again.
+ * The offset, time and transaction index of one segment. Their last entries are read when they are first needed, and
+ * verified against the .log. The offset and time index are rebuilt from it if they are missing, or if any page turns
+ * out to be corrupt. Look-ups wait for that rebuild.
  */
 export class SegmentIndexes {
   readonly offsets: OffsetIndex;
   readonly times: TimeIndex;
   readonly transactions: TransactionIndex;
-  /** The file of the transaction index was damaged. The index is empty until a replay of the log has rebuilt it. */
-  transactionsLost = false;
-  /** The transaction index comes from an earlier process or is wrong, and no `TransactionAudit` has put it right. */
+  /** The transaction index is read from its file or is wrong, and no `TransactionAudit` has put it right. */
   needsAudit = false;
   /**
-   * How the .log ended when the indexes were verified or rebuilt: the offset after its last batch, or `damaged` if a bad
-   * batch was met. `undefined` if this process has indexed the batches as they came.
+   * How the .log ended when the indexes were verified or rebuilt: the offset after its last batch, or `damaged` if a
+   * bad batch was met. `undefined` if this process has indexed the batches as they came.
    */
   loadedEnd: Offset | 'damaged' | undefined;
   /** Set while {@link prepare} reads or rebuilds the indexes off the event loop. Rejects with the error of a read. */
@@ -71,11 +81,13 @@ export class SegmentIndexes {
 
   private readonly environment: SegmentEnvironment;
   private readonly segment: IndexedSegment;
-  /** The indexes were verified against the .log, or built by this process. They may be unloaded nevertheless. */
+  /** The last entries were verified against the .log, or made by this process, so that batches can be added. */
   private isVerified = false;
   /** The offset index or the time index does not match the .log and must be rebuilt. */
   private isDamaged = false;
   private bytesSinceLastEntry = 0;
+  /** The position of the last truncation. */
+  private cutPosition = -1;
   private maxTimestamp: TimestampOffset | undefined;
 
   /** `prefix`: the path of the index files without their suffixes. */
@@ -85,17 +97,23 @@ export class SegmentIndexes {
     files: IndexFilesOnDisk,
     segment: IndexedSegment,
   ) {
-    const { disk } = environment;
+    const { disk, indexMemory } = environment;
     const { baseOffset } = segment;
     this.environment = environment;
     this.segment = segment;
     this.offsets = new OffsetIndex(
       new LogFile(disk, prefix + OFFSET_INDEX_SUFFIX, files.hasOffsetIndex),
+      indexMemory,
       baseOffset,
     );
-    this.times = new TimeIndex(new LogFile(disk, prefix + TIME_INDEX_SUFFIX, files.hasTimeIndex), baseOffset);
+    this.times = new TimeIndex(
+      new LogFile(disk, prefix + TIME_INDEX_SUFFIX, files.hasTimeIndex),
+      indexMemory,
+      baseOffset,
+    );
     this.transactions = new TransactionIndex(
       new LogFile(disk, prefix + TRANSACTION_INDEX_SUFFIX, files.hasTransactionIndex),
+      indexMemory,
     );
     if (segment.writtenBytes === 0 && !files.hasOffsetIndex && !files.hasTimeIndex) {
       this.isVerified = true;
@@ -103,29 +121,28 @@ export class SegmentIndexes {
     }
   }
 
-  get files(): LogFile[] {
-    return [this.offsets.index.file, this.times.index.file, this.transactions.index.file];
+  private get all(): IndexFile<unknown>[] {
+    return [this.offsets, this.times, this.transactions];
   }
 
-  // Loading.
+  get files(): LogFile[] {
+    return this.all.map(({ file }) => file);
+  }
 
-  /** Loads the indexes into memory, reading on the event loop. See {@link prepareSteps}. */
-  prepareNow(): void {
-    if (this.isVerified && this.isLoaded) this.environment.indexMemory.touch(this);
-    else runNow(this.prepareSteps());
+  // Preparing.
+
+  private get isReady(): boolean {
+    return this.isVerified && !this.isDamaged && this.transactions.isOpen;
   }
 
   /**
-   * Returns whether the indexes are in memory, and reads them if they are not. A rebuild from a large .log, and any
-   * read from a slow disk, is only started: it runs off the event loop, and the answer is `false` until it is done.
+   * Returns whether the indexes are ready, and prepares them if they are not. Work that must not run on the event loop
+   * is only started, and the answer is `false` until it is done.
    */
   prepare(): boolean {
-    if (this.isVerified && this.isLoaded) {
-      this.environment.indexMemory.touch(this);
-      return true;
-    }
+    if (this.isReady) return true;
     if (this.preparing !== undefined) return false;
-    const prepared = runInTurns(this.prepareSteps(), PREPARE_NOW_BYTES);
+    const prepared = runInTurns(this.loadSteps(), PREPARE_NOW_BYTES);
     if (prepared === undefined) return true;
     this.preparing = prepared;
     const onEnd = (): void => {
@@ -136,129 +153,120 @@ export class SegmentIndexes {
     return false;
   }
 
-  /**
-   * Reads the indexes into memory. They are accepted only if their last entries match the batches in the .log, else
-   * they are rebuilt. Between two steps another caller may have prepared them, and batches may have been appended.
-   */
+  /** Waits for {@link prepare}. */
   *prepareSteps(): ReadSteps<void> {
-    while (!this.isVerified || !this.isLoaded) {
-      yield* this.loadTransactions();
-      if (this.isDamaged || !(yield* this.load())) {
-        yield* this.rebuild();
-        continue;
-      }
-      if (this.isVerified) continue;
-      const highest = yield* this.verify();
-      if (this.isVerified) continue;
-      if (highest === undefined) {
-        yield* this.rebuild();
-      } else {
-        this.maxTimestamp = highest;
-        this.isVerified = true;
-      }
-    }
-    this.environment.indexMemory.touch(this);
+    if (this.isReady) return;
+    yield () => (this.prepare() ? undefined : this.preparing);
+    yield* this.loadSteps();
   }
 
-  private *loadTransactions(): ReadSteps<void> {
-    try {
-      yield* this.transactions.load();
-    } catch (error) {
-      if (!(error instanceof CorruptIndexError)) throw error;
-      this.transactions.index.resetDamaged();
-      this.transactionsLost = true;
+  /** Between two steps another caller may have prepared the indexes, and batches may have been appended. */
+  private *loadSteps(): ReadSteps<void> {
+    while (!this.isReady) {
+      yield* this.transactions.use();
+      if (this.isDamaged) yield* this.rebuild();
+      else if (!this.isVerified) {
+        const isRight = yield* this.openAndVerify();
+        if (this.isVerified || this.isDamaged) continue;
+        if (isRight) this.maxTimestamp = this.times.highest;
+        this.isVerified = isRight;
+        this.isDamaged = !isRight;
+      }
     }
   }
 
-  /** Loads the offset index and the time index. Returns `false` if one of them is missing or damaged. */
-  private *load(): ReadSteps<boolean> {
+  private *openAndVerify(): ReadSteps<boolean> {
     const { offsets, times, segment } = this;
-    if (segment.writtenBytes > 0 && !(offsets.index.file.exists && times.index.file.exists)) return false;
-    let isLoaded = true;
-    // The second is read in any case: if its file was removed, the rebuild must create it.
-    for (const steps of [offsets.load(segment.writtenBytes), times.load()]) {
-      try {
-        yield* steps;
-      } catch (error) {
-        if (!(error instanceof CorruptIndexError)) throw error;
-        isLoaded = false;
-      }
+    if (segment.writtenBytes > 0 && !(offsets.file.exists && times.file.exists)) return false;
+    try {
+      yield* times.open();
+      yield* offsets.open();
+      return yield* this.verify();
+    } catch (error) {
+      if (error instanceof CorruptIndexError) return false;
+      throw error;
     }
-    return isLoaded;
   }
 
-  /**
-   * Returns the last entry of the time index; `undefined` if the last entries of the indexes do not match the batches
-   * that they point to, or if entries are missing at the end.
-   */
-  private *verify(): ReadSteps<TimestampOffset | undefined> {
-    const { segment } = this;
-    const last = this.offsets.lastEntry();
-    const lastTime = this.times.lastEntry();
+  /** Returns whether the last entries match the batches that they point to, and no entries are missing at the end. */
+  private *verify(): ReadSteps<boolean> {
+    const { segment, offsets, times } = this;
+    const { last } = offsets;
+    const { highest } = times;
     const start = last?.position ?? 0;
-    let endOfLast: Offset | undefined;
-    let end: Offset = segment.baseOffset;
+    let end: Offset | undefined;
     let isSound = true;
+    let hasLast = last === undefined;
+    let hasHighest = times.entries === 0;
     const { outcome } = yield* segment.scanSteps(start, segment.writtenBytes, (batch, position) => {
-      endOfLast ??= batch.lastOffset;
       end = batch.lastOffset;
       isSound &&= batch.isValid();
-      return batch.maxTimestamp <= lastTime.timestamp && position - start <= UNINDEXED_BYTES_MAX;
+      hasLast ||= end === last?.offset;
+      hasHighest ||= end === highest.offset && batch.maxTimestamp === highest.timestamp;
+      return batch.maxTimestamp <= highest.timestamp && (!hasLast || position - start <= UNINDEXED_BYTES_MAX);
     });
-    if (!this.isVerified)
-      this.noteEnd(isSound && outcome === 'end', endOfLast === undefined ? undefined : end);
-    if (outcome === 'stopped' || lastTime.offset > end) return undefined;
-    if (last !== undefined && endOfLast !== last.offset) return undefined;
-    if (this.times.entries === 0) return lastTime;
-    let found: Timestamp | undefined;
-    const from = this.offsets.lookup(lastTime.offset)?.position ?? 0;
-    yield* segment.scanSteps(from, segment.writtenBytes, batch => {
-      if (batch.lastOffset < lastTime.offset) return true;
-      found = batch.maxTimestamp;
-      return false;
+    if (!this.isVerified) this.noteEnd(isSound && outcome === 'end', end);
+    if (outcome === 'stopped' || !hasLast || highest.offset > (end ?? segment.baseOffset)) return false;
+    if (hasHighest) return true;
+    const from = yield* entryBelow(segment, offsets, add64(highest.offset, 1));
+    yield* segment.scanSteps(from?.position ?? 0, segment.writtenBytes, ({ lastOffset, maxTimestamp }) => {
+      hasHighest = lastOffset >= highest.offset && maxTimestamp === highest.timestamp;
+      return lastOffset < highest.offset;
     });
-    return found === lastTime.timestamp ? lastTime : undefined;
+    return hasHighest;
   }
 
   /**
-   * Builds the offset index and the time index from the .log. `isDamaged` keeps the old ones unused meanwhile. If the
-   * .log is the one at fault, the highest timestamp of the old time index stays, because retention goes by it.
+   * Builds the offset index and the time index from the .log. Batches that are still staged at its end get no entries.
+   * If the .log is the one at fault, the highest timestamp of the old time index stays, because retention goes by it.
    */
   private *rebuild(): ReadSteps<void> {
-    this.isVerified = false;
-    this.isDamaged = true;
-    const { segment } = this;
-    const rebuilt = new SegmentIndexes(this.environment, '', NO_INDEX_FILES, segment);
-    rebuilt.reset();
-    const stored = this.times.lastEntry();
+    const { segment, offsets, times } = this;
+    const { truncations } = segment;
+    const { version } = offsets;
+    const isOutdated = (): boolean => segment.truncations !== truncations || offsets.version !== version;
+    const rebuilt = this.scratch();
+    const intervalBytes = Math.max(DEFAULT_INDEX_INTERVAL_BYTES, segment.writtenBytes / REBUILT_ENTRIES_MAX);
     let isSound = true;
     let highest: Offset | undefined;
     const order = new OffsetOrder(segment.baseOffset);
-    const { outcome } = yield* segment.scanSteps(0, segment.writtenBytes, (batch, position, successor) => {
+    const visit: BatchVisitor = (batch, position, successor) => {
       const { lastOffset, maxTimestamp } = batch;
       isSound &&= batch.isValid();
       // An entry with a damaged offset would lead look-ups past their records.
       if (order.accept(batch, successor) && segment.canHold(lastOffset)) {
         highest = lastOffset;
-        rebuilt.add(batch, position, batch.sizeInBytes, DEFAULT_INDEX_INTERVAL_BYTES);
+        rebuilt.add(batch, position, batch.sizeInBytes, intervalBytes);
       } else if (maxTimestamp > rebuilt.maxTimestamp!.timestamp) {
         rebuilt.maxTimestamp = { timestamp: maxTimestamp, offset: highest ?? segment.baseOffset };
       }
-      return true;
-    });
-    if (this.isVerified) return;
-    this.noteEnd(isSound && outcome === 'end', highest);
-    const isLogAtFault = this.loadedEnd === 'damaged' || highest === undefined || highest < stored.offset;
-    if (isLogAtFault && stored.timestamp > rebuilt.maxTimestamp!.timestamp)
-      rebuilt.maxTimestamp = { timestamp: stored.timestamp, offset: highest ?? segment.baseOffset };
-    this.offsets.index.takeFrom(rebuilt.offsets.index);
-    this.times.index.takeFrom(rebuilt.times.index);
-    this.maxTimestamp = rebuilt.maxTimestamp!;
+      return !isOutdated();
+    };
+    let scan: ScanResult = { outcome: 'end', position: 0 };
+    do scan = yield* segment.scanSteps(scan.position, segment.writtenBytes, visit);
+    while (scan.outcome === 'end' && segment.writtenBytes - scan.position > UNINDEXED_BYTES_MAX / 4);
+    if (isOutdated()) return;
+    this.noteEnd(isSound && scan.outcome === 'end', highest);
+    const stored = this.maxTimestamp ?? times.highest;
+    const isBeyondScan = this.loadedEnd === 'damaged' || highest === undefined || highest < stored.offset;
+    if (!isBeyondScan || stored.timestamp <= rebuilt.maxTimestamp!.timestamp)
+      this.maxTimestamp = rebuilt.maxTimestamp;
+    else if (!this.isVerified)
+      this.maxTimestamp = { timestamp: stored.timestamp, offset: highest ?? segment.baseOffset };
+    offsets.reset(rebuilt.offsets);
+    times.reset(rebuilt.times);
     this.bytesSinceLastEntry = rebuilt.bytesSinceLastEntry;
-    this.times.maybeAppend(this.maxTimestamp.timestamp, this.maxTimestamp.offset);
     this.isVerified = true;
     this.isDamaged = false;
-    this.persist();
+    this.addMaxTimestamp();
+    this.persistRebuildable();
+  }
+
+  /** Empty indexes for this segment that have no files, for a rebuild. */
+  scratch(): SegmentIndexes {
+    const scratch = new SegmentIndexes(this.environment, '', NO_INDEX_FILES, this.segment);
+    scratch.reset();
+    return scratch;
   }
 
   private noteEnd(isSound: boolean, lastOffset: Offset | undefined): void {
@@ -267,7 +275,69 @@ export class SegmentIndexes {
     else this.loadedEnd = lastOffset === undefined ? segment.baseOffset : add64(lastOffset, 1);
   }
 
-  // Looking up.
+  // Looking up. The steps throw {@link SegmentGoneError} or a `DiskError`.
+
+  /**
+   * The position of a batch that ends below `offset`, or else 0. The offsets of the first batch of a read cannot be
+   * checked, so it must not be the wanted one.
+   */
+  *floorSteps(offset: Offset): ReadSteps<number> {
+    if (offset <= this.segment.baseOffset || this.segment.writtenBytes === 0) return 0;
+    return (yield* this.entryBelow(offset))?.position ?? 0;
+  }
+
+  /** The entry of {@link floorSteps}. */
+  entryBelow(offset: Offset): ReadSteps<OffsetPosition | undefined> {
+    return this.lookUp(() => entryBelow(this.segment, this.offsets, offset));
+  }
+
+  /** A late entry whose timestamp is at most `timestamp`. All batches before the entry's own have lower ones. */
+  timeUntil(timestamp: Timestamp): ReadSteps<TimePlace> {
+    const fits = (entry: TimestampOffset): boolean => entry.timestamp <= timestamp;
+    return this.lookUp(() => lastTime(this.segment, this, this.times.countUntil(timestamp), fits));
+  }
+
+  /**
+   * The highest timestamp of the written batches below `offset`, with the last offset of its batch. `isEnd`: the
+   * segment ends there, so a batch with a higher offset is damaged and counts too.
+   */
+  *maxTimestampBelow(offset: Offset, isEnd = false): ReadSteps<TimestampOffset> {
+    const { segment, times } = this;
+    const fits = (entry: TimestampOffset): boolean => entry.offset < offset;
+    const place = yield* this.lookUp(() => lastTime(segment, this, times.countBelow(offset), fits));
+    // The two indexes get entries at the same batches, so only batches behind the last entry can have a higher
+    // timestamp.
+    const from = place.isLast ? yield* this.floorSteps(offset) : place.position;
+    let highest: TimestampOffset = { timestamp: place.timestamp, offset: place.offset };
+    yield* segment.scanSteps(from, segment.writtenBytes, ({ lastOffset, maxTimestamp }) => {
+      if (lastOffset >= offset && !isEnd) return false;
+      if (maxTimestamp > highest.timestamp)
+        highest = { timestamp: maxTimestamp, offset: min64(lastOffset, add64(offset, -1)) };
+      return true;
+    });
+    return highest;
+  }
+
+  /** Runs `search` on the prepared offset and time index, and again if they change or must be rebuilt meanwhile. */
+  *lookUp<T>(search?: () => ReadSteps<T>): ReadSteps<T> {
+    const { segment, offsets, times } = this;
+    for (let rebuilds = 0; !segment.deleted; ) {
+      let version: number | undefined;
+      try {
+        if (!this.isReady) yield* this.prepareSteps();
+        version = offsets.version + times.version;
+        const found = search && (yield* search());
+        if (version === offsets.version + times.version && !segment.deleted) return found as T;
+      } catch (error) {
+        if (segment.deleted) break;
+        if (!(error instanceof CorruptIndexError)) throw error;
+        if (version !== offsets.version + times.version) continue;
+        if (++rebuilds > REBUILDS_MAX) throw Object.assign(error, { code: 'EIO' });
+        this.isDamaged = true;
+      }
+    }
+    throw new SegmentGoneError();
+  }
 
   /** Whether {@link maxTimestampSoFar} can answer without reading the indexes. */
   get knowsMaxTimestamp(): boolean {
@@ -276,11 +346,11 @@ export class SegmentIndexes {
 
   /** The highest timestamp, with the last offset of its batch; (-1, base offset) if the segment has no timestamps. */
   maxTimestampSoFar(): TimestampOffset {
-    if (this.maxTimestamp === undefined) this.prepareNow();
+    if (this.maxTimestamp === undefined) runNow(this.loadSteps());
     return this.maxTimestamp!;
   }
 
-  /** Whether the offset index or the time index has reached `maxBytes` (`segment.index.bytes`). */
+  /** Whether the offset index or the time index has reached `maxBytes` (`segment.bytes`). */
   isFull(maxBytes: number): boolean {
     const offsetEntriesMax = Math.floor(maxBytes / OFFSET_INDEX_ENTRY_BYTES);
     // One time index entry is reserved for the end of the segment.
@@ -289,6 +359,11 @@ export class SegmentIndexes {
   }
 
   // Changing.
+
+  /** Must precede {@link add}. A start has prepared the indexes of every long active segment. */
+  prepareToAdd(): void {
+    if (!this.isVerified || !this.transactions.isOpen) runNow(this.loadSteps());
+  }
 
   /** Indexes the next batch: adds entries if `indexIntervalBytes` have passed since the last ones. */
   add(batch: IndexedBatch, position: number, size: number, indexIntervalBytes: number): void {
@@ -307,47 +382,20 @@ export class SegmentIndexes {
 
   /** Adds the highest timestamp so far to the time index, if its last entry is lower. */
   addMaxTimestamp(): void {
-    this.times.maybeAppend(this.maxTimestamp!.timestamp, this.maxTimestamp!.offset);
+    this.times.maybeAppend(this.maxTimestamp!);
   }
 
   appendAbortedTxn(txn: AbortedTxn): void {
-    this.prepareNow();
+    this.prepareToAdd();
     this.transactions.append(txn);
-  }
-
-  /** Whether the transaction index, which must be prepared, has exactly `txns`. */
-  hasAbortedTxns(txns: readonly AbortedTxn[]): boolean {
-    const { transactions } = this;
-    const isSame = (txn: AbortedTxn, slot: number): boolean =>
-      Object.entries(transactions.entry(slot)).every(
-        ([name, value]) => txn[name as keyof AbortedTxn] === value,
-      );
-    return !this.transactionsLost && transactions.entries === txns.length && txns.every(isSame);
-  }
-
-  /**
-   * Lets the transaction index have exactly `txns`. Its file is replaced atomically if it has others, or if
-   * `isFileDamaged`. Returns `false` if the file is in use: the next {@link persist} then replaces it.
-   */
-  replaceAbortedTxns(txns: readonly AbortedTxn[], isFileDamaged = false): boolean {
-    this.prepareNow();
-    const { transactions } = this;
-    if (isFileDamaged || !this.hasAbortedTxns(txns)) {
-      transactions.index.resetDamaged();
-      for (const txn of txns) transactions.append(txn);
-      this.transactionsLost = false;
-    }
-    if (transactions.isEmpty && !transactions.index.file.exists) return true;
-    transactions.index.persist();
-    return transactions.index.isStored;
+    this.needsAudit ||= this.transactions.entries > KEPT_ENTRIES;
   }
 
   /** Empties all three indexes, before the batches of the segment are added again. */
   reset(): void {
-    this.offsets.index.reset();
-    this.times.index.reset();
-    this.transactions.index.reset();
-    this.transactionsLost = false;
+    this.offsets.reset();
+    this.times.reset();
+    this.transactions.reset();
     this.loadedEnd = undefined;
     this.maxTimestamp = { timestamp: -1, offset: this.segment.baseOffset };
     this.bytesSinceLastEntry = 0;
@@ -355,48 +403,57 @@ export class SegmentIndexes {
     this.isDamaged = false;
   }
 
-  /** Removes the entries at or above `offset`. {@link endAt} must follow when the .log has its new end. */
-  truncateTo(offset: Offset): void {
-    this.offsets.truncateTo(offset);
-    this.times.truncateTo(offset);
-    this.transactions.truncateTo(offset);
+  /** Reads what a truncation at `offset` needs, so that it finds no index to rebuild on the event loop. */
+  *prepareCutSteps(offset: Offset): ReadSteps<void> {
+    yield* this.maxTimestampBelow(offset);
+    yield* this.transactions.use(() => this.transactions.countBelow(offset));
   }
 
-  /** Finds the highest timestamp again, after the .log was cut at `position` and the indexes at `offset`. */
-  endAt(position: number, offset: Offset): void {
+  /** Removes the entries at or above `offset`, when the segment has its new end there. */
+  truncateTo(offset: Offset): void {
+    const { offsets, times, transactions } = this;
+    for (const index of [offsets, times]) runNow(this.lookUp(() => index.truncateTo(offset)));
+    runNow(transactions.use(() => transactions.truncateTo(offset)));
     this.bytesSinceLastEntry = 0;
-    this.maxTimestamp = this.times.lastEntry();
-    // The two indexes get entries at the same batches, so only batches behind the last entry can have a higher
-    // timestamp.
-    const scan = this.segment.scanSteps(this.offsets.lastEntry()?.position ?? 0, position, batch => {
-      if (batch.maxTimestamp > this.maxTimestamp!.timestamp) {
-        // A damaged base offset may be too high for an index entry.
-        const lastOffset = min64(batch.lastOffset, add64(offset, -1));
-        this.maxTimestamp = { timestamp: batch.maxTimestamp, offset: lastOffset };
-      }
-      return true;
-    });
-    runNow(scan);
+    this.cutPosition = this.segment.writtenBytes;
+    // A rebuild during the look-up must not keep the timestamp of a batch that is gone.
+    this.maxTimestamp = times.highest;
+    this.maxTimestamp = runNow(this.maxTimestampBelow(offset, true));
+    // A last entry that is too high would keep new entries out.
+    if (times.highest.timestamp > this.maxTimestamp.timestamp) this.isDamaged = true;
   }
 
   // Files and memory.
 
+  /** Writes the new entries if they are many, so that only the tail of an active index is in memory. */
+  persistIfDue(): void {
+    const { segment, offsets, transactions } = this;
+    if (!offsets.isWriteDue && !transactions.isWriteDue) return;
+    // A truncation is on disk only when later batches are written. Until then a crash can bring the old batches back.
+    if (!segment.log.exists || segment.writtenBytes <= this.cutPosition) return;
+    this.persistRebuildable();
+    // A deferred write of this index that finds no room would take the log directory offline.
+    if (transactions.isWriteDue && !segment.log.diskState.defers) unlessFull(() => transactions.persist());
+  }
+
   /** Writes the index files. `final`: the segment gets no more batches. */
   persist(final = false): void {
-    const { segment, transactions } = this;
-    if (!segment.log.exists || !this.isVerified) return;
-    // Each index is unloaded by itself, so one can have new entries while another is not in memory.
-    if (final && this.times.index.isLoaded && segment.stagedBytes > 0) this.addMaxTimestamp();
-    try {
-      this.offsets.index.persist();
-      this.times.index.persist();
-    } catch (error) {
-      // With a full disk the files stay incomplete. The next start notices that and rebuilds them from the .log.
-      if (!isNoRoom(error)) throw error;
+    const { segment } = this;
+    if (!segment.log.exists) return;
+    if (this.isVerified) {
+      if (final && segment.stagedBytes > 0) this.addMaxTimestamp();
+      this.persistRebuildable();
     }
-    // A damaged transaction index keeps its file until it is rebuilt: an empty file would be accepted as valid.
-    if (this.transactionsLost || (transactions.isEmpty && !transactions.index.file.exists)) return;
-    transactions.index.persist();
+    this.transactions.persist();
+  }
+
+  /** With a full disk the files stay incomplete. The next start notices that and rebuilds them from the .log. */
+  private persistRebuildable(): void {
+    if (!this.segment.log.exists || this.segment.deleted) return;
+    unlessFull(() => {
+      this.offsets.persist();
+      this.times.persist();
+    });
   }
 
   /**
@@ -404,41 +461,24 @@ export class SegmentIndexes {
    * and one that is too short after a power failure only makes look-ups slower. Missing entries of the time index could
    * go unnoticed where clocks were set back, and the transaction index cannot be rebuilt without a replay of the log.
    */
-  sync(): Promise<unknown> {
-    return Promise.all([this.times.index.sync(), this.transactions.index.sync()]);
+  async sync(): Promise<void> {
+    await Promise.all([this.times.sync(), this.transactions.sync()]);
+    for (const index of this.all) index.trim();
   }
 
   /** Whether {@link sync} has any file to fsync. */
   get needsSync(): boolean {
-    return this.times.index.needsSync || this.transactions.index.needsSync;
+    return this.times.needsSync || this.transactions.needsSync;
   }
 
   /** As {@link sync}, on the event loop. */
   syncSync(): void {
-    this.times.index.syncSync();
-    this.transactions.index.syncSync();
+    this.times.syncSync();
+    this.transactions.syncSync();
   }
 
-  private get isLoaded(): boolean {
-    return this.offsets.index.isLoaded && this.times.index.isLoaded && this.transactions.index.isLoaded;
-  }
-
-  get memoryBytes(): number {
-    return (
-      this.offsets.index.memoryBytes + this.times.index.memoryBytes + this.transactions.index.memoryBytes
-    );
-  }
-
-  /** For {@link IndexMemory}: frees the memory of the indexes that are on disk. */
-  unload(): void {
-    if (this.maxTimestamp === undefined) return;
-    this.offsets.index.unload();
-    this.times.index.unload();
-    this.transactions.index.unload();
-  }
-
-  /** Removes the indexes from the {@link IndexMemory}, when the segment is closed or deleted. */
+  /** Frees the cached pages, when the segment is closed or deleted. */
   forget(): void {
-    this.environment.indexMemory.forget(this);
+    for (const index of this.all) index.forgetPages();
   }
 }

@@ -1,3 +1,4 @@
+import { readInt32BE, writeInt32BE } from '../../../common/base/bytes/big-endian.ts';
 import {
   add64,
   diff64,
@@ -7,7 +8,8 @@ import {
   writeInt64,
 } from '../../../common/base/int64.ts';
 import type { LogFile } from './log-file.ts';
-import { CorruptIndexError, IndexFile } from './index-file.ts';
+import { IndexFile } from './index-file.ts';
+import type { IndexMemory } from './index-memory.ts';
 import type { ReadSteps } from './read-steps.ts';
 
 export const TIME_INDEX_ENTRY_BYTES = 12;
@@ -25,100 +27,55 @@ export interface TimestampOffset {
  *
  * Timestamps strictly increase, offsets do not decrease.
  */
-export class TimeIndex {
-  readonly index: IndexFile;
+export class TimeIndex extends IndexFile<TimestampOffset> {
   private readonly baseOffset: Offset;
 
-  constructor(file: LogFile, baseOffset: Offset) {
-    this.index = new IndexFile(file, TIME_INDEX_ENTRY_BYTES);
+  constructor(file: LogFile, memory: IndexMemory, baseOffset: Offset) {
+    super(file, memory, TIME_INDEX_ENTRY_BYTES);
     this.baseOffset = baseOffset;
   }
 
-  /** Loads the file if necessary. Throws {@link CorruptIndexError} if the entries are out of order. */
-  *load(): ReadSteps<void> {
-    if (!(yield* this.index.load(countUsed))) return;
-    const { buffer, entries } = this.index;
-    for (let slot = 0; slot < entries; slot++) {
-      const at = slot * TIME_INDEX_ENTRY_BYTES;
-      const relative = buffer.readInt32BE(at + 8);
-      const before = at - TIME_INDEX_ENTRY_BYTES;
-      const ordered =
-        slot === 0
-          ? relative >= 0
-          : relative >= buffer.readInt32BE(before + 8) &&
-            buffer.compare(buffer, before, before + 8, at, at + 8) > 0;
-      if (ordered) continue;
-      this.index.reset();
-      throw new CorruptIndexError(this.index.file.path, `entry ${slot} is out of order`);
-    }
+  protected entryAt(bytes: Buffer, at: number): TimestampOffset {
+    return { timestamp: readInt64(bytes, at), offset: add64(this.baseOffset, relativeOffsetAt(bytes, at)) };
   }
 
-  get entries(): number {
-    return this.index.entries;
+  protected isSound(bytes: Buffer, at: number): boolean {
+    const before = at - TIME_INDEX_ENTRY_BYTES;
+    return (
+      relativeOffsetAt(bytes, at) >= (at === 0 ? 0 : relativeOffsetAt(bytes, before)) &&
+      (at === 0 || readInt64(bytes, at) > readInt64(bytes, before))
+    );
   }
 
-  entry(slot: number): TimestampOffset {
-    const at = slot * TIME_INDEX_ENTRY_BYTES;
-    const { buffer } = this.index;
-    return { timestamp: readInt64(buffer, at), offset: add64(this.baseOffset, buffer.readInt32BE(at + 8)) };
+  /** A single entry may be (0, 0). */
+  protected isPadding(bytes: Buffer, at: number, slots: number): boolean {
+    return slots > 1 && readInt64(bytes, at) === 0;
   }
 
   /** The last entry; (-1, base offset) if there is none. */
-  lastEntry(): TimestampOffset {
-    return this.entries === 0 ? { timestamp: -1, offset: this.baseOffset } : this.entry(this.entries - 1);
+  get highest(): TimestampOffset {
+    return this.last ?? { timestamp: -1, offset: this.baseOffset };
   }
 
-  /** Adds an entry if `timestamp` is higher than that of the last one. */
-  maybeAppend(timestamp: Timestamp, offset: Offset): void {
-    if (timestamp <= this.lastEntry().timestamp) return;
-    const at = this.index.reserve();
-    writeInt64(this.index.buffer, at, timestamp);
-    this.index.buffer.writeInt32BE(diff64(offset, this.baseOffset), at + 8);
+  /** Adds an entry if its timestamp is higher than that of the last one. */
+  maybeAppend({ timestamp, offset }: TimestampOffset): void {
+    if (timestamp <= this.highest.timestamp) return;
+    const at = this.reserve();
+    writeInt64(this.tail.bytes, at, timestamp);
+    writeInt32BE(this.tail.bytes, diff64(offset, this.baseOffset), at + 8);
   }
 
-  /** Returns the last entry whose timestamp is <= `timestamp`; (-1, base offset) if there is none. */
-  lookup(timestamp: Timestamp): TimestampOffset {
-    const { buffer } = this.index;
-    return this.lastWith(slot => readInt64(buffer, slot * TIME_INDEX_ENTRY_BYTES) <= timestamp);
+  /** The number of entries whose timestamp is at most `timestamp`. */
+  countUntil(timestamp: Timestamp): ReadSteps<number> {
+    return this.countUpTo(readInt64, timestamp);
   }
 
-  /** Returns the last entry whose offset is below `offset`; (-1, base offset) if there is none. */
-  lastBelow(offset: Offset): TimestampOffset {
-    return this.lastWith(slot => this.entry(slot).offset < offset);
-  }
-
-  private lastWith(isEarly: (slot: number) => boolean): TimestampOffset {
-    let low = 0;
-    let high = this.entries - 1;
-    while (low <= high) {
-      const middle = (low + high) >>> 1;
-      if (isEarly(middle)) low = middle + 1;
-      else high = middle - 1;
-    }
-    return high < 0 ? { timestamp: -1, offset: this.baseOffset } : this.entry(high);
-  }
-
-  /** Removes the entries at or above `offset`. */
-  truncateTo(offset: Offset): void {
-    let count = this.entries;
-    while (count > 0 && this.entry(count - 1).offset >= offset) count--;
-    this.index.truncateToEntries(count);
+  /** The number of entries whose offset is below `offset`. */
+  countBelow(offset: Offset): ReadSteps<number> {
+    return this.countUpTo(relativeOffsetAt, diff64(offset, this.baseOffset) - 1);
   }
 }
 
-/**
- * Counts the entries before the zeros that Kafka preallocates. The first entry may be (0, 0); later timestamps are
- * above 0.
- */
-function countUsed(bytes: Buffer, slots: number): number {
-  let low = slots > 1 ? 1 : slots;
-  let high = slots;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    const at = middle * TIME_INDEX_ENTRY_BYTES;
-    if (bytes.readInt32BE(at) === 0 && bytes.readInt32BE(at + 4) === 0) high = middle;
-    else low = middle + 1;
-  }
-  if (low === 1 && slots > 1 && bytes.readInt32BE(0) === 0 && bytes.readInt32BE(4) === 0) return 0;
-  return low;
+function relativeOffsetAt(bytes: Buffer, at: number): number {
+  return readInt32BE(bytes, at + 8);
 }

@@ -1,6 +1,8 @@
-import { type Offset, type ProducerId, readInt64, writeInt64 } from '../../../common/base/int64.ts';
+import { readInt16BE } from '../../../common/base/bytes/big-endian.ts';
+import { type Offset, type ProducerId, readInt64, sub64, writeInt64 } from '../../../common/base/int64.ts';
 import type { LogFile } from './log-file.ts';
 import { CorruptIndexError, IndexFile } from './index-file.ts';
+import type { IndexMemory } from './index-memory.ts';
 import type { ReadSteps } from './read-steps.ts';
 
 export const ABORTED_TXN_BYTES = 34;
@@ -25,85 +27,148 @@ export interface AbortedTxn {
  *
  * Most segments have none, and then there is no file.
  */
-export class TransactionIndex {
-  readonly index: IndexFile;
-
-  constructor(file: LogFile) {
-    this.index = new IndexFile(file, ABORTED_TXN_BYTES);
-  }
-
+export class TransactionIndex extends IndexFile<AbortedTxn> {
   /**
-   * Loads the file if necessary. Throws {@link CorruptIndexError} if the version is unknown, an end is before its
-   * start, or the markers are out of order.
+   * The file is corrupt. Until {@link replace}, the index has only the entries that were appended since it was found.
    */
-  *load(): ReadSteps<void> {
-    if (!(yield* this.index.load((_bytes, slots) => slots))) return;
-    let before: AbortedTxn | undefined;
-    for (let slot = 0; slot < this.index.entries; slot++) {
-      const entry = this.entry(slot);
-      const bad =
-        entry.lastOffset < entry.firstOffset ||
-        (before !== undefined && entry.lastOffset <= before.lastOffset);
-      if (bad || this.index.buffer.readInt16BE(slot * ABORTED_TXN_BYTES) !== 0) {
-        this.index.reset();
-        throw new CorruptIndexError(this.index.file.path, `entry ${slot} is no aborted transaction`);
-      }
-      before = entry;
-    }
+  isLost = false;
+  /** The marker of the last entry that this process has appended and lost with the file. */
+  lostUpTo: Offset = -1;
+  /** The file is replaced as a whole: a crash in a write could leave one that is incomplete and looks sound. */
+  private isFileWrong = false;
+  /** The length of a file that was given up, while its last entries may still look sound. */
+  private unmarkedBytes: number | undefined;
+
+  constructor(file: LogFile, memory: IndexMemory) {
+    super(file, memory, ABORTED_TXN_BYTES);
   }
 
-  /** Whether the index is loaded and has no entries. */
+  protected entryAt(bytes: Buffer, at: number): AbortedTxn {
+    return abortedTxnAt(bytes, at);
+  }
+
+  protected isSound(bytes: Buffer, at: number): boolean {
+    const marker = markerAt(bytes, at);
+    const isInOrder = at === 0 || marker > markerAt(bytes, at - ABORTED_TXN_BYTES);
+    return isInOrder && readInt16BE(bytes, at) === 0 && marker >= readInt64(bytes, at + 10);
+  }
+
+  protected isPadding(): boolean {
+    return false;
+  }
+
+  /** Whether the segment is known to have no aborted transaction. */
   get isEmpty(): boolean {
-    return this.index.isLoaded && this.index.entries === 0;
+    return this.isOpen && !this.isLost && this.entries === 0;
   }
 
-  get entries(): number {
-    return this.index.entries;
-  }
-
-  entry(slot: number): AbortedTxn {
-    return abortedTxnAt(this.index.buffer, slot * ABORTED_TXN_BYTES);
+  /** Opens the index and runs `steps`. Returns `undefined` if it has changed meanwhile, or is found to be lost. */
+  *use<T>(steps?: () => ReadSteps<T>): ReadSteps<T | undefined> {
+    const { version } = this;
+    try {
+      if (!this.isOpen) yield* this.open();
+      const result = steps && (yield* steps());
+      if (this.version === version) return result;
+    } catch (error) {
+      if (!(error instanceof CorruptIndexError)) throw error;
+      if (this.version !== version) return undefined;
+      if (this.isOwn(this.entries - 1)) this.lostUpTo = this.last!.lastOffset;
+      this.giveUpFile();
+      this.isLost = true;
+    }
+    return undefined;
   }
 
   append(txn: AbortedTxn): void {
-    const at = this.index.reserve();
-    const { buffer } = this.index;
-    buffer.writeInt16BE(0, at);
-    writeInt64(buffer, at + 2, txn.producerId);
-    writeInt64(buffer, at + 10, txn.firstOffset);
-    writeInt64(buffer, at + 18, txn.lastOffset);
-    writeInt64(buffer, at + 26, txn.lastStableOffset);
+    const at = this.reserve();
+    const { bytes } = this.tail;
+    bytes.writeInt16BE(0, at);
+    writeInt64(bytes, at + 2, txn.producerId);
+    writeInt64(bytes, at + 10, txn.firstOffset);
+    writeInt64(bytes, at + 18, txn.lastOffset);
+    writeInt64(bytes, at + 26, txn.lastStableOffset);
   }
 
   /**
    * Adds the transactions that overlap [`fetchOffset`, `upperBound`) to `into`. Returns whether the search is complete,
    * because later segments cannot have any.
    */
-  collect(fetchOffset: Offset, upperBound: Offset, into: AbortedTxn[]): boolean {
-    for (let slot = this.firstEndingAtOrAfter(fetchOffset); slot < this.entries; slot++) {
-      const txn = this.entry(slot);
-      if (txn.firstOffset < upperBound) into.push(txn);
-      if (txn.lastStableOffset >= upperBound) return true;
+  *collect(fetchOffset: Offset, upperBound: Offset, into: AbortedTxn[]): ReadSteps<boolean> {
+    for (let slot = yield* this.countBelow(fetchOffset); slot < this.entries; ) {
+      for (const page = yield* this.page(slot); slot < page.end; slot++) {
+        const txn = this.entryIn(page, slot);
+        if (txn.firstOffset < upperBound) into.push(txn);
+        if (txn.lastStableOffset >= upperBound) return true;
+      }
     }
     return false;
   }
 
-  /** Returns the first slot whose marker is at or above `offset`; `entries` if there is none. */
-  private firstEndingAtOrAfter(offset: Offset): number {
-    let low = 0;
-    let high = this.entries;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.entry(middle).lastOffset < offset) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+  /** Passes the entries of the slots [`from`, `to`) to `visit`. */
+  *visit(from: number, to: number, visit: (txn: AbortedTxn) => void): ReadSteps<void> {
+    for (let slot = from; slot < to; )
+      for (const page = yield* this.page(slot); slot < Math.min(to, page.end); slot++)
+        visit(this.entryIn(page, slot));
   }
 
-  /** Removes the entries whose marker is at or above `offset`. */
-  truncateTo(offset: Offset): void {
-    this.index.truncateToEntries(this.firstEndingAtOrAfter(offset));
+  /** The number of entries whose marker is below `offset`. */
+  countBelow(offset: Offset): ReadSteps<number> {
+    return this.countUpTo(markerAt, sub64(offset, 1));
   }
+
+  /** Compares only what is in memory, so the answer is `false` for a long index. */
+  isKnownToEqual(other: TransactionIndex): boolean {
+    const isWhole = this.isOpen && !this.isLost && !this.isFileWrong && this.tail.first === 0;
+    return isWhole && this.tailFrom().equals(other.tailFrom());
+  }
+
+  private giveUpFile(other?: TransactionIndex): void {
+    if (this.isOpen && !this.isLost && !this.isFileWrong)
+      this.unmarkedBytes = this.entries * ABORTED_TXN_BYTES;
+    this.reset(other);
+  }
+
+  override reset(other?: TransactionIndex): void {
+    super.reset(other);
+    this.isLost = false;
+  }
+
+  /**
+   * Takes the entries of `other`, and replaces the file atomically. Returns `false` if the file is in use: the next
+   * {@link persist} then replaces it.
+   */
+  replace(other: TransactionIndex): boolean {
+    this.giveUpFile(other);
+    this.isFileWrong = this.file.exists || !this.isEmpty;
+    this.persist();
+    return !this.isFileWrong;
+  }
+
+  /** A lost index keeps its file, because an incomplete one would be accepted. An empty index needs no file. */
+  override persist(): void {
+    if (this.isEmpty && !this.file.exists) return;
+    if (!this.isLost && !this.isFileWrong) super.persist();
+    else if (this.isLost || !this.file.replace(this.tailFrom(0))) this.markFile();
+    else {
+      this.isFileWrong = false;
+      this.onStored();
+    }
+  }
+
+  /** Ends the file with two entries of zeros. It lacks the latest entries, and the next start reads only its end. */
+  private markFile(): void {
+    const bytes = this.unmarkedBytes;
+    if (bytes === undefined) return;
+    const file = this.openToWrite();
+    file.truncateSync(bytes);
+    file.truncateSync(bytes + 2 * ABORTED_TXN_BYTES);
+    this.unmarkedBytes = undefined;
+    this.unsynced = true;
+  }
+}
+
+function markerAt(bytes: Buffer, at: number): Offset {
+  return readInt64(bytes, at + 18);
 }
 
 /** The entry at position `at` of a transaction index. */

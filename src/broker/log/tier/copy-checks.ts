@@ -8,6 +8,7 @@ import { outcomeOf } from '../damage/transaction-steps.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { runInTurns } from '../segment/read-steps.ts';
+import type { AbortedTxn } from '../segment/transaction-index.ts';
 import { logChangedError, snapshotAt } from './boundary-snapshots.ts';
 
 export interface UploadedLog extends DamagedLog {
@@ -38,10 +39,10 @@ export async function checkBeforeCopy(
   refuseDamage(log, segment);
   refuseHiddenTransactions(log, segment);
   // The copy rebuilds a lost index itself.
-  if (isAudited && indexes.needsAudit && !indexes.transactionsLost)
+  if (isAudited && indexes.needsAudit && !indexes.transactions.isLost)
     throw new KafkaError(
       Errors.CORRUPT_MESSAGE,
-      `${indexes.transactions.index.file.path} is wrong, or cannot be checked while the partition has damage, so its ` +
+      `${indexes.transactions.file.path} is wrong, or cannot be checked while the partition has damage, so its ` +
         'segment is not copied: let another replica lead the partition, or see odradek why healing',
     );
 }
@@ -69,8 +70,14 @@ async function auditIndex(environment: LogEnvironment, log: UploadedLog, segment
   const { transactions } = segment.indexes;
   if (damage.all.length > 0) return;
   let from = segment.baseOffset;
-  for (let slot = 0; slot < transactions.entries; slot++)
-    from = min64(from, transactions.entry(slot).firstOffset);
+  const lower = ({ firstOffset }: AbortedTxn): void => {
+    from = min64(from, firstOffset);
+  };
+  transactions.forgetPages();
+  await runInTurns(
+    transactions.use(() => transactions.visit(0, transactions.entries, lower)),
+    0,
+  );
   const audited = [...segments.overlapping(from, segment.baseOffset), segment];
   if (audited[0] !== segments.first) await snapshotAt(log, audited[0]!.baseOffset);
   const audit = new TransactionAudit(environment, log);

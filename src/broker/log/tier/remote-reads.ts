@@ -295,7 +295,7 @@ export class RemoteReads {
 /** The result of a read below the local start offset that returns no records. */
 export function withoutRecords({ startOffset, onlyCommitted }: RemoteRead): FetchDataInfo {
   return {
-    fetchOffset: { offset: startOffset, segmentBaseOffset: startOffset, relativePositionInSegment: 0 },
+    fetchOffset: { offset: startOffset, segmentBaseOffset: startOffset },
     slices: [],
     sizeInBytes: 0,
     abortedTransactions: onlyCommitted ? [] : undefined,

@@ -2,16 +2,16 @@ import { max64, type Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { epochsBetween, formatEpochs } from '../leader-epoch-file-cache.ts';
 import type { LogEnvironment } from '../log-environment.ts';
-import { collectAbortedTxns, type TransactionalLog } from '../read/aborted-transactions.ts';
+import { type TransactionalLog, withTransactionIndex } from '../read/aborted-transactions.ts';
 import { DiskBytes } from '../segment/disk-bytes.ts';
-import type { IndexFile } from '../segment/index-file.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
+import { type ReadSteps, runInTurns } from '../segment/read-steps.ts';
 import type { ClosedSegment, SegmentCopy, SegmentIndexFiles } from '../segment-copy.ts';
 import { logChangedError, snapshotAt } from './boundary-snapshots.ts';
 import { type UploadedLog, checkBeforeCopy } from './copy-checks.ts';
 
 /** The log whose segments are copied. */
-export type CopiedLog = UploadedLog & TransactionalLog;
+export type CopiedLog = UploadedLog & TransactionalLog & { readonly logEndOffset: Offset };
 
 /** See `UnifiedLog.closedSegments`. Throws `DiskError`. */
 export function closedSegments({ segments, logEndOffset }: CopiedLog, from: Offset): ClosedSegment[] {
@@ -45,43 +45,38 @@ export async function openCopy(
   const isGone = (): boolean => log.life !== life || segment.deleted || nextOffset <= log.logStartOffset;
   if (nextOffset > log.logEndOffset || isGone()) return undefined;
   let producerSnapshot: Buffer;
+  let files: IndexContents | undefined;
   try {
     producerSnapshot = await snapshotAt(log, nextOffset);
     if (!isGone()) await checkBeforeCopy(environment, log, segment, isGone);
+    if (!isGone()) files = await runInTurns(indexesOf(environment, log, segment), 0);
   } catch (error) {
     if (isGone()) return undefined;
     throw error;
   }
-  if (isGone()) return undefined;
+  if (isGone() || files === undefined) return undefined;
   const below = log.leaderEpochCache.entries.filter(({ startOffset }) => startOffset < nextOffset);
   const epochs = epochsBetween(below, max64(baseOffset, log.logStartOffset), nextOffset);
-  const indexes = {
-    ...indexesOf(environment, log, segment),
-    producerSnapshot,
-    leaderEpochs: formatEpochs(below),
-  };
+  const indexes = { ...files, producerSnapshot, leaderEpochs: formatEpochs(below) };
   return { ...describe(segment, nextOffset), epochs, indexes, ...holdOpen(log, segment) };
 }
 
-function indexesOf(
+type IndexContents = Pick<SegmentIndexFiles, 'offsets' | 'times' | 'transactions'>;
+
+/** Checks each page, and rebuilds a corrupt index. Returns `undefined` if the log has changed. */
+function* indexesOf(
   environment: LogEnvironment,
   log: CopiedLog,
-  { indexes, baseOffset }: LogSegment,
-): Pick<SegmentIndexFiles, 'offsets' | 'times' | 'transactions'> {
-  indexes.prepareNow();
-  // The look-up rebuilds a damaged transaction index.
-  if (indexes.transactionsLost) collectAbortedTxns(environment, log, baseOffset, baseOffset);
-  indexes.prepareNow();
-  indexes.addMaxTimestamp();
-  return {
-    offsets: bytesOf(indexes.offsets.index),
-    times: bytesOf(indexes.times.index),
-    transactions: indexes.transactions.isEmpty ? undefined : bytesOf(indexes.transactions.index),
-  };
-}
-
-function bytesOf({ buffer, entries, entrySize }: IndexFile): Buffer {
-  return Buffer.from(buffer.subarray(0, entries * entrySize));
+  segment: LogSegment,
+): ReadSteps<IndexContents | undefined> {
+  const { indexes } = segment;
+  const both = yield* indexes.lookUp(function* () {
+    indexes.addMaxTimestamp();
+    return { offsets: yield* indexes.offsets.content(), times: yield* indexes.times.content() };
+  });
+  const aborted = yield* withTransactionIndex(environment, log, segment, index => index.content());
+  indexes.forget();
+  return aborted && { ...both, transactions: aborted.length === 0 ? undefined : aborted };
 }
 
 /** The file stays readable until `close`, even if retention deletes the segment. */

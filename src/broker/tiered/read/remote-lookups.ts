@@ -44,7 +44,7 @@ export async function firstInSegment(
  */
 export async function abortedTransactionsOf(
   reader: RemoteReader,
-  log: Pick<UnifiedLog, 'localLogStartOffset' | 'readTransactionIndexes' | 'collectAbortedTxns'>,
+  log: Pick<UnifiedLog, 'localLogStartOffset' | 'collectAbortedTxns'>,
   segmentWith: (offset: Offset) => RemoteSegment | Promise<RemoteSegment>,
   [from, to]: readonly [Offset, Offset],
 ): Promise<AbortedTransaction[]> {
@@ -53,13 +53,9 @@ export async function abortedTransactionsOf(
   let last: RemoteSegment | undefined;
   for (let next = from; ; ) {
     if (next >= log.localLogStartOffset) {
-      const reading = log.readTransactionIndexes(next, to);
-      if (reading === undefined) {
-        const local = log.collectAbortedTxns(next, to);
+      const local = await log.collectAbortedTxns(next, to);
+      if (next >= log.localLogStartOffset)
         return found.concat(local.map(({ producerId, firstOffset }) => ({ producerId, firstOffset })));
-      }
-      await reading;
-      continue;
     }
     let segment: RemoteSegment;
     try {

@@ -106,6 +106,12 @@ export async function bytesOf(info: FetchDataInfo): Promise<Buffer> {
   return Buffer.concat(parts);
 }
 
+/** The aborted transactions of a read, which are known only when it is loaded. */
+export async function abortedIn(info: FetchDataInfo): Promise<FetchDataInfo['abortedTransactions']> {
+  await bytesOf(info);
+  return info.abortedTransactions;
+}
+
 export interface ReadRecord {
   readonly offset: Offset;
   readonly text: string;

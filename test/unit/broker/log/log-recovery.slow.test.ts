@@ -4,6 +4,7 @@ import type { MemoryDisk } from '../../../support/memory-disk.ts';
 import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
 import {
   type BatchOptions,
+  abortedIn,
   batchOf,
   closeManager,
   DIRECTORY,
@@ -47,6 +48,7 @@ function recoverFast(disk: MemoryDisk, config: Partial<typeof LOG_CONFIG> = {}) 
     logDirs: [LOG_DIR],
     defaultConfig: LOG_CONFIG,
   });
+  runtime.turn();
   return loadLog(environment, {
     directory: DIRECTORY,
     topicPartition: TP,
@@ -211,8 +213,10 @@ describe('recovery', () => {
         const byTime = await Promise.all(
           Array.from({ length: 64 }, (_, i) => log.fetchOffsetByTimestamp(NOW_MS + i)),
         );
-        const abortedTransactions = log.segments.all.map(
-          segment => log.read(segment.baseOffset, 1_000_000, 'txnCommitted', true).abortedTransactions,
+        const abortedTransactions = await Promise.all(
+          log.segments.all.map(segment =>
+            abortedIn(log.read(segment.baseOffset, 1_000_000, 'txnCommitted', true)),
+          ),
         );
         return {
           records: await readAll(log, 0, 500),

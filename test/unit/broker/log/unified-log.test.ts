@@ -2,7 +2,16 @@ import { describe, expect, it } from 'vitest';
 import { Errors, type KafkaError } from '../../../../src/common/protocol/errors.ts';
 import { RecordBatch } from '../../../../src/common/record/record-batch.ts';
 import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
-import { batchOf, bytesOf, closeManager, DIRECTORY, markerOf, openLog, readAll } from './log-fixture.ts';
+import {
+  abortedIn,
+  batchOf,
+  bytesOf,
+  closeManager,
+  DIRECTORY,
+  markerOf,
+  openLog,
+  readAll,
+} from './log-fixture.ts';
 
 function codeOf(action: () => unknown): number {
   try {
@@ -298,8 +307,8 @@ describe('UnifiedLog', () => {
       log.updateHighWatermark(7);
       expect(log.lastStableOffset).toBe(7);
       const info = log.read(0, 10_000, 'txnCommitted', true);
-      expect(info.abortedTransactions).toEqual([{ producerId: 2, firstOffset: 3 }]);
-      expect(log.read(6, 10_000, 'txnCommitted', true).abortedTransactions).toEqual([]);
+      expect(await abortedIn(info)).toEqual([{ producerId: 2, firstOffset: 3 }]);
+      expect(await abortedIn(log.read(6, 10_000, 'txnCommitted', true))).toEqual([]);
       expect(codeOf(() => log.appendAsLeader(markerOf(2, -1, true), 0, { origin: 'coordinator' }))).toBe(
         Errors.INVALID_PRODUCER_EPOCH,
       );

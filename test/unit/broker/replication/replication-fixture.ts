@@ -469,7 +469,7 @@ export class TestCluster {
       log.segments.all.map(segment =>
         segment.writtenBytes === 0
           ? Buffer.alloc(0)
-          : this.broker(id).disk.readFileSync(segment.log.path).subarray(0, segment.writtenBytes),
+          : this.broker(id).disk.contentOf(segment.log.path).subarray(0, segment.writtenBytes),
       ),
     );
   }

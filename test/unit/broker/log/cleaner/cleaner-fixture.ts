@@ -114,9 +114,10 @@ export async function readCommitted(log: UnifiedLog, maxBytes = 700): Promise<St
   let next = log.logStartOffset;
   for (let empty = 0; next < log.lastStableOffset && empty < 3; empty++) {
     const info = log.read(next, maxBytes, 'txnCommitted', true);
+    const bytes = await bytesOf(info);
     const waiting = [...info.abortedTransactions!].sort((a, b) => (a.firstOffset < b.firstOffset ? -1 : 1));
     const aborted = new Set<ProducerId>();
-    for (const batch of batchesOf(await bytesOf(info))) {
+    for (const batch of batchesOf(bytes)) {
       while (waiting.length > 0 && waiting[0]!.firstOffset <= batch.lastOffset)
         aborted.add(waiting.shift()!.producerId);
       next = batch.nextOffset;

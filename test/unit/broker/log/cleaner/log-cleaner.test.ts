@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { runNow } from '../../../../../src/broker/log/segment/read-steps.ts';
 import { checkpointEntries } from '../../../../support/log-directory-files.ts';
 import { MemoryLogger, silentLogger } from '../../../../../src/common/base/logger.ts';
 import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
@@ -108,7 +109,7 @@ describe('LogCleaner', () => {
     const { log } = opened;
     const gaps = log.segments.all.filter((segment, at) => {
       const next = log.segments.all[at + 1]?.baseOffset;
-      return next !== undefined && segment.endOffset()! < next;
+      return next !== undefined && runNow(segment.nextOffsetSteps()).nextOffset < next;
     });
     expect(gaps.length).toBeGreaterThan(0);
     opened.runtime.die();
@@ -223,9 +224,10 @@ describe('LogCleaner', () => {
     };
     const committed = async (): Promise<string[]> => {
       const info = log.read(log.logStartOffset, 100_000, 'txnCommitted', true);
+      const bytes = await bytesOf(info);
       const aborted = new Map(info.abortedTransactions!.map(txn => [txn.producerId, txn.firstOffset]));
       const keys: string[] = [];
-      for (const batch of batchesOf(await bytesOf(info))) {
+      for (const batch of batchesOf(bytes)) {
         const first = aborted.get(batch.producerId);
         if (batch.isControlBatch || (first !== undefined && batch.baseOffset >= first)) continue;
         for (const { key } of batch.records()) keys.push(key!.toString());

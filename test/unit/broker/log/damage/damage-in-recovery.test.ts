@@ -165,7 +165,7 @@ describe('a recovery', () => {
     const { log } = await afterKill(filled);
     expect([log.logEndOffset, rangesOf(log)]).toEqual([11, ['checksum 9..10']]);
     expect(log.lastStableOffset).toBe(stableOffset);
-    expect(log.collectAbortedTxns(0, 11)).toHaveLength(flips === 1 ? 1 : 0);
+    expect(await log.collectAbortedTxns(0, 11)).toHaveLength(flips === 1 ? 1 : 0);
   });
 
   /** Three transactions of two batches and a marker each, in one segment. The second one is aborted. */
@@ -193,7 +193,7 @@ describe('a recovery', () => {
     filled.spoil(4, 30, 30);
     const { log } = await afterKill(filled);
     expect([log.logEndOffset, rangesOf(log)]).toEqual([9, ['checksum 1..2', 'checksum 4..5']]);
-    expect(log.collectAbortedTxns(0, 9)).toMatchObject(ABORTED);
+    expect(await log.collectAbortedTxns(0, 9)).toMatchObject(ABORTED);
   });
 
   test('after a clean stop keeps damage that hides a marker, since the transactions are known', async () => {
@@ -204,7 +204,7 @@ describe('a recovery', () => {
     const { log, runtime } = await openLog({}, filled.runtime);
     await pass(runtime, 200);
     expect([log.logEndOffset, rangesOf(log)]).toEqual([9, ['checksum 2..3', 'framing 4..6']]);
-    expect(log.collectAbortedTxns(0, 9)).toMatchObject(ABORTED);
+    expect(await log.collectAbortedTxns(0, 9)).toMatchObject(ABORTED);
     log.updateHighWatermark(9);
     expect([log.lastStableOffset, (await readAll(log, 6)).length]).toEqual([9, 3]);
   });

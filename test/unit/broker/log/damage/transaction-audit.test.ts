@@ -146,5 +146,5 @@ test('an entry does not grow over committed records whose marker is lost', async
   const lose = () => before.runtime.disk.removeFileSync(before.filesLike(/001\.log/)[0]!);
   const own = await before.restart('stop', lose, COMPACT, SCRUBBED);
   await own.scrubInBackground();
-  expect(own.log.collectAbortedTxns(0, 4)).toMatchObject([{ firstOffset: 2, lastOffset: 3 }]);
+  expect(await own.log.collectAbortedTxns(0, 4)).toMatchObject([{ firstOffset: 2, lastOffset: 3 }]);
 });

@@ -18,8 +18,9 @@ describe('the aborted transactions of a read', () => {
       log.updateHighWatermark(log.logEndOffset);
       for (let offset = 0; offset < log.logEndOffset; offset++) {
         const info = log.read(offset, maxBytes, 'txnCommitted', true);
+        const bytes = await bytesOf(info);
         const aborted = new Set(info.abortedTransactions!.map(({ producerId }) => producerId));
-        for (const batch of batchesOf(await bytesOf(info))) {
+        for (const batch of batchesOf(bytes)) {
           const isMissing =
             !batch.isControlBatch && Number(batch.producerId) % 5 !== 0 && !aborted.has(batch.producerId);
           expect([offset, batch.baseOffset, isMissing]).toEqual([offset, batch.baseOffset, false]);

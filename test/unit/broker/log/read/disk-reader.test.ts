@@ -84,9 +84,6 @@ describe('reading on behind damage', () => {
     const again = (await openLog({ segmentBytes: 200 }, runtime, NO_CACHE)).log;
     again.updateHighWatermark(again.logEndOffset);
     await bytesOf(again.read(0, 1, 'txnCommitted', true));
-    if (strayBytes > 61) {
-      expect(await bytesOf(again.read(1, 100_000, 'txnCommitted', true))).toHaveLength(0);
-    }
     const info = again.read(1, 100_000, 'txnCommitted', true);
     expect((await bytesOf(info)).length).toBeGreaterThan(0);
     expect(info.abortedTransactions).toEqual([{ producerId: 7, firstOffset: 1 }]);

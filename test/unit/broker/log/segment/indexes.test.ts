@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LogFile } from '../../../../../src/broker/log/segment/log-file.ts';
 import { CorruptIndexError } from '../../../../../src/broker/log/segment/index-file.ts';
+import { IndexMemory } from '../../../../../src/broker/log/segment/index-memory.ts';
 import { OffsetIndex } from '../../../../../src/broker/log/segment/offset-index.ts';
 import { runNow } from '../../../../../src/broker/log/segment/read-steps.ts';
 import { TimeIndex } from '../../../../../src/broker/log/segment/time-index.ts';
@@ -13,6 +14,7 @@ import { parseLogDirectoryName } from '../../../../../src/broker/log/log-file-na
 import { MemoryDisk } from '../../../../support/memory-disk.ts';
 
 const PATH = '/i/00000000000000000100.index';
+const memory = new IndexMemory(10_000);
 
 function diskWith(content?: Buffer): MemoryDisk {
   const disk = new MemoryDisk();
@@ -22,15 +24,16 @@ function diskWith(content?: Buffer): MemoryDisk {
 }
 
 const gaps = fc.array(fc.tuple(fc.integer({ min: 1, max: 50 }), fc.integer({ min: 1, max: 5000 })), {
-  maxLength: 80,
+  maxLength: 1_500,
+  size: 'max',
 });
 
 describe('OffsetIndex', () => {
-  it('finds the last entry at or below an offset, also from its file, padded or not', () => {
+  it('finds the last entry below an offset, also from its file, padded or not', () => {
     fc.assert(
       fc.property(gaps, fc.nat(40), (steps, padding) => {
         const disk = diskWith();
-        const index = new OffsetIndex(new LogFile(disk, PATH, false), 100);
+        const index = new OffsetIndex(new LogFile(disk, PATH, false), memory, 100);
         const entries: { offset: number; position: number }[] = [];
         let offset = 100;
         let position = 0;
@@ -40,29 +43,28 @@ describe('OffsetIndex', () => {
           index.append(offset, position);
           entries.push({ offset, position });
         }
-        index.index.persist();
+        index.persist();
         disk.setContent(PATH, Buffer.concat([disk.contentOf(PATH), Buffer.alloc(padding * 8)]));
-        const again = new OffsetIndex(new LogFile(disk, PATH, true), 100);
-        runNow(again.load(position + 1));
+        const again = new OffsetIndex(new LogFile(disk, PATH, true), memory, 100);
+        runNow(again.open());
         for (const one of [index, again]) {
           expect(one.entries).toBe(entries.length);
-          for (let at = 95; at < offset + 5; at += 3) {
-            expect(one.lookup(at)).toEqual(entries.filter(entry => entry.offset <= at).at(-1));
+          for (let at = 95; at < offset + 5; at += 1 + (offset >> 5)) {
+            const below = entries.filter(entry => entry.offset < at);
+            expect(runNow(one.countBelow(at))).toBe(below.length);
+            if (below.length > 0) expect(runNow(one.entry(below.length - 1))).toEqual(below.at(-1));
           }
-          expect(one.firstAtOrAfter(position >> 1)).toEqual(
-            entries.find(entry => entry.position >= position >> 1),
-          );
         }
-        again.truncateTo(offset - 60);
-        expect(again.entries).toBe(entries.filter(entry => entry.offset < offset - 60).length);
-        again.index.persist();
+        runNow(again.truncateTo(offset >> 1));
+        expect(again.entries).toBe(entries.filter(entry => entry.offset < offset >> 1).length);
+        again.persist();
         expect(disk.contentOf(PATH).length).toBe(again.entries * 8);
       }),
       { numRuns: 60 },
     );
   });
 
-  it('refuses a size that is no multiple, entries out of order, and positions behind the log', () => {
+  it('refuses a size that is no multiple, and entries out of order', () => {
     const entries = (...numbers: number[]) => {
       const bytes = Buffer.alloc(numbers.length * 4);
       for (const [i, number] of numbers.entries()) bytes.writeInt32BE(number, i * 4);
@@ -72,12 +74,11 @@ describe('OffsetIndex', () => {
       Buffer.alloc(9, 1),
       entries(5, 10, 4, 20),
       entries(5, 10, 6, 10),
-      entries(5, 1000),
       entries(-1, 10),
     ]) {
       const disk = diskWith(content);
-      const index = new OffsetIndex(new LogFile(disk, PATH, true), 100);
-      expect(() => runNow(index.load(1000))).toThrow(CorruptIndexError);
+      const index = new OffsetIndex(new LogFile(disk, PATH, true), memory, 100);
+      expect(() => runNow(index.open())).toThrow(CorruptIndexError);
     }
   });
 });
@@ -85,7 +86,7 @@ describe('OffsetIndex', () => {
 describe('TimeIndex', () => {
   it('keeps only timestamps that go up, finds them again, and cuts them with the log', () => {
     const disk = diskWith();
-    const index = new TimeIndex(new LogFile(disk, PATH, false), 100);
+    const index = new TimeIndex(new LogFile(disk, PATH, false), memory, 100);
     const huge = 2n ** 62n;
     for (const [timestamp, offset] of [
       [50, 101],
@@ -94,35 +95,33 @@ describe('TimeIndex', () => {
       [60, 107],
       [huge, 120],
     ] as const)
-      index.maybeAppend(timestamp, offset);
-    index.index.persist();
+      index.maybeAppend({ timestamp, offset });
+    index.persist();
     disk.setContent(PATH, Buffer.concat([disk.contentOf(PATH), Buffer.alloc(120)]));
-    const again = new TimeIndex(new LogFile(disk, PATH, true), 100);
-    runNow(again.load());
+    const again = new TimeIndex(new LogFile(disk, PATH, true), memory, 100);
+    runNow(again.open());
     for (const one of [index, again]) {
       expect(one.entries).toBe(3);
-      expect([49, 50, 59, 60, huge].map(target => one.lookup(target).offset)).toEqual([
-        100, 101, 101, 107, 120,
-      ]);
-      expect(one.lastEntry()).toEqual({ timestamp: huge, offset: 120 });
+      expect([49, 50, 59, 60, huge].map(target => runNow(one.countUntil(target)))).toEqual([0, 1, 1, 2, 3]);
+      expect(one.highest).toEqual({ timestamp: huge, offset: 120 });
     }
-    again.truncateTo(107);
-    expect(again.lastEntry()).toEqual({ timestamp: 50, offset: 101 });
+    runNow(again.truncateTo(107));
+    expect(again.highest).toEqual({ timestamp: 50, offset: 101 });
   });
 });
 
 describe('TransactionIndex', () => {
   it('collects what overlaps, and knows when no later segment can add to it', () => {
     const disk = diskWith();
-    const index = new TransactionIndex(new LogFile(disk, PATH, false));
+    const index = new TransactionIndex(new LogFile(disk, PATH, false), memory);
     index.append({ producerId: 1, firstOffset: 100, lastOffset: 110, lastStableOffset: 105 });
     index.append({ producerId: 2n ** 60n, firstOffset: 105, lastOffset: 120, lastStableOffset: 121 });
-    index.index.persist();
-    const again = new TransactionIndex(new LogFile(disk, PATH, true));
-    runNow(again.load());
+    index.persist();
+    const again = new TransactionIndex(new LogFile(disk, PATH, true), memory);
+    runNow(again.open());
     const collect = (from: number, to: number) => {
       const found: { producerId: unknown }[] = [];
-      return [again.collect(from, to, found as never), found.map(txn => txn.producerId)];
+      return [runNow(again.collect(from, to, found as never)), found.map(txn => txn.producerId)];
     };
     expect(collect(100, 102)).toEqual([true, [1]]);
     expect(collect(108, 118)).toEqual([true, [1, 2n ** 60n]]);
@@ -131,9 +130,9 @@ describe('TransactionIndex', () => {
 
   it('finds by halves, and keeps, what a walk through all entries would', () => {
     fc.assert(
-      fc.property(gaps, fc.nat(4_000), fc.nat(1_000), (steps, from, length) => {
+      fc.property(gaps, fc.nat(30_000), fc.nat(8_000), (steps, from, length) => {
         const disk = diskWith();
-        const index = new TransactionIndex(new LogFile(disk, PATH, false));
+        const index = new TransactionIndex(new LogFile(disk, PATH, false), memory);
         const all: AbortedTxn[] = [];
         let end = 100;
         for (const [gap, back] of steps) {
@@ -144,15 +143,16 @@ describe('TransactionIndex', () => {
           index.append(txn);
           all.push(txn);
         }
+        index.persist();
         const to = from + length;
         const found: AbortedTxn[] = [];
-        const complete = index.collect(from, to, found);
+        const complete = runNow(index.collect(from, to, found));
         const inRange = all.filter(({ lastOffset }) => lastOffset >= from);
         const last = inRange.findIndex(({ lastStableOffset }) => lastStableOffset >= to);
         const walked = last < 0 ? inRange : inRange.slice(0, last + 1);
         expect(complete).toBe(last >= 0);
         expect(found).toEqual(walked.filter(({ firstOffset }) => firstOffset < to));
-        index.truncateTo(from);
+        runNow(index.truncateTo(from));
         expect(index.entries).toBe(all.filter(({ lastOffset }) => lastOffset < from).length);
       }),
     );

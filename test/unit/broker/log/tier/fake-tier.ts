@@ -37,7 +37,7 @@ export class FakeTier {
       copy.close();
       const history = log.epochEntries.filter(({ startOffset }) => startOffset < nextOffset);
       this.segments.push({ partition, copy, batches: [...batchesOf(bytes)], history });
-      const aborted = log.collectAbortedTxns(baseOffset, nextOffset);
+      const aborted = await log.collectAbortedTxns(baseOffset, nextOffset);
       this.aborted.set(partition, [...(this.aborted.get(partition) ?? []), ...aborted]);
     }
   }

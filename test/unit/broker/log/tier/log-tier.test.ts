@@ -393,7 +393,9 @@ describe('a log that starts after a remote segment', () => {
     expect([log.highWatermark, log.lastStableOffset]).toEqual([6, 0]);
     log.appendAsLeader(markerOf(7, 0, false), 4, { origin: 'coordinator' });
     await runtime.settle();
-    expect(log.collectAbortedTxns(0, 2)).toMatchObject([{ producerId: 7, firstOffset: 0, lastOffset: 6 }]);
+    expect(await log.collectAbortedTxns(0, 2)).toMatchObject([
+      { producerId: 7, firstOffset: 0, lastOffset: 6 },
+    ]);
   });
 
   it('keeps records that it got as a leader meanwhile', async () => {

@@ -117,7 +117,7 @@ describe('WriteTxnMarkers', () => {
     const answer = await send(2, marker(wide), marker(201, { transactionResult: false }));
     expect(told(answer)).toEqual([`${wide} orders-0: 0`, '201 orders-0: 0']);
     const log = partition().log!;
-    const aborted = log.collectAbortedTxns(0, log.logEndOffset).map(({ producerId }) => producerId);
+    const aborted = (await log.collectAbortedTxns(0, log.logEndOffset)).map(({ producerId }) => producerId);
     expect(aborted).toContain(201);
     expect(aborted).not.toContain(wide);
   });

@@ -1,0 +1,224 @@
+import fc from 'fast-check';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { TransactionAudit } from '../../../../../src/broker/log/damage/transaction-audit.ts';
+import { READ_ALLOWANCE_BYTES } from '../../../../../src/broker/log/disk/read-allowance.ts';
+import type { LogEnvironment } from '../../../../../src/broker/log/log-environment.ts';
+import { runInTurns } from '../../../../../src/broker/log/segment/read-steps.ts';
+import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
+import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
+import type { MemoryDisk } from '../../../../support/memory-disk.ts';
+import { TURN_READ_BYTES_MAX, turnReads } from '../../../../support/turn-reads.ts';
+import {
+  batchOf,
+  bytesOf,
+  closeManager,
+  DIRECTORY,
+  markerOf,
+  type OpenedLog,
+  openLog,
+} from '../log-fixture.ts';
+
+/** Each is a batch at an even offset, and its marker. The segment is larger than one turn may read. */
+const TRANSACTIONS = 6_000;
+const END = 2 * TRANSACTIONS;
+const CONFIG = { segmentBytes: 1 << 30, indexIntervalBytes: 0 };
+const STEM = `${DIRECTORY}/${'0'.repeat(20)}`;
+const ENTRY_BYTES = { '.index': 8, '.timeindex': 12, '.txnindex': 34 } as const;
+const SUFFIXES = ['.index', '.timeindex', '.txnindex'] as const;
+
+const isAborted = (offset: number) => offset % 6 !== 0;
+/** Rises unevenly, with repeats and steps back. */
+const timeOf = (offset: number) => NOW_MS + 100 + 10 * Math.floor(offset / 6) - (offset % 14 === 0 ? 35 : 0);
+
+function transact({ log }: OpenedLog, count: number): void {
+  for (let left = count; left > 0; left--) {
+    const offset = Number(log.stagedEndOffset);
+    const ids = { producerId: 7, producerEpoch: 0, baseSequence: offset / 2, isTransactional: true };
+    log.appendAsLeader(batchOf({ ...ids, valueBytes: 700, timestamp: timeOf(offset) }), 0);
+    log.appendAsLeader(markerOf(7, 0, !isAborted(offset)), 0, { origin: 'coordinator' });
+  }
+}
+
+function commit({ log, runtime }: OpenedLog): void {
+  runtime.turn();
+  log.updateHighWatermark(log.logEndOffset);
+}
+
+let stored: MemoryDisk;
+let tailBytesMax = 0;
+
+beforeAll(async () => {
+  const opened = await openLog(CONFIG);
+  const { offsets, times, transactions } = opened.log.segments.active.indexes;
+  while (opened.log.logEndOffset < END) {
+    transact(opened, 10);
+    commit(opened);
+    for (const index of [offsets, times, transactions])
+      tailBytesMax = Math.max(tailBytesMax, index.tailFrom().length);
+  }
+  await closeManager(opened);
+  stored = opened.runtime.disk;
+});
+
+async function reopen(change: (disk: MemoryDisk) => void = () => {}, from = stored): Promise<OpenedLog> {
+  const disk = from.clone();
+  change(disk);
+  const opened = await openLog(CONFIG, new ManualRuntime({ disk }), {
+    tailCacheBytes: 0,
+    indexMemoryBytes: 1,
+  });
+  commit(opened);
+  return opened;
+}
+
+async function finished<T>({ runtime }: OpenedLog, work: T | Promise<T>): Promise<T> {
+  await runtime.pass(10);
+  return work;
+}
+
+async function expectRightAt(opened: OpenedLog, offset: number): Promise<void> {
+  const { log } = opened;
+  const data = log.read(offset, 2_000, 'txnCommitted', true);
+  const batches = [...batchesOf(await finished(opened, bytesOf(data)))].filter(each => !each.isControlBatch);
+  const offsets = batches.map(({ baseOffset }) => Number(baseOffset));
+  expect(offsets[0]).toBe(offset);
+  expect(data.abortedTransactions!.map(({ firstOffset }) => firstOffset)).toEqual(offsets.filter(isAborted));
+  for (const target of [timeOf(offset) - 1, timeOf(offset)]) {
+    let first = 0;
+    while (timeOf(first) < target) first += 2;
+    expect((await log.fetchOffsetByTimestamp(target))?.offset).toBe(first);
+  }
+}
+
+/** Overwrites the middle third of a file. */
+function garble(disk: MemoryDisk, suffix: string): void {
+  const third = Math.floor(disk.contentOf(STEM + suffix).length / 3);
+  disk.damage(STEM + suffix, third, Buffer.alloc(third, 0x55));
+}
+
+describe('a segment with long indexes', () => {
+  it('has had only their tails in memory while it was written', () => {
+    expect(stored.contentOf(`${STEM}.txnindex`).length).toBeGreaterThan(100_000);
+    expect(tailBytesMax).toBeLessThan(5_000);
+  });
+
+  it('is opened, appended to, dated and searched by a few pages', async () => {
+    let bytes = 0;
+    const opened = await reopen(disk => {
+      disk.fault = (operation, path, length) => {
+        if (operation === 'read' && path.endsWith('index')) bytes += length;
+        return undefined;
+      };
+    });
+    transact(opened, 1);
+    opened.log.updateConfig({ ...opened.log.config, retentionMs: 1_000_000 });
+    expect(opened.log.deleteOldSegments()).toBe(0);
+    expect(bytes).toBeLessThan(1_000);
+    await finished(opened, bytesOf(opened.log.read(END / 2, 1, 'logEnd', true)));
+    expect(bytes).toBeLessThan(10_000);
+  });
+
+  it('fails a turn that reads all of it', async () => {
+    const { active } = (await reopen()).log.segments;
+    expect(active.writtenBytes).toBeGreaterThan(TURN_READ_BYTES_MAX);
+    expect(() => active.scan(0, active.writtenBytes, () => true)).toThrow('one turn');
+    expect(() => turnReads.check()).toThrow('one turn');
+  });
+
+  it('moves look-ups off the event loop when many come in one turn', async () => {
+    const opened = await reopen();
+    const offsets = Array.from({ length: READ_ALLOWANCE_BYTES / 2_048 }, (_, slot) => 42 * (slot % 250) + 6);
+    const found = offsets.map(offset => opened.log.fetchOffsetByTimestamp(timeOf(offset)));
+    expect((await finished(opened, Promise.all(found))).map(each => each?.offset)).toEqual(offsets);
+  });
+
+  it('gives right answers with wrong entries that are in order', async () => {
+    const fields = [
+      ['.index', 0],
+      ['.index', 4],
+      ['.timeindex', 4],
+      ['.timeindex', 8],
+    ] as const;
+    const shifts = fc.tuple(
+      fc.constantFrom(...fields),
+      fc.integer({ min: 10, max: 90 }),
+      fc.constantFrom(1, 1, 2, 700),
+      fc.constantFrom(-850, -9, -2, -1, 1, 2, 4, 9, 78, 850),
+    );
+    await fc.assert(
+      fc.asyncProperty(shifts, async ([[suffix, field], percent, count, shift]) => {
+        const size = ENTRY_BYTES[suffix];
+        const content = Buffer.from(stored.contentOf(STEM + suffix));
+        const first = Math.floor(((content.length / size - count) * percent) / 100);
+        const middle =
+          content.readInt32BE((first + (count >> 1)) * size + (suffix === '.index' ? 0 : 8)) & ~1;
+        for (let at = first * size + field; at < (first + count) * size; at += size)
+          content.writeInt32BE(content.readInt32BE(at) + shift, at);
+        const opened = await reopen(disk => disk.setContent(STEM + suffix, content));
+        for (let offset = middle - 6; offset <= middle + 6; offset += 2) await expectRightAt(opened, offset);
+        expect(opened.log.damage.suspected).toEqual([]);
+      }),
+      { numRuns: 40 },
+    );
+  });
+
+  it.each(SUFFIXES)(
+    'rebuilds a %s with corrupt pages off the event loop, while appends go on',
+    async suffix => {
+      const opened = await reopen(disk => garble(disk, suffix));
+      transact(opened, 200);
+      const reading = expectRightAt(opened, END / 2);
+      transact(opened, 200);
+      await reading;
+      commit(opened);
+      for (const offset of [2, END + 2, END + 398, END + 796]) await expectRightAt(opened, offset);
+      await closeManager(opened);
+      expect(opened.runtime.disk.contentOf(STEM + suffix).includes('UUUUUUUU')).toBe(false);
+      const again = await reopen(undefined, opened.runtime.disk);
+      for (const offset of [END / 2, END + 2, END + 796]) await expectRightAt(again, offset);
+    },
+  );
+
+  it.each(SUFFIXES)('goes on when its %s is removed under it', async suffix => {
+    const opened = await reopen();
+    opened.runtime.disk.removeFileSync(STEM + suffix);
+    transact(opened, 600);
+    commit(opened);
+    for (const offset of [END / 2, END + 2]) await expectRightAt(opened, offset);
+  });
+
+  it.each([undefined, ...SUFFIXES])('is truncated far below its tail (corrupt: %s)', async suffix => {
+    const opened = await reopen(disk => suffix && garble(disk, suffix));
+    await finished(opened, runInTurns(opened.log.truncationSteps(END / 2 + 2, () => true)));
+    expect(opened.log.segments.active.indexes.maxTimestampSoFar().timestamp).toBe(timeOf(END / 2));
+    transact(opened, 300);
+    await closeManager(opened);
+    const again = await reopen(undefined, opened.runtime.disk);
+    for (const offset of [END / 2 + 500, END / 2 - 2, 100]) await expectRightAt(again, offset);
+  });
+
+  it('does not trust a lost transaction index after a stop that came before its rebuild', async () => {
+    const opened = await reopen(disk => garble(disk, '.txnindex'));
+    const { transactions } = opened.log.segments.active.indexes;
+    await runInTurns(transactions.use(() => transactions.countBelow(END / 2)));
+    transact(opened, 5);
+    await closeManager(opened);
+    await expectRightAt(await reopen(undefined, opened.runtime.disk), END + 2);
+  });
+
+  it.each([9, 17, 25])(
+    'has a wrong byte %i of a late aborted transaction corrected by the audit',
+    async byte => {
+      const path = `${STEM}.txnindex`;
+      const at = 3_000 * 34 + byte;
+      const opened = await reopen(disk => disk.damage(path, at, Buffer.of(stored.contentOf(path)[at]! ^ 1)));
+      const { log, runtime } = opened;
+      const audit = new TransactionAudit(
+        (log as unknown as { environment: LogEnvironment }).environment,
+        log,
+      );
+      await finished(opened, log.damage.check(log.segments.active, 'scrub', undefined, audit));
+      expect(runtime.disk.contentOf(path).equals(stored.contentOf(path))).toBe(true);
+    },
+  );
+});
