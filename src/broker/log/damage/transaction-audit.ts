@@ -9,6 +9,9 @@ import type { DamagedLog } from './damaged-log.ts';
 import { type Abort, IndexComparison } from './index-comparison.ts';
 import type { TransactionStep } from './transaction-steps.ts';
 
+/** Beyond this many producers the audit forgets their last markers, as it does at its start. */
+const MARKERS_MAX = 100_000;
+
 /** The segments whose wrong index was logged, and left as it is. */
 const reported = new WeakSet<LogSegment>();
 
@@ -98,6 +101,7 @@ export class TransactionAudit {
       open.delete(producerId);
       const lowestFirst = add64(lastMarkers.get(producerId) ?? -1, 1);
       const highestStable = open.values().next().value ?? add64(offset, 1);
+      if (lastMarkers.size >= MARKERS_MAX) lastMarkers.clear();
       lastMarkers.set(producerId, offset);
       if (kind === 'abort') aborts.push({ producerId, lastOffset, lowestFirst, highestFirst, highestStable });
     }

@@ -29,7 +29,9 @@ const TIER_DESCRIPTORS = 48;
 /** An upload to a directory has its file open twice. */
 const DESCRIPTORS_PER_COPIER = 2;
 
-const LOG_FILES_MAX = 512;
+/** A partition in use has about four: its active segment with two indexes, and a segment for readers that lag. */
+const LOG_FILES_MAX = 8_192;
+const LOG_FILES_IF_LIMIT_UNKNOWN = 512;
 /** The logs get this many descriptors even if it is more than their seventh, up to a quarter of the limit. */
 const LOG_DESCRIPTORS_WANTED = 320;
 /** Room for the running operations, so that they do not take descriptors from the files that are kept open. */
@@ -86,6 +88,7 @@ export function logDescriptorsMax(disk: Disk): number {
 /** The part of {@link logDescriptorsMax} that stays open between uses. */
 export function openLogFilesMax(disk: Disk): number {
   const logs = logDescriptorsMax(disk);
+  if (logs === Number.POSITIVE_INFINITY) return LOG_FILES_IF_LIMIT_UNKNOWN;
   return Math.min(LOG_FILES_MAX, logs - Math.min(RUNNING_DESCRIPTORS, Math.floor(logs / 4)));
 }
 

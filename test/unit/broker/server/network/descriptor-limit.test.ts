@@ -68,7 +68,7 @@ describe('the shares of the descriptors', () => {
   test('leave most of a usual limit to the clients of a broker', () => {
     const runtime = runtimeWith(100_000);
     const { broker } = descriptorShares(runtime, brokerConfig());
-    expect([broker.connections > 75_000, openLogFilesMax(runtime.disk)]).toEqual([true, 512]);
+    expect([broker.connections > 75_000, openLogFilesMax(runtime.disk)]).toEqual([true, 8_192]);
   });
 
   test('let a node work with a limit that is too low', () => {
