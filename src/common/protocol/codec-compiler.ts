@@ -351,7 +351,7 @@ class EncoderCompiler extends Compiler {
     const elementPlan: FieldPlan = { ...plan, type: element, options: {}, nullable: false, tag: undefined };
     const item = this.id('e');
     const isTopLevel = plan.path.indexOf('.') === plan.path.lastIndexOf('.');
-    const mayBeEncoded = isTopLevel || plan.path.endsWith('.groups.members');
+    const mayBeEncoded = isTopLevel || /\.(groups\.members|activeProducers)$/.test(plan.path);
     return [
       flexible ? `${writer}.uvarint(${value}.length + 1);` : `${writer}.int32(${value}.length);`,
       mayBeEncoded

@@ -16,7 +16,7 @@ export class TooManyEntriesError extends MalformedError {}
 /** The weight of an entry of a list. A number in a list of numbers weighs 1: it costs less to serve. */
 export const ENTRY_WEIGHT = 5;
 
-/** The encoded entries of a list of structs. An encoder accepts it for a top-level list, and for `groups.members`. */
+/** An encoded list of structs. An encoder accepts it for a top-level list, `groups.members` and `activeProducers`. */
 export class EncodedList {
   length = 0;
   readonly chunks: Buffer[] = [];

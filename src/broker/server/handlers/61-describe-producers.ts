@@ -5,12 +5,17 @@ import {
   DescribeProducersResponse,
 } from '../../../common/protocol/messages/61-describe-producers.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
+import type { ProducerStateEntry } from '../../log/producers/producer-state-entry.ts';
 import type { BrokerServices } from '../broker-services.ts';
+import { encodeList, entryMessageOf } from './encoded-lists.ts';
 import { defineHandler } from './handler.ts';
 import { authorizationError } from './rights.ts';
 
 type TopicResponse = NonNullable<Input<typeof DescribeProducersResponse>['topics']>[number];
 type PartitionResponse = NonNullable<TopicResponse['partitions']>[number];
+type ProducerState = NonNullable<PartitionResponse['activeProducers']>[number];
+
+const PRODUCER = entryMessageOf(DescribeProducersResponse, 'topics', 'partitions', 'activeProducers');
 
 /**
  * DescribeProducers, v0 (KIP-664): the producers that the log of a partition remembers, with their open transactions,
@@ -20,16 +25,19 @@ export const describeProducers = defineHandler({
   request: DescribeProducersRequest,
   response: DescribeProducersResponse,
   authorize: ['Read Topic'],
-  handle({ principal }, { topics }, broker, rights) {
+  async handle({ principal, apiVersion }, { topics }, broker, rights) {
     const mayRead = rights.filter('Read Topic');
-    return {
-      topics: Array.from(partitionsOf(topics), ([name, indexes]) => ({
-        name,
-        partitions: describeTopic(name, indexes, broker, topic =>
-          mayRead?.(topic) === false ? authorizationError('Read Topic', principal) : undefined,
-        ),
-      })),
-    };
+    const described: TopicResponse[] = [];
+    for (const [name, indexes] of partitionsOf(topics)) {
+      const refused = refuseTopic(name, indexes, broker, topic =>
+        mayRead?.(topic) === false ? authorizationError('Read Topic', principal) : undefined,
+      );
+      const partitions = refused ?? [];
+      if (refused === undefined)
+        for (const index of indexes) partitions.push(await describe(name, index, broker, apiVersion));
+      described.push({ name, partitions });
+    }
+    return { topics: described };
   },
   failure: ({ topics }, errorCode, errorMessage) => ({
     topics: Array.from(partitionsOf(topics), ([name, indexes]) => ({
@@ -50,12 +58,12 @@ function partitionsOf(topics: DescribeProducersRequest['topics']): Map<string, S
   return partitions;
 }
 
-function describeTopic(
+function refuseTopic(
   topic: string,
   indexes: Iterable<number>,
   broker: BrokerServices,
   refusalOf: (topic: string) => KafkaError | undefined,
-): PartitionResponse[] {
+): PartitionResponse[] | undefined {
   const problem = topicNameProblem(topic);
   if (problem !== undefined) return refusals(indexes, Errors.INVALID_TOPIC_EXCEPTION, problem);
   const refusal = refusalOf(topic);
@@ -63,30 +71,39 @@ function describeTopic(
   // As in Apache Kafka, only the errors of topics have a message.
   if (broker.metadata().topics.topic(topic) === undefined)
     return refusals(indexes, Errors.UNKNOWN_TOPIC_OR_PARTITION, `there is no topic '${topic}'`);
-  return Array.from(indexes, index => describe(topic, index, broker));
+  return undefined;
 }
 
 function refusals(indexes: Iterable<number>, errorCode: number, errorMessage: string): PartitionResponse[] {
   return Array.from(indexes, partitionIndex => ({ partitionIndex, errorCode, errorMessage }));
 }
 
-function describe(topic: string, partitionIndex: number, broker: BrokerServices): PartitionResponse {
+async function describe(
+  topic: string,
+  partitionIndex: number,
+  broker: BrokerServices,
+  version: number,
+): Promise<PartitionResponse> {
   try {
     const log = broker.replicaManager.partitionOrThrow({ topic, partition: partitionIndex }).anyLog();
-    return {
-      partitionIndex,
-      errorCode: Errors.NONE,
-      activeProducers: Array.from(log.activeProducers.values(), entry => ({
-        producerId: entry.producerId,
-        producerEpoch: entry.producerEpoch,
-        lastSequence: entry.lastSequence,
-        lastTimestamp: entry.lastTimestamp,
-        coordinatorEpoch: entry.coordinatorEpoch,
-        currentTxnStartOffset: entry.currentTxnFirstOffset ?? -1,
-      })),
-    };
+    const states = statesOf([...log.activeProducers.values()]);
+    const encoded = await encodeList(broker.runtime.turns.answers, PRODUCER, version, states);
+    return { partitionIndex, errorCode: Errors.NONE, activeProducers: encoded as never };
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
     return { partitionIndex, errorCode: error.code };
+  }
+}
+
+function* statesOf(entries: readonly ProducerStateEntry[]): Iterable<ProducerState> {
+  for (const entry of entries) {
+    yield {
+      producerId: entry.producerId,
+      producerEpoch: entry.producerEpoch,
+      lastSequence: entry.lastSequence,
+      lastTimestamp: entry.lastTimestamp,
+      coordinatorEpoch: entry.coordinatorEpoch,
+      currentTxnStartOffset: entry.currentTxnFirstOffset ?? -1,
+    };
   }
 }

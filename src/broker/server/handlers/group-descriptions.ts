@@ -1,9 +1,7 @@
-import { ByteWriter } from '../../../common/base/bytes/byte-writer.ts';
-import { codecOf } from '../../../common/protocol/codec.ts';
-import { EncodedList } from '../../../common/protocol/codec-support.ts';
 import { Errors, type KafkaError } from '../../../common/protocol/errors.ts';
-import type { ArrayType, Message, StructType } from '../../../common/protocol/schema.ts';
+import type { Message } from '../../../common/protocol/schema.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
+import { encodeList, entryMessageOf } from './encoded-lists.ts';
 import type { Rights } from './rights.ts';
 
 interface DescribedGroup {
@@ -33,13 +31,7 @@ interface RefusedGroup {
 
 /** One entry of `groups.members` of a response, as a message of its own. */
 export function memberMessageOf(response: Message): Message {
-  const entryOf = (fields: Message['fields'], list: string) =>
-    (fields[list]!.type as ArrayType<StructType>).element.fields;
-  return {
-    ...response,
-    name: `${response.name}.groups.members`,
-    fields: entryOf(entryOf(response.fields, 'groups'), 'members'),
-  };
+  return entryMessageOf(response, 'groups', 'members');
 }
 
 /** The answer for a consumer or share group with a topic that the client may not describe. */
@@ -76,7 +68,6 @@ export async function describeAuthorizedGroups<Group extends DescribedGroup>(
   const allowed = request.groupIds.filter(groupId => mayDescribe?.(groupId) !== false);
   // The empty id is invalid at any coordinator.
   const refusals = await describer.confirm(allowed.filter(groupId => groupId !== ''));
-  const codec = codecOf(describer.member, apiVersion);
   const isAllowed = new Set(allowed);
   const refused = request.groupIds
     .filter(groupId => !isAllowed.has(groupId))
@@ -89,14 +80,7 @@ export async function describeAuthorizedGroups<Group extends DescribedGroup>(
       continue;
     }
     const group = authorized(groupId);
-    const members = new EncodedList();
-    for (const member of group.members ?? []) {
-      await turns.answers.pause();
-      const writer = new ByteWriter();
-      codec.encode(writer, member as never);
-      members.chunks.push(writer.concat());
-      members.length++;
-    }
+    const members = await encodeList(turns.answers, describer.member, apiVersion, group.members ?? []);
     described.push(members.length === 0 ? group : { ...group, members });
   }
   return { groups: [...refused, ...described] };

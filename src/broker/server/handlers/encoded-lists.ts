@@ -1,0 +1,35 @@
+import { ByteWriter } from '../../../common/base/bytes/byte-writer.ts';
+import { codecOf } from '../../../common/protocol/codec.ts';
+import { EncodedList } from '../../../common/protocol/codec-support.ts';
+import type { ArrayType, Message, StructType } from '../../../common/protocol/schema.ts';
+import type { LoopShare } from '../../../common/runtime/turn-budget.ts';
+
+/** One entry of the nested list at `path` of a response, as a message of its own. */
+export function entryMessageOf(response: Message, ...path: string[]): Message {
+  let { fields } = response;
+  for (const list of path) fields = (fields[list]!.type as ArrayType<StructType>).element.fields;
+  return { ...response, name: [response.name, ...path].join('.'), fields };
+}
+
+/** Encodes a list that can take many megabytes, over several turns. `entry` is from {@link entryMessageOf}. */
+export async function encodeList(
+  share: LoopShare,
+  entry: Message,
+  version: number,
+  items: Iterable<unknown>,
+): Promise<EncodedList> {
+  const codec = codecOf(entry, version);
+  const list = new EncodedList();
+  let writer = new ByteWriter();
+  for (const item of items) {
+    if (share.isOver) {
+      if (writer.size > 0) list.chunks.push(writer.concat());
+      await share.next();
+      writer = new ByteWriter();
+    }
+    codec.encode(writer, item as never);
+    list.length++;
+  }
+  if (writer.size > 0) list.chunks.push(writer.concat());
+  return list;
+}
