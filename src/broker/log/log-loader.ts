@@ -71,6 +71,8 @@ export interface LoadOptions {
   readonly shape?: LogShape | undefined;
   /** The caller has the producer state in memory and passes it to `takeOver`, so none is read. */
   readonly inheritsProducers?: boolean;
+  /** Called before each segment that is recovered. */
+  readonly onRecovery?: (segment: LogSegment) => void;
   /** The directory was just created and is empty. */
   readonly isNew?: boolean;
   readonly topicId?: Uuid | undefined;
@@ -483,6 +485,7 @@ class LogLoader {
         cut = true;
         continue;
       }
+      this.options.onRecovery?.(segment);
       if (segment.baseOffset > expected) this.recoveredGapsEnd = segment.baseOffset;
       producers.updateMapEndOffset(segment.baseOffset);
       if (segment !== first) producers.takeSnapshot();

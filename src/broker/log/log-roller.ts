@@ -1,7 +1,11 @@
 import type { Offset } from '../../common/base/int64.ts';
 import type { LocalLog } from './local-log.ts';
 import type { LogEnvironment } from './log-environment.ts';
+import { ProducerSnapshotFile } from './producers/producer-snapshot-file.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
+
+/** A snapshot of more producers takes over a millisecond, so it is prepared in the background. */
+const SNAPSHOT_NOW_PRODUCERS = 4096;
 
 /**
  * Begins new segments of one log. Each gets a producer snapshot at its base offset, from which a later start can
@@ -11,6 +15,8 @@ export class LogRoller {
   private readonly environment: LogEnvironment;
   private readonly local: LocalLog;
   private readonly producerState: ProducerStateManager;
+  /** Set while a snapshot is prepared. Another roll meanwhile writes its own at once, so that they cannot pile up. */
+  private isSnapshotPending = false;
 
   constructor(environment: LogEnvironment, local: LocalLog, producerState: ProducerStateManager) {
     this.environment = environment;
@@ -34,18 +40,45 @@ export class LogRoller {
   private rollTo(baseOffset: Offset, withSnapshot: boolean): void {
     const { local, producerState } = this;
     local.checkOnline();
+    const isDeferred =
+      withSnapshot && !this.isSnapshotPending && producerState.activeProducers.size > SNAPSHOT_NOW_PRODUCERS;
     const hasRolled = local.dir.onDiskWithRoom(() => {
       if (!local.finishActiveSegment(baseOffset)) return false;
       producerState.updateMapEndOffset(baseOffset);
-      if (withSnapshot) producerState.takeSnapshot();
+      if (withSnapshot && !isDeferred) producerState.takeSnapshot();
       local.addSegment(baseOffset);
       return true;
     });
     if (!hasRolled) return;
     // As in Kafka, the closed segment is fsynced in the background.
-    this.environment.runtime.timers.soon(() => {
+    const flush = (): void => {
       if (!local.isClosed && !local.dir.isOffline) void local.flush(baseOffset).catch(() => {});
-    });
+    };
+    // The flush raises the recovery point. Until then a start after a crash rebuilds the snapshot.
+    if (isDeferred) this.takeSnapshotInTurns().then(flush, flush);
+    else this.environment.runtime.timers.soon(flush);
+  }
+
+  /** Writes the snapshot of the new active segment. If the log is cut meanwhile, a replay takes its place. */
+  private async takeSnapshotInTurns(): Promise<void> {
+    const { local, producerState } = this;
+    const { rewinds } = local;
+    const { active } = local.segments;
+    const entries = [...producerState.activeProducers.values()];
+    this.isSnapshotPending = true;
+    const content = await ProducerSnapshotFile.formatInTurns(
+      entries,
+      this.environment.runtime.turns.background,
+    );
+    this.isSnapshotPending = false;
+    local.checkOnline();
+    if (
+      local.rewinds !== rewinds ||
+      active.deleted ||
+      producerState.snapshotOffsets.includes(active.baseOffset)
+    )
+      return;
+    local.dir.onDiskWithRoom(() => producerState.addSnapshot(active.baseOffset, content));
   }
 
   /** See {@link UnifiedLog.rollIfDue}. */

@@ -5,12 +5,14 @@ import type { LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { parseLogDirectoryName } from '../log-file-names.ts';
 import { type LoadedLog, type LoadOptions, loadLogInTurns } from '../log-loader.ts';
+import type { LogSegment } from '../segment/log-segment.ts';
 import { settleReplacements } from './replacement-logs.ts';
 import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
 import { UnifiedLog } from '../unified-log.ts';
 
 const CLUSTER_METADATA_TOPIC = '__cluster_metadata';
 const FLUSHES_AT_ONCE = 8;
+const PROGRESS_PERIOD_MS = 5_000;
 
 /** Receives the partitions that {@link loadLogDirectory} finds in a log directory. */
 export interface LoadedLogs {
@@ -38,8 +40,9 @@ export async function loadLogDirectory(
   const unsynced: UnifiedLog[] = [];
   let loaded = 0;
   const isOver = runtime.turns.loads.begin();
-  for (const entry of disk.readDirectorySync(directory.path)) {
-    if (!entry.isDirectory) continue;
+  const entries = disk.readDirectorySync(directory.path).filter(entry => entry.isDirectory);
+  const reportProgress = progressReporter(environment);
+  for (const [slot, entry] of entries.entries()) {
     const parsed = parseLogDirectoryName(entry.name);
     const path = `${directory.path}/${entry.name}`;
     if (parsed === undefined) {
@@ -69,6 +72,7 @@ export async function loadLogDirectory(
       highWatermark: highWatermarks.get(key) ?? 0,
       remoteStart: environment.tier && (isStartGiven ? 'given' : 'epochs'),
       isCompacted: cleanerOffsets.has(key) || directory.hasLostCleanerOffsets,
+      onRecovery: segment => reportProgress(segment, entries.length - slot),
       shape: directory.shapeOf(topicPartition, offsets),
     };
     const content = await loadIfSupported(environment, options, found);
@@ -103,6 +107,19 @@ export async function loadLogDirectory(
     cleanShutdown: directory.hadCleanShutdown,
     ms: Math.round(runtime.clock.monotonicMs() - startedMs),
   });
+}
+
+/** Returns the function to call before each segment of a recovery. It logs how far a long recovery has come. */
+function progressReporter({ logger, runtime: { clock } }: LogEnvironment) {
+  let reportedMs = clock.monotonicMs();
+  let recoveredBytes = 0;
+  return ({ log, writtenBytes }: LogSegment, logsLeft: number): void => {
+    if (clock.monotonicMs() - reportedMs >= PROGRESS_PERIOD_MS) {
+      reportedMs = clock.monotonicMs();
+      logger.info('recovering logs after an unclean stop', { path: log.path, logsLeft, recoveredBytes });
+    }
+    recoveredBytes += writtenBytes;
+  };
 }
 
 /**

@@ -3,6 +3,7 @@ import { crc32c } from '../../../common/base/bytes/crc32c.ts';
 import { readInt64, writeInt64 } from '../../../common/base/int64.ts';
 import { NO_SEQUENCE } from '../../../common/record/record.ts';
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
+import type { LoopShare } from '../../../common/runtime/turn-budget.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
 import { ProducerStateEntry } from './producer-state-entry.ts';
 
@@ -34,23 +35,16 @@ export class CorruptSnapshotError extends Error {
 export const ProducerSnapshotFile = {
   format(entries: Iterable<ProducerStateEntry>, count: number): Buffer {
     const bytes = Buffer.alloc(HEADER_BYTES + count * ENTRY_BYTES);
-    bytes.writeInt16BE(VERSION, 0);
-    bytes.writeInt32BE(count, 6);
-    let at = HEADER_BYTES;
-    for (const entry of entries) {
-      const last = entry.lastBatch;
-      writeInt64(bytes, at, entry.producerId);
-      writeInt16BE(bytes, entry.producerEpoch, at + 8);
-      writeInt32BE(bytes, last?.lastSequence ?? NO_SEQUENCE, at + 10);
-      writeInt64(bytes, at + 14, last?.lastOffset ?? -1);
-      writeInt32BE(bytes, last?.offsetDelta ?? 0, at + 22);
-      writeInt64(bytes, at + 26, entry.lastTimestamp);
-      writeInt32BE(bytes, entry.coordinatorEpoch, at + 34);
-      writeInt64(bytes, at + 38, entry.currentTxnFirstOffset ?? -1);
-      at += ENTRY_BYTES;
-    }
-    bytes.writeUInt32BE(crc32c(bytes, 6), 2);
-    return bytes;
+    let slot = 0;
+    for (const entry of entries) writeEntry(bytes, slot++, entry);
+    return withHeader(bytes, count);
+  },
+
+  /** As `format`, in as many turns as that takes. */
+  async formatInTurns(entries: readonly ProducerStateEntry[], share: LoopShare): Promise<Buffer> {
+    const bytes = Buffer.alloc(HEADER_BYTES + entries.length * ENTRY_BYTES);
+    await share.each(entries.keys(), slot => writeEntry(bytes, slot, entries[slot]!));
+    return withHeader(bytes, entries.length);
   },
 
   /** Reads a snapshot. Throws {@link CorruptSnapshotError}. */
@@ -82,6 +76,26 @@ export const ProducerSnapshotFile = {
     return bytes;
   },
 };
+
+function withHeader(bytes: Buffer, count: number): Buffer {
+  bytes.writeInt16BE(VERSION, 0);
+  bytes.writeInt32BE(count, 6);
+  bytes.writeUInt32BE(crc32c(bytes, 6), 2);
+  return bytes;
+}
+
+function writeEntry(bytes: Buffer, slot: number, entry: ProducerStateEntry): void {
+  const at = HEADER_BYTES + slot * ENTRY_BYTES;
+  const last = entry.lastBatch;
+  writeInt64(bytes, at, entry.producerId);
+  writeInt16BE(bytes, entry.producerEpoch, at + 8);
+  writeInt32BE(bytes, last?.lastSequence ?? NO_SEQUENCE, at + 10);
+  writeInt64(bytes, at + 14, last?.lastOffset ?? -1);
+  writeInt32BE(bytes, last?.offsetDelta ?? 0, at + 22);
+  writeInt64(bytes, at + 26, entry.lastTimestamp);
+  writeInt32BE(bytes, entry.coordinatorEpoch, at + 34);
+  writeInt64(bytes, at + 38, entry.currentTxnFirstOffset ?? -1);
+}
 
 function checkedCount(bytes: Buffer): number {
   if (bytes.length < HEADER_BYTES) throw new CorruptSnapshotError(`${bytes.length} bytes are too few`);

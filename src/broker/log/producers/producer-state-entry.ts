@@ -4,8 +4,8 @@ import { decrementSequence, NO_PRODUCER_EPOCH, NO_SEQUENCE } from '../../../comm
 /** The number of batches to remember for each producer: the most requests that a producer may have in flight. */
 const BATCHES_TO_RETAIN = 5;
 /** The heap of an entry with one batch and its slot in a map, and of each further batch, as measured with V8. */
-const ENTRY_BYTES = 224;
-const BATCH_BYTES = 104;
+const ENTRY_BYTES = 236;
+const BATCH_BYTES = 124;
 
 /** The sequence and offset of one batch of a producer. */
 export interface BatchMetadata {
@@ -26,7 +26,10 @@ function hasSequences(batch: BatchMetadata, first: number, last: number): boolea
   return batch.lastSequence === last && decrementSequence(last, batch.offsetDelta) === first;
 }
 
-/** The state of one producer in a log: its epoch, its last batches, and the start of its open transaction. */
+/**
+ * The state of one producer in a log: its epoch, its last batches, and the start of its open transaction. An append
+ * changes a copy, so that the undo journal and a snapshot in progress can keep the entry before it.
+ */
 export class ProducerStateEntry {
   readonly producerId: ProducerId;
   producerEpoch: number;

@@ -150,13 +150,12 @@ export class ProducerStateManager {
     if (this.isReplaying) this.boundReplay();
     if (batch.isControlBatch) return this.updateWithMarker(batch);
     const { baseOffset, lastOffset, producerEpoch } = batch;
-    const entry = this.entryToChange(producerId, lastOffset);
-    const { heapBytes } = entry;
+    const entry = this.copyOfEntry(producerId);
     entry.addBatch(
       producerEpoch,
       batchMetadata(batch.lastSequence, baseOffset, lastOffset, batch.maxTimestamp),
     );
-    this.producers.grow(entry.heapBytes - heapBytes);
+    this.store(entry, lastOffset);
     if (batch.isTransactional && entry.currentTxnFirstOffset === undefined) {
       entry.currentTxnFirstOffset = baseOffset;
       this.transactions.begin(baseOffset);
@@ -167,10 +166,10 @@ export class ProducerStateManager {
   private updateWithMarker(batch: RecordBatch): CompletedTxn | undefined {
     const marker = readEndTxnMarker(batch);
     if (marker === undefined) return undefined;
-    const entry = this.entryToChange(batch.producerId, batch.baseOffset);
-    const { currentTxnFirstOffset: firstOffset, heapBytes } = entry;
+    const entry = this.copyOfEntry(batch.producerId);
+    const firstOffset = entry.currentTxnFirstOffset;
     entry.endTransaction(batch.producerEpoch, marker.coordinatorEpoch, batch.maxTimestamp);
-    this.producers.grow(entry.heapBytes - heapBytes);
+    this.store(entry, batch.baseOffset);
     if (firstOffset === undefined) return undefined;
     return {
       producerId: batch.producerId,
@@ -180,13 +179,12 @@ export class ProducerStateManager {
     };
   }
 
-  private entryToChange(producerId: ProducerId, offset: Offset): ProducerStateEntry {
-    const known = this.producers.get(producerId);
-    this.journal.add({ offset, producerId, before: known?.copy() });
-    if (known !== undefined) return known;
-    const entry = new ProducerStateEntry(producerId);
-    this.producers.add(entry, offset);
-    return entry;
+  private copyOfEntry(producerId: ProducerId): ProducerStateEntry {
+    return this.producers.get(producerId)?.copy() ?? new ProducerStateEntry(producerId);
+  }
+
+  private store(entry: ProducerStateEntry, offset: Offset): void {
+    this.journal.add({ offset, producerId: entry.producerId, before: this.producers.put(entry, offset) });
   }
 
   // Verification.
@@ -361,15 +359,12 @@ export class ProducerStateManager {
 
   /** Writes a snapshot of the state at {@link mapEndOffset}, unless there is one already. */
   takeSnapshot(): void {
-    if (this.endOffset > this.lastSnapshot) this.writeSnapshot();
-  }
-
-  private writeSnapshot(): void {
-    this.addSnapshot(
-      this.endOffset,
-      ProducerSnapshotFile.format(this.activeProducers.values(), this.activeProducers.size),
-    );
-    this.lastSnapshot = this.endOffset;
+    const { endOffset, activeProducers } = this;
+    if (endOffset > this.lastSnapshot)
+      this.addSnapshot(
+        endOffset,
+        ProducerSnapshotFile.format(activeProducers.values(), activeProducers.size),
+      );
   }
 
   /** Writes `content` as the snapshot at `offset`. The state in memory stays as it is. */
@@ -383,21 +378,9 @@ export class ProducerStateManager {
     } finally {
       file.closeSync();
     }
+    if (offset === this.endOffset) this.lastSnapshot = offset;
     if (this.snapshots.includes(offset)) return;
     this.snapshots.splice(this.snapshots.findLastIndex(each => each < offset) + 1, 0, offset);
-  }
-
-  /** The content of the snapshot at `offset`; `undefined` if it is missing or damaged. */
-  readSnapshot(offset: Offset): Buffer | undefined {
-    if (!this.snapshots.includes(offset)) return undefined;
-    try {
-      const content = this.environment.disk.readFileSync(this.snapshotPath(offset));
-      ProducerSnapshotFile.check(content);
-      return content;
-    } catch (error) {
-      if (isDamagedSnapshot(error)) return undefined;
-      throw error;
-    }
   }
 
   /**

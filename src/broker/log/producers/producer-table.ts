@@ -37,10 +37,14 @@ export class ProducerTable {
       this.sizeAfterThinning = Math.min(this.sizeAfterThinning, this.map.size);
   }
 
-  /** Adds a producer whose first batch is at `offset`. */
-  add(entry: ProducerStateEntry, offset: Offset): void {
-    this.set(entry.producerId, entry);
-    if (++this.newProducers % NEWEST_PRODUCERS === 0) this.marks = [this.marks[1], offset];
+  /** Stores the entry after the batch at `offset`, and returns the entry before it. */
+  put(entry: ProducerStateEntry, offset: Offset): ProducerStateEntry | undefined {
+    const before = this.map.get(entry.producerId);
+    this.map.set(entry.producerId, entry);
+    this.grow(entry.heapBytes - (before?.heapBytes ?? 0));
+    if (before === undefined && ++this.newProducers % NEWEST_PRODUCERS === 0)
+      this.marks = [this.marks[1], offset];
+    return before;
   }
 
   /** See {@link ProducerStateEntry.recall}. */
@@ -54,8 +58,7 @@ export class ProducerTable {
     }
   }
 
-  /** Call it when an entry has changed its size. */
-  grow(bytes: number): void {
+  private grow(bytes: number): void {
     this.bytes += bytes;
     if (this.account !== undefined) this.account.usedBytes += bytes;
   }

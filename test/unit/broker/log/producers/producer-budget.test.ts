@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ProducerStateEntry } from '../../../../../src/broker/log/producers/producer-state-entry.ts';
+import { ProducerSnapshotFile } from '../../../../../src/broker/log/producers/producer-snapshot-file.ts';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
@@ -99,5 +100,30 @@ describe('the budget of producer state', () => {
       log.truncateTo(offset);
       expect(counted()).toBe(offset);
     }
+  });
+});
+
+describe('the snapshot of many producers', () => {
+  async function rolled() {
+    const opened = await openLog();
+    for (let id = 0; id < 5000; id++) opened.log.appendAsLeader(batchFrom(id), 0);
+    opened.log.roll();
+    expect(opened.log.producerState.snapshotOffsets).toEqual([]);
+    return opened;
+  }
+
+  it('is written after the roll, with the state at the roll', async () => {
+    const { log, runtime } = await rolled();
+    log.appendAsLeader(batchFrom(4999, { baseSequence: 1 }), 0);
+    while (log.recoveryPoint === 0) await runtime.settle();
+    const entries = ProducerSnapshotFile.parse(runtime.disk.contentOf(log.producerState.snapshotPath(5000)));
+    expect([entries.length, entries.at(-1)!.lastSequence]).toEqual([5000, 0]);
+  });
+
+  it('is dropped if the log is truncated meanwhile', async () => {
+    const { log, runtime } = await rolled();
+    log.truncateTo(4999);
+    while (log.recoveryPoint === 0) await runtime.settle();
+    expect(log.producerState.snapshotOffsets).toEqual([]);
   });
 });
