@@ -1,13 +1,6 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { ByteWriter, varlongSize } from '../../../common/base/bytes/byte-writer.ts';
-import {
-  add64,
-  INT64_MAX,
-  type Offset,
-  type ProducerId,
-  type Timestamp,
-  writeInt64,
-} from '../../../common/base/int64.ts';
+import { add64, INT64_MAX, type Offset, type Timestamp, writeInt64 } from '../../../common/base/int64.ts';
 import { compress } from '../../../common/compression/codecs.ts';
 import {
   NO_TIMESTAMP,
@@ -29,20 +22,13 @@ import {
 import { emptyBatch } from '../../../common/record/record-batch-builder.ts';
 import { RecordCursor } from '../../../common/record/record-cursor.ts';
 import type { CleanedTransactions } from './cleaned-transactions.ts';
+import type { LastBatches } from './last-batches.ts';
 import type { OffsetMap } from './offset-map.ts';
-
-/** The last batch of a producer that is still active. */
-export interface LastOfProducer {
-  readonly producerId: ProducerId;
-  readonly producerEpoch: number;
-  /** The last offset of its last batch with records; `undefined` if only a marker is left. */
-  readonly lastOffset: Offset | undefined;
-}
 
 export interface RetentionRules {
   readonly map: OffsetMap;
   readonly transactions: CleanedTransactions;
-  readonly producers: ReadonlyMap<ProducerId, LastOfProducer>;
+  readonly lastBatches: LastBatches;
   /** The wall clock, in ms. */
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
@@ -102,7 +88,7 @@ export class BatchFilter {
       deleteHorizonMs !== undefined &&
       deleteHorizonMs <= rules.nowMs &&
       (rules.removalLimit === undefined || batch.lastOffset < rules.removalLimit);
-    const staysEmpty = isLast || this.isLastOfProducer(batch);
+    const staysEmpty = isLast || this.rules.lastBatches.has(batch);
     this.recordsRead += batch.count;
     if (isUseless && isControlBatch && isOver && batch.count > 0) this.removedEnd = batch.nextOffset;
     if (isUseless && (!isControlBatch || isOver)) return staysEmpty ? emptied(batch) : undefined;
@@ -120,15 +106,6 @@ export class BatchFilter {
     return getsHorizon
       ? this.withHorizon(batch, cursor.buffer, kept)
       : this.withoutOthers(batch, cursor.buffer, kept);
-  }
-
-  private isLastOfProducer(batch: RecordBatch): boolean {
-    if (!batch.hasProducerId) return false;
-    const last = this.rules.producers.get(batch.producerId);
-    if (last === undefined) return false;
-    return last.lastOffset === undefined
-      ? batch.isControlBatch && batch.producerEpoch === last.producerEpoch
-      : batch.lastOffset === last.lastOffset;
   }
 
   private horizonMs(): Timestamp {

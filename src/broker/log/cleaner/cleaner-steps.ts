@@ -1,5 +1,4 @@
 import type { Offset } from '../../../common/base/int64.ts';
-import type { LastOfProducer } from './batch-filter.ts';
 import type { CleanedTransactionsState } from './cleaned-transactions.ts';
 import type { OffsetMapState } from './offset-map.ts';
 
@@ -18,6 +17,8 @@ export interface StepSource {
   readonly lowestOffset: Offset;
   /** The base offset of the next segment. All batches must have lower offsets. */
   readonly nextSegmentOffset: Offset;
+  /** The step knows the aborted transactions that begin below this offset, and ends before any batch from here on. */
+  readonly abortsEnd: Offset;
   /** The most bytes to read in one step, but at least one batch. */
   readonly maxBytes: number;
   /** The size of the read buffer and of the write buffer. */
@@ -28,6 +29,8 @@ export interface StepSource {
 export interface StepProgress {
   readonly position: number;
   readonly lowestOffset: Offset;
+  /** Whether the step has ended at `abortsEnd`. */
+  readonly needsAborts: boolean;
   /** The number of bytes read and written. */
   readonly bytes: number;
   readonly transactions: CleanedTransactionsState;
@@ -70,7 +73,8 @@ export interface CopyStep {
   readonly endOffset: Offset;
   readonly target: StepTarget;
   readonly transactions: CleanedTransactionsState;
-  readonly producers: readonly LastOfProducer[];
+  /** The state of `LastBatches`. */
+  readonly lastBatches: OffsetMapState;
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
   readonly keepsTombstones: boolean;

@@ -20,8 +20,10 @@ import type {
   MapResult,
   MapStep,
   StepFailure,
+  StepProgress,
   StepSource,
 } from './cleaner-steps.ts';
+import { LastBatches } from './last-batches.ts';
 import { OffsetMap } from './offset-map.ts';
 
 /** The name under which {@link cleanLogStep} is registered with `Executor.run`. */
@@ -85,9 +87,10 @@ function visitBatches(
   disk: Disk,
   source: StepSource,
   visit: (batch: RecordBatch, position: number) => boolean,
-): Pick<StepSource, 'position' | 'lowestOffset'> {
+): Pick<StepProgress, 'position' | 'lowestOffset' | 'needsAborts'> {
   const { path, position: from, end, nextSegmentOffset, maxBytes, bufferBytes } = source;
   let { lowestOffset } = source;
+  let needsAborts = false;
   const order = new OffsetOrder(lowestOffset, nextSegmentOffset);
   const file = disk.openSync(path, 'read');
   try {
@@ -105,6 +108,8 @@ function visitBatches(
             at,
             `the batch at offset ${batch.baseOffset} has a wrong checksum`,
           );
+        needsAborts = batch.baseOffset >= source.abortsEnd;
+        if (needsAborts) return false;
         try {
           if (!visit(batch, at)) return false;
         } catch (error) {
@@ -118,7 +123,7 @@ function visitBatches(
     );
     if (outcome === 'incomplete' || outcome === 'malformed')
       throw new DamagedSegmentError(path, position, 'what stands there is no whole batch');
-    return { position, lowestOffset };
+    return { position, lowestOffset, needsAborts };
   } finally {
     file.closeSync();
   }
@@ -173,7 +178,7 @@ function copyBatches(disk: Disk, step: CopyStep): CopyResult {
   const filter = new BatchFilter({
     map: new OffsetMap(step.map),
     transactions,
-    producers: new Map(step.producers.map(last => [last.producerId, last])),
+    lastBatches: new LastBatches(step.lastBatches),
     nowMs: step.nowMs,
     deleteRetentionMs: step.deleteRetentionMs,
     keepsTombstones: step.keepsTombstones,

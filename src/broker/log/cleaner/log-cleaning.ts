@@ -2,11 +2,11 @@ import { add64, diff64, max64, type Offset, sub64 } from '../../../common/base/i
 import { TransactionAudit } from '../damage/transaction-audit.ts';
 import { CLEANED_SUFFIX } from '../log-file-names.ts';
 import type { LogEnvironment } from '../log-environment.ts';
+import { withTransactionIndex } from '../read/aborted-transactions.ts';
 import { LogSegment, NEW_SEGMENT_FILES } from '../segment/log-segment.ts';
-import { runInTurns } from '../segment/read-steps.ts';
-import type { AbortedTxn } from '../segment/transaction-index.ts';
+import { type ReadSteps, runInTurns } from '../segment/read-steps.ts';
+import type { TransactionIndex } from '../segment/transaction-index.ts';
 import type { UnifiedLog } from '../unified-log.ts';
-import type { LastOfProducer } from './batch-filter.ts';
 import { type CleanableRange, groupSegments } from './cleanable-log.ts';
 import { type CleanedTransactionsState, NO_TRANSACTIONS, withAborted } from './cleaned-transactions.ts';
 import { allowsCompaction, type LogConfig } from '../../../common/config/topic/log-config.ts';
@@ -14,17 +14,21 @@ import type { CleanerConfig } from './cleaner-config.ts';
 import type {
   CleanerStep,
   CleanerStepResult,
+  CopyStep,
   StepProgress,
   StepSource,
   StepTarget,
 } from './cleaner-steps.ts';
 import { CLEANER_TASK } from './cleaner-task.ts';
 import type { CleanerThrottle } from './cleaner-throttle.ts';
+import { LastBatches } from './last-batches.ts';
 import { OFFSET_MAP_ENTRY_BYTES, type OffsetMapState } from './offset-map.ts';
 
 /** The most bytes to read in one step. */
 const STEP_BYTES = 8 * 1024 * 1024;
 const STEP_BYTES_MIN = 64 * 1024;
+/** A step gets so many aborted transactions, and those that are open at the last marker. */
+const STEP_ABORTS = 2048;
 /** With a rate limit, a step reads at most as much as the rate allows in this time. */
 const THROTTLED_STEP_SECONDS = 0.3;
 const BUFFER_BYTES_MIN = 64 * 1024;
@@ -33,6 +37,9 @@ const BUFFER_BYTES_MAX = 8 * 1024 * 1024;
 const MAP_BYTES_MAX = 0x7fff_ffff;
 /** Error codes of a full disk or of a deleted log. They do not take the log directory offline. */
 const HARMLESS_CODES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT', 'ENOENT', 'EMFILE', 'ENFILE']);
+
+/** The tables that all steps of the second pass share. */
+type Tables = Pick<CopyStep, 'map' | 'lastBatches'>;
 
 /** The sound segments at which a cleaning has failed once. */
 const failedSegments = new WeakSet<LogSegment>();
@@ -110,6 +117,8 @@ export class LogCleaning {
   private recordsKept = 0;
   /** The offset after the last tombstone or marker that the copy of the current group lacks; 0 if it has all. */
   private removedEnd: Offset = 0;
+  /** The transactions at the place that the current pass has reached. */
+  private transactions: CleanedTransactionsState = NO_TRANSACTIONS;
 
   constructor(tools: CleaningTools, log: UnifiedLog, range: CleanableRange) {
     const { ioBufferSize, threads } = tools.config;
@@ -133,10 +142,12 @@ export class LogCleaning {
     this.check();
     await this.auditTransactions();
     const map = await this.buildMap();
+    const lastBatches = await this.lastBatches(map);
+    this.transactions = NO_TRANSACTIONS;
     const endOffset = add64(map.latestOffset, 1);
     const segments = log.segments.overlapping(log.segments.first!.baseOffset, endOffset);
     for (const group of groupSegments(segments, range.firstUncleanableOffset, log.config))
-      await this.cleanGroup(group, map);
+      await this.cleanGroup(group, { map, lastBatches });
     // Sync the new names before the checkpoint is written. If a power failure restored old segments below the
     // checkpoint, their superseded records would never be removed.
     await this.step({ kind: 'syncNames', directory: log.directory });
@@ -235,20 +246,19 @@ export class LogCleaning {
     const { firstDirtyOffset, firstUncleanableOffset } = this.range;
     const map = this.newMap();
     const dirty = log.segments.overlapping(firstDirtyOffset, firstUncleanableOffset);
-    const aborted = await this.abortedTxns(firstDirtyOffset, firstUncleanableOffset);
-    let transactions = withAborted(NO_TRANSACTIONS, aborted);
     let clearMap = true;
     for (const [slot, segment] of dirty.entries()) {
-      const from = await this.floorPosition(segment, firstDirtyOffset);
+      let source = await this.sourceOf(segment, max64(segment.baseOffset, firstDirtyOffset));
       let isFull = false;
-      for (let source = this.sourceOf(segment, from); source.position < source.end && !isFull; ) {
+      while (source.position < source.end && !isFull) {
+        const { transactions } = this;
         const result = await this.step({ kind: 'map', map, clearMap, source, transactions });
         if (result.kind !== 'map') throw new Error(`a step gave '${result.kind}'`);
         clearMap = false;
         map.entries = result.entries;
         map.latestOffset = result.latestOffset;
-        ({ isFull, transactions } = result);
-        source = following(source, result);
+        isFull = result.isFull;
+        source = await this.following(segment, source, result);
       }
       if (isFull) break;
       // The segment may end with offsets that have no records. They count as mapped too.
@@ -264,23 +274,67 @@ export class LogCleaning {
     return map;
   }
 
-  private async abortedTxns(from: Offset, to: Offset): Promise<AbortedTxn[]> {
-    return this.log.collectAbortedTxns(from, to).finally(() => this.check());
+  /** A producer's last batch only moves forward during a cleaning, so an old answer keeps too much at worst. */
+  private async lastBatches({ secret }: OffsetMapState): Promise<OffsetMapState> {
+    const producers = [...this.log.activeProducers.values()];
+    const batches = LastBatches.withRoomFor(producers.length, secret);
+    await this.tools.environment.runtime.turns.background.each(
+      producers,
+      ({ producerId, producerEpoch, lastBatch }) =>
+        batches.add({ producerId, producerEpoch, lastOffset: lastBatch?.lastOffset }),
+    );
+    this.check();
+    return batches.state;
   }
 
-  private async floorPosition(segment: LogSegment, offset: Offset): Promise<number> {
+  /** Gives the next steps the aborted transactions of `segment` from `from` on. Returns their `abortsEnd`. */
+  private async takeAborts(segment: LogSegment, from: Offset): Promise<Offset> {
+    const { log } = this;
+    function* findEnd(index: TransactionIndex): ReadSteps<Offset> {
+      let end = log.segments.endOf(segment, log.logEndOffset);
+      const slot = (yield* index.countBelow(from)) + STEP_ABORTS;
+      if (slot < index.entries) yield* index.visit(slot, slot + 1, ({ lastOffset }) => (end = lastOffset));
+      // A corrupt entry must not keep the pass in its place.
+      return max64(end, add64(from, 1));
+    }
+    const end = await this.lookUp(
+      segment,
+      withTransactionIndex(this.tools.environment, log, segment, findEnd),
+    );
+    const aborted = await log.collectAbortedTxns(from, end).finally(() => this.check());
+    this.transactions = withAborted(this.transactions, aborted);
+    return end;
+  }
+
+  private async lookUp<Result>(segment: LogSegment, steps: ReadSteps<Result | undefined>): Promise<Result> {
     try {
-      return await runInTurns(segment.indexes.floorSteps(offset));
+      const result = await runInTurns(steps);
+      if (result !== undefined) return result;
     } catch (error) {
       this.check();
-      throw segment.deleted
-        ? new CleaningAbortedError('a segment was deleted')
-        : this.log.storageError(error);
+      if (!segment.deleted) throw this.log.storageError(error);
     }
+    throw new CleaningAbortedError('a segment was changed or deleted while it was compacted');
   }
 
-  private sourceOf(segment: LogSegment, position = 0): StepSource {
+  /** The source of the step that continues after `progress`. */
+  private async following(
+    segment: LogSegment,
+    source: StepSource,
+    progress: StepProgress,
+  ): Promise<StepSource> {
+    const { position, lowestOffset, needsAborts } = progress;
+    this.transactions = progress.transactions;
+    const abortsEnd = needsAborts ? await this.takeAborts(segment, source.abortsEnd) : source.abortsEnd;
+    return { ...source, position, lowestOffset, abortsEnd };
+  }
+
+  /** The source of the first step in `segment`. It begins with `from`, or a little before. */
+  private async sourceOf(segment: LogSegment, from = segment.baseOffset): Promise<StepSource> {
     const { bufferBytes } = this;
+    const position =
+      from > segment.baseOffset ? await this.lookUp(segment, segment.indexes.floorSteps(from)) : 0;
+    const abortsEnd = await this.takeAborts(segment, from);
     const throttled = this.tools.config.maxBytesPerSecond * THROTTLED_STEP_SECONDS;
     return {
       path: segment.log.path,
@@ -288,12 +342,13 @@ export class LogCleaning {
       end: segment.writtenBytes,
       lowestOffset: segment.baseOffset,
       nextSegmentOffset: this.log.segments.endOf(segment, this.log.logEndOffset),
+      abortsEnd,
       maxBytes: Math.max(STEP_BYTES_MIN, Math.min(STEP_BYTES, throttled)),
       bufferBytes,
     };
   }
 
-  private async cleanGroup(group: readonly LogSegment[], map: OffsetMapState): Promise<void> {
+  private async cleanGroup(group: readonly LogSegment[], tables: Tables): Promise<void> {
     const { log } = this;
     if (group.length === 1 && group[0]!.writtenBytes === 0) return;
     let target: StepTarget = {
@@ -305,7 +360,7 @@ export class LogCleaning {
     };
     this.removedEnd = 0;
     try {
-      for (const segment of group) target = await this.copy(segment, map, target);
+      for (const segment of group) target = await this.copy(segment, tables, target);
       await this.step({ kind: 'finish', target });
       if (this.removedEnd > 0) await log.removals.announce(this.removedEnd);
       this.check();
@@ -316,34 +371,27 @@ export class LogCleaning {
     }
   }
 
-  /** The transactions that are open at the end of the copied part of the log. */
-  private transactions: CleanedTransactionsState = NO_TRANSACTIONS;
-
-  private async copy(segment: LogSegment, map: OffsetMapState, before: StepTarget): Promise<StepTarget> {
+  private async copy(segment: LogSegment, tables: Tables, before: StepTarget): Promise<StepTarget> {
     const { log } = this;
     const endOffset = this.range.firstUncleanableOffset;
-    const end = log.segments.higher(segment.baseOffset)?.baseOffset ?? log.logEndOffset;
-    const aborted = await this.abortedTxns(segment.baseOffset, end);
-    const producers = lastOfProducers(log, segment.baseOffset, end);
     const nowMs = this.tools.environment.runtime.clock.wallMs();
     const { deleteRetentionMs } = log.config;
-    this.transactions = withAborted(this.transactions, aborted);
     let target = before;
-    for (let source = this.sourceOf(segment); source.position < source.end; ) {
+    for (let source = await this.sourceOf(segment); source.position < source.end; ) {
       const { transactions } = this;
       const result = await this.step({
         kind: 'copy',
-        ...{ map, source, endOffset, target, transactions, producers, nowMs, deleteRetentionMs },
+        ...tables,
+        ...{ source, endOffset, target, transactions, nowMs, deleteRetentionMs },
         keepsTombstones: this.tools.keepsTombstones,
         removalLimit: log.listener?.removalLimit?.(log),
       });
       if (result.kind !== 'copy') throw new Error(`a step gave '${result.kind}'`);
       target = result.target;
-      this.transactions = result.transactions;
       this.recordsRead += result.recordsRead;
       this.recordsKept += result.recordsKept;
       this.removedEnd = max64(this.removedEnd, result.removedEnd);
-      source = following(source, result);
+      source = await this.following(segment, source, result);
     }
     return target;
   }
@@ -373,22 +421,4 @@ export class LogCleaning {
       throw log.storageError(error);
     }
   }
-}
-
-function following(source: StepSource, { position, lowestOffset }: StepProgress): StepSource {
-  return { ...source, position, lowestOffset };
-}
-
-/**
- * Returns the last batches of the active producers that are in [`from`, `to`), and the producers of which only a marker
- * is left.
- */
-function lastOfProducers(log: UnifiedLog, from: Offset, to: Offset): LastOfProducer[] {
-  const found: LastOfProducer[] = [];
-  for (const { producerId, producerEpoch, lastBatch } of log.activeProducers.values()) {
-    const lastOffset = lastBatch?.lastOffset;
-    if (lastOffset === undefined || (lastOffset >= from && lastOffset < to))
-      found.push({ producerId, producerEpoch, lastOffset });
-  }
-  return found;
 }

@@ -3,12 +3,13 @@ import { MalformedError } from '../../../../../src/common/base/bytes/byte-reader
 import { INT64_MAX, type Offset } from '../../../../../src/common/base/int64.ts';
 import { prepareCodecs } from '../../../../../src/common/compression/codecs.ts';
 import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
-import { BatchFilter, type LastOfProducer } from '../../../../../src/broker/log/cleaner/batch-filter.ts';
+import { BatchFilter } from '../../../../../src/broker/log/cleaner/batch-filter.ts';
 import {
   CleanedTransactions,
   NO_TRANSACTIONS,
   withAborted,
 } from '../../../../../src/broker/log/cleaner/cleaned-transactions.ts';
+import { LastBatches, type LastOfProducer } from '../../../../../src/broker/log/cleaner/last-batches.ts';
 import { OFFSET_MAP_ENTRY_BYTES, OffsetMap } from '../../../../../src/broker/log/cleaner/offset-map.ts';
 import type { AbortedTxn } from '../../../../../src/broker/log/segment/transaction-index.ts';
 import {
@@ -44,10 +45,12 @@ function filterOf(setup: Setup = {}): BatchFilter {
   const map = new OffsetMap({ ...state, memory, latestOffset: setup.latestOffset ?? 1000 });
   for (const [key, offset] of Object.entries(setup.keys ?? {}))
     map.put(Buffer.from(key), 0, Buffer.byteLength(key), offset);
+  const lastBatches = LastBatches.withRoomFor(setup.producers?.length ?? 0, state.secret);
+  for (const last of setup.producers ?? []) lastBatches.add(last);
   return new BatchFilter({
     map,
     transactions: new CleanedTransactions(withAborted(NO_TRANSACTIONS, setup.aborted ?? [])),
-    producers: new Map((setup.producers ?? []).map(last => [last.producerId, last])),
+    lastBatches,
     nowMs: setup.nowMs ?? NOW_MS,
     deleteRetentionMs: setup.deleteRetentionMs ?? DELETE_RETENTION_MS,
   });
