@@ -1,6 +1,7 @@
 import { type Offset, parseInt64 } from '../../common/base/int64.ts';
 import type { Logger } from '../../common/base/logger.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
+import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import type { LogAppendInfo } from '../log/append/log-append-info.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import { type TopicPartition, topicPartitionKey } from '../log/topic-partition.ts';
@@ -35,6 +36,7 @@ import { ReplicaFetcherManager } from './follower/replica-fetcher-manager.ts';
 import type { ReplicaManagerOptions } from './replication-options.ts';
 import { RACK_AWARE_REPLICA_SELECTOR } from './fetch/replica-selector.ts';
 import { ReplicationQuota } from './replication-quota.ts';
+import { PostponedWork } from './postponed-work.ts';
 import { TopicTraffic } from './topic-traffic.ts';
 import {
   type TransactionalAppend,
@@ -75,6 +77,9 @@ const ERRORS_WITHOUT_LOG_START: ReadonlySet<number> = new Set([
 /** The delay before retrying an ISR proposal that the controller refused, in ms. */
 const ISR_RETRY_MS = 500;
 
+/** The most directories that a change of the metadata creates or renames before it counts as applied. */
+const CHANGE_DIRECTORIES_MAX = 200;
+
 interface HostedTopic {
   readonly id: Uuid;
   readonly name: string;
@@ -113,6 +118,12 @@ export class ReplicaManager {
   readonly moves: ReplicaAlterLogDirsManager;
   readonly unfit = new UnfitReplicas();
   private readonly preferredLogDirs = new PreferredLogDirs();
+  /** The replicas of new partitions that have no directory yet. A look-up by {@link partition} creates it at once. */
+  private readonly creations: PostponedWork;
+  /** The logs of closed replicas that still have to be deleted. */
+  private readonly deletions: PostponedWork;
+  /** See {@link CHANGE_DIRECTORIES_MAX}. */
+  private changedDirectories = 0;
 
   constructor(
     runtime: Runtime,
@@ -126,6 +137,8 @@ export class ReplicaManager {
     this.logger = logger;
     this.logManager = logManager;
     this.options = options;
+    this.creations = new PostponedWork(runtime.turns.answers);
+    this.deletions = new PostponedWork(runtime.turns.answers);
     const slots = config().int('max.incremental.fetch.session.cache.slots');
     this.fetchSessions = new FetchSessions(
       runtime.clock,
@@ -210,7 +223,9 @@ export class ReplicaManager {
     this.sickFollowersTimer?.cancel();
     this.alterPartitions.close();
     this.moves.shutdown();
+    this.creations.cancelAll();
     await this.fetchers.shutdown();
+    await this.deletions.done;
   }
 
   /** Applies a change of the broker's configuration. */
@@ -228,21 +243,25 @@ export class ReplicaManager {
   private checkIsrsLater(): void {
     const periodMs = Math.max(1, Math.floor(this.partitionContext.replicaLagTimeMaxMs() / 2));
     this.isrTimer = this.runtime.timers.after(Math.min(periodMs, 0x7fff_ffff), () => {
-      for (const partition of this.partitions()) {
+      this.checkEach(partition => {
         partition.maybeShrinkIsr();
         partition.maybeExpandIsrs();
-      }
+      });
       this.openIfThereIsRoom();
       this.checkIsrsLater();
     });
+  }
+
+  /** Producers may wait for these checks, so they do not queue behind the background work. */
+  private checkEach(check: (partition: Partition) => void): void {
+    void this.runtime.turns.answers.each(this.partitions(), check);
   }
 
   /** Takes the controller's advice on the ISRs; null if it gives none. See `PartitionIsr.maybeShrinkIsr`. */
   onAdvice(advice: HealthAdvice | null): void {
     const hasRecovered = this.advice?.sickBrokers.some(id => advice?.sickBrokers.includes(id) !== true);
     this.advice = advice;
-    if (hasRecovered && advice !== null)
-      for (const partition of this.partitions()) partition.maybeExpandIsrs();
+    if (hasRecovered && advice !== null) this.checkEach(partition => partition.maybeExpandIsrs());
     this.checkSickFollowers();
   }
 
@@ -250,7 +269,7 @@ export class ReplicaManager {
     const { advice } = this;
     this.sickFollowersTimer?.cancel();
     if (advice === null || advice.sickBrokers.length === 0) return;
-    for (const partition of this.partitions()) partition.maybeShrinkIsr();
+    this.checkEach(partition => partition.maybeShrinkIsr());
     const periodMs = Math.ceil(sickLagMaxMs(advice) / 2);
     this.sickFollowersTimer = this.runtime.timers.after(periodMs, () => this.checkSickFollowers());
   }
@@ -284,7 +303,15 @@ export class ReplicaManager {
 
   /** The replica here; undefined if this broker has none. */
   partition(topic: string, partition: number): Partition | undefined {
-    return this.topics.get(topic)?.partitions.get(partition);
+    const found = this.topics.get(topic)?.partitions.get(partition);
+    return (
+      found ?? (this.creations.finish({ topic, partition }) ? this.partition(topic, partition) : undefined)
+    );
+  }
+
+  /** Resolves when the log directories hold exactly the replicas that the metadata has assigned so far. */
+  async whenApplied(): Promise<void> {
+    await Promise.all([this.creations.done, this.deletions.done]);
   }
 
   /** The replica here. Throws UNKNOWN_TOPIC_OR_PARTITION, or NOT_LEADER_OR_FOLLOWER if it is on other brokers only. */
@@ -504,6 +531,7 @@ export class ReplicaManager {
     changed: Iterable<TopicImage>,
     deleted: Iterable<{ readonly id: Uuid; readonly name: string }>,
   ): void {
+    this.changedDirectories = 0;
     for (const { id, name } of deleted) {
       const topic = this.topics.get(name);
       if (topic !== undefined && topic.id === id) this.deleteTopic(topic);
@@ -513,47 +541,61 @@ export class ReplicaManager {
 
   /** Rechecks the partitions after brokers have registered, left or been fenced: followers may now join ISRs. */
   onBrokersChanged(): void {
-    for (const partition of this.partitions()) partition.onBrokersChanged();
+    this.checkEach(partition => partition.onBrokersChanged());
     this.fetchers.onBrokersChanged();
   }
 
   private applyTopic(image: TopicImage): void {
-    let topic = this.topics.get(image.name);
-    if (topic !== undefined && topic.id !== image.id) {
-      this.deleteTopic(topic);
-      topic = undefined;
-    }
+    const topic = this.topics.get(image.name);
+    if (topic !== undefined && topic.id !== image.id) this.deleteTopic(topic);
     const config = this.options.topicConfig(image.name);
-    const { brokerId } = this.options;
     for (let index = 0; index < image.partitions.length; index++) {
-      const registration = image.partitions[index]!;
-      let partition = topic?.partitions.get(index);
-      if (!registration.replicas.includes(brokerId)) {
-        if (partition !== undefined) this.removePartition(topic!, partition);
-        continue;
-      }
-      if (config.remoteStorageEnable && !this.logManager.hasTier && partition?.log !== undefined) {
-        // Tiered storage was switched on. The replica that takes its place is offline: see openLog.
-        this.closePartition(partition);
-        partition = undefined;
-      }
-      // Metadata images share unchanged objects, so an identity check is enough.
-      if (partition?.registration === registration && partition.log !== undefined) continue;
-      topic ??= { id: image.id, name: image.name, partitions: new Map(), traffic: new TopicTraffic() };
-      this.topics.set(image.name, topic);
-      if (partition === undefined) {
-        const topicPartition: TopicPartition = { topic: topic.name, partition: index };
-        partition = new Partition(
-          topicPartition,
-          topic.id,
-          this.partitionContext,
-          registration,
-          topic.traffic,
-        );
-        topic.partitions.set(index, partition);
-      }
-      this.applyPartition(partition, registration, () => this.openLog(partition, registration, config));
+      if (this.isNewHere(image, index) && ++this.changedDirectories > CHANGE_DIRECTORIES_MAX)
+        this.createLater(image, index);
+      else this.applyReplica(image, index, config);
     }
+  }
+
+  /** Whether the partition is unchanged since its creation, and needs a directory on this broker. */
+  private isNewHere({ id, name, partitions }: TopicImage, index: number): boolean {
+    const { partitionEpoch, replicas } = partitions[index]!;
+    if (partitionEpoch !== 0 || !replicas.includes(this.options.brokerId)) return false;
+    if (this.topics.get(name)?.partitions.has(index) === true) return false;
+    const log = this.logManager.getLog({ topic: name, partition: index });
+    return log === undefined || (log.topicId ?? id) !== id;
+  }
+
+  private createLater({ id, name }: TopicImage, index: number): void {
+    this.creations.add({ topic: name, partition: index }, () => {
+      const image = this.options.metadata().topics.topicById(id);
+      if (image !== undefined) this.applyReplica(image, index, this.options.topicConfig(name));
+    });
+  }
+
+  private applyReplica(image: TopicImage, index: number, config: LogConfig): void {
+    const registration = image.partitions[index]!;
+    let topic = this.topics.get(image.name);
+    let partition = topic?.partitions.get(index);
+    if (!registration.replicas.includes(this.options.brokerId)) {
+      if (partition !== undefined) this.removePartition(topic!, partition);
+      return;
+    }
+    if (config.remoteStorageEnable && !this.logManager.hasTier && partition?.log !== undefined) {
+      // Tiered storage was switched on. The replica that takes its place is offline: see openLog.
+      this.closePartition(partition);
+      partition = undefined;
+    }
+    // Metadata images share unchanged objects, so an identity check is enough.
+    if (partition?.registration === registration && partition.log !== undefined) return;
+    topic ??= { id: image.id, name: image.name, partitions: new Map(), traffic: new TopicTraffic() };
+    this.topics.set(image.name, topic);
+    if (partition === undefined) {
+      const topicPartition: TopicPartition = { topic: topic.name, partition: index };
+      this.deletions.finish(topicPartition);
+      partition = new Partition(topicPartition, topic.id, this.partitionContext, registration, topic.traffic);
+      topic.partitions.set(index, partition);
+    }
+    this.applyPartition(partition, registration, () => this.openLog(partition, registration, config));
   }
 
   private applyPartition(
@@ -586,11 +628,7 @@ export class ReplicaManager {
    * Opens the log in the directory that the metadata assigns, if that directory is online. If the assigned directory
    * may be a failed one, it may still hold the log, so no empty log is created elsewhere.
    */
-  private openLog(
-    partition: Partition,
-    registration: PartitionRegistration,
-    config: ReturnType<ReplicaManagerOptions['topicConfig']>,
-  ): UnifiedLog {
+  private openLog(partition: Partition, registration: PartitionRegistration, config: LogConfig): UnifiedLog {
     const { logManager } = this;
     const { topicPartition, topicId } = partition;
     if (config.remoteStorageEnable && !logManager.hasTier) {
@@ -662,7 +700,10 @@ export class ReplicaManager {
     if (topic.partitions.size === 0) this.topics.delete(topic.name);
     this.closePartition(partition);
     this.unfit.withdraw(topic.id, partition.topicPartition.partition);
-    this.logManager.asyncDelete(partition.topicPartition);
+    const deleteLog = (): void => this.logManager.asyncDelete(partition.topicPartition);
+    if (++this.changedDirectories > CHANGE_DIRECTORIES_MAX)
+      this.deletions.add(partition.topicPartition, deleteLog);
+    else deleteLog();
   }
 
   private closePartition(partition: Partition): void {

@@ -51,10 +51,22 @@ export interface PartitionOffset {
 /** No topic can have this name. */
 const CHECKSUM_TOPIC = '#crc32c';
 
-function checksumEntry(entries: readonly string[]): string {
-  const bytes = Buffer.from(entries.map(entry => `${entry}\n`).join(''));
-  return `${CHECKSUM_TOPIC} 0 ${crc32c(bytes, 0, bytes.length)}`;
+/** Lines are gathered in a string of about this length before they are encoded. */
+const CHUNK_LENGTH = 16 * 1024;
+
+function checksumEntry(lines: Buffer): string {
+  return `${CHECKSUM_TOPIC} 0 ${crc32c(lines)}`;
 }
+
+/** The indexes of partitions by their topic. */
+type Partitions = Map<string, Set<number>>;
+
+function addTo(partitions: Partitions, { topic, partition }: TopicPartition): void {
+  if (partitions.get(topic)?.add(partition) === undefined) partitions.set(topic, new Set([partition]));
+}
+
+/** Gives a checkpoint one entry. */
+export type AddOffset = (topicPartition: TopicPartition, offset: Offset) => void;
 
 /**
  * A checkpoint file with one offset for each partition. An entry is `topic partition offset`. The last one is
@@ -66,12 +78,16 @@ export class OffsetCheckpointFile {
   /** Whether the file had a checksum when it was read. If not, another program has written it, or it is empty. */
   hadChecksum = false;
   private readonly disk: Disk;
+  private readonly isOptional: boolean;
   private readonly file: ReplacedFile;
-  private written: string | undefined;
-  private keys = new Set<string>();
+  private written: Buffer | undefined;
+  /** The partitions that the file may name after a crash. */
+  private named: Partitions = new Map();
   private readonly kept = new Map<string, PartitionOffset>();
 
-  constructor(disk: Disk, path: string) {
+  /** An optional file is not created without entries. */
+  constructor(disk: Disk, path: string, { isOptional = false } = {}) {
+    this.isOptional = isOptional;
     this.disk = disk;
     this.path = path;
     this.file = new ReplacedFile(disk, path);
@@ -90,7 +106,7 @@ export class OffsetCheckpointFile {
     const entries: [string, Offset][] = [];
     const lines = CheckpointFile.read(this.disk, this.path) ?? [];
     this.hadChecksum = lines.at(-1)?.startsWith(`${CHECKSUM_TOPIC} `) === true;
-    if (this.hadChecksum && lines.pop() !== checksumEntry(lines))
+    if (this.hadChecksum && lines.pop() !== checksumEntry(Buffer.from([...lines, ''].join('\n'))))
       throw new CorruptCheckpointError(this.path, 'its checksum is wrong');
     for (const line of lines) {
       const [topic, partition, text, ...rest] = line.trim().split(/\s+/);
@@ -103,9 +119,10 @@ export class OffsetCheckpointFile {
       ) {
         throw new CorruptCheckpointError(this.path, `'${line}' is not an entry`);
       }
-      entries.push([topicPartitionKey({ topic, partition: Number(partition) }), offset]);
+      const topicPartition = { topic, partition: Number(partition) };
+      entries.push([topicPartitionKey(topicPartition), offset]);
+      addTo(this.named, topicPartition);
     }
-    this.keys = new Set(entries.map(([key]) => key));
     return entries;
   }
 
@@ -114,33 +131,41 @@ export class OffsetCheckpointFile {
     this.kept.set(`${topicPartitionKey(entry.topicPartition)} ${entry.offset}`, entry);
   }
 
-  /** Whether the file had any entry when it was last read or written. */
-  get isWritten(): boolean {
-    return this.keys.size > 0;
-  }
-
-  /** Whether the file had an entry for the partition when it was last read or written. */
-  names(topicPartition: TopicPartition): boolean {
-    return this.keys.has(topicPartitionKey(topicPartition));
+  /** Whether the file has an entry for the partition, or a write that is under way gives it one. */
+  names({ topic, partition }: TopicPartition): boolean {
+    return this.named.get(topic)?.has(partition) === true;
   }
 
   /**
-   * Replaces the file with the offsets that `offsetsNow` returns once the previous write is done; skips the write if
-   * they are the same. Resolves when the file is on disk and `onWritten` was called. See {@link ReplacedFile.replace}.
+   * Replaces the file with the offsets that `collect` adds once the previous write is done; skips the write if they are
+   * the same. Resolves when the file is on disk and `onWritten` was called. See {@link ReplacedFile.replace}.
    */
-  write(offsetsNow: () => Iterable<PartitionOffset>, onWritten: () => void = () => {}): Promise<void> {
-    return this.file.replace(() => {
-      const { content, text, keys } = formatOffsets([...offsetsNow(), ...this.kept.values()]);
-      if (text === this.written) {
+  write(collect: (add: AddOffset) => Promise<void>, onWritten: () => void = () => {}): Promise<void> {
+    return this.file.replace(async () => {
+      const named: Partitions = new Map();
+      const chunks: Buffer[] = [];
+      let [text, count] = ['', 0];
+      const add: AddOffset = (topicPartition, offset) => {
+        addTo(named, topicPartition);
+        // Until the write is confirmed, a crash can leave either the old or the new file.
+        addTo(this.named, topicPartition);
+        count++;
+        text += `${topicPartition.topic} ${topicPartition.partition} ${offset}\n`;
+        if (text.length < CHUNK_LENGTH) return;
+        chunks.push(Buffer.from(text));
+        text = '';
+      };
+      await collect(add);
+      for (const { topicPartition, offset } of this.kept.values()) add(topicPartition, offset);
+      const content = withChecksum(Buffer.concat([...chunks, Buffer.from(text)]), count);
+      if (this.written?.equals(content) || (this.isOptional && this.named.size === 0)) {
         onWritten();
         return undefined;
       }
-      // Until the write is confirmed, a crash can leave either the old or the new file.
       this.written = undefined;
-      this.keys = new Set([...this.keys, ...keys]);
       const onReplaced = (): void => {
-        this.written = text;
-        this.keys = keys;
+        this.written = content;
+        this.named = named;
         onWritten();
       };
       return { content, onReplaced };
@@ -148,14 +173,7 @@ export class OffsetCheckpointFile {
   }
 }
 
-function formatOffsets(offsets: Iterable<PartitionOffset>) {
-  const entries: string[] = [];
-  const keys = new Set<string>();
-  for (const { topicPartition, offset } of offsets) {
-    keys.add(topicPartitionKey(topicPartition));
-    entries.push(`${topicPartition.topic} ${topicPartition.partition} ${offset}`);
-  }
-  if (entries.length > 0) entries.push(checksumEntry(entries));
-  const content = CheckpointFile.format(entries);
-  return { content, text: content.toString('latin1'), keys };
+function withChecksum(lines: Buffer, count: number): Buffer {
+  if (count === 0) return CheckpointFile.format([]);
+  return Buffer.concat([Buffer.from(`0\n${count + 1}\n`), lines, Buffer.from(`${checksumEntry(lines)}\n`)]);
 }

@@ -34,19 +34,18 @@ export function describeLogDir(
   disk: Disk,
   { path, state }: LogDirectory,
   directoryId: Uuid | undefined,
-  registry: LogRegistry,
+  logs: readonly LogDescription[],
 ): LogDirDescription {
   if (!state.isOffline) {
     try {
       const { totalBytes, usableBytes } = disk.spaceSync(path);
-      const logs = [...registry.currentIn(path), ...registry.futureIn(path)];
       return {
         logDir: path,
         directoryId,
         errorCode: Errors.NONE,
         totalBytes,
         usableBytes,
-        logs: logs.map(log => describe(log, registry)),
+        logs,
       };
     } catch (error) {
       state.fail(error as Error);
@@ -56,7 +55,7 @@ export function describeLogDir(
   return { logDir: path, directoryId, errorCode, totalBytes: -1, usableBytes: -1, logs: [] };
 }
 
-function describe(log: UnifiedLog, registry: LogRegistry): LogDescription {
+export function describeLog(log: UnifiedLog, registry: LogRegistry): LogDescription {
   const { topicPartition, isFuture, sizeInBytes } = log;
   const end = isFuture ? (registry.get(topicPartition)?.logEndOffset ?? 0) : log.highWatermark;
   const offsetLag = Math.max(0, diff64(end, log.logEndOffset));

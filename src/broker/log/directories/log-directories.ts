@@ -2,6 +2,7 @@ import type { BrokerEpoch } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { LockedError } from '../../../common/runtime/runtime.ts';
+import type { LoopShare } from '../../../common/runtime/turn-budget.ts';
 import type { DirectoryLanes } from '../disk/directory-lanes.ts';
 import { LogDirectory } from './log-directory.ts';
 import type { LogRegistry } from './log-registry.ts';
@@ -26,13 +27,14 @@ export class LogDirectories {
 
   /**
    * `minFreeBytes` returns the current `log.dirs.min.free.bytes`. `onFailure` is given the number of working
-   * directories.
+   * directories. Checkpoints are made in the time of `share`.
    */
   constructor(
     disk: DirectoryLanes,
     logger: Logger,
     paths: readonly string[],
     registry: LogRegistry,
+    share: LoopShare,
     minFreeBytes: () => number,
     onFailure?: (logDir: string, error: Error, remaining: number) => void,
   ) {
@@ -49,6 +51,7 @@ export class LogDirectories {
           minFreeBytes,
           error => this.onFailed(path, error),
           disk.laneOf(path),
+          visit => registry.eachCheckpointed(path, share, visit),
         ),
     );
   }
@@ -154,19 +157,12 @@ export class LogDirectories {
    */
   async checkpoint(kind: CheckpointKind, logDirs?: ReadonlySet<string>): Promise<void> {
     const directories = this.all.filter(({ path }) => logDirs?.has(path) !== false);
-    await Promise.all(
-      directories.map(directory =>
-        this.guardedAside(directory, () =>
-          directory[kind](() => this.registry.checkpointedIn(directory.path)),
-        ),
-      ),
-    );
+    await Promise.all(directories.map(directory => this.guardedAside(directory, () => directory[kind]())));
   }
 
   /** Writes all checkpoints of one log directory. See {@link checkpoint}. */
   writeCheckpoints(directory: LogDirectory): Promise<void> {
-    const logsNow = () => this.registry.checkpointedIn(directory.path);
-    return this.guardedAside(directory, () => directory.writeCheckpoints(logsNow));
+    return this.guardedAside(directory, () => directory.writeCheckpoints());
   }
 
   /**

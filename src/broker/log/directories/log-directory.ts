@@ -1,7 +1,7 @@
-import { INT64_MAX, max64, parseInt64, type BrokerEpoch, type Offset } from '../../../common/base/int64.ts';
+import { INT64_MAX, parseInt64, type BrokerEpoch, type Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { Disk, DiskLock } from '../../../common/runtime/runtime.ts';
-import { CorruptCheckpointError, OffsetCheckpointFile, type PartitionOffset } from './checkpoint-file.ts';
+import { CorruptCheckpointError, OffsetCheckpointFile, type AddOffset } from './checkpoint-file.ts';
 import type { DirectoryLane } from '../disk/directory-lane.ts';
 import { LogDirSpace } from '../disk/log-dir-space.ts';
 import { LogDirectoryState } from '../log-environment.ts';
@@ -33,6 +33,9 @@ function shapeEntry(field: keyof LogShape, { topic, partition }: TopicPartition)
   return { topic: `#${field}/${topic}`, partition };
 }
 
+/** Calls `visit` for each log of a log directory, in as many turns of the event loop as that takes. */
+export type EachLog = (visit: (log: UnifiedLog) => void) => Promise<void>;
+
 /** One of `log.dirs`: its lock, its checkpoints and its clean-shutdown marker. */
 export class LogDirectory {
   readonly path: string;
@@ -47,12 +50,15 @@ export class LogDirectory {
   /** The number of partitions in the directory. New ones go where it is lowest. */
   partitions = 0;
   checkpointsAreStale = false;
+  /** Resolves when the directories of deleted partitions that are due have been removed. */
+  removals = Promise.resolve();
   /** The cleaner checkpoint was corrupt at start, so any log may have been compacted. */
   hasLostCleanerOffsets = false;
   /** The checkpoint of the log start offsets was missing or corrupt at start. */
   hasLostStartOffsets = false;
 
   private readonly disk: Disk;
+  private readonly eachLog: EachLog;
   private readonly logger: Logger;
   private readonly recoveryPoints: OffsetCheckpointFile;
   private readonly logStartOffsets: OffsetCheckpointFile;
@@ -69,7 +75,9 @@ export class LogDirectory {
     minFreeBytes: () => number,
     onFailure: (error: Error) => void,
     lane: DirectoryLane,
+    eachLog: EachLog,
   ) {
+    this.eachLog = eachLog;
     this.disk = disk;
     this.logger = logger;
     this.path = path;
@@ -78,8 +86,12 @@ export class LogDirectory {
     this.recoveryPoints = new OffsetCheckpointFile(disk, `${path}/${RECOVERY_POINT_CHECKPOINT}`);
     this.logStartOffsets = new OffsetCheckpointFile(disk, `${path}/${LOG_START_OFFSET_CHECKPOINT}`);
     this.highWatermarks = new OffsetCheckpointFile(disk, `${path}/${HIGH_WATERMARK_CHECKPOINT}`);
-    this.cleanerOffsets = new OffsetCheckpointFile(disk, `${path}/${CLEANER_OFFSET_CHECKPOINT}`);
-    this.lossEpochs = new OffsetCheckpointFile(disk, `${path}/${LOSS_EPOCH_CHECKPOINT}`);
+    this.cleanerOffsets = new OffsetCheckpointFile(disk, `${path}/${CLEANER_OFFSET_CHECKPOINT}`, {
+      isOptional: true,
+    });
+    this.lossEpochs = new OffsetCheckpointFile(disk, `${path}/${LOSS_EPOCH_CHECKPOINT}`, {
+      isOptional: true,
+    });
   }
 
   get isLocked(): boolean {
@@ -179,70 +191,71 @@ export class LogDirectory {
     }
   }
 
-  // The methods below take `logsNow`, which returns the logs when the checkpoint is written, possibly later than the
-  // call. The promises resolve when the checkpoint is on disk, and reject with a `DiskError`.
+  // The methods below read each log at some moment after their call. The promises resolve when the checkpoint is on
+  // disk, and reject with a `DiskError`.
 
-  writeRecoveryPoints(logsNow: () => readonly UnifiedLog[]): Promise<void> {
-    const written: (readonly [log: UnifiedLog, offset: Offset])[] = [];
-    const offsetsNow = (): PartitionOffset[] =>
-      logsNow().flatMap(log => {
-        const { topicPartition, recoveryPoint } = log;
-        written.push([log, recoveryPoint]);
-        // Until the write is confirmed, a crash can leave either recovery point on disk. Remember the higher one.
-        log.checkpointedRecoveryPoint = max64(log.checkpointedRecoveryPoint, recoveryPoint);
-        return [{ topicPartition, offset: recoveryPoint }, ...shapeEntriesOf(log)];
-      });
-    return this.recoveryPoints.write(offsetsNow, () => {
-      for (const [log, offset] of written) log.checkpointedRecoveryPoint = offset;
+  private write(
+    file: OffsetCheckpointFile,
+    addEntries: (log: UnifiedLog, add: AddOffset) => void,
+    onWritten?: () => void,
+  ): Promise<void> {
+    return file.write(add => this.eachLog(log => addEntries(log, add)), onWritten);
+  }
+
+  writeRecoveryPoints(): Promise<void> {
+    const lowered: (readonly [log: UnifiedLog, offset: Offset])[] = [];
+    const addEntries = (log: UnifiedLog, add: AddOffset): void => {
+      const { topicPartition, recoveryPoint } = log;
+      // Until the write is confirmed, a crash can leave either recovery point on disk. Remember the higher one.
+      if (recoveryPoint < log.checkpointedRecoveryPoint) lowered.push([log, recoveryPoint]);
+      else log.checkpointedRecoveryPoint = recoveryPoint;
+      add(topicPartition, recoveryPoint);
+      addShape(log, add);
+    };
+    return this.write(this.recoveryPoints, addEntries, () => {
+      for (const [log, offset] of lowered) log.checkpointedRecoveryPoint = offset;
     });
   }
 
   /** Writes the log start offsets of tiered logs, and of the logs whose first segment on disk does not show it. */
-  writeLogStartOffsets(logsNow: () => readonly UnifiedLog[]): Promise<void> {
+  writeLogStartOffsets(): Promise<void> {
     const written: (readonly [log: UnifiedLog, offset: Offset])[] = [];
-    const offsetsNow = (): PartitionOffset[] => {
-      for (const log of logsNow()) {
-        const { logStartOffset } = log;
-        if (log.isTiered || log.isSyncingStart || logStartOffset !== log.segments.first!.baseOffset)
-          written.push([log, logStartOffset]);
-        else log.checkpointedStartOffset = undefined;
-      }
-      return written.map(([{ topicPartition }, offset]) => ({ topicPartition, offset }));
+    const addEntries = (log: UnifiedLog, add: AddOffset): void => {
+      const { logStartOffset } = log;
+      if (log.isTiered || log.isSyncingStart || logStartOffset !== log.segments.first!.baseOffset) {
+        written.push([log, logStartOffset]);
+        add(log.topicPartition, logStartOffset);
+      } else log.checkpointedStartOffset = undefined;
     };
-    return this.logStartOffsets.write(offsetsNow, () => {
+    return this.write(this.logStartOffsets, addEntries, () => {
       for (const [log, offset] of written) log.checkpointedStartOffset = offset;
     });
   }
 
   /** Also writes the loss epochs, if there are any. */
-  async writeHighWatermarks(logsNow: () => readonly UnifiedLog[]): Promise<void> {
-    const offsetsNow = (): PartitionOffset[] =>
-      logsNow().map(log => ({ topicPartition: log.topicPartition, offset: log.highWatermark }));
-    await Promise.all([this.highWatermarks.write(offsetsNow), this.writeLossEpochs(logsNow)]);
+  async writeHighWatermarks(): Promise<void> {
+    await Promise.all([
+      this.write(this.highWatermarks, (log, add) => add(log.topicPartition, log.highWatermark)),
+      this.write(this.lossEpochs, (log, add) => {
+        for (const epoch of log.lossEpochs) add(log.topicPartition, Number(epoch));
+      }),
+    ]);
   }
 
-  private async writeLossEpochs(logsNow: () => readonly UnifiedLog[]): Promise<void> {
-    if (!this.lossEpochs.isWritten && logsNow().every(log => log.lossEpochs.length === 0)) return;
-    await this.lossEpochs.write(() =>
-      logsNow().flatMap(({ topicPartition, lossEpochs }) =>
-        lossEpochs.map((offset: number) => ({ topicPartition, offset })),
-      ),
-    );
+  writeCleanerOffsets(): Promise<void> {
+    return this.write(this.cleanerOffsets, (log, add) => {
+      if (log.cleanerCheckpoint !== undefined) add(log.topicPartition, log.cleanerCheckpoint);
+    });
   }
 
-  async writeCleanerOffsets(logsNow: () => readonly UnifiedLog[]): Promise<void> {
-    const offsetsNow = (): PartitionOffset[] => cleanerOffsetsOf(logsNow());
-    if (this.cleanerOffsets.isWritten || offsetsNow().length > 0) await this.cleanerOffsets.write(offsetsNow);
-  }
-
-  async writeCheckpoints(logsNow: () => readonly UnifiedLog[]): Promise<void> {
+  async writeCheckpoints(): Promise<void> {
     this.checkpointsAreStale = false;
     try {
       await Promise.all([
-        this.writeRecoveryPoints(logsNow),
-        this.writeLogStartOffsets(logsNow),
-        this.writeHighWatermarks(logsNow),
-        this.writeCleanerOffsets(logsNow),
+        this.writeRecoveryPoints(),
+        this.writeLogStartOffsets(),
+        this.writeHighWatermarks(),
+        this.writeCleanerOffsets(),
       ]);
     } catch (error) {
       // The disk may have been full. The checkpoints still have to be written.
@@ -279,20 +292,11 @@ export class LogDirectory {
   }
 }
 
-function shapeEntriesOf(log: UnifiedLog): PartitionOffset[] {
+function addShape(log: UnifiedLog, add: AddOffset): void {
   const { topicPartition, segments, damage, cleanerCheckpoint, stagedEndOffset } = log;
   const firstOffset = segments.first!.baseOffset;
   // The gaps of compaction must stay known if the cleaner checkpoint gets lost.
   const gapsEnd = cleanerCheckpoint === undefined ? damage.gaps.end : stagedEndOffset;
-  return [
-    { topicPartition: shapeEntry('firstOffset', topicPartition), offset: firstOffset },
-    { topicPartition: shapeEntry('gapsEnd', topicPartition), offset: gapsEnd > firstOffset ? gapsEnd : 0 },
-  ].filter(({ offset }) => offset > 0);
-}
-
-function cleanerOffsetsOf(logs: readonly UnifiedLog[]): PartitionOffset[] {
-  const entries: PartitionOffset[] = [];
-  for (const { topicPartition, cleanerCheckpoint } of logs)
-    if (cleanerCheckpoint !== undefined) entries.push({ topicPartition, offset: cleanerCheckpoint });
-  return entries;
+  if (firstOffset > 0) add(shapeEntry('firstOffset', topicPartition), firstOffset);
+  if (gapsEnd > firstOffset) add(shapeEntry('gapsEnd', topicPartition), gapsEnd);
 }

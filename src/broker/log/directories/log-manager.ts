@@ -15,7 +15,12 @@ import type { DescriptorLimits } from '../disk/descriptor-cache.ts';
 import { DirectoryLanes } from '../disk/directory-lanes.ts';
 import { IndexMemory } from '../segment/index-memory.ts';
 import { FutureLogs } from './future-logs.ts';
-import { describeLogDir, type LogDirDescription } from './log-dir-description.ts';
+import {
+  describeLog,
+  describeLogDir,
+  type LogDescription,
+  type LogDirDescription,
+} from './log-dir-description.ts';
 import { type CheckpointKind, LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { loadLogDirectory } from './log-directory-loader.ts';
@@ -168,6 +173,7 @@ export class LogManager {
       logger,
       options.logDirs,
       this.registry,
+      runtime.turns.answers,
       options.minFreeBytes ?? (() => 0),
       options.onLogDirFailure,
     );
@@ -460,8 +466,10 @@ export class LogManager {
   ): void {
     this.scheduler.after(delayMs, () => {
       before();
-      if (directory.state.isOffline) return;
-      this.environment.disk.removeTree(path).catch((error: Error) => directory.state.fail(error));
+      // One at a time: the timers of a large topic end together, and appends need the same threads.
+      directory.removals = directory.removals
+        .then(() => (this.stopped || directory.state.isOffline ? undefined : this.disk.removeTree(path)))
+        .catch((error: Error) => directory.state.fail(error));
     });
   }
 
@@ -529,10 +537,16 @@ export class LogManager {
     return this.directories.previousBrokerEpoch;
   }
 
-  describeLogDirs(): LogDirDescription[] {
-    const { disk } = this.environment;
-    return this.directories.all.map(directory =>
-      describeLogDir(disk, directory, this.directoryIdOf(directory.path), this.registry),
+  /** Describes the log directories with the logs of `partitions`, or with all their logs. */
+  async describeLogDirs(partitions?: Iterable<TopicPartition>): Promise<LogDirDescription[]> {
+    const { directories, registry } = this;
+    const { answers } = this.runtime.turns;
+    const logs = new Map(directories.all.map(({ path }) => [path, [] as LogDescription[]]));
+    const add = (log: UnifiedLog) => logs.get(log.logDirectory)?.push(describeLog(log, registry));
+    if (partitions === undefined) await answers.each(registry.all(), add);
+    else await answers.each(partitions, partition => registry.ofPartition(partition).forEach(add));
+    return directories.all.map(directory =>
+      describeLogDir(this.disk, directory, this.directoryIdOf(directory.path), logs.get(directory.path)!),
     );
   }
 
@@ -579,7 +593,10 @@ export class LogManager {
 
   /** Applies `flush.ms`: fsyncs the logs whose last fsync is longer ago than that. */
   async flushDirtyLogs(): Promise<void> {
+    const { background } = this.runtime.turns;
+    const isOver = background.begin();
     for (const log of [...this.registry.current]) {
+      if (isOver()) await background.next();
       if (this.stopped) return;
       const waitedMs = this.runtime.clock.monotonicMs() - log.lastFlushTimeMs;
       if (log.isOffline || !log.isDirty || waitedMs < log.config.flushMs) continue;
@@ -704,7 +721,7 @@ export class LogManager {
     if (failed || !this.started) return;
     await this.directories.guardedAside(directory, async () => {
       await directory.state.names.sync(this.environment.disk);
-      await directory.writeCheckpoints(() => this.registry.checkpointedIn(directory.path));
+      await directory.writeCheckpoints();
       await directory.writeCleanShutdownMarker(brokerEpoch, this.registry.checkpointedIn(directory.path));
     });
   }

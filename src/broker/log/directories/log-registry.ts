@@ -1,3 +1,4 @@
+import type { LoopShare } from '../../../common/runtime/turn-budget.ts';
 import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 
@@ -84,6 +85,20 @@ export class LogRegistry {
   /** The logs that have entries in the checkpoints of a log directory. */
   checkpointedIn(logDir: string): UnifiedLog[] {
     return [...this.currentIn(logDir), ...this.duplicateLogs.filter(log => log.logDirectory === logDir)];
+  }
+
+  /**
+   * Visits the logs of {@link checkpointedIn} in the time of `share`. A log is never visited after its removal, because
+   * its offsets would count for a new partition of the same name.
+   */
+  async eachCheckpointed(logDir: string, share: LoopShare, visit: (log: UnifiedLog) => void): Promise<void> {
+    const isOver = share.begin();
+    // A duplicate may become the current log during a pause, so the duplicates come first.
+    for (const log of this.duplicateLogs) if (log.logDirectory === logDir) visit(log);
+    for (const log of this.currentLogs.values()) {
+      if (log.logDirectory === logDir) visit(log);
+      if (isOver()) await share.next();
+    }
   }
 
   allIn(logDir: string): UnifiedLog[] {

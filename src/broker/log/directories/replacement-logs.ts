@@ -120,7 +120,7 @@ export class ReplacementLogs {
     if (this.owner.isCleaning(current)) return false;
     current.cleanerCheckpoint = 0;
     try {
-      await directory.writeCleanerOffsets(() => this.registry.checkpointedIn(directory.path));
+      await directory.writeCleanerOffsets();
     } catch (error) {
       throw directory.state.roomError(error);
     }

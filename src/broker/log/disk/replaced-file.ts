@@ -11,6 +11,8 @@ export interface NextContent {
   readonly isDirectoryGone?: () => boolean;
 }
 
+type ContentSource = () => NextContent | undefined | Promise<NextContent | undefined>;
+
 /**
  * A small file that is replaced atomically: after a crash it has either the old or the new content. Files are opened
  * and renamed on the event loop, so that nothing can happen in between. Only {@link replaceNow} blocks the loop until
@@ -42,7 +44,7 @@ export class ReplacedFile {
    * `undefined` leaves the file unchanged. Resolves when the new content is on disk. Calls that arrive during another
    * replacement share the next one. Rejects with a `DiskError`.
    */
-  replace(contentNow: () => NextContent | undefined): Promise<void> {
+  replace(contentNow: ContentSource): Promise<void> {
     if (this.next !== undefined) return this.next;
     if (this.writing === undefined) return this.begin(contentNow);
     const next = this.writing
@@ -57,7 +59,7 @@ export class ReplacedFile {
     return next;
   }
 
-  private begin(contentNow: () => NextContent | undefined): Promise<void> {
+  private begin(contentNow: ContentSource): Promise<void> {
     const writing = this.write(contentNow).finally(() => {
       if (this.writing === writing) this.writing = undefined;
     });
@@ -65,9 +67,10 @@ export class ReplacedFile {
     return writing;
   }
 
-  private async write(contentNow: () => NextContent | undefined): Promise<void> {
+  private async write(contentNow: ContentSource): Promise<void> {
     const { disk, path, replacements } = this;
-    const found = contentNow();
+    const made = contentNow();
+    const found = made instanceof Promise ? await made : made;
     if (found === undefined) return;
     const next = path + NEXT_SUFFIX;
     const file = disk.openSync(next, 'write');

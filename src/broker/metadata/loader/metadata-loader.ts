@@ -23,6 +23,8 @@ export class MetadataLoader implements RaftListener {
   private readonly batchLoader = new MetadataBatchLoader(MetadataImage.EMPTY);
   private readonly publishers: MetadataPublisher[] = [];
   private current = MetadataImage.EMPTY;
+  /** Leads from the empty image to the current one. The publishers that are added late share it. */
+  private wholeDelta: MetadataDelta | undefined;
   private caughtUp = false;
   private source: LoaderManifest['source'] = 'log';
   private leaderAndEpoch: LeaderAndEpoch | undefined;
@@ -51,9 +53,15 @@ export class MetadataLoader implements RaftListener {
     const index = before === undefined ? -1 : this.publishers.indexOf(before);
     this.publishers.splice(index < 0 ? this.publishers.length : index, 0, publisher);
     if (!this.caughtUp) return;
-    const delta = new MetadataDelta(MetadataImage.EMPTY);
-    for (const record of this.current.records()) delta.replay(record);
-    publisher.onMetadataUpdate(delta, this.current, { source: 'snapshot', batchCount: 0, sizeInBytes: 0 });
+    if (this.wholeDelta === undefined) {
+      this.wholeDelta = new MetadataDelta(MetadataImage.EMPTY);
+      for (const record of this.current.records()) this.wholeDelta.replay(record);
+    }
+    publisher.onMetadataUpdate(this.wholeDelta, this.current, {
+      source: 'snapshot',
+      batchCount: 0,
+      sizeInBytes: 0,
+    });
     if (this.leaderAndEpoch !== undefined) publisher.onControllerChange?.(this.leaderAndEpoch);
   }
 
@@ -148,6 +156,7 @@ export class MetadataLoader implements RaftListener {
     const manifest: LoaderManifest = { source: this.source, batchCount, sizeInBytes };
     this.source = 'log';
     this.current = image;
+    this.wholeDelta = undefined;
     for (const publisher of [...this.publishers]) publisher.onMetadataUpdate(delta, image, manifest);
   }
 }

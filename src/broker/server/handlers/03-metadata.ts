@@ -9,11 +9,21 @@ import type { Input } from '../../../common/protocol/schema.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
+import { JoinedAnswer } from '../network/request-parts.ts';
 import { endpointForClient, PartitionDescriber } from './partition-metadata.ts';
 import type { Rights } from './rights.ts';
 
 type MetadataRights = Rights<'Describe Topic' | 'Create Topic' | 'Create Cluster' | 'Describe Cluster'>;
-type TopicResponse = NonNullable<Input<typeof MetadataResponse>['topics']>[number];
+type Answer = Input<typeof MetadataResponse>;
+type TopicResponse = NonNullable<Answer['topics']>[number];
+
+/** An answer with more partitions than this is made and encoded in parts. */
+const PART_PARTITIONS = 2_000;
+
+interface Part {
+  readonly topics: TopicResponse[];
+  readonly isLast: boolean;
+}
 
 /**
  * Metadata, 0 to 13. v0 an empty list asks for all topics, and unreachable replicas are left out; v1 null asks for all
@@ -29,16 +39,19 @@ export const metadata = defineHandler({
     checkTopics(request, apiVersion);
     const image = broker.metadata();
     const brokers = reachableBrokers(image.cluster, context, broker);
-    return {
+    const answer = {
       brokers,
       clusterId: broker.clusterId,
       // Brokers forward requests for the controller, so the answer may name any of them as the controller.
       controllerId: brokers.length === 0 ? -1 : brokers[broker.runtime.random.below(brokers.length)]!.nodeId,
-      topics: topicsOf(context, request, broker, image, rights),
       ...(request.includeClusterAuthorizedOperations
         ? { clusterAuthorizedOperations: clusterOperations(rights) }
         : {}),
     };
+    const topics = topicsOf(context, request, broker, image, rights);
+    const first = nextPart(topics);
+    if (first.isLast) return { ...answer, topics: first.topics };
+    return answerInParts(answer, first, topics, apiVersion, broker);
   },
   failure: (request, errorCode, _message, { apiVersion }) => ({
     topics: (request.topics ?? []).map(({ name, topicId }) => ({
@@ -49,6 +62,32 @@ export const metadata = defineHandler({
     errorCode,
   }),
 });
+
+function nextPart(all: Iterator<TopicResponse>): Part {
+  const topics: TopicResponse[] = [];
+  for (let partitions = 0; partitions < PART_PARTITIONS; ) {
+    const next = all.next();
+    if (next.done === true) return { topics, isLast: true };
+    topics.push(next.value);
+    partitions += next.value.partitions?.length ?? 0;
+  }
+  return { topics, isLast: false };
+}
+
+async function answerInParts(
+  answer: Answer,
+  first: Part,
+  rest: Iterator<TopicResponse>,
+  apiVersion: number,
+  { runtime }: BrokerServices,
+): Promise<Answer> {
+  const joined = new JoinedAnswer(MetadataResponse, apiVersion);
+  for (let part = first; ; part = nextPart(rest)) {
+    joined.add({ ...answer, topics: part.topics });
+    if (part.isLast) return joined.answer as Answer;
+    await runtime.turns.answers.pause();
+  }
+}
 
 /** Versions 10 and 11 have a field for topic ids, which brokers support only from version 12 on. */
 function checkTopics({ topics }: MetadataRequest, apiVersion: number): void {
@@ -73,13 +112,13 @@ function reachableBrokers(cluster: ClusterImage, context: RequestContext, servic
   return nodes.sort((a, b) => a.nodeId - b.nodeId);
 }
 
-function topicsOf(
+function* topicsOf(
   context: RequestContext,
   request: MetadataRequest,
   broker: BrokerServices,
   image: MetadataImage,
   rights: MetadataRights,
-): TopicResponse[] {
+): Generator<TopicResponse, void> {
   const { apiVersion, listenerName } = context;
   const describer = new PartitionDescriber(image.cluster, listenerName, {
     leaveOutUnreachable: apiVersion === 0,
@@ -88,12 +127,11 @@ function topicsOf(
   const describe = (topic: TopicImage): TopicResponse =>
     withOperations(rights, request, describeTopic(topic, describer));
   const wanted = request.topics;
-  const answers: TopicResponse[] = [];
   if (wanted === null || (apiVersion === 0 && wanted.length === 0)) {
     for (const topic of image.topics.topics()) {
-      if (rights.allowsQuietly('Describe Topic', topic.name)) answers.push(describe(topic));
+      if (rights.allowsQuietly('Describe Topic', topic.name)) yield describe(topic);
     }
-    return answers;
+    return;
   }
 
   const ids = new Set<Uuid>();
@@ -101,11 +139,11 @@ function topicsOf(
   if (ids.size > 0) {
     for (const topicId of ids) {
       const topic = image.topics.topicById(topicId);
-      if (topic === undefined) answers.push({ errorCode: Errors.UNKNOWN_TOPIC_ID, name: null, topicId });
-      else if (rights.allows('Describe Topic', topic.name)) answers.push(describe(topic));
-      else answers.push({ errorCode: Errors.TOPIC_AUTHORIZATION_FAILED, name: null, topicId });
+      if (topic === undefined) yield { errorCode: Errors.UNKNOWN_TOPIC_ID, name: null, topicId };
+      else if (rights.allows('Describe Topic', topic.name)) yield describe(topic);
+      else yield { errorCode: Errors.TOPIC_AUTHORIZATION_FAILED, name: null, topicId };
     }
-    return answers;
+    return;
   }
 
   const mayCreate = request.allowAutoTopicCreation && broker.config.boolean('auto.create.topics.enable');
@@ -115,26 +153,25 @@ function topicsOf(
   for (const name of names) {
     if (!rights.allows('Describe Topic', name)) {
       // The answer does not reveal whether the topic exists.
-      answers.push({ ...failed(name, Errors.TOPIC_AUTHORIZATION_FAILED), isInternal: false });
+      yield { ...failed(name, Errors.TOPIC_AUTHORIZATION_FAILED), isInternal: false };
       continue;
     }
     const topic = image.topics.topic(name);
-    if (topic !== undefined) answers.push(describe(topic));
+    if (topic !== undefined) yield describe(topic);
     else missing.push(name);
   }
   const created: string[] = [];
   for (const name of missing) {
     if (mayCreate && !rights.allowsQuietly('Create Cluster', name) && !rights.allows('Create Topic', name)) {
-      answers.push(failed(name, Errors.TOPIC_AUTHORIZATION_FAILED));
+      yield failed(name, Errors.TOPIC_AUTHORIZATION_FAILED);
       continue;
     }
     const isValid = topicNameProblem(name) === undefined;
     const errorCode = isValid ? Errors.UNKNOWN_TOPIC_OR_PARTITION : Errors.INVALID_TOPIC_EXCEPTION;
-    answers.push(withOperations(rights, request, failed(name, errorCode)));
+    yield withOperations(rights, request, failed(name, errorCode));
     if (isValid) created.push(name);
   }
   if (mayCreate && created.length > 0) broker.autoCreateTopics(created, context);
-  return answers;
 }
 
 function clusterOperations(rights: MetadataRights): number {

@@ -14,16 +14,16 @@ export const describeLogDirs = defineHandler({
   request: DescribeLogDirsRequest,
   response: DescribeLogDirsResponse,
   authorize: ['Describe Cluster'],
-  handle(_context, request, broker) {
-    const wanted =
-      request.topics === null
-        ? undefined
-        : new Map(request.topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
+  async handle(_context, { topics }, broker) {
+    await broker.replicaManager.whenApplied();
+    const directories = await broker.logManager.describeLogDirs(
+      topics === null ? undefined : distinct(topics),
+    );
     const cordoned = broker.metadata().cluster.broker(broker.nodeId)?.cordonedDirectories ?? [];
-    const results = broker.logManager.describeLogDirs().map(directory => ({
+    const results = directories.map(directory => ({
       errorCode: directory.errorCode,
       logDir: directory.logDir,
-      topics: directory.errorCode === Errors.NONE ? topicsOf(directory, wanted) : [],
+      topics: directory.errorCode === Errors.NONE ? topicsOf(directory) : [],
       totalBytes: directory.totalBytes,
       usableBytes: directory.usableBytes,
       isCordoned: directory.directoryId !== undefined && cordoned.includes(directory.directoryId),
@@ -34,14 +34,15 @@ export const describeLogDirs = defineHandler({
   failure: (_request, errorCode) => ({ errorCode, results: [] }),
 });
 
-function topicsOf(
-  directory: LogDirDescription,
-  wanted: ReadonlyMap<string, ReadonlySet<number>> | undefined,
-) {
+function* distinct(topics: NonNullable<DescribeLogDirsRequest['topics']>) {
+  for (const [topic, partitions] of new Map(topics.map(({ topic, partitions }) => [topic, partitions])))
+    for (const partition of new Set(partitions)) yield { topic, partition };
+}
+
+function topicsOf(directory: LogDirDescription) {
   const topics = new Map<string, PartitionSize[]>();
   for (const { topicPartition, sizeInBytes, offsetLag, isFuture } of directory.logs) {
     const { topic, partition } = topicPartition;
-    if (wanted !== undefined && wanted.get(topic)?.has(partition) !== true) continue;
     let partitions = topics.get(topic);
     if (partitions === undefined) topics.set(topic, (partitions = []));
     partitions.push({

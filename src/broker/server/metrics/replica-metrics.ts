@@ -100,8 +100,7 @@ export function replicaMetrics(replicaManager: ReplicaManager): MetricSource {
       labels.push(partitionLabels(topic, index));
       yield;
     }
-    writeSummary(page, replicaManager, partitions);
-    yield;
+    yield* writeSummary(page, replicaManager, partitions);
     for (const [name, help, value] of REPLICA_GAUGES) {
       page.open(name, 'gauge', help);
       for (let index = 0; index < partitions.length; index++) {
@@ -139,40 +138,47 @@ function* writeTraffic(page: MetricPage, replicaManager: ReplicaManager): Iterab
   }
 }
 
-function writeSummary(
+function* writeSummary(
   page: MetricPage,
   replicaManager: ReplicaManager,
   partitions: readonly Partition[],
-): void {
-  const count = (isCounted: (partition: Partition) => boolean): number => partitions.filter(isCounted).length;
+): Iterable<void> {
+  function* count(isCounted: (partition: Partition) => boolean): Generator<void, number> {
+    let counted = 0;
+    for (const partition of partitions) {
+      if (isCounted(partition)) counted++;
+      yield;
+    }
+    return counted;
+  }
   const gauge = (name: string, help: string, value: number): void =>
     page.single(`kafka_server_replicamanager_${name}`, 'gauge', help, value);
   gauge('partitioncount', 'Replicas on this broker.', partitions.length);
-  gauge(
-    'leadercount',
-    'Partitions that this broker leads.',
-    count(({ isLeader }) => isLeader),
-  );
+  gauge('leadercount', 'Partitions that this broker leads.', yield* count(({ isLeader }) => isLeader));
   gauge(
     'offlinereplicacount',
     'Replicas whose log directory has failed.',
-    count(({ isOffline }) => isOffline),
+    yield* count(({ isOffline }) => isOffline),
   );
   gauge(
     'underreplicatedpartitions',
     'Partitions led here whose followers are not all in sync.',
-    count(({ isUnderReplicated }) => isUnderReplicated),
+    yield* count(({ isUnderReplicated }) => isUnderReplicated),
   );
   gauge(
     'underminisrpartitioncount',
     'Partitions led here with fewer replicas in sync than min.insync.replicas: acks=all fails.',
-    count(partition => partition.isLeader && partition.isUnderMinIsr),
+    yield* count(partition => partition.isLeader && partition.isUnderMinIsr),
   );
-  gauge('atminisrpartitioncount', 'Partitions led here that cannot lose another replica.', count(isAtMinIsr));
+  gauge(
+    'atminisrpartitioncount',
+    'Partitions led here that cannot lose another replica.',
+    yield* count(isAtMinIsr),
+  );
   gauge(
     'reassigningpartitions',
     'Partitions led here whose replicas are being moved.',
-    count(({ isLeader, registration }) => {
+    yield* count(({ isLeader, registration }) => {
       const { addingReplicas, removingReplicas } = registration;
       return isLeader && (addingReplicas.length > 0 || removingReplicas.length > 0);
     }),

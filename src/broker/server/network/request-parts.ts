@@ -58,6 +58,8 @@ function unrepeated(...division: Parameters<typeof divided>): Division {
 
 const DIVISIONS: ReadonlyMap<number, Division> = new Map([
   [ApiKeys.METADATA, divided('topics', 'topics', 1000, byNameOrId)],
+  [ApiKeys.LIST_OFFSETS, unrepeated('topics', 'topics', 10_000, byName)],
+  [ApiKeys.OFFSET_FOR_LEADER_EPOCH, divided('topics', 'topics', 5000)],
   [ApiKeys.FIND_COORDINATOR, divided('coordinatorKeys', 'coordinators', 1000)],
   [ApiKeys.OFFSET_FETCH, divided('groups', 'groups', 200, byGroupWithAllTopics)],
   [ApiKeys.DESCRIBE_GROUPS, divided('groups', 'groups', 500, itself)],
@@ -155,10 +157,14 @@ export class JoinedAnswer {
       this.throttleTimeMs,
       (this.last['throttleTimeMs'] as number | undefined) ?? 0,
     );
-    const entries = this.last[this.list] as readonly never[];
+    const entries = this.last[this.list] as readonly never[] | EncodedList;
+    this.entries.length += entries.length;
+    if (entries instanceof EncodedList) {
+      this.entries.chunks.push(...entries.chunks);
+      return;
+    }
     const writer = new ByteWriter();
     for (const entry of entries) this.entryCodec.encode(writer, entry);
-    this.entries.length += entries.length;
     this.entries.chunks.push(...writer.chunks());
   }
 

@@ -247,7 +247,7 @@ describe('durability', () => {
       expect(() => neighbour.read(0, 100, 'logEnd', true)).toThrow(
         expect.objectContaining({ code: Errors.KAFKA_STORAGE_ERROR }),
       );
-      expect(manager.describeLogDirs().map(({ logDir, errorCode }) => [logDir, errorCode])).toEqual([
+      expect((await manager.describeLogDirs()).map(({ logDir, errorCode }) => [logDir, errorCode])).toEqual([
         ['/data', Errors.KAFKA_STORAGE_ERROR],
         ['/other', Errors.NONE],
       ]);

@@ -5,6 +5,7 @@ import type { LogConfig } from '../../../../src/common/config/topic/log-config.t
 import { LogManager } from '../../../../src/broker/log/directories/log-manager.ts';
 import { MetadataImage } from '../../../../src/broker/metadata/image/metadata-image.ts';
 import type { PartitionRegistration } from '../../../../src/broker/metadata/image/partition-registration.ts';
+import { TopicDelta, TopicsDelta } from '../../../../src/broker/metadata/image/topics-delta.ts';
 import type { TopicImage } from '../../../../src/broker/metadata/image/topics-image.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
@@ -90,6 +91,7 @@ describe('the replica manager', () => {
   let disk: MemoryDisk;
   let replicaManager: ReplicaManager;
   let config: LogConfig;
+let image: MetadataImage;
 
   beforeEach(async () => {
     clock = new ManualRuntime();
@@ -97,6 +99,7 @@ describe('the replica manager', () => {
     disk.makeDirectorySync('/data');
     const runtime: Runtime = { ...clock, disk };
     config = LOG_CONFIG;
+image = MetadataImage.EMPTY;
     let failed: (dir: string) => void = () => {};
     const logManager = new LogManager(runtime, silentLogger, {
       logDirs: ['/data'],
@@ -107,7 +110,7 @@ describe('the replica manager', () => {
     replicaManager = new ReplicaManager(runtime, silentLogger, logManager, {
       brokerId: BROKER,
       topicConfig: () => config,
-      metadata: () => MetadataImage.EMPTY,
+      metadata: () => image,
       config: () => brokerConfig(),
       brokerEpoch: () => 1,
       leaderEndPoint: brokerId => ({
@@ -157,6 +160,56 @@ describe('the replica manager', () => {
     });
     return outcome;
   }
+
+  describe('with a topic of very many partitions', () => {
+    const large = topic(Array.from({ length: 220 }, () => registration()));
+    const directories = () => disk.readDirectorySync('/data').filter(({ name }) => /^t-\d+$/.test(name));
+
+    function publish(topics: TopicImage[], deleted: TopicImage[] = []): void {
+      const delta = new TopicsDelta(MetadataImage.EMPTY.topics);
+      for (const each of topics) delta.changedTopics.set(each.id, new TopicDelta(each));
+      image = new MetadataImage(image.provenance, { ...image, topics: delta.apply() });
+      replicaManager.applyTopics(topics, deleted);
+    }
+
+    it('creates the directories over several turns, and serves every partition at once', async () => {
+      publish([large]);
+      expect(directories()).toHaveLength(200);
+      const outcome = append(batch(), -1, 219);
+      await clock.settle();
+      expect(outcome.results).toMatchObject({ errorCode: Errors.NONE, baseOffset: 0 });
+      expect(directories()).toHaveLength(220);
+    });
+
+    it('creates no more directories after the deletion of the topic', async () => {
+      publish([large]);
+      publish([], [large]);
+      expect(replicaManager.partition('t', 219)).toBeUndefined();
+      await clock.settle();
+      expect(directories()).toEqual([]);
+    });
+
+    it('deletes the directories over several turns, and before a stop', async () => {
+      publish([large]);
+      await clock.settle();
+      publish([], [large]);
+      expect(directories()).toHaveLength(20);
+      const atStop = replicaManager.shutdown().then(directories);
+      await clock.settle();
+      expect(await atStop).toEqual([]);
+    });
+
+    it('gives a new topic of the same name new logs, and never deletes these', async () => {
+      publish([large]);
+      append(batch(5), -1, 219);
+      await clock.settle();
+      publish([{ ...large, id: 'AAAAAAAAAAAAAAAAAAAAIA' }], [large]);
+      const outcome = append(batch(), -1, 219);
+      await clock.settle();
+      expect(outcome.results).toMatchObject({ errorCode: Errors.NONE, baseOffset: 0 });
+      expect(directories()).toHaveLength(220);
+    });
+  });
 
   it('acknowledges records at the end of the turn that writes them', () => {
     replicaManager.applyTopics([topic([registration()])], []);

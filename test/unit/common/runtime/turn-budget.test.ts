@@ -79,3 +79,9 @@ test('a short request costs no reading of the clock and no callback', () => {
   expect(monotonicMs).not.toHaveBeenCalled();
   expect(due).toEqual([]);
 });
+
+test('a loop runs for 1 ms at once, and then in the time of its share', async () => {
+  void turns.background.each(Array.from({ length: 56 }), () => step('loop'));
+  expect(nowMs).toBe(1);
+  expect([await turn(), await turn()]).toEqual([{ loop: 2 }, { loop: 0.5 }]);
+});

@@ -27,7 +27,7 @@ test.each([
 
 test('no flipped bit changes the offset of a partition unnoticed', async () => {
   const disk = new MemoryDisk();
-  await new OffsetCheckpointFile(disk, '/file').write(() => [{ topicPartition: TP, offset: 1234 }]);
+  await new OffsetCheckpointFile(disk, '/file').write(async add => add(TP, 1234));
   const written = Buffer.from(disk.contentOf('/file'));
   // Apache Kafka takes every line for a topic, a partition and an offset.
   expect(String(written)).toMatch(/^0\n2\norders 0 1234\n#crc32c 0 \d+\n$/);

@@ -222,7 +222,7 @@ describe('LogManager', () => {
     const manager = await openManager(runtime, LOG_CONFIG, {}, logger);
     expect(manager.logCount).toBe(0);
     expect(logger.messages('warn').length).toBe(3);
-    runtime.advance(60_000);
+    await runtime.pass(60_000);
     const directories = runtime.disk.readDirectorySync('/data').filter(entry => entry.isDirectory);
     expect(directories.map(entry => entry.name).sort()).toEqual([
       '__cluster_metadata-0',
@@ -369,7 +369,7 @@ describe('LogManager', () => {
     runtime.nowMs += 86_400_000;
     runtime.advance(600_000);
     expect(log.activeProducers.size).toBe(0);
-    expect(manager.describeLogDirs()[0]).toMatchObject({
+    expect((await manager.describeLogDirs())[0]).toMatchObject({
       errorCode: 0,
       totalBytes: 1_000_000_000,
       logs: [{ sizeInBytes: 0, offsetLag: 0 }],

@@ -117,7 +117,7 @@ describe('the event loop does not touch a slow log directory', () => {
       expect(log.legacyFetchOffsetsBefore(-2, 1)).toEqual([0]);
       await pass(1_000);
       // The last answer of the disk, less the 37 bytes that were written since.
-      expect(manager.describeLogDirs()[1]).toMatchObject({ usableBytes: 500_000_000 - 37 });
+      expect((await manager.describeLogDirs())[1]).toMatchObject({ usableBytes: 500_000_000 - 37 });
       expect(disk.contentOf('/slow/replication-offset-checkpoint').toString()).toContain('orders 0 12');
       expect(onLoop).toEqual([]);
       await close();

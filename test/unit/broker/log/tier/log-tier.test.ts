@@ -90,7 +90,9 @@ describe('local retention', () => {
     expect(starts(log)).toEqual([0, 4]);
     expect(log.epochEntries).toEqual(HISTORY);
     expect(await readFrom(log, 1)).toEqual([0, 2]);
-    expect(manager.describeLogDirs()[0]!.logs[0]!.sizeInBytes).toBe(2 * tier.segments[0]!.copy.sizeInBytes);
+    expect((await manager.describeLogDirs())[0]!.logs[0]!.sizeInBytes).toBe(
+      2 * tier.segments[0]!.copy.sizeInBytes,
+    );
   });
 
   it('waits for the repair of damage that may hide a marker, and so does read_committed in the tier', async () => {

@@ -60,7 +60,7 @@ describe('AlterReplicaLogDirs', () => {
     expect(alter(broker, '/b')).toBe(Errors.NONE);
     expect(alter(broker, '/b')).toBe(Errors.NONE);
     await cluster.run(1_000);
-    const shown = broker.logManager.describeLogDirs().map(({ logs }) => logs);
+    const shown = (await broker.logManager.describeLogDirs()).map(({ logs }) => logs);
     expect(shown[0]).toMatchObject([{ isFuture: false, offsetLag: 0 }]);
     expect(shown[1]).toMatchObject([{ isFuture: true }]);
     expect(shown[1]![0]!.offsetLag).toBeGreaterThan(10);
@@ -88,7 +88,7 @@ describe('AlterReplicaLogDirs', () => {
     expect(directoriesOf(broker)).toEqual(['/a/t-0.*-delete', '/b/t-0']);
     await cluster.run(log.config.fileDeleteDelayMs);
     expect(directoriesOf(broker)).toEqual(['/b/t-0']);
-    expect(broker.logManager.describeLogDirs().map(({ logs }) => logs.length)).toEqual([0, 1, 0]);
+    expect((await broker.logManager.describeLogDirs()).map(({ logs }) => logs.length)).toEqual([0, 1, 0]);
     const after = broker.append(batch(1, 100));
     await cluster.run(1_000);
     expect(after.result).toMatchObject({ errorCode: 0 });
