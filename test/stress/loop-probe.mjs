@@ -1,6 +1,6 @@
 /*
  * Loaded into a broker by `--import`; `loop-watch.ts` is its other half. One SIGUSR2 starts a measurement and the next
- * one ends it. Each is answered in the file that LOOP_WATCH_FILE names. Needs Linux's /proc.
+ * one, or the exit, ends it. Each is answered in the file that LOOP_WATCH_FILE names. Needs Linux's /proc.
  */
 import { openSync, readFileSync, readSync, renameSync, writeFileSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
@@ -24,6 +24,7 @@ function listen(file) {
   };
   const statusBytes = name =>
     Number(new RegExp(`${name}:\\s+(\\d+) kB`).exec(readFileSync('/proc/self/status', 'utf8'))[1]) * 1024;
+  const bytesRead = () => Number(/rchar: (\d+)/.exec(readFileSync('/proc/self/io', 'utf8'))[1]);
   const liveBytes = () => {
     if (process.env.LOOP_WATCH_COLLECTS === 'false') return Number.NaN;
     // The second collection finishes freeing the buffers that the first one found.
@@ -39,6 +40,7 @@ function listen(file) {
     writeFileSync('/proc/self/clear_refs', RESET_PEAK);
     const residentBefore = statusBytes('VmRSS');
     let [cpuMs, wallMs] = threadTimesMs();
+const readBefore = bytesRead();
     const firstCpuMs = cpuMs;
     let longestTurnMs = 0;
     let longestStallMs = 0;
@@ -56,6 +58,7 @@ function listen(file) {
         longestTurnMs,
         longestStallMs,
         cpuMs: cpuMs - firstCpuMs,
+readMiB: (bytesRead() - readBefore) / 2 ** 20,
         peakGrowthMiB: (statusBytes('VmHWM') - residentBefore) / 2 ** 20,
         liveGrowthMiB: (liveBytes() - liveBefore) / 2 ** 20,
       };
@@ -63,12 +66,14 @@ function listen(file) {
   }
 
   let end;
-  process.on('SIGUSR2', () => {
+const answer = () => {
     const figures = end?.() ?? null;
     end = figures === null ? start() : undefined;
     writeFileSync(`${file}.new`, JSON.stringify(figures));
     renameSync(`${file}.new`, file);
-  });
+};
+process.on('SIGUSR2', answer);
+process.on('exit', () => end && answer());
 }
 
 if (isMainThread) listen(process.env.LOOP_WATCH_FILE);

@@ -18,6 +18,8 @@ export interface LoadFigures {
   readonly longestStallMs: number;
   /** The CPU time of the event loop's thread during the whole load. */
   readonly cpuMs: number;
+  /** The bytes that all threads have read from files and sockets. */
+  readonly readMiB: number;
   /** The peak of resident memory during the load, less the resident memory before it. Garbage counts. */
   readonly peakGrowthMiB: number;
   /** The growth of objects and buffers that are still in use when the load ends. Garbage does not count. */

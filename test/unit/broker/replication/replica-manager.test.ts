@@ -91,7 +91,7 @@ describe('the replica manager', () => {
   let disk: MemoryDisk;
   let replicaManager: ReplicaManager;
   let config: LogConfig;
-let image: MetadataImage;
+  let image: MetadataImage;
 
   beforeEach(async () => {
     clock = new ManualRuntime();
@@ -99,7 +99,7 @@ let image: MetadataImage;
     disk.makeDirectorySync('/data');
     const runtime: Runtime = { ...clock, disk };
     config = LOG_CONFIG;
-image = MetadataImage.EMPTY;
+    image = MetadataImage.EMPTY;
     let failed: (dir: string) => void = () => {};
     const logManager = new LogManager(runtime, silentLogger, {
       logDirs: ['/data'],

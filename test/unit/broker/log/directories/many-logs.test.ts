@@ -9,7 +9,9 @@ async function slowManager() {
   const runtime = new ManualRuntime();
   runtime.turns = steppingBudget(runtime, 1);
   const manager = await openManager(runtime);
-  const logs = Array.from({ length: 40 }, (_, index) => manager.getOrCreateLog({ topic: `t${index}`, partition: 0 }));
+  const logs = Array.from({ length: 40 }, (_, index) =>
+    manager.getOrCreateLog({ topic: `t${index}`, partition: 0 }),
+  );
   for (const log of logs) log.appendAsLeader(batchOf(), 0);
   await runtime.settle();
   for (const log of logs) {
@@ -21,20 +23,23 @@ async function slowManager() {
 
 const promisesSettled = () => new Promise(resolve => setImmediate(resolve));
 
-test.each([0, 1, 39])('a checkpoint of several turns keeps no offset of log %i, which is created anew meanwhile', async index => {
-  const { runtime, manager, logs } = await slowManager();
-  const path = `${LOG_DIR}/log-start-offset-checkpoint`;
-  void manager.checkpointStartOffsets(new Set([LOG_DIR]));
-  await promisesSettled();
-  expect(runtime.disk.paths()).not.toContain(path);
-  const { topicPartition } = logs[index]!;
-  manager.asyncDelete(topicPartition);
-  manager.getOrCreateLog(topicPartition);
-  await runtime.settle();
-  const entries = String(runtime.disk.contentOf(path)).match(/^t\d+ 0 1$/gm);
-  expect(entries).toHaveLength(39);
-  expect(entries).not.toContain(`t${index} 0 1`);
-});
+test.each([0, 1, 39])(
+  'a checkpoint of several turns keeps no offset of log %i, which is created anew meanwhile',
+  async index => {
+    const { runtime, manager, logs } = await slowManager();
+    const path = `${LOG_DIR}/log-start-offset-checkpoint`;
+    void manager.checkpointStartOffsets(new Set([LOG_DIR]));
+    await promisesSettled();
+    expect(runtime.disk.paths()).not.toContain(path);
+    const { topicPartition } = logs[index]!;
+    manager.asyncDelete(topicPartition);
+    manager.getOrCreateLog(topicPartition);
+    await runtime.settle();
+    const entries = String(runtime.disk.contentOf(path)).match(/^t\d+ 0 1$/gm);
+    expect(entries).toHaveLength(39);
+    expect(entries).not.toContain(`t${index} 0 1`);
+  },
+);
 
 test('changing or describing one topic visits no log of another', async () => {
   const { manager, logs } = await slowManager();

@@ -10,11 +10,14 @@ import {
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
 import { metadata } from '../../../../../src/broker/server/handlers/03-metadata.ts';
+import { TurnBudget } from '../../../../../src/common/runtime/turn-budget.ts';
 import { broker, ORDERS_ID, partition, topic } from './cluster-image.ts';
 import { ask, imageOf, LOCAL_ADDRESS } from './handler-harness.ts';
 
 const VERSIONS = Array.from({ length: 14 }, (_, version) => version);
 const OTHER_ID = 'b3RoZXJvdGhlcm90aGVybw';
+
+const turns = new TurnBudget({ clock: { monotonicMs: () => 0 }, timers: { soon: setImmediate } });
 
 let image: MetadataImage;
 let created: string[][];
@@ -24,7 +27,7 @@ let advertisesDialledAddress: boolean;
 async function request(version: number, body: Input<typeof MetadataRequest>, listener?: string) {
   const services = {
     clusterId: 'cluster',
-    runtime: { random: { below: () => 0 } },
+    runtime: { random: { below: () => 0 }, turns },
     nodeId: 2,
     config: { boolean: () => autoCreate, advertisesDialledAddress },
     metadata: () => image,
@@ -50,6 +53,25 @@ beforeEach(() => {
 });
 
 describe('Metadata', () => {
+  test.each([0, 13])('version %i joins the parts of an answer with very many partitions', async version => {
+    const partitionsOf = (id: string) => Array.from({ length: 2_000 }, (_, index) => partition(id, index));
+    image = imageOf(
+      broker(1),
+      topic('a', ORDERS_ID),
+      ...partitionsOf(ORDERS_ID),
+      topic('b', OTHER_ID),
+      ...partitionsOf(OTHER_ID),
+    );
+    const answer = await request(version, { topics: ['a', 'new', 'b'].map(name => ({ name })) });
+    expect(answer.brokers).toHaveLength(1);
+    expect(answer.topics.map(({ name, partitions }) => `${name} ${partitions.length}`)).toEqual([
+      'a 2000',
+      'b 2000',
+      'new 0',
+    ]);
+    expect(created).toEqual([['new']]);
+  });
+
   test('with advertised.listeners=auto this broker is where the client dialled it, others where they say', async () => {
     advertisesDialledAddress = true;
     const { brokers } = await request(9, { topics: [] });

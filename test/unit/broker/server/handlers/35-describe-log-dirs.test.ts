@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import {
@@ -7,6 +8,7 @@ import {
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
 import { describeLogDirs } from '../../../../../src/broker/server/handlers/35-describe-log-dirs.ts';
+import type { TopicPartition } from '../../../../../src/broker/log/topic-partition.ts';
 import { broker } from './cluster-image.ts';
 import { ask, imageOf } from './handler-harness.ts';
 
@@ -16,18 +18,22 @@ const log = (topic: string, partition: number, sizeInBytes: number) => ({
   offsetLag: 0,
   isFuture: false,
 });
+const LOGS = [log('t', 0, 5), log('t', 1, 6), log('__proto__', 0, 7)];
+const logsOf = (wanted: TopicPartition) =>
+  LOGS.filter(each => isDeepStrictEqual(each.topicPartition, wanted));
 const services = {
   nodeId: 1,
   metadata: () => imageOf(broker(1)),
+  replicaManager: { whenApplied: async () => {} },
   logManager: {
-    describeLogDirs: () => [
+    describeLogDirs: async (wanted?: Iterable<TopicPartition>) => [
       {
         logDir: '/a',
         directoryId: undefined,
         errorCode: 0,
         totalBytes: 2 ** 50,
         usableBytes: 10,
-        logs: [log('t', 0, 5), log('t', 1, 6), log('__proto__', 0, 7)],
+        logs: wanted === undefined ? LOGS : [...wanted].flatMap(logsOf),
       },
       {
         logDir: '/b',
@@ -76,7 +82,7 @@ describe('DescribeLogDirs', () => {
   });
 
   test('only the partitions asked for are listed, in every directory', async () => {
-    const { results } = await request(1, { topics: [{ topic: 't', partitions: [1, 9] }] });
+    const { results } = await request(1, { topics: [{ topic: 't', partitions: [1, 9, 1] }] });
     expect(
       results.map(each => each.topics.flatMap(t => t.partitions.map(p => `${t.name}-${p.partitionIndex}`))),
     ).toEqual([['t-1'], []]);
