@@ -109,7 +109,9 @@ export class LoopProbe {
       if (broker.unexpectedExit === undefined) await this.signal(broker);
       throw error;
     }
-    return JSON.parse(await this.signal(broker)) as LoadFigures;
+    // A broker that the load has stopped wrote its figures at its exit.
+    const atExit = JSON.parse(readFileSync(this.file, 'utf8')) as LoadFigures | null;
+    return atExit ?? (JSON.parse(await this.signal(broker)) as LoadFigures);
   }
 
   private async signal(broker: BrokerProcess): Promise<string> {

@@ -636,7 +636,8 @@ export class LogManager {
   private async deleteCopiedSegments(log: UnifiedLog): Promise<number> {
     if (this.stopped || log.isOffline || !this.mayLoseRecords(log)) return 0;
     try {
-      return await log.deleteCopiedSegments();
+      const count = await log.deleteCopiedSegments();
+      return count < DELETION_SEGMENTS_MAX ? count : count + (await this.deleteCopiedSegments(log));
     } catch (error) {
       this.reportCleanupError(log, error);
       return 0;

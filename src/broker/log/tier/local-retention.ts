@@ -1,4 +1,5 @@
 import { diff64, max64, type Offset } from '../../../common/base/int64.ts';
+import { DELETION_SEGMENTS_MAX } from '../log-cutter.ts';
 import type { RetainedLog } from '../log-retention.ts';
 import type { RemoteLog } from '../remote-log.ts';
 import type { DeletionCause } from '../segment/deletion-report.ts';
@@ -9,7 +10,7 @@ const AS_TOTAL = -2;
 
 /** The result of {@link beyondLocalRetention}. */
 export interface LocalExcess {
-  /** The segments below this base offset are in the tier and may leave the disk. */
+  /** The segments below this base offset are in the tier and may leave the disk in one deletion. */
   readonly upTo: Offset;
   readonly cause: DeletionCause;
   /** The active segment is beyond a limit too. It can be copied only after a roll. */
@@ -42,7 +43,7 @@ export function beyondLocalRetention(log: RetainedLog, remote: RemoteLog, nowMs:
     excessBytes -= segment.writtenBytes;
     // The loop goes on after an unconfirmed segment, so that one check of the store serves all of them.
     if (from < next && !remote.isConfirmed(from, next)) isConfirmed = false;
-    if (isConfirmed) upTo = next;
+    if (isConfirmed && slot < DELETION_SEGMENTS_MAX) upTo = next;
   }
   return {
     upTo,

@@ -9,21 +9,16 @@ import type { Input } from '../../../common/protocol/schema.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
-import { JoinedAnswer } from '../network/request-parts.ts';
+import { encodeList, entryMessageOf } from './encoded-lists.ts';
 import { endpointForClient, PartitionDescriber } from './partition-metadata.ts';
 import type { Rights } from './rights.ts';
 
 type MetadataRights = Rights<'Describe Topic' | 'Create Topic' | 'Create Cluster' | 'Describe Cluster'>;
-type Answer = Input<typeof MetadataResponse>;
-type TopicResponse = NonNullable<Answer['topics']>[number];
+type TopicResponse = NonNullable<Input<typeof MetadataResponse>['topics']>[number];
 
-/** An answer with more partitions than this is made and encoded in parts. */
-const PART_PARTITIONS = 2_000;
-
-interface Part {
-  readonly topics: TopicResponse[];
-  readonly isLast: boolean;
-}
+/** An answer with this many partitions is made and encoded over several turns. */
+const LARGE_ANSWER_PARTITIONS = 2_000;
+const TOPIC_ENTRY = entryMessageOf(MetadataResponse, 'topics');
 
 /**
  * Metadata, 0 to 13. v0 an empty list asks for all topics, and unreachable replicas are left out; v1 null asks for all
@@ -49,9 +44,15 @@ export const metadata = defineHandler({
         : {}),
     };
     const topics = topicsOf(context, request, broker, image, rights);
-    const first = nextPart(topics);
-    if (first.isLast) return { ...answer, topics: first.topics };
-    return answerInParts(answer, first, topics, apiVersion, broker);
+    const first: TopicResponse[] = [];
+    for (let partitions = 0; partitions < LARGE_ANSWER_PARTITIONS; ) {
+      const next = topics.next();
+      if (next.done === true) return { ...answer, topics: first };
+      first.push(next.value);
+      partitions += next.value.partitions?.length ?? 0;
+    }
+    const encoded = encodeList(broker.runtime.turns.answers, TOPIC_ENTRY, apiVersion, chained(first, topics));
+    return encoded.then(list => ({ ...answer, topics: list as never }));
   },
   failure: (request, errorCode, _message, { apiVersion }) => ({
     topics: (request.topics ?? []).map(({ name, topicId }) => ({
@@ -63,30 +64,8 @@ export const metadata = defineHandler({
   }),
 });
 
-function nextPart(all: Iterator<TopicResponse>): Part {
-  const topics: TopicResponse[] = [];
-  for (let partitions = 0; partitions < PART_PARTITIONS; ) {
-    const next = all.next();
-    if (next.done === true) return { topics, isLast: true };
-    topics.push(next.value);
-    partitions += next.value.partitions?.length ?? 0;
-  }
-  return { topics, isLast: false };
-}
-
-async function answerInParts(
-  answer: Answer,
-  first: Part,
-  rest: Iterator<TopicResponse>,
-  apiVersion: number,
-  { runtime }: BrokerServices,
-): Promise<Answer> {
-  const joined = new JoinedAnswer(MetadataResponse, apiVersion);
-  for (let part = first; ; part = nextPart(rest)) {
-    joined.add({ ...answer, topics: part.topics });
-    if (part.isLast) return joined.answer as Answer;
-    await runtime.turns.answers.pause();
-  }
+function* chained<T>(...lists: Iterable<T>[]): Iterable<T> {
+  for (const list of lists) yield* list;
 }
 
 /** Versions 10 and 11 have a field for topic ids, which brokers support only from version 12 on. */

@@ -95,6 +95,20 @@ describe('local retention', () => {
     );
   });
 
+  it('deletes very many copied segments in several deletions', async () => {
+    const { log, manager, runtime, tier } = await filled();
+    for (let count = 0; count < 130; count++) {
+      log.roll();
+      log.appendAsLeader(batchOf({ timestamp: NOW_MS }), 3);
+      await runtime.settle();
+    }
+    log.updateHighWatermark(log.logEndOffset);
+    await Promise.all([tier.copy(log), runtime.settle()]);
+    const [first] = await Promise.all([log.deleteCopiedSegments(), runtime.settle()]);
+    const [others] = await Promise.all([manager.cleanupLogs(), runtime.settle()]);
+    expect([first, others]).toEqual([64, 69]);
+  });
+
   it('waits for the repair of damage that may hide a marker, and so does read_committed in the tier', async () => {
     const { log, manager, runtime, tier } = await filled({}, () => ({ isTransactional: true }));
     log.appendAsLeader(markerOf(7, 0, true), 3, { origin: 'coordinator' });
