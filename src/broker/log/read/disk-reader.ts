@@ -25,6 +25,8 @@ const EMPTY = Buffer.alloc(0);
 const HINTS_MAX = 8;
 /** Extra bytes to read when the position comes from an index entry, because the wanted batch starts somewhat later. */
 const INDEX_SLACK_BYTES = 8 * 1024;
+/** The bytes that are checked for a consumer between two looks at the time of the turn. */
+const CHECK_STEP_BYTES = 128 * 1024;
 
 /** The position of a batch that starts exactly where an earlier read ended. */
 export interface ReadHint {
@@ -208,9 +210,16 @@ export class DiskReader {
       let lowest = order.expected;
       /** The first batch that ends at `maxOffset` or above. */
       let beyond: RecordBatch | undefined;
+      let stepEnd = read.isolation === 'logEnd' ? Number.POSITIVE_INFINITY : CHECK_STEP_BYTES;
       try {
         for (const batch of storedBatchesOf(bytes)) {
           at = batch.end;
+          if (at > stepEnd) {
+            stepEnd = at + CHECK_STEP_BYTES;
+            const { answers } = this.environment.runtime.turns;
+            if (answers.isOver) await answers.next();
+            if (segment.truncations !== truncations) return EMPTY;
+          }
           if (from === undefined && batch.lastOffset < startOffset) {
             this.check(batch, segment, position, order, false);
             skipped = batch;

@@ -183,7 +183,7 @@ describe('a reader', () => {
     expect(inFile()).toBe(true);
     await runtime.pass(CHECK_VALID_MS + 1);
     expect(inFile()).toBe(false);
-    await offsetsFrom(log, 0);
+    await Promise.all([offsetsFrom(log, 0), runtime.settle()]);
     expect(inFile()).toBe(true);
   });
 

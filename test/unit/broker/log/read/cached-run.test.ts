@@ -55,7 +55,7 @@ describe('batches that are left in their file', () => {
     let compared = 0;
     await fc.assert(
       fc.asyncProperty(sizes, flip, fc.array(read, { minLength: 5 }), async (sizes, flip, reads) => {
-        const { log } = await logOf(sizes, (content, positions) => {
+        const { log, runtime } = await logOf(sizes, (content, positions) => {
           if (flip !== null) content[positions[flip.batch % positions.length]! + flip.at]! ^= flip.mask;
         });
         for (const { offset, maxKib, lag } of reads) {
@@ -65,7 +65,8 @@ describe('batches that are left in their file', () => {
           if (range === undefined) continue;
           // Only a read into memory checks the bytes under the checksum.
           if (flip !== null && flip.at >= CRC_POSITION) continue;
-          expect((await bytesOfRange(range)).equals(await slice!.load())).toBe(true);
+          const [loaded] = await Promise.all([slice!.load(), runtime.settle()]);
+          expect((await bytesOfRange(range)).equals(loaded)).toBe(true);
           compared++;
         }
       }),

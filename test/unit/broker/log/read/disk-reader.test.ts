@@ -204,3 +204,19 @@ describe('a truncation behind a base offset that is too high', () => {
     else expect(await reading).toEqual([0, 1, 2].slice(0, each.offset + 1));
   });
 });
+
+it('the checksums of a large read wait for time in a turn, unless the read is for a follower', async () => {
+  const { log, runtime } = await openLog({ segmentBytes: 1_000_000 }, new ManualRuntime(), NO_CACHE);
+  for (let i = 0; i < 4; i++) log.appendAsLeader(batchOf({ text: 'r'.repeat(50_000) }), 0);
+  await runtime.pass(100);
+  log.updateHighWatermark(log.logEndOffset);
+  const loaded: string[] = [];
+  for (const isolation of ['highWatermark', 'logEnd'] as const) {
+    const [slice] = log.read(0, 1_000_000, isolation, true).slices;
+    void Promise.resolve(slice!.load()).then(() => loaded.push(isolation));
+  }
+  await new Promise(resolve => setImmediate(resolve));
+  expect(loaded).toEqual(['logEnd']);
+  await runtime.settle();
+  expect(loaded).toEqual(['logEnd', 'highWatermark']);
+});
