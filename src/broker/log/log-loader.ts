@@ -37,7 +37,7 @@ import { LogSegment, NEW_SEGMENT_FILES, type ScanPlace, type SegmentFiles } from
 import { LogSegments, openSegment } from './segment/log-segments.ts';
 import { PartitionMetadataFile } from './directories/partition-metadata-file.ts';
 import { ProducerStateManager } from './producers/producer-state-manager.ts';
-import { type ReadSteps, runInTurns, runNow } from './segment/read-steps.ts';
+import { type ReadSteps, runInTurns, runNow, type WaitStep } from './segment/read-steps.ts';
 import type { TopicPartition } from './topic-partition.ts';
 
 /** What a start needs to know of a log in order to miss its segments. */
@@ -130,6 +130,8 @@ export function allowsGaps({ cleanupPolicy, unreadableKeys }: LogConfig): boolea
 class LogLoader {
   private readonly environment: LogEnvironment;
   private readonly options: LoadOptions;
+  /** Yielded for each segment and each leftover file, since a log can have tens of thousands. */
+  private readonly pause: WaitStep;
   private names: Set<string>;
   private readonly segments = new LogSegments();
   private readonly epochs: LeaderEpochFileCache;
@@ -148,6 +150,9 @@ class LogLoader {
   constructor(environment: LogEnvironment, options: LoadOptions) {
     this.environment = environment;
     this.options = options;
+    const { loads } = environment.runtime.turns;
+    const isOver = loads.begin();
+    this.pause = () => (isOver() ? loads.next() : undefined);
     this.recoveredFrom = options.recoveryPoint;
     this.names = new Set(
       options.isNew === true
@@ -168,7 +173,7 @@ class LogLoader {
       [...this.names].filter(name => name.endsWith(DELETED_SUFFIX)).map(offsetFromFileName),
     );
     yield* this.removeLeftovers();
-    const orphans = this.findSegments();
+    const orphans = yield* this.findSegments();
     const lostStart = this.markLostStart(orphans.filter(name => !deleted.has(offsetFromFileName(name))));
     for (const name of orphans) {
       if (lostStart !== undefined && name === offsetPrefix(lostStart) + OFFSET_INDEX_SUFFIX) continue;
@@ -282,6 +287,7 @@ class LogLoader {
           firstCleaned = firstCleaned === undefined ? offset : min64(firstCleaned, offset);
         cleaned.push(name);
       } else if (name.endsWith(DELETED_SUFFIX) || name.endsWith('.tmp')) {
+        yield this.pause;
         if (bytesFromRollMarkName(name) === undefined) this.removeFile(name);
       } else if (name.endsWith(SWAP_SUFFIX)) {
         swaps.push(name);
@@ -348,7 +354,7 @@ class LogLoader {
   }
 
   /** Returns the names of the indexes without a .log. */
-  private findSegments(): string[] {
+  private *findSegments(): ReadSteps<string[]> {
     const { disk } = this.environment;
     const orphans: string[] = [];
     for (const name of [...this.names]) {
@@ -356,6 +362,7 @@ class LogLoader {
       if (offset === undefined) continue;
       const prefix = name.slice(0, 20);
       if (name === prefix + LOG_SUFFIX) {
+        yield this.pause;
         const stat = disk.statSync(this.pathOf(name));
         const files = {
           hasLog: true,

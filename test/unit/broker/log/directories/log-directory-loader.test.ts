@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { batchOf, LOG_CONFIG, openManager } from '../log-fixture.ts';
+import { batchOf, closeManager, DIRECTORY, LOG_CONFIG, openLog, openManager } from '../log-fixture.ts';
 
 it('a long recovery logs its progress', async () => {
   const before = new ManualRuntime();
@@ -22,4 +22,24 @@ it('a long recovery logs its progress', async () => {
   expect(logger.entries.filter(({ message }) => message.startsWith('recovering'))).toMatchObject([
     { fields: { logsLeft: 2, recoveredBytes: batchOf().length } },
   ]);
+});
+
+it('a log with many files is loaded over several turns', async () => {
+  const opened = await openLog();
+  await closeManager(opened);
+  const { disk, timers } = opened.runtime;
+  for (let i = 0; i < 500; i++) disk.openSync(`${DIRECTORY}/${i}.log.deleted`, 'write').closeSync();
+  let removed = 0;
+  let removedInFirstTurn = 0;
+  disk.fault = (operation, path) => {
+    if (operation === 'remove' && path.endsWith('.deleted') && removed++ === 0)
+      timers.soon(() => {
+        removedInFirstTurn = removed;
+      });
+    return undefined;
+  };
+  await openManager(opened.runtime);
+  expect(removed).toBe(500);
+  expect(removedInFirstTurn).toBeGreaterThan(0);
+  expect(removedInFirstTurn).toBeLessThan(500);
 });
