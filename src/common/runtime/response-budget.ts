@@ -8,7 +8,7 @@ export const SMALL_RESPONSE_BYTES = 64 * 1024;
  * |-------------|-------------------------------------------------------------------------------------------|
  * | below half  | a fetch may take half of the rest of that half                                            |
  * | above half  | a fetch may take 1/128 of the rest, so that hundreds of slow consumers leave room for all |
- * | above 7/8   | connections that hold memory and read nothing are closed                                  |
+ * | 7/8 unsent  | connections that hold memory and read nothing are closed                                  |
  * | all         | large responses wait                                                                      |
  *
  * No response waits while it holds memory, so there is no deadlock. A response that may start may exceed the limit,
@@ -19,6 +19,8 @@ export class ResponseBudget {
   readonly limitBytes: number;
   /** The APIs that have had large responses which cannot be made smaller, since the budget was last empty. */
   readonly largeApis = new Set<number>();
+  /** The part of the use that waits for clients to read it. The connections keep this count. */
+  unsentBytes = 0;
   private readonly waiting = new Set<() => void>();
   private bytes = 0;
 
@@ -38,8 +40,9 @@ export class ResponseBudget {
     );
   }
 
+  /** Reads from disk do not count here: they end by themselves, so no connection is closed for them. */
   get isScarce(): boolean {
-    return this.bytes > (this.limitBytes * 7) / 8;
+    return this.unsentBytes > (this.limitBytes * 7) / 8;
   }
 
   get isFull(): boolean {

@@ -60,6 +60,7 @@ export class ResponseSender {
     // A callback refers to the original records, even if they were copied.
     const heldBytes = memoryOf(onWritten === undefined ? chunks : answers) + encryptedBytes;
     this.heldBytes += heldBytes;
+    this.budget.unsentBytes += heldBytes;
     this.budget.take(heldBytes);
   }
 
@@ -72,6 +73,7 @@ export class ResponseSender {
   clear(): void {
     this.queue.length = 0;
     this.queuedBytes = 0;
+    this.budget.unsentBytes -= this.heldBytes;
     this.budget.release(this.heldBytes);
     this.heldBytes = 0;
   }

@@ -644,15 +644,16 @@ describe('a large response that the client does not read', () => {
 
   test('closes the connection only if memory is scarce and nothing was read for 5 s', () => {
     const { responses } = runtime.memory;
-    connection.checkDeadlines(10_000);
     responses.take(responses.limitBytes);
+    connection.checkDeadlines(10_000);
+    responses.unsentBytes += (responses.limitBytes * 7) / 8;
     socket.bufferedBytes--;
     connection.checkDeadlines(11_000);
     connection.checkDeadlines(15_000);
     expect(closed).toBe(false);
     connection.checkDeadlines(17_000);
     expect(closed).toBe(true);
-    expect(responses.usedBytes()).toBe(responses.limitBytes);
+    expect([responses.usedBytes(), responses.isScarce]).toEqual([responses.limitBytes, false]);
   });
 });
 
