@@ -105,6 +105,7 @@ export const oldRestart: BenchCase = {
     'resident memory, idle': atMost(300, 'MB'),
     'longest turn, idle and first requests': atMost(TURN_MAX_MS, 'ms'),
     'peak resident memory, 100 slow consumers': atMost(600, 'MB'),
+    'the same without mapped files': cost('MB'),
     'slow consumers that are served': { unit: 'of 100', better: 'more' },
     'longest turn, slow consumers': atMost(TURN_MAX_MS, 'ms'),
     'broker CPU, cut in retention': cost('s'),
@@ -162,13 +163,16 @@ async function consumeSlowly(loads: OldBrokerLoads, forMs: number): Promise<Figu
     (_, at) => new SlowConsumer(broker.port, loads.laggingFetch(groups[at % groups.length]!).request),
   );
   try {
-    let peakBytes = 0;
-    for (const endMs = performance.now() + forMs; performance.now() < endMs; await sleep(20))
+    let [peakBytes, peakOwnBytes] = [0, 0];
+    for (const endMs = performance.now() + forMs; performance.now() < endMs; await sleep(20)) {
       peakBytes = Math.max(peakBytes, broker.residentBytes());
+      peakOwnBytes = Math.max(peakOwnBytes, broker.residentBytes('RssAnon'));
+    }
     if (consumers.some(each => each.hasLostConnection))
       throw new Error('a slow consumer lost its connection');
     return {
       'peak resident memory, 100 slow consumers': peakBytes / MB,
+      'the same without mapped files': peakOwnBytes / MB,
       // A broker could save memory by answering nobody.
       'slow consumers that are served': consumers.filter(each => each.largestAnswerBytes > old.batchBytes)
         .length,
