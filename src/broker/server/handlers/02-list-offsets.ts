@@ -69,7 +69,7 @@ export const listOffsetsHandler = defineHandler({
       }
     }
     const topics: { name: string; partitions: ListedPartition[] }[] = [];
-    const inTier: Promise<void>[] = [];
+    const running: Promise<void>[] = [];
     const isOver = broker.runtime.turns.answers.begin();
     for (const { name, partitions } of request.topics) {
       if (mayDescribe?.(name) === false) {
@@ -85,13 +85,14 @@ export const listOffsetsHandler = defineHandler({
         }
         if (isOver()) await broker.runtime.turns.answers.next();
         const found = listOne(context, request, name, wanted, broker);
-        if (!readsTier(timestamp, broker.replicaManager.partition(name, partitionIndex)?.log)) {
+        const log = broker.replicaManager.partition(name, partitionIndex)?.log;
+        if (!readsTier(timestamp, log) && log?.delay === undefined) {
           listed.push({ partitionIndex, ...(await found) });
           continue;
         }
-        // The look-ups in the tier run side by side, so that their timeouts do not add up.
+        // Look-ups in the tier and searches for due records run side by side, so that their waits do not add up.
         const slot = listed.push({ ...NONE, partitionIndex }) - 1;
-        inTier.push(
+        running.push(
           found.then(offset => {
             listed[slot] = { partitionIndex, ...offset };
           }),
@@ -99,7 +100,7 @@ export const listOffsetsHandler = defineHandler({
       }
       topics.push({ name, partitions: listed });
     }
-    if (inTier.length > 0) await Promise.all(inTier);
+    if (running.length > 0) await Promise.all(running);
     return { topics };
   },
   failure: (request, errorCode) => ({
@@ -159,6 +160,7 @@ async function listOne(
       await log.delay.refresh().catch((error: Error) => {
         throw notAvailable(context, error.message);
       });
+      if (readsRecords(timestamp)) await broker.runtime.turns.answers.pause();
     }
     if (context.apiVersion === 0) {
       return { ...NONE, oldStyleOffsets: segmentStarts(log, timestamp, wanted.maxNumOffsets) };
