@@ -40,7 +40,7 @@ function listen(file) {
     writeFileSync('/proc/self/clear_refs', RESET_PEAK);
     const residentBefore = statusBytes('VmRSS');
     let [cpuMs, wallMs] = threadTimesMs();
-const readBefore = bytesRead();
+    const readBefore = bytesRead();
     const firstCpuMs = cpuMs;
     let longestTurnMs = 0;
     let longestStallMs = 0;
@@ -58,7 +58,7 @@ const readBefore = bytesRead();
         longestTurnMs,
         longestStallMs,
         cpuMs: cpuMs - firstCpuMs,
-readMiB: (bytesRead() - readBefore) / 2 ** 20,
+        readMiB: (bytesRead() - readBefore) / 2 ** 20,
         peakGrowthMiB: (statusBytes('VmHWM') - residentBefore) / 2 ** 20,
         liveGrowthMiB: (liveBytes() - liveBefore) / 2 ** 20,
       };
@@ -66,14 +66,14 @@ readMiB: (bytesRead() - readBefore) / 2 ** 20,
   }
 
   let end;
-const answer = () => {
+  const answer = () => {
     const figures = end?.() ?? null;
     end = figures === null ? start() : undefined;
     writeFileSync(`${file}.new`, JSON.stringify(figures));
     renameSync(`${file}.new`, file);
-};
-process.on('SIGUSR2', answer);
-process.on('exit', () => end && answer());
+  };
+  process.on('SIGUSR2', answer);
+  process.on('exit', () => end && answer());
 }
 
 if (isMainThread) listen(process.env.LOOP_WATCH_FILE);
