@@ -5,3 +5,5 @@ memoryPool.overwritesFreed = true;
 // Each test file begins with an empty pool. The first call only notes which buffers are spare.
 memoryPool.trim();
 memoryPool.trim();
+// A server of an earlier file may have changed it.
+memoryPool.freeBytesMax = 16 * 1024 * 1024;

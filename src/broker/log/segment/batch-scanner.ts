@@ -1,4 +1,6 @@
+import { readInt8, readInt32BE } from '../../../common/base/bytes/big-endian.ts';
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
+import { type MemoryReference, memoryPool } from '../../../common/base/bytes/counted-memory.ts';
 import { type Offset, readInt64 } from '../../../common/base/int64.ts';
 import {
   BATCH_LENGTH_POSITION,
@@ -13,6 +15,7 @@ import { isLegacyMagic, storedBatchAt } from '../../../common/record/stored-batc
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
 import { type ReadSteps, runNow } from './read-steps.ts';
 
+const EMPTY = Buffer.alloc(0);
 const FIRST_CHUNK_BYTES = 16 * 1024;
 /** The size of a read. Processing its batches blocks the event loop for about a millisecond. */
 const CHUNK_BYTES = 256 * 1024;
@@ -55,45 +58,77 @@ export function* scanSteps(
   visit: BatchVisitor,
   chunkBytes = CHUNK_BYTES,
 ): ReadSteps<ScanResult> {
+  const chunk = new Chunk(file, to, chunkBytes);
   let position = from;
-  let chunk = Buffer.alloc(0);
-  let chunkStart = from;
-  let chunkEnd = from;
-  let nextChunkBytes = Math.min(FIRST_CHUNK_BYTES, chunkBytes);
+  try {
+    while (position < to) {
+      if (
+        position + HEADER_SIZE_UP_TO_MAGIC > chunk.end &&
+        !(yield* chunk.read(position, HEADER_SIZE_UP_TO_MAGIC))
+      )
+        return { outcome: 'incomplete', position };
+      const at = position - chunk.start;
+      const length = readInt32BE(chunk.bytes, at + BATCH_LENGTH_POSITION);
+      const magic = readInt8(chunk.bytes, at + MAGIC_POSITION);
+      const size = length + LOG_OVERHEAD;
+      const isLegacy = isLegacyMagic(magic);
+      if (isLegacy ? size < HEADER_SIZE_UP_TO_MAGIC : magic !== MAGIC_V2 || size < RECORD_BATCH_OVERHEAD)
+        return { outcome: 'malformed', position };
+      if (size > to - position) return { outcome: 'incomplete', position };
+      const withSuccessor = Math.min(size + LOG_OVERHEAD, to - position);
+      if (position + withSuccessor > chunk.end) yield* chunk.read(position, withSuccessor);
+      if (position + size > chunk.end) return { outcome: 'incomplete', position };
+      const start = position - chunk.start;
+      const batch = isLegacy ? legacyBatchAt(chunk.bytes, start) : new RecordBatch(chunk.bytes, start);
+      if (batch === undefined) return { outcome: 'malformed', position };
+      const successor =
+        position + size + LOG_OVERHEAD <= chunk.end ? readInt64(chunk.bytes, start + size) : undefined;
+      if (!visit(batch, position, successor)) return { outcome: 'stopped', position };
+      position += size;
+    }
+    return { outcome: 'end', position };
+  } finally {
+    chunk.release();
+  }
+}
 
-  // Makes the bytes [position, position + size) available; returns false at the end of the file.
-  function* read(size: number): ReadSteps<boolean> {
-    const wanted = Math.min(Math.max(size, nextChunkBytes), to - position);
-    if (wanted < size) return false;
-    if (chunk.length < wanted) chunk = Buffer.allocUnsafeSlow(wanted);
-    nextChunkBytes = Math.min(nextChunkBytes * 4, chunkBytes);
-    chunkStart = position;
-    chunkEnd = position + (yield { file, target: chunk, length: wanted, position });
-    return position + size <= chunkEnd;
+/** The bytes [`start`, `end`) of a file. Its reads grow, since most scans end after a few batches. */
+class Chunk {
+  bytes: Buffer = EMPTY;
+  start = 0;
+  end = 0;
+  private readonly file: DiskFile;
+  private readonly to: number;
+  private readonly maxBytes: number;
+  private nextBytes: number;
+  private memory: MemoryReference | undefined;
+
+  constructor(file: DiskFile, to: number, maxBytes: number) {
+    this.file = file;
+    this.to = to;
+    this.maxBytes = maxBytes;
+    this.nextBytes = Math.min(FIRST_CHUNK_BYTES, maxBytes);
   }
 
-  while (position < to) {
-    if (position + HEADER_SIZE_UP_TO_MAGIC > chunkEnd && !(yield* read(HEADER_SIZE_UP_TO_MAGIC)))
-      return { outcome: 'incomplete', position };
-    const at = position - chunkStart;
-    const length = chunk.readInt32BE(at + BATCH_LENGTH_POSITION);
-    const magic = chunk.readInt8(at + MAGIC_POSITION);
-    const size = length + LOG_OVERHEAD;
-    const isLegacy = isLegacyMagic(magic);
-    if (isLegacy ? size < HEADER_SIZE_UP_TO_MAGIC : magic !== MAGIC_V2 || size < RECORD_BATCH_OVERHEAD)
-      return { outcome: 'malformed', position };
-    if (size > to - position) return { outcome: 'incomplete', position };
-    const withSuccessor = Math.min(size + LOG_OVERHEAD, to - position);
-    if (position + withSuccessor > chunkEnd) yield* read(withSuccessor);
-    if (position + size > chunkEnd) return { outcome: 'incomplete', position };
-    const start = position - chunkStart;
-    const batch = isLegacy ? legacyBatchAt(chunk, start) : new RecordBatch(chunk, start);
-    if (batch === undefined) return { outcome: 'malformed', position };
-    const successor = position + size + LOG_OVERHEAD <= chunkEnd ? readInt64(chunk, start + size) : undefined;
-    if (!visit(batch, position, successor)) return { outcome: 'stopped', position };
-    position += size;
+  /** Reads at least `size` bytes at `position`. Returns `false` at the end of the file. */
+  *read(position: number, size: number): ReadSteps<boolean> {
+    const length = Math.min(Math.max(size, this.nextBytes), this.to - position);
+    if (length < size) return false;
+    if (this.bytes.length < length) {
+      this.release();
+      this.memory = memoryPool.take(length);
+      this.bytes = this.memory.bytes;
+    }
+    this.nextBytes = Math.min(this.nextBytes * 4, this.maxBytes);
+    this.start = position;
+    this.end = position + (yield { file: this.file, target: this.bytes, length, position });
+    return position + size <= this.end;
   }
-  return { outcome: 'end', position };
+
+  release(): void {
+    this.memory?.release();
+    this.memory = undefined;
+  }
 }
 
 /** Returns `undefined` if the bytes are not a message of the format v0 or v1. */

@@ -381,6 +381,8 @@ export class SocketServer {
 
   private sweep(): void {
     const now = this.runtime.clock.monotonicMs();
+    // A consumer that catches up frees a whole response at once, and new memory would cost a fault for each page.
+    memoryPool.freeBytesMax = this.runtime.memory.responses.limitBytes / 4;
     memoryPool.trimSometimes(now);
     for (const connection of this.connections.keys()) connection.checkDeadlines(now);
     this.sweepTimer = this.runtime.timers.after(SWEEP_MS, () => this.sweep());

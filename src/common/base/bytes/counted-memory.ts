@@ -4,8 +4,6 @@ import { invariant } from '../assert.ts';
 const MIN_BYTES = 2048;
 /** Larger buffers are rare, and would fill the pool. */
 const MAX_BYTES = 4 * 1024 * 1024;
-/** The most memory that is kept for later. */
-const FREE_BYTES_MAX = 16 * 1024 * 1024;
 /** How long unused memory stays in the pool, in ms. */
 const SPARE_MS = 1_000;
 /** The fill byte of {@link MemoryPool.overwritesFreed}. */
@@ -35,6 +33,8 @@ interface Shelf {
 class MemoryPool {
   /** Overwrites released memory, so that tests notice a use after release at once. */
   overwritesFreed = false;
+  /** The most memory that is kept for later. */
+  freeBytesMax = 16 * 1024 * 1024;
   private readonly shelves = new Map<number, Shelf>();
   private keptBytes = 0;
   private trimmedMs = Number.NEGATIVE_INFINITY;
@@ -65,7 +65,7 @@ class MemoryPool {
   put(whole: Buffer): void {
     (whole.buffer as Counted).uses = FREE;
     if (this.overwritesFreed) whole.fill(NONSENSE);
-    if (this.keptBytes + whole.length > FREE_BYTES_MAX) return;
+    if (this.keptBytes + whole.length > this.freeBytesMax) return;
     this.keptBytes += whole.length;
     const shelf = this.shelves.get(whole.length);
     if (shelf === undefined) this.shelves.set(whole.length, { free: [whole], spare: 0 });
