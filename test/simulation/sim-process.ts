@@ -95,10 +95,16 @@ export class SimProcess {
     const random = this.random.fork(`incarnation ${incarnation}`);
     const disk = this.disk === undefined ? noDisk : new MountedDisk(this, this.disk, incarnation);
     const timers = this.timersOf(incarnation);
+    const memory = new MemoryBudget();
+    // Simulated logs are small, so only tiny budgets are ever reached.
+    if (incarnation % 2 === 0) {
+      Object.assign(memory.responses, { limitBytes: 20_000 });
+      Object.assign(memory.indexes, { limitBytes: 2_000 });
+    }
     return {
       clock: this.clock,
       timers,
-      memory: new MemoryBudget(),
+      memory,
       // With the slowest steps, even the loops over the few partitions of a simulated node yield.
       turns: steppingBudget({ clock: this.clock, timers }, STEP_MS[incarnation % STEP_MS.length]),
       random,

@@ -45,6 +45,11 @@ export class ResponseBudget {
     return this.unsentBytes > (this.limitBytes * 7) / 8;
   }
 
+  /** Whether unfinished reads hold so much that the rest must be left to the disks that are not slow. */
+  get isHeldByReads(): boolean {
+    return this.bytes - this.unsentBytes > (this.limitBytes * 3) / 4;
+  }
+
   get isFull(): boolean {
     return this.bytes >= this.limitBytes;
   }

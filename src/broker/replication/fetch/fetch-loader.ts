@@ -134,11 +134,11 @@ function loadSizes(pass: FetchRead, isFirst: boolean, budget: ResponseBudget | u
 }
 
 /**
- * Returns a test of whether a target's disk still owes the session half a response. No further read starts there, or a
- * slow disk would take the whole budget.
+ * Returns a test of whether a target's disk still owes the session half a response, or is slow while reads hold most of
+ * the budget. No further read starts there, or a slow disk would take the whole budget.
  */
 function backlogTest(
-  { isSession, due }: FetchLoaderOptions,
+  { isSession, due, budget }: FetchLoaderOptions,
   maxBytes: number,
 ): (target: FetchTarget) => boolean {
   const owed = new Map<string | undefined, number>();
@@ -148,7 +148,9 @@ function backlogTest(
     owed.set(directory, (owed.get(directory) ?? 0) + pendingLoad.late.bytes);
   }
   return ({ pendingLoad, partition }) =>
-    pendingLoad?.late?.isRunning !== false && (owed.get(partition?.log?.logDirectory) ?? 0) * 2 > maxBytes;
+    pendingLoad?.late?.isRunning !== false &&
+    ((owed.get(partition?.log?.logDirectory) ?? 0) * 2 > maxBytes ||
+      (budget?.isHeldByReads === true && partition?.log?.isDiskSlow === true));
 }
 
 function mayHaveMore({ data, isAtEnd }: FetchPartitionResult): boolean {

@@ -100,6 +100,20 @@ describe('the budget of responses', () => {
     expect(budget.usedBytes()).toBe(0);
   });
 
+  it('is not filled by consumers without a session that retry on a disk that hangs', async () => {
+    const { cluster, broker, fill, fetch, budget } = await start(2);
+    Object.assign(budget, { limitBytes: MIB });
+    await fill(1, 40_000);
+    broker.disk.hangs = path => path.includes(`${TOPIC}-0`);
+    for (let attempt = 0; attempt < 40; attempt++) {
+      fetch({}, { partition: 0 }).close!();
+      await cluster.run(50);
+    }
+    const other = fetch({}, { partition: 1 });
+    await cluster.run(50);
+    expect(other.bytes).toBeGreaterThan(40_000);
+  });
+
   it('is not filled by the late reads of a session on a disk that hangs', async () => {
     const { cluster, broker, fill, fetch, budget } = await start(10);
     const first = fetch({ sessionEpoch: 0, maxWaitMs: 0 });
