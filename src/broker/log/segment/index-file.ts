@@ -6,11 +6,7 @@ import type { LogFile } from './log-file.ts';
 import type { ReadSteps } from './read-steps.ts';
 
 const EMPTY = Buffer.alloc(0);
-const PAGE_ENTRIES = 256;
-/** The last entries, which stay in memory after they were written. */
-export const KEPT_ENTRIES = 16;
-/** This many new entries are worth a write. */
-const WRITE_ENTRIES = 96;
+const INITIAL_ENTRIES = 32;
 /** A search guesses this many pages from the keys, which mostly grow evenly. Then it bisects. */
 const GUESSES = 4;
 const SIZE_PROBE_BYTES = 16 * 1024;
@@ -103,10 +99,10 @@ export abstract class IndexFile<Entry> {
       const size = yield* this.unlessRemoved(sizeOf(this.file));
       if (size % entryBytes !== 0) throw this.corrupt(`${size} bytes are no multiple of ${entryBytes}`);
       const slots = size / entryBytes;
-      let tail = yield* this.read(slots - KEPT_ENTRIES, slots);
+      let tail = yield* this.read(slots - this.memory.keptEntries, slots);
       if (slots > 0 && this.isPadding(tail.bytes, tail.bytes.length - entryBytes, slots)) {
         const used = yield* this.countUsed(slots);
-        tail = yield* this.read(used - KEPT_ENTRIES, used);
+        tail = yield* this.read(used - this.memory.keptEntries, used);
       }
       if (this.opened) return;
       this.tail = this.checked(tail);
@@ -169,7 +165,7 @@ export abstract class IndexFile<Entry> {
   private pageInMemory(slot: number): IndexPage | undefined {
     const { tail } = this;
     if (slot >= tail.first && slot < tail.end) return tail;
-    const page = this.pages?.get(Math.floor(slot / PAGE_ENTRIES));
+    const page = this.pages?.get(Math.floor(slot / this.memory.pageEntries));
     if (page === undefined || slot >= page.end) return undefined;
     page.usedLately = true;
     return page;
@@ -181,12 +177,13 @@ export abstract class IndexFile<Entry> {
     if (known !== undefined) return known;
     if (slot >= this.entries) throw this.corrupt(`it has no entry ${slot}`);
     const { version, memory } = this;
-    const number = Math.floor(slot / PAGE_ENTRIES);
+    const { pageEntries } = memory;
+    const number = Math.floor(slot / pageEntries);
     // With one entry of each neighbour, every entry of the page is checked against both sides.
-    const last = Math.min((number + 1) * PAGE_ENTRIES, this.tail.first);
-    const read = this.checked(yield* this.read(number * PAGE_ENTRIES - 1, last + 1));
+    const last = Math.min((number + 1) * pageEntries, this.tail.first);
+    const read = this.checked(yield* this.read(number * pageEntries - 1, last + 1));
     if (this.version !== version) throw this.corrupt('it has changed');
-    const first = number * PAGE_ENTRIES;
+    const first = number * pageEntries;
     const bytes = read.bytes.subarray((first - read.first) * this.entryBytes);
     const pages = (this.pages ??= new Map());
     const page = { first, end: last, bytes, usedLately: false, evict: () => pages.delete(number) };
@@ -254,7 +251,7 @@ export abstract class IndexFile<Entry> {
     const { tail, entryBytes } = this;
     const at = (tail.end - tail.first) * entryBytes;
     if (at + entryBytes > tail.bytes.length) {
-      const larger = Buffer.alloc(Math.max(2 * KEPT_ENTRIES * entryBytes, at * 2));
+      const larger = Buffer.alloc(Math.max(INITIAL_ENTRIES * entryBytes, at * 2));
       tail.bytes.copy(larger, 0, 0, at);
       tail.bytes = larger;
     }
@@ -301,7 +298,7 @@ export abstract class IndexFile<Entry> {
 
   /** Whether it is time to {@link persist} the new entries, so that their memory is freed. */
   get isWriteDue(): boolean {
-    return this.tail.end - this.persisted >= WRITE_ENTRIES;
+    return this.tail.end - this.persisted >= (this.memory.pageEntries * 3) / 8;
   }
 
   /**
@@ -347,8 +344,8 @@ export abstract class IndexFile<Entry> {
 
   /** Frees the entries that can be read from the file. A read on the event loop would miss a deferred write. */
   trim(): void {
-    const first = this.persisted - KEPT_ENTRIES;
-    if (first < this.tail.first + KEPT_ENTRIES || this.file.diskState.isBehind) return;
+    const first = this.persisted - this.memory.keptEntries;
+    if (first < this.tail.first + this.memory.keptEntries || this.file.diskState.isBehind) return;
     const kept = this.tailFrom(first);
     const bytes = Buffer.allocUnsafeSlow(kept.length);
     kept.copy(bytes);

@@ -14,12 +14,18 @@ export interface CachedPage {
  * algorithm). A miss costs one small read, so the limit does not depend on the size of the logs.
  */
 export class IndexMemory {
+  /** 256, unless the limit is below 1 MiB. The short logs of the simulator thus have many pages too. */
+  readonly pageEntries: number;
+  /** The last entries of an index, which stay in memory after they were written. */
+  readonly keptEntries: number;
   private readonly maxBytes: number;
   private readonly pages = new Set<CachedPage>();
   private totalBytes = 0;
 
   constructor(maxBytes: number) {
     this.maxBytes = maxBytes;
+    this.pageEntries = Math.min(256, Math.max(4, Math.floor(maxBytes / 4096)));
+    this.keptEntries = Math.max(2, this.pageEntries >> 4);
   }
 
   get bytes(): number {

@@ -6,7 +6,7 @@ import { unlessFull } from '../disk/log-dir-space.ts';
 import { OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../log-file-names.ts';
 import type { BatchVisitor, ScanResult } from './batch-scanner.ts';
 import { LogFile } from './log-file.ts';
-import { CorruptIndexError, type IndexFile, KEPT_ENTRIES } from './index-file.ts';
+import { CorruptIndexError, type IndexFile } from './index-file.ts';
 import type { IndexMemory } from './index-memory.ts';
 import {
   entryBelow,
@@ -388,7 +388,7 @@ export class SegmentIndexes {
   appendAbortedTxn(txn: AbortedTxn): void {
     this.prepareToAdd();
     this.transactions.append(txn);
-    this.needsAudit ||= this.transactions.entries > KEPT_ENTRIES;
+    this.needsAudit ||= this.transactions.entries > this.environment.indexMemory.keptEntries;
   }
 
   /** Empties all three indexes, before the batches of the segment are added again. */

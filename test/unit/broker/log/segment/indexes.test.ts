@@ -14,7 +14,7 @@ import { parseLogDirectoryName } from '../../../../../src/broker/log/log-file-na
 import { MemoryDisk } from '../../../../support/memory-disk.ts';
 
 const PATH = '/i/00000000000000000100.index';
-const memory = new IndexMemory(10_000);
+const memory = new IndexMemory(100_000);
 
 function diskWith(content?: Buffer): MemoryDisk {
   const disk = new MemoryDisk();

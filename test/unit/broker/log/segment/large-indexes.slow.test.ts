@@ -65,7 +65,6 @@ async function reopen(change: (disk: MemoryDisk) => void = () => {}, from = stor
   change(disk);
   const opened = await openLog(CONFIG, new ManualRuntime({ disk }), {
     tailCacheBytes: 0,
-    indexMemoryBytes: 1,
   });
   commit(opened);
   return opened;
