@@ -114,20 +114,25 @@ class Chunk {
   *read(position: number, size: number): ReadSteps<boolean> {
     const length = Math.min(Math.max(size, this.nextBytes), this.to - position);
     if (length < size) return false;
-    if (this.bytes.length < length) {
-      this.release();
+    const { bytes, memory } = this;
+    if (bytes.length < length) {
       this.memory = memoryPool.take(length);
       this.bytes = this.memory.bytes;
     }
+    // The start of the batch has been read already.
+    const kept =
+      position < this.end ? bytes.copy(this.bytes, 0, position - this.start, this.end - this.start) : 0;
+    if (memory !== this.memory) memory?.release();
     this.nextBytes = Math.min(this.nextBytes * 4, this.maxBytes);
     this.start = position;
-    this.end = position + (yield { file: this.file, target: this.bytes, length, position });
+    this.end = position + kept;
+    const target = kept === 0 ? this.bytes : this.bytes.subarray(kept);
+    this.end += yield { file: this.file, target, length: length - kept, position: this.end };
     return position + size <= this.end;
   }
 
   release(): void {
     this.memory?.release();
-    this.memory = undefined;
   }
 }
 

@@ -117,6 +117,15 @@ describe('a segment with long indexes', () => {
     expect(bytes).toBeLessThan(10_000);
   });
 
+  it('is scanned without reading a byte twice', async () => {
+    const { log, runtime } = await reopen();
+    let bytes = 0;
+    runtime.disk.fault = (_operation, _path, length) => void (bytes += length);
+    const { active } = log.segments;
+    const { outcome } = await runInTurns(active.scanSteps(0, active.writtenBytes, batch => batch.isValid()));
+    expect([outcome, bytes]).toEqual(['end', active.writtenBytes]);
+  });
+
   it('fails a turn that reads all of it', async () => {
     const { active } = (await reopen()).log.segments;
     expect(active.writtenBytes).toBeGreaterThan(TURN_READ_BYTES_MAX);
