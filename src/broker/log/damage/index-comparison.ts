@@ -1,6 +1,7 @@
 import type { Offset, ProducerId } from '../../../common/base/int64.ts';
 import type { Disk, DiskError } from '../../../common/runtime/runtime.ts';
 import { DiskBytes } from '../segment/disk-bytes.ts';
+import { CorruptIndexError } from '../segment/index-file.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { type ReadSteps, runInTurns } from '../segment/read-steps.ts';
 import { ABORTED_TXN_BYTES, type AbortedTxn, type TransactionIndex } from '../segment/transaction-index.ts';
@@ -73,7 +74,7 @@ export class IndexComparison {
     const { index } = this;
     index.forgetPages();
     await runInTurns(
-      index.use(() => index.visit(0, index.entries, () => {})),
+      index.use(() => readAll(index)),
       0,
     );
     this.version = index.version;
@@ -136,6 +137,17 @@ export class IndexComparison {
     }
     if (right !== undefined) this.corrected?.append(right);
     if (stored !== undefined) this.slot++;
+  }
+}
+
+/** A bad block makes the index corrupt. The disk has just delivered the segment, so it has not failed. */
+function* readAll(index: TransactionIndex): ReadSteps<void> {
+  try {
+    yield* index.visit(0, index.entries, () => {});
+  } catch (error) {
+    throw (error as DiskError).code === 'EIO'
+      ? new CorruptIndexError(index.file.path, 'it cannot be read')
+      : error;
   }
 }
 

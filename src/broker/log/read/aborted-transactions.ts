@@ -1,5 +1,7 @@
 import type { Offset } from '../../../common/base/int64.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
+import type { LogDamage } from '../damage/log-damage.ts';
 import { unlessFull } from '../disk/log-dir-space.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { replaySteps, updateProducerState } from '../log-replay.ts';
@@ -14,6 +16,7 @@ const WRITE_POLL_MS = 5;
 /** The log whose aborted transactions are looked up. */
 export interface TransactionalLog {
   readonly life: number;
+  readonly damage: LogDamage;
   readonly isOffline: boolean;
   readonly logStartOffset: Offset;
   readonly stagedEndOffset: Offset;
@@ -113,10 +116,14 @@ async function rebuild(
     const state = yield* log.producerState.scratchSteps(log.logStartOffset, baseOffset);
     while (replayed.length > 1 && replayed[1]!.baseOffset <= state.mapEndOffset) replayed.shift();
     yield* replaySteps(state, log.segments, baseOffset);
-    yield* segment.scanSteps(0, stagedBytes, batch => {
+    const { outcome, position } = yield* segment.scanSteps(0, stagedBytes, batch => {
       updateProducerState(state, batch, scratch);
       return log.life >= 0;
     });
+    if (outcome === 'end' || hasChanged()) return;
+    // The index would lack all later entries. Once the damage is confirmed, the scan passes over it.
+    log.damage.suspect(segment, position, 'read');
+    throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${segment.log.path} is being checked for damage`);
   }
   try {
     while (segment.writtenBytes < stagedBytes && !hasChanged())

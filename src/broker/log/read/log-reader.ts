@@ -176,9 +176,11 @@ export class LogReader {
       // Compaction and retention take the entries of the transaction indexes with them.
       if (this.changes === changes && !deleted && fill(aborted, found)) return records;
     } catch (error) {
-      if (!(error instanceof SegmentGoneError)) throw this.directory.storageError(error);
+      records?.release();
+      if (error instanceof SegmentGoneError) return noRecords();
+      throw this.directory.storageError(error);
     }
-    records?.release();
+    records.release();
     return noRecords();
   }
 }

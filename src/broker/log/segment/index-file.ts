@@ -99,13 +99,14 @@ export abstract class IndexFile<Entry> {
       const size = yield* this.unlessRemoved(sizeOf(this.file));
       if (size % entryBytes !== 0) throw this.corrupt(`${size} bytes are no multiple of ${entryBytes}`);
       const slots = size / entryBytes;
-      let tail = yield* this.read(slots - this.memory.keptEntries, slots);
+      let tail = yield* this.read(slots - this.memory.keptEntries - 1, slots);
       if (slots > 0 && this.isPadding(tail.bytes, tail.bytes.length - entryBytes, slots)) {
         const used = yield* this.countUsed(slots);
-        tail = yield* this.read(used - this.memory.keptEntries, used);
+        tail = yield* this.read(used - this.memory.keptEntries - 1, used);
       }
       if (this.opened) return;
-      this.tail = this.checked(tail);
+      // The first entry was read only to check the second one.
+      this.tail = this.from(this.checked(tail), tail.first === 0 ? 0 : tail.first + 1);
       this.firstOwn = this.persisted = tail.end;
       this.fileBytes = size;
       this.opened = true;
@@ -183,8 +184,7 @@ export abstract class IndexFile<Entry> {
     const last = Math.min((number + 1) * pageEntries, this.tail.first);
     const read = this.checked(yield* this.read(number * pageEntries - 1, last + 1));
     if (this.version !== version) throw this.corrupt('it has changed');
-    const first = number * pageEntries;
-    const bytes = read.bytes.subarray((first - read.first) * this.entryBytes);
+    const { first, bytes } = this.from(read, number * pageEntries);
     const pages = (this.pages ??= new Map());
     const page = { first, end: last, bytes, usedLately: false, evict: () => pages.delete(number) };
     const shorter = pages.get(number);
@@ -224,6 +224,10 @@ export abstract class IndexFile<Entry> {
       if (!file.forgetIfRemoved(error)) throw error;
     }
     throw this.corrupt('another program has removed it');
+  }
+
+  private from({ first, end, bytes }: IndexPage, slot: number): IndexPage {
+    return { first: slot, end, bytes: bytes.subarray((slot - first) * this.entryBytes) };
   }
 
   private checked(page: IndexPage): IndexPage {

@@ -1,5 +1,6 @@
 import { type Offset, readInt64 } from '../../../common/base/int64.ts';
 import { MAGIC_V2, type RecordBatch } from '../../../common/record/record-batch.ts';
+import type { DiskError } from '../../../common/runtime/runtime.ts';
 import type { BatchVisitor, ScanResult } from './batch-scanner.ts';
 import type { OffsetIndex, OffsetPosition } from './offset-index.ts';
 import type { ReadSteps } from './read-steps.ts';
@@ -38,9 +39,23 @@ export function* entryBelow(
 ): ReadSteps<OffsetPosition | undefined> {
   for (let slot = (yield* offsets.countBelow(offset)) - 1, back = 1; slot >= 0; slot -= back, back *= 2) {
     const entry = yield* offsets.entry(slot);
-    if (offsets.isOwn(slot) || (entry.offset < offset && (yield* startsBatch(segment, entry)))) return entry;
+    if (
+      offsets.isOwn(slot) ||
+      (entry.offset < offset && (yield* unlessUnreadable(startsBatch(segment, entry))))
+    )
+      return entry;
   }
   return undefined;
+}
+
+/** A bad block confirms nothing. The read of the records finds out whether the whole disk has failed. */
+function* unlessUnreadable(confirmation: ReadSteps<boolean>): ReadSteps<boolean> {
+  try {
+    return yield* confirmation;
+  } catch (error) {
+    if ((error as DiskError).code !== 'EIO') throw error;
+    return false;
+  }
 }
 
 function* startsBatch(segment: SearchedSegment, { offset, position }: OffsetPosition): ReadSteps<boolean> {
@@ -74,7 +89,7 @@ export function* lastTime(
     const isOwn = times.isOwn(slot);
     const { timestamp, offset } = entry;
     const position = (yield* entryBelow(segment, offsets, offset))?.position ?? 0;
-    if (isOwn || (fits(entry) && (yield* isFirstWithTime(segment, entry, position))))
+    if (isOwn || (fits(entry) && (yield* unlessUnreadable(isFirstWithTime(segment, entry, position)))))
       return { timestamp, offset, position, isLast: back === 1 };
   }
   return { timestamp: -1, offset: segment.baseOffset, position: 0, isLast: count === 0 };

@@ -228,7 +228,7 @@ export class LogSegment {
       return false;
     };
     const header = yield* this.headerSteps(0);
-    if (header?.magic === MAGIC_V2 && this.damage.length === 0) take(header);
+    if (header?.magic === MAGIC_V2) take(header);
     else yield* this.scanSteps(0, this.writtenBytes, take);
   }
 
@@ -287,10 +287,16 @@ export class LogSegment {
     }
   }
 
-  /** The bytes at `position` as the header of a batch, unchecked; `undefined` if the segment ends before. */
+  /** The bytes at `position` as the header of a batch, unchecked; `undefined` at the end or in known damage. */
   *headerSteps(position: number): ReadSteps<RecordBatch | undefined> {
     const length = RECORD_BATCH_OVERHEAD;
     if (position + length > this.writtenBytes) return undefined;
+    if (
+      this.damage.some(
+        each => !isFramed(each.kind) && each.position <= position && position < each.endPosition,
+      )
+    )
+      return undefined;
     const target = Buffer.allocUnsafe(length);
     return (yield* this.log.readSteps(target, position)) === length ? new RecordBatch(target) : undefined;
   }

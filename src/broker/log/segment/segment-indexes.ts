@@ -143,7 +143,7 @@ export class SegmentIndexes {
     if (this.isReady) return true;
     if (this.preparing !== undefined) return false;
     const prepared = runInTurns(this.loadSteps(), PREPARE_NOW_BYTES);
-    if (prepared === undefined) return true;
+    if (prepared === undefined) return this.isReady;
     this.preparing = prepared;
     const onEnd = (): void => {
       this.preparing = undefined;
@@ -162,7 +162,7 @@ export class SegmentIndexes {
 
   /** Between two steps another caller may have prepared the indexes, and batches may have been appended. */
   private *loadSteps(): ReadSteps<void> {
-    while (!this.isReady) {
+    while (!this.isReady && !this.segment.deleted) {
       yield* this.transactions.use();
       if (this.isDamaged) yield* this.rebuild();
       else if (!this.isVerified) {
@@ -224,7 +224,8 @@ export class SegmentIndexes {
     const { segment, offsets, times } = this;
     const { truncations } = segment;
     const { version } = offsets;
-    const isOutdated = (): boolean => segment.truncations !== truncations || offsets.version !== version;
+    const isOutdated = (): boolean =>
+      segment.deleted || segment.truncations !== truncations || offsets.version !== version;
     const rebuilt = this.scratch();
     const intervalBytes = Math.max(DEFAULT_INDEX_INTERVAL_BYTES, segment.writtenBytes / REBUILT_ENTRIES_MAX);
     let isSound = true;
@@ -297,20 +298,22 @@ export class SegmentIndexes {
     return this.lookUp(() => lastTime(this.segment, this, this.times.countUntil(timestamp), fits));
   }
 
-  /**
-   * The highest timestamp of the written batches below `offset`, with the last offset of its batch. `isEnd`: the
-   * segment ends there, so a batch with a higher offset is damaged and counts too.
-   */
-  *maxTimestampBelow(offset: Offset, isEnd = false): ReadSteps<TimestampOffset> {
-    const { segment, times } = this;
-    const fits = (entry: TimestampOffset): boolean => entry.offset < offset;
-    const place = yield* this.lookUp(() => lastTime(segment, this, times.countBelow(offset), fits));
-    // The two indexes get entries at the same batches, so only batches behind the last entry can have a higher
-    // timestamp.
-    const from = place.isLast ? yield* this.floorSteps(offset) : place.position;
+  /** The highest timestamp of the written batches below `offset`, with the last offset of its batch. */
+  maxTimestampBelow(offset: Offset): ReadSteps<TimestampOffset> {
+    return this.lookUp(() => this.highestBelow(offset, false));
+  }
+
+  /** `isCut`: the segment was just cut there, so a batch with a higher offset is damaged and counts too. */
+  private *highestBelow(offset: Offset, isCut: boolean): ReadSteps<TimestampOffset> {
+    const { segment, offsets, times } = this;
+    const place = yield* lastTime(segment, this, times.countBelow(offset), entry => entry.offset < offset);
+    // Both indexes get entries at the same batches, so only batches behind the last entry can have a higher timestamp.
+    const from = (place.isLast ? yield* entryBelow(segment, offsets, offset) : place)?.position ?? 0;
+    if (isCut && !place.isLast && segment.writtenBytes - from > PREPARE_NOW_BYTES)
+      throw new CorruptIndexError(times.file.path, 'its last entries do not match their batches');
     let highest: TimestampOffset = { timestamp: place.timestamp, offset: place.offset };
     yield* segment.scanSteps(from, segment.writtenBytes, ({ lastOffset, maxTimestamp }) => {
-      if (lastOffset >= offset && !isEnd) return false;
+      if (lastOffset >= offset && !isCut) return false;
       if (maxTimestamp > highest.timestamp)
         highest = { timestamp: maxTimestamp, offset: min64(lastOffset, add64(offset, -1)) };
       return true;
@@ -325,6 +328,7 @@ export class SegmentIndexes {
       let version: number | undefined;
       try {
         if (!this.isReady) yield* this.prepareSteps();
+        if (segment.deleted) break;
         version = offsets.version + times.version;
         const found = search && (yield* search());
         if (version === offsets.version + times.version && !segment.deleted) return found as T;
@@ -341,12 +345,12 @@ export class SegmentIndexes {
 
   /** Whether {@link maxTimestampSoFar} can answer without reading the indexes. */
   get knowsMaxTimestamp(): boolean {
-    return this.maxTimestamp !== undefined;
+    return this.isVerified && !this.isDamaged;
   }
 
   /** The highest timestamp, with the last offset of its batch; (-1, base offset) if the segment has no timestamps. */
   maxTimestampSoFar(): TimestampOffset {
-    if (this.maxTimestamp === undefined) runNow(this.loadSteps());
+    if (!this.knowsMaxTimestamp) runNow(this.loadSteps());
     return this.maxTimestamp!;
   }
 
@@ -403,7 +407,7 @@ export class SegmentIndexes {
     this.isDamaged = false;
   }
 
-  /** Reads what a truncation at `offset` needs, so that it finds no index to rebuild on the event loop. */
+  /** Reads what a truncation at `offset` needs, so that its own reads do not wait for the disk. */
   *prepareCutSteps(offset: Offset): ReadSteps<void> {
     yield* this.maxTimestampBelow(offset);
     yield* this.transactions.use(() => this.transactions.countBelow(offset));
@@ -412,15 +416,30 @@ export class SegmentIndexes {
   /** Removes the entries at or above `offset`, when the segment has its new end there. */
   truncateTo(offset: Offset): void {
     const { offsets, times, transactions } = this;
-    for (const index of [offsets, times]) runNow(this.lookUp(() => index.truncateTo(offset)));
     runNow(transactions.use(() => transactions.truncateTo(offset)));
     this.bytesSinceLastEntry = 0;
     this.cutPosition = this.segment.writtenBytes;
-    // A rebuild during the look-up must not keep the timestamp of a batch that is gone.
+    if (!this.isDamaged && runNow(this.cutSteps(offset))) return;
+    // The rebuild finds the highest timestamp of the batches that are left.
+    offsets.reset();
+    times.reset();
     this.maxTimestamp = times.highest;
-    this.maxTimestamp = runNow(this.maxTimestampBelow(offset, true));
-    // A last entry that is too high would keep new entries out.
-    if (times.highest.timestamp > this.maxTimestamp.timestamp) this.isDamaged = true;
+    this.isDamaged = true;
+    this.prepare();
+  }
+
+  /** Cuts the offset index and the time index. Returns `false` if one of them is corrupt. */
+  private *cutSteps(offset: Offset): ReadSteps<boolean> {
+    try {
+      yield* this.offsets.truncateTo(offset);
+      yield* this.times.truncateTo(offset);
+      this.maxTimestamp = yield* this.highestBelow(offset, true);
+      // A last entry that is too high would keep new entries out.
+      return this.times.highest.timestamp <= this.maxTimestamp.timestamp;
+    } catch (error) {
+      if (error instanceof CorruptIndexError) return false;
+      throw error;
+    }
   }
 
   // Files and memory.
@@ -449,7 +468,7 @@ export class SegmentIndexes {
 
   /** With a full disk the files stay incomplete. The next start notices that and rebuilds them from the .log. */
   private persistRebuildable(): void {
-    if (!this.segment.log.exists || this.segment.deleted) return;
+    if (!this.segment.log.exists || this.isDamaged) return;
     unlessFull(() => {
       this.offsets.persist();
       this.times.persist();

@@ -4,7 +4,7 @@ import { TransactionAudit } from '../../../../../src/broker/log/damage/transacti
 import { READ_ALLOWANCE_BYTES } from '../../../../../src/broker/log/disk/read-allowance.ts';
 import type { LogEnvironment } from '../../../../../src/broker/log/log-environment.ts';
 import { runInTurns } from '../../../../../src/broker/log/segment/read-steps.ts';
-import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
+import { batchesOf, RECORD_BATCH_OVERHEAD } from '../../../../../src/common/record/record-batch.ts';
 import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
 import type { MemoryDisk } from '../../../../support/memory-disk.ts';
 import { TURN_READ_BYTES_MAX, turnReads } from '../../../../support/turn-reads.ts';
@@ -203,6 +203,46 @@ describe('a segment with long indexes', () => {
     await closeManager(opened);
     const again = await reopen(undefined, opened.runtime.disk);
     for (const offset of [END / 2 + 500, END / 2 - 2, 100]) await expectRightAt(again, offset);
+  });
+
+  it('keeps its log directory if the batch of an entry lies in a bad block', async () => {
+    const opened = await reopen();
+    opened.runtime.disk.fault = (operation, path, bytes) =>
+      operation === 'read' && path.endsWith('.log') && bytes === RECORD_BATCH_OVERHEAD
+        ? { code: 'EIO' }
+        : undefined;
+    await expectRightAt(opened, 100);
+  });
+
+  it('undoes a write on a full disk without a rebuild on the event loop', async () => {
+    const opened = await reopen(disk => garble(disk, '.index'));
+    const { log, runtime } = opened;
+    const reading = bytesOf(log.read(END / 2, 1, 'logEnd', true));
+    transact(opened, 10);
+    runtime.disk.fault = operation => (operation === 'write' ? { code: 'ENOSPC' } : undefined);
+    await finished(opened, reading);
+    expect(log.stagedEndOffset).toBe(END);
+    await expectRightAt(opened, END / 2);
+    expect(log.segments.active.indexes.maxTimestampSoFar().timestamp).toBe(timeOf(END - 6));
+  });
+
+  it.each([14, 15, 16, 17])(
+    'notices zeros in its transaction index before the last %i entries',
+    async left => {
+      const path = `${STEM}.txnindex`;
+      const at = stored.contentOf(path).length - (left + 1) * 34;
+      await expectRightAt(await reopen(disk => disk.damage(path, at, Buffer.alloc(34))), END / 2);
+    },
+  );
+
+  it('does not rebuild its transaction index from only the batches before damage', async () => {
+    const opened = await reopen(disk => {
+      garble(disk, '.txnindex');
+      disk.damage(`${STEM}.log`, 10_000, Buffer.alloc(2_000));
+    });
+    await expect(opened.log.collectAbortedTxns(END / 2, END)).rejects.toThrow('checked for damage');
+    for (let step = 0; step < 20; step++) await opened.runtime.pass(100);
+    await expectRightAt(opened, END / 2);
   });
 
   it('does not trust a lost transaction index after a stop that came before its rebuild', async () => {
