@@ -91,6 +91,11 @@ function isTooOld(segment: LogSegment, retentionMs: number, nowMs: number): bool
   const { indexes } = segment;
   // While the indexes are being rebuilt the latest timestamp is unknown. A later check decides.
   if (!indexes.knowsMaxTimestamp && !indexes.prepare()) return false;
-  const { timestamp } = indexes.maxTimestampSoFar();
-  return diff64(nowMs, timestamp >= 0 ? timestamp : segment.lastWrittenMs) > retentionMs;
+  const isExpired = (): boolean => {
+    const { timestamp } = indexes.maxTimestampSoFar();
+    return diff64(nowMs, timestamp >= 0 ? timestamp : segment.lastWrittenMs) > retentionMs;
+  };
+  if (!isExpired()) return false;
+  // Only the time index says that a recently written segment is old.
+  return nowMs - segment.lastWrittenMs > retentionMs || (indexes.proveMaxTimestamp() && isExpired());
 }

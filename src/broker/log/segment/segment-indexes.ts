@@ -6,6 +6,7 @@ import { unlessFull } from '../disk/log-dir-space.ts';
 import { OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../log-file-names.ts';
 import type { BatchVisitor, ScanResult } from './batch-scanner.ts';
 import { LogFile } from './log-file.ts';
+import { verifyEnds } from './index-ends.ts';
 import { CorruptIndexError, type IndexFile } from './index-file.ts';
 import type { IndexMemory } from './index-memory.ts';
 import {
@@ -85,6 +86,10 @@ export class SegmentIndexes {
   private isVerified = false;
   /** The offset index or the time index does not match the .log and must be rebuilt. */
   private isDamaged = false;
+  /** The batches from this position on were not compared with the highest timestamp of the time index. */
+  private unreadFrom: number | undefined;
+  /** The indexes are not ready until those batches are read: see {@link proveMaxTimestamp}. */
+  private owesProof = false;
   private bytesSinceLastEntry = 0;
   /** The position of the last truncation. */
   private cutPosition = -1;
@@ -132,7 +137,7 @@ export class SegmentIndexes {
   // Preparing.
 
   private get isReady(): boolean {
-    return this.isVerified && !this.isDamaged && this.transactions.isOpen;
+    return this.knowsMaxTimestamp && this.transactions.isOpen;
   }
 
   /**
@@ -171,7 +176,7 @@ export class SegmentIndexes {
         if (isRight) this.maxTimestamp = this.times.highest;
         this.isVerified = isRight;
         this.isDamaged = !isRight;
-      }
+      } else if (this.owesProof) yield* this.prove();
     }
   }
 
@@ -181,39 +186,36 @@ export class SegmentIndexes {
     try {
       yield* times.open();
       yield* offsets.open();
-      return yield* this.verify();
+      const { isRight, isSound, end, unreadFrom } = yield* verifyEnds(segment, offsets, times);
+      if (this.isVerified) return true;
+      this.noteEnd(isSound, end);
+      this.unreadFrom = unreadFrom;
+      return isRight;
     } catch (error) {
       if (error instanceof CorruptIndexError) return false;
       throw error;
     }
   }
 
-  /** Returns whether the last entries match the batches that they point to, and no entries are missing at the end. */
-  private *verify(): ReadSteps<boolean> {
-    const { segment, offsets, times } = this;
-    const { last } = offsets;
-    const { highest } = times;
-    const start = last?.position ?? 0;
-    let end: Offset | undefined;
-    let isSound = true;
-    let hasLast = last === undefined;
-    let hasHighest = times.entries === 0;
-    const { outcome } = yield* segment.scanSteps(start, segment.writtenBytes, (batch, position) => {
-      end = batch.lastOffset;
-      isSound &&= batch.isValid();
-      hasLast ||= end === last?.offset;
-      hasHighest ||= end === highest.offset && batch.maxTimestamp === highest.timestamp;
-      return batch.maxTimestamp <= highest.timestamp && (!hasLast || position - start <= UNINDEXED_BYTES_MAX);
-    });
-    if (!this.isVerified) this.noteEnd(isSound && outcome === 'end', end);
-    if (outcome === 'stopped' || !hasLast || highest.offset > (end ?? segment.baseOffset)) return false;
-    if (hasHighest) return true;
-    const from = yield* entryBelow(segment, offsets, add64(highest.offset, 1));
-    yield* segment.scanSteps(from?.position ?? 0, segment.writtenBytes, ({ lastOffset, maxTimestamp }) => {
-      hasHighest = lastOffset >= highest.offset && maxTimestamp === highest.timestamp;
-      return lastOffset < highest.offset;
-    });
-    return hasHighest;
+  /**
+   * As {@link prepare}, before records are deleted by the highest timestamp. If a segment ends with late records, a
+   * time index that lacks its last entries looks sound. So all batches behind its last entry are read.
+   */
+  proveMaxTimestamp(): boolean {
+    if (!this.isVerified || this.unreadFrom !== undefined) this.owesProof = true;
+    return this.prepare();
+  }
+
+  private *prove(): ReadSteps<void> {
+    const { segment, unreadFrom = segment.writtenBytes } = this;
+    const { truncations } = segment;
+    const fits: BatchVisitor = batch =>
+      batch.maxTimestamp <= this.maxTimestamp!.timestamp || !batch.isValid();
+    const { outcome } = yield* segment.scanSteps(unreadFrom, segment.writtenBytes, fits);
+    if (segment.truncations !== truncations) return;
+    this.isDamaged ||= outcome === 'stopped';
+    this.unreadFrom = undefined;
+    this.owesProof = false;
   }
 
   /**
@@ -254,6 +256,7 @@ export class SegmentIndexes {
       this.maxTimestamp = rebuilt.maxTimestamp;
     else if (!this.isVerified)
       this.maxTimestamp = { timestamp: stored.timestamp, offset: highest ?? segment.baseOffset };
+    this.unreadFrom = undefined;
     offsets.reset(rebuilt.offsets);
     times.reset(rebuilt.times);
     this.bytesSinceLastEntry = rebuilt.bytesSinceLastEntry;
@@ -345,7 +348,7 @@ export class SegmentIndexes {
 
   /** Whether {@link maxTimestampSoFar} can answer without reading the indexes. */
   get knowsMaxTimestamp(): boolean {
-    return this.isVerified && !this.isDamaged;
+    return this.isVerified && !this.isDamaged && !this.owesProof;
   }
 
   /** The highest timestamp, with the last offset of its batch; (-1, base offset) if the segment has no timestamps. */
@@ -400,7 +403,7 @@ export class SegmentIndexes {
     this.offsets.reset();
     this.times.reset();
     this.transactions.reset();
-    this.loadedEnd = undefined;
+    this.loadedEnd = this.unreadFrom = undefined;
     this.maxTimestamp = { timestamp: -1, offset: this.segment.baseOffset };
     this.bytesSinceLastEntry = 0;
     this.isVerified = true;
@@ -419,6 +422,7 @@ export class SegmentIndexes {
     runNow(transactions.use(() => transactions.truncateTo(offset)));
     this.bytesSinceLastEntry = 0;
     this.cutPosition = this.segment.writtenBytes;
+    this.unreadFrom &&= Math.min(this.unreadFrom, this.cutPosition);
     if (!this.isDamaged && runNow(this.cutSteps(offset))) return;
     // The rebuild finds the highest timestamp of the batches that are left.
     offsets.reset();

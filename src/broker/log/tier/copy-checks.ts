@@ -31,6 +31,8 @@ export async function checkBeforeCopy(
   const { badPosition, hasAborts } = await scan(log, segment);
   if (isGone()) return;
   refuseDamage(log, segment, badPosition);
+  // The tier's retention goes by the highest timestamp.
+  indexes.proveMaxTimestamp();
   await runInTurns(indexes.prepareSteps(), 0);
   if (isGone()) return;
   const isAudited = hasAborts || !indexes.transactions.isEmpty;

@@ -270,3 +270,33 @@ describe('a segment with long indexes', () => {
     },
   );
 });
+
+describe('a shortened time index of a segment that ends with late records', () => {
+  /** The one new batch has `lateBefore` old ones in front of it. */
+  async function shortened(lateBefore: number): Promise<OpenedLog> {
+    const opened = await openLog({ ...CONFIG, segmentMs: 2 * NOW_MS });
+    for (const timestamp of [5_000, ...Array(lateBefore).fill(1_000), NOW_MS, 1_000, 1_000])
+      opened.log.appendAsLeader(batchOf({ timestamp, valueBytes: 10_000 }), 0);
+    opened.log.roll();
+    await closeManager(opened);
+    const path = `${STEM}.timeindex`;
+    return reopen(disk => {
+      disk.setContent(path, disk.contentOf(path).subarray(0, 12));
+      disk.nowMs = () => NOW_MS;
+      disk.openSync(`${STEM}.log`, 'write').writeSync([], 0);
+    }, opened.runtime.disk);
+  }
+
+  it('does not mislead a look-up', async () => {
+    expect(await (await shortened(3)).log.fetchOffsetByTimestamp(6_000)).toMatchObject({ offset: 4 });
+  });
+
+  it.each([3, 30, 300])('does not let retention delete a new record behind %i late ones', async late => {
+    const opened = await shortened(late);
+    const { log, manager } = opened;
+    log.updateConfig({ ...log.config, retentionMs: 60_000 });
+    await finished(opened, manager.cleanupLogs());
+    expect(log.logStartOffset).toBe(0);
+    expect(await log.fetchOffsetByTimestamp(6_000)).toMatchObject({ offset: late + 1 });
+  });
+});
