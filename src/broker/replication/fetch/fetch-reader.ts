@@ -6,7 +6,7 @@ import { type TopicPartition, topicPartitionKey } from '../../log/topic-partitio
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { ClusterImage } from '../../metadata/image/cluster-image.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
-import type { Clock, Runtime, Timers } from '../../../common/runtime/runtime.ts';
+import type { Clock, Random, Runtime, Timers } from '../../../common/runtime/runtime.ts';
 import type { FetchRead } from './delayed-fetch.ts';
 import { isInMemory, loadFetch } from './fetch-loader.ts';
 import {
@@ -54,13 +54,15 @@ export interface FetchReaderOptions {
 export class FetchReader {
   private readonly clock: Clock;
   private readonly timers: Timers;
+  private readonly random: Random;
   private readonly budget: ResponseBudget;
   private readonly logger: Logger;
   private readonly options: FetchReaderOptions;
 
-  constructor({ clock, timers, memory }: Runtime, logger: Logger, options: FetchReaderOptions) {
+  constructor({ clock, timers, random, memory }: Runtime, logger: Logger, options: FetchReaderOptions) {
     this.clock = clock;
     this.timers = timers;
+    this.random = random;
     this.budget = memory.responses;
     this.logger = logger;
     this.options = options;
@@ -83,7 +85,8 @@ export class FetchReader {
     let mustAnswer = false;
     let isCold = false;
     let awaitsTier = false;
-    for (const target of targets) {
+    const first = context.isFull && maxBytes < params.maxBytes ? this.fairStart(targets, maxBytes) : 0;
+    for (const target of rotated(targets, first)) {
       const left = maxBytes - sizeInBytes;
       if (left <= 0 && !context.isFull) {
         if (isConsumer) break;
@@ -115,7 +118,16 @@ export class FetchReader {
     const isEnough =
       sizeInBytes >= minBytes ||
       (sizeInBytes > 0 && reads.reduce((sum, read) => sum + availableBytes(read, params), 0) >= minBytes);
-    return { reads, sizeInBytes, maxBytes, isEnough, mustAnswer, isCold, awaitsTier };
+    return { reads: rotated(reads, -first), sizeInBytes, maxBytes, isEnough, mustAnswer, isCold, awaitsTier };
+  }
+
+  /**
+   * The target to read first when the budget shrinks a full fetch. A client whose own limit has room for all partitions
+   * need not change their order, and the last ones would never get records.
+   */
+  private fairStart(targets: readonly FetchTarget[], maxBytes: number): number {
+    const wantedBytes = targets.reduce((sum, { wanted }) => sum + wanted.maxBytes, 0);
+    return wantedBytes > maxBytes ? this.random.below(targets.length) : 0;
   }
 
   /** Loads the on-disk records that {@link readAll} found. If they are few, it reads other partitions too. */
@@ -282,6 +294,10 @@ export class FetchReader {
       }
     }
   }
+}
+
+function rotated<T>(items: readonly T[], first: number): readonly T[] {
+  return first === 0 ? items : [...items.slice(first), ...items.slice(0, first)];
 }
 
 /** The offsets in the result do not count the records that a delay holds back. */

@@ -20,7 +20,13 @@ async function start(
   };
   /** Starts a fetch of all partitions. `bytes` is set when it is answered. */
   const fetch = (fields = {}, wanted = {}, version?: number) => {
-    const outcome: { bytes?: number; listed?: number; sessionId?: number; close?: () => void } = {};
+    const outcome: {
+      bytes?: number;
+      listed?: number;
+      served?: number[];
+      sessionId?: number;
+      close?: () => void;
+    } = {};
     const all = cluster.partitions.map((_, partition) => ({
       partition,
       fetchOffset: 0,
@@ -34,7 +40,8 @@ async function start(
       .then(answer => {
         const listed = answer?.responses[0]?.partitions ?? [];
         const bytes = listed.reduce((sum, { records }) => sum + (records?.length ?? 0), 0);
-        Object.assign(outcome, { bytes, listed: listed.length, sessionId: answer?.sessionId });
+        const served = listed.filter(({ records }) => records?.length).map(each => each.partitionIndex);
+        Object.assign(outcome, { bytes, listed: listed.length, served, sessionId: answer?.sessionId });
       });
     return outcome;
   };
@@ -74,6 +81,22 @@ describe('the budget of responses', () => {
     expect(shrunk.bytes).toBeLessThanOrEqual(SMALL_RESPONSE_BYTES);
     expect(budget.usedBytes()).toBe(budget.limitBytes - 1);
   });
+
+  it.each([2, 4])(
+    'serves all partitions of a client of v%i that never changes their order',
+    async version => {
+      const { cluster, fill, fetch, budget } = await start(3);
+      await fill(10, 10_000);
+      budget.take(budget.limitBytes - 1);
+      const served = new Set<number>();
+      for (let count = 0; count < 20; count++) {
+        const shrunk = fetch({}, {}, version);
+        await cluster.run(10);
+        for (const partition of shrunk.served!) served.add(partition);
+      }
+      expect(served.size).toBe(3);
+    },
+  );
 
   it('holds back consumers but not followers while it is full, and lets a larger batch through', async () => {
     const { cluster, broker, fill, fetch, budget } = await start(1, { replicas: [1, 2] });
