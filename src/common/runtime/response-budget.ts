@@ -21,11 +21,14 @@ export class ResponseBudget {
   readonly largeApis = new Set<number>();
   /** The part of the use that waits for clients to read it. The connections keep this count. */
   unsentBytes = 0;
+  /** What is left for the encryption buffers that TLS connections keep between responses, beside the limit. */
+  encryptionRoomBytes: number;
   private readonly waiting = new Set<() => void>();
   private bytes = 0;
 
   constructor(limitBytes: number) {
     this.limitBytes = limitBytes;
+    this.encryptionRoomBytes = Math.floor(limitBytes / 4);
   }
 
   usedBytes(): number {

@@ -275,7 +275,7 @@ export class Connection implements Peer {
 
   /** Closes the connection at once. Requests in flight continue, and their answers are dropped. */
   destroy(): void {
-    this.sender.clear();
+    this.sender.close();
     this.socket.destroy();
   }
 
@@ -351,7 +351,7 @@ export class Connection implements Peer {
     this.parked = undefined;
     this.muteTimer?.cancel();
     this.runtime.memory.responses.stopWaiting(this.schedulePump);
-    this.sender.clear();
+    this.sender.close();
     const unanswered = this.exchanges.splice(0);
     this.owner.onClosed(this);
     for (const exchange of unanswered) this.abandon(exchange);

@@ -26,6 +26,8 @@ export class ResponseSender {
   private readonly budget: ResponseBudget;
   private readonly queue: Queued[] = [];
   private queuedBytes = 0;
+  /** This connection's part of {@link ResponseBudget.encryptionRoomBytes}. */
+  private encryptionBytes = 0;
 
   constructor(socket: Socket, budget: ResponseBudget) {
     this.socket = socket;
@@ -47,6 +49,7 @@ export class ResponseSender {
     const chunks = this.unsentBytes > 0 ? answers.map(withOwnMemory) : answers;
     let bytes = 0;
     for (const chunk of chunks) bytes += chunk.length;
+    if (this.isEncrypted && !isToNode) this.growEncryptionBuffer(bytes);
     const { pieceBytes } = this;
     if (this.isFlushed && (isToNode || bytes <= pieceBytes)) {
       this.write(chunks, onWritten);
@@ -56,7 +59,7 @@ export class ResponseSender {
       this.writePieces();
     }
     if (isToNode || this.unsentBytes === 0) return;
-    const encryptedBytes = this.socket.handshake === undefined ? 0 : Math.min(bytes, pieceBytes);
+    const encryptedBytes = this.isEncrypted ? Math.min(bytes, pieceBytes) : 0;
     // A callback refers to the original records, even if they were copied.
     const heldBytes = memoryOf(onWritten === undefined ? chunks : answers) + encryptedBytes;
     this.heldBytes += heldBytes;
@@ -70,7 +73,26 @@ export class ResponseSender {
   }
 
   /** Drops the unsent responses, and releases their part of the budget. */
-  clear(): void {
+  close(): void {
+    this.clear();
+    this.budget.encryptionRoomBytes += this.encryptionBytes;
+    this.encryptionBytes = 0;
+  }
+
+  private get isEncrypted(): boolean {
+    return this.socket.handshake !== undefined;
+  }
+
+  /** Node keeps a buffer as large as the largest write until a TLS connection closes, so not all get large pieces. */
+  private growEncryptionBuffer(responseBytes: number): void {
+    const wanted = Math.min(responseBytes, PIECE_BYTES_MAX) - SMALL_RESPONSE_BYTES - this.encryptionBytes;
+    if (wanted <= 0) return;
+    const granted = Math.min(wanted, this.budget.encryptionRoomBytes);
+    this.budget.encryptionRoomBytes -= granted;
+    this.encryptionBytes += granted;
+  }
+
+  private clear(): void {
     this.queue.length = 0;
     this.queuedBytes = 0;
     this.budget.unsentBytes -= this.heldBytes;
@@ -80,7 +102,8 @@ export class ResponseSender {
 
   /** Pieces shrink with the room, because progress decides which connections stay when memory is scarce. */
   private get pieceBytes(): number {
-    return this.budget.isScarce ? SMALL_RESPONSE_BYTES : Math.min(PIECE_BYTES_MAX, 2 * this.budget.roomBytes);
+    const maxBytes = this.isEncrypted ? SMALL_RESPONSE_BYTES + this.encryptionBytes : PIECE_BYTES_MAX;
+    return this.budget.isScarce ? SMALL_RESPONSE_BYTES : Math.min(maxBytes, 2 * this.budget.roomBytes);
   }
 
   private writePieces(): void {
