@@ -95,7 +95,6 @@ function isTooOld(segment: LogSegment, retentionMs: number, nowMs: number): bool
     const { timestamp } = indexes.maxTimestampSoFar();
     return diff64(nowMs, timestamp >= 0 ? timestamp : segment.lastWrittenMs) > retentionMs;
   };
-  if (!isExpired()) return false;
-  // Only the time index says that a recently written segment is old.
-  return nowMs - segment.lastWrittenMs > retentionMs || (indexes.proveMaxTimestamp() && isExpired());
+  // The proof may find a higher timestamp than the time index has.
+  return isExpired() && indexes.proveMaxTimestamp() && isExpired();
 }

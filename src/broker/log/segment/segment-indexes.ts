@@ -209,11 +209,16 @@ export class SegmentIndexes {
   private *prove(): ReadSteps<void> {
     const { segment, unreadFrom = segment.writtenBytes } = this;
     const { truncations } = segment;
-    const fits: BatchVisitor = batch =>
-      batch.maxTimestamp <= this.maxTimestamp!.timestamp || !batch.isValid();
+    let isSound = true;
+    const fits: BatchVisitor = batch => {
+      const isValid = batch.isValid();
+      isSound &&= isValid;
+      return batch.maxTimestamp <= this.maxTimestamp!.timestamp || !isValid;
+    };
     const { outcome } = yield* segment.scanSteps(unreadFrom, segment.writtenBytes, fits);
     if (segment.truncations !== truncations) return;
-    this.isDamaged ||= outcome === 'stopped';
+    if (outcome === 'stopped') this.isDamaged = true;
+    else if (!isSound || outcome !== 'end') this.loadedEnd = 'damaged';
     this.unreadFrom = undefined;
     this.owesProof = false;
   }
@@ -357,7 +362,7 @@ export class SegmentIndexes {
     return this.maxTimestamp!;
   }
 
-  /** Whether the offset index or the time index has reached `maxBytes` (`segment.bytes`). */
+  /** Whether the offset index or the time index has reached `maxBytes` (`segment.index.bytes`). */
   isFull(maxBytes: number): boolean {
     const offsetEntriesMax = Math.floor(maxBytes / OFFSET_INDEX_ENTRY_BYTES);
     // One time index entry is reserved for the end of the segment.

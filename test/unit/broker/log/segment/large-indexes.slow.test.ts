@@ -187,6 +187,15 @@ describe('a segment with long indexes', () => {
     },
   );
 
+  it('gives right answers if its last entry points behind the log', async () => {
+    const path = `${STEM}.index`;
+    const opened = await reopen(disk =>
+      disk.damage(path, stored.contentOf(path).length - 4, Buffer.of(0x7f)),
+    );
+    expect(opened.log.logEndOffset).toBe(END);
+    await expectRightAt(opened, END - 2);
+  });
+
   it.each(SUFFIXES)('goes on when its %s is removed under it', async suffix => {
     const opened = await reopen();
     opened.runtime.disk.removeFileSync(STEM + suffix);
@@ -273,7 +282,7 @@ describe('a segment with long indexes', () => {
 
 describe('a shortened time index of a segment that ends with late records', () => {
   /** The one new batch has `lateBefore` old ones in front of it. */
-  async function shortened(lateBefore: number): Promise<OpenedLog> {
+  async function shortened(lateBefore: number, modifiedMs = NOW_MS): Promise<OpenedLog> {
     const opened = await openLog({ ...CONFIG, segmentMs: 2 * NOW_MS });
     for (const timestamp of [5_000, ...Array(lateBefore).fill(1_000), NOW_MS, 1_000, 1_000])
       opened.log.appendAsLeader(batchOf({ timestamp, valueBytes: 10_000 }), 0);
@@ -282,13 +291,26 @@ describe('a shortened time index of a segment that ends with late records', () =
     const path = `${STEM}.timeindex`;
     return reopen(disk => {
       disk.setContent(path, disk.contentOf(path).subarray(0, 12));
-      disk.nowMs = () => NOW_MS;
-      disk.openSync(`${STEM}.log`, 'write').writeSync([], 0);
+      disk.nowMs = () => modifiedMs;
+      for (const file of disk.paths())
+        if (file.endsWith('.log')) disk.openSync(file, 'write').writeSync([], 0);
     }, opened.runtime.disk);
   }
 
   it('does not mislead a look-up', async () => {
     expect(await (await shortened(3)).log.fetchOffsetByTimestamp(6_000)).toMatchObject({ offset: 4 });
+  });
+
+  it.each([
+    ['its file has an old time', 1_000, 0],
+    ['damage hides the new record', NOW_MS, 20_000],
+  ])('does not let retention delete the segment if %s', async (_name, modifiedMs, damagedBytes) => {
+    const opened = await shortened(30, modifiedMs);
+    const { log, manager, runtime } = opened;
+    runtime.disk.damage(`${STEM}.log`, 200_000, Buffer.alloc(damagedBytes));
+    log.updateConfig({ ...log.config, retentionMs: 60_000 });
+    await finished(opened, manager.cleanupLogs());
+    expect(log.logStartOffset).toBe(0);
   });
 
   it.each([3, 30, 300])('does not let retention delete a new record behind %i late ones', async late => {
