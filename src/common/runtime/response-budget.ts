@@ -21,7 +21,7 @@ export class ResponseBudget {
   readonly largeApis = new Set<number>();
   /** The part of the use that waits for clients to read it. The connections keep this count. */
   unsentBytes = 0;
-  /** What is left for the encryption buffers that TLS connections keep between responses, beside the limit. */
+  /** The bytes by which TLS connections may still enlarge their encryption buffers. `limitBytes` excludes them. */
   encryptionRoomBytes: number;
   private readonly waiting = new Set<() => void>();
   private bytes = 0;

@@ -25,7 +25,7 @@ export class IndexComparison {
   private readonly disk: Disk;
   private readonly segment: LogSegment;
   private readonly index: TransactionIndex;
-  /** That of the index when the walk began. */
+  /** The version of the index when the walk began. */
   private version: number | undefined;
   /** The next stored entry. */
   private slot = 0;

@@ -32,7 +32,7 @@ export class TransactionAudit {
   private readonly lastMarkers = new Map<ProducerId, Offset>();
   /** The segment at whose end the two maps stand, with the offset after its batches. */
   private previous: { readonly segment: LogSegment; readonly end: Offset; readonly life: number } | undefined;
-  /** That of the current segment; `undefined` if it cannot be judged. */
+  /** The comparison for the current segment; `undefined` if its index cannot be judged. */
   private comparison: IndexComparison | undefined;
   private hasGaps = false;
 
