@@ -1,3 +1,4 @@
+import { countWhile } from '../../common/base/collections/count-while.ts';
 import { crc32c } from '../../common/base/bytes/crc32c.ts';
 import type { LeaderEpoch, Offset } from '../../common/base/int64.ts';
 import { INT64_MAX, max64, min64, parseInt64 } from '../../common/base/int64.ts';
@@ -125,13 +126,7 @@ export class LeaderEpochFileCache {
   /** The number of entries whose `field` is at most `limit`. */
   private countUpTo(field: keyof EpochEntry, limit: LeaderEpoch | Offset): number {
     const { epochs } = this;
-    let low = 0;
-    for (let high = epochs.length; low < high; ) {
-      const middle = (low + high) >>> 1;
-      if (epochs[middle]![field] <= limit) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return countWhile(epochs.length, slot => epochs[slot]![field] <= limit);
   }
 
   /**

@@ -359,12 +359,12 @@ export class ProducerStateManager {
 
   /** Writes a snapshot of the state at {@link mapEndOffset}, unless there is one already. */
   takeSnapshot(): void {
-    const { endOffset, activeProducers } = this;
-    if (endOffset > this.lastSnapshot)
-      this.addSnapshot(
-        endOffset,
-        ProducerSnapshotFile.format(activeProducers.values(), activeProducers.size),
-      );
+    if (this.endOffset > this.lastSnapshot) this.addSnapshot(this.endOffset, this.snapshotContent());
+  }
+
+  /** The state in memory, in the format of a snapshot file. */
+  snapshotContent(): Buffer {
+    return ProducerSnapshotFile.format(this.activeProducers.values(), this.activeProducers.size);
   }
 
   /** Writes `content` as the snapshot at `offset`. The state in memory stays as it is. */
@@ -514,13 +514,9 @@ export class ProducerStateManager {
    */
   takeOver(from: ProducerStateManager): void {
     const { endOffset } = this;
-    const { producers, transactions, activeProducers } = from;
+    const { producers, transactions } = from;
     // If this write fails, `from` is still whole.
-    if (this.snapshots.includes(endOffset))
-      this.addSnapshot(
-        endOffset,
-        ProducerSnapshotFile.format(activeProducers.values(), activeProducers.size),
-      );
+    if (this.snapshots.includes(endOffset)) this.addSnapshot(endOffset, from.snapshotContent());
     from.startEmptyAt(endOffset);
     this.replace(producers, transactions, endOffset);
     for (const [producerId, entry] of from.verifications) this.verifications.set(producerId, entry);

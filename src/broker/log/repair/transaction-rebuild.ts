@@ -2,7 +2,6 @@ import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import type { LogEnvironment } from '../log-environment.ts';
-import { ProducerSnapshotFile } from '../producers/producer-snapshot-file.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { checkedSteps, runInTurns, runNow } from '../segment/read-steps.ts';
@@ -129,11 +128,7 @@ export class TransactionRebuild {
         producerState.removeSnapshot(offset);
     if (next === undefined) log.takeProducerState(state);
     else {
-      const { activeProducers } = state;
-      producerState.addSnapshot(
-        next.baseOffset,
-        ProducerSnapshotFile.format(activeProducers.values(), activeProducers.size),
-      );
+      producerState.addSnapshot(next.baseOffset, state.snapshotContent());
     }
     await Promise.all([segment.flush(), next && syncSnapshot(environment, log, next.baseOffset)]);
     return next;

@@ -40,7 +40,7 @@ function* snapshotSteps(log: SnapshottedLog, offset: Offset): ReadSteps<Buffer> 
   if (stored !== undefined) return stored;
   const state = yield* producerState.scratchSteps(log.logStartOffset, sub64(offset, 1));
   yield* replaySteps(state, log.segments, offset);
-  const content = ProducerSnapshotFile.format(state.activeProducers.values(), state.activeProducers.size);
+  const content = state.snapshotContent();
   producerState.addSnapshot(offset, content);
   return content;
 }
