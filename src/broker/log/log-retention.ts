@@ -18,6 +18,9 @@ export interface RetainedLog {
 /** The limit that lets a segment be deleted. */
 export type RetentionLimit = 'retention.ms' | 'retention.bytes' | 'logStartOffset';
 
+/** When a segment first looked expired while it might lack records. */
+const doubtedMs = new WeakMap<LogSegment, number>();
+
 /**
  * Returns the oldest segments that may be deleted, in order and each with its limit: those older than `retention.ms`,
  * by their highest timestamp or, without timestamps, by their last write; those that exceed `retention.bytes`; and
@@ -48,10 +51,13 @@ export function deletableSegments(
     const isLongAgo = ({ lastWrittenMs }: LogSegment): boolean => nowMs - lastWrittenMs > config.retentionMs;
     const looksOld = byPolicy && isTooOld(segment, config.retentionMs, nowMs);
     // Damaged or lost records may be newer than the sound ones, and the other replicas would delete their copies.
-    // If no records follow, only the time of the last write can date them.
+    // If no records follow, they count from the first doubt, since a copy can give a file any time.
     const isLast = next === undefined || next.baseOffset === log.stagedEndOffset;
+    const isDoubted = looksOld && mayLackRecords(log, segment, next);
+    if (isDoubted && !doubtedMs.has(segment)) doubtedMs.set(segment, nowMs);
     const isAgeless =
-      looksOld && mayLackRecords(log, segment, next) && !(isLast && isLongAgo(next ?? segment));
+      isDoubted &&
+      !(isLast && nowMs - doubtedMs.get(segment)! > config.retentionMs && isLongAgo(next ?? segment));
     // The remote part goes with the segment. Its timestamps may be later, but it was written before the segment.
     const tooOld = looksOld && !isAgeless && (!hasRemotePart || isLongAgo(segment));
     const tooMuch = excessBytes >= segment.writtenBytes && excessBytes > 0;

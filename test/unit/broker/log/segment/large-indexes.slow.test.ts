@@ -304,6 +304,7 @@ describe('a shortened time index of a segment that ends with late records', () =
   it.each([
     ['its file has an old time', 1_000, 0],
     ['damage hides the new record', NOW_MS, 20_000],
+    ['damage hides the new record of a file with an old time', 1_000, 20_000],
   ])('does not let retention delete the segment if %s', async (_name, modifiedMs, damagedBytes) => {
     const opened = await shortened(30, modifiedMs);
     const { log, manager, runtime } = opened;
