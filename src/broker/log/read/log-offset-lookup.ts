@@ -71,13 +71,20 @@ export function* offsetByTimestamp(
 
 /** Returns the first record at or above the log start offset whose timestamp is >= `target`. */
 function* firstFrom(log: OffsetLookupLog, target: Timestamp): ReadSteps<TimestampAndOffset | undefined> {
+  // The index of a corrupt segment may lack the time of its last records. That matters if no older record follows them.
+  let doubted: LogSegment | undefined;
   for (const segment of [...log.segments.all]) {
     if (segment.writtenBytes === 0) continue;
     const { indexes } = segment;
     if (!indexes.knowsMaxTimestamp) yield* indexes.lookUp();
-    if (indexes.maxTimestampSoFar().timestamp < target) continue;
+    if (indexes.maxTimestampSoFar().timestamp < target) {
+      doubted = indexes.loadedEnd === 'damaged' || segment.damage.length > 0 ? segment : undefined;
+      continue;
+    }
     const found = yield* searchSegment(log, segment, target, log.logStartOffset);
     if (found === undefined) continue;
+    if (doubted !== undefined && found.offset === segment.baseOffset)
+      yield* searchSegment(log, doubted, target, log.logStartOffset);
     // No index may have the times of lost records.
     const lost = log.damage.overlapping(log.logStartOffset, found.offset).at(-1);
     if (found.offset === log.logStartOffset || lost?.kind !== 'missing' || lost.endOffset !== found.offset)
@@ -85,7 +92,7 @@ function* firstFrom(log: OffsetLookupLog, target: Timestamp): ReadSteps<Timestam
     const offsets = `${lost.firstOffset} to ${sub64(lost.endOffset, 1)}`;
     throw new KafkaError(Errors.CORRUPT_MESSAGE, `the offsets ${offsets} are lost on this disk`);
   }
-  return undefined;
+  return doubted && (yield* searchSegment(log, doubted, target, log.logStartOffset));
 }
 
 export function* maxTimestampOf(segment: LogSegment): ReadSteps<TimestampOffset> {
@@ -123,11 +130,11 @@ function* searchSegment(
     ahead?.position ?? segment.writtenBytes,
     (batch, position, successor) => {
       const isSound = order.accept(batch, successor ?? end);
-      if (batch.maxTimestamp < target) return true;
-      if (!isSound) throw damaged(position, `offset ${batch.baseOffset} is out of order`);
-      if (batch.lastOffset < startOffset) return true;
+      if (isSound && batch.lastOffset < from && (successor ?? end) <= from) return true;
       if (!batch.isValid())
         throw damaged(position, `the batch at offset ${batch.baseOffset} has a wrong checksum`);
+      if (batch.maxTimestamp < target) return true;
+      if (!isSound) throw damaged(position, `offset ${batch.baseOffset} is out of order`);
       found = firstRecord(batch, target, startOffset);
       return found === undefined;
     },
