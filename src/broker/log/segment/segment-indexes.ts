@@ -71,7 +71,7 @@ export class SegmentIndexes {
   readonly times: TimeIndex;
   readonly transactions: TransactionIndex;
   /** The transaction index is read from its file or is wrong, and no `TransactionAudit` has put it right. */
-  needsAudit = false;
+  needsAudit: boolean;
   /**
    * How the .log ended when the indexes were verified or rebuilt: the offset after its last batch, or `damaged` if a
    * bad batch was met. `undefined` if this process has indexed the batches as they came.
@@ -106,6 +106,7 @@ export class SegmentIndexes {
     const { baseOffset } = segment;
     this.environment = environment;
     this.segment = segment;
+    this.needsAudit = files.hasTransactionIndex;
     this.offsets = new OffsetIndex(
       new LogFile(disk, prefix + OFFSET_INDEX_SUFFIX, files.hasOffsetIndex),
       indexMemory,
