@@ -22,6 +22,7 @@ export const RELEASES = [
   { commit: '5e6163d', format: 4 },
   { commit: '594e4e1', format: 5 },
   { commit: '9d02922a', format: 6 },
+  { commit: 'a3649162', format: 6 },
 ] as const;
 
 /** The releases that test/released/ checks. The gate has no time to build more: test/tiered/ checks the later ones. */
