@@ -63,8 +63,6 @@ export interface TransactionalEntry extends AppendEntry {
   readonly batch?: TransactionalBatch | undefined;
 }
 
-const CLIENT: AppendOptions = { origin: 'client' };
-
 const ERRORS_WITHOUT_LOG_START: ReadonlySet<number> = new Set([
   Errors.UNKNOWN_TOPIC_OR_PARTITION,
   Errors.NOT_LEADER_OR_FOLLOWER,
@@ -386,6 +384,7 @@ export class ReplicaManager {
     } catch (error) {
       if (!(error instanceof KafkaError)) this.logUnexpected(topicPartition, error);
       this.countFailedAppend(topicPartition, records, error);
+      options.refusedBatches?.onFailure(topicPartition, records, error);
       produce.addFailure(error, refusal === undefined ? this.logStartOffsetFor(topicPartition, error) : -1);
     }
   }
@@ -398,23 +397,25 @@ export class ReplicaManager {
     entries: readonly TransactionalEntry[],
     acks: number,
     timeoutMs: number,
-    request: TransactionalRequest,
+    request: TransactionalRequest & Pick<AppendOptions, 'refusedBatches'>,
     onComplete: AppendCallback,
     onWritten?: () => void,
   ): void {
     const produce = new DelayedProduce(this.runtime.timers, acks, timeoutMs, onComplete, onWritten);
+    const { refusedBatches } = request;
+    const options: AppendOptions = { origin: 'client', refusedBatches };
     const appends: TransactionalAppend[] = [];
     for (const entry of entries) {
       const { topicPartition, records, batch, admit } = entry;
       if (batch === undefined || records === null) {
-        this.append(entry, acks, CLIENT, produce);
+        this.append(entry, acks, options, produce);
         continue;
       }
       const { topic, partition: number } = topicPartition;
       const partition = this.partition(topic, number);
       if (partition === undefined) {
         // The append fails with the right error for the missing partition.
-        this.append(entry, acks, CLIENT, produce);
+        this.append(entry, acks, options, produce);
         continue;
       }
       const index = produce.addLater();
@@ -427,12 +428,14 @@ export class ReplicaManager {
               origin: 'client',
               verificationGuard,
               admit,
+              refusedBatches,
             });
             this.countAppend(partition.traffic, info);
             produce.begin(index, partition, info);
           } catch (error) {
             if (!(error instanceof KafkaError)) this.logUnexpected(topicPartition, error);
             this.countFailedAppend(topicPartition, records, error);
+            refusedBatches?.onFailure(topicPartition, records, error);
             produce.refuse(index, error, this.logStartOffsetFor(topicPartition, error));
           }
         },

@@ -1,6 +1,7 @@
 import { readInt32BE } from '../../../common/base/bytes/big-endian.ts';
 import { invariant } from '../../../common/base/assert.ts';
 import { diff64, type LeaderEpoch, type Offset } from '../../../common/base/int64.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { NO_PRODUCER_ID } from '../../../common/record/record.ts';
 import { BATCH_LENGTH_POSITION, LOG_OVERHEAD, RecordBatch } from '../../../common/record/record-batch.ts';
@@ -16,15 +17,13 @@ import type { AppendOrigin } from '../append-origin.ts';
 import { type AppendedRecords, PendingAppend } from './pending-append.ts';
 import type { BatchMetadata } from '../producers/producer-state-entry.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
+import type { RefusedBatches } from '../producers/refused-batches.ts';
 import { startOfBatchAround, runsOf, validateReplicated } from './replicated-records.ts';
 import { topicPartitionKey } from '../topic-partition.ts';
 import type { VerificationGuard } from '../producers/verification-guard.ts';
 
-/**
- * Has the last word on a batch that is valid, in sequence and no duplicate, and refuses it by throwing `KafkaError`.
- * `isFirst`: the log has no batch of this producer epoch, so it would take any sequence.
- */
-export type Admission = (batch: RecordBatch, isFirst: boolean) => void;
+/** Has the last word on a batch that is valid, in sequence and no duplicate, and refuses it by throwing `KafkaError`. */
+export type Admission = (batch: RecordBatch) => void;
 
 export interface AppendOptions {
   /** Where the records come from. Default `client`. */
@@ -34,10 +33,13 @@ export interface AppendOptions {
   /** The guard that `UnifiedLog.maybeStartTransactionVerification` returned for these records. */
   readonly verificationGuard?: VerificationGuard | undefined;
   readonly admit?: Admission | undefined;
+  /** Those of the client's connection. */
+  readonly refusedBatches?: RefusedBatches | undefined;
 }
 
 /** The log that a {@link LogAppender} appends to. */
 export interface AppendedLog {
+  readonly topicId: Uuid | undefined;
   readonly logStartOffset: Offset;
   readonly latestEpoch: LeaderEpoch | undefined;
   readonly producerState: ProducerStateManager;
@@ -95,10 +97,9 @@ export class LogAppender {
         if (duplicate !== undefined) return this.duplicateOf(duplicate, leaderEpoch, valid.recordCount);
       }
       this.validateProducers(valid.records, origin, options);
-      if (origin === 'client' && !this.producerState.activeProducers.has(first.producerId))
-        this.environment.producerBudget?.admit(topicPartitionKey(local.topicPartition), first);
     }
-    options.admit?.(first, this.isFirstOfProducer(first));
+    if (origin === 'client' && this.isFirstOfProducer(first)) this.admitFirst(first, options);
+    else options.admit?.(first);
     return this.stage(valid, leaderEpoch, nowMs, valid.firstOffset);
   }
 
@@ -130,6 +131,17 @@ export class LogAppender {
     return (
       hasProducerId && this.producerState.activeProducers.get(producerId)?.producerEpoch !== producerEpoch
     );
+  }
+
+  private admitFirst(batch: RecordBatch, options: AppendOptions): void {
+    const { topicPartition } = this.local;
+    const admit = (): void => {
+      if (!this.producerState.activeProducers.has(batch.producerId))
+        this.environment.producerBudget?.admit(topicPartitionKey(topicPartition), batch);
+      options.admit?.(batch);
+    };
+    if (options.refusedBatches === undefined) admit();
+    else options.refusedBatches.admitFirst(topicPartition, this.log.topicId, batch, admit);
   }
 
   private validateProducers(records: Buffer, origin: AppendOrigin, options: AppendOptions): void {

@@ -3,7 +3,6 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { MemoryPart } from '../../../common/runtime/memory-budget.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
-import { AwaitedSequences } from './awaited-sequences.ts';
 import type { MemoryAccount } from './producer-table.ts';
 
 const LOG_PERIOD_MS = 60_000;
@@ -12,14 +11,10 @@ const LOG_PERIOD_MS = 60_000;
 export class ProducerBudget implements MemoryAccount {
   usedBytes = 0;
   private readonly part: MemoryPart;
-  private readonly clock: Clock;
   private readonly logger: LimitedLogger;
-  /** Created at the first refusal. */
-  private awaited: AwaitedSequences | undefined;
 
   constructor(part: MemoryPart, clock: Clock, logger: Logger) {
     this.part = part;
-    this.clock = clock;
     this.logger = new LimitedLogger(logger, () => clock.monotonicMs(), LOG_PERIOD_MS);
     part.usedBytes = () => this.usedBytes;
   }
@@ -31,15 +26,12 @@ export class ProducerBudget implements MemoryAccount {
 
   /**
    * Checks a client's batch whose producer is new to `partition`. Throws NOT_ENOUGH_REPLICAS, which every client retries
-   * without a new producer id, and the error of {@link AwaitedSequences.keepOrder}.
+   * without a new producer id.
    */
   admit(partition: string, batch: RecordBatch): void {
     const { usedBytes } = this;
     const { limitBytes } = this.part;
-    const isFull = usedBytes >= limitBytes;
-    if (isFull) this.awaited ??= new AwaitedSequences(this.clock);
-    this.awaited?.keepOrder(partition, batch, isFull);
-    if (!isFull) return;
+    if (usedBytes < limitBytes) return;
     this.logger.warn(
       'full',
       'the memory for producer state is used up, so new producers wait until others expire: reuse producers in ' +

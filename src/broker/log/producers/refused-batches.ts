@@ -1,46 +1,98 @@
-import { RecentMap } from '../../../common/base/recent-map.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import { Errors, errorCodeOf, isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
+import {
+  MAGIC_POSITION,
+  MAGIC_V2,
+  RECORD_BATCH_OVERHEAD,
+  RecordBatch,
+} from '../../../common/record/record-batch.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
+import type { TopicPartition } from '../topic-partition.ts';
 
 /** How long a partition waits for the sequence of a refused first batch. It is far above the timeouts of clients. */
 const AWAITED_MS = 900_000;
+const REFUSALS_MAX = 256;
+/** No topic has a longer name. */
+const TOPIC_CHARACTERS_MAX = 249;
 
-/** The sequence that a partition needs next from a producer epoch that it has no batch of. */
-interface Awaited {
-  sequence: number;
-  /** Monotonic. */
-  untilMs: number;
+interface Refusal {
+  readonly sequence: number;
+  /** Set if the leader's log had no batch of this producer epoch. The time is monotonic. */
+  readonly asFirst?: { readonly topicId: Uuid | undefined; readonly atMs: number };
 }
 
 /**
- * A log takes any sequence from a producer that it does not know. If the first batch is refused, the next one in flight
- * would overtake it, and librdkafka would then report the refused batch as delivered. So later sequences get
- * OUT_OF_ORDER_SEQUENCE_NUMBER, as they do from a log that knows the producer.
+ * The refused batches of one connection. A log takes any sequence from a producer that it does not know. So the next
+ * batch in flight could overtake a refused one, and librdkafka would then report the refused one as delivered.
+ *
+ * A batch that is known to overtake gets OUT_OF_ORDER_SEQUENCE_NUMBER, as from a log that knows the producer. One that
+ * only may do so closes the connection. On a new connection a client sends its unacknowledged batches in order, so
+ * nothing has to be remembered beyond this one.
  */
-export class AwaitedSequences {
+export class RefusedBatches {
   private readonly clock: Clock;
-  /** By partition, producer and epoch. */
-  private readonly awaited = new RecentMap<Awaited>();
+  private readonly closeConnection: (reason: string, fields: Record<string, unknown>) => void;
+  /** The lowest refused sequence, by partition, producer and epoch. */
+  private readonly refusals = new Map<string, Refusal>();
+  private isIncomplete = false;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, closeConnection: RefusedBatches['closeConnection']) {
     this.clock = clock;
+    this.closeConnection = closeConnection;
   }
 
-  /** Call it for each batch whose producer epoch is new to `partition`. Throws OUT_OF_ORDER_SEQUENCE_NUMBER. */
-  keepOrder(partition: string, batch: RecordBatch, isRefused: boolean): void {
-    const { producerId, producerEpoch, baseSequence: sequence } = batch;
-    const key = `${partition} ${producerId} ${producerEpoch}`;
-    const nowMs = this.clock.monotonicMs();
-    const awaited = this.awaited.get(key, nowMs);
-    if (awaited !== undefined && nowMs < awaited.untilMs && sequence > awaited.sequence) {
+  /** To be called for every append that has failed. */
+  onFailure(partition: TopicPartition, records: Buffer | null, error: unknown): void {
+    if (records?.[MAGIC_POSITION] !== MAGIC_V2 || records.length < RECORD_BATCH_OVERHEAD) return;
+    const batch = new RecordBatch(records);
+    if (!batch.hasProducerId || !isRetriable(errorCodeOf(error))) return;
+    // The request has named the topic by an id that is not known yet.
+    if (partition.topic === '') this.isIncomplete = true;
+    else if (partition.topic.length <= TOPIC_CHARACTERS_MAX) {
+      const key = keyOf(partition, batch);
+      const sequence = batch.baseSequence;
+      if (sequence < (this.refusals.get(key)?.sequence ?? Infinity)) this.note(key, { sequence });
+    }
+  }
+
+  /** For a batch whose producer epoch is new to the log. Throws if it is out of turn, or if `admit` refuses it. */
+  admitFirst(
+    partition: TopicPartition,
+    topicId: Uuid | undefined,
+    batch: RecordBatch,
+    admit: () => void,
+  ): void {
+    const key = keyOf(partition, batch);
+    const { producerId, baseSequence: sequence } = batch;
+    const atMs = this.clock.monotonicMs();
+    const { sequence: refused = Infinity, asFirst } = this.refusals.get(key) ?? {};
+    const overtakes = sequence > refused && (asFirst === undefined || asFirst.topicId === topicId);
+    if (overtakes && asFirst !== undefined && atMs - asFirst.atMs < AWAITED_MS) {
       throw new KafkaError(
         Errors.OUT_OF_ORDER_SEQUENCE_NUMBER,
-        `sequence ${sequence} of producer ${producerId} may not come before ${awaited.sequence}, which was refused`,
+        `sequence ${sequence} of producer ${producerId} may not come before ${refused}, which was refused`,
       );
     }
-    const next = { sequence, untilMs: isRefused ? nowMs + AWAITED_MS : 0 };
-    if (awaited !== undefined) Object.assign(awaited, next);
-    else if (isRefused) this.awaited.add(key, next, nowMs);
+    if (overtakes || (this.isIncomplete && sequence > 0)) {
+      const reason = 'a connection is closed so that its producer sends its refused batches again, in order';
+      this.closeConnection(reason, { ...partition, producerId: String(producerId) });
+      throw new KafkaError(Errors.NETWORK_EXCEPTION, reason);
+    }
+    this.refusals.delete(key);
+    try {
+      admit();
+    } catch (error) {
+      this.note(key, { sequence, asFirst: { topicId, atMs } });
+      throw error;
+    }
   }
+
+  private note(key: string, refusal: Refusal): void {
+    if (this.refusals.size < REFUSALS_MAX) this.refusals.set(key, refusal);
+    else this.isIncomplete = true;
+  }
+}
+
+function keyOf({ topic, partition }: TopicPartition, { producerId, producerEpoch }: RecordBatch): string {
+  return `${topic} ${partition} ${producerId} ${producerEpoch}`;
 }

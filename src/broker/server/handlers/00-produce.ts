@@ -75,12 +75,14 @@ export const produceHandler = defineHandler({
       const onWritten = (): void => context.onHandled?.();
       const { replicaManager } = broker;
       const { timeoutMs, transactionalId } = request;
+      const { refusedBatches } = context;
       if (transactionalId === null) {
-        replicaManager.appendRecords(entries, acks, timeoutMs, { origin: 'client' }, onComplete, onWritten);
+        const options = { origin: 'client', refusedBatches } as const;
+        replicaManager.appendRecords(entries, acks, timeoutMs, options, onComplete, onWritten);
       } else {
         checkProducer(entries);
         const operation = transactionOperationOf('Produce', context.apiVersion);
-        const transaction = { transactionalId, operation };
+        const transaction = { transactionalId, operation, refusedBatches };
         replicaManager.appendTransactional(entries, acks, timeoutMs, transaction, onComplete, onWritten);
       }
     });

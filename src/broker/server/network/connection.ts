@@ -9,6 +9,7 @@ import type { Outcome, Peer, RequestRouter, RoutedContext, RoutedRequest } from 
 import { UnanswerableRequestError } from './request-codec.ts';
 import { SaslAuthenticator } from './sasl-authenticator.ts';
 import type { SaslListener } from './sasl-listener.ts';
+import { RefusedBatches } from '../../log/producers/refused-batches.ts';
 import { ResponseSender } from './response-sender.ts';
 
 /** The settings and services that all connections of one endpoint share. */
@@ -144,6 +145,7 @@ export class Connection implements Peer {
   /** Undefined without a budget, and for nodes: the requests of clients wait for theirs. */
   private account: RequestAccount | undefined;
   private hasLoggedIn = false;
+  private refused: RefusedBatches | undefined;
   private readonly exchanges: Exchange[] = [];
   private inFlightBytes = 0;
   /** The number of exchanges without an outcome. */
@@ -277,6 +279,11 @@ export class Connection implements Peer {
   destroy(): void {
     this.sender.close();
     this.socket.destroy();
+  }
+
+  get refusedBatches(): RefusedBatches {
+    this.refused ??= new RefusedBatches(this.runtime.clock, (reason, fields) => this.drop(reason, fields));
+    return this.refused;
   }
 
   /** Closes the connection if one of its deadlines has passed. Called every second or so. */

@@ -1,4 +1,5 @@
 import type { HostAndPort } from '../../../common/config/listeners.ts';
+import type { RefusedBatches } from '../../log/producers/refused-batches.ts';
 
 /** The kind of an endpoint: `broker` for clients and brokers, `controller` for the metadata quorum. */
 export type ListenerKind = 'broker' | 'controller';
@@ -35,6 +36,8 @@ export interface RequestContext {
   readonly localAddress: HostAndPort;
   /** A name of the connection that is unique in this process. */
   readonly connectionId: string;
+  /** Undefined if the client has no connection of its own. */
+  readonly refusedBatches?: RefusedBatches | undefined;
   /** Whether the records of the answer may be ranges of files. */
   readonly sendsFiles?: boolean | undefined;
   /** The time at which the frame was complete, monotonic, ms. */

@@ -21,6 +21,7 @@ import {
   isServedVersion,
   UnanswerableRequestError,
 } from './request-codec.ts';
+import type { RefusedBatches } from '../../log/producers/refused-batches.ts';
 import { JoinedAnswer, partsOf } from './request-parts.ts';
 
 /** The properties of a connection that handlers and authorization need. */
@@ -36,6 +37,7 @@ export interface Peer {
   /** See `RequestContext.onDisconnect`. Left out if the peer has no connection of its own. */
   onDisconnect?(callback: () => void): () => void;
   readonly clientPort?: number | undefined;
+  readonly refusedBatches?: RefusedBatches;
   /** See `RequestContext.sendsFiles`. */
   readonly sendsFiles?: boolean | undefined;
   software?: ClientSoftware | undefined;
@@ -458,6 +460,10 @@ export class RoutedContext implements RequestContext, RequestTimes {
 
   get clientPort(): number | undefined {
     return this.peer.clientPort;
+  }
+
+  get refusedBatches(): RefusedBatches | undefined {
+    return this.peer.refusedBatches;
   }
 
   get sendsFiles(): boolean | undefined {

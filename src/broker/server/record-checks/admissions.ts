@@ -2,12 +2,10 @@ import { LimitedLogger } from '../../../common/base/logger.ts';
 import { REFUSED_RECORDS_CAUSE, UNCHECKED_RECORDS_CAUSE } from '../../../common/schemas/check/causes.ts';
 import { Errors, type KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import type { Clock } from '../../../common/runtime/runtime.ts';
 import type { Admission } from '../../log/append/log-appender.ts';
 import { RecordValidationError } from '../../log/append/record-errors.ts';
 import { clientFields } from '../broker/administrative-causes.ts';
 import type { RequestContext } from '../network/request-context.ts';
-import { AwaitedSequences } from '../../log/producers/awaited-sequences.ts';
 import type { CheckedTopic, CheckingBroker } from './checked-topic.ts';
 
 /** The refusals of one topic, user and address are logged at most once in this time. */
@@ -15,16 +13,10 @@ const LOG_PERIOD_MS = 60_000;
 
 /** Applies the verdicts at the moment of the append, after the log has found that a batch is no duplicate. */
 export class Admissions {
-  private readonly clock: Clock;
   private readonly logger: LimitedLogger;
-  private readonly awaited: AwaitedSequences;
-  private readonly broker: CheckingBroker;
 
   constructor(broker: CheckingBroker) {
-    this.broker = broker;
-    this.clock = broker.runtime.clock;
-    this.awaited = new AwaitedSequences(this.clock);
-    this.logger = new LimitedLogger(broker.logger, () => this.clock.monotonicMs(), LOG_PERIOD_MS);
+    this.logger = new LimitedLogger(broker.logger, () => broker.runtime.clock.monotonicMs(), LOG_PERIOD_MS);
   }
 
   of(
@@ -33,11 +25,7 @@ export class Admissions {
     refusal: KafkaError | undefined,
     client: RequestContext,
   ): Admission {
-    return (batch, isFirst) => {
-      if (isFirst) {
-        const topicId = this.broker.metadata().topics.topic(topic.name)?.id;
-        this.awaited.keepOrder(`${topicId} ${partition}`, batch, refusal !== undefined);
-      }
+    return batch => {
       if (refusal === undefined) return;
       this.report(topic, partition, batch, refusal, client);
       throw refusal;

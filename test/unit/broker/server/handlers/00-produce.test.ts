@@ -51,6 +51,31 @@ describe('Produce of a batch that compresses well', () => {
   });
 });
 
+test("no batch overtakes a producer's first one that came before its partition was ready", async () => {
+  const broker = await TestBroker.start();
+  const send = async (client: RawClient, baseSequence: number) => {
+    const records = batchOf({ producerId: 1, producerEpoch: 0, baseSequence });
+    const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];
+    client.send(requestFrame(ProduceRequest, 9, { acks: -1, timeoutMs: 5_000, topicData }, 1));
+    const answer = await client.receive();
+    return answer
+      ? responseBody(ProduceResponse, 9, framed(answer)).responses[0]!.partitionResponses[0]
+      : 'closed';
+  };
+  const [first, second] = [await RawClient.connect(broker.port), await RawClient.connect(broker.port)];
+  expect(await send(first, 0)).toMatchObject({ errorCode: Errors.UNKNOWN_TOPIC_OR_PARTITION });
+  const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
+  await second.ask([CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5000 });
+  await vi.waitFor(() => expect(broker.services.replicaManager.partition('orders', 0)?.isLeader).toBe(true));
+  expect(await send(first, 1)).toBe('closed');
+  expect([await send(second, 0), await send(second, 1)]).toMatchObject([
+    { baseOffset: 0 },
+    { baseOffset: 1 },
+  ]);
+  second.close();
+  await broker.close();
+});
+
 describe('Produce to an internal topic', () => {
   let broker: TestBroker;
   let client: RawClient;
