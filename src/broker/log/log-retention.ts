@@ -18,7 +18,7 @@ export interface RetainedLog {
 /** The limit that lets a segment be deleted. */
 export type RetentionLimit = 'retention.ms' | 'retention.bytes' | 'logStartOffset';
 
-/** When a segment first looked expired while it might lack records. */
+/** When a segment was first seen to be corrupt, or to lack records. */
 const doubtedMs = new WeakMap<LogSegment, number>();
 
 /**
@@ -53,9 +53,10 @@ export function deletableSegments(
     // Damaged or lost records may be newer than the sound ones, and the other replicas would delete their copies.
     // If no records follow, they count from the first doubt, since a copy can give a file any time.
     const isLast = next === undefined || next.baseOffset === log.stagedEndOffset;
-    const isDoubted = looksOld && mayLackRecords(log, segment, next);
+    const isDoubted = mayLackRecords(log, segment, next);
     if (isDoubted && !doubtedMs.has(segment)) doubtedMs.set(segment, nowMs);
     const isAgeless =
+      looksOld &&
       isDoubted &&
       !(isLast && nowMs - doubtedMs.get(segment)! > config.retentionMs && isLongAgo(next ?? segment));
     // The remote part goes with the segment. Its timestamps may be later, but it was written before the segment.
