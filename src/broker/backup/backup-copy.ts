@@ -1,7 +1,7 @@
 import { crc32c } from '../../common/base/bytes/crc32c.ts';
 import type { Offset } from '../../common/base/int64.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
-import type { CopySource } from '../log/repair/copy-source.ts';
+import { type Copy, type CopySource, NoCopyError } from '../log/repair/copy-source.ts';
 import type { BackupFolder, BackupState } from './format/backup-folder.ts';
 import { entryKey } from './format/backup-format.ts';
 
@@ -17,18 +17,18 @@ export function backupCopy(
   let state: Promise<BackupState> | undefined;
   return {
     name: 'the backup',
-    isReplica: false,
-    async read(offset: Offset): Promise<Buffer> {
+    async read(offset: Offset): Promise<Copy> {
       state ??= folder.listManifests().then(listed => folder.readState(listed, pause));
       const piece = (await state).entries
         .get(entryKey(partition))
         ?.pieces.find(each => each.endOffset > offset);
-      if (piece === undefined) throw new Error(`it does not have offset ${offset}`);
+      if (piece === undefined || piece.startOffset > offset) return { records: Buffer.alloc(0) };
       const key = folder.objectKey(piece.object);
       const bytes = Buffer.allocUnsafeSlow(piece.sizeInBytes);
       await folder.store.readRange(key, piece.position, bytes);
-      if (crc32c(bytes, 0, bytes.length) !== piece.crc) throw new Error(`${folder.placeOf(key)} is damaged`);
-      return bytes;
+      if (crc32c(bytes, 0, bytes.length) !== piece.crc)
+        throw new NoCopyError(`${folder.placeOf(key)} is damaged`);
+      return { records: bytes };
     },
   };
 }

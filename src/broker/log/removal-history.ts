@@ -6,6 +6,24 @@ import { ReplacedFile } from './disk/replaced-file.ts';
 import type { LogDirectoryState } from './log-environment.ts';
 import { REMOVAL_CHECKPOINT } from './log-file-names.ts';
 
+/** The effect of compaction on a log, when its records were read for another replica. */
+export interface Removals {
+  /** All removed tombstones and transaction markers were below this offset. */
+  readonly endOffset: Offset;
+  /** The log has no record that a later one below this offset replaces. */
+  readonly cleanOffset: Offset;
+  /** Changes with every removal. It can be compared within one leader epoch. */
+  readonly count: number;
+}
+
+export function removalsOf(log: {
+  removals: RemovalHistory;
+  cleanerCheckpoint: Offset | undefined;
+}): Removals {
+  const { endOffset, count } = log.removals;
+  return { endOffset, cleanOffset: log.cleanerCheckpoint ?? 0, count };
+}
+
 /** The log that owns a {@link RemovalHistory}. */
 export interface HistoryOwner {
   readonly directory: string;

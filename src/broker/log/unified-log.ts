@@ -651,10 +651,10 @@ export class UnifiedLog implements LocalLogOwner {
     return this.dir.onDisk(() => this.local.replaceLogFile(old, path, logBytes));
   }
 
-  /** Lets the records from `offset` on count as not compacted. Resolves when the checkpoint is written. */
-  async compactAgainFrom(offset: Offset): Promise<void> {
-    this.cleanerCheckpoint = min64(offset, this.cleanerCheckpoint ?? this.logStartOffset);
-    await this.environment.writeCleanerCheckpoint?.(this.logDirectory);
+  /** Adds an empty segment between two others, for lost records. Throws `DiskError`. */
+  insertSegment(baseOffset: Offset): LogSegment {
+    this.local.addSegment(baseOffset);
+    return this.segments.floor(baseOffset)!;
   }
 
   /** Takes the state of a replay that has reached `stagedEndOffset`. */

@@ -518,7 +518,8 @@ export class ReplicaManager {
     };
     const fetch = new DelayedFetch(this.runtime, context, params, steps, reads => {
       this.reader.recordSent(params, reads);
-      onComplete(params.replicaId === CONSUMER ? this.damagePatience.soften(reads) : reads);
+      const isClient = params.replicaId === CONSUMER && params.isRepair !== true;
+      onComplete(isClient ? this.damagePatience.soften(reads) : reads);
     });
     fetch.start();
     return fetch.isDone ? undefined : () => fetch.cancel();
@@ -682,6 +683,15 @@ export class ReplicaManager {
     this.logManager.futures.checkDestination(topicPartition, logDir);
     if (!isHere) this.preferredLogDirs.remember(topicPartition, logDir);
     this.moves.alter(this.partitionOrThrow(topicPartition), logDir);
+  }
+
+  /** Gives a partition the new log that a repair has made. */
+  onLogReplaced(log: UnifiedLog): void {
+    const partition = this.partitionOrThrow(log.topicPartition);
+    partition.replaceLog(log);
+    this.onMoved(partition, log);
+    this.moves.end(partition);
+    this.moves.resume(partition);
   }
 
   private onMoved(partition: Partition, log: UnifiedLog): void {

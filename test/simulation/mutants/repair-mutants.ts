@@ -1,5 +1,4 @@
 import { CheckedCopy } from '../../../src/broker/log/repair/checked-copy.ts';
-import { PatchFinder } from '../../../src/broker/log/repair/patch-finder.ts';
 import { SegmentRepair } from '../../../src/broker/log/repair/segment-repair.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
@@ -7,9 +6,9 @@ import { type Inner, type Mutant, patch } from './mutant.ts';
 export const repairMutants: readonly Mutant[] = [
   {
     name: 'takes-unverified-copy',
-    description: 'A repair checks neither the checksums nor the leader epochs of its copy.',
+    description: 'A repair does not check the checksums of its copy.',
     caughtBy: ['bad-repair'],
-    apply: () => patch(CheckedCopy, 'check', () => () => {}),
+    apply: () => patch(CheckedCopy, 'isSound', () => () => true),
   },
   {
     name: 'repair-cuts-damage',
@@ -17,11 +16,16 @@ export const repairMutants: readonly Mutant[] = [
     caughtBy: ['S1', 'R4', 'R11'],
     apply: () =>
       patch(
-        PatchFinder,
-        'find',
-        () =>
-          async function (this: Inner) {
-            return this.patchOf([]);
+        SegmentRepair,
+        'apply',
+        original =>
+          function (this: Inner, file: Inner) {
+            let shift = 0;
+            for (const each of this.patches) {
+              each.borders = [each.damage.position + shift];
+              shift -= each.endPosition - each.damage.position;
+            }
+            return original.call(this, file, shift);
           },
       ),
   },

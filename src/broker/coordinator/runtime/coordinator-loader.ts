@@ -65,6 +65,8 @@ export async function loadShard<R>(
   for (;;) {
     const now = reader.bounds(partition);
     if (now === undefined) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER);
+    // A new copy of the log may lack the tombstones of records that were replayed.
+    if (now.log !== bounds.log) throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, 'the log was replaced');
     if (offset >= now.logEndOffset) {
       registry.takeSnapshot(offset);
       return { endOffset: offset, highWatermark: now.highWatermark, ...counts };

@@ -2,7 +2,7 @@ import { LatencyHistogram } from '../../../common/base/metrics/latency-histogram
 import { invariant } from '../../../common/base/assert.ts';
 import type { LeaderEpoch, Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
 import type { TransactionMarker } from '../../../common/record/transaction-marker.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { coordinatorErrorOf, coordinatorReasonOf } from './coordinator-errors.ts';
@@ -120,19 +120,21 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
       }
     } catch (error) {
       if (context.state !== 'LOADING' && context.state !== 'ACTIVE') return;
-      this.logger.error('a coordinator shard failed to load', {
-        topic,
-        partition,
-        epoch,
-        error: String(error),
-      });
+      if (errorCodeOf(error) === Errors.REPLICA_NOT_AVAILABLE) this.loadAgainLater(context);
+      else
+        this.logger.error('a coordinator shard failed to load', {
+          topic,
+          partition,
+          epoch,
+          error: String(error),
+        });
       context.fail();
     }
   }
 
   /**
-   * Reloads a shard after a failed write: a full disk may have room again while this broker still leads. If the log is
-   * gone, the load fails and is not repeated.
+   * Reloads a shard after a repair of its log, or after a failed write: a full disk may have room again while this
+   * broker still leads. If the log is gone, the load fails and is not repeated.
    */
   private loadAgainLater(context: CoordinatorContext<S, R>): void {
     this.runtime.timers.after(LOAD_AGAIN_MS, () => {

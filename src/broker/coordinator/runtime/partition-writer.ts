@@ -92,6 +92,8 @@ export interface PartitionWriter {
 
 /** The offsets of a partition's log. */
 export interface PartitionBounds {
+  /** Identifies the log. Another copy of the partition may be compacted differently. */
+  readonly log?: object;
   readonly logStartOffset: Offset;
   /** Exclusive. It counts batches that still wait for the disk, and so goes back if their write fails. */
   readonly logEndOffset: Offset;

@@ -25,7 +25,7 @@ export interface ReplacementOwner {
 
 /**
  * New copies of replicas, each in the log directory of the log that it will replace. The old log stays in use and
- * unchanged until its replacement is longer, and on disk:
+ * unchanged until its replacement is at least as long, and on disk:
  *
  * ```text
  *               old log                       replacement                  a start after a crash
@@ -134,9 +134,10 @@ export class ReplacementLogs {
   promote(current: UnifiedLog): UnifiedLog {
     const copy = this.replacements.get(current)!;
     invariant(
-      copy.logEndOffset >= current.stagedEndOffset && !copy.isDirty && current.cleanerCheckpoint === 0,
+      copy.logEndOffset >= current.stagedEndOffset && current.cleanerCheckpoint === 0,
       'R14',
-      () => `the copy of ${current.directory} is synced up to ${copy.recoveryPoint} of ${copy.logEndOffset}`,
+      () =>
+        `the copy of ${current.directory} ends at ${copy.logEndOffset}, the log at ${current.stagedEndOffset}`,
     );
     const { topicPartition, directory: path } = current;
     const directory = this.directoryOf(current);
@@ -144,6 +145,14 @@ export class ReplacementLogs {
     const id = uniqueId(this.environment);
     const aside = replacedDirectoryName(topicPartition) ?? strayDirectoryName(topicPartition, id);
     const deleted = `${directory.path}/${deleteDirectoryName(topicPartition, id)}`;
+    const isRepair = copy.logEndOffset === current.logEndOffset;
+    if (isRepair) {
+      // The batches show neither the epochs nor the producers whose records are gone.
+      copy.leaderEpochCache.clear();
+      for (const { epoch, startOffset } of current.epochEntries)
+        copy.leaderEpochCache.assign(epoch, startOffset);
+      copy.producerState.recall(current.activeProducers, current.logStartOffset);
+    }
     const swap = (): UnifiedLog => {
       copy.closeNow();
       current.moveAside(`${directory.path}/${aside}`);
@@ -169,6 +178,14 @@ export class ReplacementLogs {
     log.cleanerCheckpoint = 0;
     log.lossEpochs = current.lossEpochs;
     log.updateHighWatermark(max64(copy.highWatermark, current.highWatermark));
+    if (isRepair) {
+      // Loading drops the epoch of a leader that has not appended yet.
+      const { latest } = current.leaderEpochCache;
+      if (latest !== undefined) log.assignEpochStartOffset(latest.epoch, latest.startOffset);
+      log.isHighWatermarkExact = current.isHighWatermarkExact;
+      log.lacksCommittedRecords = current.lacksCommittedRecords;
+      if (current.delay !== undefined) log.delay?.takeOver(current.delay);
+    }
     this.replacements.delete(current);
     this.registry.set(log);
     this.owner.removeLater(deleted, current, directory);

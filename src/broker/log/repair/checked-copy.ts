@@ -1,86 +1,143 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
-import { type LeaderEpoch, max64, type Offset } from '../../../common/base/int64.ts';
+import { add64, type LeaderEpoch, max64, type Offset } from '../../../common/base/int64.ts';
 import { OffsetOrder } from '../../../common/record/offset-order.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import { isLegacyMagic, storedBatchesOf } from '../../../common/record/stored-batch.ts';
+import { firstOffsetOf, isLegacyMagic, storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import { isConsistent } from '../segment/batch-scanner.ts';
 import type { UnifiedLog } from '../unified-log.ts';
-import { type CopySource, RepairRefusedError } from './copy-source.ts';
+import { type Copy, type CopySource, NoCopyError, RepairRefusedError } from './copy-source.ts';
 
-/** The source has another leader epoch at `offset` than the log has recorded. */
-export class OtherEpochError extends RepairRefusedError {
-  readonly offset: Offset;
-
-  constructor(offset: Offset, epoch: LeaderEpoch, recorded: LeaderEpoch) {
-    super(`its copy is refused: offset ${offset} has leader epoch ${epoch}, not ${recorded}`);
-    this.offset = offset;
-  }
+export interface CheckedBatches extends Copy {
+  /** Never empty. */
+  readonly batches: readonly RecordBatch[];
 }
 
+/** A source that sends corrupt bytes this often in a row has them on its disk. */
+const READS_MAX = 6;
+
 /**
- * Reads a {@link CopySource} forwards, and returns only batches that pass all checks: framing, checksum, order of
- * offsets, and the leader epoch that `log` has at their offset. Two logs with the same epoch at one offset have the same
- * history up to there (R1).
+ * Reads a {@link CopySource} for one attempt to repair `log`. It returns only batches with the right framing, checksum
+ * and order, and with the leader epoch that `log` has at their offset. Two logs with the same epoch at one offset have
+ * the same history up to there (R1).
  */
 export class CheckedCopy {
+  readonly name: string;
   private readonly log: UnifiedLog;
   private readonly source: CopySource;
-  private readonly checksEpochs: boolean;
-  private batches: RecordBatch[] = [];
-  private slot = 0;
+  private readonly pause: () => Promise<void>;
+  /** An unavailable source costs an attempt only one timeout. */
+  private unavailable: RepairRefusedError | undefined;
 
-  constructor(log: UnifiedLog, source: CopySource, checksEpochs = true) {
+  /** `pause` rejects if the attempt is over. */
+  constructor(log: UnifiedLog, source: CopySource, pause: () => Promise<void>) {
+    this.name = source.name;
     this.log = log;
     this.source = source;
-    this.checksEpochs = checksEpochs;
+    this.pause = pause;
   }
 
-  /** The batch that holds or follows `offset`, which must not be below an earlier one. Rejects with `RepairRefusedError`. */
-  async at(offset: Offset): Promise<RecordBatch> {
-    while (this.slot < this.batches.length && this.batches[this.slot]!.lastOffset < offset) this.slot++;
-    if (this.slot === this.batches.length) {
-      const bytes = await this.source.read(offset).catch((error: Error) => {
-        throw new RepairRefusedError(error.message);
-      });
-      this.batches = this.soundBatches(bytes, offset);
-      this.slot = 0;
+  /** The batches from the one that holds or follows `offset`. Rejects with `RepairRefusedError`. */
+  async read(offset: Offset): Promise<CheckedBatches> {
+    let copy = await this.readSound(offset);
+    const { bytes } = copy.batches[0]!;
+    if (!this.fits(copy.batches[0]!)) {
+      // No checksum covers an epoch, so the difference must show twice.
+      copy = await this.readSound(offset);
+      if (!bytes.equals(copy.batches[0]!.bytes)) throw new RepairRefusedError('two reads of it differ');
     }
-    return this.batches[this.slot]!;
+    await this.confirmEpoch(offset, copy);
+    const batches = leading(copy.batches, batch => this.fits(batch));
+    if (batches.length > 0) return { ...copy, batches };
+    const { baseOffset, partitionLeaderEpoch: epoch } = copy.batches[0]!;
+    throw new NoCopyError(
+      `it has another history: offset ${baseOffset} has leader epoch ${epoch}, not ${this.epochAt(baseOffset)}`,
+    );
   }
 
-  /** The batches from `offset` up to the first damaged one. Throws if there are none. */
+  /**
+   * If an epoch begins in a corrupt range, the log may not know where. A source that has the epoch of the batch behind
+   * the range does know, and its epochs are recorded. Another source must have committed its copy, and cannot
+   * overrule a batch with a valid checksum.
+   */
+  private async confirmEpoch(offset: Offset, { batches, highWatermark }: CheckedBatches): Promise<void> {
+    const { log } = this;
+    const [damage] = log.damage.overlapping(offset, add64(offset, 1));
+    if (damage === undefined || damage.endOffset >= log.logEndOffset) return;
+    const first = batches[0]!;
+    const epoch = first.partitionLeaderEpoch;
+    if (epoch === -1 && this.fits(first)) return;
+    const lowest = log.leaderEpochCache.epochForOffset(add64(offset, -1)) ?? 0;
+    const knownFrom = max64(damage.endOffset, log.leaderEpochCache.earliest?.startOffset ?? 0);
+    const highest = this.epochAt(knownFrom);
+    const isTrusted = (highWatermark ?? Infinity) >= damage.endOffset && damage.kind !== 'epoch';
+    if (this.fits(first) ? isTrusted || epoch === highest : epoch < lowest || epoch > highest) return;
+    const [behind] = (await this.readSound(knownFrom)).batches;
+    if (!this.fits(behind!)) throw new NoCopyError(`it has another history at offset ${knownFrom}`);
+    const startOffset = max64(first.baseOffset, offset);
+    if (log.leaderEpochCache.correct({ epoch, startOffset, endOffset: first.nextOffset }))
+      await log.persistBesideSegments();
+  }
+
+  private epochAt(offset: Offset): LeaderEpoch {
+    return this.log.leaderEpochCache.epochForOffset(max64(offset, this.log.logStartOffset)) ?? -1;
+  }
+
+  private fits({ magic, baseOffset, partitionLeaderEpoch }: RecordBatch): boolean {
+    return isLegacyMagic(magic) || partitionLeaderEpoch === this.epochAt(baseOffset);
+  }
+
+  private async readSound(offset: Offset): Promise<CheckedBatches> {
+    for (let reads = 0; reads < READS_MAX; reads++) {
+      if (this.unavailable !== undefined) throw this.unavailable;
+      const copy = await this.source.read(offset).catch((error: Error) => {
+        if (error instanceof RepairRefusedError) throw error;
+        this.unavailable = new RepairRefusedError(error.message);
+        throw this.unavailable;
+      });
+      await this.pause();
+      if (copy.records.length === 0) throw new NoCopyError(`it does not have offset ${offset}`);
+      const batches = this.soundBatches(copy.records, offset);
+      if (batches.length > 0) return { ...copy, batches };
+    }
+    throw new NoCopyError(`its copy of offset ${offset} is corrupt`);
+  }
+
+  /** The batches from `offset` up to the first corrupt one. */
   private soundBatches(bytes: Buffer, offset: Offset): RecordBatch[] {
     const sound: RecordBatch[] = [];
     const order = new OffsetOrder(0);
-    let refusal: RepairRefusedError | undefined;
     try {
       for (const batch of storedBatchesOf(bytes)) {
-        const { baseOffset } = batch;
-        if (baseOffset < order.expected && order.followsGap && (sound.at(-1)?.baseOffset ?? 0) > offset)
+        if (batch.baseOffset < order.expected && order.followsGap && (sound.at(-1)?.baseOffset ?? 0) > offset)
           sound.pop();
-        if (!order.admit(batch)) throw new MalformedError(`offset ${baseOffset} is out of order`);
-        this.check(batch);
+        if (!order.admit(batch) || !this.isSound(batch)) return sound;
         if (batch.lastOffset >= offset) sound.push(batch);
       }
-      // Only the next batch can confirm a base offset behind a gap. The next read has both.
-      if (sound.length > 1 && order.followsGap) sound.pop();
     } catch (error) {
-      if (error instanceof OtherEpochError) refusal = error;
-      else if (!(error instanceof MalformedError)) throw error;
-      else refusal = new RepairRefusedError(`its copy is refused: ${error.message}`);
+      if (!(error instanceof MalformedError)) throw error;
     }
-    if (sound.length > 0) return sound;
-    throw refusal ?? new RepairRefusedError(`it has no committed record at offset ${offset}`);
+    // Only the next batch can confirm a base offset behind a gap. The next read has both.
+    if (sound.length > 1 && order.followsGap) sound.pop();
+    return sound;
   }
 
-  private check(batch: RecordBatch): void {
-    const { baseOffset, partitionLeaderEpoch } = batch;
-    if (!batch.isValid() || !isConsistent(batch))
-      throw new MalformedError(`the batch at offset ${baseOffset} is damaged`);
-    if (isLegacyMagic(batch.magic) || !this.checksEpochs) return;
-    const { leaderEpochCache, logStartOffset } = this.log;
-    const offset = max64(baseOffset, logStartOffset);
-    const epoch = leaderEpochCache.epochForOffset(offset) ?? -1;
-    if (partitionLeaderEpoch !== epoch) throw new OtherEpochError(offset, partitionLeaderEpoch, epoch);
+  private isSound(batch: RecordBatch): boolean {
+    return batch.isValid() && isConsistent(batch);
   }
+}
+
+/** The batches before the first one for which `holds` is false. It also gets the end offset of the batch before. */
+export function leading(
+  batches: readonly RecordBatch[],
+  holds: (batch: RecordBatch, previousEnd: Offset | undefined) => boolean,
+): readonly RecordBatch[] {
+  const end = batches.findIndex((batch, slot) => !holds(batch, batches[slot - 1]?.nextOffset));
+  return end < 0 ? batches : batches.slice(0, end);
+}
+
+/** Whether compaction has removed no record from `offset` up to the end of `batch`. */
+export function isWholeFrom(offset: Offset, batch: RecordBatch): boolean {
+  return (
+    firstOffsetOf(batch) <= offset && (isLegacyMagic(batch.magic) || batch.count > batch.lastOffsetDelta)
+  );
 }

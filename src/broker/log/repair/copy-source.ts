@@ -1,22 +1,29 @@
 import type { Offset } from '../../../common/base/int64.ts';
+import type { Removals } from '../removal-history.ts';
+
+/** The result of one read from a {@link CopySource}. */
+export interface Copy {
+  /** Unchecked batches. The last one may be incomplete. Empty if the source ends below the offset. */
+  readonly records: Buffer;
+  /** The records from this offset on may be uncommitted. Left out if all are committed. */
+  readonly highWatermark?: Offset;
+  /** Left out if the source does not report how it is compacted. */
+  readonly removals?: Removals | undefined;
+}
 
 /** A place that may have a good copy of a log's records. It holds only records of the same topic id and cluster. */
 export interface CopySource {
   /** For messages: `broker 2`, `the tier`, `the backup`. */
   readonly name: string;
-  /** The source is one log that one cleaner has compacted, so that a missing record proves that it is obsolete. */
-  readonly isReplica: boolean;
   /**
-   * Returns committed batches, from the one that holds or follows `offset` on. They are not checked, and the last one may
-   * be incomplete. Rejects with a message for the operator.
+   * Reads from the batch that holds or follows `offset`. Rejects with {@link NoCopyError} if the source lacks it. Any
+   * other error means that the source is unavailable.
    */
-  read(offset: Offset): Promise<Buffer>;
+  read(offset: Offset): Promise<Copy>;
 }
 
 /** A repair cannot be done now. The log is unchanged, and the message tells the operator why. */
-export class RepairRefusedError extends Error {
-  constructor(reason: string) {
-    super(reason);
-    this.name = 'RepairRefusedError';
-  }
-}
+export class RepairRefusedError extends Error {}
+
+/** A source has responded, and has no copy that fits. */
+export class NoCopyError extends RepairRefusedError {}

@@ -4,6 +4,7 @@ import type { Disk } from '../../../common/runtime/runtime.ts';
 
 const NAME = /^damaged-\d+-[0-9a-f]{8}\.bytes$/;
 export const SET_ASIDE_BYTES_MAX = 64 * 1024 * 1024;
+export const SET_ASIDE_RANGE_BYTES_MAX = SET_ASIDE_BYTES_MAX / 2;
 export const SET_ASIDE_FILES_MAX = 100;
 
 /**

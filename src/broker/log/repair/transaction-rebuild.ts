@@ -1,8 +1,10 @@
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
+import type { DiskFile } from '../../../common/runtime/runtime.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
+import { DiskBytes } from '../segment/disk-bytes.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { checkedSteps, runInTurns, runNow } from '../segment/read-steps.ts';
 import type { AbortedTxn } from '../segment/transaction-index.ts';
@@ -10,7 +12,7 @@ import { syncSnapshot } from '../tier/boundary-snapshots.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { RepairRefusedError } from './copy-source.ts';
 import { soundSteps } from './local-bytes.ts';
-import { mendsAll, type Patch } from './patch.ts';
+import type { Patch } from './patch.ts';
 
 /** The end of the log is replayed on the event loop once it is this short, so that no append comes in between. */
 const REPLAY_NOW_BYTES = 1024 * 1024;
@@ -25,19 +27,28 @@ export class TransactionRebuild {
   private readonly environment: LogEnvironment;
   private readonly log: UnifiedLog;
   private readonly patches: readonly Patch[];
+  /** The file that has the patches. */
+  private readonly file: DiskFile;
   /** Throws if the repair is over. */
   private readonly check: () => void;
   /** Set by {@link run}. */
-  private state!: ProducerStateManager;
+  state!: ProducerStateManager;
   /** The aborted transactions of the segment that is being replayed. */
   private aborted: AbortedTxn[] = [];
   /** The position up to which that segment is replayed. */
   private position = 0;
 
-  constructor(environment: LogEnvironment, log: UnifiedLog, patches: readonly Patch[], check: () => void) {
+  constructor(
+    environment: LogEnvironment,
+    log: UnifiedLog,
+    patches: readonly Patch[],
+    file: DiskFile,
+    check: () => void,
+  ) {
     this.environment = environment;
     this.log = log;
     this.patches = patches;
+    this.file = file;
     this.check = check;
   }
 
@@ -50,7 +61,7 @@ export class TransactionRebuild {
     this.state = await runInTurns(checkedSteps(steps, this.check));
     let segment = segments.findLast(each => each.baseOffset <= this.state.mapEndOffset) ?? segments[0]!;
     for (;;) {
-      await this.replay(segment);
+      await this.replay(segment, isWhole);
       const isAffected = segment.baseOffset >= baseOffset;
       const next = await this.finish(segment, isAffected, isWhole);
       if (next === undefined || (isAffected && !isWhole)) break;
@@ -59,20 +70,34 @@ export class TransactionRebuild {
     await environment.disk.syncDirectory(log.directory);
   }
 
-  private async replay(segment: LogSegment): Promise<void> {
+  private async replay(segment: LogSegment, isWhole: boolean): Promise<void> {
     this.aborted = [];
     this.position = 0;
     for (const damage of segment.damage) {
       await this.replayUpTo(segment, damage.position);
       const patch = this.patches.find(each => each.damage === damage);
-      for (const batch of patch === undefined ? [] : storedBatchesOf(patch.records)) this.take(batch);
+      if (patch !== undefined) await this.replayPatch(patch);
+      // A range at the end of the replay changes nothing in it.
+      const isLast = !isWhole && patch !== undefined && damage.endPosition === segment.writtenBytes;
+      const isLeft = !isLast && (patch?.endOffset ?? damage.firstOffset) < damage.endOffset;
       // The state may already have this batch. A replay without it would take it away.
-      const isLeft = !(patch && mendsAll(patch)) && damage.endOffset > damage.firstOffset;
       if (isLeft && damage.foundBy !== 'start' && damage.endOffset > this.state.mapEndOffset)
         throw new RepairRefusedError(`the damage at offset ${damage.firstOffset} must be repaired first`);
       if (isLeft) segment.noteUndecided(this.state.firstUndecidedOffset);
     }
     await runInTurns(segment.indexes.prepareSteps(), 0);
+  }
+
+  private async replayPatch({ borders }: Patch): Promise<void> {
+    for (const [slot, end] of borders.slice(1).entries()) {
+      const bytes = Buffer.alloc(end - borders[slot]!);
+      await DiskBytes.readUpToAsync(this.file, bytes, bytes.length, borders[slot]!);
+      this.check();
+      for (const batch of storedBatchesOf(bytes)) {
+        if (!batch.isValid()) throw new RepairRefusedError(`${this.file.path} is corrupt: replace the disk`);
+        this.take(batch);
+      }
+    }
   }
 
   private async replayUpTo(segment: LogSegment, end: number): Promise<void> {

@@ -6,6 +6,7 @@ import type {
   FetchIsolation,
   LogReader,
 } from '../../log/read/fetch-data-info.ts';
+import type { Removals } from '../../log/removal-history.ts';
 
 /** The replica id of a fetcher that is not a replica. */
 export const CONSUMER = -1;
@@ -30,6 +31,8 @@ export interface FetchParams extends LogReader {
    * unless consumers read from them: a response per advance would double the replication requests.
    */
   readonly ignoresHighWatermark: boolean;
+  /** Another broker reads this replica to repair its own. That is no follower's progress. */
+  readonly isRepair?: boolean;
   /** Whether the answer can carry ranges of files. `DiskReader.leaveInFile` decides which records stay in theirs. */
   readonly sendsFiles?: boolean;
   /** Whether the consumer may read a topic; left out where everybody may read everything. */
@@ -51,16 +54,6 @@ export interface FetchPartition {
   /** The follower's log start offset; -1 if not sent. */
   readonly logStartOffset: Offset;
   readonly maxBytes: number;
-}
-
-/** The effect of compaction on a leader's log, when its records were read for a follower. */
-export interface Removals {
-  /** All removed tombstones and transaction markers were below this offset. */
-  readonly endOffset: Offset;
-  /** The log has no record that a later one below this offset replaces. */
-  readonly cleanOffset: Offset;
-  /** Changes with every removal. It can be compared within one leader epoch. */
-  readonly count: number;
 }
 
 export interface FetchPartitionResult {

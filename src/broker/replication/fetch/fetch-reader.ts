@@ -3,6 +3,7 @@ import type { Logger } from '../../../common/base/logger.ts';
 import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import type { FetchDataInfo } from '../../log/read/fetch-data-info.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
+import { removalsOf } from '../../log/removal-history.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { ClusterImage } from '../../metadata/image/cluster-image.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
@@ -192,6 +193,18 @@ export class FetchReader {
     minOneMessage: boolean,
   ): FetchPartitionResult {
     const { clientRack, isolation } = params;
+    if (params.isRepair === true) {
+      const log = partition.anyLog();
+      // Lost records must not look like a gap of compaction.
+      if (
+        log.damage
+          .overlapping(wanted.fetchOffset, log.logEndOffset)
+          .some(each => each.firstOffset <= wanted.fetchOffset)
+      )
+        return failedFetch(Errors.CORRUPT_MESSAGE);
+      const data = log.read(wanted.fetchOffset, maxBytes, 'logEnd', minOneMessage, params);
+      return { removals: removalsOf(log), ...consumerResult(log, params, wanted, data) };
+    }
     const log =
       clientRack === undefined ? partition.leaderLog(wanted.currentLeaderEpoch) : partition.anyLog();
     partition.checkLeaderEpoch(wanted.currentLeaderEpoch);
@@ -249,10 +262,8 @@ export class FetchReader {
       });
     }
     const result = resultOf(log, data, fetchOffset >= log.logEndOffset);
-    const { endOffset, count } = log.removals;
-    const cleanOffset = log.cleanerCheckpoint ?? 0;
-    if (fetchOffset >= endOffset && fetchOffset >= cleanOffset) return result;
-    return { removals: { endOffset, cleanOffset, count }, ...result };
+    if (fetchOffset >= log.removals.endOffset && fetchOffset >= (log.cleanerCheckpoint ?? 0)) return result;
+    return { removals: removalsOf(log), ...result };
   }
 
   /** Whether the leader throttles this replica. A replica that catches up must not starve in-sync replicas. */
@@ -280,7 +291,7 @@ export class FetchReader {
 
   /** Counts the bytes sent, and the share that goes to throttled replicas. */
   recordSent(params: FetchParams, reads: readonly TargetRead[]): void {
-    const isConsumer = params.replicaId === CONSUMER;
+    const isConsumer = params.replicaId === CONSUMER && params.isRepair !== true;
     for (const { target, result } of reads) {
       const { partition } = target;
       const sizeInBytes = result.data?.sizeInBytes ?? 0;

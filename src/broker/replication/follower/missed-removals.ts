@@ -1,6 +1,6 @@
 import { type LeaderEpoch, min64, type Offset } from '../../../common/base/int64.ts';
+import type { Removals } from '../../log/removal-history.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
-import type { Removals } from '../fetch/fetch-params.ts';
 
 /** The properties of a follower's log that decide whether it can take the leader's next records. */
 type FollowerLog = Pick<UnifiedLog, 'logStartOffset' | 'logEndOffset'> & {

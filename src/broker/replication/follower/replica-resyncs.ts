@@ -5,8 +5,8 @@ import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import { Sleepers } from '../../../common/runtime/waits.ts';
 import type { ReplacementLogs } from '../../log/directories/replacement-logs.ts';
+import type { Removals } from '../../log/removal-history.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
-import type { Removals } from '../fetch/fetch-params.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { FetchedPartition, FetcherPartition } from './fetcher-partition.ts';
 import { cleanOffsetFor, mayHaveMissed } from './missed-removals.ts';
@@ -32,6 +32,8 @@ interface Resync {
   neededBytes: number;
   /** The number of copies that were begun. */
   attempts: number;
+  /** The latest of them. Any other replacement of the log belongs to a repair. */
+  copy?: UnifiedLog;
 }
 
 /** A leader that tells nothing has removed nothing at or above the fetch offset, or does not know. */
@@ -116,7 +118,7 @@ export class ReplicaResyncs {
     while (state.status === 'waiting' && replacements.of(current) === undefined && !this.hasRoom(resync))
       await this.pauses.sleep(ROOM_RETRY_MS);
     if (state.status !== 'waiting') return;
-    let copy = replacements.of(current);
+    let copy = replacements.of(current) === resync.copy ? resync.copy : undefined;
     // The copy from an earlier leader goes on, if this leader can still check it before it replaces the log.
     if (copy === undefined || state.isCopy || copy.logEndOffset >= resync.goal) {
       if (resync.attempts++ > 0)
@@ -128,6 +130,7 @@ export class ReplicaResyncs {
         throw error;
       }
     }
+    resync.copy = copy;
     fetchInto(partition, copy);
   }
 

@@ -1,5 +1,6 @@
-import { min64, type Offset } from '../../../common/base/int64.ts';
+import type { Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
+import { appendCopied, copyRestNow } from '../../log/directories/log-copying.ts';
 import type { LogManager } from '../../log/directories/log-manager.ts';
 import { runInTurns } from '../../log/segment/read-steps.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
@@ -221,9 +222,7 @@ export class ReplicaAlterLogDirsManager {
     const parts = await Promise.all(slices.map(slice => slice.load()));
     // The current log may have been truncated meanwhile. The copy is truncated to match before it is used.
     if (move.isEnded) return;
-    const bytes = await appended(future, parts);
-    // The copy has no high watermark, and would otherwise keep all its ended transactions in memory.
-    future.producerState.onHighWatermarkUpdated(min64(current.highWatermark, future.logEndOffset));
+    const bytes = await appendCopied(current, future, parts);
     move.isClose = future.logEndOffset >= logEndOffset;
     await this.pay(bytes);
   }
@@ -239,23 +238,7 @@ export class ReplicaAlterLogDirsManager {
     current.finishAppends(nowMs - move.firstTryMs >= QUIET_WAIT_MS);
     if (align(current, future) !== undefined || future.logEndOffset < current.localLogStartOffset)
       return false;
-    while (future.logEndOffset < current.logEndOffset) {
-      const { slices } = current.read(future.logEndOffset, CHUNK_BYTES, 'logEnd', true);
-      const parts: Buffer[] = [];
-      for (const slice of slices) {
-        const loaded = slice.load();
-        if (loaded instanceof Promise) {
-          loaded.catch(() => {});
-          return false;
-        }
-        parts.push(loaded);
-      }
-      const before = future.logEndOffset;
-      future.appendAsFollower(Buffer.concat(parts));
-      future.finishAppends();
-      if (future.logEndOffset === before) return false;
-    }
-    if (current.stagedEndOffset !== future.logEndOffset || future.isDiskSlow) return false;
+    if (!copyRestNow(current, future)) return false;
     const fields = fieldsOf(move);
     this.options.logManager.futures.promote(current, future, log => {
       this.end(partition);
@@ -295,17 +278,6 @@ async function beginAnew(move: Move): Promise<void> {
   move.isFlushed = false;
   if (future.logEndOffset > future.logStartOffset) future.truncateFullyAndStartAt(current.logStartOffset);
   await future.removals.store(current.removals.endOffset, current.cleanerCheckpoint ?? 0);
-}
-
-/** Appends records of the current log to `future`. Resolves with the byte count once they are written. */
-function appended(future: UnifiedLog, parts: readonly Buffer[]): Promise<number> {
-  // Copy the bytes: the buffers belong to the current log.
-  const records = Buffer.concat(parts);
-  return new Promise((resolve, reject) => {
-    const info = future.appendAsFollower(records);
-    future.writeStaged();
-    info.onWritten(error => (error === undefined ? resolve(records.length) : reject(error)));
-  });
 }
 
 /**

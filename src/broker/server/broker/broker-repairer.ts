@@ -2,7 +2,8 @@ import type { Offset } from '../../../common/base/int64.ts';
 import type { NetworkClient } from '../../../common/client/connection/network-client.ts';
 import { Errors, errorName } from '../../../common/protocol/errors.ts';
 import { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
-import type { CopySource } from '../../log/repair/copy-source.ts';
+import { sleep } from '../../../common/runtime/waits.ts';
+import { type Copy, type CopySource, NoCopyError, RepairRefusedError } from '../../log/repair/copy-source.ts';
 import { LogRepairer } from '../../log/repair/log-repairer.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { isInternalTopic } from '../../metadata/topic-name.ts';
@@ -15,15 +16,18 @@ const FIRST_VERSION_OF_TOPIC_IDS = 13;
 const FETCH_BYTES = 1024 * 1024;
 const FETCH_WAIT_MS = 100;
 const FETCH_TIMEOUT_MS = 10_000;
+/** A source that withholds its records this often in a row counts as unavailable. */
+const WITHHELD_MAX = 5;
 
 /**
- * Joins the {@link LogRepairer} of a broker with its sources: the other replicas, then the tier and the backup. It
- * reads a replica as a consumer does, so that any leader or follower answers, and only with committed records.
+ * Joins the {@link LogRepairer} of a broker with its sources: the other replicas, then the tier and the backup.
+ * Apache Kafka and earlier releases ignore `isRepair`, and respond as to a consumer.
  */
 export class BrokerRepairer {
   private readonly services: BrokerServices;
   private readonly client: NetworkClient;
   private readonly repairer: LogRepairer;
+  private readonly stopping = new AbortController();
 
   /** The repairer closes `client`. */
   constructor(services: BrokerServices, client: NetworkClient) {
@@ -32,6 +36,8 @@ export class BrokerRepairer {
     this.client = client;
     this.repairer = new LogRepairer(logManager.environment, {
       damage: logManager.damage,
+      replacements: logManager.replacements,
+      onReplaced: log => replicaManager.onLogReplaced(log),
       isEnabled: logManager.damage.mayRepair,
       isOfCoordinator: log => isInternalTopic(log.topicPartition.topic),
       isCurrent: log =>
@@ -47,6 +53,7 @@ export class BrokerRepairer {
   /** Call it before the logs are closed. A running read of the store ends when the tier stops. */
   stop(): Promise<void> {
     const stopped = this.repairer.stop();
+    this.stopping.abort();
     this.client.close();
     return stopped;
   }
@@ -57,10 +64,29 @@ export class BrokerRepairer {
     const { isr = [], replicas = [] } = this.services.metadata().topics.partition(topic, partition) ?? {};
     return [...new Set([...isr, ...replicas])]
       .filter(id => id !== this.services.nodeId)
-      .map(id => ({ name: `broker ${id}`, isReplica: true, read: offset => this.fetch(id, log, offset) }));
+      .map(id => ({ name: `broker ${id}`, read: offset => this.read(id, log, offset) }));
   }
 
-  private async fetch(brokerId: number, log: UnifiedLog, fetchOffset: Offset): Promise<Buffer> {
+  /** Waits while the source withholds records that it has, because of a quota or a download from the tier. */
+  private async read(brokerId: number, log: UnifiedLog, offset: Offset): Promise<Copy> {
+    for (let withheld = 1; ; withheld++) {
+      const { errorCode, throttleTimeMs, responses } = await this.fetch(brokerId, log, offset);
+      const partition = responses[0]?.partitions[0];
+      const code = partition?.errorCode ?? errorCode;
+      const refusal = `it answers ${errorName(code)} at offset ${offset}`;
+      if (code === Errors.CORRUPT_MESSAGE || code === Errors.OFFSET_OUT_OF_RANGE)
+        throw new NoCopyError(refusal);
+      if (code !== Errors.NONE) throw new RepairRefusedError(refusal);
+      const records = partition?.records ?? Buffer.alloc(0);
+      if (partition !== undefined && (records.length > 0 || offset >= partition.highWatermark))
+        return { records, highWatermark: partition.highWatermark, removals: partition.removals ?? undefined };
+      if (withheld === WITHHELD_MAX || throttleTimeMs > FETCH_TIMEOUT_MS)
+        throw new Error(throttleTimeMs > 0 ? 'a consumer quota throttles it' : 'it sends no records in time');
+      await sleep(this.services.runtime.timers, throttleTimeMs + FETCH_WAIT_MS, this.stopping.signal);
+    }
+  }
+
+  private async fetch(brokerId: number, log: UnifiedLog, fetchOffset: Offset): Promise<FetchResponse> {
     const { config, metadata } = this.services;
     const { topicId } = log;
     const { partition } = log.topicPartition;
@@ -69,17 +95,18 @@ export class BrokerRepairer {
       throw new Error('it is not running');
     if (topicId === undefined) throw new Error('the damaged log has no topic id');
     const topics = [{ topicId, partitions: [{ partition, fetchOffset, partitionMaxBytes: FETCH_BYTES }] }];
-    const { errorCode, responses } = await this.client.send(
+    return this.client.send(
       address,
       FETCH,
-      { maxWaitMs: FETCH_WAIT_MS, minBytes: 1, maxBytes: FETCH_BYTES, topics, ignoresDelay: true },
+      {
+        maxWaitMs: FETCH_WAIT_MS,
+        minBytes: 1,
+        maxBytes: FETCH_BYTES,
+        topics,
+        ignoresDelay: true,
+        isRepair: true,
+      },
       { timeoutMs: FETCH_TIMEOUT_MS, minVersion: FIRST_VERSION_OF_TOPIC_IDS },
     );
-    const answer = responses
-      .find(each => each.topicId === topicId)
-      ?.partitions.find(each => each.partitionIndex === partition);
-    const code = answer?.errorCode ?? errorCode;
-    if (code !== Errors.NONE) throw new Error(`it answers ${errorName(code)} at offset ${fetchOffset}`);
-    return answer?.records ?? Buffer.alloc(0);
   }
 }

@@ -150,6 +150,7 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
     if (log === undefined || !replica?.isLeader) return undefined;
     const { logStartOffset, stagedEndOffset, highWatermark, isHighWatermarkExact } = log;
     return {
+      log,
       logStartOffset,
       logEndOffset: stagedEndOffset,
       highWatermark,

@@ -70,7 +70,7 @@ export const fetchHandler = defineHandler({
   request: FetchRequest,
   response: FetchResponse,
   authorize: ['Read Topic', 'ClusterAction Cluster'],
-  isExempt: (context, request) => followerIdOf(context, request) !== CONSUMER,
+  isExempt: isFromBroker,
   // Wide fetches queue with the long answers, so that a burst of them does not delay the start of other requests.
   prepare(request, broker) {
     const partitions = request.topics.reduce((sum, topic) => sum + topic.partitions.length, 0);
@@ -78,7 +78,7 @@ export const fetchHandler = defineHandler({
     return isConsumer && partitions > NARROW_PARTITIONS_MAX ? broker.runtime.turns.answers.next() : undefined;
   },
   handle(context, request, broker, rights) {
-    const isConsumer = followerIdOf(context, request) === CONSUMER;
+    const isConsumer = !isFromBroker(context, request);
     if (!isConsumer && !rights.allows('ClusterAction Cluster')) return refusedFollower(request);
     const mayRead = isConsumer ? rights.filter('Read Topic') : undefined;
     if (!isConsumer || !hasOldFormat(context.apiVersion)) return serve(context, request, broker, mayRead);
@@ -209,6 +209,10 @@ function followerIdOf(context: RequestContext, request: FetchRequest): number {
   return Math.max(CONSUMER, replicaIdOf(context, request));
 }
 
+function isFromBroker(context: RequestContext, request: FetchRequest): boolean {
+  return request.isRepair || followerIdOf(context, request) !== CONSUMER;
+}
+
 function paramsOf(
   context: RequestContext,
   request: FetchRequest,
@@ -220,7 +224,9 @@ function paramsOf(
     request.maxBytes,
     broker.config.int('fetch.max.bytes'),
     // A response larger than the client's quota would be throttled on every attempt.
-    replicaId === CONSUMER ? Math.floor(broker.quotas.fetch.maxValueInWindow(context)) : request.maxBytes,
+    isFromBroker(context, request)
+      ? request.maxBytes
+      : Math.floor(broker.quotas.fetch.maxValueInWindow(context)),
   );
   const isDebugging = replicaIdOf(context, request) === DEBUGGING_CONSUMER;
   const canMove = isDebugging || context.apiVersion >= FIRST_VERSION_OF_RACKS;
@@ -232,16 +238,18 @@ function paramsOf(
     ignoresHighWatermark: replicaId !== CONSUMER && !broker.replicaManager.selectsByRack,
     replicaEpoch:
       context.apiVersion >= FIRST_VERSION_OF_REPLICA_STATE ? request.replicaState.replicaEpoch : -1,
+    isRepair: request.isRepair,
     ignoresDelay: request.ignoresDelay,
     clientRack: canMove ? request.rackId : undefined,
     maxWaitMs: request.maxWaitMs,
     minBytes: Math.min(request.minBytes, maxBytes),
     maxBytes,
-    isolation: isDebugging
-      ? 'logEnd'
-      : request.isolationLevel === READ_COMMITTED
-        ? 'txnCommitted'
-        : 'highWatermark',
+    isolation:
+      isDebugging || request.isRepair
+        ? 'logEnd'
+        : request.isolationLevel === READ_COMMITTED
+          ? 'txnCommitted'
+          : 'highWatermark',
   };
 }
 
@@ -257,7 +265,7 @@ function throttleOf(
   broker: BrokerServices,
 ): number {
   const quota = broker.quotas.fetch;
-  if (!quota.isEnabled || params.replicaId !== CONSUMER) return 0;
+  if (!quota.isEnabled || params.replicaId !== CONSUMER || params.isRepair === true) return 0;
   const size = sizeOf(context, session, reads, broker);
   const throttleMs = quota.recordAndGetThrottleMs(context, size);
   if (throttleMs > 0) quota.record(context, -size);

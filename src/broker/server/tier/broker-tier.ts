@@ -175,8 +175,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     const { runtime, clusterId } = this.services;
     const { topicId } = log;
     const lineage = this.lineageOf(log);
-    const copies =
-      lineage === undefined || lineage.chain.length === 0 ? [] : [tierCopy(this.reader, lineage)];
+    const copies = log.isTiered ? [tierCopy(this.reader, lineage)] : [];
     const catalog = this.services.metadata().topics.topic(InternalTopic.REMOTE_LOG_METADATA);
     // The backup in a store that this cluster does not own may be of another cluster with the same name.
     const hasBackup = this.backupWriter.status.state === 'on' && !this.ownership.isFenced;

@@ -1,26 +1,26 @@
 import { add64, type Offset } from '../../../common/base/int64.ts';
-import type { CopySource } from '../../log/repair/copy-source.ts';
+import type { Copy, CopySource } from '../../log/repair/copy-source.ts';
 import type { Lineage } from '../lineage.ts';
 import { CHUNK_BYTES } from './range-cache.ts';
 import type { RemoteReader } from './remote-reader.ts';
 import { SegmentCursor } from './segment-cursor.ts';
 
 /** The remote segments of a replica as a source for its repair. A leader copies only committed records. */
-export function tierCopy(reader: RemoteReader, lineage: Lineage): CopySource {
+export function tierCopy(reader: RemoteReader, lineage: Lineage | undefined): CopySource {
   return {
     name: 'the tier',
-    isReplica: false,
-    async read(offset: Offset): Promise<Buffer> {
+    async read(offset: Offset): Promise<Copy> {
+      if (lineage === undefined) throw new Error('its list of segments is not loaded yet');
       const [segment] = lineage.holdersOf(offset, add64(offset, 1));
-      if (segment === undefined) throw new Error(`no remote segment has offset ${offset}`);
+      if (segment === undefined) return { records: Buffer.alloc(0) };
       const cursor = await SegmentCursor.before(reader, segment, offset);
       for (;;) {
         const read = await cursor.next(CHUNK_BYTES);
-        if (read === undefined) return Buffer.alloc(0);
+        if (read === undefined) return { records: Buffer.alloc(0) };
         const wanted = read.batches.filter(batch => batch.lastOffset >= offset);
         const bytes = Buffer.concat(wanted.map(batch => batch.bytes));
         read.memory.release();
-        if (bytes.length > 0) return bytes;
+        if (bytes.length > 0) return { records: bytes };
       }
     },
   };

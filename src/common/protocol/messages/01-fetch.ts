@@ -19,6 +19,8 @@ export const FetchRequest = message(
     ),
     /** Odradek's own field, for repairs and rehearsals: the answer also has the records that are not due yet. */
     ignoresDelay: f('bool', '12+', { tag: 30_000, tagged: '12+', ignorable: true }),
+    /** Odradek's own field: a broker reads any replica up to its log end, with the rights of a follower. */
+    isRepair: f('bool', '12+', { tag: 30_001, tagged: '12+', ignorable: true }),
     maxWaitMs: f('int32', '0+'),
     minBytes: f('int32', '0+'),
     maxBytes: f('int32', '3+', { default: 2147483647, ignorable: true }),
@@ -113,7 +115,7 @@ export const FetchResponse = message(
                   '12+',
                   { tag: 2, tagged: '12+' },
                 ),
-                /** Odradek's own field, for followers. Kafka numbers its tags from 0, and passes over unknown ones. */
+                /** Odradek's own field, for replicas. Kafka numbers its tags from 0, and passes over unknown ones. */
                 removals: f(
                   struct('Removals', {
                     endOffset: f('int64', '12+'),

@@ -66,12 +66,23 @@ describe('a topic with a delay', () => {
     expect(await fetch(leader, 1)).toMatchObject({ errorCode: Errors.NONE, offsets: [], ends: [1, 1] });
   });
 
-  it('gives a repair or a rehearsal all committed records', async () => {
+  it('gives a rehearsal all committed records', async () => {
     const { cluster, leader } = await started();
     cluster.isLinked = () => false;
     leader.append(batch(), 1);
     await cluster.run(100);
     expect(await fetch(leader, 0, { ignoresDelay: true })).toMatchObject({ offsets: [0], ends: [1, 1] });
+    expect(await endAt(leader, { ignoresDelay: true })).toBe(1);
+  });
+
+  it('gives a repair the uncommitted records too, and does not count that as replication', async () => {
+    const { cluster, leader, follower } = await started();
+    cluster.isLinked = () => false;
+    leader.append(batch(), 1);
+    await cluster.run(100);
+    expect(await fetch(leader, 0, { isRepair: true })).toMatchObject({ offsets: [0, 1] });
+    expect(await fetch(follower, 0, { isRepair: true })).toMatchObject({ offsets: [0] });
+    await fetch(leader, 2, { isRepair: true });
     expect(await endAt(leader, { ignoresDelay: true })).toBe(1);
   });
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import { COMPACT, keyedBatch, type KeyValue, lastOf, readCommitted } from '../cleaner/cleaner-fixture.ts';
 import { markerOf } from '../log-fixture.ts';
-import { Replica } from './repair-fixture.ts';
+import { Replica, uncheckedSource } from './repair-fixture.ts';
 
 const write = fc.record({
   /** 0 writes without a transaction. */
@@ -23,12 +23,13 @@ async function clean(replica: Replica): Promise<void> {
 }
 
 test('a repair from a replica with other cleanings never changes the last value of a key', async () => {
-  const outcomes = { same: 0, otherwise: 0, refused: 0 };
+  const outcomes = { same: 0, otherwise: 0 };
   const property = fc.asyncProperty(
     fc.array(write, { minLength: 8, maxLength: 20 }),
     fc.nat(),
     fc.boolean(),
-    async (writes, place, isZeroed) => {
+    fc.constantFrom('whole', 'silent', 'corrupt'),
+    async (writes, place, isZeroed, source) => {
       const replicas = await Promise.all([Replica.open(COMPACT), Replica.open(COMPACT)]);
       const [own, other] = replicas;
       const append = (batch: Buffer): void => replicas.forEach(replica => void replica.append([batch]));
@@ -54,13 +55,15 @@ test('a repair from a replica with other cleanings never changes the last value 
       if (isZeroed) own.runtime.disk.damage(path, position, Buffer.alloc(sizeInBytes));
       else own.flip(baseOffset, 30);
 
-      await own.repairFrom(other.source);
-
-      if (own.log.damage.all.length > 0) {
-        expect(own.reasons).toContain('compacted otherwise');
-        outcomes.refused++;
-        return;
+      if (source === 'corrupt') {
+        const theirs = [...batchesOf(other.bytes)];
+        other.flip(theirs[(place >> 8) % theirs.length]!.baseOffset, 30);
+        await other.scrub();
       }
+      await own.repairFrom(source === 'silent' ? uncheckedSource(other.bytes) : other.source);
+      if (source === 'corrupt' && own.log.damage.all.length > 0) return;
+
+      expect([own.reasons, own.log.damage.all]).toEqual(['', []]);
       outcomes[own.bytes.equals(whole) ? 'same' : 'otherwise']++;
       // A follower derives its transactions from the batches alone.
       const follower = await Replica.open(COMPACT);

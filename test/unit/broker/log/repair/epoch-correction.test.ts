@@ -4,7 +4,7 @@ import { formatEpochs, LeaderEpochFileCache } from '../../../../../src/broker/lo
 import type { CopySource } from '../../../../../src/broker/log/repair/copy-source.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 import { rangesOf } from '../damage/damage-fixture.ts';
-import { batchOf, DIRECTORY, readAll } from '../log-fixture.ts';
+import { batchOf, DIRECTORY } from '../log-fixture.ts';
 import { Replica, uncheckedSource } from './repair-fixture.ts';
 
 const FILE = `${DIRECTORY}/leader-epoch-checkpoint`;
@@ -45,6 +45,11 @@ async function withStaleBatch(epoch: number): Promise<Replica> {
   return before.restart('stop', () => before.runtime.disk.damage(path, position, stale.bytes));
 }
 
+function uncommittedSource(bytes: Buffer): CopySource {
+  const { name, read } = uncheckedSource(bytes);
+  return { name, read: async offset => ({ ...(await read(offset)), highWatermark: 12 }) };
+}
+
 test('no flipped bit in a leader-epoch-checkpoint gives other epochs', async () => {
   const { runtime } = await (await filled()).restart('stop');
   const content = runtime.disk.contentOf(FILE);
@@ -77,17 +82,14 @@ test.each([
   diverged[batch.end - 2]! ^= 1;
   batch.setPartitionLeaderEpoch(1);
   batch.updateCrc();
-  await own.repairFrom(uncheckedSource(diverged), other.source);
+  await own.repairFrom(uncommittedSource(diverged.subarray(0, 7 * SIZE)), other.source);
   expect([own.bytes, own.log.epochEntries, rangesOf(own.log)]).toEqual([other.bytes, EPOCHS, []]);
 });
 
-test.each([
-  ['below', 'is replaced', 1, []],
-  ['above', 'stays damaged', 7, ['epoch 16..18']],
-])('a batch with other records and an epoch %s those around it %s', async (_, __, epoch, ranges) => {
+test.each([1, 7])('a batch with other records and the epoch %i, amid epoch 4, is replaced', async epoch => {
   const [own, other] = await Promise.all([withStaleBatch(epoch), filled()]);
   await own.repairFrom(other.source);
-  expect([rangesOf(own.log), own.bytes.equals(other.bytes)]).toEqual([ranges, ranges.length === 0]);
+  expect([rangesOf(own.log), own.bytes, own.filesLike(/damaged-16-/).length]).toEqual([[], other.bytes, 1]);
 });
 
 test('a recorded epoch that is too high lets no other history replace a sound batch', async () => {
@@ -95,14 +97,14 @@ test('a recorded epoch that is too high lets no other history replace a sound ba
   // The batch at offset 22 is the only sound one of its epoch, too few to correct the entry.
   for (let offset = 12; offset < 22; offset += 2) own.flip(offset);
   const [before, diverged] = [own.bytes, other.bytes];
-  for (let slot = 6; slot < 12; slot++) {
+  for (let slot = 6; slot < 20; slot++) {
     const batch = new RecordBatch(diverged, slot * SIZE);
     diverged[batch.end - 2]! ^= 1;
     batch.setPartitionLeaderEpoch(5);
     // The source cannot repair the segment before, so no batch confirms the entry.
     if (slot >= 10) batch.updateCrc();
   }
-  await own.repairFrom(uncheckedSource(diverged));
+  await own.repairFrom(uncommittedSource(diverged));
   expect(own.bytes).toEqual(before);
   expect(own.reasons).toContain('it has another history');
 });
@@ -118,7 +120,6 @@ test.each<[string, (other: Replica) => CopySource]>([
   ['is down', other => ({ ...other.source, read: () => Promise.reject(new Error('it is not running')) })],
   ['is damaged there', other => flippedAt16(other, 70)],
   ['has a damaged epoch there', other => flippedAt16(other, 15)],
-  ['is a backup with a damaged epoch there', other => ({ ...flippedAt16(other, 15), isReplica: false })],
 ])('a stale batch stays damaged while the other copy %s', async (_, sourceOf) => {
   const other = await filled();
   const own = await withStaleBatch(1);
@@ -129,11 +130,12 @@ test.each<[string, (other: Replica) => CopySource]>([
   expect([rangesOf(own.log), own.bytes]).toEqual([[], other.bytes]);
 });
 
-test('a batch whose epoch is damaged in both replicas gets the recorded one', async () => {
+test('a batch whose epoch is damaged in both replicas stays as it is', async () => {
   const [own, other] = await Promise.all([filled(), filled()]);
   own.flip(16, 15, 0x20);
+  const damaged = own.bytes;
   await own.repairFrom(flippedAt16(other, 15));
-  expect([rangesOf(own.log), own.bytes]).toEqual([[], other.bytes]);
+  expect([rangesOf(own.log), own.bytes]).toEqual([['epoch 16..18'], damaged]);
 });
 
 describe.each([
@@ -160,9 +162,7 @@ describe.each([
     const own = await withEntry(right, wrong);
     await own.repairFrom();
     await own.pass(3_000);
-    expect([rangesOf(own.log), own.log.epochEntries]).toEqual([[], EPOCHS]);
-    expect(await readAll(own.log)).toHaveLength(40);
-    expect(own.acts('repair')).not.toEqual([]);
+    expect(own.bytes).toEqual((await filled()).bytes);
   });
 });
 
@@ -198,11 +198,11 @@ describe('the recorded epochs stay', () => {
     expect([rangesOf(own.log), own.log.epochEntries]).toEqual([['checksum 16..18'], EPOCHS]);
   });
 
-  test('if the epoch of a batch of the only replica does not fit between its neighbours, and it is repaired', async () => {
+  test('if the epoch of a batch of the only replica does not fit between its neighbours, and so does the batch', async () => {
     const own = await filled();
-    const pristine = own.bytes;
     own.flip(16, 15, 0x02);
+    const damaged = own.bytes;
     await own.repairFrom();
-    expect([rangesOf(own.log), own.log.epochEntries, own.bytes]).toEqual([[], EPOCHS, pristine]);
+    expect([own.log.epochEntries, own.bytes]).toEqual([EPOCHS, damaged]);
   });
 });

@@ -112,14 +112,10 @@ describe('a copy is refused, and the log stays as it is,', () => {
     return copy;
   };
   test.each([
-    ['with a wrong checksum', (bytes: Buffer) => flipped(bytes, 80), /is damaged/],
-    ['with a wrong base offset', (bytes: Buffer) => flipped(bytes, 6), /out of order|not those|epoch/],
+    ['with a wrong checksum', (bytes: Buffer) => flipped(bytes, 80), /is corrupt/],
+    ['with a wrong base offset', (bytes: Buffer) => flipped(bytes, 6), /is corrupt/],
     ['of another leader epoch', (bytes: Buffer) => flipped(bytes, 15), /leader epoch 1, not 0/],
-    [
-      'that ends below the damage',
-      (bytes: Buffer) => bytes.subarray(0, 5 * SIZE),
-      /no committed record at offset 10/,
-    ],
+    ['that ends below the damage', (bytes: Buffer) => bytes.subarray(0, 5 * SIZE), /does not have offset 10/],
   ])('%s', async (_, change, reason) => {
     const own = await filled();
     const whole = own.bytes;
@@ -139,6 +135,47 @@ describe('a copy is refused, and the log stays as it is,', () => {
     expect(own.bytes).toEqual(damaged);
     expect(own.reasons.match(/not those that were damaged/g)).toHaveLength(2);
   });
+});
+
+test('lost segments come back in their size, and no byte is written twice', async () => {
+  const many = Array.from({ length: 4 }, () => BATCHES).flat();
+  const [before, other] = await Promise.all([filled(many), filled(many)]);
+  const own = await before.restart('stop', () => {
+    for (const path of before.filesLike(/\.log$/).slice(1, -1)) before.runtime.disk.removeFileSync(path);
+  });
+  const written: string[] = [];
+  own.runtime.disk.fault = (operation, path) => {
+    if (operation === 'sync' && path.endsWith('.repair.deleted')) written.push(path.split('.repair')[0]!);
+    return undefined;
+  };
+  await own.repairFrom(other.source);
+  expect([own.bytes, written]).toEqual([other.bytes, other.filesLike(/\.log$/).slice(0, -1)]);
+  expect(await readAll((await own.restart('kill')).log)).toEqual(await readAll(other.log));
+});
+
+test.each([
+  ['is removed if it has no valid batch', Buffer.alloc(90, 2), false],
+  ['stays if it has a valid batch', Buffer.concat([Buffer.alloc(90, 2), BATCHES[0]!]), true],
+])('a range without offsets %s', async (_, stray, stays) => {
+  const [before, other] = await pair();
+  const { disk } = before.runtime;
+  const { path } = before.placeOf(0);
+  const own = await before.restart('stop', () =>
+    disk.setContent(path, Buffer.concat([disk.contentOf(path), stray])),
+  );
+  await own.repairFrom(other.source);
+  expect([own.bytes.includes(stray), own.open.length > 0]).toEqual([stays, stays]);
+});
+
+test('records are not called lost while a source is unavailable', async () => {
+  const own = await filled();
+  own.flip(10);
+  const away = { name: 'broker 2', read: () => Promise.reject(new Error('it is not running')) };
+  await own.repairFrom(away, uncheckedSource(own.bytes));
+  await own.pass(BLOCKED_AFTER_MS);
+  expect(own.open).toMatchObject([
+    { state: 'blocked', advice: expect.stringMatching(/^A copy may still exist/) },
+  ]);
 });
 
 test('without a copy the operator is told the offsets, and a later copy is taken', async () => {

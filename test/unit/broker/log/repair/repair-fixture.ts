@@ -1,6 +1,7 @@
 import type { LogManagerOptions } from '../../../../../src/broker/log/directories/log-manager.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
-import type { CopySource } from '../../../../../src/broker/log/repair/copy-source.ts';
+import { removalsOf } from '../../../../../src/broker/log/removal-history.ts';
+import { type CopySource, NoCopyError } from '../../../../../src/broker/log/repair/copy-source.ts';
 import { LogRepairer } from '../../../../../src/broker/log/repair/log-repairer.ts';
 import { CauseJournal } from '../../../../../src/common/base/cause-journal.ts';
 import type { Offset } from '../../../../../src/common/base/int64.ts';
@@ -38,6 +39,8 @@ export class Replica {
     this.logger = logger;
     this.repairer = new LogRepairer(manager.environment, {
       damage: manager.damage,
+      replacements: manager.replacements,
+      onReplaced: log => Object.assign(opened, { log }),
       isEnabled: () => this.isEnabled,
       isCurrent: () => true,
       sourcesOf: () => this.sources,
@@ -115,7 +118,7 @@ export class Replica {
   }
 
   filesLike(pattern: RegExp): string[] {
-    return this.runtime.disk.paths().filter(path => path.startsWith(DIRECTORY) && pattern.test(path));
+    return this.runtime.disk.paths().filter(path => path.startsWith(`${DIRECTORY}/`) && pattern.test(path));
   }
 
   /** The file and the position of the batch with `offset`. Ask before the file is damaged. */
@@ -170,11 +173,18 @@ export class Replica {
     return this.logger.entries.flatMap(({ fields }) => fields.reasons ?? []).join('\n');
   }
 
-  /** This replica as a consumer reads it. */
+  /** This replica as a repair reads it. */
   get source(): CopySource {
-    const read = async (offset: Offset) =>
-      Buffer.from(await bytesOf(this.log.read(offset, 500, 'highWatermark', true)));
-    return { name: 'broker 2', isReplica: true, read };
+    const read = async (offset: Offset) => {
+      const { log } = this;
+      const known = { highWatermark: log.highWatermark, removals: removalsOf(log) };
+      try {
+        return { ...known, records: Buffer.from(await bytesOf(log.read(offset, 500, 'logEnd', true))) };
+      } catch (error) {
+        throw new NoCopyError(String(error));
+      }
+    };
+    return { name: 'broker 2', read };
   }
 }
 
@@ -184,5 +194,5 @@ export function uncheckedSource(bytes: Buffer, pristine = bytes): CopySource {
     bytes.subarray(
       [...batchesOf(pristine)].find(batch => batch.lastOffset >= offset)?.position ?? bytes.length,
     );
-  return { name: 'broker 3', isReplica: true, read };
+  return { name: 'broker 3', read: async offset => ({ records: await read(offset) }) };
 }

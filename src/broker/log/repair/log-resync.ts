@@ -1,0 +1,203 @@
+import { add64, INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
+import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import { sleep } from '../../../common/runtime/waits.ts';
+import type { Damage } from '../damage/log-damage.ts';
+import { appendCopied, copyRestNow } from '../directories/log-copying.ts';
+import type { ReplacementLogs } from '../directories/replacement-logs.ts';
+import { type Removals, removalsOf } from '../removal-history.ts';
+import type { UnifiedLog } from '../unified-log.ts';
+import { type CheckedBatches, CheckedCopy, isWholeFrom, leading } from './checked-copy.ts';
+import { type Copy, NoCopyError, RepairRefusedError } from './copy-source.ts';
+import { compactedEnd, hasRecords, type RepairAttempt, startOf, THIS_BROKER } from './repair-attempt.ts';
+
+const CHUNK_BYTES = 1024 * 1024;
+const RETRY_MS = 20;
+/** A source that does not report its compaction may have removed anything, or nothing. */
+const UNKNOWN: Removals = { endOffset: INT64_MAX, cleanOffset: 0, count: 0 };
+
+/** Consecutive batches of the copy that come from one source, which has removed no tombstone or marker meanwhile. */
+interface Run {
+  readonly source: CheckedCopy;
+  readonly removals: Removals;
+  readonly startOffset: Offset;
+  /** The sources of all earlier batches were compacted up to this offset. */
+  readonly cleanBefore: Offset;
+}
+
+/**
+ * Repairs a compacted log by a new copy, which replaces the log when it is whole. Any source may continue the copy,
+ * also the log itself, by the rule for a follower that changes its leader (R14): the source must not have removed a
+ * tombstone or marker that an earlier batch of the copy needs. So a copy from a single source is always safe.
+ */
+export async function resyncLog(
+  attempt: RepairAttempt,
+  replacements: ReplacementLogs,
+  adopt: (log: UnifiedLog) => void,
+): Promise<void> {
+  const { log, copies } = attempt;
+  const damages = log.damage.all.filter(damage => hasRecords(log, damage));
+  if (damages.length === 0 || log.localLogStartOffset > log.logStartOffset) return;
+  for (const damage of damages) {
+    if (await attempt.read(copies, startOf(log, damage), damage, read => read.batches)) continue;
+    const first = new RepairRefusedError(`offset ${startOf(log, damage)} must be repaired first`);
+    for (const other of damages)
+      if (other !== damage && copies.length > 0) attempt.refusalsOf(other).set(THIS_BROKER, first);
+    return;
+  }
+  const own = new CheckedCopy(
+    log,
+    { name: THIS_BROKER, read: offset => readOwn(log, offset) },
+    attempt.pause,
+  );
+  for (const first of [own, ...copies]) {
+    attempt.check(replacements.of(log) === undefined);
+    if (replacements.roomBeside(log) < log.sizeInBytes)
+      throw new RepairRefusedError(`the repair needs ${log.sizeInBytes} free bytes in ${log.logDirectory}`);
+    const copy = replacements.create(log, log.logStartOffset);
+    try {
+      if (await new LogResync(attempt, replacements, own, damages[0]!).run(first, adopt)) return;
+    } catch (error) {
+      // A file that has gone with the copy is no failure of the disk.
+      attempt.check(replacements.of(log) === copy);
+      throw error;
+    } finally {
+      if (replacements.of(log) === copy) replacements.discard(log);
+    }
+  }
+  const reason = 'no source is whole, and parts of several could bring back deleted keys';
+  const refusals = attempt.refusalsOf(damages[0]!).set(THIS_BROKER, new NoCopyError(reason));
+  for (const { endOffset } of damages) attempt.refusals.set(endOffset, refusals);
+}
+
+async function readOwn(log: UnifiedLog, offset: Offset): Promise<Copy> {
+  const removals = removalsOf(log);
+  if (log.damage.overlapping(offset, add64(offset, 1)).length > 0)
+    throw new NoCopyError(`its copy of offset ${offset} is corrupt`);
+  const { slices } = log.read(offset, CHUNK_BYTES, 'logEnd', true);
+  return { records: Buffer.concat(await Promise.all(slices.map(slice => slice.load()))), removals };
+}
+
+/** Fills one replacement of a log, and swaps it in. */
+export class LogResync {
+  private readonly attempt: RepairAttempt;
+  private readonly replacements: ReplacementLogs;
+  private readonly own: CheckedCopy;
+  /** The range for which refusals are noted. */
+  private readonly damage: Damage;
+  private readonly copy: UnifiedLog;
+  private readonly sources = new Set<string>();
+  private last: Run | undefined;
+  /** The sources of all batches were compacted up to this offset. */
+  private cleanOffset: Offset = INT64_MAX;
+  /** The copy may lack tombstones and markers below this offset. */
+  private removedEnd: Offset = 0;
+
+  constructor(attempt: RepairAttempt, replacements: ReplacementLogs, own: CheckedCopy, damage: Damage) {
+    this.attempt = attempt;
+    this.replacements = replacements;
+    this.own = own;
+    this.damage = damage;
+    this.copy = replacements.of(attempt.log)!;
+  }
+
+  /** Resolves with `false` if no source can continue a copy that begins with `first`. */
+  async run(first: CheckedCopy, adopt: (log: UnifiedLog) => void): Promise<boolean> {
+    const { attempt, replacements, copy } = this;
+    const { log } = attempt;
+    if (!(await this.catchUp(first))) return false;
+    const files = new Map<Damage, string | undefined>();
+    for (const damage of log.damage.all) files.set(damage, await attempt.setAside(damage, copy.directory));
+    while (!(await replacements.prepare(log))) await this.wait();
+    const swap = async (): Promise<boolean> => {
+      this.check();
+      log.finishAppends();
+      // The last records are copied without the rule, so the log must have removed none among them.
+      const isSafe = copy.logEndOffset >= min64(log.removals.endOffset, log.logEndOffset);
+      if (!isSafe || copy.isDiskSlow || !copyRestNow(log, copy)) return false;
+      if (copy.removals.endOffset < log.removals.endOffset) return false;
+      copy.removals.count = log.removals.count + 1;
+      const repaired = replacements.promote(log);
+      adopt(repaired);
+      for (const [damage, file] of files) attempt.report(repaired, damage, this.sources, file);
+      log.damage.refresh();
+      return true;
+    };
+    for (; await this.catchUp(first); await this.wait()) {
+      const endOffset = max64(log.removals.endOffset, this.removedEnd);
+      if (copy.removals.endOffset < endOffset)
+        await copy.removals.store(endOffset, min64(log.removals.cleanOffset, this.cleanOffset));
+      if (await new Promise(resolve => log.whenNotSyncing(() => resolve(swap())))) return true;
+    }
+    return false;
+  }
+
+  private check(): void {
+    this.attempt.check(this.replacements.of(this.attempt.log) === this.copy);
+  }
+
+  private async wait(): Promise<void> {
+    await sleep(this.attempt.environment.runtime.timers, RETRY_MS);
+    this.check();
+  }
+
+  /** Copies up to the present end of the log. Resolves with whether the sources have allowed that. */
+  private async catchUp(first: CheckedCopy): Promise<boolean> {
+    const { attempt, own, copy } = this;
+    const { log } = attempt;
+    for (const end = log.logEndOffset; copy.logEndOffset < end; ) {
+      const offset = copy.logEndOffset;
+      // Apache Kafka does not record its removals, so the source changes as seldom as possible where they may be.
+      const isNeeded = offset < max64(compactedEnd(log), first === own ? 0 : this.damage.endOffset);
+      const order = [isNeeded ? (this.last?.source ?? first) : own, own, ...attempt.copies];
+      const read = await attempt.read(order, offset, this.damage, (each, from) => this.admit(each, from));
+      this.check();
+      attempt.check(log.logStartOffset <= offset);
+      if (read === undefined) return false;
+      if (copy.isShortOfSpace) throw new RepairRefusedError('the disk is full');
+      // Retention and compaction go by segments, so the copy keeps their borders.
+      const { baseOffset } = log.segments.floor(read.batches[0]!.baseOffset) ?? copy.segments.active;
+      if (baseOffset >= offset && copy.segments.active.stagedBytes > 0) copy.roll();
+      await appendCopied(
+        log,
+        copy,
+        read.batches.map(batch => batch.bytes),
+      );
+    }
+    return true;
+  }
+
+  /** Returns the batches that may continue the copy, and notes their source. Throws `NoCopyError` if there are none. */
+  private admit(
+    { batches, removals = UNKNOWN }: CheckedBatches,
+    source: CheckedCopy,
+  ): readonly RecordBatch[] {
+    const { last, copy } = this;
+    const { segments, logEndOffset } = this.attempt.log;
+    const offset = copy.logEndOffset;
+    const isSame =
+      last?.source === source &&
+      last.removals.count === removals.count &&
+      last.removals.endOffset === removals.endOffset;
+    const run = isSame ? last : { source, removals, startOffset: offset, cleanBefore: this.cleanOffset };
+    const border = segments.higher(batches[0]!.baseOffset)?.baseOffset ?? logEndOffset;
+    const admitted = leading(batches, (batch, from = offset) => {
+      if (batch.baseOffset >= border || batch.nextOffset > logEndOffset) return false;
+      if (isWholeFrom(from, batch) || from >= removals.endOffset) return true;
+      const removedEnd = min64(removals.endOffset, batch.nextOffset);
+      if (!this.mayLack(run, removedEnd)) return false;
+      this.removedEnd = max64(this.removedEnd, removedEnd);
+      return true;
+    });
+    if (admitted.length === 0) throw new NoCopyError(`it is compacted otherwise at offset ${offset}`);
+    this.last = run;
+    this.cleanOffset = min64(this.cleanOffset, removals.cleanOffset);
+    if (source !== this.own) this.sources.add(source.name);
+    return admitted;
+  }
+
+  /** Whether no batch before `run` needs a tombstone or marker below `removedEnd`. */
+  private mayLack({ startOffset, cleanBefore }: Run, removedEnd: Offset): boolean {
+    const openFrom = this.copy.producerState.firstUndecidedOffset ?? startOffset;
+    return cleanBefore === INT64_MAX || (cleanBefore >= removedEnd && openFrom >= startOffset);
+  }
+}
