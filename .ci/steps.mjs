@@ -158,6 +158,13 @@ const FULL = [
     ...checks({ paths: ['test/oracle/'] }),
   },
   {
+    name: 'recovery',
+    summary: "2,000 partitions after crashes and operators' changes, opened by Odradek and by Apache Kafka",
+    limitMinutes: 20,
+    concerns: [...CORE, ...tests('recovery', 'oracle')],
+    ...checks({ paths: ['test/recovery/'] }),
+  },
+  {
     name: 'separate-controller',
     summary:
       "some of those checks again, with a controller in another process whose file lacks the broker's keys",

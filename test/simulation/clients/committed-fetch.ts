@@ -74,22 +74,30 @@ export function committedRecords(
   { records: bytes, abortedTransactions }: Pick<FetchedPartition, 'records' | 'abortedTransactions'>,
   from: Offset,
 ): { records: { offset: Offset; value: string }[]; position: Offset } {
-  const aborted = [...(abortedTransactions ?? [])].sort((a, b) => (a.firstOffset < b.firstOffset ? -1 : 1));
-  const abortedProducers = new Set<Int64>();
+  const isVisible = committedFilter(abortedTransactions);
   const records: { offset: Offset; value: string }[] = [];
   let position = from;
   for (const batch of bytes === null ? [] : batchesOf(bytes)) {
-    while (aborted.length > 0 && aborted[0]!.firstOffset <= batch.lastOffset)
-      abortedProducers.add(aborted.shift()!.producerId);
     position = add64(batch.lastOffset, 1);
-    if (batch.isControlBatch) {
-      if (isAbort(batch)) abortedProducers.delete(batch.producerId);
-    } else if (!batch.isTransactional || !abortedProducers.has(batch.producerId)) {
-      for (const { offset, value } of batch.records())
-        if (offset >= from) records.push({ offset, value: (value ?? '').toString('latin1').trimEnd() });
-    }
+    for (const { offset, value } of isVisible(batch) ? batch.records() : [])
+      if (offset >= from) records.push({ offset, value: (value ?? '').toString('latin1').trimEnd() });
   }
   return { records, position };
+}
+
+/** Returns a function that takes the batches of one response in order, and tells whether an application gets each. */
+export function committedFilter(
+  transactions: FetchedPartition['abortedTransactions'],
+): (batch: RecordBatch) => boolean {
+  const aborted = [...(transactions ?? [])].sort((a, b) => (a.firstOffset < b.firstOffset ? -1 : 1));
+  const abortedProducers = new Set<Int64>();
+  return batch => {
+    while (aborted.length > 0 && aborted[0]!.firstOffset <= batch.lastOffset)
+      abortedProducers.add(aborted.shift()!.producerId);
+    if (!batch.isControlBatch) return !batch.isTransactional || !abortedProducers.has(batch.producerId);
+    if (isAbort(batch)) abortedProducers.delete(batch.producerId);
+    return false;
+  };
 }
 
 function isAbort(batch: RecordBatch): boolean {

@@ -1,0 +1,112 @@
+import type { RecordBatch } from '../../src/common/record/record-batch.ts';
+import { isTemporary, missingFrom } from '../support/valid-batches.ts';
+import type { Case } from './apply-faults.ts';
+import type { Files } from './node-folder.ts';
+import { CORRUPT_BYTES, type Reading } from './reading.ts';
+
+/** Apache Kafka's result at one isolation level. */
+interface Standard {
+  readonly reading: Reading;
+  /** The records that Odradek has to serve. */
+  readonly required: ReadonlyMap<number, string>;
+}
+
+/** Judges Odradek's handling of one partition, by its ledger and by the records that Apache Kafka serves. */
+export class Verdict {
+  readonly name: string;
+  private readonly case: Case;
+  private readonly standards = new Map<boolean, Standard>();
+  /** The first finding for each rule. */
+  private readonly findings = new Map<string, string>();
+
+  constructor(subject: Case) {
+    this.case = subject;
+    this.name = subject.ledger.name;
+  }
+
+  get lines(): string[] {
+    const circumstances = this.case.circumstances.join(', ');
+    return Array.from(this.findings, ([rule, detail]) => `${rule} [${circumstances}] ${this.name} ${detail}`);
+  }
+
+  report(rule: string, detail: string): void {
+    if (!this.findings.has(rule)) this.findings.set(rule, detail);
+  }
+
+  takeStandard(reading: Reading): void {
+    const { ledger, faults, written, valid } = this.case;
+    const right = [...reading.records].filter(([offset]) => this.isRight(reading, offset));
+    // A consumer passes a corrupt base offset only by skipping records silently, or by taking them at wrong offsets.
+    const movedOffset =
+      written.find(batch => valid.some(each => isMoved(batch, each)))?.baseOffset ?? Infinity;
+    const required = new Map(
+      right.filter(([offset]) => offset >= ledger.deletedBelow && offset < movedOffset),
+    );
+    this.standards.set(reading.isCommitted, { reading, required });
+    if (reading.isCommitted || faults.some(({ kind }) => kind !== 'harmless')) return;
+    // The comparison would prove nothing if Apache Kafka served nothing.
+    const lacking = written
+      .flatMap(batch =>
+        batch.isControlBatch ? [] : Array.from(batch.records(), ({ offset }) => Number(offset)),
+      )
+      .filter(offset => offset >= ledger.deletedBelow && !required.has(offset));
+    if (lacking.length > 0)
+      this.report('Apache Kafka lacks records of a whole log', `${span(lacking)}; ${endOf(reading)}`);
+  }
+
+  /** Odradek serves at least the right records that Apache Kafka serves, and no wrong ones. */
+  checkServed(stage: string, ours: Reading): void {
+    const { faults } = this.case;
+    const { reading: theirs, required } = this.standards.get(ours.isCommitted)!;
+    const level = ours.isCommitted ? 'read_committed' : 'read_uncommitted';
+    const context = `${stage}, ${level}: Odradek ${endOf(ours)}, Apache Kafka ${endOf(theirs)}`;
+    const missing = [...required.keys()].filter(offset => ours.records.get(offset) !== required.get(offset));
+    const mayStop = theirs.obstacle !== undefined || faults.some(({ kind }) => kind === 'corruption');
+    if (missing.length > 0) this.report('records not served', `${span(missing)} ${context}`);
+    else if (ours.obstacle !== undefined && !mayStop) this.report('consumer stuck', context);
+    if (ours.obstacle === CORRUPT_BYTES) this.report('corrupt bytes served', context);
+
+    const misleadsBoth = (offset: number): boolean =>
+      faults.some(({ mayMislead }) => mayMislead) && theirs.records.get(offset) === ours.records.get(offset);
+    const wrong = [...ours.records.keys()].filter(
+      offset => !this.isRight(ours, offset) && !misleadsBoth(offset),
+    );
+    if (wrong.length > 0) this.report('wrong records served', `${span(wrong)} ${context}`);
+  }
+
+  /** A record that was acknowledged after the faults can be read at its offset. */
+  checkWritten(stage: string, offset: number | undefined, ours: Reading): void {
+    if (offset === undefined) this.report('write refused', stage);
+    else if (!this.isRight(ours, offset))
+      this.report('new record not served', `${offset} ${stage}: ${endOf(ours)}`);
+  }
+
+  /** Each batch with a valid checksum is still in the log, or is set aside. */
+  checkKept(stage: string, files: Files): void {
+    const { ledger, valid } = this.case;
+    const undeleted = valid.filter(({ lastOffset }) => lastOffset >= ledger.deletedBelow);
+    const lasting = [...files].flatMap(([name, bytes]) => (isTemporary(name) ? [] : [bytes]));
+    const gone = missingFrom(lasting, undeleted).map(({ baseOffset }) => Number(baseOffset));
+    if (gone.length > 0) this.report('valid batches destroyed', `${span(gone)} ${stage}`);
+  }
+
+  private isRight({ records, isCommitted }: Reading, offset: number): boolean {
+    const written = this.case.ledger.records.get(offset);
+    if (written === undefined || written.content !== records.get(offset)) return false;
+    return !isCommitted || (written.transaction?.outcome ?? 'committed') === 'committed';
+  }
+}
+
+function isMoved(before: RecordBatch, after: RecordBatch): boolean {
+  return (
+    before.position === after.position && before.crc === after.crc && before.baseOffset < after.baseOffset
+  );
+}
+
+function span(offsets: readonly number[]): string {
+  return `(${offsets.length} from ${offsets[0]} to ${offsets.at(-1)})`;
+}
+
+function endOf({ position, obstacle }: Reading): string {
+  return obstacle === undefined ? `ends at ${position}` : `stops at ${position} with ${obstacle}`;
+}
