@@ -147,7 +147,7 @@ export class QuorumController implements MetadataPublisher {
   private readonly acls: AclControlManager;
   private readonly writer: ControllerLogWriter;
   private readonly tasks: ControllerTasks;
-  private readonly health = new BrokerHealth();
+  private readonly health = new BrokerHealth(this.index);
   private readonly handovers: Handovers;
   private readonly longestLogs: LongestLogs;
   private closed = false;
@@ -225,8 +225,7 @@ export class QuorumController implements MetadataPublisher {
     return {
       minInsyncReplicas: (image, topic) => configs.minInsyncReplicas(image, topic),
       uncleanLeaderElection: (image, topic) => configs.uncleanLeaderElection(image, topic),
-      conditionOf: ({ cluster }, replica) =>
-        health.findingOf(cluster, replica)?.condition ?? Condition.HEALTHY,
+      conditionOf: (image, replica) => health.findingOf(image, replica)?.condition ?? Condition.HEALTHY,
       chooseLastResort: (image, topic, resort) => this.longestLogs.choose(image, topic, resort),
     };
   }

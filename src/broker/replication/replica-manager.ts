@@ -257,9 +257,9 @@ export class ReplicaManager {
 
   /** Takes the controller's advice on the ISRs; null if it gives none. See `PartitionIsr.maybeShrinkIsr`. */
   onAdvice(advice: HealthAdvice | null): void {
-    const hasRecovered = this.advice?.sickBrokers.some(id => advice?.sickBrokers.includes(id) !== true);
+    const isNews = this.advice !== null && JSON.stringify(advice) !== JSON.stringify(this.advice);
     this.advice = advice;
-    if (hasRecovered && advice !== null) this.checkEach(partition => partition.maybeExpandIsrs());
+    if (isNews && advice !== null) this.checkEach(partition => partition.maybeExpandIsrs());
     this.checkSickFollowers();
   }
 

@@ -70,6 +70,8 @@ const HEALTH_ADVICE = struct('HealthAdvice', {
   recoveryMs: f('int32', '0+'),
   /** The brokers that a leader does not wait for if they fall behind. */
   sickBrokers: f(array('int32'), '0+'),
+  /** The log directories of `sickBrokers` whose replicas are healthy. Earlier releases skip this field. */
+  soundDirectories: f(array('uuid'), '0+', { tag: 0, tagged: '0+' }),
 });
 
 /** A log whose end the controller wants to know, because its partition has no leader in `leaderEpoch`. */

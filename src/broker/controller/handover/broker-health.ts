@@ -1,12 +1,27 @@
 import type { BrokerEpoch } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
-import { Condition, type HealthReport, UNFIT_REPLICAS_MAX } from '../../../common/protocol/broker-health.ts';
+import {
+  Condition,
+  type HealthAdvice,
+  type HealthReport,
+  UNFIT_REPLICAS_MAX,
+} from '../../../common/protocol/broker-health.ts';
 import type { BrokerRegistration } from '../../metadata/image/broker-registration.ts';
 import type { ClusterImage } from '../../metadata/image/cluster-image.ts';
+import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
+import { InternalTopic } from '../../metadata/topic-name.ts';
 import type { ReplicaId } from '../partitions/partition-changes.ts';
+import type { PartitionIndex } from '../partitions/partition-index.ts';
 import { concerns, diagnose, type Finding } from './diagnosis.ts';
 
 const RETURNED: Finding = { condition: Condition.DOUBTFUL, reason: 'it was fenced while it was running' };
+
+/** The leader of any partition may send requests to the leaders of these topics. */
+const SERVING_ALL: readonly string[] = [
+  InternalTopic.TRANSACTION_STATE,
+  InternalTopic.SHARE_GROUP_STATE,
+  InternalTopic.REMOTE_LOG_METADATA,
+];
 
 interface StoredReport {
   readonly epoch: BrokerEpoch;
@@ -20,6 +35,7 @@ interface StoredReport {
  * brokers remember their troubles, so a new controller knows them after one heartbeat of each.
  */
 export class BrokerHealth {
+  private readonly index: PartitionIndex;
   private readonly reports = new Map<number, StoredReport>();
   /** The brokers whose session has ended while their process went on: until when that counts. Monotonic clock, ms. */
   private readonly returned = new Map<number, number>();
@@ -28,6 +44,10 @@ export class BrokerHealth {
   private diagnosed:
     | { readonly cluster: ClusterImage; readonly findings: Map<number, Finding[]> }
     | undefined;
+
+  constructor(index: PartitionIndex) {
+    this.index = index;
+  }
 
   clear(): void {
     this.reports.clear();
@@ -82,17 +102,47 @@ export class BrokerHealth {
   }
 
   /** The worst trouble of a replica; `undefined` if none is known. */
-  findingOf(cluster: ClusterImage, replica: ReplicaId): Finding | undefined {
-    const findings = this.findings(cluster).get(replica.brokerId) ?? [];
+  findingOf(image: MetadataImage, replica: ReplicaId): Finding | undefined {
+    const findings = this.findings(image.cluster).get(replica.brokerId) ?? [];
     const unfit = this.reports.get(replica.brokerId)?.unfit;
     const reason = unfit?.size ? unfit.get(keyOf(replica.topicId, replica.partition)) : undefined;
     if (reason !== undefined) return { condition: Condition.UNFIT, reason };
     let worst: Finding | undefined;
     for (const finding of findings) {
-      if (concerns(finding, replica.directory) && finding.condition > (worst?.condition ?? 0))
-        worst = finding;
+      if (finding.condition <= (worst?.condition ?? 0) || !concerns(finding, replica.directory)) continue;
+      if (finding.peer === undefined || this.worksWith(image, replica, finding.peer)) worst = finding;
     }
     return worst;
+  }
+
+  /**
+   * Whether the partition's leader needs its link with `peer`. A transaction coordinator sends markers to all leaders.
+   * Replicas count instead of leaderships, so that a handover does not change the result.
+   */
+  private worksWith({ topics }: MetadataImage, { topicId, partition }: ReplicaId, peer: number): boolean {
+    const topic = topics.topicById(topicId);
+    if (SERVING_ALL.includes(topic?.name ?? '')) return this.index.at(topics).replicaCount(peer) > 0;
+    const coordinated = topics.topic(InternalTopic.TRANSACTION_STATE)?.partitions ?? [];
+    return [topic?.partitions[partition], ...coordinated].some(each => each?.replicas.includes(peer));
+  }
+
+  /** The followers for which `leader` should not wait: their directory is failing, or their link with it. */
+  followersOf(cluster: ClusterImage, leader: number): Pick<HealthAdvice, 'sickBrokers' | 'soundDirectories'> {
+    const sickBrokers: number[] = [];
+    const soundDirectories: Uuid[] = [];
+    const findings = this.findings(cluster);
+    const ownLinks = findings.get(leader)?.filter(each => each !== RETURNED && each.directory === undefined);
+    for (const [id, all] of findings) {
+      const failing = all.filter(
+        ({ condition, peer = leader }) => condition === Condition.FAILING && peer === leader,
+      );
+      // A leader with a bad link may itself be the reason why a follower is behind.
+      if (failing.length === 0 || ownLinks?.some(({ peer = id }) => peer === id)) continue;
+      sickBrokers.push(id);
+      for (const directory of cluster.broker(id)!.directories)
+        if (!failing.some(finding => concerns(finding, directory))) soundDirectories.push(directory);
+    }
+    return { sickBrokers, soundDirectories };
   }
 
   /** Whether the broker's present process reports. Apache Kafka and earlier releases do not. */
@@ -101,11 +151,11 @@ export class BrokerHealth {
     return epoch !== undefined && epoch === cluster.broker(brokerId)?.epoch;
   }
 
-  /** The brokers with a link or a disk that is failing. */
-  failing(cluster: ClusterImage): number[] {
-    return [...this.findings(cluster)]
-      .filter(([, findings]) => findings.some(({ condition }) => condition === Condition.FAILING))
-      .map(([id]) => id);
+  /** The brokers with a failing disk, or with a failing link to a broker that has replicas. */
+  failing({ cluster, topics }: MetadataImage): number[] {
+    const counts = ({ condition, peer }: Finding): boolean =>
+      condition === Condition.FAILING && (peer === undefined || this.index.at(topics).replicaCount(peer) > 0);
+    return [...this.findings(cluster)].filter(([, findings]) => findings.some(counts)).map(([id]) => id);
   }
 
   withUnfitReplicas(): number[] {

@@ -11,7 +11,8 @@ export interface Finding {
   readonly reason: string;
   /** Set if the trouble concerns only the replicas in this log directory. */
   readonly directory?: Uuid;
-  readonly isOfLinks?: true;
+  /** Set if the trouble concerns only the replicas that work with this other broker. */
+  readonly peer?: number;
 }
 
 /** The way from one broker to another, on which probes are lost or late. */
@@ -19,12 +20,12 @@ interface BadLink {
   readonly from: number;
   readonly to: number;
   readonly condition: number;
-  readonly isSilent: boolean;
+  readonly trouble: 'no answers' | 'late answers';
 }
 
 /**
- * Finds the sick brokers in the reports of the active brokers. Leaders must reach each other for transactions, and be
- * reached by their followers. So each bad link is blamed on one of its ends, which then should lead nothing:
+ * Finds the troubles in the reports of the active brokers. Each bad link is blamed on one of its ends, which then
+ * should lead no partition that needs the other end:
  *
  * | the link                                                           | is blamed on |
  * |--------------------------------------------------------------------|--------------|
@@ -33,7 +34,8 @@ interface BadLink {
  * | any other                                                          | its target   |
  *
  * "Most" is more than half, and at least two. Doubtful links count for it, so that the blame does not depend on the
- * order in which the links fail or recover. Late answers of a busy broker are no evidence.
+ * order in which the links fail or recover. Late answers of a busy broker are no evidence. In a cluster too large
+ * for all links to be probed, a broker with mostly bad links is taken to have no good ones.
  */
 export function diagnose(
   cluster: ClusterImage,
@@ -48,28 +50,23 @@ export function diagnose(
   const peers = Math.min(active.length - 1, 2 * PROBED_PER_SIDE);
   const unreached = new Set<number>();
   for (const [id, incoming] of grouped(links, 'to')) if (isMost(incoming.length, peers)) unreached.add(id);
-  const explained = new Set<BadLink>();
-  for (const [id, all] of grouped(links, 'from')) {
+  const isSample = peers < active.length - 1;
+  for (const [from, all] of grouped(links, 'from')) {
     const outgoing = all.filter(({ to }) => !unreached.has(to));
     const reachable = peers - (all.length - outgoing.length);
-    if (!isMost(outgoing.length, reachable)) continue;
-    for (const link of outgoing) explained.add(link);
     const failing = outgoing.filter(({ condition }) => condition === Condition.FAILING);
-    add(id, {
-      condition: isMost(failing.length, reachable) ? Condition.FAILING : Condition.DOUBTFUL,
-      isOfLinks: true,
-      reason: `it gets ${troubleOf(outgoing)} from brokers ${outgoing.map(({ to }) => to).join(', ')}`,
-    });
-  }
-  const others = links.filter(link => !explained.has(link));
-  for (const [id, incoming] of grouped(others, 'to')) {
-    const senders = incoming.map(({ from }) => from).join(', ');
-    const subject = incoming.length === 1 ? `broker ${senders} gets` : `brokers ${senders} get`;
-    add(id, {
-      condition: Math.max(...incoming.map(({ condition }) => condition)),
-      isOfLinks: true,
-      reason: `${subject} ${troubleOf(incoming)} from it`,
-    });
+    for (const { to, condition, trouble } of all) {
+      if (unreached.has(to) || !isMost(outgoing.length, reachable)) {
+        const scope = isSample && unreached.has(to) ? {} : { peer: from };
+        add(to, { condition, reason: `broker ${from} gets ${trouble} from it`, ...scope });
+      } else {
+        add(from, {
+          condition: isMost(failing.length, reachable) ? condition : Condition.DOUBTFUL,
+          reason: `it gets ${trouble} from broker ${to}`,
+          ...(isSample ? {} : { peer: to }),
+        });
+      }
+    }
   }
   for (const [id, { directories }] of reports) {
     for (const { id: directory, fullness, stall } of directories) {
@@ -95,7 +92,12 @@ function badLinks(cluster: ClusterImage, reports: ReadonlyMap<number, HealthRepo
       const isDelayEvidence = reports.get(to)?.isBusy === false;
       const condition = known(Math.max(silence, isDelayEvidence ? delay : Condition.HEALTHY));
       if (condition === Condition.HEALTHY || to === from || !cluster.isActive(to)) continue;
-      links.push({ from, to, condition, isSilent: silence !== Condition.HEALTHY });
+      links.push({
+        from,
+        to,
+        condition,
+        trouble: silence === Condition.HEALTHY ? 'late answers' : 'no answers',
+      });
     }
   }
   return links;
@@ -114,8 +116,4 @@ function grouped(links: readonly BadLink[], end: 'from' | 'to'): Map<number, Bad
   const groups = new Map<number, BadLink[]>();
   for (const link of links) groups.set(link[end], [...(groups.get(link[end]) ?? []), link]);
   return groups;
-}
-
-function troubleOf(links: readonly BadLink[]): string {
-  return links.every(({ isSilent }) => isSilent) ? 'no answers' : 'late answers';
 }

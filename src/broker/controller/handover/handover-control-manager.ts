@@ -40,13 +40,13 @@ export class HandoverControlManager {
     const changes = new PartitionChanges(image, this.configs, { election: 'ONLINE' });
     const handovers: Handover[] = [];
     this.stuck.clear();
-    for (const from of new Set([...health.failing(image.cluster), ...health.withUnfitReplicas()])) {
+    for (const from of new Set([...health.failing(image), ...health.withUnfitReplicas()])) {
       for (const [topic, id] of this.ledBy(image, from)) {
         if (handovers.length === PARTITIONS_PER_STEP) return splittableResult(changes.records, handovers);
         const partition = topic.partitions[id]!;
         const findingOf = (brokerId: number): Finding | undefined => {
           const directory = partition.directories[partition.replicas.indexOf(brokerId)];
-          return health.findingOf(image.cluster, { brokerId, topicId: topic.id, partition: id, directory });
+          return health.findingOf(image, { brokerId, topicId: topic.id, partition: id, directory });
         };
         const finding = findingOf(from);
         if (finding === undefined || finding.condition < Condition.FAILING) continue;

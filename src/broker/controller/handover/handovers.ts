@@ -50,25 +50,15 @@ export class Handovers {
       health.clear();
       return null;
     }
-    let sickBrokers: number[] = [];
     const recoveryMs = config.int('healing.handover.recovery.ms');
+    const times = { timeoutMs: config.int('healing.handover.timeout.ms'), recoveryMs };
     const broker = cluster?.broker(brokerId);
-    if (cluster !== undefined && broker?.epoch === epoch) {
-      health.noteContact(broker, this.clock.monotonicMs(), recoveryMs);
-      const isNews = health.record(brokerId, epoch, report);
-      if (isNews || this.clock.monotonicMs() - this.checkedMs >= RECHECK_MS) this.handOver();
-      // A leader with a bad link may itself be the reason why its followers are behind.
-      const hasBadLink = health
-        .findings(cluster)
-        .get(brokerId)
-        ?.some(({ isOfLinks }) => isOfLinks);
-      if (hasBadLink !== true) sickBrokers = health.failing(cluster);
-    }
-    return {
-      timeoutMs: config.int('healing.handover.timeout.ms'),
-      recoveryMs,
-      sickBrokers,
-    };
+    if (cluster === undefined || broker?.epoch !== epoch)
+      return { ...times, sickBrokers: [], soundDirectories: [] };
+    health.noteContact(broker, this.clock.monotonicMs(), recoveryMs);
+    const isNews = health.record(brokerId, epoch, report);
+    if (isNews || this.clock.monotonicMs() - this.checkedMs >= RECHECK_MS) this.handOver();
+    return { ...times, ...health.followersOf(cluster, brokerId) };
   }
 
   private handOver(): void {
@@ -122,7 +112,8 @@ export class Handovers {
       const evidence = { brokerId, reasons: findings.map(({ reason }) => reason) };
       const partitions = this.manager.stuck.get(brokerId);
       if (partitions === undefined) {
-        const message = 'a broker gets no partitions to lead until it has been healthy for a while';
+        const message =
+          'replicas that depend on an unhealthy link or disk take no leadership until it has recovered';
         yield { act: 'handover', state: 'working', subject, message, evidence };
         continue;
       }

@@ -124,7 +124,7 @@ export class ReplicaReplacer {
       watch.look(image, index, this.clock.monotonicMs());
       const delayMs = config.long('healing.replacement.delay.ms');
       const minFreePercent = config.int('healing.replacement.min.free.percent');
-      const sick = this.parts.health.failing(image.cluster);
+      const sick = this.parts.health.failing(image);
       this.heal({ image, index, watch, changes, delayMs, minFreePercent, sick, open }, marked);
     } else {
       this.reset();

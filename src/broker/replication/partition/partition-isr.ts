@@ -16,7 +16,7 @@ import {
 } from './partition-state.ts';
 import type { Replica } from './replica.ts';
 
-/** The time for which a follower on a sick broker may be behind, in ms. */
+/** The time for which an unhealthy follower may be behind, in ms. */
 export function sickLagMaxMs({ timeoutMs }: HealthAdvice): number {
   return timeoutMs / 5;
 }
@@ -26,6 +26,7 @@ export interface LedPartition extends IsrOwner {
   readonly topicPartition: TopicPartition;
   readonly topicId: Uuid;
   readonly name: string;
+  readonly registration: PartitionRegistration;
   readonly leaderEpoch: LeaderEpoch;
   readonly leaderEpochStartOffset: Offset | undefined;
   readonly isLeader: boolean;
@@ -97,7 +98,10 @@ export class PartitionIsr {
   }
 
   private isSick(brokerId: number): boolean {
-    return this.context.advice()?.sickBrokers.includes(brokerId) === true;
+    const advice = this.context.advice();
+    if (advice === null || !advice.sickBrokers.includes(brokerId)) return false;
+    const { directories, replicas } = this.partition.registration;
+    return !advice.soundDirectories.includes(directories[replicas.indexOf(brokerId)]!);
   }
 
   /** Whether the broker is neither fenced nor shutting down, and still has the broker epoch of its last fetch. */
@@ -128,9 +132,10 @@ export class PartitionIsr {
     if (end < log.highWatermark || end < leaderEpochStartOffset || !this.isEligible(replica)) return;
     // Its records cannot be compared with ours. It must first show that it has given them up (R1).
     if (end <= log.logStartOffset && replica.logStartOffset >= 0 && replica.logStartOffset < end) return;
-    // A sick follower that came back whenever it had caught up would hold up the producers again and again.
-    replica.wasDroppedAsSick &&= this.isSick(replica.brokerId);
-    if (replica.wasDroppedAsSick && state.isr.length >= this.partition.effectiveMinIsr) return;
+    // An unhealthy follower that came back whenever it had caught up would hold up the producers again and again.
+    const outMs = this.context.clock.monotonicMs() - replica.droppedEarlyMs;
+    const staysOut = outMs < this.context.replicaLagTimeMaxMs() && this.isSick(replica.brokerId);
+    if (staysOut && state.isr.length >= this.partition.effectiveMinIsr) return;
     const pending = pendingExpandState(state, replica.brokerId);
     this.propose(pending, pending.maximalIsr);
   }
@@ -140,7 +145,7 @@ export class PartitionIsr {
    * partitions over changes that time in two cases:
    * - If all followers are late, this leader may be the cause. They stay for at least twice the timeout of a handover,
    *   so that one of them can still be elected.
-   * - A follower on a sick broker goes after {@link sickLagMaxMs}, if `min.insync.replicas` members remain.
+   * - An unhealthy follower goes after {@link sickLagMaxMs}, if `min.insync.replicas` members remain.
    */
   maybeShrinkIsr(): void {
     const { state } = this;
@@ -169,7 +174,7 @@ export class PartitionIsr {
     }
     if (dropped.length === 0) return;
     for (const replica of this.partition.remoteReplicas)
-      replica.wasDroppedAsSick ||= sick.includes(replica.brokerId);
+      if (sick.includes(replica.brokerId)) replica.droppedEarlyMs = nowMs;
     const isr = state.isr.filter(brokerId => !dropped.includes(brokerId));
     const late = dropped.map(brokerId => {
       const replica = this.partition.replica(brokerId);

@@ -40,8 +40,8 @@ export class Replica {
   logStartOffset: Offset = UNKNOWN;
   /** The broker epoch of the last fetch: undefined before the first fetch, -1 if not sent. */
   brokerEpoch: BrokerEpoch | undefined;
-  /** The replica has left the ISR early, because its broker is sick. */
-  wasDroppedAsSick = false;
+  /** When the replica was last dropped from the ISR early, because it was unhealthy. Monotonic clock, ms. */
+  droppedEarlyMs = Number.NEGATIVE_INFINITY;
   /** When the replica was last caught up, unless {@link source} has a later time. Monotonic clock, ms. */
   private caughtUpMs = Number.NEGATIVE_INFINITY;
   private lastFetchMs = Number.NEGATIVE_INFINITY;

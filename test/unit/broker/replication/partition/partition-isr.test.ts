@@ -208,7 +208,7 @@ describe('the ISR of a partition', () => {
 });
 
 describe('a follower on a sick broker', () => {
-  const sick = (...sickBrokers: number[]): HealthAdvice => ({ timeoutMs: 5_000, recoveryMs: 0, sickBrokers });
+  const sick = (...sickBrokers: number[]): HealthAdvice => ({ timeoutMs: 5_000, recoveryMs: 0, sickBrokers, soundDirectories: [] });
 
   it('stays while it has everything, goes when it is a second behind, and stays out until it is healthy', async () => {
     const { partition, proposed, fetch, append, advice, runtime } = await leader([1, 2, 3]);
@@ -227,6 +227,30 @@ describe('a follower on a sick broker', () => {
     advice.current = sick();
     await fetch(3, 1);
     expect(proposed[1]).toMatchObject({ isr: [1, 2, 3] });
+  });
+
+  it('returns after replica.lag.time.max.ms if it has caught up', async () => {
+    const { partition, proposed, fetch, append, advice, runtime } = await leader([1, 2, 3]);
+    advice.current = sick(3);
+    await append();
+    await runtime.advance(2_000);
+    partition.maybeShrinkIsr();
+    await runtime.settle();
+    await proposed[0]!.answer({ isr: [1, 2], partitionEpoch: 11 });
+    await runtime.advance(LAG_MAX_MS);
+    await fetch(3, 1);
+    expect(proposed[1]).toMatchObject({ isr: [1, 2, 3] });
+  });
+
+  it('stays if its own directory is healthy', async () => {
+    const { partition, proposed, append, advice, runtime, known, log } = await leader([1, 2, 3]);
+    partition.makeLeader({ ...known, directories: ['own', 'sound', 'full'] }, log);
+    advice.current = { ...sick(2, 3), soundDirectories: ['sound'] };
+    await append();
+    await runtime.advance(2_000);
+    partition.maybeShrinkIsr();
+    await runtime.settle();
+    expect(proposed).toMatchObject([{ isr: [1, 2] }]);
   });
 
   it('stays if the ISR would fall below min.insync.replicas', async () => {
