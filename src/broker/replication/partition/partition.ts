@@ -51,6 +51,8 @@ export class Partition implements LogOffsetsListener {
   private firstLeaderEpoch: LeaderEpoch = 0;
   /** The log end offset that the followers' lag was last measured against. */
   private knownEndOffset: Offset = 0;
+  /** Since when each other replica has been outside the ISR, in any role of this one. Monotonic clock, ms. */
+  private absences: readonly { readonly brokerId: number; readonly sinceMs: number }[] = [];
   private readonly waits = new PartitionWaits();
   private readonly lowWatermarkWaits = new LowWatermarkWaits();
 
@@ -262,6 +264,11 @@ export class Partition implements LogOffsetsListener {
   }
 
   private attach(log: UnifiedLog): void {
+    const { replicas, isr } = this.current;
+    const sinceMs = this.context.clock.monotonicMs();
+    this.absences = replicas
+      .filter(id => id !== this.context.localId && !isr.includes(id))
+      .map(brokerId => this.absences.find(each => each.brokerId === brokerId) ?? { brokerId, sinceMs });
     log.damage.onLeaderEpoch(this.current.leaderEpoch);
     this.localLog = log;
     this.offlineError = undefined;
@@ -520,16 +527,20 @@ export class Partition implements LogOffsetsListener {
   }
 
   /**
-   * The leader keeps the tombstones and markers that a follower has not fetched, unless the follower has made no
-   * progress for `healing.resync.wait.ms`. Below earlier removals, any further removal would restart its copy.
+   * Keeps the tombstones and markers that another replica may lack, for `healing.resync.wait.ms` after it has left the
+   * ISR or made progress. A follower waits too, because it may lead when that replica returns. Nothing is removed if
+   * the replica's end is unknown, or is below earlier removals: a further removal would restart its copy.
    */
   removalLimit(log: UnifiedLog): Offset | undefined {
     const oldestMs = this.context.clock.monotonicMs() - this.context.resyncWaitMs();
     let limit: Offset | undefined;
-    for (const replica of this.replicas.values()) {
-      const end = replica.logEndOffset;
-      if (end < 0 || replica.lastProgressMs(log.logEndOffset) <= oldestMs) continue;
-      limit = min64(limit ?? end, end < log.removals.endOffset ? 0 : end);
+    for (const id of this.current.replicas) {
+      const replica = this.replicas.get(id);
+      const end = replica?.logEndOffset ?? -1;
+      const hasJustLeft = this.absences.some(({ brokerId, sinceMs }) => brokerId === id && sinceMs > oldestMs);
+      if (!hasJustLeft && (end < 0 || replica!.lastProgressMs(log.logEndOffset) <= oldestMs)) continue;
+      if (end < log.removals.endOffset) return 0;
+      limit = min64(limit ?? end, end);
     }
     return limit;
   }

@@ -148,6 +148,26 @@ describe('a replica that was away', () => {
     expect(absence.leader.log.removals.endOffset).toBeGreaterThan(0);
   });
 
+  it.each<[string, (absence: Absence) => Promise<unknown>]>([
+    ['a leader that it has never fetched from', absence => absence.cluster.elect(2)],
+    ['a leader that has restarted', absence => absence.restart(absence.leader)],
+    ['a follower that leads later', absence => absence.compact().then(() => absence.cluster.elect(2))],
+  ])('is waited for by %s', async (_, change) => {
+    const absence = await new Absence().leave();
+    await change(absence);
+    await absence.compact();
+    await absence.expectHealed();
+    expect(absence.resyncs).toBe(0);
+  });
+
+  it('is not waited for longer because of elections', async () => {
+    const absence = await new Absence().leave();
+    await absence.cluster.clock.pass(WAIT_MS);
+    await absence.cluster.elect(2);
+    await absence.compact();
+    expect(absence.leader.log.removals.endOffset).toBeGreaterThan(0);
+  });
+
   it('is copied anew if the leader has removed tombstones and markers', async () => {
     const absence = await new Absence().stayAway();
     await absence.expectHealed();
