@@ -120,6 +120,8 @@ export class ReplicaManager {
   private readonly creations: PostponedWork;
   /** The logs of closed replicas that still have to be deleted. */
   private readonly deletions: PostponedWork;
+  /** The {@link deletions} that the current change of the metadata has added. */
+  private readonly newDeletions: TopicPartition[] = [];
   /** See {@link CHANGE_DIRECTORIES_MAX}. */
   private changedDirectories = 0;
 
@@ -541,6 +543,9 @@ export class ReplicaManager {
       if (topic !== undefined && topic.id === id) this.deleteTopic(topic);
     }
     for (const image of changed) this.applyTopic(image);
+    if (this.newDeletions.length === 0) return;
+    this.logManager.announceDeletions(this.newDeletions.splice(0));
+    void this.deletions.done?.then(() => this.logManager.forgetDeletions());
   }
 
   /** Rechecks the partitions after brokers have registered, left or been fenced: followers may now join ISRs. */
@@ -714,9 +719,10 @@ export class ReplicaManager {
     this.closePartition(partition);
     this.unfit.withdraw(topic.id, partition.topicPartition.partition);
     const deleteLog = (): void => this.logManager.asyncDelete(partition.topicPartition);
-    if (++this.changedDirectories > CHANGE_DIRECTORIES_MAX)
+    if (++this.changedDirectories > CHANGE_DIRECTORIES_MAX) {
       this.deletions.add(partition.topicPartition, deleteLog);
-    else deleteLog();
+      this.newDeletions.push(partition.topicPartition);
+    } else deleteLog();
   }
 
   private closePartition(partition: Partition): void {

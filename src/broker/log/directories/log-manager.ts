@@ -31,6 +31,8 @@ import { loadLog } from '../log-loader.ts';
 import { LogRegistry } from './log-registry.ts';
 import { LogWriter, type WriteMode } from '../append/log-writer.ts';
 import { writeTopicId } from './partition-metadata-file.ts';
+import { PendingDeletions } from './pending-deletions.ts';
+import { reportStrayLogs } from './stray-logs.ts';
 import { ReplacementLogs } from './replacement-logs.ts';
 import { reportDeletion } from '../segment/deletion-report.ts';
 import type { RemoteLog } from '../remote-log.ts';
@@ -132,6 +134,7 @@ export class LogManager {
   private readonly refused = new Map<string, Error>();
   /** Logs that {@link updateAllConfigs} has not reached yet. */
   private readonly outdated = new Set<UnifiedLog>();
+  private readonly pendingDeletions: PendingDeletions[] = [];
   private readonly scheduler: Scheduler;
   private readonly cleaner: LogCleaner | undefined;
   private started = false;
@@ -253,6 +256,7 @@ export class LogManager {
   async startup(): Promise<void> {
     this.lockDirectories();
     for (const directory of this.directories.online) {
+      this.pendingDeletions.push(new PendingDeletions(this.disk, directory.state));
       try {
         await loadLogDirectory(this.environment, directory, topic => this.configOf(topic), {
           onLog: log => this.register(directory, log),
@@ -299,6 +303,7 @@ export class LogManager {
     this.cleansUp = true;
     this.scheduler.every(this.options.retentionCheckMs ?? 300_000, () => void this.cleanupLogs());
     this.cleaner?.startup();
+    for (const { state } of this.directories.online) reportStrayLogs(this.environment, this.scheduler, state);
   }
 
   /** Applies changed values of {@link LogManagerOptions} now, instead of at the next periodic check. */
@@ -417,13 +422,25 @@ export class LogManager {
 
   /**
    * Removes the log of a partition: renames its directory to `-delete` now, and deletes it after
-   * `file.delete.delay.ms`. With `stray` the directory is renamed to `-stray` and kept for inspection.
+   * `file.delete.delay.ms`. With `stray` the directory is renamed to `-stray` and kept for inspection, unless an
+   * earlier process had announced its deletion.
    */
   asyncDelete(topicPartition: TopicPartition, options: { stray?: boolean; isFuture?: boolean } = {}): void {
     const log = this.registry.get(topicPartition, options.isFuture);
     if (log === undefined) return;
     this.registry.remove(log);
-    this.retire(log, options.stray === true);
+    this.retire(log, options.stray === true && !this.pendingDeletions.some(each => each.has(log)));
+  }
+
+  /** Records on disk that {@link asyncDelete} will be called for these partitions in later turns. */
+  announceDeletions(partitions: readonly TopicPartition[]): void {
+    const logs = partitions.flatMap(partition => this.getLog(partition) ?? []);
+    for (const each of this.pendingDeletions) each.add(logs);
+  }
+
+  /** Call it when no announced deletion is left, also none of an earlier process. */
+  forgetDeletions(): void {
+    for (const each of this.pendingDeletions) void each.clear();
   }
 
   private retire(log: UnifiedLog, stray: boolean): void {

@@ -77,6 +77,7 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
       const isHere = isSame && topic.partitions[topicPartition.partition]?.replicas.includes(nodeId) === true;
       if (!isHere) logManager.asyncDelete(topicPartition, { stray: true, isFuture });
     }
+    logManager.forgetDeletions();
   }
 
   private updateConfigs({ configs }: MetadataDelta, image: MetadataImage): void {

@@ -71,6 +71,7 @@ beforeEach(async () => {
       },
       setDuplicatesAside: (topicIdOf: (name: string) => string | undefined) =>
         calls.push(`duplicates ${topicIdOf('orders')}`),
+      forgetDeletions() {},
       updateTopicConfig: (name: string, { retentionMs }: { retentionMs: number }) =>
         calls.push(`config ${name} ${retentionMs}`),
       updateAllConfigs: () =>

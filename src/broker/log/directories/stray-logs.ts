@@ -1,0 +1,65 @@
+import { type OpenHealing, reportOpenHealing } from '../../../common/base/healing.ts';
+import { bytesText } from '../../../common/base/text/bytes-text.ts';
+import type { Scheduler } from '../../../common/runtime/scheduler.ts';
+import type { LogDirectoryState, LogEnvironment } from '../log-environment.ts';
+
+const CHECK_MS = 5_000;
+const NAMED_MAX = 10;
+/** The recovery of a quorum keeps the old metadata log under such a name, so that it can be undone. */
+const METADATA_PREFIX = '__cluster_metadata-';
+
+/**
+ * Reports the `-stray` directories of a log directory until an operator has removed them. The broker never deletes
+ * them: after an unclean election or a loss of metadata, they may have the only copy of their records.
+ */
+export function reportStrayLogs(
+  { runtime, logger }: LogEnvironment,
+  scheduler: Scheduler,
+  dir: LogDirectoryState,
+): void {
+  const { disk } = runtime;
+  const list = async (path: string) => disk.readDirectory?.(path) ?? disk.readDirectorySync(path);
+  const sizeOf = async (folder: string): Promise<number> => {
+    let bytes = 0;
+    for (const path of (await list(folder)).map(({ name }) => `${folder}/${name}`))
+      if (!scheduler.isStopped) bytes += (await (disk.stat?.(path) ?? disk.statSync(path)))?.size ?? 0;
+    return bytes;
+  };
+  let sizes = new Map<string, number>();
+  const check = async (): Promise<void> => {
+    try {
+      await dir.changesDone(dir.path);
+      const found = new Map<string, number>();
+      for (const { name, isDirectory } of await list(dir.path)) {
+        if (!isDirectory || !name.endsWith('-stray') || name.startsWith(METADATA_PREFIX)) continue;
+        found.set(name, sizes.get(name) ?? (await sizeOf(`${dir.path}/${name}`)));
+      }
+      const isFirst = sizes.size === 0;
+      sizes = found;
+      if (sizes.size === 0) return;
+      const { message, evidence, advice } = describe(dir.path, sizes);
+      if (isFirst) logger.warn(message, { ...evidence, advice });
+    } catch (error) {
+      logger.debug('stray replicas could not be listed, possibly because one was just removed', { error });
+    }
+    if (!dir.isOffline) scheduler.after(CHECK_MS, () => void check());
+  };
+  reportOpenHealing(logger, () => (sizes.size === 0 ? [] : [describe(dir.path, sizes)]));
+  void check();
+}
+
+function describe(logDir: string, sizes: ReadonlyMap<string, number>): OpenHealing {
+  const size = bytesText([...sizes.values()].reduce((sum, bytes) => sum + bytes, 0));
+  const first = [...sizes.keys()].slice(0, NAMED_MAX).map(name => name.replace(/\.\w+-stray$/, ''));
+  return {
+    act: 'replacement',
+    state: 'blocked',
+    subject: { type: 'broker', name: '' },
+    message: 'stray replicas, which the broker no longer uses, take up disk space',
+    evidence: { logDir, directories: sizes.size, size, first },
+    advice:
+      'If their topics are deleted or have all the records that you need, remove the stray replicas on that broker. ' +
+      `It needs no restart: find '${logDir.replaceAll("'", "'\\''")}/' -mindepth 1 -maxdepth 1 -name '*-stray' ` +
+      `! -name '${METADATA_PREFIX}*' -exec rm -r {} +`,
+  };
+}
