@@ -136,7 +136,7 @@ function isSilent({ error }: BrokerTierReport): boolean {
 }
 
 /** Waits until all brokers but the `skipped` ones say that they have seen the take-over. */
-async function awaitOwnership(
+export async function awaitOwnership(
   { runtime: { clock } }: ToolContext,
   client: ClusterClient,
   skipped: ReadonlySet<number>,
@@ -144,9 +144,14 @@ async function awaitOwnership(
   const isBehind = (report: BrokerTierReport): boolean =>
     isSilent(report) ? !skipped.has(report.broker) : (report.state?.ownerProblem ?? null) !== null;
   for (const endMs = clock.monotonicMs() + 3 * TOKEN_INTERVAL_MAX_MS; ; await client.pause(POLL_MS)) {
-    const fenced = (await describeTier(client)).find(isBehind);
-    if (fenced === undefined) return;
+    const reports = await describeTier(client);
+    const fenced = reports.find(isBehind);
+    if (fenced === undefined && reports.length > 0) return;
     if (clock.monotonicMs() < endMs) continue;
+    if (fenced === undefined)
+      throw new ToolError(
+        'no broker is serving, so none has confirmed the take-over. Run this again when one is',
+      );
     throw new ToolError(
       `broker ${fenced.broker} has not seen the take-over: ${fenced.error?.message ?? fenced.state!.ownerProblem}. Check that the configuration ` +
         "file names the brokers' store, and that they reach it. Then run this again",
