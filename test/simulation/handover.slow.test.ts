@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { invariant } from '../../src/common/base/assert.ts';
 import { Errors } from '../../src/common/protocol/errors.ts';
 import { HandoverTrial } from './handover-trial.ts';
 import { mutants } from './mutants/index.ts';
@@ -137,6 +138,23 @@ describe('a leader that is not sick', { timeout: 120_000 }, () => {
     expect([trial.leads(victim), trial.smallestIsr]).toEqual([false, 3]);
     unfit.withdraw(topicId, partition);
     expect(await trial.timeUntil(() => trial.leads(victim))).toBeLessThan(3_000);
+  });
+});
+
+describe('a replica with a broken invariant', { timeout: 120_000 }, () => {
+  test.each(['leader', 'follower'])('leaves the ISR as %s, and returns after a restart', async role => {
+    const trial = await HandoverTrial.start(SEED, { 'healing.handover.enable': 'false' });
+    const { world } = trial;
+    const victim = victimOf(trial, 'follower');
+    const index = role === 'leader' ? victim.id - 1 : victim.id % 3;
+    const { log } = victim.server!.services!.replicaManager.partition('watched', index)!;
+    log!.assignEpochStartOffset = () => invariant(false, 'TEST', 'broken in an append');
+    const lacking = () => [0, 1, 2].filter(each => !trial.partitions[each]!.isr.includes(victim.id));
+    await trial.run(2_000);
+    expect([lacking(), trial.hasServedSince(world.nowMs - 500)]).toEqual([[index], true]);
+    world.kill(victim);
+    world.start(victim);
+    await trial.timeUntil(() => victim.isUp && lacking().length === 0 && trial.leads(victim));
   });
 });
 

@@ -1,4 +1,4 @@
-import { invariant } from '../../common/base/assert.ts';
+import { InvariantError, invariant } from '../../common/base/assert.ts';
 import {
   min64,
   type LeaderEpoch,
@@ -55,6 +55,8 @@ export interface LogOffsetsListener {
   onRemoteReadEnded?(log: UnifiedLog): void;
   /** In a topic with a delay, consumers may read further. */
   onRecordsDue?(log: UnifiedLog): void;
+  /** See {@link UnifiedLog.stopIfBroken}. */
+  onBroken?(error: InvariantError): void;
   /** The offset from which the cleaner must keep all tombstones and markers; `undefined` if there is none. */
   removalLimit?(log: UnifiedLog): Offset | undefined;
 }
@@ -114,6 +116,7 @@ export class UnifiedLog implements LocalLogOwner {
   private readonly cutter: LogCutter;
   private readonly queries: LogQueries;
   private currentTopicId: Uuid | undefined;
+  private isBroken = false;
   private tierIfUsed: LogTier | undefined;
 
   constructor(environment: LogEnvironment, dir: LogDirectoryState, loaded: LoadedLog) {
@@ -154,7 +157,7 @@ export class UnifiedLog implements LocalLogOwner {
   }
 
   get isOffline(): boolean {
-    return this.dir.isOffline;
+    return this.dir.isOffline || this.isBroken;
   }
 
   get topicId(): Uuid | undefined {
@@ -333,6 +336,20 @@ export class UnifiedLog implements LocalLogOwner {
     this.producerState.release();
     this.delay?.stop();
     this.local.markOffline();
+  }
+
+  /**
+   * Takes the log offline if `error` is a violated invariant, and returns whether it is one. The state in memory is not
+   * trusted any more, so the files stay as a crash would leave them, and the next startup recovers them.
+   */
+  stopIfBroken(error: unknown): boolean {
+    if (!(error instanceof InvariantError)) return false;
+    if (this.isBroken) return true;
+    this.isBroken = true;
+    this.listener?.onBroken?.(error);
+    this.markOffline();
+    this.local.closeFiles();
+    return true;
   }
 
   // Reading.

@@ -1,3 +1,4 @@
+import { reportOpenHealing } from '../../common/base/healing.ts';
 import { type Offset, parseInt64 } from '../../common/base/int64.ts';
 import type { Logger } from '../../common/base/logger.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
@@ -159,6 +160,7 @@ export class ReplicaManager {
       cluster: () => metadata().cluster,
       localBrokerEpoch: brokerEpoch,
       advice: () => this.advice,
+      onBroken: (topicPartition, error) => this.onBroken(this.partitionOrThrow(topicPartition), error),
       checkIsrLater: partition => this.checkIsrLater(partition),
       replicaLagTimeMaxMs: () => config().long('replica.lag.time.max.ms'),
       resyncWaitMs: () =>
@@ -626,6 +628,7 @@ export class ReplicaManager {
       }
       if (!isOpen) this.moves.resume(partition);
     } catch (error) {
+      if (partition.log?.stopIfBroken(error)) return;
       const fields = { partition: partition.name, error: String(error) };
       this.logger.error('a partition could not be opened and is offline on this broker', fields);
       this.takeOffline(partition, 'the log of the partition could not be opened');
@@ -738,6 +741,22 @@ export class ReplicaManager {
       if (partition.log?.logDirectory !== logDir) continue;
       this.takeOffline(partition, `the log directory ${logDir} has failed`);
     }
+  }
+
+  /** Every controller, also Apache Kafka's, takes a replica in a lost directory out of the ISR and elects another one. */
+  private onBroken(partition: Partition, error: Error): void {
+    const { topic, partition: index } = partition.topicPartition;
+    const message = 'a replica is stopped after an internal error, and its files are kept';
+    const advice = 'Restart that broker to recover the replica, and please report the error in its log.';
+    this.logger.error(message, { partition: partition.name, advice, error });
+    const subject = { type: 'topic', name: topic } as const;
+    const evidence = { partition: index, error: error.message };
+    reportOpenHealing(this.logger, () =>
+      partition.isOffline ? [{ act: 'handover', state: 'blocked', subject, message, evidence, advice }] : [],
+    );
+    this.moves.end(partition);
+    this.takeOffline(partition, message);
+    this.options.onDirectoryAssigned?.(partition.topicId, index, DirectoryId.LOST);
   }
 
   private takeOffline(partition: Partition, reason: string): void {

@@ -1,4 +1,7 @@
-/** A violated invariant. Never catch it to continue: it stops the partition or the process that raised it. */
+/**
+ * A violated invariant. Code that catches it must stop the part whose state is in doubt, such as a replica
+ * (`UnifiedLog.stopIfBroken`) or a coordinator's shard. If nothing catches it, it ends the process.
+ */
 export class InvariantError extends Error {
   /** The number in the list of invariants (`S1`, `R3`, ...), or a short name of the assertion. */
   readonly invariant: string;

@@ -189,7 +189,7 @@ export class LogCleaner {
     try {
       log.deleteOldSegments();
     } catch (error) {
-      if (!(error instanceof KafkaError))
+      if (!(error instanceof KafkaError) && !log.stopIfBroken(error))
         this.logger.error('old segments of a log could not be deleted', { log: log.directory, error });
     }
   }

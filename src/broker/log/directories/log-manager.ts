@@ -663,7 +663,7 @@ export class LogManager {
 
   /** An error in one log does not stop the check of the others. */
   private reportCleanupError(log: UnifiedLog, error: unknown): void {
-    if (error instanceof KafkaError) return;
+    if (error instanceof KafkaError || log.stopIfBroken(error)) return;
     this.logger.error('old segments of a log could not be deleted', { log: log.directory, error });
   }
 
@@ -723,7 +723,7 @@ export class LogManager {
 
   private async closeDirectory(directory: LogDirectory, brokerEpoch: BrokerEpoch): Promise<void> {
     const queue = this.registry.allIn(directory.path);
-    let failed = false;
+    let failed = queue.some(log => log.isOffline);
     const worker = async (): Promise<void> => {
       for (let log = queue.pop(); log !== undefined; log = queue.pop()) {
         await log.close().catch(error => {

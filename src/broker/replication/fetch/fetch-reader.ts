@@ -161,8 +161,9 @@ export class FetchReader {
     if (wanted.topic === undefined) return failedFetch(Errors.UNKNOWN_TOPIC_ID);
     if (params.mayRead?.(wanted.topic) === false) return failedFetch(Errors.TOPIC_AUTHORIZATION_FAILED);
     const topicPartition = { topic: wanted.topic, partition: wanted.partition };
+    let partition: Partition | undefined;
     try {
-      const partition = this.options.partition(topicPartition);
+      partition = this.options.partition(topicPartition);
       // The topic may have been deleted and created again since its id was resolved: in a session, or during a wait.
       if (wanted.topicId !== ZERO_UUID && wanted.topicId !== partition.topicId) {
         return failedFetch(Errors.INCONSISTENT_TOPIC_ID);
@@ -173,6 +174,7 @@ export class FetchReader {
         ? this.readForConsumer(params, partition, wanted, maxBytes, minOneMessage)
         : this.readForFollower(params, source, target, partition, maxBytes, minOneMessage);
     } catch (error) {
+      if (partition?.log?.stopIfBroken(error)) return failedFetch(Errors.KAFKA_STORAGE_ERROR);
       if (!(error instanceof KafkaError)) {
         const stack = String((error as Error)?.stack ?? error);
         const fields = { partition: topicPartitionKey(topicPartition), error: stack };

@@ -557,7 +557,7 @@ export class ReplicaFetcher {
    * | the same, and the directory is short of space     | it is not fetched until there is room                       |
    */
   private onPartitionFailure(state: FetcherPartition, error: unknown): void {
-    if (state.log.isOffline) {
+    if (state.partition.log?.stopIfBroken(error) || state.log.isOffline) {
       this.remove(state);
       return;
     }

@@ -1,4 +1,5 @@
 import type { Offset } from '../../../common/base/int64.ts';
+import { InvariantError } from '../../../common/base/assert.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import { appendCopied, copyRestNow } from '../../log/directories/log-copying.ts';
 import type { LogManager } from '../../log/directories/log-manager.ts';
@@ -149,6 +150,14 @@ export class ReplicaAlterLogDirsManager {
       } catch (error) {
         if (move.isEnded || move.current.isOffline || move.future.isOffline) break;
         const fields = { ...fieldsOf(move), error: String(error) };
+        if (error instanceof InvariantError) {
+          this.logger.error(
+            'a move to another log directory is cancelled by an internal error: please report it',
+            fields,
+          );
+          this.cancel(move.partition);
+          return;
+        }
         this.logger.error('a replica cannot be copied to another log directory and is tried again', fields);
         await this.pauses.sleep(RETRY_MS);
       }

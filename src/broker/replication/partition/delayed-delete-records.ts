@@ -89,6 +89,7 @@ export class DelayedDeleteRecords {
         logDirs.add(partition.leaderLog().logDirectory);
         deleted.set(index, { partition, offset: start });
       } catch (error) {
+        partition.log?.stopIfBroken(error);
         this.fail(index, error);
         this.cancels.delete(index);
       }

@@ -1,5 +1,6 @@
 import type { BrokerEpoch } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
+import type { TopicPartition } from '../../log/topic-partition.ts';
 import type { ClusterImage } from '../../metadata/image/cluster-image.ts';
 import type { HealthAdvice } from '../../../common/protocol/broker-health.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
@@ -26,6 +27,8 @@ export interface PartitionContext {
   resyncWaitMs(): number;
   /** The controller's latest advice; null if it hands no partitions over. */
   advice(): HealthAdvice | null;
+  /** The log of the partition has stopped after a violated invariant. */
+  onBroken(topicPartition: TopicPartition, error: Error): void;
   /** Schedules another ISR check for the partition. */
   checkIsrLater(partition: IsrOwner): void;
 }

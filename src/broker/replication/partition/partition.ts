@@ -299,6 +299,10 @@ export class Partition implements LogOffsetsListener {
     this.failWaits(() => error);
   }
 
+  onBroken(error: Error): void {
+    this.context.onBroken(this.topicPartition, error);
+  }
+
   /** The partition leaves this broker. */
   close(): void {
     this.epochStartOffset = undefined;
@@ -356,7 +360,11 @@ export class Partition implements LogOffsetsListener {
     // Coordinators skip the space check: they write little, and groups depend on their writes.
     if ((options.origin ?? 'client') === 'client' && !mayUseReserve(this.topicPartition.topic))
       log.checkSpace();
-    return log.appendAsLeader(records, this.current.leaderEpoch, options);
+    try {
+      return log.appendAsLeader(records, this.current.leaderEpoch, options);
+    } catch (error) {
+      throw log.stopIfBroken(error) ? this.offlineError : error;
+    }
   }
 
   /**
@@ -537,7 +545,9 @@ export class Partition implements LogOffsetsListener {
     for (const id of this.current.replicas) {
       const replica = this.replicas.get(id);
       const end = replica?.logEndOffset ?? -1;
-      const hasJustLeft = this.absences.some(({ brokerId, sinceMs }) => brokerId === id && sinceMs > oldestMs);
+      const hasJustLeft = this.absences.some(
+        ({ brokerId, sinceMs }) => brokerId === id && sinceMs > oldestMs,
+      );
       if (!hasJustLeft && (end < 0 || replica!.lastProgressMs(log.logEndOffset) <= oldestMs)) continue;
       if (end < log.removals.endOffset) return 0;
       limit = min64(limit ?? end, end);

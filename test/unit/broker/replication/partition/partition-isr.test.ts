@@ -72,6 +72,7 @@ async function leader(isr: readonly number[]) {
     resyncWaitMs: () => 0,
     replicaLagTimeMaxMs: () => LAG_MAX_MS,
     advice: () => advice.current,
+    onBroken() {},
     checkIsrLater: each => later.push(each),
   };
   const known = registration({ replicas: [1, 2, 3], isr, leaderEpoch: 4, partitionEpoch: 10 });
@@ -208,7 +209,12 @@ describe('the ISR of a partition', () => {
 });
 
 describe('a follower on a sick broker', () => {
-  const sick = (...sickBrokers: number[]): HealthAdvice => ({ timeoutMs: 5_000, recoveryMs: 0, sickBrokers, soundDirectories: [] });
+  const sick = (...sickBrokers: number[]): HealthAdvice => ({
+    timeoutMs: 5_000,
+    recoveryMs: 0,
+    sickBrokers,
+    soundDirectories: [],
+  });
 
   it('stays while it has everything, goes when it is a second behind, and stays out until it is healthy', async () => {
     const { partition, proposed, fetch, append, advice, runtime } = await leader([1, 2, 3]);
