@@ -2,6 +2,8 @@ import { diff64, type LeaderEpoch, type Offset } from '../../../common/base/int6
 import { logCause, type LogFields } from '../../../common/base/logger.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { TopicPartition } from '../../log/topic-partition.ts';
+import { DirectoryId } from '../../metadata/directory-id.ts';
+import { isDirectoryOnline } from '../../metadata/image/broker-registration.ts';
 import type { PartitionRegistration } from '../../metadata/image/partition-registration.ts';
 import type { HealthAdvice } from '../../../common/protocol/broker-health.ts';
 import { Errors, errorName } from '../../../common/protocol/errors.ts';
@@ -100,15 +102,20 @@ export class PartitionIsr {
   private isSick(brokerId: number): boolean {
     const advice = this.context.advice();
     if (advice === null || !advice.sickBrokers.includes(brokerId)) return false;
-    const { directories, replicas } = this.partition.registration;
-    return !advice.soundDirectories.includes(directories[replicas.indexOf(brokerId)]!);
+    return !advice.soundDirectories.includes(this.directoryOf(brokerId));
   }
 
-  /** Whether the broker is neither fenced nor shutting down, and still has the broker epoch of its last fetch. */
+  private directoryOf(brokerId: number): Uuid {
+    const { directories, replicas } = this.partition.registration;
+    return directories[replicas.indexOf(brokerId)] ?? DirectoryId.UNASSIGNED;
+  }
+
+  /** Whether the replica's directory is online, and its broker is active in the broker epoch of its last fetch. */
   private isEligible(replica: Replica): boolean {
     const { brokerEpoch } = replica;
     const broker = this.context.cluster().broker(replica.brokerId);
     if (broker === undefined || broker.fenced || broker.inControlledShutdown) return false;
+    if (!isDirectoryOnline(broker, this.directoryOf(broker.id))) return false;
     return brokerEpoch !== undefined && (brokerEpoch === -1 || brokerEpoch === broker.epoch);
   }
 

@@ -192,6 +192,7 @@ export class Partition implements LogOffsetsListener {
     const isSameState = !isNewEpoch && partitionEpoch === this.isr.state.partitionEpoch;
     // If this broker missed an epoch, the followers may have truncated to another leader's log.
     const knowsFollowers = !isNewLeader && leaderEpoch - this.current.leaderEpoch <= 1;
+    const hasOtherDirectories = registration.directories !== this.current.directories;
     this.current = registration;
     this.attach(log);
     if (!isSameState) this.isr.adopt(registration);
@@ -215,6 +216,7 @@ export class Partition implements LogOffsetsListener {
     this.maybeIncrementHighWatermark();
     this.noteExactHighWatermark(log);
     this.checkLowWatermark();
+    if (hasOtherDirectories && !isNewEpoch) this.maybeExpandIsrs();
   }
 
   /** Remembers a leader epoch that is new to the log, if its leader may lack committed records. */

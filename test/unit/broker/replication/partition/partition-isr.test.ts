@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { PersistentMap } from '../../../../../src/common/base/collections/persistent-map.ts';
+import { DirectoryId } from '../../../../../src/broker/metadata/directory-id.ts';
 import type { BrokerRegistration } from '../../../../../src/broker/metadata/image/broker-registration.ts';
 import { ClusterImage } from '../../../../../src/broker/metadata/image/cluster-image.ts';
 import type { HealthAdvice } from '../../../../../src/common/protocol/broker-health.ts';
@@ -197,6 +198,18 @@ describe('the ISR of a partition', () => {
     expect(log.highWatermark).toBe(0);
     await proposed[0]!.answer({ isr: [1, 2], partitionEpoch: 11 });
     expect([log.highWatermark, partition.partitionState.isr]).toEqual([1, [1, 2]]);
+  });
+
+  it('neither waits for a follower in a lost directory nor adds it, until it has another one', async () => {
+    const { partition, proposed, fetch, append, known, log, runtime } = await leader([1]);
+    partition.makeLeader({ ...known, directories: known.replicas.map(() => DirectoryId.LOST) }, log);
+    await fetch(2, 0);
+    await append();
+    expect([proposed, log.highWatermark]).toEqual([[], 1]);
+    await fetch(2, 1);
+    partition.makeLeader({ ...known, partitionEpoch: 11 }, log);
+    await runtime.settle();
+    expect(proposed).toMatchObject([{ isr: [1, 2] }]);
   });
 
   it('takes no answer to a leader that has been deposed', async () => {
