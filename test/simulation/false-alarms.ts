@@ -53,7 +53,9 @@ export class FalseAlarms {
     const logManager = node.server?.services?.logManager;
     if (logManager === undefined || !node.isUp) return;
     for (const log of this.damaged.has(node.id) ? [] : logManager.damage.logs) {
-      for (const { firstOffset, endOffset, kind, foundBy } of log.damage.all) {
+      for (const { firstOffset, endOffset, kind, foundBy, isUnsynced } of log.damage.all) {
+        // A power failure leaves unknown ranges on a sound disk.
+        if (isUnsynced) continue;
         const range = `${kind} at offsets ${firstOffset} to ${endOffset} (exclusive), found by ${foundBy}`;
         world.violation({
           invariant: 'false-damage',

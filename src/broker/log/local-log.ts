@@ -30,6 +30,7 @@ import type { TopicPartition } from './topic-partition.ts';
 /** The log that uses a {@link LocalLog}. */
 export interface LocalLogOwner {
   readonly damage: LogDamage;
+  readonly manifest: { write(): Promise<void> };
   /** Called once per write when `logEndOffset` has increased, before the callbacks of the appends. Must not throw. */
   onLogEndOffsetAdvanced(): void;
   /**
@@ -341,7 +342,6 @@ export class LocalLog implements AppendQueueOwner {
     if (!active.log.exists) active.log.open();
     active.indexes.persist(true);
     active.markRoll(this.currentDirectory);
-    if (baseOffset > this.stagedEnd) this.owner.damage.gaps.allowUpTo(baseOffset);
     // The closed segment needs an fsync of its indexes, even if all its records are synced. A lower recovery point
     // makes the next flush include it.
     this.lowerRecoveryPoint(sub64(baseOffset, 1));
@@ -371,10 +371,7 @@ export class LocalLog implements AppendQueueOwner {
     const segment = this.segments.floor(offset)!;
     const cut = yield* segment.findCut(offset, this.segments.endOf(segment, this.stagedEnd), laterEpoch);
     yield* segment.indexes.prepareCutSteps(cut.offset);
-    const { gapFrom, position } = cut;
-    if (gapFrom === undefined) return cut;
-    const isLost = position === segment.writtenBytes && this.owner.damage.gaps.mustReachNext(segment);
-    return isLost ? { offset: gapFrom, position } : cut;
+    return cut;
   }
 
   /**
@@ -470,6 +467,7 @@ export class LocalLog implements AppendQueueOwner {
     try {
       await this.syncNames();
       this.startSyncs--;
+      void this.owner.manifest.write();
     } catch (error) {
       this.onError(error as Error);
     }
@@ -628,7 +626,10 @@ export class LocalLog implements AppendQueueOwner {
     if (target <= this.recoveryPointOffset) return;
     const { rewindCount } = this;
     const isOver = (): boolean => this.closed || this.rewindCount !== rewindCount;
+    const hasRolled = this.recoveryPointOffset < this.segments.active.baseOffset;
     try {
+      // After this flush, only the manifest shows that an unknown range was not synced.
+      if (this.owner.damage.unsyncedFrom !== undefined) await this.owner.manifest.write();
       // Sync the names first: an fsync of a segment can make its own name durable, and after a power failure no segment
       // may exist without its predecessors.
       await this.syncNames();
@@ -647,6 +648,7 @@ export class LocalLog implements AppendQueueOwner {
       throw this.dir.storageError(error);
     }
     this.recoveryPointOffset = max64(this.recoveryPointOffset, target);
+    if (hasRolled && !this.isClosing) void this.owner.manifest.write();
     this.lastFlushMs = this.environment.runtime.clock.monotonicMs();
     if (this.recoveryPointOffset >= this.stagedEnd) this.queue.resetUnsyncedRecords();
   }

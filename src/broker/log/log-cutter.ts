@@ -4,13 +4,14 @@ import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import type { LogDamage } from './damage/log-damage.ts';
 import type { LocalLog } from './local-log.ts';
 import type { LogEnvironment } from './log-environment.ts';
+import type { LogManifest } from './log-manifest.ts';
 import type { LogOffsets } from './log-offsets.ts';
 import { replaySteps } from './log-replay.ts';
 import type { EpochEntry, LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
 import { deletableSegments, type RetainedLog, type RetentionLimit } from './log-retention.ts';
 import type { LogRoller } from './log-roller.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
-import { type DeletionCause, reportDeletion } from './segment/deletion-report.ts';
+import { type DeletionCause, reportDeletion, reportRemovedStart } from './segment/deletion-report.ts';
 import type { LogSegment, SegmentCutPoint, SegmentFiles } from './segment/log-segment.ts';
 import type { LogSegments } from './segment/log-segments.ts';
 
@@ -27,6 +28,7 @@ export interface CutLog extends RetainedLog {
   readonly leaderEpochCache: LeaderEpochFileCache;
   readonly producerState: ProducerStateManager;
   readonly damage: LogDamage;
+  readonly manifest: LogManifest;
   readonly checkpointedRecoveryPoint: Offset;
   readonly isShortOfSpace: boolean;
   cleanerCheckpoint: Offset | undefined;
@@ -36,8 +38,8 @@ export interface CutLog extends RetainedLog {
   onLogStartOffsetIncremented(): void;
 }
 
-/** Why a log start offset moves. `'other'` includes the causes that are unknown, as on a follower. */
-export type StartCause = 'request' | 'tier-retention' | 'other';
+/** Why a log start offset moves. `'removal'`: the files are gone. `'other'` includes unknown causes, as on a follower. */
+export type StartCause = 'request' | 'tier-retention' | 'removal' | 'other';
 
 /** The latest rise of a log start offset in this process. */
 export interface StartMove {
@@ -103,7 +105,6 @@ export class LogCutter {
     const { cut, replayed } = yield* this.planSteps(target, isWanted);
     local.dir.onDisk(() => {
       const { offset } = cut;
-      if (cut.gapFrom !== undefined) log.damage.gaps.allowUpTo(offset);
       const lowered = this.lowerCheckpoints(offset);
       const dropped = local.segments.all.filter(segment => segment.baseOffset > offset);
       this.report(dropped, { reason: `the log is truncated to offset ${offset}` });
@@ -165,6 +166,7 @@ export class LogCutter {
       this.report(local.segments.all, { reason: `the log is emptied and continues at offset ${offset}` });
       local.truncateFullyAndStartAt(offset);
       offsets.restartAt(logStartOffset);
+      log.manifest.keptStart = undefined;
       if (log.highWatermark > offset) log.updateHighWatermark(offset);
       leaderEpochCache.clear();
       this.finishTruncation(lowered);
@@ -210,7 +212,7 @@ export class LogCutter {
    */
   private async lowerCheckpoints(offset: Offset): Promise<void> {
     const { environment, local, log } = this;
-    const writes: (Promise<void> | undefined)[] = [];
+    const writes = [log.manifest.truncateTo(offset)];
     if (log.cleanerCheckpoint !== undefined && log.cleanerCheckpoint > offset) {
       log.cleanerCheckpoint = offset;
       writes.push(environment.writeCleanerCheckpoint?.(log.logDirectory));
@@ -254,6 +256,12 @@ export class LogCutter {
         `the log start offset cannot become ${offset}, which is above the high watermark ${offsets.highWatermark}`,
       );
     }
+    const { manifest } = log;
+    if (manifest.keptStart !== undefined && offset > manifest.keptStart && cause !== 'removal') {
+      manifest.keptStart = offset < offsets.logStartOffset ? offset : undefined;
+      void manifest.write();
+      log.onLogStartOffsetIncremented();
+    }
     if (offset <= offsets.logStartOffset) return false;
     log.leaderEpochCache.truncateFromStart(offset);
     offsets.incrementLogStartOffset(offset);
@@ -262,6 +270,33 @@ export class LogCutter {
     this.environment.logger.debug('log start offset moved', { log: log.directory, offset, reason });
     log.onLogStartOffsetIncremented();
     return true;
+  }
+
+  /** See `UnifiedLog.forgetRemovedSegments`. */
+  forgetRemovedSegments(): void {
+    const { environment, local, log } = this;
+    const { all } = local.segments;
+    if (all.length < 2 || local.isClosed || local.dir.isOffline || local.diskState.defers) return;
+    try {
+      const count = all.findIndex(
+        ({ log: file }) => !file.exists || environment.disk.statSync(file.path) !== undefined,
+      );
+      if (count < 1 || all[count]!.baseOffset > log.highWatermark) return;
+      const [removed, start] = [all.slice(0, count), all[count]!.baseOffset];
+      reportRemovedStart(environment.logger, local.topicPartition, all[0]!.baseOffset, start);
+      if (!log.config.remoteStorageEnable && start > log.logStartOffset) {
+        log.manifest.keptStart ??= log.logStartOffset;
+        this.maybeIncrementLogStartOffset(start, 'segments were removed by hand', 'removal');
+      }
+      local.deleteCopied(removed);
+      for (const segment of removed) {
+        segment.log.close();
+        log.producerState.removeSnapshot(segment.baseOffset);
+      }
+      void local.syncStart();
+    } catch (error) {
+      local.dir.storageError(error);
+    }
   }
 
   /** See `UnifiedLog.deleteOldSegments`. */
@@ -399,6 +434,7 @@ export class LogCutter {
         if (segment.baseOffset !== baseOffset) log.producerState.removeSnapshot(segment.baseOffset);
       }
     });
+    void log.manifest.write();
     return true;
   }
 }

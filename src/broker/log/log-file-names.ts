@@ -19,6 +19,8 @@ export const SWAP_SUFFIX = '.swap';
  */
 const ROLL_MARK_SUFFIX = `.rolled${DELETED_SUFFIX}`;
 
+/** See `LogManifest`. Because of its suffix, other programs remove it at startup, so it never outlives their changes. */
+export const MANIFEST = `.manifest${DELETED_SUFFIX}`;
 export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint';
 export const REMOVAL_CHECKPOINT = 'removal-checkpoint';
 export const PARTITION_METADATA = 'partition.metadata';

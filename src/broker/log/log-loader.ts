@@ -1,15 +1,11 @@
+import { crc32c } from '../../common/base/bytes/crc32c.ts';
 import { logHealing } from '../../common/base/healing.ts';
-import { add64, max64, min64, type Offset, sub64 } from '../../common/base/int64.ts';
+import { add64, INT64_MAX, max64, min64, type Offset, sub64 } from '../../common/base/int64.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import type { RecordBatch } from '../../common/record/record-batch.ts';
-import {
-  damageBeforeEnd,
-  endBeforeMove,
-  hasTornEpoch,
-  judgeInRecovery,
-  type Recovery,
-} from './damage/damage-in-recovery.ts';
+import { judgeSegment } from './damage/segment-check.ts';
+import { setAsideFrom, setAsidePath } from './damage/set-aside-tail.ts';
 import { EpochLearner } from './damage/epoch-learner.ts';
 import { CorruptCheckpointError } from './directories/checkpoint-file.ts';
 import { type EpochEntry, LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
@@ -20,9 +16,9 @@ import {
   DELETED_SUFFIX,
   LEADER_EPOCH_CHECKPOINT,
   LOG_SUFFIX,
+  MANIFEST,
   OFFSET_INDEX_SUFFIX,
   offsetFromFileName,
-  offsetPrefix,
   PARTITION_METADATA,
   PRODUCER_SNAPSHOT_SUFFIX,
   REMOVAL_CHECKPOINT,
@@ -31,22 +27,17 @@ import {
   TRANSACTION_INDEX_SUFFIX,
 } from './log-file-names.ts';
 import { replaySteps, updateProducerState } from './log-replay.ts';
-import { reportDeletion } from './segment/deletion-report.ts';
+import { type LogFacts, parseFacts, type SegmentFacts } from './log-manifest.ts';
+import { recoverSegment } from './segment-recovery.ts';
+import { type DamagedRange, type DamageFinder, lostEnd } from './segment/damaged-range.ts';
+import { reportDeletion, reportRemovedStart } from './segment/deletion-report.ts';
 import { LogFile } from './segment/log-file.ts';
-import { LogSegment, NEW_SEGMENT_FILES, type ScanPlace, type SegmentFiles } from './segment/log-segment.ts';
+import { LogSegment, NEW_SEGMENT_FILES, type SegmentFiles } from './segment/log-segment.ts';
 import { LogSegments, openSegment } from './segment/log-segments.ts';
 import { PartitionMetadataFile } from './directories/partition-metadata-file.ts';
 import { ProducerStateManager } from './producers/producer-state-manager.ts';
 import { type ReadSteps, runInTurns, runNow, type WaitStep } from './segment/read-steps.ts';
 import type { TopicPartition } from './topic-partition.ts';
-
-/** What a start needs to know of a log in order to miss its segments. */
-export interface LogShape {
-  /** The base offset of the first segment. */
-  readonly firstOffset: Offset;
-  /** See `SegmentGaps.end`. */
-  readonly gapsEnd: Offset;
-}
 
 export interface LoadOptions {
   readonly directory: string;
@@ -67,8 +58,8 @@ export interface LoadOptions {
   readonly remoteStart?: 'given' | 'epochs' | undefined;
   /** The partition is or may have been in the cleaner checkpoint, so that offsets may be missing anywhere. */
   readonly isCompacted?: boolean;
-  /** From the checkpoint of the recovery points; `undefined` if another program has written it, or it lacks the log. */
-  readonly shape?: LogShape | undefined;
+  /** The corrupt segments that an earlier release has listed in `scrub-checkpoint`. */
+  readonly suspects?: readonly SegmentFacts[];
   /** The caller has the producer state in memory and passes it to `takeOver`, so none is read. */
   readonly inheritsProducers?: boolean;
   /** Called before each segment that is recovered. */
@@ -94,10 +85,10 @@ export interface LoadedLog {
   readonly logStartOffset: Offset;
   readonly nextOffset: Offset;
   readonly recoveryPoint: Offset;
-  /** See `SegmentGaps.end`. */
-  readonly gapsEnd: Offset;
-  /** An offset in each segment that shows signs of damage, and must be checked. */
-  readonly suspects: readonly Offset[];
+  /** `stored` is the CRC-32C of the manifest. */
+  readonly facts: Omit<LogFacts, 'segments'> & { readonly stored: number | undefined };
+  /** The segments that show signs of corruption, and must be checked. */
+  readonly suspects: ReadonlyMap<LogSegment, DamageFinder>;
 }
 
 /**
@@ -105,8 +96,7 @@ export interface LoadedLog {
  *
  * 1. Files of interrupted operations are removed (`.deleted`, `.cleaned`) or completed (`.swap`).
  * 2. After an unclean shutdown, the segments from the recovery point on are recovered: all batches are checked,
- *    indexes, leader epochs and producer snapshots are rebuilt, and the log is truncated after the last valid batch
- *    (S4, S5). Committed records that are damaged, and not torn, stay as damage: see {@link judgeInRecovery}.
+ *    and indexes, leader epochs and producer snapshots are rebuilt (S4, S5). STORAGE.md has the rules of recovery.
  * 3. The log end offset is read from the last segment, and the leader epochs are truncated to it. The producer state is
  *    loaded from the latest snapshot and the batches after it (S7, S11).
  */
@@ -139,13 +129,13 @@ class LogLoader {
   private epochsAreSuspect = false;
   /** The entries of the file. */
   private storedEpochs: readonly EpochEntry[] = [];
-  private readonly suspects = new Set<Offset>();
-  /** The base offset of the first recovered segment; the recovery point if none was recovered. */
-  private recoveredFrom: Offset;
-  /** The end of the log, if recovery has kept damage in its last segment. A scan could not find the end then. */
+  private readonly suspects = new Map<LogSegment, DamageFinder>();
+  /** The content of the manifest. */
+  private facts: LogFacts | undefined;
+  /** The recovery point, if a recovery has run. */
+  private recoveredFrom: Offset | undefined;
+  /** The end of the log, if its last segment has corruption. A scan could not find the end then. */
   private endBehindDamage: Offset | undefined;
-  /** The base offset of the last recovered segment that follows a gap. */
-  private recoveredGapsEnd: Offset = 0;
 
   constructor(environment: LogEnvironment, options: LoadOptions) {
     this.environment = environment;
@@ -153,7 +143,6 @@ class LogLoader {
     const { loads } = environment.runtime.turns;
     const isOver = loads.begin();
     this.pause = () => (isOver() ? loads.next() : undefined);
-    this.recoveredFrom = options.recoveryPoint;
     this.names = new Set(
       options.isNew === true
         ? []
@@ -169,17 +158,16 @@ class LogLoader {
 
   *load(): ReadSteps<LoadedLog> {
     const { options, epochs } = this;
-    const deleted = new Set(
-      [...this.names].filter(name => name.endsWith(DELETED_SUFFIX)).map(offsetFromFileName),
-    );
+    const wasDeleting = [...this.names].some(name => name.endsWith(LOG_SUFFIX + DELETED_SUFFIX));
+    const manifest = this.names.delete(MANIFEST)
+      ? this.environment.disk.readFileSync(this.pathOf(MANIFEST))
+      : undefined;
+    const facts = manifest && parseFacts(manifest);
+    this.facts = facts;
     yield* this.removeLeftovers();
-    const orphans = yield* this.findSegments();
-    const lostStart = this.markLostStart(orphans.filter(name => !deleted.has(offsetFromFileName(name))));
-    for (const name of orphans) {
-      if (lostStart !== undefined && name === offsetPrefix(lostStart) + OFFSET_INDEX_SUFFIX) continue;
-      this.warn('an index without a log file is removed', { name });
-      this.removeFile(name);
-    }
+    yield* this.findSegments();
+    yield* this.setAsideCovered();
+    yield* this.applyFacts();
     this.findRollMarks();
     try {
       epochs.load();
@@ -192,7 +180,11 @@ class LogLoader {
       });
     }
     const producers = this.openProducerState();
-    if (!options.hadCleanShutdown) yield* this.recover(yield* this.recoveryStart());
+    if (facts?.unsyncedFrom !== undefined)
+      yield* this.recover(min64(facts.unsyncedFrom, options.recoveryPoint));
+    else if (!options.hadCleanShutdown) yield* this.recover(options.recoveryPoint);
+    // The marker belongs to the log directory. This partition was put there from a broker that had not stopped.
+    else if (facts !== undefined && this.recordedEnd === undefined) yield* this.recover(facts.syncedOffset);
     let end = yield* this.readEnd();
     if (end.nextOffset < options.logStartOffset) {
       // All remaining records are below the log start offset: they were deleted before.
@@ -205,7 +197,6 @@ class LogLoader {
     const { nextOffset } = end;
     for (const segment of this.segments.all) if (!segment.needsSync) segment.removeRollMark();
     if (this.segments.size === 0) this.addSegment(max64(options.logStartOffset, 0));
-    else if (lostStart !== undefined) this.addLostSegment(lostStart);
     const logStartOffset = this.logStart();
     yield* this.fitEpochs(logStartOffset, nextOffset, end.lastEpoch);
     if (options.inheritsProducers === true) producers.settleAt(nextOffset);
@@ -227,13 +218,42 @@ class LogLoader {
       producerState: producers,
       logStartOffset,
       nextOffset,
-      recoveryPoint: options.hadCleanShutdown ? nextOffset : min64(this.recoveredFrom, nextOffset),
-      gapsEnd:
-        options.shape === undefined || options.isCompacted === true
-          ? nextOffset
-          : min64(nextOffset, max64(options.shape.gapsEnd, this.recoveredGapsEnd)),
-      suspects: [...this.suspects],
+      recoveryPoint: min64(this.recoveredFrom ?? nextOffset, nextOffset),
+      facts: {
+        syncedOffset: max64(facts?.syncedOffset ?? 0, options.hadCleanShutdown ? nextOffset : 0),
+        keptStart: facts?.keptStart ?? this.startBeforeRemoval(wasDeleting),
+        stored: manifest && crc32c(manifest),
+      },
+      suspects: this.suspects,
     };
+  }
+
+  private get mayBeCompacted(): boolean {
+    return this.options.isCompacted === true || allowsGaps(this.options.config);
+  }
+
+  private get hasCopies(): boolean {
+    return this.environment.damage?.hasCopies(this.options.topicPartition) === true;
+  }
+
+  /** The end of the log, if the manifest has its last segment with the size that it has now. */
+  private get recordedEnd(): Offset | undefined {
+    const [listed, last] = [this.facts?.segments.at(-1), this.segments.all.at(-1)];
+    const isSame = listed?.baseOffset === last?.baseOffset && listed?.bytes === last?.writtenBytes;
+    return isSame ? this.facts?.syncedOffset : undefined;
+  }
+
+  /** See `LogManifest.keptStart`. If a crash has interrupted retention, the log was meant to start later. */
+  private startBeforeRemoval(wasDeleting: boolean): Offset | undefined {
+    const { environment, options, facts } = this;
+    const { baseOffset } = this.segments.first!;
+    const recorded = facts?.segments[0]?.baseOffset ?? this.storedEpochs[0]?.startOffset ?? baseOffset;
+    const start = max64(recorded, options.logStartOffset);
+    if (start >= baseOffset || options.config.remoteStorageEnable || environment.damage === undefined)
+      return undefined;
+    if (options.hadCleanShutdown || (facts !== undefined && !wasDeleting))
+      reportRemovedStart(environment.logger, options.topicPartition, start, baseOffset);
+    return start;
   }
 
   /** The start of a log with at least one segment. Where it is in doubt, it is too low: nothing is deleted for that. */
@@ -247,14 +267,13 @@ class LogLoader {
   }
 
   private epochLearner(): EpochLearner {
-    const { recoveryPoint } = this.options;
-    const evidence = {
-      stored: this.storedEpochs,
-      recoveryPoint,
-      isPartition: this.environment.damage !== undefined,
-    };
-    return new EpochLearner(this.epochs, evidence, offset => {
-      this.suspects.add(this.segments.floor(offset)?.baseOffset ?? offset);
+    const recorded = (offset: Offset) =>
+      offset < this.options.recoveryPoint
+        ? this.storedEpochs.findLast(each => each.startOffset <= offset)?.epoch
+        : undefined;
+    return new EpochLearner(this.epochs, recorded, offset => {
+      const segment = this.segments.floor(offset);
+      if (segment !== undefined && !this.suspects.has(segment)) this.suspects.set(segment, 'load');
     });
   }
 
@@ -353,10 +372,8 @@ class LogLoader {
     return end;
   }
 
-  /** Returns the names of the indexes without a .log. */
-  private *findSegments(): ReadSteps<string[]> {
+  private *findSegments(): ReadSteps<void> {
     const { disk } = this.environment;
-    const orphans: string[] = [];
     for (const name of [...this.names]) {
       const offset = offsetFromFileName(name);
       if (offset === undefined) continue;
@@ -373,46 +390,113 @@ class LogLoader {
         };
         this.addSegment(offset, files, Math.min(stat?.modifiedMs ?? Infinity, this.nowMs()));
       } else if (/\.(index|timeindex|txnindex)$/.test(name) && !this.names.has(prefix + LOG_SUFFIX)) {
-        orphans.push(name);
+        this.warn('an index without a log file is removed', { name });
+        this.removeFile(name);
       }
     }
     for (const { indexes, writtenBytes } of this.segments.all) indexes.needsAudit = writtenBytes > 0;
-    return orphans;
   }
 
   /**
-   * Returns the base offset of the first segment if that is lost. After a crash retention may have deleted it, so only
-   * `orphans`, its indexes, show a loss. An empty .index keeps that knowledge for the next start. An empty .log would
-   * not do: a recovery of the whole log would cut it there.
+   * Sets aside each segment whose offsets belong to the one before it. A copy of the directory over an older copy
+   * leaves such files, and an interrupted truncation leaves an empty one. The end of a segment is read if it differs from
+   * the manifest. Without a manifest it is read if it may be compacted, or is the last one with records after a crash.
    */
-  private markLostStart(orphans: readonly string[]): Offset | undefined {
-    const { shape, config, hadCleanShutdown, recoveryPoint, logStartOffset, isCompacted } = this.options;
-    const end = this.segments.first?.baseOffset;
-    if (shape === undefined || end === undefined || end > recoveryPoint) return undefined;
-    if (isCompacted === true || allowsGaps(config) || config.remoteStorageEnable) return undefined;
-    if (end <= max64(logStartOffset, shape.gapsEnd)) return undefined;
-    const bases = hadCleanShutdown ? [shape.firstOffset] : orphans.map(name => offsetFromFileName(name)!);
-    const start = bases.filter(base => base >= shape.firstOffset).reduce(min64, end);
-    if (start === end) return undefined;
-    const file = this.environment.disk.openSync(
-      this.pathOf(offsetPrefix(start) + OFFSET_INDEX_SUFFIX),
-      'write',
-    );
-    try {
-      file.truncateSync(0);
-    } finally {
-      file.closeSync();
+  private *setAsideCovered(): ReadSteps<void> {
+    const { segments, options, environment } = this;
+    const listed = this.facts?.segments ?? [];
+    const slots = new Map(listed.map(({ baseOffset }, slot) => [baseOffset, slot]));
+    const last = segments.all.findLast(({ writtenBytes }) => writtenBytes > 0);
+    const paths: string[] = [];
+    for (const segment of [...segments.all]) {
+      const next = segments.higher(segment.baseOffset);
+      if (segment.deleted || next === undefined) continue;
+      const slot = slots.get(segment.baseOffset) ?? listed.length;
+      const { bytes, foundBy } = listed[slot] ?? {};
+      const isListed = bytes === segment.writtenBytes && listed[slot + 1]?.baseOffset === next.baseOffset;
+      const mayCover =
+        this.mayBeCompacted || this.facts !== undefined || (segment === last && !options.hadCleanShutdown);
+      if (!mayCover || (isListed && foundBy === undefined)) continue;
+      yield this.pause;
+      const { nextOffset, isOutOfOrder } = yield* segment.nextOffsetSteps(
+        batch => batch.isValid(),
+        next.baseOffset,
+      );
+      // Compaction never merges the last segment, so a base offset that reaches into it needs a second source.
+      const isPossible =
+        nextOffset <= segments.active.baseOffset ||
+        segment === last ||
+        nextOffset === this.facts?.syncedOffset;
+      if (isPossible && !isOutOfOrder)
+        paths.push(...this.setAside(segments.overlapping(next.baseOffset, nextOffset)));
     }
-    return start;
+    if (paths.length === 0) return;
+    const { topicPartition } = options;
+    const message = 'outdated segments overlapped a newer one: they are set aside, and you may delete them';
+    logHealing(environment.logger, 'repair', { type: 'topic', name: topicPartition.topic }, message, {
+      ...topicPartition,
+      setAside: paths,
+    });
   }
 
-  /** Keeps the log start where it was. A higher one would make the other replicas delete their copies. */
-  private addLostSegment(baseOffset: Offset): void {
-    const files = { ...NEW_SEGMENT_FILES, hasOffsetIndex: true };
-    this.segments.add(
-      new LogSegment(this.environment, this.options.directory, baseOffset, files, this.nowMs(), 0),
-    );
-    this.suspects.add(baseOffset);
+  /** Takes segments out of the log for good, the last one first. Returns the new paths of their .log files. */
+  private setAside(segments: readonly LogSegment[]): string[] {
+    const { disk } = this.environment;
+    const { directory } = this.options;
+    const paths: string[] = [];
+    for (const segment of segments.toReversed()) {
+      if (segment.writtenBytes > 0) {
+        paths.unshift(setAsidePath(disk, directory, segment.baseOffset));
+        segment.log.close();
+        disk.renameSync(segment.log.path, paths[0]!);
+      }
+      this.drop(segment);
+    }
+    if (segments.length > 0) disk.syncDirectorySync(directory);
+    return paths;
+  }
+
+  /** Restores the known corruption, and finds the closed segments that are shorter than recorded, or gone. */
+  private *applyFacts(): ReadSteps<void> {
+    const { segments, mayBeCompacted } = this;
+    const earlier = this.options.suspects?.map(each => ({ ...each, hasLostEnd: !mayBeCompacted }));
+    const shortened = new Set<LogSegment>();
+    for (const { baseOffset, bytes = 0, foundBy, undecidedOffset, hasLostEnd } of this.facts?.segments ??
+      earlier ??
+      []) {
+      const segment = segments.floor(baseOffset);
+      if (segment === undefined) continue;
+      segment.noteUndecided(undecidedOffset);
+      if (foundBy !== undefined && this.suspects.get(segment) !== 'start')
+        this.suspects.set(segment, foundBy);
+      // Compaction may have changed the files since the manifest was written.
+      const isShorter =
+        bytes > (segment.baseOffset === baseOffset ? segment.writtenBytes : 0) && !mayBeCompacted;
+      if (isShorter || hasLostEnd) shortened.add(segment);
+    }
+    for (const segment of shortened) {
+      const end = segments.higher(segment.baseOffset)?.baseOffset ?? 0;
+      if (end <= this.options.logStartOffset) continue;
+      const { ranges, next } = yield* judgeSegment(segment, end);
+      for (const range of ranges) this.register(segment, range, 'load');
+      if (next.offset >= end || ranges.at(-1)?.endPosition === next.position) continue;
+      if (this.hasCopies) this.register(segment, lostEnd(next, end), 'load');
+      else
+        this.reportLoss(
+          'segments have lost records that have no other copy: consumers skip them',
+          next.offset,
+          end,
+        );
+    }
+  }
+
+  private register(
+    segment: LogSegment,
+    range: DamagedRange,
+    foundBy: DamageFinder,
+    isUnsynced = false,
+  ): void {
+    segment.damage = [...segment.damage, { ...range, segment, foundBy, foundMs: this.nowMs(), isUnsynced }];
   }
 
   private findRollMarks(): void {
@@ -447,137 +531,102 @@ class LogLoader {
     return this.producers;
   }
 
-  /**
-   * A segment can begin while a truncation has not cut the file before it yet. It stays empty until then. So the last
-   * segment with records is recovered if it reaches into the next one, even below the recovery point.
-   */
-  private *recoveryStart(): ReadSteps<Offset> {
-    const { recoveryPoint, logStartOffset } = this.options;
-    const start = max64(recoveryPoint, logStartOffset);
-    const last = this.segments.all.findLast(({ writtenBytes }) => writtenBytes > 0);
-    const next = last && this.segments.higher(last.baseOffset);
-    if (last === undefined || next === undefined || next.baseOffset > start) return start;
-    const { nextOffset } = yield* last.nextOffsetSteps();
-    return nextOffset > next.baseOffset ? last.baseOffset : start;
-  }
-
-  /** Recovers the segments that contain `from` or follow it, and truncates the log after the last valid batch. */
-  private *recover(from: Offset): ReadSteps<void> {
-    const { config } = this.options;
+  /** Recovers the segments that contain `recoveryPoint` or follow it. */
+  private *recover(recoveryPoint: Offset): ReadSteps<void> {
+    const { options, segments, facts, recordedEnd } = this;
+    const { damage: watch } = this.environment;
     const producers = this.producers!;
-    const unflushed = this.segments.all.filter(
-      (segment, slot, all) =>
-        segment.baseOffset >= from || all[slot + 1] === undefined || all[slot + 1]!.baseOffset > from,
-    );
+    const unflushed = segments.overlapping(max64(recoveryPoint, options.logStartOffset), INT64_MAX);
     const first = unflushed[0];
+    this.recoveredFrom = min64(recoveryPoint, this.recoveredFrom ?? recoveryPoint);
     if (first === undefined) return;
-    // The rebuilt indexes must be fsynced before a later start may trust them. A lower recovery point ensures that.
-    this.recoveredFrom = min64(this.recoveredFrom, first.baseOffset);
     yield* producers.loadSteps(this.logStart(), first.baseOffset);
-    yield* replaySteps(producers, this.segments, first.baseOffset);
+    yield* replaySteps(producers, segments, first.baseOffset);
 
-    let expected: Offset = first.baseOffset;
-    let gaps = this.options.isCompacted === true || allowsGaps(config);
-    let cut = false;
+    const recorded = facts?.unsyncedFrom ?? max64(options.recoveryPoint, facts?.syncedOffset ?? 0);
+    const syncedOffset = max64(recorded, options.logStartOffset);
+    const isClean = options.hadCleanShutdown && facts?.unsyncedFrom === undefined;
+    const hasCopies = !options.isFuture && watch?.mayRepair() === true && this.hasCopies;
+    const checkpoint = max64(recorded, options.highWatermark ?? 0);
+    const last = unflushed.findLast(({ writtenBytes }) => writtenBytes > 0) ?? first;
     const learner = this.epochLearner();
+    let lastEpoch = -1;
     for (const segment of unflushed) {
-      // Recently appended records have no gaps, unless they were copied from a compacted log. A gap between two
-      // segments therefore means that a power failure has removed the end of the first one. Where gaps are possible,
-      // only the roll mark shows that.
-      if (cut || segment.baseOffset < expected || (!gaps && segment.baseOffset > expected)) {
-        this.warn('removing a segment that follows a damaged one', {
-          baseOffset: String(segment.baseOffset),
-        });
-        this.drop(segment);
-        cut = true;
-        continue;
-      }
-      this.options.onRecovery?.(segment);
-      if (segment.baseOffset > expected) this.recoveredGapsEnd = segment.baseOffset;
+      options.onRecovery?.(segment);
       producers.updateMapEndOffset(segment.baseOffset);
       if (segment !== first) producers.takeSnapshot();
-      expected = segment.baseOffset;
-      const end = this.segments.higher(segment.baseOffset)?.baseOffset;
-      let movedEnd: Offset | undefined;
-      const take = (batch: RecordBatch, position?: number, successor?: Offset): boolean => {
-        const isLast = end === undefined && (successor === undefined || successor < batch.nextOffset);
-        movedEnd = isLast && position !== undefined ? this.endBeforeMove(batch, expected, gaps) : undefined;
-        if (movedEnd !== undefined || !segment.canHold(batch.lastOffset)) return false;
-        const isUnsynced = position !== undefined && batch.baseOffset >= this.options.recoveryPoint;
-        if (isUnsynced && hasTornEpoch(batch, position, learner.lastSeen)) return false;
-        if (batch.baseOffset !== expected) gaps = true;
-        expected = batch.nextOffset;
+      const { hasLostEnd, rollMark, writtenBytes } = segment;
+      const nextBase = segments.higher(segment.baseOffset)?.baseOffset;
+      const isLast = segment.baseOffset >= last.baseOffset;
+      let cut: DamagedRange | undefined;
+      const take = (batch: RecordBatch): boolean => {
+        const epoch = batch.partitionLeaderEpoch;
+        const mayBeTorn = epoch < lastEpoch && epoch !== -1 && batch.baseOffset >= syncedOffset;
+        if (mayBeTorn && (hasCopies || watch === undefined)) return false;
+        lastEpoch = epoch;
         learner.take(batch);
         updateProducerState(producers, batch, segment);
         return true;
       };
-      const ends = () => ({ nextSegmentOffset: end, endBeforeMove: movedEnd });
-      const pass = this.damagePasser(segment, ends, take, offset => {
-        expected = offset;
-      });
-      const bytesCut = yield* segment.recover(config.indexIntervalBytes, end, take, pass);
-      if (bytesCut > 0) {
-        cut = true;
-        this.warn('a segment was truncated after its last valid batch', {
-          path: segment.log.path,
-          bytesCut,
-          validBytes: segment.writtenBytes,
-          nextOffset: String(expected),
-        });
+      const keeps = (range: DamagedRange): boolean => {
+        const isTail = isLast && range.endPosition === writtenBytes;
+        const hasValidBatch = !isTail || range.kind === 'offset' || range.kind === 'epoch';
+        const hasOffsets = range.firstOffset < range.endOffset;
+        const isUnsynced = range.endOffset > syncedOffset && (isTail || (hasOffsets && !isClean));
+        if (watch === undefined || (isUnsynced && !(hasCopies && hasValidBatch && hasOffsets))) {
+          cut = range;
+          return false;
+        }
+        if (hasOffsets) segment.noteUndecided(producers.firstUndecidedOffset);
+        this.register(segment, range, 'start', isUnsynced);
+        lastEpoch = -1;
+        return true;
+      };
+      const { indexIntervalBytes } = options.config;
+      const endOffset = nextBase ?? recordedEnd;
+      const end = yield* recoverSegment(segment, { indexIntervalBytes, endOffset, checkpoint, take, keeps });
+      if (cut === undefined && nextBase !== undefined && end.offset < nextBase) {
+        // The metadata log has no gaps. An empty segment behind a gap is left from a log that was being emptied.
+        const isShort =
+          (rollMark?.bytes ?? 0) > writtenBytes || watch === undefined || (isLast && !this.mayBeCompacted);
+        if (hasLostEnd || (isShort && nextBase > syncedOffset)) keeps(lostEnd(end, nextBase));
       }
-      if (segment.rollMark !== undefined && segment.rollMark.bytes !== segment.writtenBytes) cut = true;
-      producers.updateMapEndOffset(expected);
+      if (cut !== undefined) yield* this.setAsideTail(segment, cut);
+      segment.finishRecovery(end.position);
+      producers.updateMapEndOffset(end.offset);
+      this.endBehindDamage = segment.damage.length > 0 ? end.offset : undefined;
+      if (cut !== undefined) break;
     }
-    // The removed segments must not come back behind new records.
-    if (unflushed.at(-1)!.deleted) this.environment.disk.syncDirectorySync(this.options.directory);
     learner.finish();
-    if (this.segments.active.damage.length > 0) this.endBehindDamage = expected;
-    if (cut) this.reportCut(expected);
   }
 
-  private endBeforeMove(batch: RecordBatch, expected: Offset, hasGaps: boolean): Offset | undefined {
-    const { recoveryPoint, highWatermark = 0, shape } = this.options;
-    if (this.environment.damage === undefined) return undefined;
-    const mayHaveGaps = hasGaps || shape === undefined || expected < shape.gapsEnd;
-    return endBeforeMove(batch, expected, { recoveryPoint, highWatermark }, mayHaveGaps);
+  /** The later segments go first: after a crash in between, nothing would show the hole before them. */
+  private *setAsideTail(segment: LogSegment, cut: DamagedRange): ReadSteps<void> {
+    const { environment, options, segments } = this;
+    const renamed = this.setAside(segments.all.filter(each => each.baseOffset > segment.baseOffset));
+    if (environment.damage !== undefined)
+      yield* setAsideFrom(environment, { ...options, segments }, { ...cut, segment }, renamed);
+    this.warn('a segment was truncated after its last valid batch', {
+      path: segment.log.path,
+      bytesCut: segment.writtenBytes - cut.position,
+      validBytes: cut.position,
+      nextOffset: String(cut.firstOffset),
+    });
+    const message =
+      'a recovery has cut committed records that were not whole: they are lost unless another replica has them';
+    this.reportLoss(message, cut.firstOffset, options.highWatermark ?? 0);
   }
 
-  /** Returns the `pass` of {@link LogSegment.recover}. `skipTo` gets the offset behind damage that is kept. */
-  private damagePasser(
-    segment: LogSegment,
-    ends: () => Pick<Recovery, 'nextSegmentOffset' | 'endBeforeMove'>,
-    take: (batch: RecordBatch) => void,
-    skipTo: (offset: Offset) => void,
-  ): (bad: ScanPlace) => ReadSteps<ScanPlace | undefined> {
-    const { environment, producers } = this;
-    const { recoveryPoint, highWatermark = 0 } = this.options;
-    const foundMs = this.nowMs();
-    let rereadPosition: number | undefined;
-    return function* (bad) {
-      if (environment.damage === undefined) return undefined;
-      const verdict = yield* judgeInRecovery(segment, bad, { recoveryPoint, highWatermark, ...ends() });
-      if (verdict === 'cut' || (verdict === 'sound' && rereadPosition === bad.position)) return undefined;
-      rereadPosition = bad.position;
-      if (verdict === 'sound') return bad;
-      const { range, batch, mayHideMarker } = verdict;
-      if (mayHideMarker) segment.noteUndecided(producers!.firstUndecidedOffset);
-      segment.damage = [...segment.damage, { ...range, segment, foundBy: 'start', foundMs }];
-      if (batch !== undefined) take(batch);
-      skipTo(range.endOffset);
-      return { position: range.endPosition, offset: range.endOffset };
-    };
-  }
-
-  private reportCut(endOffset: Offset): void {
-    const { topicPartition, highWatermark = 0, isFuture } = this.options;
-    if (endOffset >= highWatermark || isFuture) return;
-    const { topic, partition } = topicPartition;
+  private reportLoss(message: string, from: Offset, to: Offset): void {
+    const { topicPartition, isFuture } = this.options;
+    if (from >= to || isFuture) return;
+    const evidence = { ...topicPartition, firstOffset: String(from), lastOffset: String(sub64(to, 1)) };
     logHealing(
       this.environment.logger,
       'damage',
-      { type: 'topic', name: topic },
-      'a recovery has cut committed records that were not whole: they are lost unless another replica has them',
-      { topic, partition, firstOffset: String(endOffset), lastOffset: String(sub64(highWatermark, 1)) },
+      { type: 'topic', name: topicPartition.topic },
+      message,
+      evidence,
     );
   }
 
@@ -592,7 +641,8 @@ class LogLoader {
       return { nextOffset: max64(this.options.logStartOffset, 0), lastEpoch: undefined };
     const { hadCleanShutdown, recoveryPoint } = this.options;
     // A clean stop leaves the recovery point at the log end offset.
-    const knownEnd = hadCleanShutdown ? recoveryPoint : undefined;
+    const knownEnd =
+      hadCleanShutdown && this.recoveredFrom === undefined ? (this.recordedEnd ?? recoveryPoint) : undefined;
     for (let retry = false; ; retry = true) {
       if (this.endBehindDamage !== undefined)
         return { nextOffset: this.endBehindDamage, lastEpoch: undefined };
@@ -620,15 +670,17 @@ class LogLoader {
     }
   }
 
-  /** Registers the damage of the last segment, if the log needs no recovery for it: see {@link damageBeforeEnd}. */
+  /**
+   * Registers the corruption of the last segment, if that still ends where a clean stop has left it. The stored
+   * transactions and producers are right then, and a recovery would rebuild them without the corrupt batches.
+   */
   private *keepsDamageBefore(knownEnd: Offset): ReadSteps<boolean> {
-    if (this.environment.damage === undefined || !this.producers!.snapshotOffsets.includes(knownEnd))
-      return false;
-    const segment = this.segments.active;
-    const ranges = yield* damageBeforeEnd(segment, knownEnd);
-    if (ranges === undefined) return false;
-    const foundMs = this.nowMs();
-    segment.damage = ranges.map(range => ({ ...range, segment, foundBy: 'load', foundMs }));
+    if (this.environment.damage === undefined) return false;
+    const { active } = this.segments;
+    const { ranges, next } = yield* judgeSegment(active, knownEnd);
+    const reachesEnd = ranges.at(-1)?.endPosition !== next.position && next.offset === knownEnd;
+    if (!reachesEnd && this.recordedEnd === undefined) return false;
+    for (const range of ranges) this.register(active, range, 'load');
     return true;
   }
 

@@ -1,6 +1,6 @@
 import { INT64_MAX, type Offset } from '../../common/base/int64.ts';
 import type { RecordBatch } from '../../common/record/record-batch.ts';
-import { judgeSteps } from './damage/segment-check.ts';
+import { judgeSegment } from './damage/segment-check.ts';
 import type { BatchVisitor } from './segment/batch-scanner.ts';
 import type { LogSegment, SegmentCutPoint } from './segment/log-segment.ts';
 import type { LogSegments } from './segment/log-segments.ts';
@@ -110,25 +110,16 @@ function* replaySegment(
     if (outcome === 'stopped' && !isInDoubt) return;
     if (rereadPosition === takenPosition) {
       onBadBytes();
-      start = yield* positionBehindFault(segment, position, segmentEndOffset);
+      const { ranges } = yield* judgeSegment(segment, segmentEndOffset, {
+        position,
+        offset: segment.baseOffset,
+      });
+      start = ranges[0]?.endPosition ?? segment.writtenBytes;
     } else {
       // The length of the batch before may have been the wrong part.
       rereadPosition = takenPosition;
       start = Math.max(start, takenPosition);
     }
     isInDoubt = false;
-  }
-}
-
-/** The position of the first sound batch behind the bad bytes at `position`, or the end of the segment. */
-function* positionBehindFault(segment: LogSegment, position: number, endOffset: Offset): ReadSteps<number> {
-  const end = segment.writtenBytes;
-  const file = segment.log.pin();
-  try {
-    const log = { file, end, endOffset, epochAt: () => undefined };
-    const { ranges } = yield* judgeSteps(log, { position, offset: segment.baseOffset }, position + 1);
-    return ranges[0]?.endPosition ?? end;
-  } finally {
-    segment.log.unpin();
   }
 }

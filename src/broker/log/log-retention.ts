@@ -1,6 +1,5 @@
 import { diff64, type Offset } from '../../common/base/int64.ts';
 import type { LogConfig } from '../../common/config/topic/log-config.ts';
-import type { LogDamage } from './damage/log-damage.ts';
 import type { LogSegment } from './segment/log-segment.ts';
 import type { LogSegments } from './segment/log-segments.ts';
 
@@ -8,7 +7,6 @@ import type { LogSegments } from './segment/log-segments.ts';
 export interface RetainedLog {
   readonly segments: LogSegments;
   readonly config: LogConfig;
-  readonly damage: LogDamage;
   readonly dueOffset: Offset;
   readonly logStartOffset: Offset;
   readonly stagedEndOffset: Offset;
@@ -53,7 +51,7 @@ export function deletableSegments(
     // Damaged or lost records may be newer than the sound ones, and the other replicas would delete their copies.
     // If no records follow, they count from the first doubt, since a copy can give a file any time.
     const isLast = next === undefined || next.baseOffset === log.stagedEndOffset;
-    const isDoubted = mayLackRecords(log, segment, next);
+    const isDoubted = mayLackRecords(segment);
     if (isDoubted && !doubtedMs.has(segment)) doubtedMs.set(segment, nowMs);
     const isAgeless =
       looksOld &&
@@ -80,13 +78,10 @@ export function deletableSegments(
   return deletable;
 }
 
-function mayLackRecords({ damage }: RetainedLog, segment: LogSegment, next: LogSegment | undefined): boolean {
-  if (segment.damage.some(({ firstOffset, endOffset }) => firstOffset < endOffset)) return true;
-  const { loadedEnd } = segment.indexes;
-  if (loadedEnd === 'damaged') return true;
-  // After an append this process has seen the last timestamps itself.
-  if (loadedEnd === undefined || next === undefined || segment.lastStagedMs !== undefined) return false;
-  return loadedEnd < next.baseOffset && damage.gaps.mustReachNext(segment);
+function mayLackRecords({ damage, indexes }: LogSegment): boolean {
+  return (
+    indexes.loadedEnd === 'damaged' || damage.some(({ firstOffset, endOffset }) => firstOffset < endOffset)
+  );
 }
 
 function isOfTheFuture({ stagedBytes, indexes }: LogSegment, nowMs: number): boolean {

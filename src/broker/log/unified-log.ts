@@ -20,6 +20,7 @@ import { LogCutter, type StartCause, type StartMove } from './log-cutter.ts';
 import type { LogDirectoryState, LogEnvironment } from './log-environment.ts';
 import { allowsGaps, type LoadedLog } from './log-loader.ts';
 import { ListOffsetsTimestamp, type TimestampAndOffset } from './read/log-offset-lookup.ts';
+import { LogManifest } from './log-manifest.ts';
 import { LogOffsets } from './log-offsets.ts';
 import { LogQueries } from './read/log-queries.ts';
 import { LogRoller } from './log-roller.ts';
@@ -86,6 +87,7 @@ export class UnifiedLog implements LocalLogOwner {
   readonly leaderEpochCache: LeaderEpochFileCache;
   readonly producerState: ProducerStateManager;
   readonly damage: LogDamage;
+  readonly manifest: LogManifest;
   readonly removals: RemovalHistory;
   listener: LogOffsetsListener | undefined;
   /** Set while the topic has `delivery.delay.ms`. */
@@ -129,8 +131,9 @@ export class UnifiedLog implements LocalLogOwner {
     this.segments = loaded.segments;
     this.leaderEpochCache = loaded.leaderEpochCache;
     this.producerState = loaded.producerState;
-    this.damage = new LogDamage(environment, this, loaded.gapsEnd);
+    this.damage = new LogDamage(environment, this);
     this.local = new LocalLog(environment, dir, loaded, this);
+    this.manifest = new LogManifest(environment, this.local, this.damage, loaded.facts);
     this.removals = new RemovalHistory(environment.disk, this.local);
     if (loaded.hasRemovalCheckpoint) this.removals.load(environment.logger);
     this.checkpointedRecoveryPoint = loaded.recoveryPoint;
@@ -139,8 +142,11 @@ export class UnifiedLog implements LocalLogOwner {
     this.appender = new LogAppender(environment, this, this.local, this.roller);
     this.cutter = new LogCutter(environment, this, this.local, this.offsets, this.roller);
     this.queries = new LogQueries(environment, this, this.local, this.offsets);
-    for (const offset of loaded.suspects) this.damage.suspectAt(offset);
+    for (const [segment, foundBy] of loaded.suspects)
+      this.damage.suspect(segment, segment.writtenBytes, foundBy);
     this.damage.suspectReplayed();
+    const lowered = this.manifest.truncateTo(loaded.nextOffset);
+    if (lowered !== undefined) this.holdAppends(lowered);
     this.updateDelay();
   }
 
@@ -391,6 +397,7 @@ export class UnifiedLog implements LocalLogOwner {
     isolation: FetchIsolation = 'highWatermark',
   ): TimestampAndOffset | undefined | Promise<TimestampAndOffset | undefined> {
     const { LATEST, EARLIEST, EARLIEST_LOCAL } = ListOffsetsTimestamp;
+    if (target !== LATEST) this.forgetRemovedSegments();
     const isLocal = !this.isTiered || target === LATEST || target === EARLIEST || target === EARLIEST_LOCAL;
     return (isLocal ? this.queries : this.tier).fetchOffsetByTimestamp(target, isolation);
   }
@@ -512,7 +519,13 @@ export class UnifiedLog implements LocalLogOwner {
    */
   deleteOldSegments(): number {
     this.dropRemotePartIfUntiered();
+    this.forgetRemovedSegments();
     return this.cutter.deleteOldSegments();
+  }
+
+  /** Lets the log start behind its oldest segments, if another program has removed their files. Never throws. */
+  forgetRemovedSegments(): void {
+    if (this.environment.damage !== undefined) this.cutter.forgetRemovedSegments();
   }
 
   /** The offset below which retention may delete now, if the records below `due` are beyond it: see `RetentionHolds`. */
@@ -619,7 +632,7 @@ export class UnifiedLog implements LocalLogOwner {
     if (localLogStartOffset === this.logStartOffset || this.life < 0 || this.isOffline) return;
     if (config.remoteStorageEnable || config.unreadableKeys.includes('remote.storage.enable')) return;
     if (!config.remoteDeleteOnDisable && this.checkpointedStartOffset !== undefined) return;
-    this.cutter.maybeIncrementLogStartOffset(localLogStartOffset, 'remote.storage.enable=false');
+    this.cutter.maybeIncrementLogStartOffset(localLogStartOffset, 'remote.storage.enable=false', 'removal');
   }
 
   // Compaction.
@@ -733,6 +746,7 @@ export class UnifiedLog implements LocalLogOwner {
       await local.settled();
       await local.flushWithIndexes();
       if (local.logEndOffset > 0) await local.persistBesideSegments();
+      if (this.manifest.isNeeded) await this.manifest.write();
       this.dir.onDisk(() => this.persistEnd());
     }
     local.closeFiles();
@@ -749,6 +763,7 @@ export class UnifiedLog implements LocalLogOwner {
     this.local.persistIndexes();
     if (this.local.logEndOffset > 0) this.leaderEpochCache.persist();
     this.producerState.takeSnapshot();
+    this.manifest.writeAtClose();
   }
 
   // Moving to another log directory.

@@ -361,6 +361,9 @@ export class BrokerServer {
       remoteOf: log => this.tier?.remoteOf(log),
       scrubConfig: () => scrubConfigOf(dynamicConfig.current),
       mayRepair: () => dynamicConfig.current.boolean('healing.repair.enable'),
+      hasCopies: ({ topic, partition }) =>
+        this.tierConfig !== undefined ||
+        this.metadata().topics.partition(topic, partition)?.replicas.length !== 1,
       cleanerConfig: () => cleanerConfigOf(dynamicConfig.current),
       onLogDirFailure: (logDir, error, remaining) => this.onLogDirFailure(logDir, error, remaining),
     });

@@ -130,9 +130,9 @@ export const logMutants: readonly Mutant[] = [
   },
   {
     name: 'damaged-end-is-kept',
-    description: 'Recovery does not look at what is in a segment.',
+    description: 'Recovery does not truncate a torn write.',
     caughtBy: ['S2', 'S1', 'R1', 'protocol', 'exit', 'X10'],
-    apply: () => patch(LogSegment, 'recover', () => () => 0),
+    apply: () => patch(LogSegment, 'finishRecovery', () => () => {}),
   },
   {
     name: 'fsync-left-out',

@@ -1,6 +1,7 @@
 import type { Timers } from '../../../common/runtime/runtime.ts';
 import { Sleepers } from '../../../common/runtime/waits.ts';
 import type { Damage } from '../segment/log-segment.ts';
+import type { TopicPartition } from '../topic-partition.ts';
 
 interface WatchedLog {
   readonly logDirectory: string;
@@ -19,13 +20,20 @@ export class DamageWatch<Log extends WatchedLog> {
   readonly sleepers: Sleepers;
   /** `healing.repair.enable` */
   readonly mayRepair: () => boolean;
+  /** Whether another replica, a tier or a backup may have the records of a partition. */
+  readonly hasCopies: (partition: TopicPartition) => boolean;
   /** The bytes that all checks have judged. */
   checkedBytes = 0;
   isStopped = false;
   private readonly damaged = new Set<Log>();
   private readonly listeners = new Set<DamageListener<Log>>();
 
-  constructor(timers: Timers, mayRepair: () => boolean = () => true) {
+  constructor(
+    timers: Timers,
+    mayRepair: () => boolean = () => true,
+    hasCopies = (_: TopicPartition) => false,
+  ) {
+    this.hasCopies = hasCopies;
     this.mayRepair = mayRepair;
     this.sleepers = new Sleepers(timers);
   }

@@ -14,12 +14,13 @@ export interface DamagedLog {
   readonly leaderEpochCache: LeaderEpochFileCache;
   readonly producerState: ProducerStateManager;
   readonly cleanerCheckpoint: Offset | undefined;
-  readonly mayBeCompacted: boolean;
   readonly logStartOffset: Offset;
   readonly stagedEndOffset: Offset;
   readonly life: number;
   readonly isOffline: boolean;
   readonly isDiskSlow: boolean;
   readonly damage: { readonly all: readonly Damage[] };
+  readonly manifest: { write(): Promise<void> };
+  forgetRemovedSegments(): void;
   storageError(error: unknown): unknown;
 }

@@ -11,9 +11,7 @@ import type { Damage, LogSegment } from '../segment/log-segment.ts';
 import type { DamageSink } from './damage-watch.ts';
 import { runNow } from '../segment/read-steps.ts';
 import type { DamagedLog } from './damaged-log.ts';
-import { epochBeforeFlip } from './epoch-learner.ts';
 import { type CheckPlace, hasOddEpoch, type Judgement } from './segment-check.ts';
-import { SegmentGaps } from './segment-gaps.ts';
 import { probeDisk, SegmentInspection } from './segment-inspection.ts';
 import type { TransactionAudit } from './transaction-audit.ts';
 
@@ -39,7 +37,6 @@ export type CheckPace = (bytes: number) => Promise<boolean>;
  * Without a `DamageWatch` in the environment, as for the metadata log, nothing is checked or registered.
  */
 export class LogDamage {
-  readonly gaps: SegmentGaps;
   private readonly environment: LogEnvironment;
   private readonly log: DamagedLog;
   /** The damage that the listeners were told of. */
@@ -50,8 +47,7 @@ export class LogDamage {
   /** Monotonic clock, ms. */
   private recheckAtMs = 0;
 
-  constructor(environment: LogEnvironment, log: DamagedLog, gapsEnd: Offset) {
-    this.gaps = new SegmentGaps(log, gapsEnd, environment.damage !== undefined);
+  constructor(environment: LogEnvironment, log: DamagedLog) {
     this.environment = environment;
     this.log = log;
   }
@@ -61,6 +57,14 @@ export class LogDamage {
     if (this.announced.length === 0) return this.announced;
     const segments = new Set(this.announced.map(({ segment }) => segment));
     return [...segments].flatMap(segment => (this.isInLog(segment) ? segment.damage : []));
+  }
+
+  /**
+   * The first offset of the first unknown range that a recovery has found in unsynced bytes. Possibly no replica has
+   * those records, so nothing may be appended until the range is filled, or the log is truncated there.
+   */
+  get unsyncedFrom(): Offset | undefined {
+    return this.all.find(each => each.isUnsynced && each.endOffset > this.log.logStartOffset)?.firstOffset;
   }
 
   /** Whether damage has records that a client may ask for. */
@@ -111,6 +115,12 @@ export class LogDamage {
     return [...segment.damage, this.suspects?.get(segment)].some(each => each?.foundBy === 'start');
   }
 
+  /** The finder of the corruption or suspicion in `segment`; `start` if that is one of them. */
+  finderOf(segment: LogSegment): DamageFinder | undefined {
+    if (this.hasMisledTransactions(segment)) return 'start';
+    return (segment.damage[0] ?? this.suspects?.get(segment))?.foundBy;
+  }
+
   /** The segments that wait for a check, with their finders. */
   get suspected(): { segment: LogSegment; foundBy: DamageFinder }[] {
     return [...(this.suspects ?? [])].map(([segment, { foundBy }]) => ({ segment, foundBy }));
@@ -122,24 +132,11 @@ export class LogDamage {
     if (foundBy === 'start')
       segment.damage = segment.damage.map(each => (each.foundBy === foundBy ? each : { ...each, foundBy }));
     if (segment.damage.some(each => each.position <= position && position < each.endPosition)) return;
+    if (foundBy === 'read') this.log.forgetRemovedSegments();
     segment.recentChecks.clear();
     this.suspects ??= new Map();
     if (foundBy === 'start' || !this.suspects.has(segment)) this.suspects.set(segment, { position, foundBy });
     this.tend();
-  }
-
-  /** For a reader that finds `offset` in no batch of `segment`. Throws CORRUPT_MESSAGE if that is a loss. */
-  checkGap(segment: LogSegment, offset: Offset): void {
-    const { log } = this;
-    const end = log.segments.endOf(segment, log.stagedEndOffset);
-    if (offset >= end || segment.deleted || segment.writtenBytes < segment.stagedBytes) return;
-    if (!this.gaps.mustReachNext(segment)) return;
-    if (this.overlapping(segment.baseOffset, end).at(-1)?.endOffset !== end)
-      this.suspect(segment, segment.writtenBytes, 'read');
-    throw new KafkaError(
-      Errors.CORRUPT_MESSAGE,
-      `the offsets ${offset} to ${sub64(end, 1)} are lost on this disk`,
-    );
   }
 
   /** As {@link suspect}, for the segment with `offset`. */
@@ -152,21 +149,20 @@ export class LogDamage {
   suspectReplayed(): void {
     for (const segment of this.log.segments.all)
       if (segment.hasMisledReplay) this.suspect(segment, segment.writtenBytes, 'start');
-    // Known damage may now hide a marker, and `scrub-checkpoint` must say so before a crash.
-    const hiding = this.all.find(({ segment }) => this.mayHideMarker(segment));
-    if (hiding !== undefined) this.environment.damage?.announce(this.log, hiding, 'found');
+    // Known damage may now hide a marker, and the manifest must say so before a crash.
+    if (this.all.length > 0) void this.log.manifest.write();
   }
 
   /**
    * Takes the partition's current leader epoch. A start cannot judge the epoch of the log's last batch. If only that
-   * batch has a higher epoch, it is damaged, and its entry is corrected.
+   * batch has a higher epoch, it is damaged, and its entry is removed.
    */
   onLeaderEpoch(leaderEpoch: LeaderEpoch): void {
     const { leaderEpochCache: epochs, segments, stagedEndOffset, isOffline } = this.log;
     const { latest } = epochs;
     const before = epochs.entries.at(-2)?.epoch ?? 0;
     if (latest === undefined || latest.epoch <= leaderEpoch || before > leaderEpoch || isOffline) return;
-    const { epoch, startOffset } = latest;
+    const { startOffset } = latest;
     const segment = segments.floor(startOffset);
     let isAlone = false;
     try {
@@ -179,14 +175,13 @@ export class LogDamage {
     }
     if (!isAlone) return;
     epochs.truncateFromEnd(startOffset);
-    epochs.assign(epochBeforeFlip(epoch, before, leaderEpoch), startOffset);
     this.suspectAt(startOffset);
   }
 
   /** Whether `batch` contradicts the recorded leader epochs, and no check has found those to be at fault. */
   doubtsEpochOf(batch: RecordBatch, segment: LogSegment): boolean {
     if (this.environment.damage === undefined || segment.hasOddEpochs) return false;
-    return hasOddEpoch(batch, this);
+    return hasOddEpoch(batch, this) && this.environment.damage.hasCopies(this.log.topicPartition);
   }
 
   /** Takes `runs` of `source` into the recorded leader epochs, if repairs are on. Returns whether any changed. */
@@ -275,8 +270,6 @@ export class LogDamage {
       if (!inspection.isOutdated) await audit?.take(slice.steps).catch(onAuditError);
       place = slice.next;
     } while (place.position < inspection.end);
-    const end = this.log.segments.endOf(segment, inspection.endOffset);
-    if (place.offset === end && !inspection.isOutdated) this.gaps.onWhole(segment);
     await audit?.finish(segment, place.offset, () => inspection.isOutdated).catch(onAuditError);
     return [...segment.damage];
   }
@@ -294,10 +287,11 @@ export class LogDamage {
     foundBy: DamageFinder,
   ): Promise<Judgement | undefined> {
     const judgement = await inspection.judge(from, until);
+    if (judgement?.next.position === inspection.end) this.log.forgetRemovedSegments();
     if (judgement === undefined || inspection.isOutdated) return undefined;
     const { next, hasOddEpochs } = judgement;
     const isAtEnd = next.position === inspection.end;
-    const atEnd = isAtEnd ? inspection.faultAtEnd(judgement, this.gaps.mustReachNext(segment)) : undefined;
+    const atEnd = isAtEnd ? inspection.faultAtEnd(judgement) : undefined;
     const ranges = atEnd === undefined ? judgement.ranges : [...judgement.ranges, atEnd];
     segment.hasOddEpochs ||= hasOddEpochs;
     this.correctEpochs(judgement.trueEpochs, 'the batches of this log');
@@ -327,6 +321,7 @@ export class LogDamage {
       segment,
       foundBy: known?.foundBy ?? (segment.hasMisledReplay ? 'start' : foundBy),
       foundMs,
+      isUnsynced: known?.isUnsynced,
     };
   }
 
@@ -339,6 +334,7 @@ export class LogDamage {
     const lacks = (list: readonly Damage[], damage: Damage): boolean =>
       !list.some(each => each.segment === damage.segment && isSameRange(each, damage));
     this.announced = now;
+    if (now.length !== before.length || now.some(each => lacks(before, each))) void log.manifest.write();
     for (const damage of before.filter(each => lacks(now, each))) watch.announce(log, damage, 'cleared');
     for (const damage of now.filter(each => lacks(before, each))) {
       this.report(damage);

@@ -5,7 +5,7 @@ import type { LogDirectoryState, LogEnvironment } from '../log-environment.ts';
 import { logDirectoryName, SCRUB_CHECKPOINT } from '../log-file-names.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
-import { formatScrubState, parseScrubState, type ScrubState, type Suspect } from './scrub-checkpoint.ts';
+import { formatScrubState, readScrubState, type ScrubState } from './scrub-checkpoint.ts';
 import { TransactionAudit } from './transaction-audit.ts';
 
 /** A start has more urgent reads. */
@@ -28,8 +28,7 @@ export interface ScrubConfig {
 
 /**
  * Checks all segments of one log directory in passes, log by log in the order of their names. `scrub-checkpoint` has the
- * place of the pass, so that a broker which is restarted often still reaches every segment. It also lists the damaged
- * segments, which a start checks at once.
+ * place of the pass, so that a broker which is restarted often still reaches every segment.
  */
 export class LogScrubber {
   readonly directory: LogDirectoryState;
@@ -67,15 +66,8 @@ export class LogScrubber {
   start(): void {
     const { logger } = this.environment;
     const logDir = this.directory.path;
-    try {
-      this.load();
-    } catch (error) {
-      logger.warn('a checkpoint is corrupt and is treated as empty', { reason: String(error) });
-    }
-    this.environment.damage?.listen(log => {
-      if (log.logDirectory === logDir && !this.isOver) void this.save();
-    });
-    if (this.logs().some(log => log.damage.all.length > 0)) void this.save();
+    this.state = readScrubState(this.environment, logDir);
+    this.savedText = this.state.suspects.length > 0 ? '' : formatScrubState(this.state);
     this.run().catch(error => logger.error('a log directory is not checked any more', { logDir, error }));
   }
 
@@ -94,28 +86,13 @@ export class LogScrubber {
     return this.isStopped || this.directory.isOffline;
   }
 
-  private load(): void {
-    const { disk } = this.environment;
-    if (disk.statSync(this.file.path) === undefined) return;
-    this.savedText = disk.readFileSync(this.file.path).toString('latin1');
-    this.state = parseScrubState(this.savedText);
-    if (this.state.suspects.length === 0) return;
-    const logs = new Map(this.logs().map(log => [nameOf(log), log]));
-    for (const { log: name, baseOffset, foundBy, undecidedOffset } of this.state.suspects) {
-      const log = logs.get(name);
-      const segment = log?.segments.floor(baseOffset);
-      segment?.noteUndecided(undecidedOffset);
-      if (segment !== undefined) log!.damage.suspect(segment, 0, foundBy);
-    }
-  }
-
   /** Never rejects. */
   private async save(): Promise<void> {
     if (this.directory.isOffline) return;
     this.savedMs = this.environment.runtime.clock.monotonicMs();
     try {
       await this.file.replace(() => {
-        const text = formatScrubState({ ...this.state, suspects: this.logs().flatMap(suspectsOf) });
+        const text = formatScrubState(this.state);
         if (text === this.savedText) return undefined;
         const onReplaced = (): void => {
           this.savedText = text;
@@ -198,17 +175,4 @@ export class LogScrubber {
 
 function nameOf(log: UnifiedLog): string {
   return logDirectoryName(log.topicPartition);
-}
-
-function suspectsOf(log: UnifiedLog): Suspect[] {
-  const { all, suspected } = log.damage;
-  const finders = new Map<LogSegment, Suspect['foundBy']>();
-  for (const { segment, foundBy } of [...all, ...suspected])
-    if (finders.get(segment) !== 'start') finders.set(segment, foundBy);
-  return [...finders].map(([{ baseOffset, undecidedOffset }, foundBy]) => ({
-    log: nameOf(log),
-    baseOffset,
-    foundBy,
-    undecidedOffset,
-  }));
 }

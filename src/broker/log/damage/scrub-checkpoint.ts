@@ -1,4 +1,6 @@
 import { type Offset, parseInt64 } from '../../../common/base/int64.ts';
+import type { LogEnvironment } from '../log-environment.ts';
+import { SCRUB_CHECKPOINT } from '../log-file-names.ts';
 import { DAMAGE_FINDERS, type DamageFinder } from '../segment/damaged-range.ts';
 
 /** A segment of a log directory. `log` is `topic-partition`. */
@@ -15,11 +17,11 @@ export interface ScrubState {
   completedMs?: number | undefined;
   /** The segment with which the latest pass continues; `undefined` if that pass is complete. */
   next?: SegmentName | undefined;
-  /** The segments with damage, or with a suspicion of it. */
+  /** The corrupt segments that an earlier release has listed. They move to the manifests. */
   suspects: readonly Suspect[];
 }
 
-export interface Suspect extends SegmentName {
+interface Suspect extends SegmentName {
   readonly foundBy: DamageFinder;
   /** See `LogSegment.undecidedOffset`. */
   readonly undecidedOffset?: Offset | undefined;
@@ -30,18 +32,27 @@ export interface Suspect extends SegmentName {
  *
  *     started <ms> | completed <ms> | next <log> <base offset> | suspect <log> <base offset> <finder> [<undecided>]
  */
-export function formatScrubState({ startedMs, completedMs, next, suspects }: ScrubState): string {
+export function formatScrubState({ startedMs, completedMs, next }: ScrubState): string {
   const lines = ['0'];
   if (startedMs !== undefined) lines.push(`started ${startedMs}`);
   if (completedMs !== undefined) lines.push(`completed ${completedMs}`);
   if (next !== undefined) lines.push(`next ${next.log} ${next.baseOffset}`);
-  for (const { log, baseOffset, foundBy, undecidedOffset = '' } of suspects)
-    lines.push(`suspect ${log} ${baseOffset} ${foundBy} ${undecidedOffset}`.trimEnd());
   return `${lines.join('\n')}\n`;
 }
 
+/** A file that cannot be read counts as empty. */
+export function readScrubState({ disk, logger }: LogEnvironment, logDirectory: string): ScrubState {
+  const path = `${logDirectory}/${SCRUB_CHECKPOINT}`;
+  try {
+    if (disk.statSync(path) !== undefined) return parseScrubState(disk.readFileSync(path).toString('latin1'));
+  } catch (error) {
+    logger.warn('a checkpoint is corrupt and is treated as empty', { reason: String(error) });
+  }
+  return { suspects: [] };
+}
+
 /** Ignores lines that it does not understand: without them more is read, and nothing is lost. */
-export function parseScrubState(text: string): ScrubState {
+function parseScrubState(text: string): ScrubState {
   const state: ScrubState = { suspects: [] };
   const [version, ...lines] = text.split('\n');
   for (const line of version === '0' ? lines : []) {

@@ -14,7 +14,7 @@ import { firstOffsetOf, isLegacyMagic, storedBatchAt } from '../../../common/rec
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
 import { addToRuns, type EpochRun } from '../leader-epoch-file-cache.ts';
 import { type DamagedRange, type DamageKind, isFramed } from '../segment/damaged-range.ts';
-import type { ScanPlace } from '../segment/log-segment.ts';
+import type { LogSegment, ScanPlace } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
 import { FileWindow } from './file-window.ts';
 import { noteSteps, type TransactionStep } from './transaction-steps.ts';
@@ -37,6 +37,8 @@ export interface CheckedLog {
   readonly endOffset: Offset;
   /** The leader epoch that the log has recorded for an offset; `undefined` if it is not known. */
   epochAt(offset: Offset): LeaderEpoch | undefined;
+  /** No other copy exists, so a valid batch is served whatever its leader epoch is. */
+  readonly isOnlyCopy?: boolean;
 }
 
 /** The start of a segment, or the end of a sound batch. */
@@ -72,6 +74,21 @@ export function* judgeSteps(log: CheckedLog, from: CheckPlace, until: number): R
     return yield* new Judge(log, window, Math.min(until, log.end)).run(from);
   } finally {
     window.release();
+  }
+}
+
+/** As {@link judgeSteps}, without leader epochs: for the range that begins at `place`, or else the whole segment. */
+export function* judgeSegment(
+  segment: LogSegment,
+  endOffset: Offset,
+  place?: ScanPlace,
+): ReadSteps<Judgement> {
+  const log = { file: segment.log.pin(), end: segment.writtenBytes, endOffset, epochAt: () => undefined };
+  try {
+    const until = place === undefined ? log.end : place.position + 1;
+    return yield* judgeSteps(log, place ?? { position: 0, offset: segment.baseOffset }, until);
+  } finally {
+    segment.log.unpin();
   }
 }
 
@@ -141,7 +158,7 @@ class Judge {
       const isAlone = isOdd && oddEpoch === undefined && !isNextOdd;
       if (!isInOrder) {
         note({ kind: 'offset', evidence: `the base offset ${baseOffset} contradicts the batches around it` });
-      } else if (isAlone) {
+      } else if (isAlone && log.isOnlyCopy !== true) {
         const epochs = `${epoch}, not ${log.epochAt(baseOffset)}`;
         note({ kind: 'epoch', evidence: `the batch at offset ${baseOffset} has the leader epoch ${epochs}` });
       } else {

@@ -3,7 +3,7 @@ import type { Offset } from '../../../common/base/int64.ts';
 import type { DiskError, DiskFile } from '../../../common/runtime/runtime.ts';
 import { isDiskError, type LogEnvironment } from '../log-environment.ts';
 import { PARTITION_METADATA } from '../log-file-names.ts';
-import { type DamagedRange, isSameRange } from '../segment/damaged-range.ts';
+import { type DamagedRange, isSameRange, lostEnd } from '../segment/damaged-range.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { DamageSink } from './damage-watch.ts';
 import type { DamagedLog } from './damaged-log.ts';
@@ -21,7 +21,6 @@ const WRITE_POLL_MS = 10;
 export class SegmentInspection {
   readonly end: number;
   readonly endOffset: Offset;
-  private readonly isClosed: boolean;
   private readonly environment: LogEnvironment;
   private readonly watch: DamageSink;
   private readonly log: DamagedLog;
@@ -37,7 +36,6 @@ export class SegmentInspection {
     // Only the staged end is known both as a position and as an offset.
     this.end = segment.stagedBytes;
     this.endOffset = log.segments.endOf(segment, log.stagedEndOffset);
-    this.isClosed = segment !== log.segments.active;
     this.life = log.life;
     this.truncations = segment.truncations;
   }
@@ -68,13 +66,11 @@ export class SegmentInspection {
     }
   }
 
-  /** The damage without bytes, for a judgement that has reached the end. `mustBeWhole`: see `SegmentGaps`. */
-  faultAtEnd({ ranges, next }: Judgement, mustBeWhole: boolean): DamagedRange | undefined {
+  /** The damage without bytes, for a judgement that has reached the end. */
+  faultAtEnd({ ranges, next }: Judgement): DamagedRange | undefined {
     const { end, endOffset, segment } = this;
     if (ranges.at(-1)?.endPosition === end) return undefined;
-    const fault = { position: end, endPosition: end, endOffset, kind: 'missing' } as const;
-    if (this.isClosed && mustBeWhole && next.offset < endOffset)
-      return { ...fault, firstOffset: next.offset, evidence: 'no segment has these offsets any more' };
+    if (segment.hasLostEnd && next.offset < endOffset) return lostEnd(next, endOffset);
     const { path, isOpen, diskState } = segment.log;
     if (end === 0 || !isOpen || diskState.defers) return undefined;
     try {
@@ -82,7 +78,11 @@ export class SegmentInspection {
     } catch {
       return undefined;
     }
-    return { ...fault, firstOffset: endOffset, evidence: 'the file was removed while it is open' };
+    return {
+      ...lostEnd(next, endOffset),
+      firstOffset: endOffset,
+      evidence: 'the file was removed while it is open',
+    };
   }
 
   private async judgeUntilAgreed(from: CheckPlace, until: number): Promise<Judgement | undefined> {
@@ -114,7 +114,8 @@ export class SegmentInspection {
     if (end === 0) return { ranges: [], next: from, hasOddEpochs: false, trueEpochs: [], steps: [] };
     const logFile = this.segment.log;
     const epochAt = (offset: Offset) => log.leaderEpochCache.epochForOffset(offset);
-    const steps = judgeSteps({ file: logFile.pin(), end, endOffset, epochAt }, from, until);
+    const isOnlyCopy = !this.watch.hasCopies(log.topicPartition);
+    const steps = judgeSteps({ file: logFile.pin(), end, endOffset, epochAt, isOnlyCopy }, from, until);
     try {
       let step = steps.next();
       while (step.done !== true) {

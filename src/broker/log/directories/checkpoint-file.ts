@@ -75,8 +75,6 @@ export type AddOffset = (topicPartition: TopicPartition, offset: Offset) => void
  */
 export class OffsetCheckpointFile {
   readonly path: string;
-  /** Whether the file had a checksum when it was read. If not, another program has written it, or it is empty. */
-  hadChecksum = false;
   private readonly disk: Disk;
   private readonly isOptional: boolean;
   private readonly file: ReplacedFile;
@@ -105,8 +103,8 @@ export class OffsetCheckpointFile {
   readEntries(): [key: string, offset: Offset][] {
     const entries: [string, Offset][] = [];
     const lines = CheckpointFile.read(this.disk, this.path) ?? [];
-    this.hadChecksum = lines.at(-1)?.startsWith(`${CHECKSUM_TOPIC} `) === true;
-    if (this.hadChecksum && lines.pop() !== checksumEntry(Buffer.from([...lines, ''].join('\n'))))
+    const hasChecksum = lines.at(-1)?.startsWith(`${CHECKSUM_TOPIC} `) === true;
+    if (hasChecksum && lines.pop() !== checksumEntry(Buffer.from([...lines, ''].join('\n'))))
       throw new CorruptCheckpointError(this.path, 'its checksum is wrong');
     for (const line of lines) {
       const [topic, partition, text, ...rest] = line.trim().split(/\s+/);

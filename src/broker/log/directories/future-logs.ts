@@ -145,6 +145,7 @@ export class FutureLogs {
     const path = `${target.path}/${logDirectoryName(topicPartition)}`;
     const swap = (): UnifiedLog => {
       future.removals.copyNow(current.removals);
+      future.manifest.keptStart = current.manifest.keptStart;
       future.closeNow();
       disk.renameSync(future.directory, path);
       disk.syncDirectorySync(target.path);

@@ -1,6 +1,7 @@
 import { min64 } from '../../../common/base/int64.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { readScrubState } from '../damage/scrub-checkpoint.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { parseLogDirectoryName } from '../log-file-names.ts';
@@ -37,6 +38,7 @@ export async function loadLogDirectory(
   const offsets = directory.readOffsets();
   const { recoveryPoints, logStartOffsets, highWatermarks, cleanerOffsets } = offsets;
   const lossEpochs = directory.readLossEpochs();
+  const { suspects } = readScrubState(environment, directory.path);
   const unsynced: UnifiedLog[] = [];
   let loaded = 0;
   const isOver = runtime.turns.loads.begin();
@@ -73,7 +75,7 @@ export async function loadLogDirectory(
       remoteStart: environment.tier && (isStartGiven ? 'given' : 'epochs'),
       isCompacted: cleanerOffsets.has(key) || directory.hasLostCleanerOffsets,
       onRecovery: segment => reportProgress(segment, entries.length - slot),
-      shape: directory.shapeOf(topicPartition, offsets),
+      suspects: suspects.filter(({ log }) => log === entry.name),
     };
     const content = await loadIfSupported(environment, options, found);
     if (content === undefined) {

@@ -1,4 +1,4 @@
-import { INT64_MAX, parseInt64, type BrokerEpoch, type Offset } from '../../../common/base/int64.ts';
+import { parseInt64, type BrokerEpoch, type Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { Disk, DiskLock } from '../../../common/runtime/runtime.ts';
 import { CorruptCheckpointError, OffsetCheckpointFile, type AddOffset } from './checkpoint-file.ts';
@@ -14,7 +14,6 @@ import {
   LOSS_EPOCH_CHECKPOINT,
   RECOVERY_POINT_CHECKPOINT,
 } from '../log-file-names.ts';
-import type { LogShape } from '../log-loader.ts';
 import { ReplacedFile } from '../disk/replaced-file.ts';
 import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
 import type { UnifiedLog } from '../unified-log.ts';
@@ -26,11 +25,6 @@ export interface CheckpointedOffsets {
   readonly highWatermarks: ReadonlyMap<string, Offset>;
   /** The offset up to which each log was compacted. */
   readonly cleanerOffsets: ReadonlyMap<string, Offset>;
-}
-
-/** The topic under which the checkpoint of the recovery points has a field of a {@link LogShape}, unless that is 0. */
-function shapeEntry(field: keyof LogShape, { topic, partition }: TopicPartition): TopicPartition {
-  return { topic: `#${field}/${topic}`, partition };
 }
 
 /** Calls `visit` for each log of a log directory, in as many turns of the event loop as that takes. */
@@ -152,15 +146,6 @@ export class LogDirectory {
     };
   }
 
-  /** Another program drops the shapes with the checksum, so they never outlive its changes of a log. */
-  shapeOf(topicPartition: TopicPartition, { recoveryPoints }: CheckpointedOffsets): LogShape | undefined {
-    if (!this.recoveryPoints.hadChecksum || !recoveryPoints.has(topicPartitionKey(topicPartition)))
-      return undefined;
-    const read = (field: keyof LogShape): Offset =>
-      recoveryPoints.get(topicPartitionKey(shapeEntry(field, topicPartition))) ?? 0;
-    return { firstOffset: read('firstOffset'), gapsEnd: read('gapsEnd') };
-  }
-
   /** Returns `UnifiedLog.lossEpochs` by {@link topicPartitionKey}. A file that cannot be read counts as empty. */
   readLossEpochs(): Map<string, number[]> {
     const epochs = new Map<string, number[]>();
@@ -184,7 +169,6 @@ export class LogDirectory {
   ): void {
     for (const offset of lossEpochs) this.lossEpochs.keep({ topicPartition, offset });
     if (!this.hadCleanShutdown) this.hasUnrecoveredLog = true;
-    this.recoveryPoints.keep({ topicPartition: shapeEntry('gapsEnd', topicPartition), offset: INT64_MAX });
     for (const kind of Object.keys(offsets) as (keyof CheckpointedOffsets)[]) {
       const offset = offsets[kind].get(topicPartitionKey(topicPartition));
       if (offset !== undefined) this[kind].keep({ topicPartition, offset });
@@ -210,7 +194,6 @@ export class LogDirectory {
       if (recoveryPoint < log.checkpointedRecoveryPoint) lowered.push([log, recoveryPoint]);
       else log.checkpointedRecoveryPoint = recoveryPoint;
       add(topicPartition, recoveryPoint);
-      addShape(log, add);
     };
     return this.write(this.recoveryPoints, addEntries, () => {
       for (const [log, offset] of lowered) log.checkpointedRecoveryPoint = offset;
@@ -290,13 +273,4 @@ export class LogDirectory {
     this.lock?.release();
     this.lock = undefined;
   }
-}
-
-function addShape(log: UnifiedLog, add: AddOffset): void {
-  const { topicPartition, segments, damage, cleanerCheckpoint, stagedEndOffset } = log;
-  const firstOffset = segments.first!.baseOffset;
-  // The gaps of compaction must stay known if the cleaner checkpoint gets lost.
-  const gapsEnd = cleanerCheckpoint === undefined ? damage.gaps.end : stagedEndOffset;
-  if (firstOffset > 0) add(shapeEntry('firstOffset', topicPartition), firstOffset);
-  if (gapsEnd > firstOffset) add(shapeEntry('gapsEnd', topicPartition), gapsEnd);
 }

@@ -99,6 +99,8 @@ export interface LogManagerOptions extends DescriptorLimits {
   readonly scrubConfig?: () => ScrubConfig;
   /** Returns the current `healing.repair.enable`. Default: true. */
   readonly mayRepair?: () => boolean;
+  /** See `DamageWatch.hasCopies`. Default: false. */
+  readonly hasCopies?: (partition: TopicPartition) => boolean;
   /**
    * Called when a log directory fails. `remaining` is the number of working log directories; at 0 the broker must stop.
    */
@@ -110,6 +112,7 @@ const CLOSES_AT_ONCE = 8;
 const SLOW_LOG_PERIOD_MS = 60_000;
 /** The interval between checks of the free space. Other processes write to the disk too. */
 const SPACE_CHECK_MS = 1_000;
+const REMOVAL_CHECK_MS = 3_000;
 
 /** All logs of a broker, in one or more log directories. */
 export class LogManager {
@@ -149,7 +152,7 @@ export class LogManager {
     const tailCacheBytes = options.tailCacheBytes ?? runtime.memory.tailCache.limitBytes;
     const disk = new DirectoryLanes(runtime, options.logDirs, options);
     this.disk = disk;
-    this.damage = new DamageWatch(runtime.timers, options.mayRepair);
+    this.damage = new DamageWatch(runtime.timers, options.mayRepair, options.hasCopies);
     this.environment = {
       damage: this.damage,
       runtime,
@@ -573,6 +576,14 @@ export class LogManager {
     const { directories, options, scheduler } = this;
     directories.checkSpace();
     scheduler.every(SPACE_CHECK_MS, () => directories.checkSpace());
+    // A segment that an operator has removed takes up its space for as long as it is open.
+    scheduler.repeat(REMOVAL_CHECK_MS, async () => {
+      const logs = directories.online.flatMap(({ space, path }) =>
+        space.isLow ? this.registry.currentIn(path) : [],
+      );
+      await this.runtime.turns.background.each(logs, log => log.forgetRemovedSegments());
+      return REMOVAL_CHECK_MS;
+    });
     scheduler.every(options.flushSchedulerIntervalMs, () => void this.flushDirtyLogs());
     scheduler.every(options.flushOffsetCheckpointMs ?? 60_000, () => {
       void directories.checkpoint('writeRecoveryPoints');

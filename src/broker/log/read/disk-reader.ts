@@ -163,7 +163,6 @@ export class DiskReader {
       if (records !== undefined) return records;
       // After a compaction the next segment is not the one that followed when the read was planned.
       if (segment.replaced) return EMPTY;
-      this.context.damage.checkGap(segment, read.startOffset);
       const next = this.segments.higher(segment.baseOffset);
       if (next === undefined) return EMPTY;
       segment = next;

@@ -39,7 +39,6 @@ export class LogReader {
   private readonly segments: LogSegments;
   private readonly tail: TailCacheOfLog;
   private readonly disk: DiskReader;
-  private readonly damage: LogDamage;
   /** The number of calls of {@link forgetPlaces}. */
   private changes = 0;
 
@@ -54,7 +53,6 @@ export class LogReader {
     this.directory = directory;
     this.segments = segments;
     this.tail = tail;
-    this.damage = damage;
     this.disk = new DiskReader(environment, directory, segments, logEndOffset, damage);
   }
 
@@ -113,13 +111,12 @@ export class LogReader {
 
   private planCold(limits: ReadLimits, search: AbortedSearch | undefined): FetchDataInfo {
     const { startOffset, maxBytes } = limits;
-    const { segments, damage } = this;
+    const { segments } = this;
     const hinted = this.disk.hintFor(startOffset);
     let segment = hinted?.segment ?? segments.floor(startOffset);
     if (segment === undefined)
       throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, `no segment holds offset ${startOffset}`);
-    while (segment.writtenBytes === 0 && segment !== segments.active) {
-      damage.checkGap(segment, startOffset);
+    while (segment.writtenBytes === 0 && segment !== segments.active && !segment.hasLostEnd) {
       segment = segments.higher(segment.baseOffset)!;
     }
     const position = hinted?.position ?? this.quickly(segment.indexes.floorSteps(startOffset));
@@ -127,8 +124,7 @@ export class LogReader {
     const mayGoOn =
       hinted === undefined &&
       segment !== segments.active &&
-      startOffset > (segment.indexes.offsets.last?.offset ?? segment.baseOffset) &&
-      !damage.gaps.mustReachNext(segment);
+      startOffset > (segment.indexes.offsets.last?.offset ?? segment.baseOffset);
     const sizeInBytes = mayGoOn ? maxBytes : Math.min(maxBytes, segment.writtenBytes - (position ?? 0));
     const read: ColdRead = { limits, segment, position, search, aborted: [] };
     const slice = new ColdSlice(

@@ -23,6 +23,8 @@ export function damageIn(
   reason: string,
 ): KafkaError {
   damage.suspect(segment, position, 'read');
+  if (segment.deleted && reason === SHORTER_FILE)
+    return new KafkaError(Errors.OFFSET_OUT_OF_RANGE, 'the segment was removed');
   logger.error('a segment contains damaged data', { path: segment.log.path, position, reason });
   return new KafkaError(Errors.CORRUPT_MESSAGE, `a batch on disk is damaged: ${reason}`);
 }

@@ -29,6 +29,13 @@ export interface DamagedRange {
   readonly evidence: string;
 }
 
+/** The range for a closed segment whose batches end at `end`, and have reached `endOffset` before. */
+export function lostEnd(end: { position: number; offset: Offset }, endOffset: Offset): DamagedRange {
+  const { position, offset: firstOffset } = end;
+  const evidence = 'no segment has these offsets any more';
+  return { position, endPosition: position, firstOffset, endOffset, kind: 'missing', evidence };
+}
+
 /** Whether a reader that follows the lengths of the batches gets through a range of this kind. */
 export function isFramed(kind: DamageKind): boolean {
   return kind === 'checksum' || kind === 'offset' || kind === 'epoch';

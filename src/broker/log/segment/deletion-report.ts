@@ -1,3 +1,6 @@
+import { logHealing } from '../../../common/base/healing.ts';
+import { type Offset, sub64 } from '../../../common/base/int64.ts';
+import type { TopicPartition } from '../topic-partition.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { LogSegment } from './log-segment.ts';
 
@@ -25,4 +28,20 @@ export function reportDeletion(
     lastSegment: segments.at(-1)!.baseOffset,
     bytes,
   });
+}
+
+/** Warns that another program has removed the segments with the offsets [`from`, `to`). */
+export function reportRemovedStart(
+  logger: Logger,
+  partition: TopicPartition,
+  from: Offset,
+  to: Offset,
+): void {
+  logHealing(
+    logger,
+    'repair',
+    { type: 'topic', name: partition.topic },
+    'the oldest segments were removed by hand: this replica starts later, and other replicas keep their records',
+    { ...partition, firstOffset: String(from), lastOffset: String(sub64(to, 1)) },
+  );
 }

@@ -56,6 +56,8 @@ export interface Damage extends DamagedRange {
   readonly foundBy: DamageFinder;
   /** Wall clock, ms. */
   readonly foundMs: number;
+  /** See `LogDamage.unsyncedFrom`. */
+  readonly isUnsynced?: boolean | undefined;
 }
 
 /** A border between batches. `offset` is the lowest base offset that the batch at `position` may have. */
@@ -69,8 +71,6 @@ export interface SegmentCutPoint {
   /** The new log end offset. */
   readonly offset: Offset;
   readonly position: number;
-  /** Set if the batches before `position` end below `offset`: the offset after them. */
-  readonly gapFrom?: Offset;
 }
 
 /**
@@ -120,8 +120,6 @@ export class LogSegment {
    * marker, so the producer state and the transaction indexes may give it the outcome of the producer's next one.
    */
   undecidedOffset: Offset | undefined;
-  /** A check has found no gap between the last batch and the next segment. */
-  endsWithoutGap = false;
   readonly recentChecks = new RecentChecks();
   /** The size that the .log had at its roll, and the file whose name records it: see {@link markRoll}. */
   rollMark: { readonly bytes: number; readonly file: LogFile } | undefined;
@@ -151,6 +149,12 @@ export class LogSegment {
     // The answers of an earlier process may still be unread.
     this.sentBytes = files.logBytes;
     this.indexes = new SegmentIndexes(environment, prefix, files, this);
+  }
+
+  /** Whether the offsets between the last batch and the next segment are lost. Any other gap is in order. */
+  get hasLostEnd(): boolean {
+    const last = this.damage.at(-1);
+    return last?.kind === 'missing' && last.firstOffset < last.endOffset;
   }
 
   /** Lowers {@link undecidedOffset} to `offset`, if a transaction is open. */
@@ -247,7 +251,7 @@ export class LogSegment {
   }
 
   /** Adds a batch to the indexes. */
-  private index(batch: RecordBatch, position: number, size: number, indexIntervalBytes: number): void {
+  index(batch: RecordBatch, position: number, size: number, indexIntervalBytes: number): void {
     if (position === 0) this.firstBatchTimestampMs = batch.maxTimestamp;
     this.indexes.add(batch, position, size, indexIntervalBytes);
   }
@@ -314,13 +318,11 @@ export class LogSegment {
     const entry = below !== undefined && below.position >= (damage?.endPosition ?? 0) ? below : undefined;
     const order = new OffsetOrder(damage?.endOffset ?? this.baseOffset);
     let doubted: SegmentCutPoint | undefined;
-    let gapFrom = order.expected;
     const from = entry?.position ?? damage?.endPosition ?? 0;
     const to = this.damage.find(({ position }) => position >= from)?.position ?? this.writtenBytes;
     const { outcome, position } = yield* this.scanSteps(from, to, (batch, at, successor) => {
       const lowest = entry === undefined ? order.expected : max64(order.expected, add64(entry.offset, 1));
       const isSound = order.accept(batch, successor ?? end);
-      if (isSound && batch.lastOffset < offset) gapFrom = order.expected;
       if (at === entry?.position) return true;
       // Only its epoch shows that a batch has moved down within a gap.
       const isMoved =
@@ -334,8 +336,7 @@ export class LogSegment {
     });
     // Bytes that are no batch go too, and the records below `offset` that they may have held.
     const isUnframed = outcome === 'malformed' || outcome === 'incomplete';
-    const cut = doubted ?? { offset: isUnframed ? min64(offset, order.expected) : offset, position };
-    return gapFrom < cut.offset ? { ...cut, gapFrom } : cut;
+    return doubted ?? { offset: isUnframed ? min64(offset, order.expected) : offset, position };
   }
 
   /**
@@ -370,38 +371,16 @@ export class LogSegment {
 
   // Changing.
 
-  /**
-   * Reads and checks all batches, rebuilds the indexes, and cuts the .log after the last valid batch. Each valid batch
-   * is passed to `take`, which may refuse it, and must if {@link canHold} does. At a bad one `pass` returns the place
-   * to go on from, or `undefined` for a cut. Returns the number of bytes cut. `end` is the base offset of the next
-   * segment. Only for a log that is still being opened.
-   */
-  *recover(
-    indexIntervalBytes: number,
-    end: Offset | undefined,
-    take: BatchVisitor,
-    pass: (bad: ScanPlace) => ReadSteps<ScanPlace | undefined>,
-  ): ReadSteps<number> {
+  /** Empties the indexes, which a recovery fills with {@link index}. Only for a log that is still being opened. */
+  beginRecovery(): void {
     this.indexes.reset();
     this.firstBatchTimestampMs = undefined;
     this.damage = [];
-    let validBytes = 0;
-    for (let place: ScanPlace | undefined = { position: 0, offset: this.baseOffset }; place !== undefined; ) {
-      let offset: Offset = place.offset;
-      const order = new OffsetOrder(offset);
-      const visit: BatchVisitor = (batch, position, successor) => {
-        if (!isConsistent(batch) || !order.accept(batch, successor ?? end)) return false;
-        if (!batch.isValid() || !take(batch, position, successor)) return false;
-        this.index(batch, position, batch.sizeInBytes, indexIntervalBytes);
-        this.indexes.persistIfDue();
-        offset = order.expected;
-        return true;
-      };
-      validBytes = (yield* this.scanSteps(place.position, this.writtenBytes, visit)).position;
-      place = validBytes < this.writtenBytes ? yield* pass({ position: validBytes, offset }) : undefined;
-    }
-    const truncated = this.writtenBytes - validBytes;
-    if (truncated > 0) {
+  }
+
+  /** Truncates the .log to `validBytes`, and writes the indexes. */
+  finishRecovery(validBytes: number): void {
+    if (validBytes < this.writtenBytes) {
       this.log.open().truncateSync(validBytes);
       // Otherwise the next power failure could leave these bytes among new ones, where they look like damage.
       this.log.open().syncSync();
@@ -413,7 +392,6 @@ export class LogSegment {
       this.indexes.addMaxTimestamp();
       this.indexes.persist();
     }
-    return truncated;
   }
 
   /**

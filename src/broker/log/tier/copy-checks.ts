@@ -62,7 +62,7 @@ async function scan(
     return !damage.doubtsEpochOf(batch, segment);
   });
   const { outcome, position } = await runInTurns(steps, 0);
-  const lacksEnd = order.expected < nextOffset && damage.gaps.mustReachNext(segment);
+  const lacksEnd = order.expected < nextOffset && segment.hasLostEnd;
   return { badPosition: outcome === 'end' && !lacksEnd ? undefined : position, hasAborts };
 }
 

@@ -263,7 +263,11 @@ export class FetchReader {
         source,
       });
     }
-    const result = resultOf(log, data, fetchOffset >= log.logEndOffset);
+    let result = resultOf(log, data, fetchOffset >= log.logEndOffset);
+    // A follower keeps the records that were removed here by hand, if its log is known to match this one.
+    const { keptStart } = log.manifest;
+    if (keptStart !== undefined && (fetchOffset > log.logStartOffset || partition.isInSync(params.replicaId)))
+      result = { ...result, logStartOffset: min64(keptStart, log.logStartOffset) };
     if (fetchOffset >= log.removals.endOffset && fetchOffset >= (log.cleanerCheckpoint ?? 0)) return result;
     return { removals: removalsOf(log), ...result };
   }

@@ -7,6 +7,7 @@ import { batchOf, DIRECTORY, type OpenedLog, openLog, TP } from '../log-fixture.
 
 export const FIRST_FILE = `${DIRECTORY}/00000000000000000000.log`;
 export const RECORDS = 2;
+export const REPLICATED = { hasCopies: () => true };
 
 export interface FilledLog extends OpenedLog {
   readonly logger: MemoryLogger;
@@ -22,7 +23,7 @@ export async function filledLog(
   options: Partial<LogManagerOptions> = {},
 ): Promise<FilledLog> {
   const logger = new MemoryLogger();
-  const opened = await openLog(config, new ManualRuntime(), options, logger);
+  const opened = await openLog(config, new ManualRuntime(), { ...REPLICATED, ...options }, logger);
   const { log, runtime } = opened;
   log.assignTopicId('4sYNNVlkRVWWN2t2xZ0lpg' as never);
   for (let count = 0; count < batches; count++)
@@ -64,6 +65,6 @@ export async function afterKill(
   runtime.die();
   runtime.disk.crash('keep');
   const logger = new MemoryLogger();
-  const opened = await openLog(log.config, runtime, options, logger);
+  const opened = await openLog(log.config, runtime, { ...REPLICATED, ...options }, logger);
   return { ...opened, log: opened.manager.getOrCreateLog(TP), logger };
 }

@@ -53,7 +53,12 @@ export class Replica {
     more: Partial<LogManagerOptions> = {},
   ): Promise<Replica> {
     const logger = new JournalLogger();
-    const options = { cleanerConfig: () => CLEANER_CONFIG, tailCacheBytes: 0, ...more };
+    const options = {
+      cleanerConfig: () => CLEANER_CONFIG,
+      tailCacheBytes: 0,
+      hasCopies: () => true,
+      ...more,
+    };
     const opened = await openLog(
       { segmentBytes: 2000, indexIntervalBytes: 100, ...config },
       runtime,

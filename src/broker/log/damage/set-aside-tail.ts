@@ -1,0 +1,78 @@
+import { logHealing } from '../../../common/base/healing.ts';
+import type { Offset } from '../../../common/base/int64.ts';
+import type { Disk } from '../../../common/runtime/runtime.ts';
+import { isNoRoom } from '../disk/log-dir-space.ts';
+import type { LogEnvironment } from '../log-environment.ts';
+import type { Damage, LogSegment } from '../segment/log-segment.ts';
+import type { ReadSteps } from '../segment/read-steps.ts';
+import type { DamagedLog } from './damaged-log.ts';
+import { FileWindow, WINDOW_BYTES } from './file-window.ts';
+
+/** A free path for bytes from `offset` on. Apache Kafka ignores such files, and no broker removes them. */
+export function setAsidePath(disk: Disk, directory: string, offset: Offset): string {
+  for (let count = 1; ; count++) {
+    const path = `${directory}/set-aside-${offset}-${count}.bytes`;
+    if (disk.statSync(path) === undefined) return path;
+  }
+}
+
+/**
+ * Copies the end of a log that is about to be truncated at `from`, and logs that. `renamed` are the paths of later
+ * segments that the caller has set aside itself. A full disk does not hold up the truncation. Throws `DiskError`.
+ */
+export function* setAsideFrom(
+  { disk, logger }: LogEnvironment,
+  { segments, directory, topicPartition }: Pick<DamagedLog, 'segments' | 'directory' | 'topicPartition'>,
+  from: Pick<Damage, 'segment' | 'position' | 'firstOffset' | 'evidence'>,
+  renamed: readonly string[] = [],
+): ReadSteps<void> {
+  const setAside: string[] = [];
+  for (const segment of segments.all.slice(segments.all.indexOf(from.segment))) {
+    const [position, offset] =
+      segment === from.segment ? [from.position, from.firstOffset] : [0, segment.baseOffset];
+    const path = setAsidePath(disk, directory, offset);
+    try {
+      if (yield* copySteps(disk, segment, position, path)) setAside.push(path);
+    } catch (error) {
+      if (!isNoRoom(error)) throw error;
+      disk.removeFileSync(path);
+      logger.error('the disk is too full to keep a copy of truncated bytes', {
+        path: segment.log.path,
+        position,
+      });
+    }
+  }
+  if (setAside.push(...renamed) === 0) return;
+  yield () => disk.syncDirectory(directory);
+  logHealing(
+    logger,
+    'repair',
+    { type: 'topic', name: topicPartition.topic },
+    'the end of a log was incomplete, and is truncated: its bytes are set aside, and you may delete them',
+    { ...topicPartition, firstOffset: String(from.firstOffset), evidence: from.evidence, setAside },
+  );
+}
+
+/** Returns `false`, and creates no file, if there are only zeros. Unreadable blocks become zeros. */
+function* copySteps(disk: Disk, segment: LogSegment, from: number, path: string): ReadSteps<boolean> {
+  const end = segment.writtenBytes;
+  if (from >= end) return false;
+  const zeros = Buffer.alloc(Math.min(WINDOW_BYTES, end - from));
+  const window = new FileWindow(segment.log.pin());
+  let copy: ReturnType<Disk['openSync']> | undefined;
+  try {
+    for (let at = from; at < end; at += WINDOW_BYTES) {
+      const bytes = yield* window.bytes(at, Math.min(WINDOW_BYTES, end - at), at);
+      if (bytes === undefined || (copy === undefined && bytes.equals(zeros.subarray(0, bytes.length))))
+        continue;
+      copy ??= disk.openSync(path, 'write');
+      yield async () => void (await copy!.write([bytes], at - from));
+    }
+    yield () => copy?.sync();
+    return copy !== undefined;
+  } finally {
+    copy?.closeSync();
+    window.release();
+    segment.log.unpin();
+  }
+}

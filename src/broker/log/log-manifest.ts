@@ -1,0 +1,150 @@
+import { crc32c } from '../../common/base/bytes/crc32c.ts';
+import { max64, min64, type Offset } from '../../common/base/int64.ts';
+import type { LogDamage } from './damage/log-damage.ts';
+import { unlessFull } from './disk/log-dir-space.ts';
+import { ReplacedFile } from './disk/replaced-file.ts';
+import type { LocalLog } from './local-log.ts';
+import type { LogEnvironment } from './log-environment.ts';
+import { MANIFEST } from './log-file-names.ts';
+import type { DamageFinder } from './segment/damaged-range.ts';
+import type { LogSegment } from './segment/log-segment.ts';
+
+export interface SegmentFacts {
+  readonly baseOffset: Offset;
+  /** The size of the .log, if all of it was synced. */
+  readonly bytes?: number | undefined;
+  /** Set if the segment has corruption, or waits for a check. */
+  readonly foundBy?: DamageFinder | undefined;
+  /** See {@link LogSegment.undecidedOffset}. */
+  readonly undecidedOffset?: Offset | undefined;
+  /** See {@link LogSegment.hasLostEnd}. */
+  readonly hasLostEnd?: boolean | undefined;
+}
+
+export interface LogFacts {
+  /** All records below this offset were synced. If the last segment has `bytes`, it ends here. */
+  readonly syncedOffset: Offset;
+  /** See {@link LogDamage.unsyncedFrom}. */
+  readonly unsyncedFrom?: Offset | undefined;
+  /** See {@link LogManifest.keptStart}. */
+  readonly keptStart?: Offset | undefined;
+  readonly segments: readonly SegmentFacts[];
+}
+
+/** The file has the CRC-32C of the JSON on its first line. An offset beyond 53 bits is a string. */
+function formatFacts(facts: LogFacts): Buffer {
+  const json = JSON.stringify(facts, (_, value) => (typeof value === 'bigint' ? `${value}` : value));
+  return Buffer.from(`${crc32c(Buffer.from(json))}\n${json}`);
+}
+
+/** Returns `undefined` if the checksum is wrong. */
+export function parseFacts(content: Buffer): LogFacts | undefined {
+  const [checksum, json] = content.toString().split('\n');
+  if (!json || checksum !== `${crc32c(Buffer.from(json))}`) return undefined;
+  return JSON.parse(json, (_, value) =>
+    typeof value === 'string' && /^\d+$/.test(value) ? BigInt(value) : value,
+  );
+}
+
+/**
+ * Records the facts about one log that Kafka's files do not show, in the partition's directory. A log without the file
+ * is opened as Kafka would open it. The metadata log has none.
+ */
+export class LogManifest {
+  /**
+   * The log start offset from before an operator removed the oldest segments by hand. Followers are told this one, so
+   * that they keep their copies. It ends when retention or DeleteRecords passes the removed records.
+   */
+  keptStart: Offset | undefined;
+  private readonly environment: LogEnvironment;
+  private readonly log: LocalLog;
+  private readonly damage: LogDamage;
+  private file: ReplacedFile | undefined;
+  private syncedOffset: Offset;
+  /** The checksum of the content of the file. */
+  private stored: number | undefined;
+
+  /** `facts` are the loaded ones, and `stored` is the CRC-32C of their file. */
+  constructor(
+    environment: LogEnvironment,
+    log: LocalLog,
+    damage: LogDamage,
+    facts: Omit<LogFacts, 'segments'> & { readonly stored: number | undefined },
+  ) {
+    this.environment = environment;
+    this.log = log;
+    this.damage = damage;
+    this.syncedOffset = facts.syncedOffset;
+    this.keptStart = facts.keptStart;
+    this.stored = facts.stored;
+  }
+
+  /** Call it before a truncation. New records must not be written at `offset` until the result has resolved. */
+  truncateTo(offset: Offset): Promise<void> | undefined {
+    if (this.syncedOffset <= offset) return undefined;
+    this.syncedOffset = offset;
+    this.log.lowerRecoveryPoint(offset);
+    return this.stored === undefined && this.file === undefined ? undefined : this.write();
+  }
+
+  /** Resolves when the current facts are on disk, the disk is full, or the log directory has failed. */
+  async write(): Promise<void> {
+    const { environment, log } = this;
+    const isDirectoryGone = (): boolean => log.isClosed || log.dir.isOffline;
+    this.file ??= new ReplacedFile(environment.disk, `${log.directory}/${MANIFEST}`);
+    try {
+      await this.file.replace(() => {
+        const content = isDirectoryGone() ? undefined : this.changedContent();
+        const onReplaced = (): void => {
+          this.stored = crc32c(content!);
+        };
+        return content && { content, onReplaced, isDirectoryGone };
+      });
+    } catch (error) {
+      if (!log.isClosed) log.dir.roomError(error);
+    }
+  }
+
+  /** Whether the loss of the file would do harm, so that {@link writeAtClose} is not enough. */
+  get isNeeded(): boolean {
+    return this.keptStart !== undefined || this.damage.all.length + this.damage.suspected.length > 0;
+  }
+
+  /** Writes the file without an fsync, in the turn in which the synced log is closed. Throws `DiskError`. */
+  writeAtClose(): void {
+    this.syncedOffset = this.log.logEndOffset;
+    const content = this.changedContent();
+    if (content === undefined) return;
+    unlessFull(() => {
+      const file = this.environment.disk.openSync(`${this.log.directory}/${MANIFEST}`, 'write');
+      try {
+        file.writeSync([content], 0);
+        file.truncateSync(content.length);
+      } finally {
+        file.closeSync();
+      }
+    });
+  }
+
+  private changedContent(): Buffer | undefined {
+    const { environment, log, damage, keptStart, stored } = this;
+    if (environment.damage === undefined || (log.logEndOffset === 0 && stored === undefined))
+      return undefined;
+    const syncedOffset = min64(max64(this.syncedOffset, log.recoveryPoint), log.stagedEndOffset);
+    this.syncedOffset = syncedOffset;
+    const segments = log.segments.all.map((segment, slot, all) =>
+      this.factsOf(segment, (all[slot + 1]?.baseOffset ?? log.stagedEndOffset) <= syncedOffset),
+    );
+    const content = formatFacts({ syncedOffset, unsyncedFrom: damage.unsyncedFrom, keptStart, segments });
+    return crc32c(content) === stored ? undefined : content;
+  }
+
+  private factsOf(segment: LogSegment, isSynced: boolean): SegmentFacts {
+    const foundBy = this.damage.finderOf(segment);
+    return {
+      baseOffset: segment.baseOffset,
+      bytes: isSynced ? segment.writtenBytes : undefined,
+      ...(foundBy && { foundBy, undecidedOffset: segment.undecidedOffset, hasLostEnd: segment.hasLostEnd }),
+    };
+  }
+}

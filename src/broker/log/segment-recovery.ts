@@ -1,0 +1,90 @@
+import { add64, INT64_MAX, type Offset } from '../../common/base/int64.ts';
+import { OffsetOrder } from '../../common/record/offset-order.ts';
+import { MAGIC_V2, type RecordBatch } from '../../common/record/record-batch.ts';
+import { judgeSegment } from './damage/segment-check.ts';
+import { isConsistent } from './segment/batch-scanner.ts';
+import type { DamagedRange } from './segment/damaged-range.ts';
+import type { LogSegment, ScanPlace } from './segment/log-segment.ts';
+import type { ReadSteps } from './segment/read-steps.ts';
+
+/** The most scans of the same bytes, while a check finds no fault in them. */
+const SCANS_MAX = 3;
+
+export interface SegmentRecovery {
+  readonly indexIntervalBytes: number;
+  /** The offset after the segment, if the next segment or the manifest shows it. */
+  readonly endOffset: Offset | undefined;
+  /** The highest checkpoint of the log. A batch has ended there. */
+  readonly checkpoint: Offset;
+  /** Gets each valid batch. Returns `false` if its leader epoch is out of order. */
+  take(batch: RecordBatch): boolean;
+  /** Returns whether to go on behind a bad range. Its end offset is `INT64_MAX` if nothing shows where it ends. */
+  keeps(range: DamagedRange): boolean;
+}
+
+/** Checks the batches of a segment and rebuilds its indexes. Returns its end, or the start of a range that is not kept. */
+export function* recoverSegment(segment: LogSegment, recovery: SegmentRecovery): ReadSteps<ScanPlace> {
+  const { endOffset = INT64_MAX, checkpoint } = recovery;
+  const size = segment.writtenBytes;
+  let [position, offset] = [0, segment.baseOffset];
+  segment.beginRecovery();
+  for (let scans = 1; position < size; scans++) {
+    const order = new OffsetOrder(offset, endOffset);
+    /** The rest of the range at which the scan stops, for the case that a check finds no fault there. */
+    let refused: Pick<DamagedRange, 'kind' | 'endPosition' | 'endOffset'> = {
+      kind: 'framing',
+      endPosition: size,
+      endOffset,
+    };
+    yield* segment.scanSteps(position, size, (batch, at, successor) => {
+      if (!batch.isValid()) return false;
+      const endPosition = at + batch.sizeInBytes;
+      const lowestEnd = add64(offset, Math.max(0, batch.lastOffsetDelta) + 1);
+      const isConfirmed = lowestEnd === checkpoint && batch.magic === MAGIC_V2;
+      const next = successor ?? recovery.endOffset ?? (isConfirmed ? checkpoint : undefined);
+      const isInOrder = isConsistent(batch) && order.accept(batch, next) && segment.canHold(batch.lastOffset);
+      if (!isInOrder || !recovery.take(batch)) {
+        refused = {
+          kind: isInOrder ? 'epoch' : 'offset',
+          endPosition,
+          endOffset: isInOrder ? order.expected : lowestEnd,
+        };
+        return false;
+      }
+      segment.index(batch, at, batch.sizeInBytes, recovery.indexIntervalBytes);
+      segment.indexes.persistIfDue();
+      position = endPosition;
+      offset = order.expected;
+      scans = 1;
+      return true;
+    });
+    if (position === size) break;
+    const judged = yield* rangeAt(segment, { position, offset }, endOffset);
+    if (judged === undefined && scans < SCANS_MAX) continue;
+    const range = judged ?? {
+      ...refused,
+      position,
+      firstOffset: offset,
+      evidence: 'a batch is out of order',
+    };
+    if (!recovery.keeps(range)) break;
+    [position, offset, scans] = [range.endPosition, range.endOffset, 0];
+  }
+  return { position, offset };
+}
+
+/** Valid batches at the end of a log whose base offsets contradict each other are judged by their lowest possible end. */
+function* rangeAt(
+  segment: LogSegment,
+  place: ScanPlace,
+  endOffset: Offset,
+): ReadSteps<DamagedRange | undefined> {
+  const [range] = (yield* judgeSegment(segment, endOffset, place)).ranges;
+  if (range?.kind !== 'offset' || range.endOffset !== INT64_MAX) return range;
+  let lowestEnd = place.offset;
+  yield* segment.scanSteps(place.position, range.endPosition, batch => {
+    if (batch.isValid()) lowestEnd = add64(lowestEnd, batch.lastOffsetDelta + 1);
+    return true;
+  });
+  return (yield* judgeSegment(segment, lowestEnd, place)).ranges[0];
+}
