@@ -28,7 +28,7 @@ import {
 } from './log-file-names.ts';
 import { replaySteps, updateProducerState } from './log-replay.ts';
 import { type LogFacts, parseFacts, type SegmentFacts } from './log-manifest.ts';
-import { recoverSegment } from './segment-recovery.ts';
+import { confirmedEnd, recoverSegment } from './segment-recovery.ts';
 import { type DamagedRange, type DamageFinder, lostEnd } from './segment/damaged-range.ts';
 import { reportDeletion, reportRemovedStart } from './segment/deletion-report.ts';
 import { LogFile } from './segment/log-file.ts';
@@ -268,7 +268,7 @@ class LogLoader {
 
   private epochLearner(): EpochLearner {
     const recorded = (offset: Offset) =>
-      offset < this.options.recoveryPoint
+      offset < this.options.recoveryPoint && this.hasCopies
         ? this.storedEpochs.findLast(each => each.startOffset <= offset)?.epoch
         : undefined;
     return new EpochLearner(this.epochs, recorded, offset => {
@@ -400,7 +400,7 @@ class LogLoader {
   /**
    * Sets aside each segment whose offsets belong to the one before it. A copy of the directory over an older copy
    * leaves such files, and an interrupted truncation leaves an empty one. The end of a segment is read if it differs from
-   * the manifest. Without a manifest it is read if it may be compacted, or is the last one with records after a crash.
+   * the manifest. Without a manifest it is read if it may be compacted, or may need recovery.
    */
   private *setAsideCovered(): ReadSteps<void> {
     const { segments, options, environment } = this;
@@ -414,21 +414,15 @@ class LogLoader {
       const slot = slots.get(segment.baseOffset) ?? listed.length;
       const { bytes, foundBy } = listed[slot] ?? {};
       const isListed = bytes === segment.writtenBytes && listed[slot + 1]?.baseOffset === next.baseOffset;
-      const mayCover =
-        this.mayBeCompacted || this.facts !== undefined || (segment === last && !options.hadCleanShutdown);
+      const isRecovered =
+        !options.hadCleanShutdown && (segment === last || next.baseOffset > options.recoveryPoint);
+      const mayCover = this.mayBeCompacted || this.facts !== undefined || isRecovered;
       if (!mayCover || (isListed && foundBy === undefined)) continue;
       yield this.pause;
-      const { nextOffset, isOutOfOrder } = yield* segment.nextOffsetSteps(
-        batch => batch.isValid(),
-        next.baseOffset,
-      );
-      // Compaction never merges the last segment, so a base offset that reaches into it needs a second source.
-      const isPossible =
-        nextOffset <= segments.active.baseOffset ||
-        segment === last ||
-        nextOffset === this.facts?.syncedOffset;
-      if (isPossible && !isOutOfOrder)
-        paths.push(...this.setAside(segments.overlapping(next.baseOffset, nextOffset)));
+      const end = yield* confirmedEnd(segments, segment, next);
+      // Compaction never merges the last segment, so an end inside it needs a second source.
+      if (end <= segments.active.baseOffset || segment === last || end === this.facts?.syncedOffset)
+        paths.push(...this.setAside(segments.overlapping(next.baseOffset, end)));
     }
     if (paths.length === 0) return;
     const { topicPartition } = options;
@@ -550,7 +544,8 @@ class LogLoader {
     const checkpoint = max64(recorded, options.highWatermark ?? 0);
     const last = unflushed.findLast(({ writtenBytes }) => writtenBytes > 0) ?? first;
     const learner = this.epochLearner();
-    let lastEpoch = -1;
+    // The epochs of the last two batches. One of them may be too high.
+    let [epochBefore, lastEpoch] = [-1, -1];
     for (const segment of unflushed) {
       options.onRecovery?.(segment);
       producers.updateMapEndOffset(segment.baseOffset);
@@ -561,8 +556,9 @@ class LogLoader {
       let cut: DamagedRange | undefined;
       const take = (batch: RecordBatch): boolean => {
         const epoch = batch.partitionLeaderEpoch;
-        const mayBeTorn = epoch < lastEpoch && epoch !== -1 && batch.baseOffset >= syncedOffset;
+        const mayBeTorn = epoch < Math.min(epochBefore, lastEpoch) && epoch !== -1 && batch.baseOffset >= syncedOffset;
         if (mayBeTorn && (hasCopies || watch === undefined)) return false;
+        epochBefore = lastEpoch === -1 ? epoch : lastEpoch;
         lastEpoch = epoch;
         learner.take(batch);
         updateProducerState(producers, batch, segment);
@@ -650,14 +646,6 @@ class LogLoader {
       const { nextOffset, end, lastEpoch, isOutOfOrder } = yield* active.nextOffsetSteps(undefined, knownEnd);
       if ((end.outcome === 'end' && !isOutOfOrder) || retry)
         return { nextOffset, lastEpoch: lastEpoch ?? (yield* this.lastEpochBehindActive()) };
-      if (end.outcome === 'end' && knownEnd !== undefined && knownEnd >= nextOffset) {
-        this.warn('a base offset near the end of the log is damaged, and reads of it fail', {
-          path: active.log.path,
-        });
-        yield* active.indexes.prepareCutSteps(knownEnd);
-        active.indexes.truncateTo(knownEnd);
-        return { nextOffset: knownEnd, lastEpoch };
-      }
       if (knownEnd !== undefined && (yield* this.keepsDamageBefore(knownEnd)))
         return { nextOffset: knownEnd, lastEpoch: undefined };
       this.warn(
@@ -678,9 +666,15 @@ class LogLoader {
     if (this.environment.damage === undefined) return false;
     const { active } = this.segments;
     const { ranges, next } = yield* judgeSegment(active, knownEnd);
-    const reachesEnd = ranges.at(-1)?.endPosition !== next.position && next.offset === knownEnd;
+    const last = ranges.at(-1);
+    const reachesEnd =
+      last?.endPosition === next.position
+        ? last.kind === 'offset' && last.firstOffset < knownEnd
+        : next.offset === knownEnd;
     if (!reachesEnd && this.recordedEnd === undefined) return false;
     for (const range of ranges) this.register(active, range, 'load');
+    yield* active.indexes.prepareCutSteps(knownEnd);
+    active.indexes.truncateTo(knownEnd);
     return true;
   }
 

@@ -1,10 +1,12 @@
 import { diff64, type Offset } from '../../common/base/int64.ts';
 import type { LogConfig } from '../../common/config/topic/log-config.ts';
+import type { LogDamage } from './damage/log-damage.ts';
 import type { LogSegment } from './segment/log-segment.ts';
 import type { LogSegments } from './segment/log-segments.ts';
 
 /** The log whose old segments are deleted. */
 export interface RetainedLog {
+  readonly damage: LogDamage;
   readonly segments: LogSegments;
   readonly config: LogConfig;
   readonly dueOffset: Offset;

@@ -5,6 +5,7 @@ import { judgeSegment } from './damage/segment-check.ts';
 import { isConsistent } from './segment/batch-scanner.ts';
 import type { DamagedRange } from './segment/damaged-range.ts';
 import type { LogSegment, ScanPlace } from './segment/log-segment.ts';
+import type { LogSegments } from './segment/log-segments.ts';
 import type { ReadSteps } from './segment/read-steps.ts';
 
 /** The most scans of the same bytes, while a check finds no fault in them. */
@@ -87,4 +88,27 @@ function* rangeAt(
     return true;
   });
   return (yield* judgeSegment(segment, lowestEnd, place)).ranges[0];
+}
+
+/**
+ * The offset after the last batch of `segment`. No checksum covers it, so it reaches into later segments only if those
+ * have no other records there. Compaction may have taken records from the batch, or given it a delete horizon.
+ */
+export function* confirmedEnd(segments: LogSegments, segment: LogSegment, next: LogSegment): ReadSteps<Offset> {
+  let own = { crc: 0, count: 0, hasDeleteHorizon: false, baseOffset: segment.baseOffset };
+  const take = (batch: RecordBatch): boolean => {
+    own = { crc: batch.crc, count: batch.count, hasDeleteHorizon: batch.hasDeleteHorizon, baseOffset: batch.baseOffset };
+    return batch.isValid();
+  };
+  const end = yield* segment.nextOffsetSteps(take, next.writtenBytes === 0 ? next.baseOffset : undefined);
+  if (end.isOutOfOrder || end.nextOffset <= next.baseOffset || own.baseOffset < next.baseOffset) return next.baseOffset;
+  const other = segments.floor(own.baseOffset)!;
+  let isConfirmed = true;
+  yield* other.scanSteps(0, other.writtenBytes, batch => {
+    if (batch.nextOffset <= own.baseOffset) return true;
+    const isSame = batch.crc === own.crc || batch.count > own.count || own.hasDeleteHorizon;
+    isConfirmed = batch.baseOffset >= end.nextOffset || (isSame && batch.baseOffset === own.baseOffset && batch.nextOffset === end.nextOffset);
+    return false;
+  });
+  return isConfirmed ? end.nextOffset : next.baseOffset;
 }

@@ -40,7 +40,9 @@ export class EpochLearner {
   private decide(): void {
     const { epoch, startOffset } = this.waiting.shift()!;
     if (epoch !== this.previous) {
-      const recorded = this.recorded(startOffset);
+      const stored = this.recorded(startOffset) ?? -1;
+      // An old copy of the file may lack all epochs of these batches.
+      const recorded = stored >= this.previous && this.epochs.latest !== undefined ? stored : undefined;
       const later = this.waiting.map(each => each.epoch).filter(each => each >= this.previous);
       const fits = later.length > 0 ? epoch <= Math.max(...later) : epoch === (recorded ?? epoch);
       this.previous = Math.max(this.previous, fits ? epoch : (recorded ?? 0));

@@ -52,7 +52,7 @@ export function readScrubState({ disk, logger }: LogEnvironment, logDirectory: s
 }
 
 /** Ignores lines that it does not understand: without them more is read, and nothing is lost. */
-function parseScrubState(text: string): ScrubState {
+export function parseScrubState(text: string): ScrubState {
   const state: ScrubState = { suspects: [] };
   const [version, ...lines] = text.split('\n');
   for (const line of version === '0' ? lines : []) {

@@ -20,6 +20,7 @@ import { type CopiedLog, openCopy } from './segment-copies.ts';
 
 /** The log that a {@link LogTier} belongs to. */
 export interface TieredLog extends CutLog, CopiedLog, RemotelyReadLog {
+  readonly manifest: CutLog['manifest'];
   cleanerCheckpoint: Offset | undefined;
   readonly remote: RemoteLog | undefined;
   readonly isFuture: boolean;

@@ -49,6 +49,7 @@ function recoverFast(disk: MemoryDisk, config: Partial<typeof LOG_CONFIG> = {}) 
     defaultConfig: LOG_CONFIG,
   });
   runtime.turn();
+  for (const path of disk.paths()) if (path.endsWith('.bytes')) disk.removeFileSync(path);
   return loadLog(environment, {
     directory: DIRECTORY,
     topicPartition: TP,
@@ -306,7 +307,7 @@ describe('recovery', () => {
     const { log } = await openLog({ segmentBytes: 2000 }, runtime);
     expect(log.segments.size).toBe(logs.length - 1);
     expect((await readAll(log)).length).toBe(20);
-    expect(runtime.disk.paths().some(path => /swap|deleted/.test(path))).toBe(false);
+    expect(runtime.disk.paths().some(path => /swap|log.deleted/.test(path))).toBe(false);
 
     runtime.disk.setContent(`${logs[0]}.swap`, Buffer.alloc(10));
     runtime.disk.setContent(`${DIRECTORY}/00000000000000000000.log.cleaned`, Buffer.alloc(10));

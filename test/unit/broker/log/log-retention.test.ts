@@ -100,7 +100,7 @@ describe('retention', () => {
     expect((await bytesOf(begun)).length).toBe(size);
     expect(await readAll(log)).toEqual([]);
     runtime.advance(log.config.fileDeleteDelayMs);
-    await expect.poll(() => runtime.disk.paths().filter(path => path.endsWith('.deleted'))).toEqual([]);
+    await expect.poll(() => runtime.disk.paths().filter(path => /\d{20}.*\.deleted$/.test(path))).toEqual([]);
   });
 });
 

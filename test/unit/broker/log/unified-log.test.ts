@@ -359,7 +359,7 @@ describe('UnifiedLog', () => {
     expect(runtime.disk.paths().filter(path => path.endsWith('.log'))).toEqual([
       `${DIRECTORY}/00000000000000000007.log`,
     ]);
-    await expect.poll(() => runtime.disk.paths().filter(path => path.endsWith('.deleted'))).toEqual([]);
+    await expect.poll(() => runtime.disk.paths().filter(path => /\d{20}.*\.deleted$/.test(path))).toEqual([]);
   });
 
   it('deletes all that is too old and goes on at the same offset, also after a crash', async () => {

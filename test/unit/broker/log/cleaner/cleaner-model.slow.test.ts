@@ -57,7 +57,9 @@ async function reopen(runtime: ManualRuntime, mode: CrashMode): Promise<OpenedLo
 }
 
 function leftovers({ disk }: ManualRuntime): string[] {
-  return disk.paths().filter(path => /\.(cleaned|swap|deleted)$/.test(path) && path.startsWith(DIRECTORY));
+  return disk
+    .paths()
+    .filter(path => /\d{20}.*\.(cleaned|swap|deleted)$/.test(path) && path.startsWith(DIRECTORY));
 }
 
 /** Records of a log as they were written, by offset. */

@@ -64,7 +64,7 @@ describe('LogCleaner', () => {
     // Files go after a delay.
     expect(logFiles(opened).filter(name => name.endsWith('.deleted')).length).toBeGreaterThan(10);
     await opened.runtime.pass(5000);
-    expect(logFiles(opened).filter(name => /deleted|swap|cleaned/.test(name))).toEqual([]);
+    expect(logFiles(opened).filter(name => /\d{20}.*(deleted|swap|cleaned)/.test(name))).toEqual([]);
   });
 
   it('puts segments together that have become small', async () => {

@@ -1,10 +1,21 @@
 import { describe, expect, test } from 'vitest';
 import { COMPACT } from '../cleaner/cleaner-fixture.ts';
-import { batchOf, closeManager, markerOf, openLog, readAll } from '../log-fixture.ts';
-import { afterKill, FIRST_FILE, filledLog, finished, flip, pass, rangesOf } from './damage-fixture.ts';
+import { batchOf, closeManager, DIRECTORY, LOG_DIR, markerOf, openLog, readAll } from '../log-fixture.ts';
+import {
+  afterKill,
+  FIRST_FILE,
+  filledLog,
+  finished,
+  flip,
+  pass,
+  REPLICATED,
+  rangesOf,
+} from './damage-fixture.ts';
 
 const cutsOf = ({ entries }: { entries: { message: string; fields: object }[] }) =>
   entries.filter(({ message }) => message.includes('has cut committed')).map(({ fields }) => fields);
+
+const ALONE = { hasCopies: () => false };
 
 describe('a recovery', () => {
   test.each([
@@ -15,8 +26,6 @@ describe('a recovery', () => {
     ['offset', 5, 7, 1],
     ['framing', 5, 11, 2],
     ['framing', 4, 16, 1],
-    ['checksum', 7, 26, 3],
-    ['framing', 7, 9, 0],
     ['offset', 6, 7, 0],
     ['offset', 6, 7, 5],
     ['offset', 7, 7, 0],
@@ -35,12 +44,64 @@ describe('a recovery', () => {
     }
   });
 
-  test('cuts a bad batch above the high watermark without an alarm', async () => {
+  test.each([26, 9])('sets aside an unsynced last batch with a flipped bit in byte %i', async at => {
     const filled = await filledLog(8);
-    filled.log.updateHighWatermark(10);
-    flip(filled.runtime, 5 * filled.size + 70);
-    const { log, logger } = await afterKill(filled);
-    expect([log.logEndOffset, log.damage.all, cutsOf(logger)]).toEqual([10, [], []]);
+    flip(filled.runtime, 7 * filled.size + at);
+    const tail = Buffer.from(filled.runtime.disk.contentOf(FIRST_FILE).subarray(7 * filled.size));
+    const { log, runtime } = await afterKill(filled);
+    expect([log.logEndOffset, runtime.disk.contentOf(`${DIRECTORY}/set-aside-14-1.bytes`)]).toEqual([
+      14,
+      tail,
+    ]);
+  });
+
+  test('leaves an unsynced range to the other copies, also above the high watermark and after a clean stop', async () => {
+    const filled = await filledLog(8, 500);
+    filled.log.updateHighWatermark(2);
+    filled.runtime.disk.damage(FIRST_FILE, 2560, Buffer.alloc(512));
+    const killed = await afterKill(filled);
+    expect([killed.log.logEndOffset, killed.log.damage.unsyncedFrom]).toEqual([16, 4]);
+    await closeManager(killed);
+    const stopped = await openLog({}, filled.runtime, REPLICATED);
+    await pass(stopped.runtime, 3_000);
+    expect([stopped.log.logEndOffset, stopped.log.damage.unsyncedFrom]).toEqual([16, 4]);
+    expect((await afterKill(stopped, ALONE)).log.logEndOffset).toBe(4);
+  });
+
+  test('sets aside the later segments of an only copy, so that a power failure leaves all bytes', async () => {
+    const filled = await filledLog(8);
+    const { runtime, log: before, size } = filled;
+    before.roll();
+    before.appendAsLeader(batchOf(), 4);
+    await finished(runtime, before.flush());
+    await runtime.settle();
+    runtime.disk.removeFileSync(`${DIRECTORY}/.manifest.deleted`);
+    flip(runtime, 5 * size + 70);
+    const bytesIn = (name: RegExp) =>
+      Buffer.concat(
+        runtime.disk.paths().flatMap(path => (name.test(path) ? [runtime.disk.contentOf(path)] : [])),
+      );
+    const whole = bytesIn(/\.log$/);
+    expect((await afterKill(filled, ALONE)).log.logEndOffset).toBe(10);
+    runtime.disk.crash('lose');
+    expect([bytesIn(/\.log$/).length, bytesIn(/\.(log|bytes)$/)]).toEqual([5 * size, whole]);
+  });
+
+  test('truncates a torn write on a disk without room for its copy', async () => {
+    const { runtime, size } = await filledLog(8);
+    flip(runtime, 7 * size + 70);
+    runtime.die();
+    runtime.disk.crash('keep');
+    runtime.disk.fault = (operation, path) =>
+      operation === 'write' && path.endsWith('.bytes') ? { code: 'ENOSPC' } : undefined;
+    expect((await openLog({}, runtime)).log.logEndOffset).toBe(14);
+  });
+
+  test('keeps a committed last batch of 5 MiB with a raised offset', async () => {
+    const filled = await filledLog(1, 2.5 * 2 ** 20, { segmentBytes: 2 ** 24, maxMessageBytes: 2 ** 24 });
+    flip(filled.runtime, 7, 5);
+    const { log } = await afterKill(filled);
+    expect([log.sizeInBytes, rangesOf(log)]).toEqual([filled.size, ['offset 0..2']]);
   });
 
   test('keeps a last batch with a raised offset, and the one that is appended before the next crash', async () => {
@@ -55,19 +116,9 @@ describe('a recovery', () => {
     expect(await readAll(log, 16)).toHaveLength(2);
   });
 
-  test('cuts a last batch that has moved up, if no checkpoint reaches it', async () => {
-    const filled = await filledLog(7);
-    await closeManager(filled);
-    const again = await openLog({}, filled.runtime);
-    again.log.appendAsLeader(batchOf({ count: 2 }), 4);
-    await again.runtime.settle();
-    flip(again.runtime, 7 * filled.size + 7, 5);
-    const { log } = await afterKill(again);
-    expect([log.logEndOffset, log.sizeInBytes]).toEqual([14, 7 * filled.size]);
-  });
-
   test.each([
     ['the log is compacted', COMPACT, 14],
+    ['it was copied from a log that was compacted once', {}, 14],
     ['the high watermark confirms it', {}, 48],
   ])('keeps a last batch behind a gap if %s', async (_, config, highWatermark) => {
     const filled = await filledLog(7, 10, config);
@@ -83,13 +134,16 @@ describe('a recovery', () => {
     expect([log.logEndOffset, rangesOf(log)]).toEqual([48, []]);
   });
 
-  test('cuts at a sector that was never written, and names the committed offsets', async () => {
-    const filled = await filledLog(8, 500);
-    filled.runtime.disk.damage(FIRST_FILE, 2560, Buffer.alloc(512));
-    const { log, logger } = await afterKill(filled);
-    expect(log.logEndOffset).toBe(4);
-    expect(cutsOf(logger)).toMatchObject([{ firstOffset: '4', lastOffset: '15' }]);
-  });
+  test.each([0, 0x5a])(
+    'cuts an only copy at an unsynced sector of %i, and names the committed offsets',
+    async byte => {
+      const filled = await filledLog(8, 500);
+      filled.runtime.disk.damage(FIRST_FILE, 2560, Buffer.alloc(512, byte));
+      const { log, logger } = await afterKill(filled, ALONE);
+      expect(log.logEndOffset).toBe(4);
+      expect(cutsOf(logger)).toMatchObject([{ firstOffset: '4', lastOffset: '15' }]);
+    },
+  );
 
   // The second batch begins `lead` bytes before the end of the first sector, which is written up to `written`.
   test.each([
@@ -97,7 +151,7 @@ describe('a recovery', () => {
     ['the end of a batch, and the leading zeros of the next one', 4, 490],
     ['one bit at the end of a batch', 4, 506],
     ['a leader epoch', 16, 511],
-  ])('cuts at a torn sector that has lost only %s', async (_, lead, written) => {
+  ])('finds a torn sector that has lost only %s', async (_, lead, written) => {
     const filled = await filledLog(0);
     const { log: before, runtime } = filled;
     const overhead = batchOf({ valueBytes: 400 }).length - 400;
@@ -108,7 +162,7 @@ describe('a recovery', () => {
     runtime.disk.damage(FIRST_FILE, written, Buffer.alloc(512 - written));
     const { log } = await afterKill(filled);
     await finished(runtime, log.damage.check(log.segments.active, 'scrub'));
-    expect([log.logEndOffset, rangesOf(log)]).toEqual([written < first.length ? 0 : 1, []]);
+    expect([log.logEndOffset, log.damage.unsyncedFrom]).toEqual([4, written < first.length ? 0 : 1]);
   });
 
   test('cuts a last batch that has lost one bit with the end of its file', async () => {
@@ -126,18 +180,41 @@ describe('a recovery', () => {
     await finished(filled.runtime, filled.log.flush());
     filled.log.updateHighWatermark(10);
     flip(filled.runtime, 5 * filled.size + 70);
-    const { runtime } = await afterKill(filled);
+    const { runtime } = await afterKill(filled, ALONE);
     runtime.disk.crash('lose');
     expect(runtime.disk.contentOf(FIRST_FILE)).toHaveLength(5 * filled.size);
   });
 
-  test('keeps a sector of zeros if it was synced', async () => {
-    const filled = await filledLog(8, 500);
+  test.each([
+    [2560, 'checksum 4..6', '.manifest.deleted'],
+    [2560, 'checksum 4..6', 'recovery-point-offset-checkpoint'],
+    [7680, 'checksum 14..16', 'recovery-point-offset-checkpoint'],
+  ])(
+    'keeps a synced sector of zeros at %i over any number of kills (%s), without %s',
+    async (at, range, lost) => {
+      const filled = await filledLog(8, 500);
+      const { runtime } = filled;
+      await closeManager(filled);
+      let opened = await openLog({}, runtime);
+      runtime.disk.damage(FIRST_FILE, at, Buffer.alloc(512));
+      for (let kills = 0; kills < 3; kills++) {
+        await runtime.pass(60_000);
+        for (const directory of [LOG_DIR, DIRECTORY]) runtime.disk.removeFileSync(`${directory}/${lost}`);
+        opened = await afterKill(opened, ALONE);
+        expect([opened.log.logEndOffset, rangesOf(opened.log)]).toEqual([16, [range]]);
+      }
+    },
+  );
+
+  test('does not take records behind a truncation for synced', async () => {
+    const filled = await filledLog(8);
     await closeManager(filled);
     const again = await openLog({}, filled.runtime);
-    filled.runtime.disk.damage(FIRST_FILE, 2560, Buffer.alloc(512));
-    const { log } = await afterKill(again);
-    expect([log.logEndOffset, rangesOf(log)]).toEqual([16, ['checksum 4..6']]);
+    again.log.truncateTo(8);
+    for (let count = 0; count < 4; count++) again.log.appendAsLeader(batchOf({ count: 2 }), 5);
+    await pass(again.runtime, 100);
+    flip(again.runtime, 5 * filled.size + 70);
+    expect((await afterKill(again, ALONE)).log.logEndOffset).toBe(10);
   });
 
   test('after a clean stop keeps the batches behind a damaged length near the end', async () => {
@@ -148,10 +225,7 @@ describe('a recovery', () => {
     expect([log.logEndOffset, rangesOf(log)]).toEqual([16, ['framing 10..12']]);
   });
 
-  test.each([
-    ['still aborts the transaction if one bit of its marker is flipped', 1, 11],
-    ['leaves the transaction open if its marker cannot be told', 2, 8],
-  ])('%s', async (_, flips, stableOffset) => {
+  test('leaves a transaction open if its marker is corrupt', async () => {
     const filled = await filledLog(4);
     const { log: before, runtime } = filled;
     const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true };
@@ -161,11 +235,11 @@ describe('a recovery', () => {
     before.appendAsLeader(batchOf(), 1);
     await finished(runtime, before.flush());
     before.updateHighWatermark(11);
-    for (let bit = 0; bit < flips; bit++) flip(runtime, 69, bit, before.segments.active.log.path);
+    flip(runtime, 69, 0, before.segments.active.log.path);
     const { log } = await afterKill(filled);
     expect([log.logEndOffset, rangesOf(log)]).toEqual([11, ['checksum 9..10']]);
-    expect(log.lastStableOffset).toBe(stableOffset);
-    expect(await log.collectAbortedTxns(0, 11)).toHaveLength(flips === 1 ? 1 : 0);
+    expect(log.lastStableOffset).toBe(8);
+    expect(await log.collectAbortedTxns(0, 11)).toHaveLength(0);
   });
 
   /** Three transactions of two batches and a marker each, in one segment. The second one is aborted. */
@@ -187,7 +261,7 @@ describe('a recovery', () => {
   }
   const ABORTED = [{ producerId: 7, firstOffset: 3, lastOffset: 5 }];
 
-  test('keeps damage in an open transaction if it cannot be a marker', async () => {
+  test('keeps damage in an open transaction', async () => {
     const filled = await transactions();
     filled.spoil(1, 80, 4);
     filled.spoil(4, 30, 30);
@@ -234,12 +308,17 @@ describe.each(['a kill', 'a clean stop'])('after %s, a flipped leader epoch is d
     const filled = await filledLog(batches);
     if (stop === 'a clean stop') await closeManager(filled);
     flip(filled.runtime, slot * filled.size + at, bit);
-    const { log, runtime } = await (stop === 'a kill' ? afterKill(filled) : openLog({}, filled.runtime));
-    if (bit === 4) log.damage.onLeaderEpoch(5);
-    expect(log.epochEntries).toEqual([
+    const { log, runtime } = await (stop === 'a kill'
+      ? afterKill(filled)
+      : openLog({}, filled.runtime, REPLICATED));
+    log.damage.onLeaderEpoch(5);
+    // Nothing shows the epoch of an unsynced batch. A repair records that of its copy.
+    const startOffset = stop === 'a kill' && slot === 4 ? 10 : 8;
+    const entries = [
       { epoch: 1, startOffset: 0 },
-      { epoch: 4, startOffset: 8 },
-    ]);
+      { epoch: 4, startOffset },
+    ];
+    expect(log.epochEntries).toEqual(entries.filter(each => each.startOffset < batches * 2));
     const isRead = stop === 'a kill' || slot === batches - 1;
     if (!isRead) await readAll(log).catch(() => {});
     await pass(runtime, 200);
@@ -252,4 +331,12 @@ test('epochs above that of the metadata stay if several batches have them', asyn
   log.damage.onLeaderEpoch(2);
   await pass(runtime, 200);
   expect([log.latestEpoch, rangesOf(log)]).toEqual([4, []]);
+});
+
+test('the only copy of a batch is served whatever its leader epoch is', async () => {
+  const filled = await filledLog(8);
+  flip(filled.runtime, 5 * filled.size + 15, 2);
+  const { log, runtime } = await afterKill(filled, ALONE);
+  await pass(runtime, 200);
+  expect([(await readAll(log)).length, rangesOf(log)]).toEqual([16, []]);
 });

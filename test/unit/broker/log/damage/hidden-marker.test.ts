@@ -16,11 +16,15 @@ async function filled(): Promise<Replica> {
     const producer = { producerId: 7, producerEpoch: 0, baseSequence, isTransactional: true };
     replica.append([keyedBatch([['key', `${baseSequence}`]], producer), markerOf(7, 0, commits)]);
   }
-  await replica.until(replica.opened.manager.checkpointHighWatermarks());
+  await sync(replica);
   return replica;
 }
 
-/** Two flipped bits are more than a checksum can turn back. */
+async function sync(replica: Replica): Promise<void> {
+  await replica.until(replica.log.flush());
+  await replica.runtime.pass(60_000);
+}
+
 async function killedWithDamage(...offsets: number[]): Promise<Replica> {
   const before = await filled();
   for (const offset of offsets) before.flip(offset, 69, 0x03);
@@ -105,7 +109,7 @@ test('the deletion of the records up to the lost marker ends the damage', async 
 test('a crash does not reopen a transaction whose lost marker was given up', async () => {
   const before = await filled();
   before.append([keyedBatch([['key', 'plain']])]);
-  await before.until(before.opened.manager.checkpointHighWatermarks());
+  await sync(before);
   before.flip(9, 69, 0x03);
   const own = await before.restart('kill');
   own.log.maybeIncrementLogStartOffset(10, 'DeleteRecords');
@@ -116,7 +120,7 @@ test('a crash does not reopen a transaction whose lost marker was given up', asy
 test('a log start beyond the segment of a lost marker leaves no transaction open', async () => {
   const before = await filled();
   before.append([keyedBatch([['key', 'plain']])]);
-  await before.until(before.opened.manager.checkpointHighWatermarks());
+  await sync(before);
   before.flip(9, 69, 0x03);
   const own = await before.restart('kill');
   own.log.roll();
@@ -133,7 +137,7 @@ test('a log start beyond the segment of a lost marker leaves no transaction open
 async function withExpiredMarker(options: Parameters<Replica['restart']>[3] = {}): Promise<Replica> {
   const before = await filled();
   before.append([keyedBatch([['key', 'plain']])]);
-  await before.until(before.opened.manager.checkpointHighWatermarks());
+  await sync(before);
   before.flip(9, 69, 0x03);
   const own = await before.restart('kill', undefined, undefined, options);
   own.log.roll();
@@ -168,5 +172,18 @@ test('known damage that a truncation has replayed stays undecided over a crash',
   await before.pass(200);
   before.log.truncateTo(9);
   await before.pass(200);
-  expect(`${before.runtime.disk.contentOf('/data/scrub-checkpoint')}`).toMatch(/ start 4$/m);
+  expect(`${before.runtime.disk.contentOf('/data/orders-0/.manifest.deleted')}`).toContain(
+    '"start","undecidedOffset":4',
+  );
+});
+
+test('a transaction stays undecided if an earlier release has listed it in scrub-checkpoint', async () => {
+  const first = await killedWithDamage(5);
+  const asEarlier = () => {
+    first.runtime.disk.removeFileSync('/data/orders-0/.manifest.deleted');
+    first.runtime.disk.setContent('/data/scrub-checkpoint', Buffer.from('0\nsuspect orders-0 0 start 4\n'));
+  };
+  const upgraded = await first.restart('stop', asEarlier, CONFIG, SCRUBBED);
+  const own = await upgraded.restart('stop', undefined, CONFIG, SCRUBBED);
+  await expect(committedFrom(own, 4)).rejects.toThrow('transaction');
 });

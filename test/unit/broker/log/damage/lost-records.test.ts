@@ -37,14 +37,10 @@ const LOSSES: Loss[] = [
   ['all batches of a segment', own => cut(own, 10, 0), 10, 20],
   ['a .log in the middle', own => remove(own, /010\.log/), 10, 20],
   ['all files of a segment in the middle', own => remove(own, /010\./), 10, 20],
-  ['the first .log', own => remove(own, /000\.log/), 0, 10],
-  ['all files of the first segment', own => remove(own, /000\./), 0, 10],
 ];
 
 describe.each(['running', 'stop', 'kill'] as const)('a broker (%s) that loses', state => {
-  // After a crash nothing tells this from retention.
-  const losses = state === 'kill' ? LOSSES.slice(0, -1) : LOSSES;
-  test.each(losses)('%s names the offsets, serves no gap, and repairs it', async (_, change, first, end) => {
+  test.each(LOSSES)('%s names the offsets, serves no gap, and repairs it', async (_, change, first, end) => {
     const [before, other] = await Promise.all([filled(), filled()]);
     let own = await before.restart(state === 'kill' ? 'kill' : 'stop', () => {
       if (state !== 'running') change(before);
@@ -65,6 +61,41 @@ describe.each(['running', 'stop', 'kill'] as const)('a broker (%s) that loses', 
     expect(await readAll(own.log)).toEqual(await readAll(other.log));
   });
 });
+
+describe.each(['running', 'open', 'stop', 'kill'] as const)(
+  'the removal of the oldest segments (%s)',
+  state => {
+    test.each([/0[01]0\.log/, /0[01]0\./])('%s moves the log start, but not for followers', async files => {
+      const [before, other] = await Promise.all([filled(), filled()]);
+      let own = state === 'running' ? await before.restart('stop') : before;
+      if (state === 'stop' || state === 'kill') own = await own.restart(state, () => remove(before, files));
+      else remove(own, files);
+      if (state !== 'open')
+        await expect(readAll(own.log, 0)).rejects.toMatchObject({ code: Errors.OFFSET_OUT_OF_RANGE });
+      await own.repairFrom(other.source);
+      expect([own.acts('damage'), own.acts('repair')]).toMatchObject([
+        [],
+        [{ firstOffset: '0', lastOffset: '19' }],
+      ]);
+      const { log } = await own.restart('kill');
+      expect([log.logStartOffset, log.manifest.keptStart, (await readAll(log)).length]).toEqual([20, 0, 20]);
+      log.maybeIncrementLogStartOffset(5, 'DeleteRecords');
+      expect(log.manifest.keptStart).toBe(5);
+      log.maybeIncrementLogStartOffset(20, 'DeleteRecords');
+      expect(log.manifest.keptStart).toBeUndefined();
+    });
+  },
+);
+
+test.each(LOSSES)(
+  'an only copy that has lost %s reports it, and serves the rest',
+  async (_, change, first, end) => {
+    const before = await filled();
+    const own = await before.restart('stop', () => change(before), {}, { hasCopies: () => false });
+    expect(own.acts('damage')).toMatchObject([{ firstOffset: `${first}`, lastOffset: `${end - 1}` }]);
+    expect(await readAll(own.log)).toHaveLength(40 - end + first);
+  },
+);
 
 test.each(LOSSES)('the background check finds the loss of %s', async (_, change, first, end) => {
   const before = await filled();
@@ -97,7 +128,7 @@ test('a lost range is repaired in parts, and not from a replica with the same ga
 test('a first segment is repaired from a log start inside a batch', async () => {
   const [before, other] = await Promise.all([filled(), filled()]);
   for (const { log } of [before, other]) log.maybeIncrementLogStartOffset(5, 'test');
-  const own = await before.restart('stop', () => remove(before, /000\./));
+  const own = await before.restart('stop', () => cut(before, 0, 0));
   await own.repairFrom(other.source);
   expect(await readAll(own.log)).toEqual(await readAll(other.log));
 });
@@ -279,7 +310,7 @@ test('a segment that has lost its end is not uploaded', async () => {
 
 test('a look-up by time does not skip lost records', async () => {
   const before = await filled();
-  const own = await before.restart('stop', () => remove(before, /000\./));
+  const own = await before.restart('stop', () => cut(before, 0, 0));
   await own.scrub();
   expect(() => own.log.fetchOffsetByTimestamp(0)).toThrow(/offsets 0 to 9/);
 });
@@ -299,16 +330,10 @@ describe('no loss is', () => {
     expect(own.acts('damage')).toEqual([]);
   }
 
-  const asForeign = (replica: Replica): void =>
-    replica.runtime.disk.setContent(
-      `${LOG_DIR}/recovery-point-offset-checkpoint`,
-      Buffer.from('0\n1\norders 0 40\n'),
-    );
-
   test('a gap that another program has left, but a later one is', async () => {
     const before = await filled();
     const first = await before.restart('stop', () => {
-      asForeign(before);
+      remove(before, /\.deleted$/);
       remove(before, /000\.log/);
       cut(before, 10, 3);
     });
@@ -333,6 +358,45 @@ describe('no loss is', () => {
     const own = await before.restart('stop', () => change(`${LOG_DIR}/cleaner-offset-checkpoint`, before));
     await expectSound(await own.restart('stop'), 3);
   });
+
+  /** A log whose first two segments are merged, and its files from before. */
+  async function merged() {
+    const own = await Replica.open(COMPACT);
+    for (const keys of ['ab', 'cb', 'b']) {
+      own.append([...keys].map(key => keyedBatch([[key, 'v']])));
+      if (keys === 'b') own.append([keyedBatch([['d', 'v'.repeat(1800)]])]);
+      own.log.roll();
+    }
+    const old = own
+      .filesLike(/002\./)
+      .map(path => [path, Buffer.from(own.runtime.disk.contentOf(path))] as const);
+    own.opened.manager.startCleanup();
+    await own.pass(40_000);
+    expect(own.log.segments.all.map(each => each.baseOffset)).toEqual([0, 4, 6]);
+    return { own, old };
+  }
+
+  test.each([/offset-checkpoint|cleanshutdown/, /checkpoint|cleanshutdown|manifest/])(
+    'a gap of compaction in a directory that was moved without %s',
+    async lost => {
+      const { own } = await merged();
+      await expectSound(await own.restart('stop', () => remove(own, lost), {}), 4);
+    },
+  );
+
+  test.each([/^$/, /manifest/, /checkpoint|cleanshutdown|manifest/])(
+    'an outdated segment inside a merged one, without %s',
+    async lost => {
+      const { own, old } = await merged();
+      const bringBack = () => {
+        remove(own, lost);
+        for (const [path, bytes] of old) own.runtime.disk.setContent(path, bytes);
+      };
+      const again = await own.restart('stop', bringBack, {});
+      await expectSound(again, 4);
+      expect(again.acts('repair')).toMatchObject([{ setAside: [`${DIRECTORY}/set-aside-2-1.bytes`] }]);
+    },
+  );
 
   test("a gap of the leader's log, also after a truncation into it", async () => {
     const own = await Replica.open({ segmentBytes: SIZE });

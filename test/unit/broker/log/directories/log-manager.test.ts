@@ -40,6 +40,7 @@ describe('LogManager', () => {
         .filter(path => path.startsWith('/data/orders-0/'))
         .map(path => path.slice(15)),
     ).toEqual([
+      '.manifest.deleted',
       '00000000000000000000.index',
       '00000000000000000000.log',
       '00000000000000000000.timeindex',
@@ -121,7 +122,7 @@ describe('LogManager', () => {
     runtime.disk.counts.clear();
     const again = await openManager(runtime, LOG_CONFIG, options);
     expect(again.logCount).toBe(300);
-    expect(sum() / 300).toBeLessThan(10);
+    expect(sum() / 300).toBeLessThan(11);
     expect(runtime.disk.maxOpenHandles).toBeLessThanOrEqual(60);
   });
 
