@@ -556,7 +556,8 @@ class LogLoader {
       let cut: DamagedRange | undefined;
       const take = (batch: RecordBatch): boolean => {
         const epoch = batch.partitionLeaderEpoch;
-        const mayBeTorn = epoch < Math.min(epochBefore, lastEpoch) && epoch !== -1 && batch.baseOffset >= syncedOffset;
+        const mayBeTorn =
+          epoch < Math.min(epochBefore, lastEpoch) && epoch !== -1 && batch.baseOffset >= syncedOffset;
         if (mayBeTorn && (hasCopies || watch === undefined)) return false;
         epochBefore = lastEpoch === -1 ? epoch : lastEpoch;
         lastEpoch = epoch;

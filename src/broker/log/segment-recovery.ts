@@ -94,20 +94,32 @@ function* rangeAt(
  * The offset after the last batch of `segment`. No checksum covers it, so it reaches into later segments only if those
  * have no other records there. Compaction may have taken records from the batch, or given it a delete horizon.
  */
-export function* confirmedEnd(segments: LogSegments, segment: LogSegment, next: LogSegment): ReadSteps<Offset> {
+export function* confirmedEnd(
+  segments: LogSegments,
+  segment: LogSegment,
+  next: LogSegment,
+): ReadSteps<Offset> {
   let own = { crc: 0, count: 0, hasDeleteHorizon: false, baseOffset: segment.baseOffset };
   const take = (batch: RecordBatch): boolean => {
-    own = { crc: batch.crc, count: batch.count, hasDeleteHorizon: batch.hasDeleteHorizon, baseOffset: batch.baseOffset };
+    own = {
+      crc: batch.crc,
+      count: batch.count,
+      hasDeleteHorizon: batch.hasDeleteHorizon,
+      baseOffset: batch.baseOffset,
+    };
     return batch.isValid();
   };
   const end = yield* segment.nextOffsetSteps(take, next.writtenBytes === 0 ? next.baseOffset : undefined);
-  if (end.isOutOfOrder || end.nextOffset <= next.baseOffset || own.baseOffset < next.baseOffset) return next.baseOffset;
+  if (end.isOutOfOrder || end.nextOffset <= next.baseOffset || own.baseOffset < next.baseOffset)
+    return next.baseOffset;
   const other = segments.floor(own.baseOffset)!;
   let isConfirmed = true;
   yield* other.scanSteps(0, other.writtenBytes, batch => {
     if (batch.nextOffset <= own.baseOffset) return true;
     const isSame = batch.crc === own.crc || batch.count > own.count || own.hasDeleteHorizon;
-    isConfirmed = batch.baseOffset >= end.nextOffset || (isSame && batch.baseOffset === own.baseOffset && batch.nextOffset === end.nextOffset);
+    isConfirmed =
+      batch.baseOffset >= end.nextOffset ||
+      (isSame && batch.baseOffset === own.baseOffset && batch.nextOffset === end.nextOffset);
     return false;
   });
   return isConfirmed ? end.nextOffset : next.baseOffset;

@@ -339,7 +339,7 @@ describe('recovery', () => {
       const ackedAtCrash = acked;
       opened.runtime.die();
       opened.runtime.disk.crash(seed % 3 === 0 ? 'lose' : random);
-      const { log } = await openLog(config, opened.runtime);
+      const { log } = await openLog(config, new ManualRuntime({ disk: opened.runtime.disk.clone() }));
       expect(Number(log.logEndOffset), `seed ${seed}`).toBeGreaterThanOrEqual(ackedAtCrash);
       const records = await readAll(log);
       expect(records.map(record => record.offset)).toEqual(

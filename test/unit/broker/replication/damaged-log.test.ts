@@ -88,3 +88,15 @@ describe('a damaged log on a leader', () => {
     expect(await fetched(cluster, [2, 3])).toEqual([Errors.CORRUPT_MESSAGE, [3, 4, 5]]);
   });
 });
+
+it('a follower keeps the oldest records when they are removed by hand on its leader', async () => {
+  const cluster = await damagedCluster(content => content, [1, 2]);
+  const starts = () =>
+    [1, 2].map(id => cluster.broker(id).logManager.getLog({ topic: 't', partition: 0 })!.logStartOffset);
+  cluster.broker(1).disk.removeFileSync(FIRST_SEGMENT);
+  expect((await fetched(cluster, [0]))[0]).toBe(Errors.OFFSET_OUT_OF_RANGE);
+  cluster.broker(1).append(batch(), -1, 0);
+  await cluster.clock.pass(5_000);
+  expect(cluster.broker(2).logManager.getLog({ topic: 't', partition: 0 })!.logEndOffset).toBe(10);
+  expect(starts()).toEqual([3, 0]);
+});
