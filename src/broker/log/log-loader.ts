@@ -399,8 +399,8 @@ class LogLoader {
 
   /**
    * Sets aside each segment whose offsets belong to the one before it. A copy of the directory over an older copy
-   * leaves such files, and an interrupted truncation leaves an empty one. The end of a segment is read if it differs from
-   * the manifest. Without a manifest it is read if it may be compacted, or may need recovery.
+   * leaves such files, and an interrupted truncation leaves an empty one. The end of a segment is read if it differs
+   * from the manifest. Without a manifest it is read if it may be compacted, or may need recovery.
    */
   private *setAsideCovered(): ReadSteps<void> {
     const { segments, options, environment } = this;

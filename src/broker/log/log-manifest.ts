@@ -3,11 +3,19 @@ import { max64, min64, type Offset } from '../../common/base/int64.ts';
 import type { LogDamage } from './damage/log-damage.ts';
 import { unlessFull } from './disk/log-dir-space.ts';
 import { ReplacedFile } from './disk/replaced-file.ts';
-import type { LocalLog } from './local-log.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import { MANIFEST } from './log-file-names.ts';
+import type { HistoryOwner } from './removal-history.ts';
+import type { LogSegments } from './segment/log-segments.ts';
 import type { DamageFinder } from './segment/damaged-range.ts';
 import type { LogSegment } from './segment/log-segment.ts';
+
+interface ManifestOwner extends HistoryOwner {
+  readonly segments: LogSegments;
+  readonly recoveryPoint: Offset;
+  readonly stagedEndOffset: Offset;
+  lowerRecoveryPoint(offset: Offset): void;
+}
 
 export interface SegmentFacts {
   readonly baseOffset: Offset;
@@ -57,7 +65,7 @@ export class LogManifest {
    */
   keptStart: Offset | undefined;
   private readonly environment: LogEnvironment;
-  private readonly log: LocalLog;
+  private readonly log: ManifestOwner;
   private readonly damage: LogDamage;
   private file: ReplacedFile | undefined;
   private syncedOffset: Offset;
@@ -67,7 +75,7 @@ export class LogManifest {
   /** `facts` are the loaded ones, and `stored` is the CRC-32C of their file. */
   constructor(
     environment: LogEnvironment,
-    log: LocalLog,
+    log: ManifestOwner,
     damage: LogDamage,
     facts: Omit<LogFacts, 'segments'> & { readonly stored: number | undefined },
   ) {

@@ -23,7 +23,7 @@ export interface SegmentRecovery {
   keeps(range: DamagedRange): boolean;
 }
 
-/** Checks the batches of a segment and rebuilds its indexes. Returns its end, or the start of a range that is not kept. */
+/** Checks a segment and rebuilds its indexes. Returns its end, or the start of a range that is not kept. */
 export function* recoverSegment(segment: LogSegment, recovery: SegmentRecovery): ReadSteps<ScanPlace> {
   const { endOffset = INT64_MAX, checkpoint } = recovery;
   const size = segment.writtenBytes;
@@ -74,7 +74,7 @@ export function* recoverSegment(segment: LogSegment, recovery: SegmentRecovery):
   return { position, offset };
 }
 
-/** Valid batches at the end of a log whose base offsets contradict each other are judged by their lowest possible end. */
+/** Valid batches at the end of a log with contradicting offsets are judged by their lowest possible end. */
 function* rangeAt(
   segment: LogSegment,
   place: ScanPlace,
