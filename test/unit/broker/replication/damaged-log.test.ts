@@ -96,7 +96,7 @@ it('a follower keeps the oldest records when they are removed by hand on its lea
   cluster.broker(1).disk.removeFileSync(FIRST_SEGMENT);
   expect((await fetched(cluster, [0]))[0]).toBe(Errors.OFFSET_OUT_OF_RANGE);
   cluster.broker(1).append(batch(), -1, 0);
-  await cluster.clock.pass(40_000);
+  await cluster.run(5_000);
   expect(cluster.broker(2).logManager.getLog({ topic: 't', partition: 0 })!.logEndOffset).toBe(10);
   expect(starts()).toEqual([3, 0]);
 });
