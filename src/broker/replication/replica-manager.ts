@@ -693,6 +693,17 @@ export class ReplicaManager {
     this.moves.alter(this.partitionOrThrow(topicPartition), logDir);
   }
 
+  /** Puts a held replica into service, unless it still has an unsynced range. Returns whether it has one. */
+  staysHeld(partition: Partition): boolean {
+    const { log } = partition;
+    if (!partition.isHeld || log === undefined || log.isOffline) return false;
+    if (log.damage.unsyncedFrom !== undefined) return true;
+    partition.release(log);
+    if (!partition.isLeader) this.fetchers.follow(partition);
+    this.moves.resume(partition);
+    return false;
+  }
+
   /** Gives a partition the new log that a repair has made. */
   onLogReplaced(log: UnifiedLog): void {
     const partition = this.partitionOrThrow(log.topicPartition);

@@ -21,6 +21,7 @@ import {
   THIS_BROKER,
 } from './repair-attempt.ts';
 import { SegmentRepair } from './segment-repair.ts';
+import { truncateUnsynced } from './unsynced-range.ts';
 
 const RETRIES = new Backoff(250, 30_000);
 /** A failed attempt is followed by a pause of at least this many times its duration, within the limit below. */
@@ -30,6 +31,9 @@ const PAUSE_MS_MAX = 600_000;
 const LOOK_MS = 250;
 /** Corruption that no attempt has repaired for this long needs an operator. */
 export const BLOCKED_AFTER_MS = 60_000;
+/** Logs with an unsynced range are out of service, so this many are repaired at once, beside one other log. */
+const HELD_LANES = 4;
+const HELD_RETRIES = new Backoff(250, 1_000);
 const NO_SOURCE = 'the partition has no other replica, no tier and no backup';
 const NOT_REPAIRED = 'damaged records cannot be repaired now';
 
@@ -43,6 +47,10 @@ export interface LogRepairerOptions {
   isOfCoordinator?(log: UnifiedLog): boolean;
   /** In the order in which to try them. */
   sourcesOf(log: UnifiedLog): readonly CopySource[];
+  /** The name of the source that leads the partition, {@link THIS_BROKER}, or `undefined` if there is no leader. */
+  leaderOf(log: UnifiedLog): string | undefined;
+  /** How long an unsynced range waits for unavailable sources, once the partition has a leader. */
+  patienceMs(isCommitted: boolean): number;
   /** Gives a partition its new log. */
   onReplaced(log: UnifiedLog): void;
 }
@@ -55,7 +63,7 @@ interface Failure {
   readonly refusals: ReadonlyMap<Offset, Refusals>;
 }
 
-/** Repairs the corrupt logs of a broker, one at a time. It has no timer while no log is corrupt. */
+/** Repairs the corrupt logs of a broker. It has no timer while no log is corrupt. */
 export class LogRepairer {
   private readonly environment: LogEnvironment;
   private readonly logger: Logger;
@@ -63,7 +71,10 @@ export class LogRepairer {
   private readonly sleepers: Sleepers;
   private readonly failures = new WeakMap<UnifiedLog, Failure>();
   private stopListening: (() => void) | undefined;
-  private running: Promise<void> | undefined;
+  private readonly lanes: (Promise<void> | undefined)[] = [];
+  private readonly busy = new Set<UnifiedLog>();
+  /** Since when the partition of a log with an unsynced range has had a leader. */
+  private readonly ledSinceMs = new WeakMap<UnifiedLog, number>();
   private isStopped = false;
 
   constructor(environment: LogEnvironment, options: LogRepairerOptions) {
@@ -89,7 +100,7 @@ export class LogRepairer {
     this.isStopped = true;
     this.stopListening?.();
     this.sleepers.wakeAll();
-    await this.running;
+    await Promise.all(this.lanes);
   }
 
   private get nowMs(): number {
@@ -97,38 +108,50 @@ export class LogRepairer {
   }
 
   private wake(): void {
-    if (this.options.damage.logs.size > 0) this.running ??= this.run();
+    if (this.options.damage.logs.size === 0) return;
+    for (let lane = 0; lane <= HELD_LANES; lane++) this.lanes[lane] ??= this.run(lane);
   }
 
-  private async run(): Promise<void> {
+  private async run(lane: number): Promise<void> {
     const { logs } = this.options.damage;
     // A listener is called in the middle of a change of the log.
     await this.sleepers.sleep(0);
-    while (!this.isStopped && logs.size > 0) {
+    while (!this.isStopped && [...logs].some(log => lane === 0 || isHeld(log))) {
       for (const log of [...logs]) {
         const isDue = (this.failures.get(log)?.retryAtMs ?? 0) <= this.nowMs;
-        if (isDue && this.isWanted(log)) await this.attempt(log);
+        if (!isDue || (lane > 0 && !isHeld(log)) || this.busy.has(log) || !this.isWanted(log)) continue;
+        this.busy.add(log);
+        await this.attempt(log);
+        this.busy.delete(log);
       }
       if (!this.isStopped) await this.sleepers.sleep(LOOK_MS);
     }
-    this.running = undefined;
+    this.lanes[lane] = undefined;
   }
 
   private isWanted(log: UnifiedLog): boolean {
-    return !this.isStopped && this.options.isEnabled() && this.options.isCurrent(log);
+    return !this.isStopped && (this.options.isEnabled() || isHeld(log)) && this.options.isCurrent(log);
   }
 
   private async attempt(log: UnifiedLog): Promise<void> {
     const { environment, options, nowMs: startMs } = this;
     const before = this.failures.get(log);
-    const attempt = new RepairAttempt(environment, log, options.sourcesOf(log), () => this.isWanted(log));
-    const segments = [...new Set(damagesOf(log).map(({ segment }) => segment))];
+    const sources = options.isEnabled() ? options.sourcesOf(log) : [];
+    const attempt = new RepairAttempt(environment, log, sources, () => this.isWanted(log));
+    const segments = options.isEnabled() ? [...new Set(damagesOf(log).map(({ segment }) => segment))] : [];
     for (let segment = segments.shift(); segment !== undefined; ) {
       const next = await this.step(attempt, segment.damage, new SegmentRepair(attempt, segment).run());
       segment = next ?? segments.shift();
     }
     if (log.mayBeCompacted || compactedEnd(log) > 0)
       await this.step(attempt, damagesOf(log), resyncLog(attempt, options.replacements, options.onReplaced));
+    if (isHeld(log)) {
+      const leader = options.leaderOf(log);
+      if (leader === undefined || !this.ledSinceMs.has(log)) this.ledSinceMs.set(log, this.nowMs);
+      const patienceMs = options.patienceMs(log.damage.unsyncedFrom! < log.highWatermark);
+      const isOverdue = startMs - this.ledSinceMs.get(log)! > patienceMs;
+      await this.step(attempt, damagesOf(log), truncateUnsynced(attempt, leader, isOverdue));
+    }
     if (!attempt.isOver && log.damage.all.length > 0) this.postpone(attempt, startMs, before);
   }
 
@@ -153,7 +176,7 @@ export class LogRepairer {
     const { log, refusals, copies } = attempt;
     const { count = 0, sinceMs = startMs } = before ?? {};
     const restMs = Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * (this.nowMs - startMs));
-    const retryAtMs = this.nowMs + Math.max(RETRIES.delayMs(count), restMs);
+    const retryAtMs = this.nowMs + (isHeld(log) ? HELD_RETRIES.delayMs(count) : Math.max(RETRIES.delayMs(count), restMs));
     this.failures.set(log, { count: count + 1, sinceMs, retryAtMs, refusals });
     for (const damage of damagesOf(log)) {
       const now = copies.length === 0 ? attempt.refusalsOf(damage) : refusals.get(damage.endOffset);
@@ -195,6 +218,11 @@ export class LogRepairer {
   private adviceFor(log: UnifiedLog, damage: Damage, refusals: Refusals): string {
     const replace = 'If another replica is whole, follow "Replace a damaged replica" in OPERATIONS.md.';
     if (!hasRecords(log, damage)) return `No offset is missing, and the bytes are kept. ${replace}`;
+    if (damage.isUnsynced)
+      return (
+        'This replica is out of service until the range is filled or given up. Remove the causes that the reasons name. ' +
+        'healing.repair.enable=false truncates the log there at once, which can lose acknowledged records.'
+      );
     if (!hasNoCopy(refusals))
       return 'A copy may still exist, so do not give these records up. Remove the causes that the reasons name.';
     const lost = `No source has a copy that fits. ${replace} Otherwise`;
@@ -224,6 +252,10 @@ function damagesOf({ damage, segments, logStartOffset }: UnifiedLog): Damage[] {
       (segments.higher(segment.baseOffset)?.baseOffset ?? Infinity) > logStartOffset ||
       damage.mayHideMarker(segment),
   );
+}
+
+function isHeld(log: UnifiedLog): boolean {
+  return log.damage.unsyncedFrom !== undefined;
 }
 
 /** Whether every source has responded, and lacks the records. */

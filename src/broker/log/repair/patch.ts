@@ -81,12 +81,8 @@ async function fill(
   const { log } = attempt;
   const { damage, borders } = patch;
   const { segment, endOffset } = damage;
-  // In a compacted log, a gap between two segments would not show that the repair is unfinished.
-  const maySplit =
-    bytesMax === Infinity &&
-    damage === segment.damage.at(-1) &&
-    damage.endPosition === segment.writtenBytes &&
-    !log.mayBeCompacted;
+  // The manifest records a lost end, so a gap between the new segments is found again after a crash.
+  const maySplit = bytesMax === Infinity && damage === segment.damage.at(-1) && segment.hasLostEnd;
   const sizeMax = maySplit ? Math.max(log.config.segmentBytes, segment.writtenBytes) : Infinity;
   while (patch.endOffset < endOffset && borders.at(-1)! - borders[0]! < bytesMax && !patch.isFull) {
     const offset = patch.endOffset;

@@ -129,6 +129,7 @@ export class SegmentRepair {
       log.roll();
     }
     await log.flush(log.segments.endOf(segment, log.stagedEndOffset));
+    await log.manifest.write();
     this.check();
     // A patch ignores the records below the log start. After a crash they must be neither asked for nor replayed.
     if (log.logStartOffset > log.segments.first!.baseOffset)

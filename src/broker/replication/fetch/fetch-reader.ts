@@ -196,7 +196,7 @@ export class FetchReader {
   ): FetchPartitionResult {
     const { clientRack, isolation } = params;
     if (params.isRepair === true) {
-      const log = partition.anyLog();
+      const log = partition.isHeld ? partition.log! : partition.anyLog();
       // Lost records must not look like a gap of compaction.
       if (
         log.damage

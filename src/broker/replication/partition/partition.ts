@@ -39,6 +39,8 @@ export class Partition implements LogOffsetsListener {
   readonly topicId: Uuid;
   /** Counts the traffic of all partitions of the topic. */
   readonly traffic: TopicTraffic;
+  /** The log has an unsynced range, and may still be truncated there. Only repairs may use it until {@link release}. */
+  isHeld = false;
   private readonly context: PartitionContext;
   private current: PartitionRegistration;
   private readonly isr: PartitionIsr;
@@ -173,6 +175,7 @@ export class Partition implements LogOffsetsListener {
   /** The log, whatever the role. Throws NOT_LEADER_OR_FOLLOWER, or KAFKA_STORAGE_ERROR if its disk has failed. */
   anyLog(): UnifiedLog {
     if (this.offlineError !== undefined) throw this.offlineError;
+    if (this.isHeld) throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, `${this.name} waits for a repair`);
     if (this.localLog !== undefined) return this.localLog;
     throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, `${this.name} has no log here yet`);
   }
@@ -205,18 +208,31 @@ export class Partition implements LogOffsetsListener {
         this.firstLeaderEpoch = leaderEpoch;
         this.waits.onRole(() => this.movedError());
       } else this.waits.onLeaderEpoch();
-      log.assignEpochStartOffset(leaderEpoch, log.stagedEndOffset);
-      this.epochStartOffset = log.stagedEndOffset;
-      this.knownEndOffset = log.logEndOffset;
-      const nowMs = this.context.clock.monotonicMs();
-      for (const replica of this.replicas.values()) {
-        replica.reset(nowMs, !knowsFollowers, registration.isr.includes(replica.brokerId), log.logEndOffset);
-      }
+      this.beginEpoch(log, knowsFollowers);
     }
     this.maybeIncrementHighWatermark();
     this.noteExactHighWatermark(log);
     this.checkLowWatermark();
     if (hasOtherDirectories && !isNewEpoch) this.maybeExpandIsrs();
+  }
+
+  private beginEpoch(log: UnifiedLog, knowsFollowers: boolean): void {
+    log.assignEpochStartOffset(this.leaderEpoch, log.stagedEndOffset);
+    this.epochStartOffset = log.stagedEndOffset;
+    this.knownEndOffset = log.logEndOffset;
+    const nowMs = this.context.clock.monotonicMs();
+    for (const replica of this.replicas.values())
+      replica.reset(nowMs, !knowsFollowers, this.isInSync(replica.brokerId), log.logEndOffset);
+  }
+
+  /** Ends {@link isHeld}. No client or follower has seen this leader epoch, so it can begin at the new end of the log. */
+  release(log: UnifiedLog): void {
+    this.isHeld = false;
+    if (!this.isLeader) return;
+    this.noteLoss(log);
+    this.beginEpoch(log, false);
+    this.maybeIncrementHighWatermark();
+    this.noteExactHighWatermark(log);
   }
 
   /** Remembers a leader epoch that is new to the log, if its leader may lack committed records. */
@@ -272,6 +288,7 @@ export class Partition implements LogOffsetsListener {
       .filter(id => id !== this.context.localId && !isr.includes(id))
       .map(brokerId => this.absences.find(each => each.brokerId === brokerId) ?? { brokerId, sinceMs });
     log.damage.onLeaderEpoch(this.current.leaderEpoch);
+    this.isHeld ||= log.damage.unsyncedFrom !== undefined;
     this.localLog = log;
     this.offlineError = undefined;
     log.listener = this;
@@ -307,6 +324,7 @@ export class Partition implements LogOffsetsListener {
 
   /** The partition leaves this broker. */
   close(): void {
+    this.isHeld = false;
     this.epochStartOffset = undefined;
     this.offlineError = undefined;
     if (this.localLog !== undefined) this.localLog.listener = undefined;
@@ -524,7 +542,7 @@ export class Partition implements LogOffsetsListener {
    */
   private maybeIncrementHighWatermark(): void {
     const log = this.localLog;
-    if (log === undefined || !this.isLeader || this.isUnderMinIsr) return;
+    if (log === undefined || !this.isLeader || this.isHeld || this.isUnderMinIsr) return;
     const end = log.logEndOffset;
     let offset = end;
     for (const replica of this.replicas.values()) {

@@ -5,6 +5,7 @@ import { FetchRequest, FetchResponse } from '../../../common/protocol/messages/0
 import { sleep } from '../../../common/runtime/waits.ts';
 import { type Copy, type CopySource, NoCopyError, RepairRefusedError } from '../../log/repair/copy-source.ts';
 import { LogRepairer } from '../../log/repair/log-repairer.ts';
+import { THIS_BROKER } from '../../log/repair/repair-attempt.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { isInternalTopic } from '../../metadata/topic-name.ts';
 import { brokerEndPoint } from '../../replication/replication-options.ts';
@@ -14,6 +15,7 @@ const FETCH = { request: FetchRequest, response: FetchResponse };
 /** From this version on, a Fetch names its topic by id. */
 const FIRST_VERSION_OF_TOPIC_IDS = 13;
 const FETCH_BYTES = 1024 * 1024;
+const RELEASE_MS = 50;
 const FETCH_WAIT_MS = 100;
 const FETCH_TIMEOUT_MS = 10_000;
 /** A source that withholds its records this often in a row counts as unavailable. */
@@ -38,6 +40,12 @@ export class BrokerRepairer {
       damage: logManager.damage,
       replacements: logManager.replacements,
       onReplaced: log => replicaManager.onLogReplaced(log),
+      leaderOf: log => this.leaderOf(log),
+      patienceMs(isCommitted) {
+        const { config } = services;
+        const lossMs = isCommitted ? config.int('healing.election.loss.wait.ms') : 0;
+        return Math.max(lossMs, config.int('healing.election.wait.ms'));
+      },
       isEnabled: logManager.damage.mayRepair,
       isOfCoordinator: log => isInternalTopic(log.topicPartition.topic),
       isCurrent: log =>
@@ -48,6 +56,18 @@ export class BrokerRepairer {
 
   start(): void {
     this.repairer.start();
+    void this.releaseRepaired();
+  }
+
+  /** Only startup holds a replica. A repair, a truncation, retention or a second read can each end the reason. */
+  private async releaseRepaired(): Promise<void> {
+    const { replicaManager, runtime } = this.services;
+    const { signal } = this.stopping;
+    let held = [...replicaManager.partitions()];
+    while (held.length > 0 && !signal.aborted) {
+      held = held.filter(partition => replicaManager.staysHeld(partition));
+      if (held.length > 0) await sleep(runtime.timers, RELEASE_MS, signal);
+    }
   }
 
   /** Call it before the logs are closed. A running read of the store ends when the tier stops. */
@@ -56,6 +76,12 @@ export class BrokerRepairer {
     this.stopping.abort();
     this.client.close();
     return stopped;
+  }
+
+  private leaderOf({ topicPartition: { topic, partition } }: UnifiedLog): string | undefined {
+    const { leader = -1 } = this.services.metadata().topics.partition(topic, partition) ?? {};
+    if (leader < 0) return undefined;
+    return leader === this.services.nodeId ? THIS_BROKER : `broker ${leader}`;
   }
 
   /** The members of the ISR come first. */

@@ -89,7 +89,7 @@ export const HEALING_KEYS = [
     30_000,
     'LOW',
     'The time in ms for which that election waits for the other replicas, once the last leader is back. The active ' +
-      'controller reads it.',
+      'controller reads it. Brokers wait as long for a copy of unsynced records.',
     { check: atLeast(0) },
   ),
   int(
@@ -97,7 +97,7 @@ export const HEALING_KEYS = [
     300_000,
     'LOW',
     'The time in ms for which that election waits if it is known that records may be lost otherwise. It never waits ' +
-      'less than healing.election.wait.ms. The active controller reads it.',
+      'less than healing.election.wait.ms. The active controller and the brokers read it.',
     { check: atLeast(0) },
   ),
   boolean(

@@ -3,6 +3,7 @@ import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { removalsOf } from '../../../../../src/broker/log/removal-history.ts';
 import { type CopySource, NoCopyError } from '../../../../../src/broker/log/repair/copy-source.ts';
 import { LogRepairer } from '../../../../../src/broker/log/repair/log-repairer.ts';
+import { THIS_BROKER } from '../../../../../src/broker/log/repair/repair-attempt.ts';
 import { CauseJournal } from '../../../../../src/common/base/cause-journal.ts';
 import type { Offset } from '../../../../../src/common/base/int64.ts';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
@@ -16,6 +17,8 @@ import { bytesOf, closeManager, DIRECTORY, type OpenedLog, openLog } from '../lo
 export const SCRUBBED = {
   scrubConfig: () => ({ isEnabled: true, bytesPerSecond: 1e9, intervalMs: 3_600_000 }),
 };
+
+export const PATIENCE_MS = 30_000;
 
 class JournalLogger extends MemoryLogger {
   readonly causes = new CauseJournal(() => 0);
@@ -32,6 +35,7 @@ export class Replica {
   readonly repairer: LogRepairer;
   sources: CopySource[] = [];
   isEnabled = true;
+  leader: string | undefined = THIS_BROKER;
 
   private constructor(opened: OpenedLog, logger: JournalLogger) {
     const { manager } = opened;
@@ -41,6 +45,8 @@ export class Replica {
       damage: manager.damage,
       replacements: manager.replacements,
       onReplaced: log => Object.assign(opened, { log }),
+      leaderOf: () => this.leader,
+      patienceMs: () => PATIENCE_MS,
       isEnabled: () => this.isEnabled,
       isCurrent: () => true,
       sourcesOf: () => this.sources,

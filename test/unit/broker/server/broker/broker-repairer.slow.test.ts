@@ -44,6 +44,23 @@ test('a replica is repaired from another one', async () => {
   expect(await damageAndRepair()).toBe('broker 2');
 });
 
+test('a partition whose replicas all lack an unsynced batch continues at that offset', async () => {
+  cluster = await TieredCluster.start({ brokers: 2, tiered: false });
+  await cluster.create('orders', [1, 2], { 'remote.storage.enable': false, 'min.insync.replicas': 2 });
+  await write();
+  const { brokers } = cluster.nodes;
+  await Promise.all(brokers.map(broker => broker.kill()));
+  const paths = brokers.map(({ directory }) => join(directory, 'orders-0', '00000000000000000000.log'));
+  for (const path of paths) {
+    const bytes = readFileSync(path);
+    writeFileSync(path, bytes.fill(0, bytes.length >> 1, (bytes.length >> 1) + 20));
+  }
+  await Promise.all(brokers.map(broker => broker.restart()));
+  await cluster.write('orders', ['new']);
+  expect(await cluster.read('orders')).toEqual([...numbers(0, 10), 'new']);
+  expect(readFileSync(paths[0]!)).toEqual(readFileSync(paths[1]!));
+});
+
 test('the only replica is repaired from the tier', async () => {
   cluster = await TieredCluster.start({ brokers: 1, properties: SCRUB });
   await cluster.create('orders', [1], { 'local.retention.ms': -2 });
