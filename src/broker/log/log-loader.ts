@@ -467,6 +467,9 @@ class LogLoader {
       const isShorter =
         bytes > (segment.baseOffset === baseOffset ? segment.writtenBytes : 0) && !mayBeCompacted;
       if (isShorter || hasLostEnd) shortened.add(segment);
+      // A repair continues a lost end in a new segment, which is empty until the manifest has it.
+      const next = hasLostEnd ? segments.higher(baseOffset) : undefined;
+      if (next?.writtenBytes === 0) shortened.add(next);
     }
     for (const segment of shortened) {
       const end = segments.higher(segment.baseOffset)?.baseOffset ?? 0;
