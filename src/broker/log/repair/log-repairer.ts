@@ -9,6 +9,7 @@ import type { Damage } from '../damage/log-damage.ts';
 import type { ReplacementLogs } from '../directories/replacement-logs.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import type { LogEnvironment } from '../log-environment.ts';
+import type { LogSegment } from '../segment/log-segment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { type CopySource, NoCopyError, RepairRefusedError } from './copy-source.ts';
 import { resyncLog } from './log-resync.ts';
@@ -138,13 +139,7 @@ export class LogRepairer {
     const before = this.failures.get(log);
     const sources = options.isEnabled() ? options.sourcesOf(log) : [];
     const attempt = new RepairAttempt(environment, log, sources, () => this.isWanted(log));
-    const segments = options.isEnabled() ? [...new Set(damagesOf(log).map(({ segment }) => segment))] : [];
-    for (let segment = segments.shift(); segment !== undefined; ) {
-      const next = await this.step(attempt, segment.damage, new SegmentRepair(attempt, segment).run());
-      segment = next ?? segments.shift();
-    }
-    if (log.mayBeCompacted || compactedEnd(log) > 0)
-      await this.step(attempt, damagesOf(log), resyncLog(attempt, options.replacements, options.onReplaced));
+    if (options.isEnabled()) await this.copy(attempt);
     if (isHeld(log)) {
       const leader = options.leaderOf(log);
       if (leader === undefined || !this.ledSinceMs.has(log)) this.ledSinceMs.set(log, this.nowMs);
@@ -153,6 +148,22 @@ export class LogRepairer {
       await this.step(attempt, damagesOf(log), truncateUnsynced(attempt, leader, isOverdue));
     }
     if (!attempt.isOver && log.damage.all.length > 0) this.postpone(attempt, startMs, before);
+  }
+
+  private async copy(attempt: RepairAttempt): Promise<void> {
+    const { log } = attempt;
+    const { replacements, onReplaced } = this.options;
+    const patch = async (first: LogSegment | undefined): Promise<void> => {
+      for (let segment = first; segment !== undefined; )
+        segment = await this.step(attempt, segment.damage, new SegmentRepair(attempt, segment).run());
+    };
+    const segments = [...new Set(damagesOf(log).map(({ segment }) => segment))];
+    // A patch closes the active segment, whose records would then be compacted before `segment.ms` is over.
+    const active = segments.at(-1) === log.segments.active && !isHeld(log) ? segments.pop() : undefined;
+    for (const segment of segments) await patch(segment);
+    if (log.mayBeCompacted || compactedEnd(log) > 0)
+      await this.step(attempt, damagesOf(log), resyncLog(attempt, replacements, onReplaced));
+    await patch(active);
   }
 
   /** Resolves with the result of `work`, or notes its error as the reason why `damages` stay. */
@@ -176,7 +187,8 @@ export class LogRepairer {
     const { log, refusals, copies } = attempt;
     const { count = 0, sinceMs = startMs } = before ?? {};
     const restMs = Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * (this.nowMs - startMs));
-    const retryAtMs = this.nowMs + (isHeld(log) ? HELD_RETRIES.delayMs(count) : Math.max(RETRIES.delayMs(count), restMs));
+    const retryAtMs =
+      this.nowMs + (isHeld(log) ? HELD_RETRIES.delayMs(count) : Math.max(RETRIES.delayMs(count), restMs));
     this.failures.set(log, { count: count + 1, sinceMs, retryAtMs, refusals });
     for (const damage of damagesOf(log)) {
       const now = copies.length === 0 ? attempt.refusalsOf(damage) : refusals.get(damage.endOffset);

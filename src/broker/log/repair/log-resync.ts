@@ -41,7 +41,8 @@ export async function resyncLog(
     if (await attempt.read(copies, startOf(log, damage), damage, read => read.batches)) continue;
     const first = new RepairRefusedError(`offset ${startOf(log, damage)} must be repaired first`);
     for (const other of damages)
-      if (other !== damage && !other.isUnsynced && copies.length > 0) attempt.refusalsOf(other).set(THIS_BROKER, first);
+      if (other !== damage && !other.isUnsynced && copies.length > 0)
+        attempt.refusalsOf(other).set(THIS_BROKER, first);
     return;
   }
   const own = new CheckedCopy(

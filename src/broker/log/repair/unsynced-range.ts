@@ -4,8 +4,8 @@ import { NoCopyError } from './copy-source.ts';
 import { hasRecords, type RepairAttempt, THIS_BROKER } from './repair-attempt.ts';
 
 /**
- * Truncates a log at its first unsynced range, if `attempt` has shown that no copy will fill it. The replica has neither
- * served nor fetched since its startup, so this is as safe as a truncation in the recovery.
+ * Truncates a log at its first unsynced range, if `attempt` has shown that no copy will fill it. The replica has
+ * neither served nor fetched since its startup, so this is as safe as a truncation in the recovery.
  *
  * `leader` is the name of the source that leads, or {@link THIS_BROKER}. `isOverdue` ends the wait for unavailable
  * sources. A leader that only fails to store a copy never truncates: its followers would lose their records too.

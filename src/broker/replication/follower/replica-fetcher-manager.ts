@@ -85,7 +85,14 @@ export class ReplicaFetcherManager {
   private assign(partition: Partition, log = partition.log): void {
     const { leaderId } = partition;
     this.unassign(partition);
-    if (this.stopped || partition.isOffline || partition.isHeld || leaderId === NO_LEADER || log === undefined) return;
+    if (
+      this.stopped ||
+      partition.isOffline ||
+      partition.isHeld ||
+      leaderId === NO_LEADER ||
+      log === undefined
+    )
+      return;
     const fetcher = this.fetcherFor(leaderId, partition.topicPartition);
     const state = new FetcherPartition(partition, log);
     this.assignments.set(partition, { state, fetcher });

@@ -225,7 +225,7 @@ export class Partition implements LogOffsetsListener {
       replica.reset(nowMs, !knowsFollowers, this.isInSync(replica.brokerId), log.logEndOffset);
   }
 
-  /** Ends {@link isHeld}. No client or follower has seen this leader epoch, so it can begin at the new end of the log. */
+  /** Ends {@link isHeld}. No client or follower has seen this leader epoch, so it can begin at the new log end. */
   release(log: UnifiedLog): void {
     this.isHeld = false;
     if (!this.isLeader) return;

@@ -4,7 +4,7 @@ import { formatEpochs, LeaderEpochFileCache } from '../../../../../src/broker/lo
 import type { CopySource } from '../../../../../src/broker/log/repair/copy-source.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 import { rangesOf } from '../damage/damage-fixture.ts';
-import { batchOf, DIRECTORY } from '../log-fixture.ts';
+import { batchOf, DIRECTORY, readAll } from '../log-fixture.ts';
 import { Replica, uncheckedSource } from './repair-fixture.ts';
 
 const FILE = `${DIRECTORY}/leader-epoch-checkpoint`;
@@ -159,10 +159,12 @@ describe.each([
   });
 
   test('costs the only replica no record', async () => {
-    const own = await withEntry(right, wrong);
+    const own = await (await withEntry(right, wrong)).restart('stop', undefined, undefined, {
+      hasCopies: () => false,
+    });
     await own.repairFrom();
     await own.pass(3_000);
-    expect(own.bytes).toEqual((await filled()).bytes);
+    expect([rangesOf(own.log), (await readAll(own.log)).length]).toEqual([[], 40]);
   });
 });
 

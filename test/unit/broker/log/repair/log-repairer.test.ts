@@ -153,28 +153,31 @@ test('lost segments come back in their size, and no byte is written twice', asyn
   expect(await readAll((await own.restart('kill')).log)).toEqual(await readAll(other.log));
 });
 
-test.each<CrashMode>(['keep', 'lose'])('a crash (%s) at any step leaves no lost segment unnoticed', async mode => {
-  const many = [...BATCHES, ...BATCHES.slice(20)];
-  const other = await filled(many);
-  for (let steps = 0, left = -1; left < 0; steps += 3) {
-    const before = await filled(many);
-    const { disk } = before.runtime;
-    const own = await before.restart('stop', () => {
-      for (const path of before.filesLike(/\.log$/).slice(1, -1)) disk.removeFileSync(path);
-    });
-    await own.scrub();
-    left = steps;
-    disk.fault = operation => (operation !== 'read' && left-- <= 0 ? { code: 'EIO' } : undefined);
-    own.sources = [other.source];
-    own.repairer.start();
-    await own.runtime.pass(1);
-    own.runtime.die();
-    disk.crash(mode);
-    const again = await Replica.open({}, new ManualRuntime({ disk }));
-    await again.repairFrom(other.source);
-    expect(again.bytes.equals(other.bytes), `after ${steps} steps`).toBe(true);
-  }
-});
+test.each<CrashMode>(['keep', 'lose'])(
+  'a crash (%s) at any step leaves no lost segment unnoticed',
+  async mode => {
+    const many = [...BATCHES, ...BATCHES.slice(20)];
+    const other = await filled(many);
+    for (let steps = 0, left = -1; left < 0; steps += 3) {
+      const before = await filled(many);
+      const { disk } = before.runtime;
+      const own = await before.restart('stop', () => {
+        for (const path of before.filesLike(/\.log$/).slice(1, -1)) disk.removeFileSync(path);
+      });
+      await own.scrub();
+      left = steps;
+      disk.fault = operation => (operation !== 'read' && left-- <= 0 ? { code: 'EIO' } : undefined);
+      own.sources = [other.source];
+      own.repairer.start();
+      await own.runtime.pass(1);
+      own.runtime.die();
+      disk.crash(mode);
+      const again = await Replica.open({}, new ManualRuntime({ disk }));
+      await again.repairFrom(other.source);
+      expect(again.bytes.equals(other.bytes), `after ${steps} steps`).toBe(true);
+    }
+  },
+);
 
 test.each([
   ['is removed if it has no valid batch', Buffer.alloc(90, 2), false],

@@ -13,7 +13,9 @@ async function torn(count: number, from = 0, to = 0, laterEpochFrom = count): Pr
   before.append(BATCHES.slice(0, laterEpochFrom));
   if (laterEpochFrom < count) before.append(BATCHES.slice(laterEpochFrom, count), 1);
   const { path } = before.placeOf(0);
-  return before.restart('kill', () => before.runtime.disk.damage(path, from * SIZE, Buffer.alloc((to - from) * SIZE)));
+  return before.restart('kill', () =>
+    before.runtime.disk.damage(path, from * SIZE, Buffer.alloc((to - from) * SIZE)),
+  );
 }
 
 const stateOf = ({ log }: Replica) => [log.logEndOffset, log.damage.unsyncedFrom];
