@@ -394,7 +394,11 @@ class LogLoader {
         this.removeFile(name);
       }
     }
-    for (const { indexes, writtenBytes } of this.segments.all) indexes.needsAudit = writtenBytes > 0;
+    const listed = new Map(this.facts?.segments.map(each => [each.baseOffset, each]));
+    for (const { baseOffset, indexes, writtenBytes } of this.segments.all) {
+      const facts = listed.get(baseOffset);
+      indexes.expect(facts?.bytes === writtenBytes ? facts : undefined);
+    }
   }
 
   /**

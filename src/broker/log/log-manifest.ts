@@ -9,6 +9,7 @@ import type { HistoryOwner } from './removal-history.ts';
 import type { LogSegments } from './segment/log-segments.ts';
 import type { DamageFinder } from './segment/damaged-range.ts';
 import type { LogSegment } from './segment/log-segment.ts';
+import type { IndexFacts } from './segment/segment-indexes.ts';
 
 interface ManifestOwner extends HistoryOwner {
   readonly segments: LogSegments;
@@ -17,7 +18,7 @@ interface ManifestOwner extends HistoryOwner {
   lowerRecoveryPoint(offset: Offset): void;
 }
 
-export interface SegmentFacts {
+export interface SegmentFacts extends IndexFacts {
   readonly baseOffset: Offset;
   /** The size of the .log, if all of it was synced. */
   readonly bytes?: number | undefined;
@@ -151,7 +152,7 @@ export class LogManifest {
     const foundBy = this.damage.finderOf(segment);
     return {
       baseOffset: segment.baseOffset,
-      bytes: isSynced ? segment.writtenBytes : undefined,
+      ...(isSynced && { bytes: segment.writtenBytes, ...segment.indexes.facts }),
       ...(foundBy && { foundBy, undecidedOffset: segment.undecidedOffset, hasLostEnd: segment.hasLostEnd }),
     };
   }

@@ -238,7 +238,7 @@ export abstract class IndexFile<Entry> {
     return page;
   }
 
-  private corrupt(reason: string): CorruptIndexError {
+  protected corrupt(reason: string): CorruptIndexError {
     return new CorruptIndexError(this.file.path, reason);
   }
 

@@ -19,7 +19,7 @@ import {
 import { OFFSET_INDEX_ENTRY_BYTES, OffsetIndex, type OffsetPosition } from './offset-index.ts';
 import { type ReadSteps, runInTurns, runNow } from './read-steps.ts';
 import { TIME_INDEX_ENTRY_BYTES, TimeIndex, type TimestampOffset } from './time-index.ts';
-import { type AbortedTxn, TransactionIndex } from './transaction-index.ts';
+import { type AbortedTxn, type AbortFacts, LOST_ABORTS, TransactionIndex } from './transaction-index.ts';
 
 const DEFAULT_INDEX_INTERVAL_BYTES = 4096;
 /** A rebuild has all its entries in memory, and many can run at once. So a large segment gets sparser indexes. */
@@ -45,6 +45,12 @@ export interface IndexFilesOnDisk {
   readonly hasOffsetIndex: boolean;
   readonly hasTimeIndex: boolean;
   readonly hasTransactionIndex: boolean;
+}
+
+/** The manifest records these, because only a read of the whole .log could confirm them. */
+export interface IndexFacts {
+  readonly maxTimestamp?: Timestamp | undefined;
+  readonly aborts?: AbortFacts | undefined;
 }
 
 /** The segment that is indexed: its .log is verified against the indexes, and they are rebuilt from it. */
@@ -90,6 +96,8 @@ export class SegmentIndexes {
   private unreadFrom: number | undefined;
   /** The indexes are not ready until those batches are read: see {@link proveMaxTimestamp}. */
   private owesProof = false;
+  /** The highest timestamp that the time index must have when it is verified. */
+  private recordedTimestamp: Timestamp | undefined;
   private bytesSinceLastEntry = 0;
   /** The position of the last truncation. */
   private cutPosition = -1;
@@ -133,6 +141,26 @@ export class SegmentIndexes {
 
   get files(): LogFile[] {
     return this.all.map(({ file }) => file);
+  }
+
+  get facts(): IndexFacts {
+    const isProven = this.knowsMaxTimestamp && this.unreadFrom === undefined && this.loadedEnd !== 'damaged';
+    const proven = isProven ? this.maxTimestamp!.timestamp : undefined;
+    return {
+      maxTimestamp: this.isVerified ? proven : this.recordedTimestamp,
+      aborts: this.transactions.facts,
+    };
+  }
+
+  /** To be called at startup, before the indexes are used. */
+  expect({ maxTimestamp, aborts }: IndexFacts = {}): void {
+    const { segment, offsets, transactions } = this;
+    if (segment.writtenBytes === 0) return;
+    this.needsAudit = true;
+    this.recordedTimestamp = maxTimestamp;
+    if (aborts !== undefined) transactions.expect(aborts);
+    // Whoever has removed the offset index has probably removed all three. Kafka rebuilds them then.
+    else if (!offsets.file.exists && !transactions.file.exists) transactions.expect(LOST_ABORTS);
   }
 
   // Preparing.
@@ -190,8 +218,8 @@ export class SegmentIndexes {
       const { isRight, isSound, end, unreadFrom } = yield* verifyEnds(segment, offsets, times);
       if (this.isVerified) return true;
       this.noteEnd(isSound, end);
-      this.unreadFrom = unreadFrom;
-      return isRight;
+      if (this.recordedTimestamp === undefined) this.unreadFrom = unreadFrom;
+      return isRight && times.highest.timestamp >= (this.recordedTimestamp ?? -1);
     } catch (error) {
       if (error instanceof CorruptIndexError) return false;
       throw error;

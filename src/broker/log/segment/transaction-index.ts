@@ -1,4 +1,5 @@
 import { readInt16BE } from '../../../common/base/bytes/big-endian.ts';
+import { continueCrc32c } from '../../../common/base/bytes/crc32c.ts';
 import { type Offset, type ProducerId, readInt64, sub64, writeInt64 } from '../../../common/base/int64.ts';
 import type { LogFile } from './log-file.ts';
 import { CorruptIndexError, IndexFile } from './index-file.ts';
@@ -6,6 +7,16 @@ import type { IndexMemory } from './index-memory.ts';
 import type { ReadSteps } from './read-steps.ts';
 
 export const ABORTED_TXN_BYTES = 34;
+/** The entries under one checksum. */
+const BLOCK_ENTRIES = 256;
+
+/** What was written to an index: the number of its entries, or -1 if it is lost, and the CRC-32C of each block. */
+export interface AbortFacts {
+  readonly entries: number;
+  readonly checksums: readonly number[];
+}
+
+export const LOST_ABORTS: AbortFacts = { entries: -1, checksums: [] };
 
 export interface AbortedTxn {
   readonly producerId: ProducerId;
@@ -38,9 +49,29 @@ export class TransactionIndex extends IndexFile<AbortedTxn> {
   private isFileWrong = false;
   /** The length of a file that was given up, while its last entries may still look sound. */
   private unmarkedBytes: number | undefined;
+  /** `undefined` if the file is taken on trust, as one from another program is. */
+  private checksums: number[] | undefined;
+  /** The number of entries that the file must have when it is opened. */
+  private recordedEntries: number | undefined;
 
   constructor(file: LogFile, memory: IndexMemory) {
     super(file, memory, ABORTED_TXN_BYTES);
+    if (!file.exists) this.checksums = [];
+  }
+
+  get facts(): AbortFacts | undefined {
+    const { checksums } = this;
+    return this.isLost
+      ? LOST_ABORTS
+      : checksums && { entries: this.recordedEntries ?? this.entries, checksums };
+  }
+
+  /** To be called at startup. The index is lost if its file turns out to differ from `facts`. */
+  expect({ entries, checksums }: AbortFacts): void {
+    if (this.isLost) return;
+    this.checksums = [...checksums];
+    if (!this.isOpen) this.recordedEntries = entries;
+    else if (entries !== this.entries) this.lose();
   }
 
   protected entryAt(bytes: Buffer, at: number): AbortedTxn {
@@ -67,16 +98,56 @@ export class TransactionIndex extends IndexFile<AbortedTxn> {
     const { version } = this;
     try {
       if (!this.isOpen) yield* this.open();
+      if ((this.recordedEntries ?? this.entries) !== this.entries)
+        throw this.corrupt('it has another length');
+      this.recordedEntries = undefined;
       const result = steps && (yield* steps());
       if (this.version === version) return result;
     } catch (error) {
       if (!(error instanceof CorruptIndexError)) throw error;
       if (this.version !== version) return undefined;
       if (this.isOwn(this.entries - 1)) this.lostUpTo = this.last!.lastOffset;
-      this.giveUpFile();
-      this.isLost = true;
+      this.lose();
     }
     return undefined;
+  }
+
+  private lose(): void {
+    this.giveUpFile();
+    this.isLost = true;
+  }
+
+  /** Checks the block with `slot`, and returns the slot behind it. */
+  private *verify(slot: number): ReadSteps<number> {
+    const block = Math.floor(slot / BLOCK_ENTRIES);
+    const end = Math.min(this.entries, (block + 1) * BLOCK_ENTRIES);
+    const expected = this.checksums?.[block];
+    if (expected !== undefined && !this.isOwn(slot) && expected !== (yield* this.checksumUpTo(end)))
+      throw this.corrupt(`the entries around ${slot} have a wrong checksum`);
+    return end;
+  }
+
+  /** The checksum of a block that ends at `end`. */
+  private *checksumUpTo(end: number): ReadSteps<number> {
+    let checksum = 0;
+    for (let slot = end - 1 - ((end - 1) % BLOCK_ENTRIES); slot < end; ) {
+      const page = yield* this.page(slot);
+      const bytes = page.bytes.subarray(0, (Math.min(end, page.end) - page.first) * ABORTED_TXN_BYTES);
+      checksum = continueCrc32c(checksum, bytes.subarray((slot - page.first) * ABORTED_TXN_BYTES));
+      slot = page.end;
+    }
+    return checksum;
+  }
+
+  override *truncateTo(offset: Offset): ReadSteps<void> {
+    const count = yield* this.countBelow(offset);
+    if (count >= this.entries) return;
+    // The new checksum must not vouch for older entries of its block that were never checked.
+    yield* this.verify(count - (count % BLOCK_ENTRIES));
+    const checksums = this.checksums?.slice(0, Math.ceil(count / BLOCK_ENTRIES));
+    if (checksums?.pop() !== undefined) checksums.push(yield* this.checksumUpTo(count));
+    yield* super.truncateTo(offset);
+    this.checksums = checksums;
   }
 
   append(txn: AbortedTxn): void {
@@ -87,6 +158,10 @@ export class TransactionIndex extends IndexFile<AbortedTxn> {
     writeInt64(bytes, at + 10, txn.firstOffset);
     writeInt64(bytes, at + 18, txn.lastOffset);
     writeInt64(bytes, at + 26, txn.lastStableOffset);
+    const { checksums } = this;
+    const block = Math.floor((this.entries - 1) / BLOCK_ENTRIES);
+    if (checksums !== undefined)
+      checksums[block] = continueCrc32c(checksums[block] ?? 0, bytes.subarray(at, at + ABORTED_TXN_BYTES));
   }
 
   /**
@@ -95,7 +170,8 @@ export class TransactionIndex extends IndexFile<AbortedTxn> {
    */
   *collect(fetchOffset: Offset, upperBound: Offset, into: AbortedTxn[]): ReadSteps<boolean> {
     for (let slot = yield* this.countBelow(fetchOffset); slot < this.entries; ) {
-      for (const page = yield* this.page(slot); slot < page.end; slot++) {
+      const end = yield* this.verify(slot);
+      for (const page = yield* this.page(slot); slot < Math.min(end, page.end); slot++) {
         const txn = this.entryIn(page, slot);
         if (txn.firstOffset < upperBound) into.push(txn);
         if (txn.lastStableOffset >= upperBound) return true;
@@ -112,8 +188,10 @@ export class TransactionIndex extends IndexFile<AbortedTxn> {
   }
 
   /** The number of entries whose marker is below `offset`. */
-  countBelow(offset: Offset): ReadSteps<number> {
-    return this.countUpTo(markerAt, sub64(offset, 1));
+  *countBelow(offset: Offset): ReadSteps<number> {
+    const count = yield* this.countUpTo(markerAt, sub64(offset, 1));
+    if (count > 0) yield* this.verify(count - 1);
+    return count;
   }
 
   /** Compares only what is in memory, so the answer is `false` for a long index. */
@@ -131,6 +209,8 @@ export class TransactionIndex extends IndexFile<AbortedTxn> {
   override reset(other?: TransactionIndex): void {
     super.reset(other);
     this.isLost = false;
+    this.checksums = other?.checksums ?? [];
+    this.recordedEntries = undefined;
   }
 
   /**

@@ -3,6 +3,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { TransactionAudit } from '../../../../../src/broker/log/damage/transaction-audit.ts';
 import { READ_ALLOWANCE_BYTES } from '../../../../../src/broker/log/disk/read-allowance.ts';
 import type { LogEnvironment } from '../../../../../src/broker/log/log-environment.ts';
+import { MANIFEST } from '../../../../../src/broker/log/log-file-names.ts';
 import { runInTurns } from '../../../../../src/broker/log/segment/read-steps.ts';
 import { batchesOf, RECORD_BATCH_OVERHEAD } from '../../../../../src/common/record/record-batch.ts';
 import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
@@ -280,9 +281,47 @@ describe('a segment with long indexes', () => {
   );
 });
 
+describe('a transaction index that looks sound', () => {
+  const path = `${STEM}.txnindex`;
+  /** The entry with this number is that of the transaction at `END / 2 + 2`. */
+  const slot = TRANSACTIONS / 3;
+  const FAULTS: Record<string, (disk: MemoryDisk) => void> = {
+    'is removed': disk => disk.removeFileSync(path),
+    'is emptied': disk => disk.setContent(path, Buffer.alloc(0)),
+    'is shortened': disk => disk.setContent(path, disk.contentOf(path).subarray(0, 34 * 100)),
+    'has a lowered first offset': disk => disk.damage(path, 34 * slot + 17, Buffer.of(0)),
+    'is removed with the other indexes and the manifest': disk => {
+      for (const each of disk.paths())
+        if (each.endsWith('index') || each.endsWith(MANIFEST)) disk.removeFileSync(each);
+    },
+  };
+
+  it.each(Object.keys(FAULTS))(
+    'gives right answers if it %s, also after appends and a restart',
+    async fault => {
+      await expectRightAt(await reopen(FAULTS[fault]), END / 2);
+      const opened = await reopen(FAULTS[fault]);
+      transact(opened, 3);
+      await closeManager(opened);
+      await expectRightAt(await reopen(undefined, opened.runtime.disk), END / 2);
+    },
+  );
+
+  it('is not rebuilt after a truncation and a restart', async () => {
+    const opened = await reopen();
+    await runInTurns(opened.log.truncationSteps(END - 600, () => true));
+    transact(opened, 300);
+    await closeManager(opened);
+    const again = await reopen(undefined, opened.runtime.disk);
+    const { transactions } = again.log.segments.active.indexes;
+    expect(await again.log.collectAbortedTxns(0, END)).toHaveLength(4_000);
+    expect([transactions.version, transactions.facts?.checksums.length]).toEqual([0, 16]);
+  });
+});
+
 describe('a shortened time index of a segment that ends with late records', () => {
   /** The one new batch has `lateBefore` old ones in front of it. */
-  async function shortened(lateBefore: number, modifiedMs = NOW_MS): Promise<OpenedLog> {
+  async function shortened(lateBefore: number, modifiedMs = NOW_MS, hasManifest = false): Promise<OpenedLog> {
     const opened = await openLog({ ...CONFIG, segmentMs: 2 * NOW_MS });
     for (const timestamp of [5_000, ...Array(lateBefore).fill(1_000), NOW_MS, 1_000, 1_000])
       opened.log.appendAsLeader(batchOf({ timestamp, valueBytes: 10_000 }), 0);
@@ -291,6 +330,7 @@ describe('a shortened time index of a segment that ends with late records', () =
     const path = `${STEM}.timeindex`;
     return reopen(disk => {
       disk.setContent(path, disk.contentOf(path).subarray(0, 12));
+      if (!hasManifest) disk.removeFileSync(`${DIRECTORY}/${MANIFEST}`);
       disk.nowMs = () => modifiedMs;
       for (const file of disk.paths())
         if (file.endsWith('.log')) disk.openSync(file, 'write').writeSync([], 0);
@@ -299,6 +339,8 @@ describe('a shortened time index of a segment that ends with late records', () =
 
   it('does not mislead a look-up', async () => {
     expect(await (await shortened(3)).log.fetchOffsetByTimestamp(6_000)).toMatchObject({ offset: 4 });
+    const opened = await shortened(300, NOW_MS, true);
+    expect(await finished(opened, opened.log.fetchOffsetByTimestamp(6_000))).toMatchObject({ offset: 301 });
   });
 
   it.each([
