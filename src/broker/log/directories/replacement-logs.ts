@@ -151,6 +151,7 @@ export class ReplacementLogs {
       copy.leaderEpochCache.clear();
       for (const { epoch, startOffset } of current.epochEntries)
         copy.leaderEpochCache.assign(epoch, startOffset);
+      copy.manifest.keptStart = current.manifest.keptStart;
       copy.producerState.recall(current.activeProducers, current.logStartOffset);
     }
     const swap = (): UnifiedLog => {
@@ -158,6 +159,9 @@ export class ReplacementLogs {
       current.moveAside(`${directory.path}/${aside}`);
       disk.renameSync(copy.directory, path);
       disk.syncDirectorySync(directory.path);
+      // Bytes that were set aside stay with the partition.
+      for (const { name } of disk.readDirectorySync(current.directory))
+        if (name.endsWith('.bytes')) disk.renameSync(`${current.directory}/${name}`, `${path}/${name}`);
       current.moveAside(deleted);
       const loaded = loadLog(this.environment, {
         directory: path,

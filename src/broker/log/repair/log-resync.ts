@@ -56,7 +56,7 @@ export async function resyncLog(
       throw new RepairRefusedError(`the repair needs ${log.sizeInBytes} free bytes in ${log.logDirectory}`);
     const copy = replacements.create(log, log.logStartOffset);
     try {
-      if (await new LogResync(attempt, replacements, own, damages[0]!).run(first, adopt)) return;
+      if (await new LogResync(attempt, replacements, own, damages.at(-1)!).run(first, adopt)) return;
     } catch (error) {
       // A file that has gone with the copy is no failure of the disk.
       attempt.check(replacements.of(log) === copy);
@@ -66,7 +66,7 @@ export async function resyncLog(
     }
   }
   const reason = 'no source is whole, and parts of several could bring back deleted keys';
-  const refusals = attempt.refusalsOf(damages[0]!).set(THIS_BROKER, new NoCopyError(reason));
+  const refusals = attempt.refusalsOf(damages.at(-1)!).set(THIS_BROKER, new NoCopyError(reason));
   for (const { endOffset } of damages) attempt.refusals.set(endOffset, refusals);
 }
 
@@ -83,7 +83,7 @@ export class LogResync {
   private readonly attempt: RepairAttempt;
   private readonly replacements: ReplacementLogs;
   private readonly own: CheckedCopy;
-  /** The range for which refusals are noted. */
+  /** The last corrupt range. All refusals are noted for it. */
   private readonly damage: Damage;
   private readonly copy: UnifiedLog;
   private readonly sources = new Set<string>();
@@ -147,9 +147,7 @@ export class LogResync {
     const { log } = attempt;
     for (const end = log.logEndOffset; copy.logEndOffset < end; ) {
       const offset = copy.logEndOffset;
-      // Apache Kafka does not record its removals, so the source changes as seldom as possible where they may be.
-      const isNeeded = offset < max64(compactedEnd(log), first === own ? 0 : this.damage.endOffset);
-      const order = [isNeeded ? (this.last?.source ?? first) : own, own, ...attempt.copies];
+      const order = [this.prefersOwn(first) ? own : (this.last?.source ?? first), own, ...attempt.copies];
       const read = await attempt.read(order, offset, this.damage, (each, from) => this.admit(each, from));
       this.check();
       attempt.check(log.logStartOffset <= offset);
@@ -165,6 +163,15 @@ export class LogResync {
       );
     }
     return true;
+  }
+
+  /** The log's own valid batches come first, unless a change of the source could make the copy wrong or stuck. */
+  private prefersOwn(first: CheckedCopy): boolean {
+    const { logEndOffset: offset, producerState } = this.copy;
+    if (first !== this.own && offset < this.damage.endOffset) return false;
+    // Apache Kafka does not record its removals, so they may be anywhere in the compacted part.
+    const end = compactedEnd(this.attempt.log);
+    return offset >= end || (this.cleanOffset >= end && producerState.firstUndecidedOffset === undefined);
   }
 
   /** Returns the batches that may continue the copy, and notes their source. Throws `NoCopyError` if there are none. */

@@ -435,6 +435,25 @@ describe('a shard', () => {
     expect(write.value).toBe('ok');
   });
 
+  it('starts again if a repair replaces the log by one without a deleted key', async () => {
+    const h = new Harness();
+    for (const batch of [batchOf('deleted', '0'), batchOf('c', '3')])
+      h.partitions.append({ topic: 'state', partition: 0 }, 0, batch);
+    const [read, bounds] = [h.partitions.read.bind(h.partitions), h.partitions.bounds.bind(h.partitions)];
+    const repaired = { first: 1 };
+    let log = { first: 0 };
+    h.partitions.bounds = partition => ({ ...bounds(partition)!, log });
+    h.partitions.read = partition => {
+      const { first } = log;
+      log = repaired;
+      return read(partition, first, 1);
+    };
+    void h.runtime.load(0, 1);
+    await h.clock.settle();
+    await h.clock.pass(1_000);
+    expect([h.get('deleted'), h.get('c'), h.logger.messages('error')]).toEqual([undefined, '3', []]);
+  });
+
   it.each([
     ['waits for the repair of damage', 1, '1'],
     ['goes on behind damage that is not repaired', 2, '0'],

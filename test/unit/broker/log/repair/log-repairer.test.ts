@@ -3,7 +3,7 @@ import { BLOCKED_AFTER_MS } from '../../../../../src/broker/log/repair/log-repai
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import type { CrashMode } from '../../../../support/memory-disk.ts';
-import { batchOf, bytesOf, readAll } from '../log-fixture.ts';
+import { batchOf, bytesOf, markerOf, readAll } from '../log-fixture.ts';
 import { Replica, uncheckedSource } from './repair-fixture.ts';
 
 /** Offsets 0 to 79 in batches of two, in three segments. */
@@ -151,6 +151,24 @@ test('lost segments come back in their size, and no byte is written twice', asyn
   await own.repairFrom(other.source);
   expect([own.bytes, written]).toEqual([other.bytes, other.filesLike(/\.log$/).slice(0, -1)]);
   expect(await readAll((await own.restart('kill')).log)).toEqual(await readAll(other.log));
+});
+
+test('transactions across lost segments keep their outcomes', async () => {
+  const history = Array.from({ length: 100 }, (_, slot) =>
+    slot % 10 === 9
+      ? markerOf(7, 0, slot % 20 === 9)
+      : batchOf({ producerId: 7, producerEpoch: 0, baseSequence: slot, isTransactional: true }),
+  );
+  const [before, other] = await Promise.all([filled(history), filled(history)]);
+  const own = await before.restart('stop', () => {
+    for (const log of before.filesLike(/\.log$/).slice(1, -1))
+      for (const path of before.filesLike(new RegExp(log.slice(0, -3))))
+        before.runtime.disk.removeFileSync(path);
+  });
+  await own.repairFrom(other.source);
+  const aborts = (each: Replica) => each.until(each.log.collectAbortedTxns(0, 100));
+  expect(await aborts(await own.restart('kill'))).toEqual(await aborts(other));
+  expect(await aborts(other)).toHaveLength(5);
 });
 
 test.each<CrashMode>(['keep', 'lose'])(

@@ -1,4 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import type { Offset } from '../../../../../src/common/base/int64.ts';
+import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { COMPACT, keyedBatch, type KeyValue, lastOf, readCommitted } from '../cleaner/cleaner-fixture.ts';
 import { markerOf } from '../log-fixture.ts';
@@ -201,6 +203,20 @@ test('a source that removes a tombstone during the copy brings back no key', asy
     },
   });
   expect(lastOf(await readCommitted(own!.log))).toEqual(answers);
+});
+
+test('a whole source repairs several ranges, and earlier bytes stay set aside', async () => {
+  const [own, other] = await Promise.all([replicaOf(THINNED, 0), replicaOf(THINNED, 2)]);
+  const answers = lastOf(await readCommitted(own.log));
+  own.runtime.disk.openSync(`${own.log.directory}/set-aside-0-1.bytes`, 'write').closeSync();
+  for (const offset of [2, 12]) own.flip(offset, 62);
+  const read = async (offset: Offset) => {
+    const copy = await other.source.read(offset);
+    return { ...copy, records: [...batchesOf(copy.records)][0]!.bytes };
+  };
+  await own.repairFrom({ name: 'broker 2', read });
+  expect(lastOf(await readCommitted(own.log))).toEqual(answers);
+  expect(own.filesLike(/\.bytes$/)).toHaveLength(3);
 });
 
 test('a flipped bit stays without a source', async () => {

@@ -1,6 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { alterQuotas } from '../../../../../src/common/client/admin/quotas.ts';
+import { awaitPropagation } from '../../../../../src/common/client/admin/metadata-propagation.ts';
 import { temporaryFolder } from '../../../../support/broker-target.ts';
 import { awaitBackup, BACKUP_KEY } from '../../../../support/restore-site.ts';
 import { numbers, TieredCluster } from '../../../../support/tiered-cluster.ts';
@@ -23,6 +25,11 @@ async function write(): Promise<void> {
   for (let first = 0; first < 30; first += 10) await cluster.write('orders', numbers(first, first + 10));
 }
 
+async function limitConsumers(rate: number | null): Promise<void> {
+  await alterQuotas(cluster.client, new Map([['client-id', null]]), new Map([['consumer_byte_rate', rate]]));
+  await awaitPropagation(cluster.client);
+}
+
 /** Damages the second batch on broker 1, and waits for its repair. Returns the source that the broker names. */
 async function damageAndRepair(): Promise<unknown> {
   const path = join(cluster.nodes.brokers[0]!.directory, 'orders-0', '00000000000000000000.log');
@@ -33,14 +40,16 @@ async function damageAndRepair(): Promise<unknown> {
   const act = () => cluster.logger.entries.find(({ fields }) => fields.healing === 'repair');
   await expect.poll(act, { timeout: 30_000 }).toBeDefined();
   expect(readFileSync(path).equals(whole)).toBe(true);
+  await limitConsumers(null);
   expect(await cluster.read('orders')).toEqual(numbers(0, 30));
   return act()!.fields.source;
 }
 
-test('a replica is repaired from another one', async () => {
+test('a replica is repaired from another one, whatever the quota of consumers', async () => {
   cluster = await TieredCluster.start({ brokers: 2, tiered: false, properties: SCRUB });
   await cluster.create('orders', [1, 2], { 'remote.storage.enable': false });
   await write();
+  await limitConsumers(1);
   expect(await damageAndRepair()).toBe('broker 2');
 });
 

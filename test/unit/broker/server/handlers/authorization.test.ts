@@ -261,9 +261,9 @@ describe('a client that may describe one topic and one group', () => {
     expect(others.clusterAuthorizedOperations).toBe(0);
   });
 
-  test('cannot pass for a follower', async () => {
+  test.each([{ replicaId: 2 }, { isRepair: true }])('cannot pass for a broker with %j', async claim => {
     const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }];
-    const body = { replicaId: 2, maxWaitMs: 0, minBytes: 0, topics: [{ topic: 'orders', partitions }] };
+    const body = { ...claim, maxWaitMs: 0, minBytes: 0, topics: [{ topic: 'orders', partitions }] };
     const messages = [FetchRequest, FetchResponse] as const;
     const full = await asked(1, messages, 12, { ...body, sessionId: 0, sessionEpoch: 0 });
     expect(full.sessionId).toBe(0);
