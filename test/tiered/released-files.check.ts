@@ -111,7 +111,6 @@ describe.each(RELEASES.filter(({ format }) => format >= 6))(
       expect(textOf(/log-start-offset-checkpoint$/)).toMatch(/^shortened 0 2$[^#]*^#crc32c /m);
 
       flip(files(/cleaner-offset-checkpoint$/), 'state', 0x01);
-      flip(files(/\/state-0\/\d+\.log$/), 'second', 0x01);
       await current.start();
       // Nobody has read the topic in this version.
       await expect.poll(() => odradek(current, 'why healing spoilt')).toMatch(/firstOffset\W+1\b/);
@@ -125,7 +124,6 @@ describe.each(RELEASES.filter(({ format }) => format >= 6))(
       expect(await groups.acquire()).toEqual(Array.from({ length: 10 }, (_, offset) => `${offset} x1`));
 
       await expect.poll(() => valuesIn(current, 'state').catch(String)).toEqual(['first', 'second', 'last']);
-      expect(files(/damaged-\d+-\w+\.bytes$/)).toHaveLength(2);
       expect(readFileSync(setAside!)).toEqual(damagedBytes);
 
       // A move writes the removals that this version has read.

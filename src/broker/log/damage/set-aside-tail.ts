@@ -3,7 +3,7 @@ import type { Offset } from '../../../common/base/int64.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import type { LogEnvironment } from '../log-environment.ts';
-import type { Damage, LogSegment } from '../segment/log-segment.ts';
+import type { Damage } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
 import type { DamagedLog } from './damaged-log.ts';
 import { FileWindow, WINDOW_BYTES } from './file-window.ts';
@@ -28,14 +28,14 @@ export function* setAsideFrom(
 ): ReadSteps<void> {
   const setAside: string[] = [];
   for (const segment of segments.all.slice(segments.all.indexOf(from.segment))) {
-    const [position, offset] =
-      segment === from.segment ? [from.position, from.firstOffset] : [0, segment.baseOffset];
-    const path = setAsidePath(disk, directory, offset);
+    const { position, firstOffset } =
+      segment === from.segment ? from : { position: 0, firstOffset: segment.baseOffset };
     try {
-      if (yield* copySteps(disk, segment, position, path)) setAside.push(path);
+      const range = { segment, position, endPosition: segment.writtenBytes, firstOffset };
+      const path = yield* setAsideRange(disk, directory, range);
+      if (path !== undefined) setAside.push(path);
     } catch (error) {
       if (!isNoRoom(error)) throw error;
-      disk.removeFileSync(path);
       logger.error('the disk is too full to keep a copy of truncated bytes', {
         path: segment.log.path,
         position,
@@ -53,10 +53,18 @@ export function* setAsideFrom(
   );
 }
 
-/** Returns `false`, and creates no file, if there are only zeros. Unreadable blocks become zeros. */
-function* copySteps(disk: Disk, segment: LogSegment, from: number, path: string): ReadSteps<boolean> {
-  const end = segment.writtenBytes;
-  if (from >= end) return false;
+/**
+ * Copies a range of a .log to an fsynced file, whose name still needs a sync of `directory`. Returns its path, or
+ * `undefined` if there are only zeros. Unreadable blocks become zeros. Throws `DiskError`.
+ */
+export function* setAsideRange(
+  disk: Disk,
+  directory: string,
+  range: Pick<Damage, 'segment' | 'position' | 'endPosition' | 'firstOffset'>,
+): ReadSteps<string | undefined> {
+  const { segment, position: from, endPosition: end } = range;
+  if (from >= end) return undefined;
+  const path = setAsidePath(disk, directory, range.firstOffset);
   const zeros = Buffer.alloc(Math.min(WINDOW_BYTES, end - from));
   const window = new FileWindow(segment.log.pin());
   let copy: ReturnType<Disk['openSync']> | undefined;
@@ -69,7 +77,10 @@ function* copySteps(disk: Disk, segment: LogSegment, from: number, path: string)
       yield async () => void (await copy!.write([bytes], at - from));
     }
     yield () => copy?.sync();
-    return copy !== undefined;
+    return copy && path;
+  } catch (error) {
+    if (isNoRoom(error)) disk.removeFileSync(path);
+    throw error;
   } finally {
     copy?.closeSync();
     window.release();

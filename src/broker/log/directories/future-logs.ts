@@ -4,12 +4,10 @@ import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { deleteDirectoryName, futureDirectoryName, logDirectoryName } from '../log-file-names.ts';
-import { isNoRoom } from '../disk/log-dir-space.ts';
-import { type LoadedLog, loadLog } from '../log-loader.ts';
+import { createCopy, reopenCopy, takeOver } from './log-copying.ts';
 import type { LogRegistry } from './log-registry.ts';
-import { writeTopicId } from './partition-metadata-file.ts';
 import type { TopicPartition } from '../topic-partition.ts';
-import { UnifiedLog } from '../unified-log.ts';
+import type { UnifiedLog } from '../unified-log.ts';
 
 /**
  * Future logs: copies of replicas that move from one log directory of this broker to another (KIP-113). When a future
@@ -89,40 +87,14 @@ export class FutureLogs {
   create(current: UnifiedLog, logDir: string): UnifiedLog {
     const { topicPartition } = current;
     const directory = this.directories.place(logDir);
-    const { disk } = this.environment;
     if (this.directories.hasDirectory(`${logDir}/${logDirectoryName(topicPartition)}`)) {
       throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${logDir} has a directory of that name already`);
     }
     const path = `${logDir}/${this.nameFor(topicPartition)}`;
-    return directory.state.onDiskWithRoom(() => {
-      disk.makeDirectorySync(path);
-      directory.state.names.onChanged();
-      try {
-        const log = new UnifiedLog(this.environment, directory.state, this.loadEmpty(path, current));
-        this.registry.add(log);
-        directory.partitions++;
-        return log;
-      } catch (error) {
-        // The next start would take the directory for a move, and a second attempt would add another one.
-        if (isNoRoom(error)) disk.removeTreeSync(path);
-        throw error;
-      }
-    });
-  }
-
-  private loadEmpty(path: string, { topicPartition, topicId, config }: UnifiedLog): LoadedLog {
-    if (topicId !== undefined) writeTopicId(this.environment.disk, path, topicId);
-    return loadLog(this.environment, {
-      directory: path,
-      topicPartition,
-      isFuture: true,
-      config,
-      hadCleanShutdown: true,
-      recoveryPoint: 0,
-      logStartOffset: 0,
-      isNew: true,
-      topicId,
-    });
+    const log = createCopy(this.environment, current, directory.state, path);
+    this.registry.add(log);
+    directory.partitions++;
+    return log;
   }
 
   /**
@@ -149,18 +121,10 @@ export class FutureLogs {
       future.closeNow();
       disk.renameSync(future.directory, path);
       disk.syncDirectorySync(target.path);
-      const loaded = loadLog(this.environment, {
-        directory: path,
-        topicPartition,
-        isFuture: false,
-        config: current.config,
-        hadCleanShutdown: true,
-        recoveryPoint: future.logEndOffset,
-        inheritsProducers: true,
-        logStartOffset: current.logStartOffset,
-        remoteStart: this.environment.tier && 'given',
-      });
-      const moved = new UnifiedLog(this.environment, target.state, loaded);
+      const moved = reopenCopy(this.environment, current, future, target.state);
+      moved.producerState.takeOver(current.producerState);
+      moved.removals.takeOver(current.removals);
+      moved.cleanerCheckpoint = current.cleanerCheckpoint;
       takeOver(moved, current);
       return moved;
     };
@@ -185,17 +149,4 @@ export class FutureLogs {
     this.removeLater(path, log, directory);
     void this.directories.writeCheckpoints(directory);
   }
-}
-
-/** Copies the state that is only in memory from `from` to `log`, which holds the same records. */
-function takeOver(log: UnifiedLog, from: UnifiedLog): void {
-  for (const { epoch, startOffset } of from.epochEntries) {
-    if (epoch > (log.latestEpoch ?? -1)) log.assignEpochStartOffset(epoch, startOffset);
-  }
-  log.producerState.takeOver(from.producerState);
-  log.removals.takeOver(from.removals);
-  log.cleanerCheckpoint = from.cleanerCheckpoint;
-  log.lossEpochs = from.lossEpochs;
-  log.updateHighWatermark(from.highWatermark);
-  if (from.delay !== undefined) log.delay?.takeOver(from.delay);
 }

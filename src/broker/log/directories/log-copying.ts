@@ -1,7 +1,71 @@
 import { min64 } from '../../../common/base/int64.ts';
-import type { UnifiedLog } from '../unified-log.ts';
+import { isNoRoom } from '../disk/log-dir-space.ts';
+import type { LogDirectoryState, LogEnvironment } from '../log-environment.ts';
+import { logDirectoryName } from '../log-file-names.ts';
+import { loadLog } from '../log-loader.ts';
+import { UnifiedLog } from '../unified-log.ts';
+import { writeTopicId } from './partition-metadata-file.ts';
 
 const CHUNK_BYTES = 1024 * 1024;
+
+/** Creates an empty log in the new `directory`, which will replace the given one. Throws KAFKA_STORAGE_ERROR. */
+export function createCopy(
+  environment: LogEnvironment,
+  { topicPartition, topicId, config }: UnifiedLog,
+  state: LogDirectoryState,
+  directory: string,
+): UnifiedLog {
+  const { disk } = environment;
+  return state.onDiskWithRoom(() => {
+    disk.makeDirectorySync(directory);
+    state.names.onChanged();
+    try {
+      if (topicId !== undefined) writeTopicId(disk, directory, topicId);
+      const empty = { isNew: true, hadCleanShutdown: true, recoveryPoint: 0, logStartOffset: 0 };
+      const options = { ...empty, directory, topicPartition, topicId, config, isFuture: true };
+      return new UnifiedLog(environment, state, loadLog(environment, options));
+    } catch (error) {
+      // Every further attempt would add another directory.
+      if (isNoRoom(error)) disk.removeTreeSync(directory);
+      throw error;
+    }
+  });
+}
+
+/** Opens the closed `copy` as the log in place of `current`, after its rename. The caller gives it its producers. */
+export function reopenCopy(
+  environment: LogEnvironment,
+  current: UnifiedLog,
+  copy: UnifiedLog,
+  state: LogDirectoryState,
+): UnifiedLog {
+  const { topicPartition, config, logStartOffset } = current;
+  const loaded = loadLog(environment, {
+    directory: `${state.path}/${logDirectoryName(topicPartition)}`,
+    topicPartition,
+    isFuture: false,
+    config,
+    hadCleanShutdown: true,
+    recoveryPoint: copy.logEndOffset,
+    inheritsProducers: true,
+    logStartOffset,
+    remoteStart: copy.logEndOffset === current.logEndOffset ? environment.tier && 'given' : undefined,
+  });
+  const log = new UnifiedLog(environment, state, loaded);
+  log.lossEpochs = current.lossEpochs;
+  return log;
+}
+
+/** Gives `log` the rest of the state that `from` has only in memory. Both have the same history and the same end. */
+export function takeOver(log: UnifiedLog, from: UnifiedLog): void {
+  for (const { epoch, startOffset } of from.epochEntries) {
+    if (epoch > (log.latestEpoch ?? -1)) log.assignEpochStartOffset(epoch, startOffset);
+  }
+  log.isHighWatermarkExact = from.isHighWatermarkExact;
+  log.lacksCommittedRecords = from.lacksCommittedRecords;
+  log.updateHighWatermark(from.highWatermark);
+  if (from.delay !== undefined) log.delay?.takeOver(from.delay);
+}
 
 /** Appends records to `copy`, which will replace `current`. Resolves with the byte count once they are written. */
 export async function appendCopied(

@@ -9,12 +9,11 @@ import {
   replacedDirectoryName,
   strayDirectoryName,
 } from '../log-file-names.ts';
-import { loadLog } from '../log-loader.ts';
-import { UnifiedLog } from '../unified-log.ts';
+import type { UnifiedLog } from '../unified-log.ts';
+import { createCopy, reopenCopy, takeOver } from './log-copying.ts';
 import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogRegistry } from './log-registry.ts';
-import { writeTopicId } from './partition-metadata-file.ts';
 
 /** The parts of the log manager that {@link ReplacementLogs} uses. */
 export interface ReplacementOwner {
@@ -70,30 +69,12 @@ export class ReplacementLogs {
   /** Creates an empty replacement at `startOffset`, in place of an earlier one. Throws KAFKA_STORAGE_ERROR. */
   create(current: UnifiedLog, startOffset: Offset): UnifiedLog {
     this.discard(current);
-    const { topicPartition, topicId, config } = current;
-    const { state, path: logDir } = this.directoryOf(current);
-    const { disk } = this.environment;
-    const path = `${logDir}/${deleteDirectoryName(topicPartition, uniqueId(this.environment))}`;
-    return state.onDiskWithRoom(() => {
-      disk.makeDirectorySync(path);
-      state.names.onChanged();
-      if (topicId !== undefined) writeTopicId(disk, path, topicId);
-      const loaded = loadLog(this.environment, {
-        directory: path,
-        topicPartition,
-        isFuture: true,
-        config,
-        hadCleanShutdown: true,
-        recoveryPoint: 0,
-        logStartOffset: 0,
-        isNew: true,
-        topicId,
-      });
-      const log = new UnifiedLog(this.environment, state, loaded);
-      this.replacements.set(current, log);
-      if (startOffset > 0) log.truncateFullyAndStartAt(startOffset);
-      return log;
-    });
+    const { state } = this.directoryOf(current);
+    const path = `${state.path}/${deleteDirectoryName(current.topicPartition, uniqueId(this.environment))}`;
+    const log = createCopy(this.environment, current, state, path);
+    this.replacements.set(current, log);
+    if (startOffset > 0) state.onDiskWithRoom(() => log.truncateFullyAndStartAt(startOffset));
+    return log;
   }
 
   /** Removes the replacement of `current`, if it has one. */
@@ -159,37 +140,16 @@ export class ReplacementLogs {
       current.moveAside(`${directory.path}/${aside}`);
       disk.renameSync(copy.directory, path);
       disk.syncDirectorySync(directory.path);
-      // Bytes that were set aside stay with the partition.
-      for (const { name } of disk.readDirectorySync(current.directory))
-        if (name.endsWith('.bytes')) disk.renameSync(`${current.directory}/${name}`, `${path}/${name}`);
+      moveSetAside(this.environment, current.directory, path);
       current.moveAside(deleted);
-      const loaded = loadLog(this.environment, {
-        directory: path,
-        topicPartition,
-        isFuture: false,
-        config: current.config,
-        hadCleanShutdown: true,
-        recoveryPoint: copy.logEndOffset,
-        inheritsProducers: true,
-        // The checkpoint has the old start. The next fetch raises it.
-        logStartOffset: current.logStartOffset,
-      });
-      return new UnifiedLog(this.environment, directory.state, loaded);
+      return reopenCopy(this.environment, current, copy, directory.state);
     };
     const log = directory.state.onDisk(() => directory.state.onLoop(copy.directory, swap));
     log.producerState.takeOver(copy.producerState);
     log.removals.takeOver(copy.removals);
     log.cleanerCheckpoint = 0;
-    log.lossEpochs = current.lossEpochs;
-    log.updateHighWatermark(max64(copy.highWatermark, current.highWatermark));
-    if (isRepair) {
-      // Loading drops the epoch of a leader that has not appended yet.
-      const { latest } = current.leaderEpochCache;
-      if (latest !== undefined) log.assignEpochStartOffset(latest.epoch, latest.startOffset);
-      log.isHighWatermarkExact = current.isHighWatermarkExact;
-      log.lacksCommittedRecords = current.lacksCommittedRecords;
-      if (current.delay !== undefined) log.delay?.takeOver(current.delay);
-    }
+    if (isRepair) takeOver(log, current);
+    else log.updateHighWatermark(max64(copy.highWatermark, current.highWatermark));
     this.replacements.delete(current);
     this.registry.set(log);
     this.owner.removeLater(deleted, current, directory);
@@ -211,9 +171,17 @@ export function settleReplacements(environment: LogEnvironment, logDir: string):
     const path = `${logDir}/${logDirectoryName(topicPartition)}`;
     const isReplaced = disk.statSync(path) !== undefined;
     const to = isReplaced ? `${logDir}/${deleteDirectoryName(topicPartition, uniqueId(environment))}` : path;
+    if (isReplaced) moveSetAside(environment, `${logDir}/${name}`, path);
     disk.renameSync(`${logDir}/${name}`, to);
     logger.info('the replacement of a log was interrupted', { log: path, isReplaced });
   }
+}
+
+/** Bytes that were set aside stay with the partition. */
+function moveSetAside({ disk }: LogEnvironment, from: string, to: string): void {
+  const files = disk.readDirectorySync(from).filter(({ name }) => name.endsWith('.bytes'));
+  for (const { name } of files) disk.renameSync(`${from}/${name}`, `${to}/${name}`);
+  if (files.length > 0) disk.syncDirectorySync(to);
 }
 
 function uniqueId({ runtime }: LogEnvironment): string {

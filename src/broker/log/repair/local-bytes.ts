@@ -43,32 +43,26 @@ async function tryRead(segment: LogSegment, target: Buffer, position: number): P
   }
 }
 
-/**
- * Passes the batches between two positions of a .log to `visit`, without the known damage. Stops behind a batch for which
- * `visit` returns `false`. Returns the position at which to go on.
- */
+/** Passes the batches between two positions of a .log to `visit`, without the known damage. */
 export function* soundSteps(
   log: UnifiedLog,
   segment: LogSegment,
   [from, to]: readonly [number, number],
-  visit: (batch: RecordBatch) => boolean,
-): ReadSteps<number> {
+  visit: (batch: RecordBatch) => void,
+): ReadSteps<void> {
   const order = new OffsetOrder(segment.baseOffset);
   for (let at = from; at < to; ) {
     const damage = segment.damage.find(each => each.endPosition > at);
     const end = Math.max(at, Math.min(to, damage?.position ?? to));
-    let isStopped = false;
     yield* segment.scanSteps(at, end, batch => {
       if (!batch.isValid() || !order.admit(batch)) return false;
       at += batch.sizeInBytes;
-      isStopped = !visit(batch);
-      return !isStopped;
+      visit(batch);
+      return true;
     });
-    if (isStopped) return at;
     if (at < end) throw furtherDamage(log, segment, at);
     at = damage?.endPosition ?? to;
   }
-  return to;
 }
 
 function furtherDamage(log: UnifiedLog, segment: LogSegment, position: number): RepairRefusedError {

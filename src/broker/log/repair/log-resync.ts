@@ -106,9 +106,9 @@ export class LogResync {
     const { attempt, replacements, copy } = this;
     const { log } = attempt;
     if (!(await this.catchUp(first))) return false;
-    const files = new Map<Damage, string | undefined>();
-    for (const damage of log.damage.all) files.set(damage, await attempt.setAside(damage, copy.directory));
     while (!(await replacements.prepare(log))) await this.wait();
+    const files = new Map<Damage, string | undefined>();
+    for (const damage of log.damage.all) files.set(damage, await attempt.setAside(damage));
     const swap = async (): Promise<boolean> => {
       this.check();
       log.finishAppends();

@@ -8,7 +8,9 @@ import { type CheckedCopy, isWholeFrom, leading } from './checked-copy.ts';
 import { NoCopyError, RepairRefusedError } from './copy-source.ts';
 import { readBytes } from './local-bytes.ts';
 import { compactedEnd, hasRecords, type RepairAttempt, startOf, THIS_BROKER } from './repair-attempt.ts';
-import { SET_ASIDE_RANGE_BYTES_MAX } from './set-aside.ts';
+
+/** A longer range is not searched for valid batches. */
+const SEARCH_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Verified batches in the new file of a segment, which take the place of corrupt bytes. */
 export interface Patch {
@@ -115,7 +117,7 @@ async function fill(
 /** No source can judge a range without offsets. So it is removed only if no batch in it has a valid checksum. */
 async function mayHaveValidBatch({ log, pause }: RepairAttempt, damage: Damage): Promise<boolean> {
   const { segment, position, endPosition } = damage;
-  if (endPosition - position > SET_ASIDE_RANGE_BYTES_MAX) return true;
+  if (endPosition - position > SEARCH_BYTES_MAX) return true;
   const bytes = await readBytes(log, segment, position, endPosition);
   for (let at = 0; at >= 0; at = bytes.indexOf(MAGIC_V2, at + MAGIC_POSITION + 1) - MAGIC_POSITION) {
     await pause();

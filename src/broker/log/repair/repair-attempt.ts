@@ -2,12 +2,12 @@ import { logHealing } from '../../../common/base/healing.ts';
 import { add64, max64, type Offset } from '../../../common/base/int64.ts';
 import type { LogFields, Logger } from '../../../common/base/logger.ts';
 import type { Damage } from '../damage/log-damage.ts';
+import { setAsideRange } from '../damage/set-aside-tail.ts';
 import type { LogEnvironment } from '../log-environment.ts';
+import { checkedSteps, runInTurns } from '../segment/read-steps.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { type CheckedBatches, CheckedCopy } from './checked-copy.ts';
 import { type CopySource, NoCopyError, RepairRefusedError } from './copy-source.ts';
-import { readBytes } from './local-bytes.ts';
-import { SET_ASIDE_RANGE_BYTES_MAX, setAside } from './set-aside.ts';
 
 /** Why a range was not repaired, by the name of the source, or {@link THIS_BROKER}. */
 export type Refusals = Map<string, Error>;
@@ -85,14 +85,15 @@ export class RepairAttempt {
     return undefined;
   }
 
-  /** Writes the bytes of `damage` to a file in `directory`. Resolves with its name, if the range has bytes. */
-  async setAside(damage: Damage, directory: string): Promise<string | undefined> {
-    const { segment, position, endPosition, firstOffset } = damage;
-    if (position === endPosition) return undefined;
-    const end = Math.min(endPosition, position + SET_ASIDE_RANGE_BYTES_MAX);
-    const bytes = await readBytes(this.log, segment, position, end);
-    this.check();
-    return (await setAside(this.environment.disk, directory, firstOffset, bytes)).slice(directory.length + 1);
+  /** Writes the bytes of `damage` to a file. Resolves with its path, unless they are all zero. */
+  async setAside(damage: Damage): Promise<string | undefined> {
+    const { disk } = this.environment;
+    const { directory } = this.log;
+    const check = (): void => this.check(!damage.segment.deleted);
+    check();
+    const path = await runInTurns(checkedSteps(setAsideRange(disk, directory, damage), check), 0);
+    if (path !== undefined) await disk.syncDirectory(directory);
+    return path;
   }
 
   /** Logs the healing act for a range. `log` has taken its records from `sources`, and has `file` with its bytes. */
@@ -103,7 +104,7 @@ export class RepairAttempt {
       : 'damaged bytes without needed records were removed';
     logHealing(this.logger, 'repair', { type: 'topic', name: log.topicPartition.topic }, message, {
       ...(isCopied ? { ...offsetsOf(log, range), source: [...sources].join(', ') } : log.topicPartition),
-      ...(file !== undefined && { setAside: `${log.directory}/${file}` }),
+      ...(file !== undefined && { setAside: file }),
     });
   }
 }

@@ -22,8 +22,8 @@ const DAMAGED_AGAIN = 'the repaired records were damaged again at once: replace 
  *
  *     1 the patches are written to their places in a new file
  *     2 the segment is closed, if it is the active one, and fsynced; so are the log start offset and the recovery point
- *     3 the corrupt bytes are set aside, the sound ones are copied around the patches, and both files are fsynced
- *     4 the transactions are put right, if they need it
+ *     3 the sound bytes are copied around the patches, and the file is fsynced
+ *     4 the transactions are put right, if they need it, and the corrupt bytes are set aside
  *     5 the indexes are removed, and the new file is renamed over the .log
  */
 export class SegmentRepair {
@@ -72,12 +72,10 @@ export class SegmentRepair {
 
   private async apply(file: DiskFile, shift: number): Promise<LogSegment | undefined> {
     const { attempt, segment, patches } = this;
-    const { log, environment } = attempt;
+    const { log } = attempt;
     await this.prepare();
     const size = segment.writtenBytes + shift;
     if (size > SEGMENT_BYTES_MAX) throw new RepairRefusedError('the repaired segment would be too large');
-    const files: (string | undefined)[] = [];
-    for (const { damage } of patches) files.push(await attempt.setAside(damage, log.directory));
     await this.copyBytes(file, 0, patches[0]!.damage.position, 0);
     for (const [slot, patch] of patches.entries()) {
       const end = patches[slot + 1]?.damage.position ?? segment.writtenBytes;
@@ -89,8 +87,10 @@ export class SegmentRepair {
     const isFromStart = patches.some(({ damage }) => damage.foundBy === 'start');
     // The transaction index may have been lost or rebuilt without the missing batches.
     const wasMissing = patches.some(({ damage, sources }) => damage.kind === 'missing' && sources.size > 0);
-    const rebuild = new TransactionRebuild(environment, log, patches, file, this.check);
+    const rebuild = new TransactionRebuild(attempt, patches, file, this.check);
     if (isFromStart || wasMissing || isFull) await rebuild.run(isFromStart && !isFull);
+    const files: (string | undefined)[] = [];
+    for (const { damage } of patches) files.push(await attempt.setAside(damage));
     this.check();
     const repaired = log.replaceLogFile(segment, file.path, size);
     attempt.life = log.life;

@@ -3,16 +3,17 @@ import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import type { LogEnvironment } from '../log-environment.ts';
+import { updateProducerState } from '../log-replay.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import { DiskBytes } from '../segment/disk-bytes.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { checkedSteps, runInTurns, runNow } from '../segment/read-steps.ts';
-import type { AbortedTxn } from '../segment/transaction-index.ts';
 import { syncSnapshot } from '../tier/boundary-snapshots.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { RepairRefusedError } from './copy-source.ts';
 import { soundSteps } from './local-bytes.ts';
 import type { Patch } from './patch.ts';
+import type { RepairAttempt } from './repair-attempt.ts';
 
 /** The end of the log is replayed on the event loop once it is this short, so that no append comes in between. */
 const REPLAY_NOW_BYTES = 1024 * 1024;
@@ -33,14 +34,13 @@ export class TransactionRebuild {
   private readonly check: () => void;
   /** Set by {@link run}. */
   state!: ProducerStateManager;
-  /** The aborted transactions of the segment that is being replayed. */
-  private aborted: AbortedTxn[] = [];
+  /** Gets the aborted transactions of the segment that is being replayed. */
+  private scratch!: Pick<LogSegment, 'indexes'>;
   /** The position up to which that segment is replayed. */
   private position = 0;
 
   constructor(
-    environment: LogEnvironment,
-    log: UnifiedLog,
+    { environment, log }: RepairAttempt,
     patches: readonly Patch[],
     file: DiskFile,
     check: () => void,
@@ -71,7 +71,7 @@ export class TransactionRebuild {
   }
 
   private async replay(segment: LogSegment, isWhole: boolean): Promise<void> {
-    this.aborted = [];
+    this.scratch = { indexes: segment.indexes.scratch() };
     this.position = 0;
     for (const damage of segment.damage) {
       await this.replayUpTo(segment, damage.position);
@@ -112,15 +112,9 @@ export class TransactionRebuild {
     if (segment.deleted) throw new RepairRefusedError('this log was compacted or shortened meanwhile');
   }
 
-  private readonly take = (batch: RecordBatch): boolean => {
-    const { state } = this;
-    const completed = batch.lastOffset < state.mapEndOffset ? undefined : state.update(batch);
-    if (completed === undefined) return true;
-    if (completed.isAborted)
-      this.aborted.push({ ...completed, lastStableOffset: state.lastStableOffsetAfter(completed) });
-    state.completeTxn(completed);
-    state.onHighWatermarkUpdated(this.log.highWatermark);
-    return true;
+  private readonly take = (batch: RecordBatch): void => {
+    if (batch.lastOffset >= this.state.mapEndOffset) updateProducerState(this.state, batch, this.scratch);
+    if (batch.isControlBatch) this.state.onHighWatermarkUpdated(this.log.highWatermark);
   };
 
   /** Replays the rest of `segment`, and stores the results if `isAffected`. Returns the next segment. */
@@ -141,8 +135,7 @@ export class TransactionRebuild {
     runNow(soundSteps(log, segment, [this.position, segment.writtenBytes], this.take));
     const next = log.segments.higher(segment.baseOffset);
     if (!isAffected) return next;
-    const rebuilt = segment.indexes.scratch().transactions;
-    for (const txn of this.aborted) rebuilt.append(txn);
+    const rebuilt = this.scratch.indexes.transactions;
     const { transactions } = segment.indexes;
     if (!transactions.isKnownToEqual(rebuilt) && !transactions.replace(rebuilt))
       throw new RepairRefusedError('a transaction index cannot be written now');
@@ -152,9 +145,7 @@ export class TransactionRebuild {
       if (offset > segment.baseOffset && offset < (next?.baseOffset ?? Infinity))
         producerState.removeSnapshot(offset);
     if (next === undefined) log.takeProducerState(state);
-    else {
-      producerState.addSnapshot(next.baseOffset, state.snapshotContent());
-    }
+    else producerState.addSnapshot(next.baseOffset, state.snapshotContent());
     await Promise.all([segment.flush(), next && syncSnapshot(environment, log, next.baseOffset)]);
     return next;
   }

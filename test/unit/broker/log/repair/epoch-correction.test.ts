@@ -89,7 +89,7 @@ test.each([
 test.each([1, 7])('a batch with other records and the epoch %i, amid epoch 4, is replaced', async epoch => {
   const [own, other] = await Promise.all([withStaleBatch(epoch), filled()]);
   await own.repairFrom(other.source);
-  expect([rangesOf(own.log), own.bytes, own.filesLike(/damaged-16-/).length]).toEqual([[], other.bytes, 1]);
+  expect([rangesOf(own.log), own.bytes, own.filesLike(/set-aside-16-/).length]).toEqual([[], other.bytes, 1]);
 });
 
 test('a recorded epoch that is too high lets no other history replace a sound batch', async () => {

@@ -95,7 +95,7 @@ describe('a batch that is compacted otherwise is taken, and the answers stay,', 
     const { own, answers } = await repaired(history, offset, cleanings);
     expect(own.reasons).toBe('');
     expect(own.log.damage.all).toEqual([]);
-    expect(own.filesLike(/damaged-/)).toHaveLength(1);
+    expect(own.filesLike(/set-aside-/)).toHaveLength(1);
     expect(lastOf(await readCommitted(own.log))).toEqual(answers);
 
     own.opened.manager.startCleanup();
@@ -236,7 +236,9 @@ test('a leader is repaired from an older backup, and keeps its later records and
   own.flip(2, 62);
   await own.repairFrom(uncheckedSource(backup.bytes));
   expect(await stateOf(own)).toEqual(before);
-  expect(own.acts('repair')).toMatchObject([{ source: 'broker 3', setAside: own.filesLike(/damaged-/)[0] }]);
+  expect(own.acts('repair')).toMatchObject([
+    { source: 'broker 3', setAside: own.filesLike(/set-aside-/)[0] },
+  ]);
 });
 
 test('a power failure during the copy leaves the old log or a whole one', async () => {
