@@ -28,7 +28,7 @@ import {
 } from './log-file-names.ts';
 import { replaySteps, updateProducerState } from './log-replay.ts';
 import { type LogFacts, parseFacts, type SegmentFacts } from './log-manifest.ts';
-import { confirmedEnd, recoverSegment } from './segment-recovery.ts';
+import { confirmedEnd, walkSegment } from './segment-walk.ts';
 import { type DamagedRange, type DamageFinder, lostEnd } from './segment/damaged-range.ts';
 import { reportDeletion, reportRemovedStart } from './segment/deletion-report.ts';
 import { LogFile } from './segment/log-file.ts';
@@ -183,8 +183,7 @@ class LogLoader {
     if (facts?.unsyncedFrom !== undefined)
       yield* this.recover(min64(facts.unsyncedFrom, options.recoveryPoint));
     else if (!options.hadCleanShutdown) yield* this.recover(options.recoveryPoint);
-    // The marker belongs to the log directory. This partition was put there from a broker that had not stopped.
-    else if (facts !== undefined && this.recordedEnd === undefined) yield* this.recover(facts.syncedOffset);
+    else if (facts !== undefined && !(yield* this.endsAsRecorded())) yield* this.recover(facts.syncedOffset);
     let end = yield* this.readEnd();
     if (end.nextOffset < options.logStartOffset) {
       // All remaining records are below the log start offset: they were deleted before.
@@ -220,7 +219,8 @@ class LogLoader {
       nextOffset,
       recoveryPoint: min64(this.recoveredFrom ?? nextOffset, nextOffset),
       facts: {
-        syncedOffset: max64(facts?.syncedOffset ?? 0, options.hadCleanShutdown ? nextOffset : 0),
+        syncedOffset: max64(this.syncedOffset, options.hadCleanShutdown ? nextOffset : 0),
+        syncsAppends: facts?.syncsAppends,
         keptStart: facts?.keptStart ?? this.startBeforeRemoval(wasDeleting),
         stored: manifest && crc32c(manifest),
       },
@@ -232,6 +232,11 @@ class LogLoader {
     return this.options.isCompacted === true || allowsGaps(this.options.config);
   }
 
+  private get syncedOffset(): Offset {
+    const { syncedOffset = 0, syncsAppends } = this.facts ?? {};
+    return max64(syncedOffset, syncsAppends ? (this.options.highWatermark ?? 0) : 0);
+  }
+
   private get hasCopies(): boolean {
     return this.environment.damage?.hasCopies(this.options.topicPartition) === true;
   }
@@ -241,6 +246,12 @@ class LogLoader {
     const [listed, last] = [this.facts?.segments.at(-1), this.segments.all.at(-1)];
     const isSame = listed?.baseOffset === last?.baseOffset && listed?.bytes === last?.writtenBytes;
     return isSame ? this.facts?.syncedOffset : undefined;
+  }
+
+  /** The clean-shutdown marker does not cover a partition that was put there from a broker that had not stopped. */
+  private *endsAsRecorded(): ReadSteps<boolean> {
+    if (this.recordedEnd !== undefined || this.segments.size === 0) return true;
+    return (yield* this.segments.active.nextOffsetSteps()).nextOffset === this.options.recoveryPoint;
   }
 
   /** See `LogManifest.keptStart`. If a crash has interrupted retention, the log was meant to start later. */
@@ -266,14 +277,17 @@ class LogLoader {
       : min64(this.storedEpochs[0]?.startOffset ?? 0, baseOffset);
   }
 
-  private epochLearner(): EpochLearner {
+  /** The first batch from `unsyncedOffset` on whose epoch is out of order may be torn, and is an unknown range. */
+  private epochLearner(unsyncedOffset: Offset = INT64_MAX): EpochLearner {
     const recorded = (offset: Offset) =>
       offset < this.options.recoveryPoint && this.hasCopies
         ? this.storedEpochs.findLast(each => each.startOffset <= offset)?.epoch
         : undefined;
-    return new EpochLearner(this.epochs, recorded, offset => {
-      const segment = this.segments.floor(offset);
-      if (segment !== undefined && !this.suspects.has(segment)) this.suspects.set(segment, 'load');
+    return new EpochLearner(this.epochs, recorded, range => {
+      const segment = this.segments.floor(range.firstOffset);
+      if (segment === undefined || this.suspects.has(segment)) return;
+      this.suspects.set(segment, 'load');
+      if (range.firstOffset >= unsyncedOffset) this.register(segment, range, 'load', true);
     });
   }
 
@@ -424,9 +438,11 @@ class LogLoader {
       if (!mayCover || (isListed && foundBy === undefined)) continue;
       yield this.pause;
       const end = yield* confirmedEnd(segments, segment, next);
+      const covered = segments.overlapping(next.baseOffset, end);
+      const isOutdated = !slots.has(segment.baseOffset) && covered.some(each => slots.has(each.baseOffset));
       // Compaction never merges the last segment, so an end inside it needs a second source.
       if (end <= segments.active.baseOffset || segment === last || end === this.facts?.syncedOffset)
-        paths.push(...this.setAside(segments.overlapping(next.baseOffset, end)));
+        paths.push(...this.setAside(isOutdated && this.recordedEnd !== undefined ? [segment] : covered));
     }
     if (paths.length === 0) return;
     const { topicPartition } = options;
@@ -497,7 +513,8 @@ class LogLoader {
     foundBy: DamageFinder,
     isUnsynced = false,
   ): void {
-    segment.damage = [...segment.damage, { ...range, segment, foundBy, foundMs: this.nowMs(), isUnsynced }];
+    const damage = { ...range, segment, foundBy, foundMs: this.nowMs(), isUnsynced };
+    segment.damage = [...segment.damage, damage].sort((a, b) => a.position - b.position);
   }
 
   private findRollMarks(): void {
@@ -544,15 +561,14 @@ class LogLoader {
     yield* producers.loadSteps(this.logStart(), first.baseOffset);
     yield* replaySteps(producers, segments, first.baseOffset);
 
-    const recorded = facts?.unsyncedFrom ?? max64(options.recoveryPoint, facts?.syncedOffset ?? 0);
+    const recorded = facts?.unsyncedFrom ?? max64(options.recoveryPoint, this.syncedOffset);
     const syncedOffset = max64(recorded, options.logStartOffset);
     const isClean = options.hadCleanShutdown && facts?.unsyncedFrom === undefined;
     const hasCopies = !options.isFuture && watch?.mayRepair() === true && this.hasCopies;
     const checkpoint = max64(recorded, options.highWatermark ?? 0);
     const last = unflushed.findLast(({ writtenBytes }) => writtenBytes > 0) ?? first;
-    const learner = this.epochLearner();
-    // The epochs of the last two batches. One of them may be too high.
-    let [epochBefore, lastEpoch] = [-1, -1];
+    const learner = this.epochLearner(hasCopies && !isClean ? syncedOffset : INT64_MAX);
+    let lastEpoch = -1;
     for (const segment of unflushed) {
       options.onRecovery?.(segment);
       producers.updateMapEndOffset(segment.baseOffset);
@@ -561,20 +577,18 @@ class LogLoader {
       const nextBase = segments.higher(segment.baseOffset)?.baseOffset;
       const isLast = segment.baseOffset >= last.baseOffset;
       let cut: DamagedRange | undefined;
-      const take = (batch: RecordBatch): boolean => {
-        const epoch = batch.partitionLeaderEpoch;
-        const mayBeTorn =
-          epoch < Math.min(epochBefore, lastEpoch) && epoch !== -1 && batch.baseOffset >= syncedOffset;
-        if (mayBeTorn && (hasCopies || watch === undefined)) return false;
-        epochBefore = lastEpoch === -1 ? epoch : lastEpoch;
-        lastEpoch = epoch;
-        learner.take(batch);
+      const take = (batch: RecordBatch, position: number): boolean => {
+        if (watch === undefined && batch.partitionLeaderEpoch < lastEpoch) return false;
+        lastEpoch = batch.partitionLeaderEpoch;
+        learner.take(batch, position);
+        segment.index(batch, position, batch.sizeInBytes, options.config.indexIntervalBytes);
+        segment.indexes.persistIfDue();
         updateProducerState(producers, batch, segment);
         return true;
       };
       const keeps = (range: DamagedRange): boolean => {
         const isTail = isLast && range.endPosition === writtenBytes;
-        const hasValidBatch = !isTail || range.kind === 'offset' || range.kind === 'epoch';
+        const hasValidBatch = !isTail || range.kind === 'offset';
         const hasOffsets = range.firstOffset < range.endOffset;
         const isUnsynced = range.endOffset > syncedOffset && (isTail || (hasOffsets && !isClean));
         if (watch === undefined || (isUnsynced && !(hasCopies && hasValidBatch && hasOffsets))) {
@@ -583,12 +597,15 @@ class LogLoader {
         }
         if (hasOffsets) segment.noteUndecided(producers.firstUndecidedOffset);
         this.register(segment, range, 'start', isUnsynced);
-        lastEpoch = -1;
         return true;
       };
-      const { indexIntervalBytes } = options.config;
-      const endOffset = nextBase ?? recordedEnd;
-      const end = yield* recoverSegment(segment, { indexIntervalBytes, endOffset, checkpoint, take, keeps });
+      segment.beginRecovery();
+      const end = yield* walkSegment(segment, {
+        endOffset: nextBase ?? recordedEnd,
+        checkpoint,
+        take,
+        keeps,
+      });
       if (cut === undefined && nextBase !== undefined && end.offset < nextBase) {
         // The metadata log has no gaps. An empty segment behind a gap is left from a log that was being emptied.
         const isShort =
@@ -717,8 +734,8 @@ class LogLoader {
       epochs.clear();
       const learner = this.epochLearner();
       for (const segment of this.segments.all) {
-        yield* segment.scanSteps(0, segment.writtenBytes, batch => {
-          learner.take(batch);
+        yield* segment.scanSteps(0, segment.writtenBytes, (batch, position) => {
+          learner.take(batch, position);
           return true;
         });
       }

@@ -33,6 +33,8 @@ export interface SegmentFacts extends IndexFacts {
 export interface LogFacts {
   /** All records below this offset were synced. If the last segment has `bytes`, it ends here. */
   readonly syncedOffset: Offset;
+  /** Each append waits for an fsync, so the records below the high watermark were synced too. */
+  readonly syncsAppends?: boolean | undefined;
   /** See {@link LogDamage.unsyncedFrom}. */
   readonly unsyncedFrom?: Offset | undefined;
   /** See {@link LogManifest.keptStart}. */
@@ -70,6 +72,7 @@ export class LogManifest {
   private readonly damage: LogDamage;
   private file: ReplacedFile | undefined;
   private syncedOffset: Offset;
+  private syncsAppends: boolean;
   /** The checksum of the content of the file. */
   private stored: number | undefined;
 
@@ -84,8 +87,15 @@ export class LogManifest {
     this.log = log;
     this.damage = damage;
     this.syncedOffset = facts.syncedOffset;
+    this.syncsAppends = facts.syncsAppends === true;
     this.keptStart = facts.keptStart;
     this.stored = facts.stored;
+  }
+
+  onAppended(syncsAppends: boolean): void {
+    if (syncsAppends === this.syncsAppends) return;
+    this.syncsAppends = syncsAppends;
+    void this.write();
   }
 
   /** Call it before a truncation. New records must not be written at `offset` until the result has resolved. */
@@ -136,7 +146,7 @@ export class LogManifest {
   }
 
   private changedContent(): Buffer | undefined {
-    const { environment, log, damage, keptStart, stored } = this;
+    const { environment, log, damage, keptStart, stored, syncsAppends } = this;
     if (environment.damage === undefined || (log.logEndOffset === 0 && stored === undefined))
       return undefined;
     const syncedOffset = min64(max64(this.syncedOffset, log.recoveryPoint), log.stagedEndOffset);
@@ -144,7 +154,8 @@ export class LogManifest {
     const segments = log.segments.all.map((segment, slot, all) =>
       this.factsOf(segment, (all[slot + 1]?.baseOffset ?? log.stagedEndOffset) <= syncedOffset),
     );
-    const content = formatFacts({ syncedOffset, unsyncedFrom: damage.unsyncedFrom, keptStart, segments });
+    const { unsyncedFrom } = damage;
+    const content = formatFacts({ syncedOffset, syncsAppends, unsyncedFrom, keptStart, segments });
     return crc32c(content) === stored ? undefined : content;
   }
 

@@ -317,6 +317,7 @@ export class UnifiedLog implements LocalLogOwner {
 
   /** For {@link LocalLog}. */
   onLogEndOffsetAdvanced(): void {
+    this.manifest.onAppended(this.local.mustSync(1));
     this.producerState.onLogEndOffsetAdvanced(this.local.logEndOffset);
     this.listener?.onLogEndOffsetAdvanced?.(this);
   }

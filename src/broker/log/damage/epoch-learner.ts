@@ -1,6 +1,7 @@
 import type { LeaderEpoch, Offset } from '../../../common/base/int64.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import type { EpochEntry, LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
+import type { LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
+import type { DamagedRange } from '../segment/damaged-range.ts';
 
 /** The number of later batches that can contradict an epoch. With one, the later batch could be the corrupt one. */
 const LATER_BATCHES = 2;
@@ -12,8 +13,8 @@ const LATER_BATCHES = 2;
 export class EpochLearner {
   private readonly epochs: LeaderEpochFileCache;
   private readonly recorded: (offset: Offset) => LeaderEpoch | undefined;
-  private readonly onDoubt: (baseOffset: Offset) => void;
-  private readonly waiting: EpochEntry[] = [];
+  private readonly onDoubt: (batch: DamagedRange) => void;
+  private readonly waiting: (Omit<DamagedRange, 'kind' | 'evidence'> & { epoch: LeaderEpoch })[] = [];
   private previous: LeaderEpoch = 0;
 
   /** `recorded` returns the epoch of a synced offset in `leader-epoch-checkpoint`. */
@@ -27,8 +28,10 @@ export class EpochLearner {
     this.onDoubt = onDoubt;
   }
 
-  take({ partitionLeaderEpoch: epoch, baseOffset }: RecordBatch): void {
-    if (epoch !== -1) this.waiting.push({ epoch, startOffset: baseOffset });
+  take(batch: RecordBatch, position: number): void {
+    const { partitionLeaderEpoch: epoch, baseOffset: firstOffset, nextOffset: endOffset } = batch;
+    const endPosition = position + batch.sizeInBytes;
+    if (epoch !== -1) this.waiting.push({ epoch, firstOffset, endOffset, position, endPosition });
     if (this.waiting.length > LATER_BATCHES) this.decide();
   }
 
@@ -38,7 +41,8 @@ export class EpochLearner {
   }
 
   private decide(): void {
-    const { epoch, startOffset } = this.waiting.shift()!;
+    const batch = this.waiting.shift()!;
+    const { epoch, firstOffset: startOffset } = batch;
     if (epoch !== this.previous) {
       const stored = this.recorded(startOffset) ?? -1;
       // An old copy of the file may lack all epochs of these batches.
@@ -46,7 +50,8 @@ export class EpochLearner {
       const later = this.waiting.map(each => each.epoch).filter(each => each >= this.previous);
       const fits = later.length > 0 ? epoch <= Math.max(...later) : epoch === (recorded ?? epoch);
       this.previous = Math.max(this.previous, fits ? epoch : (recorded ?? 0));
-      if (epoch !== this.previous) this.onDoubt(startOffset);
+      if (epoch !== this.previous)
+        this.onDoubt({ ...batch, kind: 'epoch', evidence: `the leader epoch ${epoch} is out of order` });
     }
     if (this.previous > (this.epochs.latestEpoch ?? -1)) this.epochs.assign(this.previous, startOffset);
   }

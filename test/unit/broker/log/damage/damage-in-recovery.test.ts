@@ -1,6 +1,15 @@
 import { describe, expect, test } from 'vitest';
 import { COMPACT } from '../cleaner/cleaner-fixture.ts';
-import { batchOf, closeManager, DIRECTORY, LOG_DIR, markerOf, openLog, readAll } from '../log-fixture.ts';
+import {
+  batchOf,
+  closeManager,
+  DIRECTORY,
+  LOG_CONFIG,
+  LOG_DIR,
+  markerOf,
+  openLog,
+  readAll,
+} from '../log-fixture.ts';
 import {
   afterKill,
   FIRST_FILE,
@@ -205,6 +214,23 @@ describe('a recovery', () => {
       }
     },
   );
+
+  test.each([
+    ['keeps corruption if each append was synced', 'fsync', 16],
+    ['truncates a torn write from before appends were synced', LOG_CONFIG.durability, 10],
+  ] as const)('%s', async (_, durability, endOffset) => {
+    const filled = await filledLog(8, 10, { durability });
+    filled.log.updateConfig({ ...filled.log.config, durability: 'fsync' });
+    flip(filled.runtime, 5 * filled.size + 70);
+    expect((await afterKill(filled, ALONE)).log.logEndOffset).toBe(endOffset);
+  });
+
+  test('blames the first of two batches for its raised leader epoch', async () => {
+    const filled = await filledLog(2);
+    flip(filled.runtime, 13, 1);
+    const { log } = await afterKill(filled);
+    expect([log.latestEpoch, rangesOf(log)]).toEqual([1, ['epoch 0..2']]);
+  });
 
   test('does not take records behind a truncation for synced', async () => {
     const filled = await filledLog(8);

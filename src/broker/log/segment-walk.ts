@@ -11,64 +11,54 @@ import type { ReadSteps } from './segment/read-steps.ts';
 /** The most scans of the same bytes, while a check finds no fault in them. */
 const SCANS_MAX = 3;
 
-export interface SegmentRecovery {
-  readonly indexIntervalBytes: number;
-  /** The offset after the segment, if the next segment or the manifest shows it. */
+export interface SegmentWalk {
+  /** The positions of the first batch, and of the end. Default: the whole segment. */
+  readonly from?: number;
+  readonly to?: number;
+  /** The offset after the last batch, if the next segment or the manifest shows it. */
   readonly endOffset: Offset | undefined;
   /** The highest checkpoint of the log. A batch has ended there. */
-  readonly checkpoint: Offset;
-  /** Gets each valid batch. Returns `false` if its leader epoch is out of order. */
-  take(batch: RecordBatch): boolean;
+  readonly checkpoint?: Offset;
+  /** Gets each sound batch. Returns `false` if that is to count as a bad range. */
+  take(batch: RecordBatch, position: number): boolean;
   /** Returns whether to go on behind a bad range. Its end offset is `INT64_MAX` if nothing shows where it ends. */
   keeps(range: DamagedRange): boolean;
 }
 
-/** Checks a segment and rebuilds its indexes. Returns its end, or the start of a range that is not kept. */
-export function* recoverSegment(segment: LogSegment, recovery: SegmentRecovery): ReadSteps<ScanPlace> {
-  const { endOffset = INT64_MAX, checkpoint } = recovery;
-  const size = segment.writtenBytes;
-  let [position, offset] = [0, segment.baseOffset];
-  segment.beginRecovery();
-  for (let scans = 1; position < size; scans++) {
+/**
+ * Divides a segment into sound batches and bad ranges. Bad bytes count when a second read finds them too. Returns the
+ * end of the walk, or the start of a range that is not kept.
+ */
+export function* walkSegment(segment: LogSegment, walk: SegmentWalk): ReadSteps<ScanPlace> {
+  const { from = 0, to = segment.writtenBytes, endOffset = INT64_MAX, checkpoint } = walk;
+  let [position, offset] = [from, segment.baseOffset];
+  for (let scans = 1; position < to; scans++) {
     const order = new OffsetOrder(offset, endOffset);
-    /** The rest of the range at which the scan stops, for the case that a check finds no fault there. */
-    let refused: Pick<DamagedRange, 'kind' | 'endPosition' | 'endOffset'> = {
-      kind: 'framing',
-      endPosition: size,
-      endOffset,
-    };
-    yield* segment.scanSteps(position, size, (batch, at, successor) => {
-      if (!batch.isValid()) return false;
-      const endPosition = at + batch.sizeInBytes;
+    const known = segment.damage.find(each => each.endPosition > position);
+    /** The end of the range at which the scan stops, for the case that a check finds no fault there. */
+    let refused = { endPosition: to, endOffset };
+    yield* segment.scanSteps(position, Math.min(to, known?.position ?? to), (batch, at, successor) => {
+      if (at !== position || !batch.isValid()) return false;
       const lowestEnd = add64(offset, Math.max(0, batch.lastOffsetDelta) + 1);
       const isConfirmed = lowestEnd === checkpoint && batch.magic === MAGIC_V2;
-      const next = successor ?? recovery.endOffset ?? (isConfirmed ? checkpoint : undefined);
+      const next = successor ?? walk.endOffset ?? (isConfirmed ? checkpoint : undefined);
       const isInOrder = isConsistent(batch) && order.accept(batch, next) && segment.canHold(batch.lastOffset);
-      if (!isInOrder || !recovery.take(batch)) {
-        refused = {
-          kind: isInOrder ? 'epoch' : 'offset',
-          endPosition,
-          endOffset: isInOrder ? order.expected : lowestEnd,
-        };
+      if (!isInOrder || !walk.take(batch, at)) {
+        refused = { endPosition: at + batch.sizeInBytes, endOffset: lowestEnd };
         return false;
       }
-      segment.index(batch, at, batch.sizeInBytes, recovery.indexIntervalBytes);
-      segment.indexes.persistIfDue();
-      position = endPosition;
+      position += batch.sizeInBytes;
       offset = order.expected;
       scans = 1;
       return true;
     });
-    if (position === size) break;
-    const judged = yield* rangeAt(segment, { position, offset }, endOffset);
-    if (judged === undefined && scans < SCANS_MAX) continue;
-    const range = judged ?? {
-      ...refused,
-      position,
-      firstOffset: offset,
-      evidence: 'a batch is out of order',
-    };
-    if (!recovery.keeps(range)) break;
+    if (position === to) break;
+    const isKnown = known !== undefined && known.position <= position;
+    let range = isKnown ? known : yield* rangeAt(segment, { position, offset }, endOffset);
+    if (range === undefined && scans < SCANS_MAX) continue;
+    const kind = refused.endOffset === INT64_MAX ? 'framing' : 'offset';
+    range ??= { ...refused, kind, position, firstOffset: offset, evidence: 'a batch is out of order' };
+    if (!walk.keeps(range)) break;
     [position, offset, scans] = [range.endPosition, range.endOffset, 0];
   }
   return { position, offset };
