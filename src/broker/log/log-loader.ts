@@ -158,7 +158,7 @@ class LogLoader {
 
   *load(): ReadSteps<LoadedLog> {
     const { options, epochs } = this;
-    const wasDeleting = [...this.names].some(name => name.endsWith(LOG_SUFFIX + DELETED_SUFFIX));
+    const deleted = [...this.names].filter(name => name.endsWith(LOG_SUFFIX + DELETED_SUFFIX));
     const manifest = this.names.delete(MANIFEST)
       ? this.environment.disk.readFileSync(this.pathOf(MANIFEST))
       : undefined;
@@ -221,7 +221,7 @@ class LogLoader {
       facts: {
         syncedOffset: max64(this.syncedOffset, options.hadCleanShutdown ? nextOffset : 0),
         syncsAppends: facts?.syncsAppends,
-        keptStart: facts?.keptStart ?? this.startBeforeRemoval(wasDeleting),
+        keptStart: facts?.keptStart ?? this.startBeforeRemoval(deleted),
         stored: manifest && crc32c(manifest),
       },
       suspects: this.suspects,
@@ -255,14 +255,16 @@ class LogLoader {
   }
 
   /** See `LogManifest.keptStart`. If a crash has interrupted retention, the log was meant to start later. */
-  private startBeforeRemoval(wasDeleting: boolean): Offset | undefined {
+  private startBeforeRemoval(deleted: readonly string[]): Offset | undefined {
     const { environment, options, facts } = this;
     const { baseOffset } = this.segments.first!;
     const recorded = facts?.segments[0]?.baseOffset ?? this.storedEpochs[0]?.startOffset ?? baseOffset;
     const start = max64(recorded, options.logStartOffset);
     if (start >= baseOffset || options.config.remoteStorageEnable || environment.damage === undefined)
       return undefined;
-    if (options.hadCleanShutdown || (facts !== undefined && !wasDeleting))
+    if (!options.hadCleanShutdown && deleted.some(name => offsetFromFileName(name) === recorded))
+      return undefined;
+    if (options.hadCleanShutdown || facts !== undefined)
       reportRemovedStart(environment.logger, options.topicPartition, start, baseOffset);
     return start;
   }

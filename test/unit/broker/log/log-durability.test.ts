@@ -34,7 +34,8 @@ describe('durability', () => {
     expect([answered, log.logEndOffset, log.stagedEndOffset]).toEqual([[], 0, 4]);
     await runtime.settle();
     expect([answered, log.logEndOffset]).toEqual([[0, 1, 2, 3], 4]);
-    expect(runtime.disk.counts.get('sync')).toBe(2);
+    // The third is that of the manifest, which records the policy once.
+    expect(runtime.disk.counts.get('sync')).toBe(3);
     runtime.die();
     runtime.disk.crash('lose');
     expect((await readAll((await openLog({}, runtime)).log)).length).toBe(4);
