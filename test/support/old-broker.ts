@@ -153,8 +153,6 @@ function moveCheckpoint(directory: string, name: string, old: OldTopic): void {
   for (let partition = 0; partition < old.partitions; partition++) {
     if (!existsSync(join(directory, `${old.topic}-${partition}`))) continue;
     entries.push(`${old.topic} ${partition} ${old.endOffset}`);
-    if (hasChecksum && name === RECOVERY_POINT_CHECKPOINT)
-      entries.push(`#firstOffset/${old.topic} ${partition} ${old.firstOffset}`);
   }
   if (hasChecksum)
     entries.push(`#crc32c 0 ${crc32c(Buffer.from(entries.map(entry => `${entry}\n`).join('')))}`);

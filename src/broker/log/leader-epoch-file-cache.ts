@@ -2,7 +2,6 @@ import { countWhile } from '../../common/base/collections/count-while.ts';
 import { crc32c } from '../../common/base/bytes/crc32c.ts';
 import type { LeaderEpoch, Offset } from '../../common/base/int64.ts';
 import { INT64_MAX, max64, min64, parseInt64 } from '../../common/base/int64.ts';
-import type { RecordBatch } from '../../common/record/record-batch.ts';
 import type { Disk } from '../../common/runtime/runtime.ts';
 import { CheckpointFile, CorruptCheckpointError } from './directories/checkpoint-file.ts';
 import { type NextContent, ReplacedFile } from './disk/replaced-file.ts';
@@ -16,7 +15,7 @@ export interface EpochEntry {
 }
 
 /** Offsets whose batches have one leader epoch. */
-export interface EpochRun extends EpochEntry {
+interface EpochRun extends EpochEntry {
   /** Exclusive. */
   readonly endOffset: Offset;
 }
@@ -265,14 +264,6 @@ export function epochsBetween(entries: readonly EpochEntry[], from: Offset, to: 
   return entries
     .map(({ epoch, startOffset }) => ({ epoch, startOffset: max64(startOffset, from) }))
     .filter(({ startOffset }, slot, all) => startOffset < to && startOffset !== all[slot + 1]?.startOffset);
-}
-
-/** Extends the last run by `batch`, or begins a new one. A batch of an old format has no epoch, and is left out. */
-export function addToRuns(runs: EpochRun[], batch: RecordBatch): void {
-  const { partitionLeaderEpoch: epoch, baseOffset, nextOffset: endOffset } = batch;
-  if (epoch === -1) return;
-  const startOffset = runs.at(-1)?.epoch === epoch ? runs.pop()!.startOffset : baseOffset;
-  runs.push({ epoch, startOffset, endOffset });
 }
 
 /** The content of a `leader-epoch-checkpoint` with `entries`. */

@@ -35,6 +35,8 @@ export interface LogFacts {
   readonly syncedOffset: Offset;
   /** Each append waits for an fsync, so the records below the high watermark were synced too. */
   readonly syncsAppends?: boolean | undefined;
+  /** The log has copied a gap from its leader. */
+  readonly hasGaps?: boolean | undefined;
   /** See {@link LogDamage.unsyncedFrom}. */
   readonly unsyncedFrom?: Offset | undefined;
   /** See {@link LogManifest.keptStart}. */
@@ -73,6 +75,7 @@ export class LogManifest {
   private file: ReplacedFile | undefined;
   private syncedOffset: Offset;
   private syncsAppends: boolean;
+  private hasGaps: boolean;
   /** The checksum of the content of the file. */
   private stored: number | undefined;
 
@@ -88,8 +91,15 @@ export class LogManifest {
     this.damage = damage;
     this.syncedOffset = facts.syncedOffset;
     this.syncsAppends = facts.syncsAppends === true;
+    this.hasGaps = facts.hasGaps === true;
     this.keptStart = facts.keptStart;
     this.stored = facts.stored;
+  }
+
+  onGapCopied(): void {
+    if (this.hasGaps) return;
+    this.hasGaps = true;
+    void this.write();
   }
 
   onAppended(syncsAppends: boolean): void {
@@ -146,8 +156,8 @@ export class LogManifest {
   }
 
   private changedContent(): Buffer | undefined {
-    const { environment, log, damage, keptStart, stored, syncsAppends } = this;
-    if (environment.damage === undefined || (log.logEndOffset === 0 && stored === undefined))
+    const { environment, log, damage, keptStart, stored, syncsAppends, hasGaps } = this;
+    if (environment.damage === undefined || (log.stagedEndOffset === 0 && stored === undefined))
       return undefined;
     const syncedOffset = min64(max64(this.syncedOffset, log.recoveryPoint), log.stagedEndOffset);
     this.syncedOffset = syncedOffset;
@@ -155,7 +165,7 @@ export class LogManifest {
       this.factsOf(segment, (all[slot + 1]?.baseOffset ?? log.stagedEndOffset) <= syncedOffset),
     );
     const { unsyncedFrom } = damage;
-    const content = formatFacts({ syncedOffset, syncsAppends, unsyncedFrom, keptStart, segments });
+    const content = formatFacts({ syncedOffset, syncsAppends, hasGaps, unsyncedFrom, keptStart, segments });
     return crc32c(content) === stored ? undefined : content;
   }
 

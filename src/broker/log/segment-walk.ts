@@ -17,8 +17,8 @@ export interface SegmentWalk {
   readonly to?: number;
   /** The offset after the last batch, if the next segment or the manifest shows it. */
   readonly endOffset: Offset | undefined;
-  /** The highest checkpoint of the log. A batch has ended there. */
-  readonly checkpoint?: Offset;
+  /** Whether the last batch of the log cannot follow a gap. It would end at `lowestEnd` without one. */
+  refutesGap?(batch: RecordBatch, lowestEnd: Offset): boolean;
   /** Gets each sound batch. Returns `false` if that is to count as a bad range. */
   take(batch: RecordBatch, position: number): boolean;
   /** Returns whether to go on behind a bad range. Its end offset is `INT64_MAX` if nothing shows where it ends. */
@@ -30,7 +30,7 @@ export interface SegmentWalk {
  * end of the walk, or the start of a range that is not kept.
  */
 export function* walkSegment(segment: LogSegment, walk: SegmentWalk): ReadSteps<ScanPlace> {
-  const { from = 0, to = segment.writtenBytes, endOffset = INT64_MAX, checkpoint } = walk;
+  const { from = 0, to = segment.writtenBytes, endOffset = INT64_MAX } = walk;
   let [position, offset] = [from, segment.baseOffset];
   for (let scans = 1; position < to; scans++) {
     const order = new OffsetOrder(offset, endOffset);
@@ -40,8 +40,9 @@ export function* walkSegment(segment: LogSegment, walk: SegmentWalk): ReadSteps<
     yield* segment.scanSteps(position, Math.min(to, known?.position ?? to), (batch, at, successor) => {
       if (at !== position || !batch.isValid()) return false;
       const lowestEnd = add64(offset, Math.max(0, batch.lastOffsetDelta) + 1);
-      const isConfirmed = lowestEnd === checkpoint && batch.magic === MAGIC_V2;
-      const next = successor ?? walk.endOffset ?? (isConfirmed ? checkpoint : undefined);
+      let next = successor ?? walk.endOffset;
+      if (next === undefined && batch.magic === MAGIC_V2 && walk.refutesGap?.(batch, lowestEnd))
+        next = lowestEnd;
       const isInOrder = isConsistent(batch) && order.accept(batch, next) && segment.canHold(batch.lastOffset);
       if (!isInOrder || !walk.take(batch, at)) {
         refused = { endPosition: at + batch.sizeInBytes, endOffset: lowestEnd };

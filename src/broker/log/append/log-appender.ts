@@ -44,6 +44,7 @@ export interface AppendedLog {
   readonly latestEpoch: LeaderEpoch | undefined;
   readonly producerState: ProducerStateManager;
   readonly delay: { onAppend(records: Buffer, freshFrom: Offset | undefined): void } | undefined;
+  readonly manifest: { onGapCopied(): void };
   assignEpochStartOffset(epoch: LeaderEpoch, startOffset: Offset): void;
   truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset): void;
 }
@@ -120,9 +121,13 @@ export class LogAppender {
     let pending: LogAppendInfo | undefined;
     for (const run of runsOf(whole, local.config.segmentBytes)) {
       // One fetch can return batches of several leader epochs.
-      for (const batch of run.batches)
+      let endWithoutGaps = local.stagedEndOffset;
+      for (const batch of run.batches) {
         log.assignEpochStartOffset(batch.partitionLeaderEpoch, batch.baseOffset);
+        if (batch.baseOffset === endWithoutGaps) endWithoutGaps = batch.nextOffset;
+      }
       pending = this.stage(run, run.leaderEpoch, nowMs, leaderHighWatermark);
+      if (endWithoutGaps < local.stagedEndOffset) log.manifest.onGapCopied();
     }
     return pending ?? PendingAppend.empty(log.latestEpoch ?? -1, logStartOffset, local.stagedEndOffset);
   }

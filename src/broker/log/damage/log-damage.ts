@@ -1,10 +1,9 @@
 import { Backoff } from '../../../common/base/backoff.ts';
 import { logHealing } from '../../../common/base/healing.ts';
-import { type LeaderEpoch, max64, min64, type Offset, sub64 } from '../../../common/base/int64.ts';
+import { type LeaderEpoch, min64, type Offset, sub64 } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { DiskError } from '../../../common/runtime/runtime.ts';
-import type { EpochRun } from '../leader-epoch-file-cache.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { type DamagedRange, type DamageFinder, isSameRange } from '../segment/damaged-range.ts';
 import type { Damage, LogSegment } from '../segment/log-segment.ts';
@@ -184,27 +183,6 @@ export class LogDamage {
     return hasOddEpoch(batch, this) && this.environment.damage.hasCopies(this.log.topicPartition);
   }
 
-  /** Takes `runs` of `source` into the recorded leader epochs, if repairs are on. Returns whether any changed. */
-  correctEpochs(runs: readonly EpochRun[], source: string): boolean {
-    const { environment, log } = this;
-    if (runs.length === 0 || environment.damage?.mayRepair() !== true) return false;
-    const { topicPartition, leaderEpochCache: epochs } = log;
-    const corrected = runs
-      .map(run => ({ ...run, startOffset: max64(run.startOffset, log.logStartOffset) }))
-      .filter(run => run.startOffset < run.endOffset && epochs.correct(run));
-    for (const { epoch, startOffset, endOffset } of corrected) {
-      const offsets = { firstOffset: String(startOffset), lastOffset: String(sub64(endOffset, 1)) };
-      logHealing(
-        environment.logger,
-        'repair',
-        { type: 'topic', name: topicPartition.topic },
-        'the recorded leader epoch of some offsets was wrong, and is corrected',
-        { ...topicPartition, ...offsets, leaderEpoch: epoch, source, path: epochs.path },
-      );
-    }
-    return corrected.length > 0;
-  }
-
   /** The leader epoch that the log has recorded for `offset`. */
   epochAt(offset: Offset): LeaderEpoch | undefined {
     return this.log.leaderEpochCache.epochForOffset(offset);
@@ -293,8 +271,12 @@ export class LogDamage {
     const isAtEnd = next.position === inspection.end;
     const atEnd = isAtEnd ? inspection.faultAtEnd(judgement) : undefined;
     const ranges = atEnd === undefined ? judgement.ranges : [...judgement.ranges, atEnd];
+    if (hasOddEpochs && !segment.hasOddEpochs) {
+      const message =
+        'batches contradict the leader epoch checkpoint: to rebuild it, remove it while the broker is stopped';
+      this.environment.logger.warn(message, { path: this.log.leaderEpochCache.path });
+    }
     segment.hasOddEpochs ||= hasOddEpochs;
-    this.correctEpochs(judgement.trueEpochs, 'the batches of this log');
     if (ranges.length === 0 && segment.damage.length === 0) return judgement;
     const isJudged = ({ position, endPosition }: Damage): boolean =>
       position === endPosition ? isAtEnd : endPosition > from.position && position < next.position;

@@ -12,7 +12,6 @@ import {
 } from '../../../common/record/record-batch.ts';
 import { firstOffsetOf, isLegacyMagic, storedBatchAt } from '../../../common/record/stored-batch.ts';
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
-import { addToRuns, type EpochRun } from '../leader-epoch-file-cache.ts';
 import { type DamagedRange, type DamageKind, isFramed } from '../segment/damaged-range.ts';
 import type { LogSegment, ScanPlace } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
@@ -52,8 +51,6 @@ export interface Judgement {
   readonly next: CheckPlace;
   /** Several batches in a row contradict the recorded leader epochs. So those are wrong, and not the batches. */
   readonly hasOddEpochs: boolean;
-  /** Corrections of the recorded epochs: two batches in a row agree, or an entry begins inside a batch. */
-  readonly trueEpochs: readonly EpochRun[];
   /** What the sound batches mean for transactions. */
   readonly steps: readonly TransactionStep[];
 }
@@ -102,11 +99,6 @@ export function hasOddEpoch(batch: RecordBatch, log: Pick<CheckedLog, 'epochAt'>
   return typeof batch.baseOffset === 'bigint' || epoch !== log.epochAt(batch.lastOffset);
 }
 
-function hasEntryInside({ baseOffset, lastOffset }: RecordBatch, log: CheckedLog): boolean {
-  const first = log.epochAt(baseOffset);
-  return first !== undefined && first !== log.epochAt(lastOffset);
-}
-
 class Judge {
   private readonly log: CheckedLog;
   private readonly window: FileWindow;
@@ -122,7 +114,6 @@ class Judge {
     const { log } = this;
     const ranges: DamagedRange[] = [];
     const steps: TransactionStep[] = [];
-    const trueEpochs: EpochRun[] = [];
     let { position, offset, oddEpoch } = from;
     let order = new OffsetOrder(offset, log.endOffset);
     let hasOddEpochs = false;
@@ -166,14 +157,12 @@ class Judge {
         noteSteps(steps, batch, offset);
         offset = order.expected;
         hasOddEpochs ||= isOdd;
-        const isConfirmed = oddEpoch === epoch || (isNextOdd && next.partitionLeaderEpoch === epoch);
-        if (isOdd ? isConfirmed : hasEntryInside(batch, log)) addToRuns(trueEpochs, batch);
       }
       oddEpoch = isOdd ? epoch : undefined;
       position += sizeInBytes;
     }
     if (open !== undefined) close(log.endOffset);
-    return { ranges, next: { position, offset, oddEpoch }, hasOddEpochs, trueEpochs, steps };
+    return { ranges, next: { position, offset, oddEpoch }, hasOddEpochs, steps };
   }
 
   private bytes(position: number, length: number): ReadSteps<Buffer | undefined> {

@@ -125,6 +125,14 @@ describe('a recovery', () => {
     expect(await readAll(log, 16)).toHaveLength(2);
   });
 
+  test('leaves a last batch that has moved up to the other copies, if no checkpoint reaches it', async () => {
+    const filled = await filledLog(8);
+    filled.log.updateHighWatermark(10);
+    flip(filled.runtime, 7 * filled.size + 7, 5);
+    const { log } = await afterKill(filled);
+    expect([log.logEndOffset, log.sizeInBytes, log.damage.unsyncedFrom]).toEqual([16, 8 * filled.size, 14]);
+  });
+
   test.each([
     ['the log is compacted', COMPACT, 14],
     ['it was copied from a log that was compacted once', {}, 14],

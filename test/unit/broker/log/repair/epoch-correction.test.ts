@@ -149,9 +149,11 @@ describe.each([
   ['6 24', '7 24', 24],
   ['9 26', '9 36', 30],
 ])('a leader-epoch-checkpoint with %s changed to %s', (right, wrong, damaged) => {
-  test('blocks no repair, and is put right', async () => {
-    const [own, other] = await Promise.all([withEntry(right, wrong), filled()]);
-    own.flip(damaged);
+  test('costs no record, and blocks no repair once it is removed', async () => {
+    const [before, other] = await Promise.all([withEntry(right, wrong), filled()]);
+    before.flip(damaged);
+    await before.repairFrom(other.source);
+    const own = await before.restart('stop', () => before.runtime.disk.removeFileSync(FILE));
     await own.repairFrom(other.source);
     await own.pass(3_000);
     expect([rangesOf(own.log), own.bytes]).toEqual([[], other.bytes]);
