@@ -75,7 +75,7 @@ export class LogManifest {
   private file: ReplacedFile | undefined;
   private syncedOffset: Offset;
   private syncsAppends: boolean;
-  private hasGaps: boolean;
+  hasGaps: boolean;
   /** The checksum of the content of the file. */
   private stored: number | undefined;
 

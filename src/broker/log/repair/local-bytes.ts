@@ -1,9 +1,6 @@
-import { OffsetOrder } from '../../../common/record/offset-order.ts';
-import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { isDiskError } from '../log-environment.ts';
 import { DiskBytes } from '../segment/disk-bytes.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
-import type { ReadSteps } from '../segment/read-steps.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { RepairRefusedError } from './copy-source.ts';
 
@@ -43,29 +40,8 @@ async function tryRead(segment: LogSegment, target: Buffer, position: number): P
   }
 }
 
-/** Passes the batches between two positions of a .log to `visit`, without the known damage. */
-export function* soundSteps(
-  log: UnifiedLog,
-  segment: LogSegment,
-  [from, to]: readonly [number, number],
-  visit: (batch: RecordBatch) => void,
-): ReadSteps<void> {
-  const order = new OffsetOrder(segment.baseOffset);
-  for (let at = from; at < to; ) {
-    const damage = segment.damage.find(each => each.endPosition > at);
-    const end = Math.max(at, Math.min(to, damage?.position ?? to));
-    yield* segment.scanSteps(at, end, batch => {
-      if (!batch.isValid() || !order.admit(batch)) return false;
-      at += batch.sizeInBytes;
-      visit(batch);
-      return true;
-    });
-    if (at < end) throw furtherDamage(log, segment, at);
-    at = damage?.endPosition ?? to;
-  }
-}
-
-function furtherDamage(log: UnifiedLog, segment: LogSegment, position: number): RepairRefusedError {
+/** The refusal for bad bytes that no check has found yet. */
+export function furtherDamage(log: UnifiedLog, segment: LogSegment, position: number): RepairRefusedError {
   log.damage.suspect(segment, position, 'repair');
   return new RepairRefusedError(`${segment.log.path} cannot be read at position ${position} either`);
 }

@@ -161,7 +161,7 @@ export class LogRepairer {
     // A patch closes the active segment, whose records would then be compacted before `segment.ms` is over.
     const active = segments.at(-1) === log.segments.active && !isHeld(log) ? segments.pop() : undefined;
     for (const segment of segments) await patch(segment);
-    if (log.mayBeCompacted || compactedEnd(log) > 0)
+    if (log.mayBeCompacted || log.manifest.hasGaps || compactedEnd(log) > 0)
       await this.step(attempt, damagesOf(log), resyncLog(attempt, replacements, onReplaced));
     await patch(active);
   }

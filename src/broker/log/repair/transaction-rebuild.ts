@@ -7,11 +7,12 @@ import { updateProducerState } from '../log-replay.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import { DiskBytes } from '../segment/disk-bytes.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
-import { checkedSteps, runInTurns, runNow } from '../segment/read-steps.ts';
+import { checkedSteps, type ReadSteps, runInTurns, runNow } from '../segment/read-steps.ts';
+import { walkSegment } from '../segment-walk.ts';
 import { syncSnapshot } from '../tier/boundary-snapshots.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { RepairRefusedError } from './copy-source.ts';
-import { soundSteps } from './local-bytes.ts';
+import { furtherDamage } from './local-bytes.ts';
 import type { Patch } from './patch.ts';
 import type { RepairAttempt } from './repair-attempt.ts';
 
@@ -75,6 +76,7 @@ export class TransactionRebuild {
     this.position = 0;
     for (const damage of segment.damage) {
       await this.replayUpTo(segment, damage.position);
+      this.position = damage.endPosition;
       const patch = this.patches.find(each => each.damage === damage);
       if (patch !== undefined) await this.replayPatch(patch);
       // A range at the end of the replay changes nothing in it.
@@ -102,9 +104,14 @@ export class TransactionRebuild {
 
   private async replayUpTo(segment: LogSegment, end: number): Promise<void> {
     this.checkSegment(segment);
-    await runInTurns(soundSteps(this.log, segment, [this.position, end], this.take), 0);
-    this.position = Math.max(this.position, end);
+    await runInTurns(this.stepsUpTo(segment, end), 0);
     this.checkSegment(segment);
+  }
+
+  private *stepsUpTo(segment: LogSegment, to: number): ReadSteps<void> {
+    const walk = { from: this.position, to, endOffset: undefined, take: this.take, keeps: () => false };
+    this.position = (yield* walkSegment(segment, walk)).position;
+    if (this.position < to) throw furtherDamage(this.log, segment, this.position);
   }
 
   private checkSegment(segment: LogSegment): void {
@@ -112,9 +119,10 @@ export class TransactionRebuild {
     if (segment.deleted) throw new RepairRefusedError('this log was compacted or shortened meanwhile');
   }
 
-  private readonly take = (batch: RecordBatch): void => {
+  private readonly take = (batch: RecordBatch): boolean => {
     if (batch.lastOffset >= this.state.mapEndOffset) updateProducerState(this.state, batch, this.scratch);
     if (batch.isControlBatch) this.state.onHighWatermarkUpdated(this.log.highWatermark);
+    return true;
   };
 
   /** Replays the rest of `segment`, and stores the results if `isAffected`. Returns the next segment. */
@@ -132,7 +140,7 @@ export class TransactionRebuild {
       if (this.position === segment.writtenBytes) await sleep(environment.runtime.timers, STAGED_RETRY_MS);
       await this.replayUpTo(segment, segment.writtenBytes);
     }
-    runNow(soundSteps(log, segment, [this.position, segment.writtenBytes], this.take));
+    runNow(this.stepsUpTo(segment, segment.writtenBytes));
     const next = log.segments.higher(segment.baseOffset);
     if (!isAffected) return next;
     const rebuilt = this.scratch.indexes.transactions;

@@ -219,6 +219,15 @@ test('a whole source repairs several ranges, and earlier bytes stay set aside', 
   expect(own.filesLike(/\.bytes$/)).toHaveLength(3);
 });
 
+test('a follower of a log that was once compacted is repaired across its gaps', async () => {
+  const [own, other] = await Promise.all([Replica.open(), replicaOf(THINNED, 2)]);
+  own.log.appendAsFollower(other.bytes);
+  await own.until(own.log.flush());
+  own.flip(13, 62);
+  await own.repairFrom(uncheckedSource(other.bytes));
+  expect(own.bytes).toEqual(other.bytes);
+});
+
 test('a flipped bit stays without a source', async () => {
   const own = await replicaOf(THINNED, 2);
   own.flip(2, 62);
