@@ -8,7 +8,6 @@ import {
   PARTITION_METADATA,
   RECOVERY_POINT_CHECKPOINT,
 } from '../../src/broker/log/log-file-names.ts';
-import { crc32c } from '../../src/common/base/bytes/crc32c.ts';
 import { createServingTopics, waitForLeaders } from '../bench/bench-client.ts';
 import type { BrokerProcess } from './broker-process.ts';
 import { batchOf, OldSegment } from './old-segment.ts';
@@ -142,19 +141,14 @@ function reset(folder: string, firstOffset: number, snapshotOffsets: readonly nu
     writeFileSync(join(folder, `${offsetPrefix(offset)}.snapshot`), EMPTY_SNAPSHOT);
 }
 
-/** Sets the topic's entries to its end. A checkpoint of Odradek keeps its checksum, so it does not look taken over. */
+/** Sets the topic's entries to its end. The file loses its checksum. */
 function moveCheckpoint(directory: string, name: string, old: OldTopic): void {
   const path = join(directory, name);
   const lines = existsSync(path) ? CheckpointFile.parse(readFileSync(path), path) : [];
-  const hasChecksum = lines.at(-1)?.startsWith('#crc32c ') === true;
-  const entries = lines.filter(
-    line => !['#crc32c', old.topic].includes(line.split(' ')[0]!.split('/').at(-1)!),
-  );
+  const entries = lines.filter(line => !line.startsWith('#') && !line.startsWith(`${old.topic} `));
   for (let partition = 0; partition < old.partitions; partition++) {
     if (!existsSync(join(directory, `${old.topic}-${partition}`))) continue;
     entries.push(`${old.topic} ${partition} ${old.endOffset}`);
   }
-  if (hasChecksum)
-    entries.push(`#crc32c 0 ${crc32c(Buffer.from(entries.map(entry => `${entry}\n`).join('')))}`);
   writeFileSync(path, CheckpointFile.format(entries));
 }

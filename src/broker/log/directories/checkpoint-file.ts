@@ -48,15 +48,14 @@ export interface PartitionOffset {
   readonly offset: Offset;
 }
 
-/** No topic can have this name. */
-const CHECKSUM_TOPIC = '#crc32c';
+/**
+ * No topic can have these names. Earlier releases write `#crc32c`. If they found it, they would take the file for their
+ * own, and report the first segments as lost.
+ */
+const CHECKSUM_ENTRY = /^#(?:checksum|crc32c) \d+ (.*)/s;
 
 /** Lines are gathered in a string of about this length before they are encoded. */
 const CHUNK_LENGTH = 16 * 1024;
-
-function checksumEntry(lines: Buffer): string {
-  return `${CHECKSUM_TOPIC} 0 ${crc32c(lines)}`;
-}
 
 /** The indexes of partitions by their topic. */
 type Partitions = Map<string, Set<number>>;
@@ -70,8 +69,8 @@ export type AddOffset = (topicPartition: TopicPartition, offset: Offset) => void
 
 /**
  * A checkpoint file with one offset for each partition. An entry is `topic partition offset`. The last one is
- * `#crc32c 0 <checksum of the other entries>`. Apache Kafka and earlier releases take it for a partition that they do
- * not have, and drop it when they write the file.
+ * `#checksum <hash of the path> <CRC-32C of the other entries>`. Apache Kafka and earlier releases take it for a
+ * partition that they do not have. Kafka's cleaner fails if two log directories name the same one.
  */
 export class OffsetCheckpointFile {
   readonly path: string;
@@ -103,8 +102,9 @@ export class OffsetCheckpointFile {
   readEntries(): [key: string, offset: Offset][] {
     const entries: [string, Offset][] = [];
     const lines = CheckpointFile.read(this.disk, this.path) ?? [];
-    const hasChecksum = lines.at(-1)?.startsWith(`${CHECKSUM_TOPIC} `) === true;
-    if (hasChecksum && lines.pop() !== checksumEntry(Buffer.from([...lines, ''].join('\n'))))
+    const checksum = CHECKSUM_ENTRY.exec(lines.at(-1) ?? '')?.[1];
+    if (checksum !== undefined) lines.pop();
+    if (checksum !== undefined && checksum !== `${crc32c(Buffer.from([...lines, ''].join('\n')))}`)
       throw new CorruptCheckpointError(this.path, 'its checksum is wrong');
     for (const line of lines) {
       const [topic, partition, text, ...rest] = line.trim().split(/\s+/);
@@ -155,7 +155,7 @@ export class OffsetCheckpointFile {
       };
       await collect(add);
       for (const { topicPartition, offset } of this.kept.values()) add(topicPartition, offset);
-      const content = withChecksum(Buffer.concat([...chunks, Buffer.from(text)]), count);
+      const content = withChecksum(Buffer.concat([...chunks, Buffer.from(text)]), count, this.path);
       if (this.written?.equals(content) || (this.isOptional && this.named.size === 0)) {
         onWritten();
         return undefined;
@@ -171,7 +171,8 @@ export class OffsetCheckpointFile {
   }
 }
 
-function withChecksum(lines: Buffer, count: number): Buffer {
+function withChecksum(lines: Buffer, count: number, path: string): Buffer {
   if (count === 0) return CheckpointFile.format([]);
-  return Buffer.concat([Buffer.from(`0\n${count + 1}\n`), lines, Buffer.from(`${checksumEntry(lines)}\n`)]);
+  const entry = `#checksum ${crc32c(Buffer.from(path)) >>> 1} ${crc32c(lines)}\n`;
+  return Buffer.concat([Buffer.from(`0\n${count + 1}\n`), lines, Buffer.from(entry)]);
 }

@@ -30,7 +30,7 @@ test('no flipped bit changes the offset of a partition unnoticed', async () => {
   await new OffsetCheckpointFile(disk, '/file').write(async add => add(TP, 1234));
   const written = Buffer.from(disk.contentOf('/file'));
   // Apache Kafka takes every line for a topic, a partition and an offset.
-  expect(String(written)).toMatch(/^0\n2\norders 0 1234\n#crc32c 0 \d+\n$/);
+  expect(String(written)).toMatch(/^0\n2\norders 0 1234\n#checksum \d+ \d+\n$/);
   for (let bit = 0; bit < written.length * 8; bit++) {
     const flipped = Buffer.from(written);
     flipped[bit >> 3]! ^= 1 << (bit & 7);
@@ -44,4 +44,18 @@ test('a file without a checksum is read', () => {
   const disk = new MemoryDisk();
   disk.setContent('/file', Buffer.from('0\n1\norders 0 7\n'));
   expect([...new OffsetCheckpointFile(disk, '/file').read()]).toEqual([['orders-0', 7]]);
+});
+
+test('the checksums of two log directories are different partitions for Apache Kafka', async () => {
+  const disk = new MemoryDisk();
+  for (const path of ['/one', '/two'])
+    await new OffsetCheckpointFile(disk, path).write(async add => add(TP, 1));
+  const keyIn = (path: string) => /#\S+ \d+/.exec(String(disk.contentOf(path)))![0];
+  expect(keyIn('/one')).not.toBe(keyIn('/two'));
+});
+
+test('the checksum of an earlier release is checked', () => {
+  const disk = new MemoryDisk();
+  disk.setContent('/file', Buffer.from('0\n2\norders 0 7\n#crc32c 0 1\n'));
+  expect(() => new OffsetCheckpointFile(disk, '/file').read()).toThrow('its checksum is wrong');
 });

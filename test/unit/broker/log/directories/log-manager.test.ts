@@ -28,10 +28,12 @@ describe('LogManager', () => {
     const text = (name: string) => runtime.disk.contentOf(`/data/${name}`).toString();
     expect(text('.kafka_cleanshutdown')).toBe('{"version":0,"brokerEpoch":7}');
     expect(text('recovery-point-offset-checkpoint')).toMatch(
-      /^0\n3\norders 0 5\nempty 3 0\n#crc32c 0 \d+\n$/,
+      /^0\n3\norders 0 5\nempty 3 0\n#checksum \d+ \d+\n$/,
     );
-    expect(text('replication-offset-checkpoint')).toMatch(/^0\n3\norders 0 4\nempty 3 0\n#crc32c 0 \d+\n$/);
-    expect(text('log-start-offset-checkpoint')).toMatch(/^0\n2\norders 0 2\n#crc32c 0 \d+\n$/);
+    expect(text('replication-offset-checkpoint')).toMatch(
+      /^0\n3\norders 0 4\nempty 3 0\n#checksum \d+ \d+\n$/,
+    );
+    expect(text('log-start-offset-checkpoint')).toMatch(/^0\n2\norders 0 2\n#checksum \d+ \d+\n$/);
     expect(text('orders-0/partition.metadata')).toBe(`version: 0\ntopic_id: ${ID}`);
     expect(text('orders-0/leader-epoch-checkpoint')).toMatch(/^0\n1\n2 2[ \t]{32}\n$/);
     expect(

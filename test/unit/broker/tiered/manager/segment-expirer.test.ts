@@ -124,7 +124,7 @@ describe('retention', () => {
     release();
     expect((await inFlight).errorCode).toBe(Errors.OFFSET_OUT_OF_RANGE);
     await cluster.rounds(2);
-    expect(checkpoints).toEqual(Array(2).fill(expect.stringMatching(/^0\n2\nt 0 10\n#crc32c /)));
+    expect(checkpoints).toEqual(Array(2).fill(expect.stringMatching(/^0\n2\nt 0 10\n#checksum /)));
     expect(await cluster.consume(1)).toEqual(texts(10, 30));
   });
 
