@@ -19,7 +19,7 @@ import { isCheckpoint, type Snapshots } from './write-history.ts';
 const MOVED = 'moved';
 const CHECKPOINTS_LOST = 'checkpoints lost';
 const OLD_CHECKPOINTS = 'old checkpoints';
-const OVERLAP = 'segments overlap';
+export const OVERLAP = 'segments overlap';
 const GAPS = 'gaps of compaction';
 /** A large run must have each of these in some partition. */
 export const CIRCUMSTANCES = [

@@ -1,6 +1,6 @@
 import type { RecordBatch } from '../../src/common/record/record-batch.ts';
 import { isTemporary, missingFrom } from '../support/valid-batches.ts';
-import type { Case } from './apply-faults.ts';
+import { type Case, OVERLAP } from './apply-faults.ts';
 import type { Files } from './node-folder.ts';
 import { CORRUPT_BYTES, type Reading } from './reading.ts';
 
@@ -39,17 +39,16 @@ export class Verdict {
     // A consumer passes a corrupt base offset only by skipping records silently, or by taking them at wrong offsets.
     const movedOffset =
       written.find(batch => valid.some(each => isMoved(batch, each)))?.baseOffset ?? Infinity;
+    // An old copy of a segment brings back records that the cleaner has removed.
+    const current = new Set(offsetsIn(written));
+    const isOutdated = (offset: number): boolean => this.case.circumstances.includes(OVERLAP) && !current.has(offset);
     const required = new Map(
-      right.filter(([offset]) => offset >= ledger.deletedBelow && offset < movedOffset),
+      right.filter(([offset]) => offset >= ledger.deletedBelow && offset < movedOffset && !isOutdated(offset)),
     );
     this.standards.set(reading.isCommitted, { reading, required });
     if (reading.isCommitted || faults.some(({ kind }) => kind !== 'harmless')) return;
     // The comparison would prove nothing if Apache Kafka served nothing.
-    const lacking = written
-      .flatMap(batch =>
-        batch.isControlBatch ? [] : Array.from(batch.records(), ({ offset }) => Number(offset)),
-      )
-      .filter(offset => offset >= ledger.deletedBelow && !required.has(offset));
+    const lacking = [...current].filter(offset => offset >= ledger.deletedBelow && !required.has(offset));
     if (lacking.length > 0)
       this.report('Apache Kafka lacks records of a whole log', `${span(lacking)}; ${endOf(reading)}`);
   }
@@ -101,6 +100,10 @@ function isMoved(before: RecordBatch, after: RecordBatch): boolean {
   return (
     before.position === after.position && before.crc === after.crc && before.baseOffset < after.baseOffset
   );
+}
+
+function offsetsIn(batches: readonly RecordBatch[]): number[] {
+  return batches.flatMap(batch => (batch.isControlBatch ? [] : Array.from(batch.records(), ({ offset }) => Number(offset))));
 }
 
 function span(offsets: readonly number[]): string {

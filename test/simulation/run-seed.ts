@@ -1,5 +1,6 @@
 import { memoryPool } from '../../src/common/base/bytes/counted-memory.ts';
 import { prepareCodecs } from '../../src/common/compression/codecs.ts';
+import { ValidBatchProbe } from './checkers/valid-batch-probe.ts';
 import { createWorkload } from './clients/workload.ts';
 import { FalseAlarms } from './false-alarms.ts';
 import { Faults } from './faults.ts';
@@ -108,6 +109,7 @@ async function live(world: World, makeWorkload: (world: World) => Workload): Pro
   for (const client of workload.clients) client.start();
   const faults = new Faults(world);
   new FalseAlarms(world);
+  for (const node of world.nodes) new ValidBatchProbe(world, node);
   scheduler.after(random.scaled(100, 3_000), 'faults begin', () => faults.start());
   const hasFailed = (): boolean => world.failure !== undefined;
   if (await scheduler.run(options.safetyMs, hasFailed)) return workload;

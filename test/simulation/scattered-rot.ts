@@ -13,25 +13,22 @@ import type { World } from './world.ts';
 const LOOK_MS = 50;
 /** Before this time the logs have few records. */
 const QUIET_MS = 2_000;
-/** A compacted replica may refuse all copies. Its operator replaces it after this time in a whole cluster. */
-const OPERATOR_MS = 45_000;
 /** The length, the correlation id and the tagged fields. */
 const RESPONSE_HEADER_BYTES = 9;
 
-/** A batch with a flipped bit. */
+/** A corrupt batch. */
 interface Flip {
   readonly node: ClusterNode;
   /** The name of the partition. */
   readonly name: string;
   readonly bytes: Buffer;
   readonly baseOffset: number;
-  wholeClusterMs: number;
 }
 
 /**
- * Flips a bit on several replicas of a partition at once, in committed batches, and leaves the brokers to repair them.
- * Each batch stays sound on one replica at least. Nodes die in the middle of their repairs, and some copies arrive
- * damaged, as from a broker that checks nothing.
+ * Changes bytes on several replicas of a partition at once, in committed batches, and leaves the brokers to repair them.
+ * Each batch stays sound on one replica at least. Nodes die in the middle of their repairs, or all brokers are killed
+ * several times. Some copies arrive damaged, as from a broker that checks nothing.
  *
  * A node is rotten until its files no longer have the damaged bytes, and the cluster is not whole before that (`M11`).
  * The usual checkers then find every record that a repair has cut or changed.
@@ -68,25 +65,46 @@ export class ScatteredRot {
     const targets = [...names].filter(name => !name.startsWith(`${RETAINED_TOPIC}-`));
     for (let count = random.between(1, 6); count > 0 && targets.length > 0; count--)
       this.strikePartition(brokers, targets.splice(random.below(targets.length), 1)[0]!);
-    if (this.flips.length > 0 && random.chance(0.4)) this.doom(random.pick(this.flips).node);
+    if (this.flips.length === 0) return;
+    if (random.chance(0.4)) this.doom(random.pick(this.flips).node);
+    else if (random.chance(0.5)) this.killAll(brokers, random.between(2, 3));
+  }
+
+  /** Each further kill follows soon after all brokers have loaded their logs. */
+  private killAll(brokers: readonly ClusterNode[], times: number): void {
+    const { world, random } = this;
+    for (const node of brokers) {
+      world.kill(node);
+      world.scheduler.after(random.scaled(20, 500), 'restart', () => world.start(node));
+    }
+    const again = (): void => {
+      if (world.phase !== 'safety' || this.flips.length === 0) return;
+      if (brokers.every(node => node.server?.services !== undefined && world.mayDie(node))) {
+        world.sometimes('corrupt replicas were killed repeatedly');
+        this.killAll(brokers, times - 1);
+      } else world.scheduler.after(random.scaled(20, 500), 'are the logs loaded', again);
+    };
+    if (times > 1) again();
   }
 
   private strikePartition(brokers: readonly ClusterNode[], name: string): void {
     const { world, random } = this;
     const replicas = brokers.flatMap(node => {
       const partitions = [...node.server!.services!.replicaManager.partitions()];
-      const log = partitions.find(each => each.name === name)?.log;
-      return log === undefined ? [] : [{ node, log }];
+      const { log, isLeader } = partitions.find(each => each.name === name) ?? {};
+      return log === undefined ? [] : [{ node, log, isLeader }];
     });
     if (replicas.length < 3 || replicas.some(({ log }) => log.topicId !== replicas[0]!.log.topicId)) return;
     const committed = Math.min(...replicas.map(({ log }) => Number(log.highWatermark)));
-    // The runbook, which is the last resort of a compacted replica, needs a whole one.
+    // A compacted replica is copied anew, which needs a whole one.
     const isOfCompacted = isCompacted({ name });
     const victims = isOfCompacted ? [random.pick(replicas)] : replicas.filter(() => random.chance(0.8));
     const wanted = random.below(Math.max(1, committed));
-    for (const { node, log } of victims) {
+    for (const { node, log, isLeader } of victims) {
       const offset = random.chance(0.5) ? wanted + random.below(10) : random.below(Math.max(1, committed));
-      const { path } = (log.segments.floor(offset) ?? log.segments.first!).log;
+      // A closed segment of a leader may be between its check and its upload, where S2 does not hold.
+      const segment = log.isTiered && isLeader ? log.segments.active : log.segments.floor(offset);
+      const { path } = (segment ?? log.segments.first!).log;
       if (!node.disk.paths().includes(path) || log.isDiskSlow) continue;
       const batch = batchesIn(node.disk, path).find(each => each.lastOffset >= offset);
       if (batch === undefined || batch.nextOffset >= committed) continue;
@@ -97,9 +115,13 @@ export class ScatteredRot {
       const first = isOfCompacted ? PARTITION_LEADER_EPOCH_POSITION - 4 : 0;
       const at = random.between(first, random.chance(0.4) ? 20 : batch.sizeInBytes - 1);
       const bytes = Buffer.from(batch.bytes);
-      bytes[at]! ^= 1 << random.below(8);
-      world.damage(node, path, batch.position + at, bytes.subarray(at, at + 1));
-      this.flips.push({ node, name, bytes, baseOffset, wholeClusterMs: 0 });
+      if (random.chance(0.5)) bytes[at]! ^= 1 << random.below(8);
+      else
+        bytes.fill(random.pick([0, random.bytes(8)]), at, Math.min(bytes.length, at + random.pick([8, 512])));
+      if (bytes.equals(batch.bytes)) continue;
+      world.damage(node, path, batch.position + at, bytes.subarray(at));
+      if (log.isTiered) world.sometimes('a tiered log was corrupted');
+      this.flips.push({ node, name, bytes, baseOffset });
     }
     if (this.flips.filter(each => each.name === name).length >= 3)
       world.sometimes('three replicas were damaged');
@@ -147,19 +169,6 @@ export class ScatteredRot {
       world.sometimes(isCompacted({ name }) ? 'a compacted log lost its damage' : 'a log lost its damage');
       node.isRotten = this.flips.some(each => each.node === node);
     }
-    const [flip] = this.flips;
-    if (flip === undefined || world.phase !== 'liveness' || !this.flips.every(isCompacted)) return;
-    flip.wholeClusterMs += LOOK_MS;
-    if (flip.wholeClusterMs >= OPERATOR_MS) this.replace(flip);
-  }
-
-  private replace(flip: Flip): void {
-    const { world } = this;
-    const { node } = flip;
-    world.sometimes('a compacted replica was replaced by its operator');
-    world.kill(node);
-    for (const path of filesOf(flip)) node.disk.storage.removeTreeSync(path.slice(0, path.lastIndexOf('/')));
-    world.start(node);
   }
 
   private onSend(socket: SimSocket, bytes: Buffer): void {

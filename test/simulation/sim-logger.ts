@@ -1,3 +1,4 @@
+import { InvariantError } from '../../src/common/base/assert.ts';
 import type { LogFields, Logger, LogLevel } from '../../src/common/base/logger.ts';
 import type { SimScheduler } from './sim-scheduler.ts';
 
@@ -10,9 +11,16 @@ export class SimLogger implements Logger {
   private readonly scheduler: SimScheduler;
   private readonly prefix: string;
   private readonly isAlive: () => boolean;
+  private readonly onBroken: (error: InvariantError) => void;
 
   /** Lines of a process that is dead are dropped: what it would write reaches nobody. */
-  constructor(scheduler: SimScheduler, prefix: string, isAlive: () => boolean) {
+  constructor(
+    scheduler: SimScheduler,
+    prefix: string,
+    isAlive: () => boolean,
+    onBroken: (error: InvariantError) => void,
+  ) {
+    this.onBroken = onBroken;
     this.scheduler = scheduler;
     this.prefix = prefix;
     this.isAlive = isAlive;
@@ -24,6 +32,7 @@ export class SimLogger implements Logger {
     const line = `${this.prefix} ${level} ${message} ${format(fields)}`;
     if (level === 'debug' || ROUTINE.test(message)) trace.add(line);
     else trace.note(nowMs, line);
+    if (fields['error'] instanceof InvariantError) this.onBroken(fields['error']);
   }
 
   debug(message: string, fields: LogFields = {}): void {
@@ -43,7 +52,7 @@ export class SimLogger implements Logger {
   }
 
   child(name: string): Logger {
-    return new SimLogger(this.scheduler, `${this.prefix} ${name}`, this.isAlive);
+    return new SimLogger(this.scheduler, `${this.prefix} ${name}`, this.isAlive, this.onBroken);
   }
 }
 

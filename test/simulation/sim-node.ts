@@ -1,3 +1,4 @@
+import type { InvariantError } from '../../src/common/base/assert.ts';
 import type { Uuid } from '../../src/common/base/uuid.ts';
 import { loadKafkaConfig } from '../../src/common/config/loader/config-loader.ts';
 import type { KafkaConfig } from '../../src/common/config/kafka-config.ts';
@@ -39,6 +40,8 @@ export interface ClusterIdentity {
 /** What a node tells the world. */
 export interface NodeEvents {
   onUp(node: ClusterNode): void;
+  /** Its server has logged a failed assertion. */
+  readonly onBroken: (error: InvariantError) => void;
   /** Its server cannot start, has failed, or has stopped: the process is over. */
   onExit(node: ClusterNode, why: string): void;
 }
@@ -111,7 +114,7 @@ export class ClusterNode implements SimNode {
     const runtime = this.identity.store?.attach(this.process, own) ?? own;
     const { incarnation } = this.process;
     const isCurrent = (): boolean => this.process.isCurrent(incarnation);
-    const logger = new SimLogger(this.process.scheduler, this.process.name, isCurrent);
+    const logger = new SimLogger(this.process.scheduler, this.process.name, isCurrent, this.events.onBroken);
     // Another fault may have ended the process before: its disk is then as bad as it was.
     this.diskFailed = this.disk.isFailing;
     const exit = (why: string): void => {

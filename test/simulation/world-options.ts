@@ -228,10 +228,10 @@ export function drawOptions(random: SimRandom): WorldOptions {
   };
 }
 
-/** Gives scattered rot to a part of the seeds whose clusters promise to survive it. */
-export function withScatteredRot(options: WorldOptions, random: SimRandom): WorldOptions {
+/** Gives scattered rot to a `share` of the seeds whose clusters promise to survive it. */
+export function withScatteredRot(options: WorldOptions, random: SimRandom, share = 0.4): WorldOptions {
   const { lossAllowed, replicationFactor, minInsyncReplicas, faults, properties } = options;
-  if (lossAllowed || replicationFactor < 3 || minInsyncReplicas < 2 || !random.chance(0.4)) return options;
+  if (lossAllowed || replicationFactor < 3 || minInsyncReplicas < 2 || !random.chance(share)) return options;
   return {
     ...options,
     isRotScattered: true,

@@ -97,6 +97,7 @@ export class World implements WorldView {
     process.onNoDescriptor = path =>
       this.violation({ invariant: 'descriptors', message: `${name} has no descriptor left to open ${path}` });
     return new ClusterNode(process, disk, options, this.options, this.identity, {
+      onBroken: ({ invariant, message }) => this.violation({ invariant, message }),
       onUp: node => {
         this.note(`${name} is up after start ${node.process.incarnation}`);
         node.diedUnnoticed = false;
@@ -219,8 +220,8 @@ export class World implements WorldView {
     if (node.process.isAlive || this.isSwitchedOff) return;
     this.note(`${node.process.name} starts`);
     node.start();
-    // What is damaged is cut off by its start, with all behind it.
-    if (node.isRotten) this.changed(node, 'damaged');
+    // A startup truncates a corrupt last batch. Scattered rot spares that batch.
+    if (node.isRotten && this.options.isRotScattered !== true) this.changed(node, 'damaged');
     this.changed(node, 'started');
   }
 
@@ -265,7 +266,7 @@ export class World implements WorldView {
   /** A process ended by itself. What watches over processes starts it again. */
   private onExit(node: ClusterNode, why: string): void {
     this.note(`${node.process.name} ended: ${why}`);
-    if (why !== 'stopped' && !node.diskFailed && !node.isRotten) {
+    if (why !== 'stopped' && !node.diskFailed) {
       const invariant = this.phase === 'safety' ? 'exit' : 'exit in liveness';
       this.violation({ invariant, message: `${node.process.name} ended without need: ${why}` });
     }
@@ -399,11 +400,17 @@ export class World implements WorldView {
   mayDie(node: ClusterNode): boolean {
     if (this.options.lossAllowed || !node.isBroker) return true;
     this.clearTaints();
-    return !this.nodes.some(each => each !== node && each.isBroker && lacksRecords(each));
+    // Brokers repair scattered rot, even if all of them are killed.
+    const isAtRisk = this.options.isRotScattered === true ? lacksUnsynced : lacksRecords;
+    return !this.nodes.some(each => each !== node && each.isBroker && isAtRisk(each));
   }
 }
 
 /** Whether it lost, or is about to lose, what a broker of this cluster may lose only while others live on. */
-function lacksRecords({ isTainted, isRotten, awaitsPowerLoss }: ClusterNode): boolean {
-  return isTainted || isRotten || awaitsPowerLoss;
+function lacksRecords(node: ClusterNode): boolean {
+  return node.isRotten || lacksUnsynced(node);
+}
+
+function lacksUnsynced({ isTainted, awaitsPowerLoss }: ClusterNode): boolean {
+  return isTainted || awaitsPowerLoss;
 }

@@ -15,6 +15,7 @@ import type {
 } from './final-state.ts';
 import { partitionKey } from './history.ts';
 import { digestOfImage } from './probe.ts';
+import { textOf } from '../clients/padded-value.ts';
 
 const METADATA_DIRECTORY = '__cluster_metadata-0';
 const SEGMENT = /^(\d{20})\.log$/;
@@ -128,7 +129,7 @@ export function describeBatch(batch: RecordBatch, withValues: boolean): BatchAtR
   if (withValues && crcIsValid && !batch.isControlBatch) {
     for (const { offset, key, value } of batch.records()) {
       if (key !== null) keys.push(key.toString('latin1'));
-      values.push(value === null ? '' : value.toString('latin1').trimEnd());
+      values.push(textOf(value));
       offsets.push(offset);
     }
   }

@@ -5,6 +5,7 @@ import type { Infer } from '../../../src/common/protocol/schema.ts';
 import { controlRecordTypeId, ControlRecordType } from '../../../src/common/record/control-records.ts';
 import { batchesOf, type RecordBatch } from '../../../src/common/record/record-batch.ts';
 import type { ClusterClient, KnownPartition } from './cluster-client.ts';
+import { textOf } from './padded-value.ts';
 
 const FETCH = { request: FetchRequest, response: FetchResponse };
 /** The last one that does not compare the end of the log with the client's. */
@@ -80,7 +81,7 @@ export function committedRecords(
   for (const batch of bytes === null ? [] : batchesOf(bytes)) {
     position = add64(batch.lastOffset, 1);
     for (const { offset, value } of isVisible(batch) ? batch.records() : [])
-      if (offset >= from) records.push({ offset, value: (value ?? '').toString('latin1').trimEnd() });
+      if (offset >= from) records.push({ offset, value: textOf(value) });
   }
   return { records, position };
 }

@@ -16,6 +16,7 @@ import type { SimClient } from '../simulation-types.ts';
 import type { ClusterClient, KnownPartition, TrafficSettings } from './cluster-client.ts';
 import type { Api } from './protocol-connection.ts';
 import { Unanswered } from './protocol-connection.ts';
+import { textOf } from './padded-value.ts';
 
 /** It misbehaves by breaking its connection or its session. */
 export interface ConsumerSettings extends TrafficSettings {
@@ -430,7 +431,7 @@ export class SimConsumer implements SimClient {
       if (!batch.isControlBatch) {
         for (const { offset, value } of batch.records()) {
           if (offset < next) continue;
-          const text = value === null ? '' : value.toString('latin1').trimEnd();
+          const text = textOf(value);
           records.push({ offset, value: text, leaderEpoch: epoch });
         }
       }

@@ -7,6 +7,7 @@ import { COMPACTED_TOPIC } from '../checkers/compaction.ts';
 import type { SimRandom } from '../sim-random.ts';
 import type { TopicPlan } from './sim-admin.ts';
 import { SimWorker, type WorkerSettings } from './sim-worker.ts';
+import { paddedValue } from './padded-value.ts';
 
 export interface KeyedWriterSettings extends WorkerSettings {
   readonly plan: TopicPlan;
@@ -83,7 +84,7 @@ export class SimKeyedWriter extends SimWorker<KeyedWriterSettings> {
     const builder = new RecordBatchBuilder({ compression });
     const timestamp = cluster.runtime.clock.wallMs();
     for (const { key, value } of records) {
-      const padded = value === null ? null : Buffer.from(value.padEnd(settings.valueBytes, ' '));
+      const padded = value === null ? null : paddedValue(value, settings.valueBytes);
       builder.append({ timestamp, key: Buffer.from(key), value: padded });
     }
     const op = history.newOp();

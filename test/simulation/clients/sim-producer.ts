@@ -18,6 +18,7 @@ import {
   type TrafficSettings,
 } from './cluster-client.ts';
 import { type ProtocolConnection, Unanswered } from './protocol-connection.ts';
+import { paddedValue } from './padded-value.ts';
 
 export interface ProducerSettings extends TrafficSettings {
   readonly acks: -1 | 0 | 1;
@@ -390,7 +391,7 @@ export class SimProducer implements SimClient {
     });
     const timestamp = this.cluster.runtime.clock.wallMs();
     for (const value of batch.values) {
-      builder.append({ timestamp, key: null, value: Buffer.from(value.padEnd(settings.valueBytes, ' ')) });
+      builder.append({ timestamp, key: null, value: paddedValue(value, settings.valueBytes) });
     }
     return builder.build();
   }

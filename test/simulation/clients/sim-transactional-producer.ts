@@ -34,6 +34,7 @@ import type { History, PartitionKey, TransactionOutcome } from '../checkers/hist
 import { type ClusterClient, type Cut, type KnownPartition, NO_BROKER } from './cluster-client.ts';
 import { type Api, type LateBytes, Unanswered } from './protocol-connection.ts';
 import { SimWorker, type WorkerSettings } from './sim-worker.ts';
+import { paddedValue } from './padded-value.ts';
 
 export interface TransactionalProducerSettings extends WorkerSettings {
   readonly topic: string;
@@ -516,7 +517,7 @@ export class SimTransactionalProducer extends SimWorker<TransactionalProducerSet
     for (const value of values) {
       const { keys, valueBytes } = settings;
       const key = keys === undefined ? null : Buffer.from(`k${this.transactions + random.below(keys)}`);
-      builder.append({ timestamp, key, value: Buffer.from(value.padEnd(valueBytes, ' ')) });
+      builder.append({ timestamp, key, value: paddedValue(value, valueBytes) });
     }
     const records = builder.build();
     for (let attempts = random.between(2, 30); attempts > 0; attempts--) {

@@ -12,8 +12,6 @@ import { logOf, PLACE, type WrittenLog } from './written-log.ts';
 
 const STEP_MS = 20;
 const DIRECTORY = `/disk1/${PLACE.topic}-${PLACE.partition}`;
-const SECTOR_BYTES = 512;
-/** A batch begins with up to so many zeros. */
 const OFFSET_BYTES = 8;
 
 /** A truncation reads from the index entry before its cut, and also cuts damage that it meets there. */
@@ -29,7 +27,7 @@ interface Target {
 
 /**
  * Damages replicas at the moments when a broker draws conclusions from bytes that no check has read: before a start,
- * and before a truncation. Up to four bytes of a batch change, which no checksum can turn back. An episode begins when
+ * and before a truncation. Up to four bytes of a batch change. An episode begins when
  * all earlier damage is repaired, and each batch stays sound on two replicas.
  */
 export class DamageEpisodes {
@@ -103,16 +101,20 @@ export class DamageEpisodes {
     world.sometimes('a stopped broker was damaged');
   }
 
+  /** The corruption is in unsynced bytes. A second kill follows before it is repaired. */
   private *killAll(): Steps {
-    const { world, brokers } = this;
-    const checkpointed = Math.min(...brokers.map(checkpointedHighWatermark));
-    const ends = brokers.map(node => Number(logOf(node)!.logEndOffset));
+    const { world, brokers, random } = this;
+    const endOffset = Math.min(...brokers.map(node => Number(logOf(node)!.logEndOffset)));
     for (const node of brokers) world.kill(node);
     for (const node of brokers) {
-      const targets = this.targetsOn(node, checkpointed).filter(({ batch }) => !mayLookTorn(batch));
-      this.spoil(node, targets.filter(({ batch }) => batch.isControlBatch).slice(-4));
+      const isMarker = random.chance(0.7);
+      const targets = this.targetsOn(node, endOffset);
+      this.spoil(node, targets.filter(({ batch }) => batch.isControlBatch === isMarker).slice(-4));
     }
-    yield* this.restart(brokers, Math.min(...ends));
+    for (const node of brokers) world.start(node);
+    yield () => brokers.every(({ server }) => server?.services !== undefined);
+    for (const node of brokers) world.kill(node);
+    yield* this.restart(brokers, endOffset);
     world.sometimes('three killed brokers were damaged');
   }
 
@@ -211,14 +213,4 @@ export class DamageEpisodes {
     world.damage(node, path, digit.index, Buffer.from(String(Number(digit[0]) ^ 1)));
     world.sometimes('a digit of the leader epochs was changed');
   }
-}
-
-function checkpointedHighWatermark({ disk }: ClusterNode): number {
-  const text = disk.contentOf('/disk1/replication-offset-checkpoint').toString();
-  return Number(new RegExp(`^${PLACE.topic} ${PLACE.partition} (\\d+)`, 'm').exec(text)?.[1] ?? 0);
-}
-
-/** After a crash, damage that reaches zeros at the end of a sector is cut as a torn write. */
-function mayLookTorn({ position, end }: RecordBatch): boolean {
-  return Math.floor(position / SECTOR_BYTES) !== Math.floor((end + OFFSET_BYTES) / SECTOR_BYTES);
 }

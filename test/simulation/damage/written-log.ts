@@ -1,6 +1,7 @@
 import type { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
 import { RecordBatchBuilder } from '../../../src/common/record/record-batch-builder.ts';
 import { transactionMarkerBatch } from '../../../src/common/record/transaction-marker.ts';
+import { paddedValue } from '../clients/padded-value.ts';
 import { leads } from '../move-leader.ts';
 import type { ClusterNode } from '../sim-node.ts';
 import type { SimRandom } from '../sim-random.ts';
@@ -95,7 +96,7 @@ export class WrittenLog {
     const records =
       kind === 'data'
         ? new RecordBatchBuilder({ ...producer, baseSequence: this.appends.size, isTransactional: true })
-            .append({ timestamp, key: null, value: Buffer.from(value) })
+            .append({ timestamp, key: null, value: paddedValue(value, random.below(80)) })
             .build()
         : transactionMarkerBatch(
             { ...producer, isCommit: kind === 'commit', coordinatorEpoch: 0, transactionVersion: 1 },

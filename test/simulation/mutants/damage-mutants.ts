@@ -1,7 +1,8 @@
 import { SegmentInspection } from '../../../src/broker/log/damage/segment-inspection.ts';
+import { MountedDisk } from '../sim-disk.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 
-/** Defects of the search for damage. */
+/** Defects of the search for corruption, and of recovery. */
 export const damageMutants: readonly Mutant[] = [
   {
     name: 'damage-unconfirmed',
@@ -14,6 +15,20 @@ export const damageMutants: readonly Mutant[] = [
         () =>
           function (this: Inner, from: Inner, until: number) {
             return this.judgeOnce(from, until);
+          },
+      ),
+  },
+  {
+    name: 'truncated-tail-not-kept',
+    description: 'A recovery sets truncated bytes aside under a name that the next startup removes.',
+    caughtBy: ['S15'],
+    apply: () =>
+      patch(
+        MountedDisk,
+        'openSync',
+        original =>
+          function (this: Inner, path: string, mode: Inner) {
+            return original.call(this, path.includes('/set-aside-') ? `${path}.deleted` : path, mode);
           },
       ),
   },

@@ -71,7 +71,7 @@ export const logMutants: readonly Mutant[] = [
   {
     name: 'producer-state-survives-truncation',
     description: 'What a truncation takes from the log stays in the state of the producers.',
-    caughtBy: ['T1'],
+    caughtBy: ['S7', 'T1'],
     apply: () => patch(LogCutter, 'rewindProducerState', () => () => {}),
   },
   {

@@ -1,5 +1,5 @@
 import type { SimRandom } from '../sim-random.ts';
-import { drawOptions, type FaultKind, type WorldOptions } from '../world-options.ts';
+import { drawOptions, type FaultKind, withScatteredRot, type WorldOptions } from '../world-options.ts';
 
 /** Faults that end a process or cut it off. They interrupt copies, and make followers fall behind. */
 const INTERRUPTIONS: readonly FaultKind[] = [
@@ -54,10 +54,10 @@ export function drawTieredOptions(random: SimRandom): WorldOptions {
   };
   const properties = new Map(drawn.properties);
   for (const [key, value] of Object.entries(own)) properties.set(key, String(value));
-  // `rot` also changes the page cache, from which a new segment is copied without a check of its batches.
+  // Only scattered rot spares the segments that are being uploaded.
   const favourites = ['crashPoint' as const, random.pick(INTERRUPTIONS), random.pick(INTERRUPTIONS)];
   const faults = new Set<FaultKind>([...drawn.faults, ...favourites].filter(kind => kind !== 'rot'));
-  return {
+  const options = {
     ...drawn,
     isTiered: true,
     lossAllowed: false,
@@ -71,4 +71,7 @@ export function drawTieredOptions(random: SimRandom): WorldOptions {
     faultIntervalMs: random.scaled(150, 600),
     properties,
   };
+  const rotting = drawn.uncleanElection ? options : withScatteredRot(options, random, 0.7);
+  // Corruption strikes only while all brokers are up.
+  return rotting === options ? options : { ...rotting, faultIntervalMs: 2_000, safetyMs: 7_000 };
 }

@@ -1,0 +1,121 @@
+import type { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
+import type { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
+import type { Offset } from '../../../src/common/base/int64.ts';
+import { isTemporary, missingFrom, validBatches } from '../../support/valid-batches.ts';
+import type { SimNode, WorldView } from '../simulation-types.ts';
+
+/** Copies of `.log` files, by path. */
+type Segments = ReadonlyMap<string, Buffer>;
+
+/** A log at the moment when its broker learned of corruption. */
+interface CorruptLog {
+  readonly segments: Segments;
+  /** A leader may tell its follower to truncate from here on. */
+  readonly endOffset: Offset;
+}
+
+/**
+ * S15 for one broker: each batch with a valid checksum is still in its log, or is set aside. The probe compares the
+ * files before and after each startup, and before and after each repair.
+ */
+export class ValidBatchProbe {
+  private readonly world: WorldView;
+  private readonly node: SimNode;
+  /** The files from before a startup that has not loaded all logs yet. They outlast a kill in the recovery. */
+  private beforeStartup: Segments | undefined;
+  /** Whether a power loss has left those files, so that another one cannot change them. */
+  private isDurable = false;
+  private readonly corruptLogs = new Map<UnifiedLog, CorruptLog>();
+
+  constructor(world: WorldView, node: SimNode) {
+    this.world = world;
+    this.node = node;
+    world.onNodeChange((changed, change) => {
+      if (changed !== node) return;
+      this.corruptLogs.clear();
+      if (change === 'started') this.beforeStartup ??= this.segmentsUnder('');
+      else if (change !== 'crashed' && !(change === 'powerLost' && this.isDurable))
+        this.beforeStartup = undefined;
+      if (change === 'powerLost') this.isDurable = true;
+    });
+    world.onTick(process => {
+      const logManager = process === node.process ? node.server?.services?.logManager : undefined;
+      if (logManager === undefined) return;
+      this.checkStartup(logManager);
+      this.checkRepairs(logManager);
+    });
+  }
+
+  private checkStartup(logManager: LogManager): void {
+    const { beforeStartup } = this;
+    this.beforeStartup = undefined;
+    this.isDurable = false;
+    if (beforeStartup === undefined) return;
+    for (const log of logManager.allLogs) this.compare(log, beforeStartup, Infinity, 'startup');
+  }
+
+  private checkRepairs(logManager: LogManager): void {
+    const { corruptLogs, world } = this;
+    for (const [log, { segments, endOffset }] of corruptLogs) {
+      if (endOffset === Infinity ? isWaiting(log) : log.damage.all.length > 0) continue;
+      corruptLogs.delete(log);
+      if (log.life >= 0) this.compare(log, segments, endOffset, 'repair');
+    }
+    const mayLose = world.options.lossAllowed || world.options.uncleanElection;
+    for (const log of logManager.damage.logs) {
+      if (corruptLogs.has(log) || log.damage.all.length === 0) continue;
+      if (!isWaiting(log) && (mayLose || log.mayBeCompacted)) continue;
+      const endOffset = isWaiting(log) ? Infinity : log.highWatermark;
+      corruptLogs.set(log, { segments: this.segmentsUnder(log.directory), endOffset });
+    }
+  }
+
+  /** Leaves out a log in the middle of a compaction's swap, which a startup completes. */
+  private segmentsUnder(folder: string): Segments {
+    const { disk } = this.node;
+    const paths = disk.paths().filter(path => path.startsWith(`${folder}/`));
+    const swapping = paths.filter(path => path.endsWith('.log.swap')).map(folderOf);
+    const segments = paths.filter(path => path.endsWith('.log') && !swapping.includes(folderOf(path)));
+    return new Map(segments.map(path => [path, Buffer.from(disk.contentOf(path))]));
+  }
+
+  private compare(
+    log: UnifiedLog,
+    before: Segments,
+    endOffset: Offset,
+    occasion: 'startup' | 'repair',
+  ): void {
+    const { world, node } = this;
+    const isOwn = (path: string): boolean => folderOf(path) === log.directory && !isTemporary(path);
+    const files = new Map(
+      node.disk
+        .paths()
+        .filter(isOwn)
+        .map(path => [path, node.disk.contentOf(path)]),
+    );
+    // S9 and S13 say when these offsets may rise.
+    const startOffset = log.localLogStartOffset;
+    for (const [path, bytes] of before) {
+      if (!isOwn(path) || files.get(path)?.equals(bytes) === true) continue;
+      const valid = validBatches(bytes).filter(
+        ({ lastOffset }) => lastOffset >= startOffset && lastOffset < endOffset,
+      );
+      const [gone] = missingFrom([...files.values()], valid);
+      if (gone !== undefined) {
+        const message = `a ${occasion} of ${node.process.name} has destroyed the valid batch at offset ${gone.baseOffset} of ${path}`;
+        world.violation({ invariant: 'S15', message });
+      }
+      const segments = [...files].flatMap(([name, content]) => (name.endsWith('.log') ? [content] : []));
+      if (missingFrom(segments, valid).length > 0) world.sometimes('valid batches were set aside');
+    }
+  }
+}
+
+/** Such a replica fetches nothing until other copies have decided about a hole in its unsynced bytes. */
+function isWaiting(log: UnifiedLog): boolean {
+  return log.damage.unsyncedFrom !== undefined;
+}
+
+function folderOf(path: string): string {
+  return path.slice(0, path.lastIndexOf('/'));
+}
