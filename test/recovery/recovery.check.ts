@@ -106,6 +106,7 @@ async function examine(
   await scrub(node, client);
   await check('after the scrubber');
   await end('kill', 'in the first process');
+  for (const verdict of verdicts) verdict.allowForRecovery();
 
   await node.start(OURS);
   await sleep(2 * CHECKPOINT_MS);

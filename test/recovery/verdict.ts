@@ -8,13 +8,15 @@ import { CORRUPT_BYTES, type Reading } from './reading.ts';
 interface Standard {
   readonly reading: Reading;
   /** The records that Odradek has to serve. */
-  readonly required: ReadonlyMap<number, string>;
+  readonly required: Map<number, string>;
 }
 
 /** Judges Odradek's handling of one partition, by its ledger and by the records that Apache Kafka serves. */
 export class Verdict {
   readonly name: string;
   private readonly case: Case;
+  /** The offset of the first batch that corruption has destroyed or moved. */
+  private readonly corruptOffset: number;
   private readonly standards = new Map<boolean, Standard>();
   /** The first finding for each rule. */
   private readonly findings = new Map<string, string>();
@@ -22,6 +24,12 @@ export class Verdict {
   constructor(subject: Case) {
     this.case = subject;
     this.name = subject.ledger.name;
+    const { faults, written, valid } = subject;
+    const corrupt = written.find(
+      ({ crc, baseOffset }, index) => valid[index]?.crc !== crc || valid[index].baseOffset !== baseOffset,
+    );
+    this.corruptOffset =
+      faults[0]?.kind === 'corruption' ? Number(corrupt?.baseOffset ?? Infinity) : Infinity;
   }
 
   get lines(): string[] {
@@ -34,16 +42,20 @@ export class Verdict {
   }
 
   takeStandard(reading: Reading): void {
-    const { ledger, faults, written, valid } = this.case;
-    const right = [...reading.records].filter(([offset]) => this.isRight(reading, offset));
-    // A consumer passes a corrupt base offset only by skipping records silently, or by taking them at wrong offsets.
-    const movedOffset =
-      written.find(batch => valid.some(each => isMoved(batch, each)))?.baseOffset ?? Infinity;
+    const { ledger, faults, circumstances, written, valid } = this.case;
+    // Apache Kafka skips some corrupt batches silently, and forgets open transactions with its producer snapshots.
+    const endOffset = Math.min(this.corruptOffset, reading.isCommitted ? firstOpenOffset(valid) : Infinity);
     // An old copy of a segment brings back records that the cleaner has removed.
     const current = new Set(offsetsIn(written));
-    const isOutdated = (offset: number): boolean => this.case.circumstances.includes(OVERLAP) && !current.has(offset);
+    const isOutdated = (offset: number): boolean => circumstances.includes(OVERLAP) && !current.has(offset);
     const required = new Map(
-      right.filter(([offset]) => offset >= ledger.deletedBelow && offset < movedOffset && !isOutdated(offset)),
+      [...reading.records].filter(
+        ([offset]) =>
+          offset >= ledger.deletedBelow &&
+          offset < endOffset &&
+          !isOutdated(offset) &&
+          this.isRight(reading, offset),
+      ),
     );
     this.standards.set(reading.isCommitted, { reading, required });
     if (reading.isCommitted || faults.some(({ kind }) => kind !== 'harmless')) return;
@@ -53,6 +65,15 @@ export class Verdict {
       this.report('Apache Kafka lacks records of a whole log', `${span(lacking)}; ${endOf(reading)}`);
   }
 
+  /** A recovery cannot know how the transactions ended that are open at a corrupt batch. Nor can that of Apache Kafka. */
+  allowForRecovery(): void {
+    const endOffset = firstOpenOffset(
+      this.case.written.filter(({ baseOffset }) => baseOffset < this.corruptOffset),
+    );
+    const { required } = this.standards.get(true)!;
+    for (const offset of required.keys()) if (offset >= endOffset) required.delete(offset);
+  }
+
   /** Odradek serves at least the right records that Apache Kafka serves, and no wrong ones. */
   checkServed(stage: string, ours: Reading): void {
     const { faults } = this.case;
@@ -60,7 +81,7 @@ export class Verdict {
     const level = ours.isCommitted ? 'read_committed' : 'read_uncommitted';
     const context = `${stage}, ${level}: Odradek ${endOf(ours)}, Apache Kafka ${endOf(theirs)}`;
     const missing = [...required.keys()].filter(offset => ours.records.get(offset) !== required.get(offset));
-    const mayStop = theirs.obstacle !== undefined || faults.some(({ kind }) => kind === 'corruption');
+    const mayStop = theirs.obstacle !== undefined || this.corruptOffset < Infinity;
     if (missing.length > 0) this.report('records not served', `${span(missing)} ${context}`);
     else if (ours.obstacle !== undefined && !mayStop) this.report('consumer stuck', context);
     if (ours.obstacle === CORRUPT_BYTES) this.report('corrupt bytes served', context);
@@ -96,14 +117,22 @@ export class Verdict {
   }
 }
 
-function isMoved(before: RecordBatch, after: RecordBatch): boolean {
-  return (
-    before.position === after.position && before.crc === after.crc && before.baseOffset < after.baseOffset
+/** The first offset of the transactions that have no marker among `batches`. */
+function firstOpenOffset(batches: readonly RecordBatch[]): number {
+  const open = batches.filter(
+    ({ isTransactional, producerId, baseOffset }) =>
+      isTransactional &&
+      !batches.some(
+        each => each.isControlBatch && each.producerId === producerId && each.baseOffset >= baseOffset,
+      ),
   );
+  return Math.min(...open.map(({ baseOffset }) => Number(baseOffset)));
 }
 
 function offsetsIn(batches: readonly RecordBatch[]): number[] {
-  return batches.flatMap(batch => (batch.isControlBatch ? [] : Array.from(batch.records(), ({ offset }) => Number(offset))));
+  return batches.flatMap(batch =>
+    batch.isControlBatch ? [] : Array.from(batch.records(), ({ offset }) => Number(offset)),
+  );
 }
 
 function span(offsets: readonly number[]): string {
