@@ -96,9 +96,10 @@ export class ScatteredRot {
     });
     if (replicas.length < 3 || replicas.some(({ log }) => log.topicId !== replicas[0]!.log.topicId)) return;
     const committed = Math.min(...replicas.map(({ log }) => Number(log.highWatermark)));
-    // A compacted replica is copied anew, which needs a whole one.
+    // Replicas that are compacted differently cannot always be joined, so one stays whole.
     const isOfCompacted = isCompacted({ name });
-    const victims = isOfCompacted ? [random.pick(replicas)] : replicas.filter(() => random.chance(0.8));
+    const spared = isOfCompacted ? random.pick(replicas) : undefined;
+    const victims = replicas.filter(each => each !== spared && random.chance(0.8));
     const wanted = random.below(Math.max(1, committed));
     for (const { node, log, isLeader } of victims) {
       const offset = random.chance(0.5) ? wanted + random.below(10) : random.below(Math.max(1, committed));
