@@ -133,7 +133,7 @@ export class DamageEpisodes {
     bytes.writeBigInt64BE(BigInt(offset + 2 ** bit));
     world.damage(node, path, batch.position, bytes.subarray(0, OFFSET_BYTES));
     this.spoilt.push({ node, path, bytes, offset });
-    yield* this.restart([node], offset, Number(batch.nextOffset));
+    yield* this.restart([node], offset, offset + batch.count);
     world.sometimes('the last batch of a killed broker was moved');
   }
 
