@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { runDamage } from './damage/run-damage.ts';
+import { mutants } from './mutants/index.ts';
 
 test.each([1, 2])(
   'damage before a start or a truncation costs no record, and changes no transaction (seed %i)',
@@ -12,6 +13,7 @@ test.each([1, 2])(
         'retention deleted records',
         'a stopped broker was damaged',
         'a damaged replica was truncated',
+        'valid batches were set aside',
         'three killed brokers were damaged',
         'the last batch of a killed broker was moved',
         'a digit of the leader epochs was changed',
@@ -19,3 +21,8 @@ test.each([1, 2])(
     );
   },
 );
+
+test('a seed fails if the valid batches behind a torn one are destroyed', { timeout: 300_000 }, async () => {
+  onTestFinished(mutants.get('truncated-tail-not-kept')!.apply());
+  expect((await runDamage(1)).violations).toMatchObject([{ invariant: 'S15' }]);
+});

@@ -18,7 +18,7 @@ const OFFSET_BYTES = 8;
 const INDEXED_BATCHES = 8;
 
 /** Each step waits until its condition holds. */
-type Steps = Generator<() => boolean, void, void>;
+type Steps<Result = void> = Generator<() => boolean, Result, void>;
 
 interface Target {
   readonly path: string;
@@ -62,7 +62,7 @@ export class DamageEpisodes {
   }
 
   private *run(): Steps {
-    const episodes = [this.stopOne, this.deposeLeader, this.stopOne, this.killAll, this.moveLast];
+    const episodes = [this.stopOne, this.deposeLeader, this.tearTail, this.stopOne, this.killAll, this.moveLast];
     for (let count = 0; ; count++) {
       yield () => this.isAtRest;
       yield* episodes[count % episodes.length]!.call(this);
@@ -142,20 +142,44 @@ export class DamageEpisodes {
     const node = this.brokers.find(each => leads(each, PLACE));
     if (node === undefined) return;
     const log = logOf(node)!;
-    const links = world.nodes
-      .filter(each => each !== node)
-      .flatMap(({ host }) => [[node.host, host] as const, [host, node.host] as const]);
-    for (const link of links) world.network.block(...link);
-    yield () => this.brokers.some(each => each !== node && leads(each, PLACE));
+    const reconnect = yield* this.cutOff(node);
     const { life, highWatermark, segments } = log;
     const { path } = segments.floor(highWatermark)!.log;
     this.spoil(
       node,
       this.targetsOn(node, Number(highWatermark) - INDEXED_BATCHES).filter(each => each.path === path),
     );
-    for (const link of links) world.network.unblock(...link);
+    reconnect();
     yield () => log.life !== life;
     world.sometimes('a damaged replica was truncated');
+  }
+
+  /** No other replica has the torn batch, nor the valid ones behind it. */
+  private *tearTail(): Steps {
+    const { world } = this;
+    const node = this.brokers.find(each => leads(each, PLACE));
+    if (node === undefined) return;
+    const log = logOf(node)!;
+    const sharedEnd = Number(log.stagedEndOffset);
+    const reconnect = yield* this.cutOff(node);
+    yield () => Number(log.logEndOffset) - Number(log.segments.active.baseOffset) > 2;
+    world.kill(node);
+    this.spoil(node, this.targetsOn(node, Infinity).slice(-2));
+    reconnect();
+    yield* this.restart([node], sharedEnd);
+  }
+
+  /** Cuts a leader off, and waits until another broker leads. Returns a function that ends the fault. */
+  private *cutOff(node: ClusterNode): Steps<() => void> {
+    const { network, nodes } = this.world;
+    const links = nodes
+      .filter(each => each !== node)
+      .flatMap(({ host }) => [[node.host, host] as const, [host, node.host] as const]);
+    for (const link of links) network.block(...link);
+    yield () => this.brokers.some(each => each !== node && leads(each, PLACE));
+    return () => {
+      for (const link of links) network.unblock(...link);
+    };
   }
 
   /** A start must keep all records below `endOffset`, and find none from `endMax` on. */
