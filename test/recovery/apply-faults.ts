@@ -1,6 +1,7 @@
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { bytesFromRollMarkName } from '../../src/broker/log/log-file-names.ts';
 import type { RecordBatch } from '../../src/common/record/record-batch.ts';
 import type { SimRandom } from '../simulation/sim-random.ts';
 import { validBatches } from '../support/valid-batches.ts';
@@ -41,6 +42,8 @@ export interface Case {
   readonly written: readonly RecordBatch[];
   /** The batches with a valid checksum in its segments after the faults. */
   readonly valid: readonly RecordBatch[];
+  /** The end of the first segment that is shorter than its roll mark says, or `Infinity`. */
+  readonly lostEndOffset: number;
 }
 
 /** Changes the files of a stopped node. A fault counts only if it has changed a file. */
@@ -88,7 +91,14 @@ export function applyFaults(
       [GAPS]: stepsBetween(written).some(step => step > 0),
     };
     const states = Object.entries(holds).flatMap(([state, isSo]) => (isSo ? [state] : []));
-    return { ledger, faults, circumstances: [...faults.map(fault => fault.name), ...states], written, valid };
+    return {
+      ledger,
+      faults,
+      circumstances: [...faults.map(fault => fault.name), ...states],
+      written,
+      valid,
+      lostEndOffset: lostEndOf(files),
+    };
   });
 }
 
@@ -116,6 +126,15 @@ function drawFaults(scene: Scene): FileFault[] {
   if (first.kind === 'corruption' || random.chance(0.75)) return [first];
   const second = random.pick(harmless);
   return takesEffect(second) ? [first, second] : [first];
+}
+
+function lostEndOf(files: Files): number {
+  for (const name of [...files.keys()].sort()) {
+    const bytes = files.get(name.replace(/\..*/, '.log'));
+    if (bytes !== undefined && bytes.length < (bytesFromRollMarkName(name) ?? 0))
+      return Number(validBatches(bytes).at(-1)?.nextOffset ?? Number.parseInt(name, 10));
+  }
+  return Infinity;
 }
 
 function batchesIn(files: Files): RecordBatch[] {

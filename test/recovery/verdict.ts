@@ -42,9 +42,14 @@ export class Verdict {
   }
 
   takeStandard(reading: Reading): void {
-    const { ledger, faults, circumstances, written, valid } = this.case;
-    // Apache Kafka skips some corrupt batches silently, and forgets open transactions with its producer snapshots.
-    const endOffset = Math.min(this.corruptOffset, reading.isCommitted ? firstOpenOffset(valid) : Infinity);
+    const { ledger, faults, circumstances, written, valid, lostEndOffset } = this.case;
+    // Apache Kafka skips some corrupt batches and lost ends silently. It also forgets open transactions with its
+    // producer snapshots, and takes the markers behind a corrupt base offset.
+    const brokenOffset = Math.min(this.corruptOffset, lostEndOffset);
+    const trusted = faults[0]?.mayMislead
+      ? valid.filter(({ baseOffset }) => baseOffset < brokenOffset)
+      : valid;
+    const endOffset = Math.min(brokenOffset, reading.isCommitted ? firstOpenOffset(trusted) : Infinity);
     // An old copy of a segment brings back records that the cleaner has removed.
     const current = new Set(offsetsIn(written));
     const isOutdated = (offset: number): boolean => circumstances.includes(OVERLAP) && !current.has(offset);

@@ -131,7 +131,7 @@ export class ScatteredRot {
   /** The node is killed soon after it has begun to set damaged bytes aside. */
   private doom(node: ClusterNode): void {
     const { world, random } = this;
-    const setAside = (): number => node.disk.paths().filter(path => path.includes('/damaged-')).length;
+    const setAside = (): number => node.disk.paths().filter(path => path.endsWith('.bytes')).length;
     const before = setAside();
     const look = (): void => {
       if (world.phase !== 'safety' || !node.isRotten || !node.process.isAlive) return;

@@ -87,11 +87,16 @@ export class ValidBatchProbe {
   ): void {
     const { world, node } = this;
     const isOwn = (path: string): boolean => folderOf(path) === log.directory && !isTemporary(path);
+    // A truncation reaches the files a little later than the segments.
+    const sizeOf = (path: string): number =>
+      path.endsWith('.log')
+        ? (log.segments.all.find(each => each.log.path === path)?.writtenBytes ?? 0)
+        : Infinity;
     const files = new Map(
       node.disk
         .paths()
         .filter(isOwn)
-        .map(path => [path, node.disk.contentOf(path)]),
+        .map(path => [path, node.disk.contentOf(path).subarray(0, sizeOf(path))]),
     );
     // S9 and S13 say when these offsets may rise.
     const startOffset = log.localLogStartOffset;

@@ -62,7 +62,14 @@ export class DamageEpisodes {
   }
 
   private *run(): Steps {
-    const episodes = [this.stopOne, this.deposeLeader, this.tearTail, this.stopOne, this.killAll, this.moveLast];
+    const episodes = [
+      this.stopOne,
+      this.deposeLeader,
+      this.tearTail,
+      this.stopOne,
+      this.killAll,
+      this.moveLast,
+    ];
     for (let count = 0; ; count++) {
       yield () => this.isAtRest;
       yield* episodes[count % episodes.length]!.call(this);
