@@ -148,6 +148,12 @@ export class BulkClient {
     return offsets;
   }
 
+  /** Reads the partitions at both isolation levels. */
+  async readFromStart(ledgers: readonly Ledger[]): Promise<ByPartition<Reading>[]> {
+    const starts = await this.startOffsets(ledgers);
+    return [await this.read(ledgers, starts, false), await this.read(ledgers, starts, true)];
+  }
+
   /** Reads each partition until its consumer gets no further. */
   async read(
     ledgers: readonly Ledger[],

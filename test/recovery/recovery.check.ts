@@ -10,7 +10,7 @@ import { applyFaults, CIRCUMSTANCES } from './apply-faults.ts';
 import type { BulkClient, ByPartition } from './bulk-client.ts';
 import { Ledger } from './ledger.ts';
 import { CHECKPOINT_MS, NodeFolder, readFiles } from './node-folder.ts';
-import type { Reading } from './reading.ts';
+import { KAFKA, readWithKafka } from './read-with-kafka.ts';
 import { Verdict } from './verdict.ts';
 import { type Plan, TOPICS, writeHistory } from './write-history.ts';
 
@@ -22,11 +22,7 @@ const PARTITIONS_FOR_ALL_FAULTS = 2_000;
 /** A repair begins within a second after the corruption is found. */
 const REPAIR_MS = 2_000;
 
-/** Apache Kafka does not start if its recovery indexes a corrupt base offset. No segment is this large. */
-const NO_INDEX_ENTRIES = { 'log.index.interval.bytes': '100000' };
-
 const OURS = 'odradek';
-const KAFKA = 'apache-kafka-4.4.0';
 const [ONE_ENDING, OTHER_ENDING] = SEED % 2 === 0 ? (['stop', 'kill'] as const) : (['kill', 'stop'] as const);
 const PLANS: Readonly<Record<string, Plan>> = {
   'a clean stop': { writers: [OURS, OURS, OURS], ending: 'stop' },
@@ -59,13 +55,11 @@ test.each(Object.entries(PLANS))(
     for (const each of cases.flatMap(({ circumstances }) => circumstances)) reached.add(each);
     const epochs = cases.flatMap(({ written }) => written.map(batch => batch.partitionLeaderEpoch));
     expect(new Set(epochs).size, 'leader epochs').toBeGreaterThanOrEqual(plan.writers.length);
-    cpSync(ours.path, theirs.path, { recursive: true });
     if (process.env['KEEP'] === '1') cpSync(ours.path, join(folder.path, 'before'), { recursive: true });
 
     const verdicts = cases.map(each => new Verdict(each));
-    for (const readings of await readFromStart(await theirs.start(KAFKA, NO_INDEX_ENTRIES), ledgers))
+    for (const readings of await readWithKafka(ours, theirs, ledgers))
       for (const verdict of verdicts) verdict.takeStandard(readings.get(verdict.name)!);
-    await theirs.end('kill');
     await examine(ours, ledgers, verdicts);
 
     const lines = verdicts.flatMap(verdict => verdict.lines).sort();
@@ -88,7 +82,7 @@ async function examine(
   let client = await node.start(OURS);
   const writes: ByPartition<number>[] = [];
   const check = async (stage: string): Promise<void> => {
-    for (const readings of await readFromStart(client, ledgers))
+    for (const readings of await client.readFromStart(ledgers))
       for (const verdict of verdicts) verdict.checkServed(stage, readings.get(verdict.name)!);
     for (const offsets of writes) {
       const readings = await client.read(ledgers, offsets, false);
@@ -119,15 +113,6 @@ async function examine(
   client = await node.start(OURS);
   await check('after a clean restart');
   await end('kill', 'after the restarts');
-}
-
-/** Reads all partitions at both isolation levels. */
-async function readFromStart(
-  client: BulkClient,
-  ledgers: readonly Ledger[],
-): Promise<ByPartition<Reading>[]> {
-  const starts = await client.startOffsets(ledgers);
-  return [await client.read(ledgers, starts, false), await client.read(ledgers, starts, true)];
 }
 
 /** Waits for a whole pass over each log directory, and for the repairs that follow. */
