@@ -15,7 +15,11 @@ const REFUSAL = /(?:fatal fault|publishing fault|during logs loading).*\n.*\/dis
 const STARTS_MAX = 5;
 
 /** Starts Apache Kafka on a copy of `original`, and reads all partitions. A partition that it refuses reads as empty. */
-export async function readWithKafka(original: NodeFolder, copy: NodeFolder, ledgers: readonly Ledger[]): Promise<ByPartition<Reading>[]> {
+export async function readWithKafka(
+  original: NodeFolder,
+  copy: NodeFolder,
+  ledgers: readonly Ledger[],
+): Promise<ByPartition<Reading>[]> {
   const refused = new Set<string>();
   for (let starts = 0; starts < STARTS_MAX; starts++) {
     rmSync(copy.path, { recursive: true, force: true });
@@ -29,7 +33,9 @@ export async function readWithKafka(original: NodeFolder, copy: NodeFolder, ledg
     const names = Array.from(output.matchAll(REFUSAL), match => match[1]!);
     for (const name of names) refused.add(name);
     if (names.length > 0) continue;
-    expect.soft(output.match(/cleaner-thread.*Error due to.*\n.*/)?.[0], "the end of Apache Kafka's cleaner").toBeUndefined();
+    expect
+      .soft(output.match(/cleaner-thread.*Error due to.*\n.*/)?.[0], "the end of Apache Kafka's cleaner")
+      .toBeUndefined();
     return reading;
   }
   throw new Error(`Apache Kafka refuses too many partitions: ${[...refused].join(', ')}`);
@@ -38,5 +44,6 @@ export async function readWithKafka(original: NodeFolder, copy: NodeFolder, ledg
 /** The only replica serves its whole log anyway. Apache Kafka refuses a log if it looks up a lower one in corrupt bytes. */
 function raiseHighWatermarks({ logDirectories }: NodeFolder, ledgers: readonly Ledger[]): void {
   const entries = ledgers.map(({ topic, index }) => `${topic} ${index} 1000000\n`);
-  for (const path of logDirectories) writeFileSync(join(path, 'replication-offset-checkpoint'), `0\n${entries.length}\n${entries.join('')}`);
+  for (const path of logDirectories)
+    writeFileSync(join(path, 'replication-offset-checkpoint'), `0\n${entries.length}\n${entries.join('')}`);
 }
