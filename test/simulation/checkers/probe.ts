@@ -291,7 +291,9 @@ export class Probe {
     const { powerLosses, wipes, damages } = this.lifeOf(node.id);
     const { incarnation } = node.process;
     for (const partition of services.replicaManager.partitions()) {
-      const { log, topicPartition, isLeader, leaderEpoch } = partition;
+      const { log, topicPartition, leaderEpoch } = partition;
+      // A held leader is still recovering: no client and no follower sees its log.
+      const isLeader = partition.isLeader && !partition.isHeld;
       if (log === undefined) continue;
       const { isr, maximalIsr, partitionEpoch } = partition.partitionState;
       // Computed here again: the partition's own word is what is looked at.
