@@ -5,6 +5,7 @@ import type { LogSegment } from '../segment/log-segment.ts';
 import { runInTurns } from '../segment/read-steps.ts';
 import { RepairRefusedError } from './copy-source.ts';
 import { readBytes } from './local-bytes.ts';
+import { acceptLoss, moveLostEnd } from './lost-end.ts';
 import { type Patch, writePatch } from './patch.ts';
 import { type RepairAttempt, THIS_BROKER } from './repair-attempt.ts';
 import { TransactionRebuild } from './transaction-rebuild.ts';
@@ -42,7 +43,7 @@ export class SegmentRepair {
   };
 
   /**
-   * If the segment gets full, resolves with a new, empty one that has the rest of the range. Rejects with
+   * Resolves with a new, empty segment if the rest of a lost end belongs there. Rejects with
    * `RepairRefusedError`, `KafkaError` or `DiskError`.
    */
   async run(): Promise<LogSegment | undefined> {
@@ -59,7 +60,7 @@ export class SegmentRepair {
         patches.push(patch);
         shift = shiftBehind(patch);
       }
-      return patches.length > 0 ? await this.apply(file, shift) : undefined;
+      return patches.length > 0 ? await this.apply(file, shift) : await acceptLoss(attempt, segment);
     } catch (error) {
       // A file that has gone with its segment is no failure of the disk.
       attempt.check(!segment.deleted || attempt.life !== life);
@@ -105,13 +106,8 @@ export class SegmentRepair {
     if (!isFull || rest?.firstOffset !== endOffset) return undefined;
     // Without a snapshot, each further segment would be replayed from this one on.
     log.producerState.addSnapshot(endOffset, rebuild.state.snapshotContent());
-    const next = log.insertSegment(endOffset);
-    const foundBy = isFromStart ? 'start' : rest.foundBy;
-    next.damage = [{ ...rest, segment: next, position: 0, endPosition: 0, foundBy }];
-    next.noteUndecided(repaired.undecidedOffset);
-    repaired.damage = repaired.damage.slice(0, -1);
-    log.damage.refresh();
-    return next;
+    if (isFromStart) repaired.damage = repaired.damage.with(-1, { ...rest, foundBy: 'start' });
+    return moveLostEnd(log, repaired, endOffset);
   }
 
   private async prepare(): Promise<void> {

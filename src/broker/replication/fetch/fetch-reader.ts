@@ -197,14 +197,21 @@ export class FetchReader {
     const { clientRack, isolation } = params;
     if (params.isRepair === true) {
       const log = partition.isHeld ? partition.log! : partition.anyLog();
-      // Lost records must not look like a gap of compaction.
+      // A repair learns where the records behind lost ones begin, unless it could take that for a gap of compaction.
+      const [range] = log.damage.overlapping(wanted.fetchOffset, log.logEndOffset);
+      const isInside = range !== undefined && range.firstOffset <= wanted.fetchOffset;
       if (
-        log.damage
-          .overlapping(wanted.fetchOffset, log.logEndOffset)
-          .some(each => each.firstOffset <= wanted.fetchOffset)
+        isInside &&
+        (range.position < range.endPosition || range.endOffset >= log.logEndOffset || log.mayBeCompacted)
       )
         return failedFetch(Errors.CORRUPT_MESSAGE);
-      const data = log.read(wanted.fetchOffset, maxBytes, 'logEnd', minOneMessage, params);
+      const data = log.read(
+        isInside ? range.endOffset : wanted.fetchOffset,
+        maxBytes,
+        'logEnd',
+        minOneMessage,
+        params,
+      );
       return { removals: removalsOf(log), ...consumerResult(log, params, wanted, data) };
     }
     const log =

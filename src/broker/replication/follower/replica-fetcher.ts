@@ -94,6 +94,7 @@ export class ReplicaFetcher {
   private fetching = 0;
   private logStartsAskedMs = Number.NEGATIVE_INFINITY;
   private mustAskLogStarts = false;
+  private needsFullFetch = false;
   private isBusy = false;
   private isScheduled = false;
   private closed = false;
@@ -116,6 +117,8 @@ export class ReplicaFetcher {
    * the last epoch do not match, and truncation is unsafe.
    */
   add(partition: FetcherPartition): void {
+    // A response for the former log may be dropped, and the session would not repeat its high watermark.
+    this.needsFullFetch ||= this.forgotten.get(keyOf(partition))?.leaderEpoch === partition.leaderEpoch;
     this.partitions.set(keyOf(partition), partition);
     partition.status = 'waiting';
     partition.log.writeStaged();
@@ -277,6 +280,8 @@ export class ReplicaFetcher {
   /** Builds a full request with all partitions, or an incremental one with the changed and forgotten partitions. */
   private nextRequest(): Input<typeof FetchRequest> {
     const { session } = this;
+    if (this.needsFullFetch) session.reset();
+    this.needsFullFetch = false;
     const config = this.options.config();
     const partitionMaxBytes = config.int('replica.fetch.max.bytes');
     const named = session.isFull ? this.partitions.values() : this.changed;

@@ -115,9 +115,10 @@ test.each([10, 30])('the removed file of segment %i is written anew if it is sti
 test('a lost range is repaired in parts, and not from a replica with the same gap', async () => {
   const [before, other] = await Promise.all([filled(), filled()]);
   const own = await before.restart('stop', () => remove(before, /010\./));
-  await own.repairFrom(uncheckedSource(own.bytes));
+  const away = { name: 'broker 2', read: () => Promise.reject(new Error('it is not running')) };
+  await own.repairFrom(uncheckedSource(own.bytes), away);
   expect([rangesOf(own.log), own.acts('repair')]).toEqual([['missing 10..20'], []]);
-  own.sources = [uncheckedSource(other.bytes.subarray(0, 7 * SIZE))];
+  own.sources = [uncheckedSource(other.bytes.subarray(0, 7 * SIZE)), away];
   await own.pass(3_000);
   expect(rangesOf(own.log)).toEqual(['missing 14..20']);
   own.sources = [other.source];

@@ -153,6 +153,28 @@ test('lost segments come back in their size, and no byte is written twice', asyn
   expect(await readAll((await own.restart('kill')).log)).toEqual(await readAll(other.log));
 });
 
+test('lost segments become a gap as far as every source has responded that it lacks them', async () => {
+  const many = [...BATCHES, ...BATCHES];
+  const before = await filled(many);
+  const { disk } = before.runtime;
+  const paths = before.filesLike(/\.log$/);
+  const left = Buffer.concat(
+    paths.filter((_, slot) => slot !== 1 && slot !== 3).map(path => disk.contentOf(path)),
+  );
+  const own = await before.restart('stop', () => {
+    for (const path of paths.slice(1, 4)) disk.removeFileSync(path);
+  });
+  const away = { name: 'broker 2', read: () => Promise.reject(new Error('it is not running')) };
+  await own.repairFrom(uncheckedSource(left), away);
+  expect(own.log.damage.all).toHaveLength(1);
+  own.sources.pop();
+  await own.pass(10_000);
+  const again = await own.restart('kill');
+  await again.scrub();
+  expect([again.bytes.equals(left), again.log.damage.all]).toEqual([true, []]);
+  expect(await readAll(again.log)).toHaveLength(2 * [...batchesOf(left)].length);
+});
+
 test('transactions across lost segments keep their outcomes', async () => {
   const history = Array.from({ length: 100 }, (_, slot) =>
     slot % 10 === 9
