@@ -45,10 +45,15 @@ export class CheckedCopy {
       copy = await this.readSound(offset);
       if (!bytes.equals(copy.batches[0]!.bytes)) throw new RepairRefusedError('two reads of it differ');
     }
-    await this.confirmEpoch(offset, copy);
-    const batches = leading(copy.batches, batch => this.fits(batch));
+    const first = copy.batches[0]!;
+    const isCommitted = (batch: RecordBatch): boolean => batch.nextOffset <= (copy.highWatermark ?? Infinity);
+    await this.confirmEpoch(offset, first, isCommitted(first));
+    const batches = leading(
+      copy.batches,
+      each => this.fits(each) && isCommitted(each) === isCommitted(first),
+    );
     if (batches.length > 0) return { ...copy, batches };
-    const { baseOffset, partitionLeaderEpoch: epoch } = copy.batches[0]!;
+    const { baseOffset, partitionLeaderEpoch: epoch } = first;
     throw new NoCopyError(
       `it has another history: offset ${baseOffset} has leader epoch ${epoch}, not ${this.epochAt(baseOffset)}`,
     );
@@ -59,17 +64,16 @@ export class CheckedCopy {
    * the range does know, and its epochs are recorded. Another source must have committed its copy, and cannot
    * overrule a batch with a valid checksum.
    */
-  private async confirmEpoch(offset: Offset, { batches, highWatermark }: CheckedBatches): Promise<void> {
+  private async confirmEpoch(offset: Offset, first: RecordBatch, isCommitted: boolean): Promise<void> {
     const { log } = this;
     const [damage] = log.damage.overlapping(offset, add64(offset, 1));
     if (damage === undefined || damage.endOffset >= log.logEndOffset) return;
-    const first = batches[0]!;
     const epoch = first.partitionLeaderEpoch;
     if (epoch === -1 && this.fits(first)) return;
     const lowest = log.leaderEpochCache.epochForOffset(add64(offset, -1)) ?? 0;
     const knownFrom = max64(damage.endOffset, log.leaderEpochCache.earliest?.startOffset ?? 0);
     const highest = this.epochAt(knownFrom);
-    const isTrusted = (highWatermark ?? Infinity) >= damage.endOffset && damage.kind !== 'epoch';
+    const isTrusted = isCommitted && damage.kind !== 'epoch';
     if (this.fits(first) ? isTrusted || epoch === highest : epoch < lowest || epoch > highest) return;
     const [behind] = (await this.readSound(knownFrom)).batches;
     if (!this.fits(behind!)) throw new NoCopyError(`it has another history at offset ${knownFrom}`);

@@ -42,6 +42,13 @@ test('records of a former leader do not fill a range in which the next epoch beg
   expect([own.bytes, own.log.epochEntries]).toEqual([other.bytes, other.log.epochEntries]);
 });
 
+test('committed records of a former leader fill the start of such a range', async () => {
+  const [own, former] = await Promise.all([torn(10, 3, 6, 4), torn(5)]);
+  former.log.updateHighWatermark(4);
+  await own.repairFrom(former.source);
+  expect(stateOf(own)).toEqual([4, undefined]);
+});
+
 test('an unavailable source is waited for, and the time counts only while there is a leader', async () => {
   const own = await torn(10, 3, 6);
   own.leader = undefined;
