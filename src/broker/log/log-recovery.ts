@@ -162,7 +162,7 @@ export class LogRecovery {
     if (facts === undefined || this.recordedEnd !== undefined || segments.size === 0) return undefined;
     // The clean-shutdown marker does not cover a partition that was put there from a broker that had not stopped.
     const { nextOffset } = yield* segments.active.nextOffsetSteps();
-    return nextOffset === recoveryPoint ? undefined : facts.syncedOffset;
+    return nextOffset === recoveryPoint ? undefined : segments.active.baseOffset;
   }
 
   /** Recovers the last segments of the log, and returns its end. `producers` is the state before them. */

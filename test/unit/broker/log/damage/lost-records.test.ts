@@ -153,6 +153,25 @@ test('the repair of a lost segment brings back its aborted transactions', async 
   expect(await readCommitted(own.log)).toEqual(await readCommitted(other.log));
 });
 
+test('an old manifest causes no replay across a gap that had a marker', async () => {
+  const first = await Replica.open();
+  first.append([
+    keyedBatch([['a', '1']], { producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true }),
+  ]);
+  const before = await first.restart('stop');
+  const [{ disk }, path] = [before.runtime, `${DIRECTORY}/.manifest.deleted`];
+  const old = Buffer.from(disk.contentOf(path));
+  for (const batch of [markerOf(7, 0, true), keyedBatch([['b', '1']])]) {
+    before.log.roll();
+    before.append([batch]);
+  }
+  const own = await before.restart('stop', () => {
+    remove(before, /001\.log|recovery-point/);
+    disk.setContent(path, old);
+  });
+  expect(own.log.lastStableOffset).toBe(3);
+});
+
 const MISLEADING_BITS = [
   ['a length', 1, 9, 0x08],
   ['the producer of a marker', 2, 50, 0x10],
