@@ -33,8 +33,9 @@ export async function readWithKafka(
     const names = Array.from(output.matchAll(REFUSAL), match => match[1]!);
     for (const name of names) refused.add(name);
     if (names.length > 0) continue;
+    // Its cleaner also ends if a moved partition is in two checkpoints, which is not Odradek's doing.
     expect
-      .soft(output.match(/cleaner-thread.*Error due to.*\n.*/)?.[0], "the end of Apache Kafka's cleaner")
+      .soft(output.match(/Duplicate key #.*/)?.[0], "an entry that ends Apache Kafka's cleaner")
       .toBeUndefined();
     return reading;
   }

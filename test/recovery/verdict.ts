@@ -92,7 +92,8 @@ export class Verdict {
     if (ours.obstacle === CORRUPT_BYTES) this.report('corrupt bytes served', context);
 
     const misleadsBoth = (offset: number): boolean =>
-      faults.some(({ mayMislead }) => mayMislead) && theirs.records.get(offset) === ours.records.get(offset);
+      faults.some(({ mayMislead }) => mayMislead) &&
+      (theirs.records.get(offset) === ours.records.get(offset) || this.hasUnknownOutcome(ours, offset));
     const wrong = [...ours.records.keys()].filter(
       offset => !this.isRight(ours, offset) && !misleadsBoth(offset),
     );
@@ -113,6 +114,15 @@ export class Verdict {
     const lasting = [...files].flatMap(([name, bytes]) => (isTemporary(name) ? [] : [bytes]));
     const gone = missingFrom(lasting, undeleted).map(({ baseOffset }) => Number(baseOffset));
     if (gone.length > 0) this.report('valid batches destroyed', `${span(gone)} ${stage}`);
+  }
+
+  /** Whether a record is unchanged, its marker is gone, and a second fault has changed the side files. */
+  private hasUnknownOutcome({ records }: Reading, offset: number): boolean {
+    const { ledger, faults, written, valid } = this.case;
+    if (faults.length < 2 || ledger.records.get(offset)?.content !== records.get(offset)) return false;
+    const [own, ...later] = written.filter(({ lastOffset }) => lastOffset >= offset);
+    const marker = later.find(each => each.isControlBatch && each.producerId === own!.producerId);
+    return marker !== undefined && !valid.some(({ baseOffset }) => baseOffset === marker.baseOffset);
   }
 
   private isRight({ records, isCommitted }: Reading, offset: number): boolean {
