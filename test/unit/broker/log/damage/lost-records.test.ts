@@ -28,7 +28,8 @@ function cut(replica: Replica, offset: number, batches: number): void {
 }
 
 function remove(replica: Replica, name: RegExp): void {
-  for (const path of replica.filesLike(name)) replica.runtime.disk.removeFileSync(path);
+  const { disk } = replica.runtime;
+  for (const path of disk.paths()) if (name.test(path)) disk.removeFileSync(path);
 }
 
 type Loss = [what: string, change: (replica: Replica) => void, first: number, end: number];
