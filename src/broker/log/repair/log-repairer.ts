@@ -143,7 +143,9 @@ export class LogRepairer {
     if (isHeld(log)) {
       const leader = options.leaderOf(log);
       if (leader === undefined || !this.ledSinceMs.has(log)) this.ledSinceMs.set(log, this.nowMs);
-      const patienceMs = options.patienceMs(log.damage.unsyncedFrom! < log.highWatermark);
+      const patienceMs = log.config.uncleanLeaderElection
+        ? 0
+        : options.patienceMs(log.damage.unsyncedFrom! < log.highWatermark);
       const isOverdue = startMs - this.ledSinceMs.get(log)! > patienceMs;
       await this.step(attempt, damagesOf(log), truncateUnsynced(attempt, leader, isOverdue));
     }
@@ -218,7 +220,9 @@ export class LogRepairer {
         } else if (refusals === undefined) {
           yield { ...open, state: 'working', message: 'damaged records are being repaired' };
         } else {
-          const state = this.nowMs - failure!.sinceMs >= BLOCKED_AFTER_MS ? 'blocked' : 'working';
+          const endsByItself = damage.isUnsynced === true && !refusals.has(THIS_BROKER);
+          const state =
+            !endsByItself && this.nowMs - failure!.sinceMs >= BLOCKED_AFTER_MS ? 'blocked' : 'working';
           const evidence = { ...open.evidence, reasons: reasonsOf(refusals) };
           const advice = this.adviceFor(log, damage, refusals);
           yield { ...open, state, message: NOT_REPAIRED, evidence, advice };
@@ -232,8 +236,9 @@ export class LogRepairer {
     if (!hasRecords(log, damage)) return `No offset is missing, and the bytes are kept. ${replace}`;
     if (damage.isUnsynced)
       return (
-        'This replica is out of service until the range is filled or given up. Remove the causes that the reasons name. ' +
-        'healing.repair.enable=false truncates the log there at once, which can lose acknowledged records.'
+        'This replica is out of service. Remove the causes that the reasons name. An unavailable source is given up ' +
+        'after healing.election.loss.wait.ms at most, or at once with unclean.leader.election.enable=true on the topic. ' +
+        'healing.repair.enable=false ends every wait. The log is then truncated, which can lose acknowledged records.'
       );
     if (!hasNoCopy(refusals))
       return 'A copy may still exist, so do not give these records up. Remove the causes that the reasons name.';

@@ -61,6 +61,18 @@ test('an unavailable source is waited for, and the time counts only while there 
   expect(stateOf(own)).toEqual([3, undefined]);
 });
 
+test('the wait is not reported as blocked, and ends when the topic allows unclean elections', async () => {
+  const own = await torn(10, 3, 6);
+  own.leader = undefined;
+  await own.repairFrom(AWAY);
+  await own.pass(3 * PATIENCE_MS);
+  expect(own.open).toMatchObject([{ state: 'working' }]);
+  own.leader = THIS_BROKER;
+  own.log.updateConfig({ ...own.log.config, uncleanLeaderElection: true });
+  await own.pass(2_000);
+  expect(stateOf(own)).toEqual([3, undefined]);
+});
+
 test('a follower waits for nobody else if its leader lacks the range', async () => {
   const [own, leader] = await Promise.all([torn(10, 3, 6), torn(2)]);
   own.leader = leader.source.name;
