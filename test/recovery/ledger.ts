@@ -7,6 +7,8 @@ const KEYS = 6;
 
 interface Transaction {
   outcome: 'open' | 'committed' | 'aborted';
+  /** Compaction may have removed the batch at this offset. */
+  firstOffset?: number;
 }
 
 export interface WrittenRecord {
@@ -69,6 +71,7 @@ export class Ledger {
       bytes: builder.build(),
       acknowledge: baseOffset => {
         this.endOffset = baseOffset;
+        if (transaction !== undefined) transaction.firstOffset ??= baseOffset;
         for (const record of records)
           this.records.set(this.endOffset++, { content: contentOf(record), transaction });
       },

@@ -1,6 +1,7 @@
 import type { RecordBatch } from '../../src/common/record/record-batch.ts';
 import { isTemporary, missingFrom } from '../support/valid-batches.ts';
 import { type Case, OVERLAP } from './apply-faults.ts';
+import type { Ledger } from './ledger.ts';
 import type { Files } from './node-folder.ts';
 import { CORRUPT_BYTES, type Reading } from './reading.ts';
 
@@ -49,7 +50,10 @@ export class Verdict {
     const trusted = faults[0]?.mayMislead
       ? valid.filter(({ baseOffset }) => baseOffset < brokenOffset)
       : valid;
-    const endOffset = Math.min(brokenOffset, reading.isCommitted ? firstOpenOffset(trusted) : Infinity);
+    const endOffset = Math.min(
+      brokenOffset,
+      reading.isCommitted ? firstOpenOffset(ledger, trusted) : Infinity,
+    );
     // An old copy of a segment brings back records that the cleaner has removed.
     const current = new Set(offsetsIn(written));
     const isOutdated = (offset: number): boolean => circumstances.includes(OVERLAP) && !current.has(offset);
@@ -73,6 +77,7 @@ export class Verdict {
   /** A recovery cannot know how the transactions ended that are open at a corrupt batch. Nor can that of Apache Kafka. */
   allowForRecovery(): void {
     const endOffset = firstOpenOffset(
+      this.case.ledger,
       this.case.written.filter(({ baseOffset }) => baseOffset < this.corruptOffset),
     );
     const { required } = this.standards.get(true)!;
@@ -133,7 +138,7 @@ export class Verdict {
 }
 
 /** The first offset of the transactions that have no marker among `batches`. */
-function firstOpenOffset(batches: readonly RecordBatch[]): number {
+function firstOpenOffset({ records }: Ledger, batches: readonly RecordBatch[]): number {
   const open = batches.filter(
     ({ isTransactional, producerId, baseOffset }) =>
       isTransactional &&
@@ -141,7 +146,8 @@ function firstOpenOffset(batches: readonly RecordBatch[]): number {
         each => each.isControlBatch && each.producerId === producerId && each.baseOffset >= baseOffset,
       ),
   );
-  return Math.min(...open.map(({ baseOffset }) => Number(baseOffset)));
+  const offsets = open.map(({ baseOffset }) => Number(baseOffset));
+  return Math.min(...offsets.map(offset => records.get(offset)?.transaction?.firstOffset ?? offset));
 }
 
 function offsetsIn(batches: readonly RecordBatch[]): number[] {
