@@ -15,28 +15,19 @@ import {
   segmentsOf,
   writeFiles,
 } from './node-folder.ts';
-import { isCheckpoint, type Snapshots } from './write-history.ts';
+import { isCheckpoint, type Plan, type Snapshots } from './write-history.ts';
 
 const MOVED = 'moved';
 const CHECKPOINTS_LOST = 'checkpoints lost';
 const OLD_CHECKPOINTS = 'old checkpoints';
 export const OVERLAP = 'segments overlap';
 const GAPS = 'gaps of compaction';
-/** A large run must have each of these in some partition. */
-export const CIRCUMSTANCES = [
-  MOVED,
-  CHECKPOINTS_LOST,
-  OLD_CHECKPOINTS,
-  OVERLAP,
-  GAPS,
-  ...FILE_FAULTS.map(({ name }) => name),
-];
 
 /** A partition after its faults. */
 export interface Case {
   readonly ledger: Ledger;
   readonly faults: readonly FileFault[];
-  /** Those of {@link CIRCUMSTANCES} that hold for its files. */
+  /** The names of its faults, and of the states above. */
   readonly circumstances: readonly string[];
   /** The batches of its segments before the faults. */
   readonly written: readonly RecordBatch[];
@@ -100,6 +91,16 @@ export function applyFaults(
       lostEndOffset: lostEndOf(files),
     };
   });
+}
+
+/** The faults and states that the plan allows, and that no partition has. */
+export function missedFaults(cases: readonly Case[], { writers, ending }: Plan): string[] {
+  const possible = FILE_FAULTS.filter(({ kind }) => kind !== 'crash' || ending === 'kill')
+    .map(({ name }) => name)
+    .filter(name => name !== 'own files removed' || writers[2] === 'odradek');
+  return [MOVED, CHECKPOINTS_LOST, OLD_CHECKPOINTS, OVERLAP, GAPS, ...possible].filter(
+    name => !cases.some(({ circumstances }) => circumstances.includes(name)),
+  );
 }
 
 function replaceCheckpoints(logDirectory: string, files: Files): void {

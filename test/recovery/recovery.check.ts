@@ -6,7 +6,7 @@ import { parseScrubState } from '../../src/broker/log/damage/scrub-checkpoint.ts
 import { SCRUB_CHECKPOINT } from '../../src/broker/log/log-file-names.ts';
 import { SimRandom } from '../simulation/sim-random.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
-import { applyFaults, CIRCUMSTANCES } from './apply-faults.ts';
+import { applyFaults, missedFaults } from './apply-faults.ts';
 import type { BulkClient, ByPartition } from './bulk-client.ts';
 import { Ledger } from './ledger.ts';
 import { CHECKPOINT_MS, NodeFolder, readFiles } from './node-folder.ts';
@@ -31,8 +31,6 @@ const PLANS: Readonly<Record<string, Plan>> = {
   'Apache Kafka as the last writer': { writers: [OURS, OURS, KAFKA], ending: ONE_ENDING },
 };
 
-const reached = new Set<string>();
-
 test.each(Object.entries(PLANS))(
   `after %s, Odradek serves what Apache Kafka serves and keeps every valid batch (seed ${SEED})`,
   { timeout: 600_000 },
@@ -52,7 +50,8 @@ test.each(Object.entries(PLANS))(
     );
     const snapshots = await writeHistory(ours, ledgers, plan);
     const cases = applyFaults(ours, ledgers, snapshots, plan.ending === 'kill', random);
-    for (const each of cases.flatMap(({ circumstances }) => circumstances)) reached.add(each);
+    if (PARTITIONS >= PARTITIONS_FOR_ALL_FAULTS)
+      expect(missedFaults(cases, plan), 'faults without effect').toEqual([]);
     const epochs = cases.flatMap(({ written }) => written.map(batch => batch.partitionLeaderEpoch));
     expect(new Set(epochs).size, 'leader epochs').toBeGreaterThanOrEqual(plan.writers.length);
     if (process.env['KEEP'] === '1') cpSync(ours.path, join(folder.path, 'before'), { recursive: true });
@@ -66,12 +65,6 @@ test.each(Object.entries(PLANS))(
     expect(lines.length, `findings in ${folder.path}, which KEEP=1 keeps:\n${lines.join('\n')}\n`).toBe(0);
   },
 );
-
-if (PARTITIONS >= PARTITIONS_FOR_ALL_FAULTS) {
-  test('every kind of fault has taken effect', () => {
-    expect(CIRCUMSTANCES.filter(each => !reached.has(each))).toEqual([]);
-  });
-}
 
 /** Takes Odradek through a startup, a pass of the scrubber, two kills and a clean stop. */
 async function examine(
