@@ -107,7 +107,7 @@ async function fill(
       return true;
     });
     if (taken.length === 0) return;
-    if (log.isShortOfSpace) throw new RepairRefusedError('the disk is full');
+    if (attempt.lacksRoom) throw new RepairRefusedError('the disk is full');
     await file.write([Buffer.concat(taken.map(batch => batch.bytes))], borders.at(-1)!);
     borders.push(end);
     patch.sources.add(read.copy.name);

@@ -45,6 +45,12 @@ export class RepairAttempt {
     return log.life !== this.life || log.life < 0 || log.isOffline || !this.isWanted();
   }
 
+  /** A held replica may use the disk's reserve, because it cannot even delete records until it is repaired. */
+  get lacksRoom(): boolean {
+    const { log } = this;
+    return log.damage.unsyncedFrom === undefined ? log.isShortOfSpace : log.hasNoRoom;
+  }
+
   /** Throws if the attempt {@link isOver}, or unless `isUnchanged`. */
   check(isUnchanged = true): void {
     if (this.isOver || !isUnchanged) throw new RepairRefusedError('the log has changed meanwhile');

@@ -117,7 +117,8 @@ export class SegmentRepair {
     this.check();
     // The other partitions need room too.
     const neededBytes = 2 * segment.stagedBytes;
-    if (log.isShortOfSpace || usableBytes < neededBytes)
+    if (this.attempt.lacksRoom) throw new RepairRefusedError('the disk is full');
+    if (usableBytes < neededBytes)
       throw new RepairRefusedError(`the repair needs ${neededBytes} free bytes in ${log.logDirectory}`);
     if (segment === log.segments.active) {
       if (log.stagedEndOffset === segment.baseOffset)
