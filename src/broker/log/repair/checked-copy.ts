@@ -37,7 +37,7 @@ export class CheckedCopy {
   }
 
   /** The batches from the one that holds or follows `offset`. Rejects with `RepairRefusedError`. */
-  async read(offset: Offset): Promise<CheckedBatches> {
+  async read(offset: Offset, isLastResort = false): Promise<CheckedBatches> {
     let copy = await this.readSound(offset);
     const { bytes } = copy.batches[0]!;
     if (!this.fits(copy.batches[0]!)) {
@@ -47,7 +47,7 @@ export class CheckedCopy {
     }
     const first = copy.batches[0]!;
     const isCommitted = (batch: RecordBatch): boolean => batch.nextOffset <= (copy.highWatermark ?? Infinity);
-    await this.confirmEpoch(offset, first, isCommitted(first));
+    await this.confirmEpoch(offset, first, isCommitted(first), isLastResort);
     const batches = leading(
       copy.batches,
       each => this.fits(each) && isCommitted(each) === isCommitted(first),
@@ -63,8 +63,16 @@ export class CheckedCopy {
    * If an epoch begins in a corrupt range, the log may not know where. A source that has the epoch of the batch behind
    * the range does know, and its epochs are recorded. Another source must have committed its copy, and cannot
    * overrule a batch with a valid checksum.
+   *
+   * `isLastResort`: no source has met these rules, and the log would be truncated here. A source that ends in the range
+   * may still have acknowledged records, so it only has to continue this log.
    */
-  private async confirmEpoch(offset: Offset, first: RecordBatch, isCommitted: boolean): Promise<void> {
+  private async confirmEpoch(
+    offset: Offset,
+    first: RecordBatch,
+    isCommitted: boolean,
+    isLastResort: boolean,
+  ): Promise<void> {
     const { log } = this;
     const [damage] = log.damage.overlapping(offset, add64(offset, 1));
     if (damage === undefined || damage.endOffset >= log.logEndOffset) return;
@@ -75,8 +83,15 @@ export class CheckedCopy {
     const highest = this.epochAt(knownFrom);
     const isTrusted = isCommitted && damage.kind !== 'epoch';
     if (this.fits(first) ? isTrusted || epoch === highest : epoch < lowest || epoch > highest) return;
-    const [behind] = (await this.readSound(knownFrom)).batches;
-    if (!this.fits(behind!)) throw new NoCopyError(`it has another history at offset ${knownFrom}`);
+    if (epoch !== highest || damage.kind === 'epoch') {
+      const common = await this.readSound(knownFrom).catch(error => {
+        if (!isLastResort || !(error instanceof NoCopyError)) throw error;
+        return offset > log.logStartOffset ? this.readSound(add64(offset, -1)) : undefined;
+      });
+      const [batch] = common?.batches ?? [];
+      if (batch !== undefined && !this.fits(batch))
+        throw new NoCopyError(`it has another history at offset ${batch.baseOffset}`);
+    }
     const startOffset = max64(first.baseOffset, offset);
     if (log.leaderEpochCache.correct({ epoch, startOffset, endOffset: first.nextOffset }))
       await log.persistBesideSegments();

@@ -27,3 +27,6 @@ export class RepairRefusedError extends Error {}
 
 /** A source has responded, and has no copy that fits. */
 export class NoCopyError extends RepairRefusedError {}
+
+/** The source's own log has a corrupt or lost range there, which it may still fill. */
+export class CorruptCopyError extends NoCopyError {}

@@ -139,16 +139,17 @@ export class LogRepairer {
     const before = this.failures.get(log);
     const sources = options.isEnabled() ? options.sourcesOf(log) : [];
     const attempt = new RepairAttempt(environment, log, sources, () => this.isWanted(log));
-    if (options.isEnabled()) await this.copy(attempt);
     if (isHeld(log)) {
       const leader = options.leaderOf(log);
       if (leader === undefined || !this.ledSinceMs.has(log)) this.ledSinceMs.set(log, this.nowMs);
       const patienceMs = log.config.uncleanLeaderElection
         ? 0
         : options.patienceMs(log.damage.unsyncedFrom! < log.highWatermark);
-      const isOverdue = startMs - this.ledSinceMs.get(log)! > patienceMs;
-      await this.step(attempt, damagesOf(log), truncateUnsynced(attempt, leader, isOverdue));
+      attempt.isOverdue = startMs - this.ledSinceMs.get(log)! > patienceMs;
     }
+    if (options.isEnabled()) await this.copy(attempt);
+    if (isHeld(log))
+      await this.step(attempt, damagesOf(log), truncateUnsynced(attempt, options.leaderOf(log)));
     if (!attempt.isOver && log.damage.all.length > 0) this.postpone(attempt, startMs, before);
   }
 

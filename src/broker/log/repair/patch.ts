@@ -5,7 +5,7 @@ import { storedBatchAt } from '../../../common/record/stored-batch.ts';
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
 import type { Damage } from '../damage/log-damage.ts';
 import { type CheckedCopy, isWholeFrom, leading } from './checked-copy.ts';
-import { NoCopyError, RepairRefusedError } from './copy-source.ts';
+import { CorruptCopyError, NoCopyError, RepairRefusedError } from './copy-source.ts';
 import { readBytes } from './local-bytes.ts';
 import { compactedEnd, hasRecords, type RepairAttempt, startOf, THIS_BROKER } from './repair-attempt.ts';
 
@@ -95,7 +95,7 @@ async function fill(
           isWholeFrom(from, batch) && batch.baseOffset >= damage.firstOffset && batch.lastOffset < endOffset,
       );
       if (whole.length > 0) return whole;
-      throw new NoCopyError('its batches are not those that were damaged');
+      throw new CorruptCopyError('its batches are not those that were damaged');
     });
     if (read === undefined) return;
     let end = borders.at(-1)!;

@@ -23,6 +23,8 @@ export class RepairAttempt {
   readonly refusals = new Map<Offset, Refusals>();
   /** The expected `life` of the log. */
   life: number;
+  /** An unsynced range has waited long enough for unavailable sources. */
+  isOverdue = false;
   private readonly logger: Logger;
   private readonly isWanted: () => boolean;
 
@@ -67,6 +69,12 @@ export class RepairAttempt {
     return this.refusals.get(endOffset)!;
   }
 
+  /** Whether no better responses are to be waited for than those that were noted for `damage`. */
+  isFinal({ endOffset }: Damage): boolean {
+    const refusals = this.refusals.get(endOffset);
+    return this.isOverdue || this.copies.every(({ name }) => refusals?.get(name) instanceof NoCopyError);
+  }
+
   /**
    * Reads at `offset` from the first of `copies` whose batches `select` takes; it throws `RepairRefusedError` to refuse
    * them. Resolves with `undefined` if there is none, and the reasons are then noted for `damage`.
@@ -76,10 +84,11 @@ export class RepairAttempt {
     offset: Offset,
     damage: Damage,
     select: (read: CheckedBatches, copy: CheckedCopy) => CheckedBatches['batches'],
+    isLastResort = false,
   ): Promise<(CheckedBatches & { readonly copy: CheckedCopy }) | undefined> {
     for (const copy of new Set(copies)) {
       try {
-        const read = await copy.read(offset);
+        const read = await copy.read(offset, isLastResort);
         if (read.batches[0]!.baseOffset < offset && offset > this.log.logStartOffset)
           throw new NoCopyError(`it has another history: no batch begins at offset ${offset}`);
         return { ...read, batches: select(read, copy), copy };
@@ -88,7 +97,8 @@ export class RepairAttempt {
         this.refusalsOf(damage).set(copy.name, error);
       }
     }
-    return undefined;
+    if (isLastResort || !damage.isUnsynced || !this.isFinal(damage)) return undefined;
+    return this.read(copies, offset, damage, select, true);
   }
 
   /** Writes the bytes of `damage` to a file. Resolves with its path, unless they are all zero. */

@@ -3,7 +3,13 @@ import type { NetworkClient } from '../../../common/client/connection/network-cl
 import { Errors, errorName } from '../../../common/protocol/errors.ts';
 import { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
-import { type Copy, type CopySource, NoCopyError, RepairRefusedError } from '../../log/repair/copy-source.ts';
+import {
+  type Copy,
+  type CopySource,
+  CorruptCopyError,
+  NoCopyError,
+  RepairRefusedError,
+} from '../../log/repair/copy-source.ts';
 import { LogRepairer } from '../../log/repair/log-repairer.ts';
 import { THIS_BROKER } from '../../log/repair/repair-attempt.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
@@ -100,8 +106,8 @@ export class BrokerRepairer {
       const partition = responses[0]?.partitions[0];
       const code = partition?.errorCode ?? errorCode;
       const refusal = `it answers ${errorName(code)} at offset ${offset}`;
-      if (code === Errors.CORRUPT_MESSAGE || code === Errors.OFFSET_OUT_OF_RANGE)
-        throw new NoCopyError(refusal);
+      if (code === Errors.CORRUPT_MESSAGE) throw new CorruptCopyError(refusal);
+      if (code === Errors.OFFSET_OUT_OF_RANGE) throw new NoCopyError(refusal);
       if (code !== Errors.NONE) throw new RepairRefusedError(refusal);
       const records = partition?.records ?? Buffer.alloc(0);
       if (partition !== undefined && (records.length > 0 || offset >= partition.highWatermark))

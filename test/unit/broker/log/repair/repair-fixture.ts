@@ -1,7 +1,11 @@
 import type { LogManagerOptions } from '../../../../../src/broker/log/directories/log-manager.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { removalsOf } from '../../../../../src/broker/log/removal-history.ts';
-import { type CopySource, NoCopyError } from '../../../../../src/broker/log/repair/copy-source.ts';
+import {
+  type CopySource,
+  CorruptCopyError,
+  NoCopyError,
+} from '../../../../../src/broker/log/repair/copy-source.ts';
 import { LogRepairer } from '../../../../../src/broker/log/repair/log-repairer.ts';
 import { THIS_BROKER } from '../../../../../src/broker/log/repair/repair-attempt.ts';
 import { CauseJournal } from '../../../../../src/common/base/cause-journal.ts';
@@ -192,7 +196,7 @@ export class Replica {
       try {
         return { ...known, records: Buffer.from(await bytesOf(log.read(offset, 500, 'logEnd', true))) };
       } catch (error) {
-        throw new NoCopyError(String(error));
+        throw new (offset < log.logEndOffset ? CorruptCopyError : NoCopyError)(String(error));
       }
     };
     return { name: 'broker 2', read };

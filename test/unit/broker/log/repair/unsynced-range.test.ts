@@ -45,8 +45,27 @@ test('records of a former leader do not fill a range in which the next epoch beg
 test('committed records of a former leader fill the start of such a range', async () => {
   const [own, former] = await Promise.all([torn(10, 3, 6, 4), torn(5)]);
   former.log.updateHighWatermark(4);
-  await own.repairFrom(former.source);
-  expect(stateOf(own)).toEqual([4, undefined]);
+  await own.repairFrom(former.source, AWAY);
+  expect(stateOf(own)).toEqual([10, 4]);
+});
+
+test.each([4, 5])(
+  'a source that ends inside the range keeps its records, if an epoch begins at %i',
+  async from => {
+    for (const others of [[], [AWAY]]) {
+      const [own, short] = await Promise.all([torn(10, 3, 6, from), torn(5, 0, 0, from)]);
+      await own.repairFrom(short.source, ...others);
+      await own.pass(2 * PATIENCE_MS);
+      expect([own.bytes, own.log.epochEntries]).toEqual([short.bytes, short.log.epochEntries]);
+    }
+  },
+);
+
+test('a follower keeps the records behind a range while its leader waits for that range too', async () => {
+  const [own, leader] = await Promise.all([torn(10, 3, 4), torn(10, 3, 8)]);
+  own.leader = leader.source.name;
+  await own.repairFrom(AWAY, leader.source);
+  expect(stateOf(own)).toEqual([10, 3]);
 });
 
 test('an unavailable source is waited for, and the time counts only while there is a leader', async () => {
