@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
+import type { Disk } from '../../../../../src/common/runtime/runtime.ts';
 import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
 import { CLEANER_CONFIG, keyedBatch, readCommitted, readKeyed } from '../cleaner/cleaner-fixture.ts';
 import { batchOf, closeManager, LOG_CONFIG, markerOf, openManager, readAll, TP } from '../log-fixture.ts';
@@ -21,6 +22,7 @@ function watched<Target extends object>(target: Target, calls: string[], filePat
     get(_, name) {
       const member = Reflect.get(target, name);
       if (name === 'parallelOperations') return 16;
+      if (name === 'readDirectory') return async (path: string) => (target as Disk).readDirectorySync(path);
       if (typeof member !== 'function') return member;
       return (...args: unknown[]) => {
         const path = filePath ?? (args[0] as string);
@@ -116,8 +118,8 @@ describe('the event loop does not touch a slow log directory', () => {
       expect((await log.fetchOffsetByTimestamp(NOW_MS))?.offset).toBe(0);
       expect(log.legacyFetchOffsetsBefore(-2, 1)).toEqual([0]);
       await pass(1_000);
-      // The last answer of the disk, less the 37 bytes that were written since.
-      expect((await manager.describeLogDirs())[1]).toMatchObject({ usableBytes: 500_000_000 - 37 });
+      // The last answer of the disk, less the 48 bytes that were written since.
+      expect((await manager.describeLogDirs())[1]).toMatchObject({ usableBytes: 500_000_000 - 48 });
       expect(disk.contentOf('/slow/replication-offset-checkpoint').toString()).toContain('orders 0 12');
       expect(onLoop).toEqual([]);
       await close();
