@@ -149,6 +149,7 @@ class LogLoader {
       end = { nextOffset: options.logStartOffset, lastEpoch: undefined };
     }
     const { nextOffset } = end;
+    recovery.reportLostEnd(nextOffset);
     for (const segment of this.segments.all) if (!segment.needsSync) segment.removeRollMark();
     if (this.segments.size === 0) this.addSegment(max64(options.logStartOffset, 0));
     const logStartOffset = this.logStart();

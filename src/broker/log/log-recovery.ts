@@ -3,7 +3,8 @@ import { logHealing } from '../../common/base/healing.ts';
 import { max64, min64, type Offset, sub64 } from '../../common/base/int64.ts';
 import type { RecordBatch } from '../../common/record/record-batch.ts';
 import { judgeSegment } from './damage/segment-check.ts';
-import { setAsideFrom, setAsidePath } from './damage/set-aside-tail.ts';
+import { setAsideFrom, setAsidePath, setAsideRange } from './damage/set-aside-tail.ts';
+import { isNoRoom } from './disk/log-dir-space.ts';
 import { EpochLearner } from './damage/epoch-learner.ts';
 import type { EpochEntry, LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
 import type { LogEnvironment } from './log-environment.ts';
@@ -27,6 +28,7 @@ export class LogRecovery {
   private readonly environment: LogEnvironment;
   private readonly options: LoadOptions;
   private readonly segments: LogSegments;
+  private hasTruncated = false;
 
   constructor(environment: LogEnvironment, options: LoadOptions, segments: LogSegments, manifest?: Buffer) {
     this.environment = environment;
@@ -140,7 +142,20 @@ export class LogRecovery {
     for (const segment of shortened) {
       const end = segments.higher(segment.baseOffset)?.baseOffset ?? 0;
       if (end <= this.options.logStartOffset) continue;
-      const { ranges, next } = yield* judgeSegment(segment, end);
+      let { ranges, next } = yield* judgeSegment(segment, end);
+      const rest = ranges.at(-1);
+      const isCut = listed.some(
+        each => each.baseOffset === segment.baseOffset && (each.bytes ?? 0) > next.position,
+      );
+      if (
+        isCut &&
+        rest?.kind === 'framing' &&
+        rest.endPosition === next.position &&
+        (yield* this.setAsideRest(segment, rest))
+      ) {
+        ranges = ranges.slice(0, -1);
+        next = { position: rest.position, offset: rest.firstOffset };
+      }
       for (const range of ranges) this.register(segment, range, 'load');
       if (next.offset >= end || ranges.at(-1)?.endPosition === next.position) continue;
       if (this.hasCopies) this.register(segment, lostEnd(next, end), 'load');
@@ -151,6 +166,32 @@ export class LogRecovery {
           end,
         );
     }
+  }
+
+  /** Takes an incomplete batch off the end of a shortened segment. Returns `false` if the disk has no room for it. */
+  private *setAsideRest(segment: LogSegment, rest: DamagedRange): ReadSteps<boolean> {
+    const { disk } = this.environment;
+    try {
+      yield* setAsideRange(disk, this.options.directory, { ...rest, segment });
+    } catch (error) {
+      if (isNoRoom(error)) return false;
+      throw error;
+    }
+    disk.syncDirectorySync(this.options.directory);
+    segment.truncateAtStartup(rest.position);
+    return true;
+  }
+
+  /** Rule 5, for the newest segments. After a crash, the manifest may be from before a follower's truncation. */
+  reportLostEnd(nextOffset: Offset): void {
+    const { hadCleanShutdown, highWatermark = 0 } = this.options;
+    const { syncedOffset = 0 } = this.facts ?? {};
+    if (this.hasTruncated) return;
+    this.reportLoss(
+      'the newest records of a log are missing: unless another replica has them, their offsets are used again',
+      nextOffset,
+      hadCleanShutdown ? syncedOffset : min64(syncedOffset, highWatermark),
+    );
   }
 
   /** The offset from which the segments must be recovered; `undefined` if they need no recovery. */
@@ -327,6 +368,7 @@ export class LogRecovery {
   /** The later segments go first: after a crash in between, nothing would show the hole before them. */
   private *setAsideTail(segment: LogSegment, cut: DamagedRange): ReadSteps<void> {
     const { environment, options, segments } = this;
+    this.hasTruncated = true;
     const renamed = this.setAside(segments.all.filter(each => each.baseOffset > segment.baseOffset));
     if (!this.isMetadata)
       yield* setAsideFrom(environment, { ...options, segments }, { ...cut, segment }, renamed);

@@ -380,18 +380,22 @@ export class LogSegment {
 
   /** Truncates the .log to `validBytes`, and writes the indexes. */
   finishRecovery(validBytes: number): void {
-    if (validBytes < this.writtenBytes) {
-      this.log.open().truncateSync(validBytes);
-      // Otherwise the next power failure could leave these bytes among new ones, where they look like damage.
-      this.log.open().syncSync();
-      this.stagedBytes = validBytes;
-      this.writtenBytes = validBytes;
-    }
+    if (validBytes < this.writtenBytes) this.truncateAtStartup(validBytes);
     this.syncedBytes = 0;
     if (validBytes > 0 || this.indexes.offsets.file.exists) {
       this.indexes.addMaxTimestamp();
       this.indexes.persist();
     }
+  }
+
+  /** Shortens only the .log. */
+  truncateAtStartup(validBytes: number): void {
+    this.log.open().truncateSync(validBytes);
+    // Otherwise the next power failure could leave these bytes among new ones, where they look like damage.
+    this.log.open().syncSync();
+    this.stagedBytes = validBytes;
+    this.writtenBytes = validBytes;
+    this.syncedBytes = Math.min(this.syncedBytes, validBytes);
   }
 
   /**

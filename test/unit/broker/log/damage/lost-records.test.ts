@@ -24,7 +24,7 @@ async function filled(): Promise<Replica> {
 }
 
 function cut(replica: Replica, offset: number, batches: number): void {
-  replica.runtime.disk.openSync(fileOf(offset), 'write').truncateSync(batches * SIZE);
+  replica.runtime.disk.openSync(fileOf(offset), 'write').truncateSync(Math.floor(batches * SIZE));
 }
 
 function remove(replica: Replica, name: RegExp): void {
@@ -35,6 +35,7 @@ function remove(replica: Replica, name: RegExp): void {
 type Loss = [what: string, change: (replica: Replica) => void, first: number, end: number];
 const LOSSES: Loss[] = [
   ['the end of a segment', own => cut(own, 10, 3), 16, 20],
+  ['the end of a segment from inside a batch', own => cut(own, 10, 3.5), 16, 20],
   ['all batches of a segment', own => cut(own, 10, 0), 10, 20],
   ['a .log in the middle', own => remove(own, /010\.log/), 10, 20],
   ['all files of a segment in the middle', own => remove(own, /010\./), 10, 20],
@@ -97,6 +98,15 @@ test.each(LOSSES)(
     expect(await readAll(own.log)).toHaveLength(40 - end + first);
   },
 );
+
+test.each([
+  [/0[23]0\./, '20'],
+  [/0\.log/, '0'],
+])('the loss of the newest segments is reported: %s', async (files, firstOffset) => {
+  const before = await filled();
+  const own = await before.restart('stop', () => remove(before, files));
+  expect(own.acts('damage')).toMatchObject([{ firstOffset, lastOffset: '39' }]);
+});
 
 test.each(LOSSES)('the background check finds the loss of %s', async (_, change, first, end) => {
   const before = await filled();
