@@ -78,7 +78,8 @@ export class CheckedCopy {
     if (damage === undefined || damage.endOffset >= log.logEndOffset) return;
     const epoch = first.partitionLeaderEpoch;
     if (epoch === -1 && this.fits(first)) return;
-    const lowest = log.leaderEpochCache.epochForOffset(add64(offset, -1)) ?? 0;
+    // Unreadable bytes can only have hidden the start of an epoch, so a copy cannot lower the recorded one there.
+    const lowest = log.leaderEpochCache.epochForOffset(add64(offset, damage.kind === 'epoch' ? -1 : 0)) ?? 0;
     const knownFrom = max64(damage.endOffset, log.leaderEpochCache.earliest?.startOffset ?? 0);
     const highest = this.epochAt(knownFrom);
     const isTrusted = isCommitted && damage.kind !== 'epoch';

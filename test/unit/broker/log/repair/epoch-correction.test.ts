@@ -210,3 +210,12 @@ describe('the recorded epochs stay', () => {
     expect([own.log.epochEntries, own.bytes]).toEqual([EPOCHS, damaged]);
   });
 });
+
+test('a copy with a lowered epoch does not overrule the recorded one', async () => {
+  const [own, other] = await Promise.all([filled(), filled()]);
+  own.flip(12);
+  const lowered = other.bytes;
+  new RecordBatch(lowered, 6 * SIZE).setPartitionLeaderEpoch(3);
+  await own.repairFrom(uncheckedSource(lowered), other.source);
+  expect([own.bytes, own.log.epochEntries]).toEqual([other.bytes, EPOCHS]);
+});
