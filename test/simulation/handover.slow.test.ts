@@ -150,6 +150,9 @@ describe('a replica with a broken invariant', { timeout: 120_000 }, () => {
     const { log } = victim.server!.services!.replicaManager.partition('watched', index)!;
     log!.assignEpochStartOffset = () => invariant(false, 'TEST', 'broken in an append');
     const lacking = () => [0, 1, 2].filter(each => !trial.partitions[each]!.isr.includes(victim.id));
+    // The simulator stops at every logged violation, and this one is intended.
+    await expect(trial.run(2_000)).rejects.toThrow('broken in an append');
+    world.failure = undefined;
     await trial.run(2_000);
     expect([lacking(), trial.hasServedSince(world.nowMs - 500)]).toEqual([[index], true]);
     world.kill(victim);
