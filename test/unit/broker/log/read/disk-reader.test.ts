@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { LogManagerOptions } from '../../../../../src/broker/log/directories/log-manager.ts';
+import { MANIFEST } from '../../../../../src/broker/log/log-file-names.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { batchOf, bytesOf, closeManager, DIRECTORY, markerOf, openLog, readAll } from '../log-fixture.ts';
@@ -22,6 +23,8 @@ async function damagedLog(
   await closeManager(opened);
   const { disk } = opened.runtime;
   disk.setContent(FIRST_SEGMENT, change(Buffer.from(disk.contentOf(FIRST_SEGMENT)), batchBytes));
+  // With a manifest, startup would report a shortened segment before a reader meets it.
+  if (disk.contentOf(FIRST_SEGMENT).length < 3 * batchBytes) disk.removeFileSync(`${DIRECTORY}/${MANIFEST}`);
   return openLog(options, opened.runtime, { ...NO_CACHE, ...manager });
 }
 
