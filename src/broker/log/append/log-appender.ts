@@ -33,7 +33,7 @@ export interface AppendOptions {
   /** The guard that `UnifiedLog.maybeStartTransactionVerification` returned for these records. */
   readonly verificationGuard?: VerificationGuard | undefined;
   readonly admit?: Admission | undefined;
-  /** Those of the client's connection. */
+  /** The batches that were refused earlier on the client's connection. */
   readonly refusedBatches?: RefusedBatches | undefined;
 }
 

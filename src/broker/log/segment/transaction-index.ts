@@ -10,7 +10,7 @@ export const ABORTED_TXN_BYTES = 34;
 /** The entries under one checksum. */
 const BLOCK_ENTRIES = 256;
 
-/** What was written to an index: the number of its entries, or -1 if it is lost, and the CRC-32C of each block. */
+/** The number of entries of a transaction index, or -1 if the index is lost, and the CRC-32C of each block. */
 export interface AbortFacts {
   readonly entries: number;
   readonly checksums: readonly number[];
