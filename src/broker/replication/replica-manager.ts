@@ -361,35 +361,42 @@ export class ReplicaManager {
     onComplete: AppendCallback,
     onWritten?: () => void,
   ): void {
-    const produce = new DelayedProduce(this.runtime.timers, acks, timeoutMs, onComplete, onWritten);
-    for (const entry of entries) this.append(entry, acks, options, produce);
+    const onFailed = noteIn(options, entries);
+    const produce = new DelayedProduce(this.runtime.timers, acks, timeoutMs, {
+      onComplete,
+      onWritten,
+      onFailed,
+    });
+    for (const entry of entries) this.append(entry, acks, options, produce, produce.add());
     produce.seal();
   }
 
+  /** `verified` is the replica for which a transaction was verified. Its topic may have been deleted since. */
   private append(
     { topicPartition, records, refusal, admit }: AppendEntry,
     acks: number,
     options: AppendOptions,
     produce: DelayedProduce,
+    index: number,
+    verified?: Partition,
   ): void {
     try {
       if (refusal !== undefined) throw refusal;
       if (records === null || records.length === 0) {
         throw new KafkaError(Errors.INVALID_RECORD, 'the request holds no record batch for this partition');
       }
-      const partition = this.partitionOrThrow(topicPartition);
+      const partition = verified ?? this.partitionOrThrow(topicPartition);
       const info = partition.appendAsLeader(
         records,
         acks,
         admit === undefined ? options : { ...options, admit },
       );
       this.countAppend(partition.traffic, info);
-      produce.add(partition, info);
+      produce.begin(index, partition, info);
     } catch (error) {
       if (!(error instanceof KafkaError)) this.logUnexpected(topicPartition, error);
       this.countFailedAppend(topicPartition, records, error);
-      options.refusedBatches?.onFailure(topicPartition, records, error);
-      produce.addFailure(error, refusal === undefined ? this.logStartOffsetFor(topicPartition, error) : -1);
+      produce.fail(index, error, refusal === undefined ? this.logStartOffsetFor(topicPartition, error) : -1);
     }
   }
 
@@ -405,46 +412,30 @@ export class ReplicaManager {
     onComplete: AppendCallback,
     onWritten?: () => void,
   ): void {
-    const produce = new DelayedProduce(this.runtime.timers, acks, timeoutMs, onComplete, onWritten);
+    const onFailed = noteIn(request, entries);
+    const produce = new DelayedProduce(this.runtime.timers, acks, timeoutMs, {
+      onComplete,
+      onWritten,
+      onFailed,
+    });
     const { refusedBatches } = request;
-    const options: AppendOptions = { origin: 'client', refusedBatches };
     const appends: TransactionalAppend[] = [];
     for (const entry of entries) {
-      const { topicPartition, records, batch, admit } = entry;
-      if (batch === undefined || records === null) {
-        this.append(entry, acks, options, produce);
-        continue;
-      }
-      const { topic, partition: number } = topicPartition;
-      const partition = this.partition(topic, number);
-      if (partition === undefined) {
-        // The append fails with the right error for the missing partition.
-        this.append(entry, acks, options, produce);
-        continue;
-      }
-      const index = produce.addLater();
-      appends.push({
-        partition,
-        batch,
-        append: verificationGuard => {
-          try {
-            const info = partition.appendAsLeader(records, acks, {
-              origin: 'client',
-              verificationGuard,
-              admit,
-              refusedBatches,
-            });
-            this.countAppend(partition.traffic, info);
-            produce.begin(index, partition, info);
-          } catch (error) {
-            if (!(error instanceof KafkaError)) this.logUnexpected(topicPartition, error);
-            this.countFailedAppend(topicPartition, records, error);
-            refusedBatches?.onFailure(topicPartition, records, error);
-            produce.refuse(index, error, this.logStartOffsetFor(topicPartition, error));
-          }
-        },
-        refuse: error => produce.refuse(index, error),
-      });
+      const { topicPartition, batch } = entry;
+      const partition = batch && this.partition(topicPartition.topic, topicPartition.partition);
+      const index = produce.add();
+      const append: TransactionalAppend['append'] = verificationGuard =>
+        this.append(
+          entry,
+          acks,
+          { origin: 'client', verificationGuard, refusedBatches },
+          produce,
+          index,
+          partition,
+        );
+      // Without the partition, the append fails with the right error.
+      if (batch === undefined || partition === undefined) append(undefined);
+      else appends.push({ partition, batch, append, refuse: error => produce.fail(index, error) });
     }
     this.transactionalAppends.submit(request, appends);
     produce.seal();
@@ -774,6 +765,14 @@ export class ReplicaManager {
     this.fetchers.remove(partition);
     partition.markOffline(new KafkaError(Errors.KAFKA_STORAGE_ERROR, reason));
   }
+}
+
+/** Returns the callback that tells the client's connection of each failed entry. */
+function noteIn({ refusedBatches }: Pick<AppendOptions, 'refusedBatches'>, entries: readonly AppendEntry[]) {
+  return (index: number, errorCode: number): void => {
+    const { topicPartition, records } = entries[index]!;
+    refusedBatches?.onFailure(topicPartition, records, errorCode);
+  };
 }
 
 /** The metadata does not say in which directory the replica is. */

@@ -1,5 +1,5 @@
 import type { Uuid } from '../../../common/base/uuid.ts';
-import { Errors, errorCodeOf, isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
 import {
   MAGIC_POSITION,
   MAGIC_V2,
@@ -41,12 +41,12 @@ export class RefusedBatches {
     this.closeConnection = closeConnection;
   }
 
-  /** To be called for every append that has failed. */
-  onFailure(partition: TopicPartition, records: Buffer | null, error: unknown): void {
+  /** To be called for every append that has failed, even after its write: the log may still lose that batch. */
+  onFailure(partition: TopicPartition, records: Buffer | null, errorCode: number): void {
     if (records?.[MAGIC_POSITION] !== MAGIC_V2 || records.length < RECORD_BATCH_OVERHEAD) return;
     const batch = new RecordBatch(records);
-    if (!batch.hasProducerId || !isRetriable(errorCodeOf(error))) return;
-    // The request has named the topic by an id that is not known yet.
+    if (!batch.hasProducerId || !isRetriable(errorCode)) return;
+    // The request has named the topic by an id that was not resolved.
     if (partition.topic === '') this.isIncomplete = true;
     else if (partition.topic.length <= TOPIC_CHARACTERS_MAX) {
       const key = keyOf(partition, batch);

@@ -49,6 +49,14 @@ const NOT_YET: PartitionAppendResult = failedAppend(new KafkaError(Errors.UNKNOW
 
 export type AppendCallback = (results: readonly PartitionAppendResult[]) => void;
 
+export interface ProduceCallbacks {
+  readonly onComplete: AppendCallback;
+  /** Called when all records are in the log of this broker; again if others are added after that. */
+  readonly onWritten: (() => void) | undefined;
+  /** Called as soon as one append has failed, for any reason. The others may still be waiting. */
+  readonly onFailed: (index: number, errorCode: number) => void;
+}
+
 /**
  * The asynchronous half of an append to several partitions. It waits until each is written and, with acks=all, covered
  * by the high watermark, then calls back once. Only waiting for other replicas needs a timer: a write finishes or fails
@@ -58,72 +66,49 @@ export class DelayedProduce {
   private readonly timers: Timers;
   private readonly acks: number;
   private readonly timeoutMs: number;
-  private readonly results: PartitionAppendResult[];
-  private readonly onComplete: AppendCallback;
-  private readonly onWritten: (() => void) | undefined;
+  private readonly results: PartitionAppendResult[] = [];
+  private readonly callbacks: ProduceCallbacks;
   private readonly waiting: boolean[] = [];
   private unwritten = 0;
   /** The pending waits, plus one until {@link seal}, so that the first partition cannot complete the request. */
   private pending = 1;
   private timer: Timer | undefined;
 
-  /** `onWritten` is called when all records are in the log of this broker; again if others are added after that. */
-  constructor(
-    timers: Timers,
-    acks: number,
-    timeoutMs: number,
-    onComplete: AppendCallback,
-    onWritten?: () => void,
-  ) {
+  constructor(timers: Timers, acks: number, timeoutMs: number, callbacks: ProduceCallbacks) {
     this.timers = timers;
     this.acks = acks;
     this.timeoutMs = timeoutMs;
-    this.onComplete = onComplete;
-    this.onWritten = onWritten;
-    this.results = [];
+    this.callbacks = callbacks;
   }
 
-  addFailure(error: unknown, logStartOffset?: Offset): void {
-    this.results.push(failedAppend(error, logStartOffset));
-  }
-
-  add(partition: Partition, info: LogAppendInfo): void {
-    const index = this.results.length;
-    this.results.push(appended(info));
-    this.pending++;
-    this.follow(index, partition, info);
-  }
-
-  /** Reserves a slot for a deferred append. Pass the returned index to {@link begin} or {@link refuse}. */
-  addLater(): number {
+  /** Reserves the result of an append. Pass the returned index to {@link begin} or {@link fail}. */
+  add(): number {
     this.pending++;
     return this.results.push(NOT_YET) - 1;
   }
 
   begin(index: number, partition: Partition, info: LogAppendInfo): void {
     this.results[index] = appended(info);
-    this.follow(index, partition, info);
-  }
-
-  refuse(index: number, error: unknown, logStartOffset?: Offset): void {
-    this.results[index] = failedAppend(error, logStartOffset);
-    this.seal();
-  }
-
-  private follow(index: number, partition: Partition, info: LogAppendInfo): void {
     this.waiting[index] = true;
     this.unwritten++;
     info.onWritten(error => {
-      if (--this.unwritten === 0) this.onWritten?.();
-      if (error !== undefined) this.complete(index, error);
-      else if (this.acks !== -1) this.complete(index, undefined);
+      if (--this.unwritten === 0) this.callbacks.onWritten?.();
+      if (error !== undefined || this.acks !== -1) this.complete(index, error);
       else this.awaitReplicas(index, partition, info);
     });
   }
 
+  fail(index: number, error: unknown, logStartOffset?: Offset): void {
+    this.results[index] = failedAppend(error, logStartOffset);
+    this.callbacks.onFailed(index, errorCodeOf(error));
+    this.seal();
+  }
+
   /** All partitions have been added. */
   seal(): void {
-    if (--this.pending === 0) this.onComplete(this.results);
+    if (--this.pending > 0) return;
+    this.timer?.cancel();
+    this.callbacks.onComplete(this.results);
   }
 
   private awaitReplicas(index: number, partition: Partition, info: LogAppendInfo): void {
@@ -146,9 +131,7 @@ export class DelayedProduce {
   private complete(index: number, error: KafkaError | undefined): void {
     if (!this.waiting[index]) return;
     this.waiting[index] = false;
-    if (error !== undefined) this.results[index] = failedAppend(error);
-    if (--this.pending > 0) return;
-    this.timer?.cancel();
-    this.onComplete(this.results);
+    if (error === undefined) this.seal();
+    else this.fail(index, error);
   }
 }

@@ -87,7 +87,11 @@ export const produceHandler = defineHandler({
       }
     });
   },
-  failure(request, errorCode, message, { apiVersion }) {
+  failure(request, errorCode, message, { apiVersion, refusedBatches }) {
+    for (const { name: topic, partitionData } of request.topicData) {
+      for (const { index, records } of partitionData)
+        refusedBatches?.onFailure({ topic, partition: index }, records, errorCode);
+    }
     // With acks=0 there is no answer. The connection is closed, so that the client refreshes its metadata.
     if (request.acks === 0) return undefined;
     const code = knownErrorCode(errorCode, apiVersion, FIRST_VERSION_OF_STORAGE_ERROR);

@@ -51,8 +51,14 @@ describe('Produce of a batch that compresses well', () => {
   });
 });
 
-test("no batch overtakes a producer's first one that came before its partition was ready", async () => {
-  const broker = await TestBroker.start();
+test.each([
+  ['came before its partition was ready', undefined],
+  ['was refused with its whole request', Errors.NOT_ENOUGH_REPLICAS],
+])("no batch overtakes a producer's first one that %s", async (_name, fault) => {
+  const faults = [fault];
+  const broker = await TestBroker.start({
+    interceptRequest: (_, api) => (api === 'Produce' ? faults.pop() : undefined),
+  });
   const send = async (client: RawClient, baseSequence: number) => {
     const records = batchOf({ producerId: 1, producerEpoch: 0, baseSequence });
     const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];
@@ -63,7 +69,7 @@ test("no batch overtakes a producer's first one that came before its partition w
       : 'closed';
   };
   const [first, second] = [await RawClient.connect(broker.port), await RawClient.connect(broker.port)];
-  expect(await send(first, 0)).toMatchObject({ errorCode: Errors.UNKNOWN_TOPIC_OR_PARTITION });
+  expect(await send(first, 0)).toMatchObject({ errorCode: fault ?? Errors.UNKNOWN_TOPIC_OR_PARTITION });
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
   await second.ask([CreateTopicsRequest, CreateTopicsResponse], 7, { topics, timeoutMs: 5000 });
   await vi.waitFor(() => expect(broker.services.replicaManager.partition('orders', 0)?.isLeader).toBe(true));

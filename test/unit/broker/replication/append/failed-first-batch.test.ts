@@ -1,0 +1,78 @@
+import { describe, expect, it } from 'vitest';
+import { RefusedBatches } from '../../../../../src/broker/log/producers/refused-batches.ts';
+import { Errors } from '../../../../../src/common/protocol/errors.ts';
+import { batch, TestCluster, TOPIC } from '../replication-fixture.ts';
+
+/** A producer's connection to broker 1. `events` has the error code of each response, and the closing. */
+function connect(cluster: TestCluster, isTransactional = false) {
+  const events: (number | 'closed')[] = [];
+  const refusedBatches = new RefusedBatches(cluster.clock.clock, () => events.push('closed'));
+  const send = (baseSequence: number, partitions = [0]) => {
+    const header = { producerId: 5, producerEpoch: 0, baseSequence };
+    const entries = partitions.map(partition => ({
+      topicPartition: { topic: TOPIC, partition },
+      records: batch(1, 10_000, { ...header, isTransactional }),
+      batch: isTransactional ? header : undefined,
+    }));
+    const options = { transactionalId: 'pay', operation: 'defaultError', refusedBatches } as const;
+    const append = isTransactional ? 'appendTransactional' : 'appendRecords';
+    cluster
+      .broker(1)
+      .replicaManager[append](entries, -1, 5_000, options, ([result]) => events.push(result!.errorCode));
+    return cluster.run(200);
+  };
+  return { events, send };
+}
+
+describe("no batch overtakes a producer's first one", () => {
+  const CLOSED = ['closed', Errors.NETWORK_EXCEPTION];
+
+  it('whose write has found the disk full', async () => {
+    const cluster = new TestCluster([1]);
+    await cluster.start({});
+    const leader = cluster.broker(1);
+    leader.append(batch());
+    await cluster.run(100);
+    const first = connect(cluster);
+    leader.disk.capacityBytes = leader.disk.usedBytes + 1_000;
+    await first.send(0);
+    leader.disk.capacityBytes = 2 ** 30;
+    await cluster.run(2_000);
+    await first.send(1);
+    expect(first.events).toEqual([Errors.KAFKA_STORAGE_ERROR, ...CLOSED]);
+    const second = connect(cluster);
+    await second.send(0);
+    await second.send(1);
+    expect([second.events, leader.log.logEndOffset]).toEqual([[Errors.NONE, Errors.NONE], 3]);
+  });
+
+  it.each([
+    ['after a change of the leader', 0, [0], [Errors.NOT_LEADER_OR_FOLLOWER]],
+    ['after its timeout', 5_000, [0], [Errors.REQUEST_TIMED_OUT]],
+    ['while its request still waits for another partition', 0, [0, 1], []],
+  ])('that was truncated %s', async (_name, waitMs, partitions, responses) => {
+    const cluster = new TestCluster([1, 2]);
+    cluster.isLinked = from => from === 1;
+    await cluster.start({ replicas: [1, 2] }, { replicas: [1, 2] });
+    const { events, send } = connect(cluster);
+    await send(0, partitions);
+    await cluster.run(waitMs);
+    await cluster.elect(2);
+    await cluster.run(1_000);
+    expect(cluster.broker(1).log.logEndOffset).toBe(0);
+    await cluster.elect(1, [1]);
+    await send(1);
+    expect(events).toEqual([...responses, ...CLOSED]);
+  });
+
+  it('that was to begin a transaction on a follower', async () => {
+    const cluster = new TestCluster([1, 2]);
+    cluster.transactionVerifier = { verify: async () => [Errors.NONE] };
+    await cluster.start({ replicas: [2, 1] });
+    const { events, send } = connect(cluster, true);
+    await send(0);
+    await cluster.elect(1, [1]);
+    await send(1);
+    expect(events).toEqual([Errors.NOT_LEADER_OR_FOLLOWER, ...CLOSED]);
+  });
+});
