@@ -1,10 +1,9 @@
 import { add64, INT64_MAX, type Offset } from '../../common/base/int64.ts';
-import { OffsetOrder } from '../../common/record/offset-order.ts';
 import { MAGIC_V2, type RecordBatch } from '../../common/record/record-batch.ts';
-import { judgeSegment } from './damage/segment-check.ts';
+import { readBatches, type ScanPlace } from './segment/batch-reader.ts';
 import { isConsistent } from './segment/batch-scanner.ts';
 import type { DamagedRange } from './segment/damaged-range.ts';
-import type { LogSegment, ScanPlace } from './segment/log-segment.ts';
+import type { LogSegment } from './segment/log-segment.ts';
 import type { LogSegments } from './segment/log-segments.ts';
 import type { ReadSteps } from './segment/read-steps.ts';
 
@@ -33,36 +32,49 @@ export function* walkSegment(segment: LogSegment, walk: SegmentWalk): ReadSteps<
   const { from = 0, to = segment.writtenBytes, endOffset = INT64_MAX } = walk;
   let [position, offset] = [from, segment.baseOffset];
   for (let scans = 1; position < to; scans++) {
-    const order = new OffsetOrder(offset, endOffset);
     const known = segment.damage.find(each => each.endPosition > position);
-    /** The end of the range at which the scan stops, for the case that a check finds no fault there. */
-    let refused = { endPosition: to, endOffset };
-    yield* segment.scanSteps(position, Math.min(to, known?.position ?? to), (batch, at, successor) => {
-      if (at !== position || !batch.isValid()) return false;
-      const lowestEnd = add64(offset, Math.max(0, batch.lastOffsetDelta) + 1);
-      let next = successor ?? walk.endOffset;
-      if (next === undefined && batch.magic === MAGIC_V2 && walk.refutesGap?.(batch, lowestEnd))
-        next = lowestEnd;
-      const isInOrder = isConsistent(batch) && order.accept(batch, next) && segment.canHold(batch.lastOffset);
-      if (!isInOrder || !walk.take(batch, at)) {
-        refused = { endPosition: at + batch.sizeInBytes, endOffset: lowestEnd };
-        return false;
-      }
-      position += batch.sizeInBytes;
-      offset = order.expected;
-      scans = 1;
-      return true;
+    const end = yield* segment.readSteps({
+      from: { position, offset },
+      to,
+      endOffset: walk.endOffset,
+      refutesGap: (batch, lowestEnd) => batch.magic === MAGIC_V2 && !!walk.refutesGap?.(batch, lowestEnd),
+      take: (batch, at) => isConsistent(batch) && segment.canHold(batch.lastOffset) && walk.take(batch, at),
     });
+    if (end.position > position) [position, offset, scans] = [end.position, end.offset, 1];
     if (position === to) break;
     const isKnown = known !== undefined && known.position <= position;
     let range = isKnown ? known : yield* rangeAt(segment, { position, offset }, endOffset);
     if (range === undefined && scans < SCANS_MAX) continue;
+    const { refused = { endPosition: to, endOffset } } = end;
     const kind = refused.endOffset === INT64_MAX ? 'framing' : 'offset';
     range ??= { ...refused, kind, position, firstOffset: offset, evidence: 'a batch is out of order' };
     if (!walk.keeps(range)) break;
     [position, offset, scans] = [range.endPosition, range.endOffset, 0];
   }
   return { position, offset };
+}
+
+/** Reads the range that begins at `place`, or else the whole segment, also where it is known to be corrupt. */
+export function* judgeSegment(
+  segment: LogSegment,
+  endOffset: Offset,
+  place?: ScanPlace,
+): ReadSteps<{ ranges: DamagedRange[]; next: ScanPlace }> {
+  const ranges: DamagedRange[] = [];
+  const file = segment.log.pin();
+  try {
+    const next = yield* readBatches(file, {
+      from: place ?? { position: 0, offset: segment.baseOffset },
+      until: (place?.position ?? Infinity) + 1,
+      to: segment.writtenBytes,
+      endOffset,
+      passesBadBlocks: true,
+      passes: range => ranges.push(range) > 0,
+    });
+    return { ranges, next };
+  } finally {
+    segment.log.unpin();
+  }
 }
 
 /** Valid batches at the end of a log with contradicting offsets are judged by their lowest possible end. */

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
-import { scanBatches } from '../log/segment/batch-scanner.ts';
+import { scanSteps } from '../log/segment/batch-scanner.ts';
+import { runNow } from '../log/segment/read-steps.ts';
 import { LOG_SUFFIX, parseLogDirectoryName } from '../log/log-file-names.ts';
 import { META_PROPERTIES_FILE, readMetaProperties } from '../log/directories/meta-properties.ts';
 import { decodeMetadataRecord } from '../metadata/records/metadata-record-serde.ts';
@@ -137,11 +138,12 @@ function readBatches(
     try {
       const file = disk.openSync(join(metadataLog, name), 'read');
       try {
-        const { outcome } = scanBatches(file, 0, file.sizeSync(), batch => {
+        const steps = scanSteps(file, 0, file.sizeSync(), batch => {
           if (!batch.isValid()) return false;
           take(decodeBatch(batch));
           return true;
         });
+        const { outcome } = runNow(steps);
         isWhole &&= outcome === 'end' || (outcome === 'incomplete' && name === names.at(-1));
       } finally {
         file.closeSync();

@@ -109,8 +109,10 @@ export interface DoneResult {
 /** The error of a failed step. It is returned as a value, because errors lose their class and code between threads. */
 export interface StepFailure {
   readonly kind: 'failed';
-  /** `damaged`: the segment has invalid data. `disk`: the file system returned an error. */
-  readonly reason: 'damaged' | 'disk';
+  /** `damaged`: a batch is corrupt. `malformed`: a verified batch has invalid records. `disk`: a file system error. */
+  readonly reason: 'damaged' | 'malformed' | 'disk';
+  /** The position of that batch. */
+  readonly position?: number;
   readonly message: string;
   /** The errno of a disk error. */
   readonly code: string | undefined;

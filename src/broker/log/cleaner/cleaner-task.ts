@@ -2,11 +2,12 @@ import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { add64 } from '../../../common/base/int64.ts';
 import { prepareCodecs } from '../../../common/compression/codecs.ts';
 import { CompressionType } from '../../../common/compression/compression-type.ts';
-import { OffsetOrder } from '../../../common/record/offset-order.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { inFormatV2 } from '../../../common/record/stored-batch.ts';
 import type { Disk, DiskError, TaskEffects } from '../../../common/runtime/runtime.ts';
-import { isConsistent, scanBatches } from '../segment/batch-scanner.ts';
+import { readBatches } from '../segment/batch-reader.ts';
+import { isConsistent } from '../segment/batch-scanner.ts';
+import { runNow } from '../segment/read-steps.ts';
 import { BatchFilter } from './batch-filter.ts';
 import { CleanedSegment } from './cleaned-segment.ts';
 import { CleanedTransactions } from './cleaned-transactions.ts';
@@ -34,9 +35,11 @@ export const CLEANER_TASK_LOCATION = { module: import.meta.url, export: 'cleanLo
 
 /** A segment contains invalid data. */
 class DamagedSegmentError extends Error {
-  constructor(path: string, position: number, reason: string) {
-    super(`${path} is damaged at ${position}: ${reason}`);
-    this.name = 'DamagedSegmentError';
+  readonly failure: StepFailure;
+
+  constructor(reason: StepFailure['reason'], path: string, position: number, evidence: string) {
+    super(`${path} is damaged at ${position}: ${evidence}`);
+    this.failure = { kind: 'failed', reason, position, message: this.message, code: undefined };
   }
 }
 
@@ -70,10 +73,8 @@ export function cleanLogStep(step: CleanerStep, { disk }: TaskEffects): CleanerS
 
 function failureOf(error: unknown): StepFailure {
   if (!(error instanceof Error)) throw error;
-  const { message } = error;
-  if (error instanceof DamagedSegmentError)
-    return { kind: 'failed', reason: 'damaged', message, code: undefined };
-  const { code } = error as DiskError;
+  if (error instanceof DamagedSegmentError) return error.failure;
+  const { code, message } = error as DiskError;
   if (typeof code !== 'string') throw error;
   return { kind: 'failed', reason: 'disk', message, code };
 }
@@ -88,42 +89,30 @@ function visitBatches(
   source: StepSource,
   visit: (batch: RecordBatch, position: number) => boolean,
 ): Pick<StepProgress, 'position' | 'lowestOffset' | 'needsAborts'> {
-  const { path, position: from, end, nextSegmentOffset, maxBytes, bufferBytes } = source;
-  let { lowestOffset } = source;
+  const { path } = source;
   let needsAborts = false;
-  const order = new OffsetOrder(lowestOffset, nextSegmentOffset);
   const file = disk.openSync(path, 'read');
-  try {
-    const { outcome, position } = scanBatches(
-      file,
-      from,
-      end,
-      (batch, at, successor) => {
-        if (at > from && at - from >= maxBytes) return false;
-        if (!isConsistent(batch) || !order.accept(batch, successor))
-          throw new DamagedSegmentError(path, at, `offset ${batch.baseOffset} is out of order`);
-        if (!batch.isValid())
-          throw new DamagedSegmentError(
-            path,
-            at,
-            `the batch at offset ${batch.baseOffset} has a wrong checksum`,
-          );
+  const steps = readBatches(file, {
+    from: { position: source.position, offset: source.lowestOffset },
+    until: source.position + Math.max(1, source.maxBytes),
+    to: source.end,
+    endOffset: source.nextSegmentOffset,
+    readBytes: source.bufferBytes,
+    take(batch, at) {
+      try {
+        if (!isConsistent(batch)) throw new MalformedError('the number of records contradicts the offsets');
         needsAborts = batch.baseOffset >= source.abortsEnd;
-        if (needsAborts) return false;
-        try {
-          if (!visit(batch, at)) return false;
-        } catch (error) {
-          if (error instanceof MalformedError) throw new DamagedSegmentError(path, at, error.message);
-          throw error;
-        }
-        lowestOffset = order.expected;
-        return true;
-      },
-      bufferBytes,
-    );
-    if (outcome === 'incomplete' || outcome === 'malformed')
-      throw new DamagedSegmentError(path, position, 'what stands there is no whole batch');
-    return { position, lowestOffset, needsAborts };
+        return !needsAborts && visit(batch, at);
+      } catch (error) {
+        if (!(error instanceof MalformedError)) throw error;
+        throw new DamagedSegmentError('malformed', path, at, error.message);
+      }
+    },
+  });
+  try {
+    const { position, offset, fault } = runNow(steps);
+    if (fault !== undefined) throw new DamagedSegmentError('damaged', path, position, fault.evidence);
+    return { position, lowestOffset: offset, needsAborts };
   } finally {
     file.closeSync();
   }

@@ -41,9 +41,6 @@ const HARMLESS_CODES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT', 'ENOENT
 /** The tables that all steps of the second pass share. */
 type Tables = Pick<CopyStep, 'map' | 'lastBatches'>;
 
-/** The sound segments at which a cleaning has failed once. */
-const failedSegments = new WeakSet<LogSegment>();
-
 /** The log was truncated, deleted or closed during the cleaning, or the disk is full. It can be tried again. */
 export class CleaningAbortedError extends Error {
   constructor(reason: string) {
@@ -178,8 +175,12 @@ export class LogCleaning {
     const result = (await runtime.executor.run(CLEANER_TASK, input)) as CleanerStepResult;
     this.check();
     if (result.kind === 'failed') {
-      const { reason, message, code } = result;
-      if (reason === 'damaged') throw await this.damageError(input, message);
+      const { reason, message, code, position = 0 } = result;
+      // No repair changes a batch that has passed all checks.
+      if (reason === 'malformed') throw new UncleanableLogError(message);
+      const path = reason === 'damaged' && 'source' in input && input.source.path;
+      const corrupt = this.log.segments.all.find(each => each.log.path === path);
+      if (corrupt !== undefined) this.log.damage.suspect(corrupt, position, 'cleaner');
       if (code === undefined || HARMLESS_CODES.has(code)) throw new CleaningAbortedError(message);
       throw this.log.storageError(Object.assign(new Error(message), { code }));
     }
@@ -190,33 +191,20 @@ export class LogCleaning {
     return result;
   }
 
-  /** Only records that cannot be read although their batch is sound make the log uncleanable: nobody repairs those. */
-  private async damageError(step: CleanerStep, message: string): Promise<Error> {
-    const { log } = this;
-    const path = 'source' in step ? step.source.path : undefined;
-    const segment = log.segments.all.find(each => each.log.path === path);
-    const isSound = segment !== undefined && (await log.damage.check(segment, 'cleaner'))?.length === 0;
-    if (!isSound) return new CleaningAbortedError(message);
-    // The step may have had one wrong read.
-    if (failedSegments.has(segment)) return new UncleanableLogError(message);
-    failedSegments.add(segment);
-    return new CleaningAbortedError(message);
-  }
-
   /** With a wrong index, aborted records would replace committed ones. A marker may lie in any later segment. */
   private async auditTransactions(): Promise<void> {
     const { log } = this;
     const { environment, throttle } = this.tools;
     const dirty = log.segments.overlapping(this.range.firstDirtyOffset, log.logEndOffset);
     const audit = new TransactionAudit(environment, log);
-    const pace = async (bytes: number): Promise<boolean> => {
+    const pace = async (bytes: number): Promise<void> => {
       await throttle.pass(bytes, environment.runtime.clock.monotonicMs());
-      return this.tools.isWanted(log);
+      this.check();
     };
     for (const segment of dirty.slice(0, dirty.findLastIndex(({ indexes }) => indexes.needsAudit) + 1)) {
-      const damage = await log.damage.check(segment, 'cleaner', pace, audit);
+      const isRead = await audit.read(segment, 'cleaner', pace);
       this.check();
-      if (damage === undefined) throw new CleaningAbortedError('a segment could not be checked');
+      if (!isRead) throw new CleaningAbortedError('a segment could not be checked');
       if (audit.hasLeftWrongIndex) throw new CleaningAbortedError('a transaction index is wrong');
     }
   }

@@ -6,7 +6,7 @@ import type { LogEnvironment } from '../log-environment.ts';
 import type { Damage } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
 import type { DamagedLog } from './damaged-log.ts';
-import { FileWindow, WINDOW_BYTES } from './file-window.ts';
+import { FileWindow, WINDOW_BYTES } from '../segment/file-window.ts';
 
 /** A free path for bytes from `offset` on. Apache Kafka ignores such files, and no broker removes them. */
 export function setAsidePath(disk: Disk, directory: string, offset: Offset): string {
@@ -66,11 +66,11 @@ export function* setAsideRange(
   if (from >= end) return undefined;
   const path = setAsidePath(disk, directory, range.firstOffset);
   const zeros = Buffer.alloc(Math.min(WINDOW_BYTES, end - from));
-  const window = new FileWindow(segment.log.pin());
+  const window = new FileWindow(segment.log.pin(), { to: end, passesBadBlocks: true });
   let copy: ReturnType<Disk['openSync']> | undefined;
   try {
     for (let at = from; at < end; at += WINDOW_BYTES) {
-      const bytes = yield* window.bytes(at, Math.min(WINDOW_BYTES, end - at), at);
+      const bytes = yield* window.bytes(at, WINDOW_BYTES);
       if (bytes === undefined || (copy === undefined && bytes.equals(zeros.subarray(0, bytes.length))))
         continue;
       copy ??= disk.openSync(path, 'write');

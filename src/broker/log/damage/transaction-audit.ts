@@ -1,22 +1,45 @@
 import { type HealingAct, logHealing } from '../../../common/base/healing.ts';
 import { add64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
+import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { unlessFull } from '../disk/log-dir-space.ts';
 import type { LogEnvironment } from '../log-environment.ts';
-import type { LogSegment } from '../segment/log-segment.ts';
+import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
+import type { ReadEnd } from '../segment/batch-reader.ts';
+import type { DamageFinder } from '../segment/damaged-range.ts';
+import type { Damage, LogSegment } from '../segment/log-segment.ts';
+import type { LogSegments } from '../segment/log-segments.ts';
 import { runInTurns } from '../segment/read-steps.ts';
 import type { TransactionIndex } from '../segment/transaction-index.ts';
-import type { DamagedLog } from './damaged-log.ts';
+import type { TopicPartition } from '../topic-partition.ts';
 import { type Abort, IndexComparison } from './index-comparison.ts';
-import type { TransactionStep } from './transaction-steps.ts';
+import { noteSteps, type TransactionStep } from './transaction-steps.ts';
 
 /** Beyond this many producers the audit forgets their last markers, as it does at its start. */
 const MARKERS_MAX = 100_000;
+const SLICE_BYTES = 1024 * 1024;
+
+export interface AuditedLog {
+  readonly topicPartition: TopicPartition;
+  readonly segments: LogSegments;
+  readonly producerState: ProducerStateManager;
+  readonly cleanerCheckpoint: Offset | undefined;
+  readonly logStartOffset: Offset;
+  readonly stagedEndOffset: Offset;
+  readonly life: number;
+  readonly isOffline: boolean;
+  readonly damage: {
+    readonly all: readonly Damage[];
+    doubtsEpochOf(batch: RecordBatch, segment: LogSegment): boolean;
+    suspect(segment: LogSegment, position: number, foundBy: DamageFinder): void;
+  };
+  storageError(error: unknown): unknown;
+}
 
 /** The segments whose wrong index was logged, and left as it is. */
 const reported = new WeakSet<LogSegment>();
 
 /**
- * Compares the transaction indexes of a log with its batches, as a check reads one segment after the other.
+ * Compares the transaction indexes of a log with its batches, one segment after the other.
  *
  * Retention and compaction remove batches that a sound entry still names. So an entry is changed only if it gives a
  * wrong answer for batches that were seen. A gap may hide a marker, so open transactions are forgotten there: no entry
@@ -26,7 +49,7 @@ export class TransactionAudit {
   /** A wrong index was left as it is, because repairs are switched off. */
   hasLeftWrongIndex = false;
   private readonly environment: LogEnvironment;
-  private readonly log: DamagedLog;
+  private readonly log: AuditedLog;
   /** The first offsets of the open transactions, oldest first. */
   private readonly open = new Map<ProducerId, Offset>();
   private readonly lastMarkers = new Map<ProducerId, Offset>();
@@ -36,11 +59,64 @@ export class TransactionAudit {
   private comparison: IndexComparison | undefined;
   private hasGaps = false;
 
-  constructor(environment: LogEnvironment, log: DamagedLog) {
+  constructor(environment: LogEnvironment, log: AuditedLog) {
     this.environment = environment;
     this.log = log;
   }
 
+  /**
+   * Reads and audits `segment`. Resolves with `false` if it has changed meanwhile, or has a bad batch. Rejects with
+   * KAFKA_STORAGE_ERROR, or with the error of `pace`, which gets the size of each slice.
+   */
+  async read(
+    segment: LogSegment,
+    foundBy: DamageFinder,
+    pace?: (bytes: number) => Promise<void>,
+  ): Promise<boolean> {
+    const { log } = this;
+    const { life } = log;
+    const { writtenBytes: to, truncations } = segment;
+    const isOutdated = (): boolean =>
+      life < 0 ||
+      log.life !== life ||
+      log.isOffline ||
+      segment.truncations !== truncations ||
+      log.segments.floor(segment.baseOffset) !== segment;
+    const steps: TransactionStep[] = [];
+    const take = (batch: RecordBatch, _: number, expected: Offset): boolean => {
+      noteSteps(steps, batch, expected);
+      return !log.damage.doubtsEpochOf(batch, segment);
+    };
+    const read = {
+      to,
+      endOffset: log.segments.endOf(segment, log.stagedEndOffset),
+      passesBadBlocks: true,
+      take,
+    };
+    let from: ReadEnd = { position: 0, offset: segment.baseOffset };
+    try {
+      await this.begin(segment);
+      while (from.position < to && !isOutdated()) {
+        const start = from.position;
+        const until = Math.min(to, start + SLICE_BYTES);
+        from = await runInTurns(segment.readSteps({ ...read, from, until }), 0);
+        if (isOutdated()) return false;
+        if (from.position < until) {
+          log.damage.suspect(segment, from.position, foundBy);
+          return false;
+        }
+        await this.take(steps.splice(0));
+        await pace?.(from.position - start);
+        await this.environment.runtime.turns.background.pause();
+      }
+      await this.finish(segment, from.offset, isOutdated);
+    } catch (error) {
+      if (!isOutdated()) throw log.storageError(error);
+    }
+    return !isOutdated();
+  }
+
+  /** A caller that reads the segment itself calls this, then {@link take} and {@link finish}. */
   async begin(segment: LogSegment): Promise<void> {
     const { previous, log } = this;
     const follows =

@@ -1,8 +1,7 @@
 import { add64, diff64, max64, min64, type Offset, type Timestamp } from '../../../common/base/int64.ts';
-import { OffsetOrder } from '../../../common/record/offset-order.ts';
 import { TimestampType } from '../../../common/record/record.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import { maxTimestampOf, type OffsetLookupLog } from '../read/log-offset-lookup.ts';
+import { lookUpFrom, maxTimestampOf, type OffsetLookupLog } from '../read/log-offset-lookup.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
 import { SegmentGoneError } from '../segment/segment-indexes.ts';
@@ -88,7 +87,7 @@ function* skipUnstamped(log: SearchedLog, segment: LogSegment, from: Offset, to:
   return low;
 }
 
-/** Passes the sound batches with offsets in [`from`, `to`) to `visit`, until it returns `false`. Returns whether all were sound. */
+/** Passes the verified batches in [`from`, `to`) to `visit`, until it returns `false`. Returns `false` for new damage. */
 function* scan(
   log: SearchedLog,
   segment: LogSegment,
@@ -98,19 +97,16 @@ function* scan(
 ): ReadSteps<boolean> {
   if (from >= to) return true;
   if (segment.deleted) throw new SegmentGoneError();
-  const start = yield* segment.indexes.floorSteps(from);
-  const order = new OffsetOrder(segment.baseOffset);
-  const end = log.segments.endOf(segment, log.logEndOffset);
-  let badPosition: number | undefined;
-  const scanned = yield* segment.scanSteps(start, segment.writtenBytes, (batch, at, successor) => {
-    const isInOrder = order.accept(batch, successor ?? end);
-    if (isInOrder && batch.lastOffset < from) return true;
-    if (isInOrder && batch.baseOffset >= to) return false;
-    if (isInOrder && batch.isValid()) return visit(batch);
-    badPosition ??= at;
-    return true;
+  let isSound = true;
+  yield* segment.readSteps({
+    ...lookUpFrom(log, segment, yield* segment.indexes.floorSteps(from)),
+    take: batch => batch.lastOffset < from || (batch.baseOffset < to && visit(batch)),
+    passes(range) {
+      if (segment.damage.some(each => each === range)) return true;
+      log.damage.suspect(segment, range.position, 'lookup');
+      isSound &&= range.endOffset <= from || range.firstOffset >= to;
+      return true;
+    },
   });
-  if (scanned.outcome === 'malformed' || scanned.outcome === 'incomplete') badPosition ??= scanned.position;
-  if (badPosition !== undefined) log.damage.suspect(segment, badPosition, 'lookup');
-  return badPosition === undefined;
+  return isSound;
 }

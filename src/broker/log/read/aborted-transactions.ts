@@ -6,6 +6,7 @@ import { unlessFull } from '../disk/log-dir-space.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { replaySteps, updateProducerState } from '../log-replay.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
+import { isSameRange } from '../segment/damaged-range.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
 import { type ReadSteps, runInTurns, runNow } from '../segment/read-steps.ts';
@@ -109,6 +110,8 @@ async function rebuild(
   const { baseOffset, stagedBytes, indexes } = segment;
   const { transactions } = indexes;
   const { version, entries } = transactions;
+  const endOffset = log.segments.endOf(segment, log.stagedEndOffset);
+  let isUndecided = false;
   const scratch = { indexes: indexes.scratch() };
   const replayed = [...log.segments.overlapping(0, baseOffset), segment];
   const hasChanged = changeOf(log, replayed);
@@ -116,12 +119,25 @@ async function rebuild(
     const state = yield* log.producerState.scratchSteps(log.logStartOffset, baseOffset);
     while (replayed.length > 1 && replayed[1]!.baseOffset <= state.mapEndOffset) replayed.shift();
     yield* replaySteps(state, log.segments, baseOffset);
-    const { outcome, position } = yield* segment.scanSteps(0, stagedBytes, batch => {
-      updateProducerState(state, batch, scratch);
-      return log.life >= 0;
+    const { fault, position } = yield* segment.readSteps({
+      to: stagedBytes,
+      endOffset,
+      take(batch) {
+        updateProducerState(state, batch, scratch);
+        return log.life >= 0;
+      },
+      passes(range) {
+        if (!segment.damage.some(each => isSameRange(each, range))) return false;
+        if (range.firstOffset === range.endOffset) return true;
+        // The range may have held a part of a transaction, so its repair must replay the log.
+        segment.noteUndecided(state.firstUndecidedOffset);
+        isUndecided ||= state.firstUndecidedOffset !== undefined;
+        log.damage.suspect(segment, range.position, 'start');
+        return true;
+      },
     });
-    if (outcome === 'end' || hasChanged()) return;
-    // The index would lack all later entries. Once the damage is confirmed, the scan passes over it.
+    if (fault === undefined || hasChanged()) return;
+    // The index would lack all later entries. Once the damage is confirmed, the read passes over it.
     log.damage.suspect(segment, position, 'read');
     throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${segment.log.path} is being checked for damage`);
   }
@@ -135,5 +151,9 @@ async function rebuild(
   if (hasChanged() || transactions.version !== version) return;
   const rebuilt = scratch.indexes.transactions;
   runNow(transactions.visit(entries, transactions.entries, txn => rebuilt.append(txn)));
+  log.damage.suspectReplayed();
   unlessFull(() => transactions.replace(rebuilt));
+  // The waiting reads were planned before the transaction was known to be undecided.
+  if (isUndecided)
+    throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `damage in ${segment.log.path} may hide a marker`);
 }

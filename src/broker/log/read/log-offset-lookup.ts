@@ -1,9 +1,9 @@
-import { max64, type Offset, sub64, type Timestamp } from '../../../common/base/int64.ts';
+import { INT64_MAX, max64, min64, type Offset, sub64, type Timestamp } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { OffsetOrder } from '../../../common/record/offset-order.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { LogDamage } from '../damage/log-damage.ts';
 import type { LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
+import type { BatchRead } from '../segment/batch-reader.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
@@ -110,39 +110,34 @@ function* searchSegment(
 ): ReadSteps<TimestampAndOffset | undefined> {
   // All records before that batch have lower timestamps than `target`.
   const indexed = yield* segment.indexes.timeUntil(target);
-  const from = max64(indexed.offset, startOffset);
+  // A rebuilt index can have the corrupt offset of the segment's last batch.
+  const lastOffset = sub64(log.segments.endOf(segment, log.logEndOffset), 1);
+  const from = max64(min64(indexed.offset, lastOffset), startOffset);
   const floor = from === indexed.offset ? indexed.position : yield* segment.indexes.floorSteps(from);
   let found: TimestampAndOffset | undefined;
-  const order = new OffsetOrder(segment.baseOffset);
-  const end = log.segments.endOf(segment, log.logEndOffset);
-  const damaged = (position: number, reason: string): KafkaError => {
-    log.damage.suspect(segment, position, 'lookup');
-    return new KafkaError(
-      Errors.CORRUPT_MESSAGE,
-      `${segment.log.path} is damaged at position ${position}: ${reason}`,
-    );
-  };
-  const passed = segment.damage.findLast(({ endOffset }) => endOffset <= from);
-  const start = Math.max(floor, passed?.endPosition ?? 0);
-  const ahead = segment.damage.find(({ firstOffset, endOffset }) => endOffset > max64(from, firstOffset));
-  const { outcome, position } = yield* segment.scanSteps(
-    start,
-    ahead?.position ?? segment.writtenBytes,
-    (batch, position, successor) => {
-      const isSound = order.accept(batch, successor ?? end);
-      if (isSound && batch.lastOffset < from && (successor ?? end) <= from) return true;
-      if (!batch.isValid())
-        throw damaged(position, `the batch at offset ${batch.baseOffset} has a wrong checksum`);
-      if (batch.maxTimestamp < target) return true;
-      if (!isSound) throw damaged(position, `offset ${batch.baseOffset} is out of order`);
-      found = firstRecord(batch, target, startOffset);
+  const { fault, position } = yield* segment.readSteps({
+    ...lookUpFrom(log, segment, floor),
+    take(batch) {
+      if (batch.maxTimestamp >= target && batch.lastOffset >= startOffset)
+        found = firstRecord(batch, target, startOffset);
       return found === undefined;
     },
-  );
-  if (found !== undefined) return found;
-  if (ahead !== undefined) throw damaged(ahead.position, ahead.evidence);
-  if (outcome !== 'end' && order.expected < end) throw damaged(position, 'the bytes are no whole batch');
-  return undefined;
+    passes: ({ firstOffset, endOffset }) => endOffset <= max64(from, firstOffset),
+  });
+  if (fault === undefined) return found;
+  log.damage.suspect(segment, position, 'lookup');
+  const message = `${segment.log.path} is damaged at position ${position}: ${fault.evidence}`;
+  throw new KafkaError(Errors.CORRUPT_MESSAGE, message);
+}
+
+/** The bounds of a read from an index entry on. Written batches may lie beyond the log end offset. */
+export function lookUpFrom(
+  log: Pick<OffsetLookupLog, 'segments' | 'logEndOffset'>,
+  segment: LogSegment,
+  position: number,
+): Partial<BatchRead> {
+  const endOffset = log.segments.endOf(segment, log.logEndOffset);
+  return { from: { position, offset: segment.baseOffset }, endOffset, limit: INT64_MAX };
 }
 
 /** The first record of `batch` at or above `startOffset` whose timestamp is >= `target`. */

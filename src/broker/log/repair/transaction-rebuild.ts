@@ -1,11 +1,10 @@
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { updateProducerState } from '../log-replay.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
-import { DiskBytes } from '../segment/disk-bytes.ts';
+import { readBatches } from '../segment/batch-reader.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { checkedSteps, type ReadSteps, runInTurns, runNow } from '../segment/read-steps.ts';
 import { walkSegment } from '../segment-walk.ts';
@@ -90,16 +89,11 @@ export class TransactionRebuild {
     await runInTurns(segment.indexes.prepareSteps(), 0);
   }
 
-  private async replayPatch({ borders }: Patch): Promise<void> {
-    for (const [slot, end] of borders.slice(1).entries()) {
-      const bytes = Buffer.alloc(end - borders[slot]!);
-      await DiskBytes.readUpToAsync(this.file, bytes, bytes.length, borders[slot]!);
-      this.check();
-      for (const batch of storedBatchesOf(bytes)) {
-        if (!batch.isValid()) throw new RepairRefusedError(`${this.file.path} is corrupt: replace the disk`);
-        this.take(batch);
-      }
-    }
+  private async replayPatch({ borders, damage, endOffset }: Patch): Promise<void> {
+    const from = { position: borders[0]!, offset: damage.firstOffset };
+    const steps = readBatches(this.file, { from, to: borders.at(-1)!, endOffset, take: this.take });
+    const { fault } = await runInTurns(checkedSteps(steps, this.check), 0);
+    if (fault !== undefined) throw new RepairRefusedError(`${this.file.path} is corrupt: replace the disk`);
   }
 
   private async replayUpTo(segment: LogSegment, end: number): Promise<void> {

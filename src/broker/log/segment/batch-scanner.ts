@@ -1,6 +1,5 @@
-import { readInt8, readInt32BE } from '../../../common/base/bytes/big-endian.ts';
+import { readInt32BE } from '../../../common/base/bytes/big-endian.ts';
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
-import { type MemoryReference, memoryPool } from '../../../common/base/bytes/counted-memory.ts';
 import { type Offset, readInt64 } from '../../../common/base/int64.ts';
 import {
   BATCH_LENGTH_POSITION,
@@ -13,12 +12,18 @@ import {
 } from '../../../common/record/record-batch.ts';
 import { isLegacyMagic, storedBatchAt } from '../../../common/record/stored-batch.ts';
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
-import { type ReadSteps, runNow } from './read-steps.ts';
+import type { Fault } from './damaged-range.ts';
+import { FileWindow } from './file-window.ts';
+import type { ReadSteps } from './read-steps.ts';
 
-const EMPTY = Buffer.alloc(0);
-const FIRST_CHUNK_BYTES = 16 * 1024;
-/** The size of a read. Processing its batches blocks the event loop for about a millisecond. */
-const CHUNK_BYTES = 256 * 1024;
+/** The smallest message of the format v0. */
+export const LEGACY_BYTES_MIN = 26;
+
+const UNREADABLE: Fault = { kind: 'unreadable', evidence: 'the disk returns EIO for these bytes' };
+const MISSING: Fault = { kind: 'missing', evidence: 'the file is shorter than it was' };
+const MALFORMED: Fault = { kind: 'framing', evidence: 'the length or the magic of a batch is wrong' };
+/** A batch extends past the end of the range. */
+const INCOMPLETE: Fault = { ...MALFORMED };
 
 /**
  * How a scan ended. `end`: at the end of the range; `stopped`: the visitor returned `false`; `incomplete`: the last
@@ -36,114 +41,87 @@ export interface ScanResult {
 export type BatchVisitor = (batch: RecordBatch, position: number, successor: Offset | undefined) => boolean;
 
 /**
- * Reads the batches of a file between two positions in bytes, and passes each to `visit` until it returns `false`.
- * Checks only the framing. The buffer is used again, so the visitor must copy what it keeps. Reads `chunkBytes` at a
- * time, more for a larger batch.
+ * Passes the batches between two positions to `visit` until it returns `false`. Checks only the framing, for callers
+ * that need the headers of corrupt batches too. All others use `readBatches`. The visitor must copy what it keeps.
  */
-export function scanBatches(
-  file: DiskFile,
-  from: number,
-  to: number,
-  visit: BatchVisitor,
-  chunkBytes = CHUNK_BYTES,
-): ScanResult {
-  return runNow(scanSteps(file, from, to, visit, chunkBytes));
-}
-
-/** As {@link scanBatches}, with a pause at each read. */
 export function* scanSteps(
   file: DiskFile,
   from: number,
   to: number,
   visit: BatchVisitor,
-  chunkBytes = CHUNK_BYTES,
 ): ReadSteps<ScanResult> {
-  const chunk = new Chunk(file, to, chunkBytes);
+  const window = new FileWindow(file, { to });
   let position = from;
   try {
     while (position < to) {
-      if (
-        position + HEADER_SIZE_UP_TO_MAGIC > chunk.end &&
-        !(yield* chunk.read(position, HEADER_SIZE_UP_TO_MAGIC))
-      )
-        return { outcome: 'incomplete', position };
-      const at = position - chunk.start;
-      const length = readInt32BE(chunk.bytes, at + BATCH_LENGTH_POSITION);
-      const magic = readInt8(chunk.bytes, at + MAGIC_POSITION);
-      const size = length + LOG_OVERHEAD;
-      const isLegacy = isLegacyMagic(magic);
-      if (isLegacy ? size < HEADER_SIZE_UP_TO_MAGIC : magic !== MAGIC_V2 || size < RECORD_BATCH_OVERHEAD)
-        return { outcome: 'malformed', position };
-      if (size > to - position) return { outcome: 'incomplete', position };
-      const withSuccessor = Math.min(size + LOG_OVERHEAD, to - position);
-      if (position + withSuccessor > chunk.end) yield* chunk.read(position, withSuccessor);
-      if (position + size > chunk.end) return { outcome: 'incomplete', position };
-      const start = position - chunk.start;
-      const batch = isLegacy ? legacyBatchAt(chunk.bytes, start) : new RecordBatch(chunk.bytes, start);
-      if (batch === undefined) return { outcome: 'malformed', position };
-      const successor =
-        position + size + LOG_OVERHEAD <= chunk.end ? readInt64(chunk.bytes, start + size) : undefined;
-      if (!visit(batch, position, successor)) return { outcome: 'stopped', position };
-      position += size;
+      const batch = loadedBatch(window, position) ?? (yield* framedBatch(window, position));
+      if (!(batch instanceof RecordBatch))
+        return { outcome: batch === MALFORMED ? 'malformed' : 'incomplete', position };
+      if (!visit(batch, position, successorOf(batch))) return { outcome: 'stopped', position };
+      position += batch.sizeInBytes;
     }
     return { outcome: 'end', position };
   } finally {
-    chunk.release();
+    window.release();
   }
 }
 
-/** The bytes [`start`, `end`) of a file. Its reads grow, since most scans end after a few batches. */
-class Chunk {
-  bytes: Buffer = EMPTY;
-  start = 0;
-  end = 0;
-  private readonly file: DiskFile;
-  private readonly to: number;
-  private readonly maxBytes: number;
-  private nextBytes: number;
-  private memory: MemoryReference | undefined;
-
-  constructor(file: DiskFile, to: number, maxBytes: number) {
-    this.file = file;
-    this.to = to;
-    this.maxBytes = maxBytes;
-    this.nextBytes = Math.min(FIRST_CHUNK_BYTES, maxBytes);
-  }
-
-  /** Reads at least `size` bytes at `position`. Returns `false` at the end of the file. */
-  *read(position: number, size: number): ReadSteps<boolean> {
-    const length = Math.min(Math.max(size, this.nextBytes), this.to - position);
-    if (length < size) return false;
-    const { bytes, memory } = this;
-    if (bytes.length < length) {
-      this.memory = memoryPool.take(length);
-      this.bytes = this.memory.bytes;
-    }
-    // The start of the batch has been read already.
-    const kept =
-      position < this.end ? bytes.copy(this.bytes, 0, position - this.start, this.end - this.start) : 0;
-    if (memory !== this.memory) memory?.release();
-    this.nextBytes = Math.min(this.nextBytes * 4, this.maxBytes);
-    this.start = position;
-    this.end = position + kept;
-    const target = kept === 0 ? this.bytes : this.bytes.subarray(kept);
-    this.end += yield { file: this.file, target, length: length - kept, position: this.end };
-    return position + size <= this.end;
-  }
-
-  release(): void {
-    this.memory?.release();
-  }
-}
-
-/** Returns `undefined` if the bytes are not a message of the format v0 or v1. */
-function legacyBatchAt(chunk: Buffer, position: number): RecordBatch | undefined {
+/**
+ * The batch at `position` if its framing is right. Its buffer also has the next header, if that is readable. A batch
+ * above `trustedBytes` is read only if a header follows it.
+ */
+export function* framedBatch(
+  window: FileWindow,
+  position: number,
+  trustedBytes = Infinity,
+): ReadSteps<RecordBatch | Fault> {
+  const left = window.to - position;
+  const header = yield* window.bytes(position, HEADER_SIZE_UP_TO_MAGIC);
+  if (header === undefined) return UNREADABLE;
+  if (header.length < HEADER_SIZE_UP_TO_MAGIC) return header.length < left ? MISSING : INCOMPLETE;
+  const size = sizeAt(header, 0, Infinity);
+  if (size === undefined) return MALFORMED;
+  if (size > left) return INCOMPLETE;
+  if (size > trustedBytes && !(yield* mayBeginBatch(window, position + size))) return MALFORMED;
+  const bytes =
+    (yield* window.bytes(position, size + RECORD_BATCH_OVERHEAD)) ?? (yield* window.bytes(position, size));
+  if (bytes === undefined) return UNREADABLE;
   try {
-    return storedBatchAt(chunk, position);
+    return storedBatchAt(bytes, 0) ?? MISSING;
   } catch (error) {
-    if (error instanceof MalformedError) return undefined;
+    if (error instanceof MalformedError) return MALFORMED;
     throw error;
   }
+}
+
+/** The fast path of {@link framedBatch}, for a batch of the format v2 that is in memory. */
+export function loadedBatch(window: FileWindow, position: number): RecordBatch | undefined {
+  const { buffer, start, to } = window;
+  const at = position - start;
+  const size = at >= 0 && buffer[at + MAGIC_POSITION] === MAGIC_V2 && sizeAt(buffer, at, to - position);
+  return size && window.has(position, size + RECORD_BATCH_OVERHEAD) ? new RecordBatch(buffer, at) : undefined;
+}
+
+/** Whether `position` is the end, or has the length and magic of a batch. */
+export function* mayBeginBatch(window: FileWindow, position: number): ReadSteps<boolean> {
+  if (position === window.to) return true;
+  const header = yield* window.bytes(position, HEADER_SIZE_UP_TO_MAGIC);
+  return header === undefined || sizeAt(header, 0, window.to - position) !== undefined;
+}
+
+/** The size of the batch at `at`, if its magic is known and its length fits into `left` bytes. */
+export function sizeAt(bytes: Buffer, at: number, left: number): number | undefined {
+  const magic = bytes[at + MAGIC_POSITION];
+  if (magic !== MAGIC_V2 && !isLegacyMagic(magic)) return undefined;
+  const size = readInt32BE(bytes, at + BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
+  return size >= (magic === MAGIC_V2 ? RECORD_BATCH_OVERHEAD : LEGACY_BYTES_MIN) && size <= left
+    ? size
+    : undefined;
+}
+
+/** The unchecked base offset behind `batch` in its buffer. */
+export function successorOf({ buffer, end }: RecordBatch): Offset | undefined {
+  return end + LOG_OVERHEAD <= buffer.length ? readInt64(buffer, end) : undefined;
 }
 
 /** Whether the header fields of a batch are consistent. A scan checks this without reading the records (S1). */

@@ -29,6 +29,8 @@ export interface DamagedRange {
   readonly evidence: string;
 }
 
+export type Fault = Pick<DamagedRange, 'kind' | 'evidence'>;
+
 /** The range for a closed segment whose batches end at `end`, and have reached `endOffset` before. */
 export function lostEnd(end: { position: number; offset: Offset }, endOffset: Offset): DamagedRange {
   const { position, offset: firstOffset } = end;

@@ -2,6 +2,7 @@ import { invariant } from '../../../common/base/assert.ts';
 import {
   add64,
   diff64,
+  INT64_MAX,
   max64,
   min64,
   type LeaderEpoch,
@@ -12,6 +13,7 @@ import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { OffsetOrder } from '../../../common/record/offset-order.ts';
 import { MAGIC_V2, RECORD_BATCH_OVERHEAD, RecordBatch } from '../../../common/record/record-batch.ts';
 import { storedBatch } from '../../../common/record/stored-batch.ts';
+import { type BatchRead, type ReadEnd, readBatches } from './batch-reader.ts';
 import { type BatchVisitor, isConsistent, type ScanResult, scanSteps } from './batch-scanner.ts';
 import { type DamagedRange, type DamageFinder, isFramed } from './damaged-range.ts';
 import type { DirectoryNames } from '../disk/directory-names.ts';
@@ -58,12 +60,6 @@ export interface Damage extends DamagedRange {
   readonly foundMs: number;
   /** See `LogDamage.unsyncedFrom`. */
   readonly isUnsynced?: boolean | undefined;
-}
-
-/** A border between batches. `offset` is the lowest base offset that the batch at `position` may have. */
-export interface ScanPlace {
-  readonly position: number;
-  readonly offset: Offset;
 }
 
 /** Where a truncation ends a segment. */
@@ -265,13 +261,40 @@ export class LogSegment {
 
   // Reading.
 
-  /** Passes the batches between two positions to `visit` until it returns `false`. */
+  /**
+   * As `readBatches`, by default for the whole segment. Known {@link damage} is reported without being read. The file
+   * stays open until the end, even if the segment is removed.
+   */
+  *readSteps(read: Partial<BatchRead>): ReadSteps<ReadEnd> {
+    const { to = this.writtenBytes, limit = read.endOffset ?? INT64_MAX } = read;
+    let from: ReadEnd = read.from ?? { position: 0, offset: this.baseOffset };
+    // An empty segment may have no file, and must not get one.
+    if (to === 0) return from;
+    const { log } = this;
+    const file = log.pin();
+    try {
+      for (const known of this.damage) {
+        const { position, endPosition, firstOffset } = known;
+        if (endPosition <= from.position && position < from.position) continue;
+        if (position >= to && endPosition > to) break;
+        from = yield* readBatches(file, { ...read, from, to: position, endOffset: firstOffset, limit });
+        if (from.position < position) return from;
+        if (!read.passes?.(known)) return { ...from, fault: known };
+        from = { position: endPosition, offset: known.endOffset };
+      }
+      return yield* readBatches(file, { ...read, from, to });
+    } finally {
+      log.unpin();
+    }
+  }
+
+  /** As {@link scanSteps}, on the event loop. */
   scan(from: number, to: number, visit: BatchVisitor): ScanResult {
     return runNow(this.scanSteps(from, to, visit));
   }
 
   /**
-   * As {@link scan}, with a pause at each read. The file stays open until the end, even if the segment is removed.
+   * Passes unverified batches to `visit` until it returns `false`. The file stays open until the end.
    * It passes over known damage that has no whole batches: a caller that needs all records asks {@link damage}.
    */
   *scanSteps(from: number, to: number, visit: BatchVisitor): ReadSteps<ScanResult> {

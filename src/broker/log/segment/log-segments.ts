@@ -1,11 +1,12 @@
 import type { Offset } from '../../../common/base/int64.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
-import type { LogEnvironment } from '../log-environment.ts';
+import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { LogSegment, NEW_SEGMENT_FILES, type SegmentFiles } from './log-segment.ts';
+import type { SegmentEnvironment } from './segment-indexes.ts';
 
 /** Opens the segment with the existing `files`, or creates a new one. */
 export function openSegment(
-  environment: LogEnvironment,
+  environment: SegmentEnvironment & { readonly runtime: Runtime; readonly damage?: unknown },
   directory: string,
   config: LogConfig,
   baseOffset: Offset,

@@ -169,8 +169,10 @@ export class TransactionIndex extends IndexFile<AbortedTxn> {
    * because later segments cannot have any.
    */
   *collect(fetchOffset: Offset, upperBound: Offset, into: AbortedTxn[]): ReadSteps<boolean> {
-    for (let slot = yield* this.countBelow(fetchOffset); slot < this.entries; ) {
-      const end = yield* this.verify(slot);
+    let slot = yield* this.countUpTo(markerAt, sub64(fetchOffset, 1));
+    // The entry before `slot` has ended the search, so it must be right too.
+    for (let end = slot > 0 ? yield* this.verify(slot - 1) : 0; slot < this.entries; ) {
+      if (slot >= end) end = yield* this.verify(slot);
       for (const page = yield* this.page(slot); slot < Math.min(end, page.end); slot++) {
         const txn = this.entryIn(page, slot);
         if (txn.firstOffset < upperBound) into.push(txn);

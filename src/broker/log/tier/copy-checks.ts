@@ -1,6 +1,5 @@
 import { min64 } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { OffsetOrder } from '../../../common/record/offset-order.ts';
 import type { DamagedLog } from '../damage/damaged-log.ts';
 import type { LogDamage } from '../damage/log-damage.ts';
 import { TransactionAudit } from '../damage/transaction-audit.ts';
@@ -28,9 +27,17 @@ export async function checkBeforeCopy(
 ): Promise<void> {
   const { indexes } = segment;
   refuseDamage(log, segment);
-  const { badPosition, hasAborts } = await scan(log, segment);
+  let hasAborts = false;
+  const steps = segment.readSteps({
+    endOffset: log.segments.endOf(segment, log.stagedEndOffset),
+    take(batch) {
+      hasAborts ||= batch.isControlBatch && outcomeOf(batch) === 'abort';
+      return !log.damage.doubtsEpochOf(batch, segment);
+    },
+  });
+  const { position } = await runInTurns(steps, 0);
   if (isGone()) return;
-  refuseDamage(log, segment, badPosition);
+  refuseDamage(log, segment, position < segment.writtenBytes ? position : undefined);
   // The tier's retention goes by the highest timestamp.
   indexes.proveMaxTimestamp();
   await runInTurns(indexes.prepareSteps(), 0);
@@ -47,23 +54,6 @@ export async function checkBeforeCopy(
       `${indexes.transactions.file.path} is wrong, or cannot be checked while the partition has damage, so its ` +
         'segment is not copied: let another replica lead the partition, or see odradek why healing',
     );
-}
-
-async function scan(
-  { damage, segments }: UploadedLog,
-  segment: LogSegment,
-): Promise<{ readonly badPosition: number | undefined; readonly hasAborts: boolean }> {
-  const nextOffset = segments.higher(segment.baseOffset)!.baseOffset;
-  const order = new OffsetOrder(segment.baseOffset);
-  let hasAborts = false;
-  const steps = segment.scanSteps(0, segment.writtenBytes, (batch, _, successor) => {
-    if (!batch.isValid() || !order.accept(batch, successor ?? nextOffset)) return false;
-    hasAborts ||= batch.isControlBatch && outcomeOf(batch) === 'abort';
-    return !damage.doubtsEpochOf(batch, segment);
-  });
-  const { outcome, position } = await runInTurns(steps, 0);
-  const lacksEnd = order.expected < nextOffset && segment.hasLostEnd;
-  return { badPosition: outcome === 'end' && !lacksEnd ? undefined : position, hasAborts };
 }
 
 /** Only the batches from an entry's first offset on can show that this offset is too low. */
@@ -84,9 +74,9 @@ async function auditIndex(environment: LogEnvironment, log: UploadedLog, segment
   if (audited[0] !== segments.first) await snapshotAt(log, audited[0]!.baseOffset);
   const audit = new TransactionAudit(environment, log);
   for (const each of audited) {
-    const found = await damage.check(each, 'upload', undefined, audit);
+    const isRead = await audit.read(each, 'upload');
     if (each.deleted) throw logChangedError();
-    if (found === undefined) return;
+    if (!isRead) return;
   }
 }
 

@@ -1,7 +1,7 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import type { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
-import { add64, type Offset, readInt64 } from '../../../common/base/int64.ts';
-import { isConsistent } from '../../log/segment/batch-scanner.ts';
+import { add64, type Offset } from '../../../common/base/int64.ts';
+import { isConsistent, successorOf } from '../../log/segment/batch-scanner.ts';
 import { OffsetOrder } from '../../../common/record/offset-order.ts';
 import {
   BATCH_LENGTH_POSITION,
@@ -124,8 +124,7 @@ export class SegmentCursor {
       if (!batch.isValid()) throw new MalformedError('the checksum of a batch is wrong');
       // The checksum covers neither the base offset nor the leader epoch.
       const { baseOffset, partitionLeaderEpoch: epoch } = batch;
-      const successor = batch.end + LOG_OVERHEAD <= bytes.length ? readInt64(bytes, batch.end) : undefined;
-      if (!isConsistent(batch) || !order.accept(batch, successor))
+      if (!isConsistent(batch) || !order.accept(batch, successorOf(batch)))
         throw new MalformedError(`a batch has the offset ${baseOffset}, which is out of order`);
       // A batch with a lower epoch is served: a log that has lost its file of epochs can have one.
       if (epoch < -1 || epoch > (epochAt(epochs, baseOffset) ?? epoch))

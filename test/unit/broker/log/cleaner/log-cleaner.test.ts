@@ -364,7 +364,9 @@ describe('LogCleaner', () => {
     opened.runtime.disk.damage(segment, last + 7, Buffer.of(content[last + 7]! + 1));
     await clean(opened);
     expect(opened.log.cleanerCheckpoint).toBe(0);
-    expect(JSON.stringify(logger.entries)).toMatch(/orders-0.*is damaged at .*out of order/);
+    expect(JSON.stringify(logger.entries)).toMatch(
+      /orders-0.*is damaged at .*contradicts the batches around it/,
+    );
   });
 
   it.each(['ENOSPC', 'EMFILE'])('tries again when it lacked room or descriptors (%s)', async code => {

@@ -63,6 +63,23 @@ describe.each([
   });
 });
 
+test('a lost transaction index is not rebuilt from a corrupt marker', async () => {
+  const [before, other] = await Promise.all([filled(), filled()]);
+  const own = await before.restart(
+    'stop',
+    () => before.runtime.disk.removeFileSync(before.filesLike(/txnindex$/)[0]!),
+    CONFIG,
+  );
+  // The abort now reads as a commit.
+  own.flip(5, 69, 0x01);
+  for (const code of [Errors.KAFKA_STORAGE_ERROR, Errors.KAFKA_STORAGE_ERROR, Errors.CORRUPT_MESSAGE]) {
+    await expect(committedFrom(own, 4)).rejects.toMatchObject({ code });
+    await own.pass(2_000);
+  }
+  await own.repairFrom(other.source);
+  expect(await readCommitted(own.log)).toEqual(await readCommitted(other.log));
+});
+
 test('a marker with a damaged length stays undecided when a clean start finds it again', async () => {
   const [before, other] = await Promise.all([filled(), filled()]);
   before.flip(5, 9, 0x03);
