@@ -71,8 +71,8 @@ export const SICKNESSES = {
   },
   /** The broker is healthy, and reports that its disks stall. One such report arrives again after the cure. */
   falseAlarm(world, node, ms) {
-    const parts = Reflect.get(Reflect.get(node.server!, 'brokerServer'), 'parts');
-    const monitor: HealthMonitor = parts.health;
+    const { parts, features } = Reflect.get(node.server!, 'brokerServer');
+    const monitor: HealthMonitor = features.healing.monitor;
     const { brokerEpoch } = parts.lifecycle;
     const truthful = monitor.report;
     const logManager = node.server!.services!.logManager;

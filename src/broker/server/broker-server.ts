@@ -1,39 +1,20 @@
 import type { CauseJournal } from '../../common/base/cause-journal.ts';
 import { type BrokerEpoch, min64 } from '../../common/base/int64.ts';
 import { LimitedLogger, type Logger } from '../../common/base/logger.ts';
-import type { NetworkClient } from '../../common/client/connection/network-client.ts';
-import { interBrokerClient } from '../../common/client/connection/inter-broker-client.ts';
 import { prepareCodecs } from '../../common/compression/codecs.ts';
-import { DynamicBrokerConfig } from '../../common/config/dynamic/dynamic-broker-config.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
-import { type TierConfig, tierConfigOf } from '../../common/config/tier/tier-config.ts';
-import { currentConsumerGroupConfig } from '../coordinator/group/consumer/consumer-group-config.ts';
-import { groupCoordinatorConfigOf } from '../coordinator/group/common/group-coordinator-config.ts';
-import { currentShareGroupConfig } from '../coordinator/group/share/share-group-config.ts';
-import { currentStreamsGroupConfig } from '../coordinator/group/streams/streams-group-config.ts';
-import { GroupCoordinator } from '../coordinator/group-coordinator.ts';
-import { shareCoordinatorConfigOf } from '../coordinator/share-state/share-coordinator-config.ts';
-import { ShareCoordinator } from '../coordinator/share-coordinator.ts';
-import { ProducerIdManager } from '../coordinator/transaction/producer-id-manager.ts';
-import { transactionCoordinatorConfigOf } from '../coordinator/transaction/transaction-coordinator-config.ts';
-import { TransactionCoordinator } from '../coordinator/transaction-coordinator.ts';
 import { cleanerConfigOf } from '../log/cleaner/cleaner-config.ts';
 import { BatchOffloader } from '../log/append/batch-offloader.ts';
 import { LogManager } from '../log/directories/log-manager.ts';
-import { FeatureName } from '../metadata/features.ts';
 import { MetadataImage } from '../metadata/image/metadata-image.ts';
 import { isRetentionPaused } from '../metadata/retention-pause.ts';
-import { InternalTopic } from '../metadata/topic-name.ts';
 import { ApiKeys } from '../../common/protocol/api-keys.ts';
 import {
   AlterPartitionRequest,
   AlterPartitionResponse,
 } from '../../common/protocol/messages/56-alter-partition.ts';
 import { RemoteLeaderEndPoint } from '../replication/follower/leader-end-point.ts';
-import { HealthMonitor } from '../replication/health/health-monitor.ts';
-import { logEndsOf } from '../replication/health/log-ends.ts';
 import { ReplicaManager } from '../replication/replica-manager.ts';
-import { brokerEndPoint } from '../replication/replication-options.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
 import { checkAdvertisedListeners } from './broker/advertised-listener-check.ts';
 import { AssignmentsManager } from './broker/assignments-manager.ts';
@@ -43,16 +24,13 @@ import { applyDynamicConfig } from './apply-dynamic-config.ts';
 import { BrokerMetadataPublisher } from './broker/broker-metadata-publisher.ts';
 import type { BrokerServices } from './broker-services.ts';
 import type { BrokerToControllerChannel } from './broker/broker-to-controller-channel.ts';
-import { allocateProducerIds, createTopicsOnDemand } from './controller-requests.ts';
+import { createTopicsOnDemand } from './controller-requests.ts';
 import type { ControllerServer } from './controller-server.ts';
 import { BrokerMetrics } from './metrics/broker-metrics.ts';
 import type { NodeMetrics } from './metrics/node-metrics.ts';
 import type { RequestMetrics } from './metrics/request-metrics.ts';
-import { CutOffBroker } from './broker/cut-off-broker.ts';
 import { logDescriptorsMax, openLogFilesMax } from './network/descriptor-limit.ts';
 import { clientFields, noteChanges } from './broker/administrative-causes.ts';
-import { fixedPartitionCount } from './broker/fixed-partition-count.ts';
-import { EndOffsetReader } from './broker/end-offset-reader.ts';
 import { ForwardingManager } from './broker/forwarding-manager.ts';
 import { AdvertisedApis, HandlerTable } from './network/handler-table.ts';
 import { brokerHandlers, ownHandlers } from './handlers/index.ts';
@@ -61,27 +39,29 @@ import { BootstrapListeners } from './network/bootstrap-listeners.ts';
 import { connectionRateLimits, listenerLimits } from './network/listener-limits.ts';
 import { supportedFeatures } from './quorum/node-endpoints.ts';
 import { BrokerListeners } from './broker/broker-listeners.ts';
-import { BrokerRepairer } from './broker/broker-repairer.ts';
 import { BrokerConfigCheck } from './broker/broker-config-check.ts';
-import { declareDamagedUnfit, scrubConfigOf } from './broker/damaged-replicas.ts';
-import { LeaderChannel, type OpenLeaderChannel } from './broker/leader-channel.ts';
-import { LeadershipConfirmer } from './broker/leadership-confirmer.ts';
-import { probeBroker } from './broker/probe-broker.ts';
-import { ReplicaPartitionWriter } from './broker/partition-writer.ts';
 import { type RequestInterceptor, RequestRouter } from './network/request-router.ts';
-import { RecordChecks } from './record-checks/record-checks.ts';
 import { RequestFence } from './request-fence.ts';
 import type { RuntimeLoggerManager } from './runtime-logger-manager.ts';
 import { QuotaManagers } from './quotas/quota-managers.ts';
-import { ShareStateChannel } from './share-channels/share-state-channel.ts';
-import { createSharePartitions } from './share-channels/share-partitions.ts';
 import type { NodeIdentity } from './node-identity.ts';
 import type { SharedServer } from './shared-server.ts';
 import { SocketServer } from './network/socket-server.ts';
 import type { TlsStores } from './network/tls-stores.ts';
 import { ClientTelemetry } from './telemetry/client-telemetry.ts';
-import type { RunningTier } from './tier/broker-tier.ts';
 import { TransactionChannels } from './transactions/transaction-channels.ts';
+import type { BrokerFeature } from './features/broker-feature.ts';
+import {
+  type BrokerContext,
+  createBrokerContext,
+  FETCH_FRAME_MAX_BYTES,
+  type LoadedBroker,
+} from './broker-context.ts';
+import { HealingFeature } from './features/healing-feature.ts';
+import { recordChecksFeature } from './features/record-checks-feature.ts';
+import { ShareDeliveryFeature } from './features/share-delivery-feature.ts';
+import { TierFeature } from './features/tier-feature.ts';
+import { createCoordinators } from './broker-coordinators.ts';
 
 /** The time that requests in progress have to complete when the broker stops. */
 const STOP_GRACE_MS = 2_000;
@@ -96,13 +76,6 @@ const CONTROLLED_SHUTDOWN_SILENCE_MS = 5_000;
 const CONTROLLED_SHUTDOWN_HOPELESS_MS = 1_500;
 const ALTER_PARTITION_TIMEOUT_MS = 60_000;
 const LOG_PERIOD_MS = 10_000;
-/**
- * Accept answers to Fetch of any size, because a leader returns the first batch whole even if it is larger than
- * requested.
- */
-const FETCH_FRAME_MAX_BYTES = 0x7fff_ffff;
-/** The default size limit for the answers of other brokers. Most have a few bytes per partition. */
-const FRAME_MAX_BYTES = 0x400_0000;
 
 /** Heartbeats can name cordoned log directories from version 2 of this API on. */
 const BROKER_HEARTBEAT_API = 63;
@@ -126,23 +99,18 @@ export interface BrokerServerOptions {
   readonly onFatal: (error: Error) => void;
 }
 
+type ControllerChannels = Readonly<
+  Record<'own' | 'forwarding' | 'queries' | 'heartbeat', BrokerToControllerChannel>
+>;
+
 /** The parts of a running broker. They are created at start and closed at stop. */
-interface BrokerParts {
-  readonly services: BrokerServices;
-  readonly lifecycle: BrokerLifecycleManager;
+interface BrokerParts extends LoadedBroker {
   readonly assignments: AssignmentsManager;
-  readonly socketServer: SocketServer;
   readonly listeners: BrokerListeners;
   readonly bootstrapListeners: BootstrapListeners;
   readonly metrics: BrokerMetrics | undefined;
-  readonly transactionChannels: TransactionChannels;
-  readonly shareState: ShareStateChannel;
-  readonly endOffsets: EndOffsetReader;
-  readonly leadership: LeadershipConfirmer;
-  readonly health: HealthMonitor;
-  /** The connections of the health monitor. */
-  readonly probes: NetworkClient;
-  readonly channels: readonly BrokerToControllerChannel[];
+  readonly coordinators: { close(): void };
+  readonly channels: ControllerChannels;
 }
 
 /**
@@ -152,20 +120,16 @@ interface BrokerParts {
 export class BrokerServer {
   /** The ports in use, by listener name. */
   readonly ports = new Map<string, number>();
-  private readonly runtime: Runtime;
-  private readonly staticConfig: KafkaConfig;
-  private readonly logger: Logger;
+  private readonly context: BrokerContext;
   private readonly limitedLogger: LimitedLogger;
-  private readonly identity: NodeIdentity;
   private readonly options: BrokerServerOptions;
   private readonly logManager: LogManager;
-  private readonly dynamicConfig: DynamicBrokerConfig;
-  /** `undefined` if the broker has no tiered storage. */
-  private readonly tierConfig: TierConfig | undefined;
-  private tier: RunningTier | undefined;
-  private repairer: BrokerRepairer | undefined;
+  private readonly features: ReturnType<typeof createFeatures>;
+  private readonly handlers = new HandlerTable([...brokerHandlers, ...ownHandlers]);
   private metadata: () => MetadataImage = () => MetadataImage.EMPTY;
   private parts: BrokerParts | undefined;
+  /** Unlike {@link parts}, it stays after the stop, for callbacks that come late. */
+  private createdParts: LoadedBroker | undefined;
   /** Settles when the logs are loaded. They must not be closed before. */
   private loading: Promise<void> | undefined;
   private stopping = false;
@@ -177,18 +141,15 @@ export class BrokerServer {
     identity: NodeIdentity,
     options: BrokerServerOptions,
   ) {
-    this.runtime = runtime;
-    this.staticConfig = config;
-    this.logger = logger;
+    const basis = { runtime, logger, identity, staticConfig: config, metadata: () => this.metadata() };
+    this.context = createBrokerContext({ ...basis, parts: () => this.createdParts! }, options.tls);
     this.limitedLogger = new LimitedLogger(
       logger.child('requests'),
       () => runtime.clock.monotonicMs(),
       LOG_PERIOD_MS,
     );
-    this.identity = identity;
     this.options = options;
-    this.dynamicConfig = new DynamicBrokerConfig(config);
-    this.tierConfig = tierConfigOf(config);
+    this.features = createFeatures(this.context);
     this.logManager = this.createLogManager();
   }
 
@@ -221,6 +182,8 @@ export class BrokerServer {
   /** Starts the broker. Resolves when the controller has unfenced it and requests are served. */
   async start(shared: SharedServer, controllerServer: ControllerServer | undefined): Promise<void> {
     const { logManager } = this;
+    const { runtime, logger, nodeId, staticConfig, dynamicConfig } = this.context;
+    const features = this.features.all;
     // Load the codecs while the logs are loaded. Only the coordinators need them, which start later.
     const codecsReady = prepareCodecs();
     // Recovery depends on the configuration of each topic, and the last snapshot may be older than the logs. Wait until
@@ -229,46 +192,42 @@ export class BrokerServer {
     await shared.loader.whenRead(() => min64(knownEnd, shared.raft.logEndOffset()));
     if (this.stopping) return;
     this.metadata = () => shared.loader.image();
-    applyDynamicConfig(this.logger, this.dynamicConfig, this.identity.nodeId, this.metadata());
+    applyDynamicConfig(logger, dynamicConfig, nodeId, this.metadata());
     this.loading = logManager.startup();
     await this.loading;
     await codecsReady;
-    const tierModule = this.tierConfig && (await import('./tier/broker-tier.ts'));
+    await Promise.all(features.map(feature => feature.load?.()));
     if (this.stopping) return;
     const parts = this.createParts(shared, controllerServer);
-    const { services, lifecycle, assignments, socketServer, metrics } = parts;
-    const { publisher, internalTopicGrowth, listeners } = parts;
-    if (tierModule !== undefined) {
-      this.tier = new tierModule.RunningTier(services, this.tierConfig!, {
-        hasSession: () => lifecycle.hasSession,
-        incarnationId: this.identity.incarnationId,
-      });
-    }
+    this.parts = parts;
+    this.createdParts = parts;
+    const { services, lifecycle, assignments, socketServer, listeners, metrics } = parts;
+    for (const feature of features) feature.attach?.(parts);
+    const publishers = [
+      assignments,
+      services.quotas,
+      ...features.flatMap(feature => feature.publisherBeforeReplicas ?? []),
+      new BrokerMetadataPublisher(logger, dynamicConfig, services),
+      new InternalTopicGrowth(runtime, logger, services.controllerChannel, staticConfig, nodeId),
+      ...features.flatMap(feature => feature.publisherAfterReplicas ?? []),
+    ];
     // Connections are accepted from now on, but not served until the start is complete.
     await listeners.start();
     if (this.stopping) return;
     // A controller in this process answers requests when an image is published. Add all publishers before it, so that
     // they have applied the image by then.
     shared.loader.addPublisher(lifecycle, controllerServer?.lastPublisher);
-    declareDamagedUnfit(logManager, services.replicaManager.unfit);
     await lifecycle.start(() => {
-      shared.loader.addPublisher(assignments, lifecycle);
-      shared.loader.addPublisher(services.quotas, lifecycle);
-      shared.loader.addPublisher(services.recordChecks, lifecycle);
-      shared.loader.addPublisher(publisher, lifecycle);
-      shared.loader.addPublisher(internalTopicGrowth, lifecycle);
-      if (this.tier !== undefined) shared.loader.addPublisher(this.tier, lifecycle);
+      for (const publisher of publishers) shared.loader.addPublisher(publisher, lifecycle);
     });
     if (this.stopping) return;
     services.replicaManager.startup();
     this.logManager.startCleanup();
-    this.tier?.start();
-    this.repairer = new BrokerRepairer(services, this.interBrokerClient('repair', FETCH_FRAME_MAX_BYTES));
-    this.repairer.start();
-    await parts.bootstrapListeners.open(this.staticConfig.bootstrapListeners);
+    for (const feature of features) feature.start?.();
+    await parts.bootstrapListeners.open(staticConfig.bootstrapListeners);
     socketServer.serve();
     metrics?.start();
-    if (!this.staticConfig.advertisesDialledAddress) this.checkAdvertised(listeners);
+    if (!staticConfig.advertisesDialledAddress) this.checkAdvertised(listeners);
   }
 
   /** Checks the advertised addresses in the background. The start does not wait for it. */
@@ -277,7 +236,7 @@ export class BrokerServer {
       const tls = this.options.tls.client(name)?.();
       return { listenerName: name, host, port, tls };
     });
-    checkAdvertisedListeners(this.runtime, this.logger, this.identity, addresses);
+    checkAdvertisedListeners(this.context.runtime, this.context.logger, this.context.identity, addresses);
   }
 
   /** Moves all leaderships to other brokers, then closes listeners, coordinators and replicas. */
@@ -285,12 +244,12 @@ export class BrokerServer {
     this.stopping = true;
     const { parts } = this;
     if (parts === undefined) return;
-    const { services, lifecycle, assignments, socketServer, transactionChannels, channels } = parts;
-    const { shareState, endOffsets } = parts;
-    this.tier?.beginStop();
+    const { services, lifecycle, assignments, socketServer } = parts;
+    const features = this.features.all.toReversed();
+    for (const feature of features) feature.beginStop?.();
     // From now on, clients that bootstrap reach the other brokers of the machine.
     await parts.bootstrapListeners.close();
-    if (this.staticConfig.boolean('controlled.shutdown.enable')) {
+    if (this.context.staticConfig.boolean('controlled.shutdown.enable')) {
       await lifecycle.controlledShutdown({
         totalMs: CONTROLLED_SHUTDOWN_MS,
         silenceMs: CONTROLLED_SHUTDOWN_SILENCE_MS,
@@ -303,19 +262,11 @@ export class BrokerServer {
     assignments.close();
     await parts.listeners.close();
     await socketServer.stop(STOP_GRACE_MS);
-    services.recordChecks.close();
-    await Promise.all([this.repairer?.stop(), this.tier?.stop()]);
-    services.transactionCoordinator.shutdown();
-    transactionChannels.close();
-    services.sharePartitions.shutdown();
-    shareState.close();
-    endOffsets.close();
-    parts.leadership.close();
-    parts.probes.close();
-    services.shareCoordinator.shutdown();
-    services.groupCoordinator.shutdown();
+    await Promise.all(features.map(feature => feature.stop?.()));
+    for (const feature of features) feature.close?.();
+    parts.coordinators.close();
     await services.replicaManager.shutdown();
-    for (const channel of channels) channel.close();
+    for (const channel of Object.values(parts.channels)) channel.close();
   }
 
   /** Closes the logs and releases the locks of their directories. The last step of a stop. */
@@ -338,15 +289,19 @@ export class BrokerServer {
   }
 
   private createLogManager(): LogManager {
-    const { staticConfig: config, dynamicConfig } = this;
-    return new LogManager(this.runtime, this.logger, {
+    const { runtime, logger, identity, staticConfig: config, dynamicConfig } = this.context;
+    return new LogManager(runtime, logger, {
+      ...(Object.assign(
+        {},
+        ...this.features.all.map(feature => feature.logOptions),
+      ) as BrokerFeature['logOptions']),
       logDirs: config.logDirs,
       defaultConfig: dynamicConfig.logConfig(new Map()),
-      configOf: topic => dynamicConfig.logConfig(this.metadata().configs.topic(topic)),
-      directoryIds: this.identity.directoryIds,
-      unreadable: this.identity.unreadable,
-      maxOpenFiles: openLogFilesMax(this.runtime.disk),
-      maxDescriptors: logDescriptorsMax(this.runtime.disk),
+      configOf: this.context.topicConfig,
+      directoryIds: identity.directoryIds,
+      unreadable: identity.unreadable,
+      maxOpenFiles: openLogFilesMax(runtime.disk),
+      maxDescriptors: logDescriptorsMax(runtime.disk),
       flushSchedulerIntervalMs: config.long('log.flush.scheduler.interval.ms'),
       flushOffsetCheckpointMs: config.int('log.flush.offset.checkpoint.interval.ms'),
       flushStartOffsetCheckpointMs: config.int('log.flush.start.offset.checkpoint.interval.ms'),
@@ -357,13 +312,6 @@ export class BrokerServer {
       producerIdExpirationMs: () => dynamicConfig.current.int('producer.id.expiration.ms'),
       verifiesTransactions: () => dynamicConfig.current.boolean('transaction.partition.verification.enable'),
       producerIdExpirationCheckMs: config.int('producer.id.expiration.check.interval.ms'),
-      hasTier: this.tierConfig !== undefined,
-      remoteOf: log => this.tier?.remoteOf(log),
-      scrubConfig: () => scrubConfigOf(dynamicConfig.current),
-      mayRepair: () => dynamicConfig.current.boolean('healing.repair.enable'),
-      hasCopies: ({ topic, partition }) =>
-        this.tierConfig !== undefined ||
-        this.metadata().topics.partition(topic, partition)?.replicas.length !== 1,
       cleanerConfig: () => cleanerConfigOf(dynamicConfig.current),
       onLogDirFailure: (logDir, error, remaining) => this.onLogDirFailure(logDir, error, remaining),
     });
@@ -371,51 +319,32 @@ export class BrokerServer {
 
   private onLogDirFailure(logDir: string, error: Error, remaining: number): void {
     this.parts?.services.replicaManager.onLogDirFailure(logDir);
-    const directoryId = this.identity.directoryIds.get(logDir);
+    const directoryId = this.context.identity.directoryIds.get(logDir);
     if (directoryId !== undefined) this.parts?.lifecycle.propagateDirectoryFailure(directoryId);
-    if (remaining === 0 || logDir === this.staticConfig.metadataLogDir) this.options.onFatal(error);
+    if (remaining === 0 || logDir === this.context.staticConfig.metadataLogDir) this.options.onFatal(error);
   }
 
-  private createParts(shared: SharedServer, controllerServer: ControllerServer | undefined) {
-    const { runtime, logger, logManager, staticConfig, dynamicConfig } = this;
-    const { nodeId, clusterId } = this.identity;
-    const { loader, quorum } = shared;
-    const metadata = () => loader.image();
-    const requestTimeoutMs = staticConfig.int('request.timeout.ms');
+  private createParts(shared: SharedServer, controllerServer: ControllerServer | undefined): BrokerParts {
+    const { context, logManager } = this;
+    const { runtime, logger, nodeId, staticConfig, metadata, brokerEpoch } = context;
     const controllerChannel = shared.controllerChannel(`broker-${nodeId}`);
-    const forwardingChannel = shared.controllerChannel(`broker-${nodeId}-forwarding`);
-    const controllerQueries = shared.controllerChannel(`broker-${nodeId}-queries`);
-    const heartbeatChannel = shared.controllerChannel(`broker-${nodeId}-heartbeat`);
-    const lifecycle = this.createLifecycle(heartbeatChannel);
-    const assignments = new AssignmentsManager(
-      runtime,
-      logger,
-      controllerChannel,
-      nodeId,
-      () => lifecycle.brokerEpoch,
-    );
-
-    const openLeaderChannel: OpenLeaderChannel = (purpose, limits) =>
-      new LeaderChannel({
-        nodeId,
-        timers: runtime.timers,
-        metadata,
-        listenerName: staticConfig.interBrokerListenerName,
-        timeoutMs: limits?.timeoutMs ?? requestTimeoutMs,
-        client: this.interBrokerClient(purpose, limits?.maxFrameBytes),
-      });
-    const transactionChannels = new TransactionChannels(runtime, logger, openLeaderChannel, () => services);
+    const channels = {
+      own: controllerChannel,
+      forwarding: shared.controllerChannel(`broker-${nodeId}-forwarding`),
+      queries: shared.controllerChannel(`broker-${nodeId}-queries`),
+      heartbeat: shared.controllerChannel(`broker-${nodeId}-heartbeat`),
+    };
+    const lifecycle = this.createLifecycle(channels.heartbeat);
+    const assignments = new AssignmentsManager(runtime, logger, controllerChannel, nodeId, brokerEpoch);
+    const transactionChannels = new TransactionChannels(context);
     const replicaManager = new ReplicaManager(runtime, logger, logManager, {
+      ...context,
       brokerId: nodeId,
-      topicConfig: topic => dynamicConfig.logConfig(metadata().configs.topic(topic)),
-      metadata,
-      config: () => dynamicConfig.current,
-      brokerEpoch: () => lifecycle.brokerEpoch,
       leaderEndPoint: (leaderId, fetcherId) =>
         new RemoteLeaderEndPoint(
           leaderId,
-          this.interBrokerClient(`fetcher-${fetcherId}`, FETCH_FRAME_MAX_BYTES),
-          () => brokerEndPoint(metadata(), leaderId, staticConfig.interBrokerListenerName),
+          context.connect(`fetcher-${fetcherId}`, FETCH_FRAME_MAX_BYTES),
+          () => context.addressOf(leaderId),
           () => staticConfig.int('replica.socket.timeout.ms'),
         ),
       transactionVerifier: transactionChannels.verifier,
@@ -424,83 +353,41 @@ export class BrokerServer {
       onDirectoryAssigned: (topicId, partition, directoryId) =>
         assignments.assign(topicId, partition, directoryId),
     });
-    const probes = this.interBrokerClient('probe');
-    const health = new HealthMonitor(runtime, {
-      brokerId: nodeId,
-      cluster: () => metadata().cluster,
-      logs: () => logManager.allLogs,
-      directoryIdOf: logDir => logManager.directoryIdOf(logDir),
-      unfit: replicaManager.unfit,
-      probe: (id, timeoutMs) =>
-        probeBroker(
-          probes,
-          nodeId,
-          brokerEndPoint(metadata(), id, staticConfig.interBrokerListenerName),
-          timeoutMs,
-        ),
-      onChange: () => lifecycle.onHealthChanged(),
+    logManager.retentionHolds.isPaused = () => isRetentionPaused(metadata());
+    const core = { replicaManager, controllerChannel };
+    const coordinators = createCoordinators(context, shared, core, transactionChannels);
+    const services = this.createServices(shared, controllerServer, channels, {
+      ...core,
+      ...coordinators.services,
     });
-    const leadership = new LeadershipConfirmer(runtime.timers, {
-      nodeId,
-      brokerEpoch: () => lifecycle.brokerEpoch,
-      addressOf: id => brokerEndPoint(metadata(), id, staticConfig.interBrokerListenerName),
-      client: this.interBrokerClient('leadership'),
-      controller: shared.controllerChannel(`broker-${nodeId}-leadership`),
+    const network = this.createNetwork(services);
+    context.dynamicConfig.subscribe(config => {
+      network.socketServer.setConnectionLimits(listenerLimits(runtime, config));
+      services.quotas.connections.setLimits(connectionRateLimits(config));
+      logManager.onConfigChanged();
+      lifecycle.onConfigChanged();
+      this.options.tls.update(config);
+      network.listeners.onConfigChanged();
+      replicaManager.onConfigChanged();
     });
-    const writer = new ReplicaPartitionWriter(replicaManager, transactionChannels.verifier, leadership, () =>
-      this.dynamicConfig.current.boolean('healing.coordinator.skip.enable'),
-    );
-    const shareState = new ShareStateChannel(runtime, logger, openLeaderChannel, () => services);
-    const endOffsets = new EndOffsetReader(openLeaderChannel('end-offsets'), replicaManager);
-    const isExpiryPaused = () => isRetentionPaused(metadata());
-    logManager.retentionHolds.isPaused = isExpiryPaused;
-    const groupCoordinator = new GroupCoordinator(runtime, logger, {
-      config: { ...groupCoordinatorConfigOf(staticConfig), isExpiryPaused },
-      consumerConfig: currentConsumerGroupConfig(() => dynamicConfig.current),
-      shareConfig: currentShareGroupConfig(() => dynamicConfig.current),
-      sharePersister: shareState.ofGroupCoordinator,
-      endOffsets: partitions => endOffsets.read(partitions),
-      streamsConfig: currentStreamsGroupConfig(() => dynamicConfig.current),
-      metadata,
-      writer,
-      reader: writer,
-      partitionCount: fixedPartitionCount(() => metadata().topics.topic(InternalTopic.CONSUMER_OFFSETS)),
-    });
-    const transactionCoordinator = new TransactionCoordinator(runtime, logger, {
-      config: transactionCoordinatorConfigOf(staticConfig),
-      writer,
-      reader: writer,
-      markerWriter: transactionChannels.markers,
-      producerIds: new ProducerIdManager(() =>
-        allocateProducerIds(controllerChannel, nodeId, lifecycle.brokerEpoch, requestTimeoutMs),
-      ),
-      partitionCount: fixedPartitionCount(() => metadata().topics.topic(InternalTopic.TRANSACTION_STATE)),
-      transactionVersion: () => metadata().features.level(FeatureName.TRANSACTION_VERSION),
-    });
-    const shareCoordinator = new ShareCoordinator(runtime, logger, {
-      config: shareCoordinatorConfigOf(staticConfig),
-      metadata,
-      writer,
-      reader: writer,
-      partitionCount: fixedPartitionCount(() => metadata().topics.topic(InternalTopic.SHARE_GROUP_STATE)),
-    });
-    const sharePartitions = createSharePartitions(runtime, logger, {
-      dynamicConfig,
-      metadata,
-      replicaManager,
-      persister: shareState.ofPartitionLeader,
-      retentionHolds: logManager.retentionHolds,
-      controllerChannel,
-      channel: openLeaderChannel('dead-letters'),
-    });
+    return { services, lifecycle, assignments, coordinators, channels, ...network };
+  }
+
+  private createServices(
+    shared: SharedServer,
+    controllerServer: ControllerServer | undefined,
+    channels: ControllerChannels,
+    core: Pick<BrokerServices, 'replicaManager' | 'controllerChannel'> &
+      ReturnType<typeof createCoordinators>['services'],
+  ): BrokerServices {
+    const { runtime, logger, nodeId, staticConfig, dynamicConfig, metadata, requestTimeoutMs } = this.context;
+    const { tier, shareDelivery, recordChecks } = this.features;
     const topicCreator = new AutoTopicCreator(names => {
       const brokerCount = metadata().cluster.brokers.size;
-      return createTopicsOnDemand(controllerChannel, names, staticConfig, brokerCount, requestTimeoutMs);
+      return createTopicsOnDemand(channels.own, names, staticConfig, brokerCount, requestTimeoutMs);
     }, this.limitedLogger);
-    const handlers = new HandlerTable([...brokerHandlers, ...ownHandlers]);
     const quotas = new QuotaManagers(runtime.clock, logger, staticConfig, connectionRateLimits(staticConfig));
-    const tier = () => this.tier;
-    const isStoreClaimed = async () => (await tier()?.isStoreClaimed()) === true;
+    const isStoreClaimed = async () => (await tier.running?.isStoreClaimed()) === true;
     const configCheck = new BrokerConfigCheck(
       nodeId,
       this.options.tls,
@@ -508,16 +395,17 @@ export class BrokerServer {
       metadata,
       isStoreClaimed,
     );
-    const services: BrokerServices = {
+    return {
+      ...core,
       runtime,
       logger,
       loggers: this.options.loggers,
       nodeId,
-      clusterId,
+      clusterId: this.context.identity.clusterId,
       // Heartbeats keep the connection of this channel open, so it always knows the controller's versions.
       apis: new AdvertisedApis(
-        handlers,
-        () => heartbeatChannel.controllerVersions(),
+        this.handlers,
+        () => channels.heartbeat.controllerVersions(),
         this.options.metrics === undefined ? TELEMETRY_APIS : undefined,
       ),
       get config() {
@@ -525,14 +413,13 @@ export class BrokerServer {
       },
       metadata,
       kraftVersion: () => shared.kraftVersion.level,
-      quorum,
+      quorum: shared.quorum,
       authorizer: shared.authorizer,
       modules: shared.modules,
       quotas,
-      controllerChannel,
-      controllerQueries,
-      openLeaderChannel,
-      forwarding: new ForwardingManager(forwardingChannel, controllerServer?.services, {
+      controllerQueries: channels.queries,
+      openLeaderChannel: this.context.openLeaderChannel,
+      forwarding: new ForwardingManager(channels.forwarding, controllerServer?.services, {
         defaultTimeoutMs: requestTimeoutMs,
         checkOf: (apiKey, request) => configCheck.of(apiKey, request),
         onAnswer: (...answered) => noteChanges(this.options.causes, ...answered),
@@ -541,47 +428,32 @@ export class BrokerServer {
       autoCreateTopics: (names, client, create) =>
         topicCreator.request(names, client && clientFields(client), create),
       topicCreationFailure: name => topicCreator.failureOf(name),
-      replicaManager,
       batchOffloader: new BatchOffloader(runtime),
-      leadership,
-      recordChecks: new RecordChecks({
-        runtime,
-        logger: logger.child('record-checks'),
-        metadata,
-        ownAddress: () => brokerEndPoint(metadata(), nodeId, staticConfig.interBrokerListenerName),
-        connect: () => this.interBrokerClient('schemas', FETCH_FRAME_MAX_BYTES),
-        hasSession: () => lifecycle.hasSession,
-        maxDecompressedBytes: () => dynamicConfig.current.int('batch.decompressed.max.bytes'),
-      }),
-      logManager,
-      groupCoordinator,
-      transactionCoordinator,
-      shareCoordinator,
-      shareStatePersister: shareState.ofPartitionLeader,
+      logManager: this.logManager,
+      recordChecks: recordChecks.checks,
       clientTelemetry: new ClientTelemetry(runtime, {
         configs: () => metadata().configs,
         maxBytes: () => dynamicConfig.current.int('telemetry.max.bytes'),
       }),
-      sharePartitions,
+      get sharePartitions() {
+        return shareDelivery.partitions!;
+      },
       get tier() {
-        return tier();
+        return tier.running;
       },
     };
-    const publisher = new BrokerMetadataPublisher(logger, dynamicConfig, {
-      nodeId,
-      logManager,
-      replicaManager,
-      groupCoordinator,
-      transactionCoordinator,
-      shareCoordinator,
-    });
+  }
+
+  private createNetwork(services: BrokerServices) {
+    const { runtime, logger, staticConfig } = this.context;
+    const { quotas } = services;
     const socketServer = new SocketServer(
       runtime,
       logger,
       listenerLimits(runtime, staticConfig),
       quotas.connections,
     );
-    const router = new RequestRouter(handlers, services, this.limitedLogger, {
+    const router = new RequestRouter(this.handlers, services, this.limitedLogger, {
       fence: new RequestFence(services),
       entriesMax: staticConfig.int('socket.request.max.entries'),
       turns: runtime.turns.answers,
@@ -598,57 +470,15 @@ export class BrokerServer {
       services,
       staticConfig,
     });
-    dynamicConfig.subscribe(config => {
-      socketServer.setConnectionLimits(listenerLimits(runtime, config));
-      quotas.connections.setLimits(connectionRateLimits(config));
-      logManager.onConfigChanged();
-      lifecycle.onConfigChanged();
-      this.options.tls.update(config);
-      listeners.onConfigChanged();
-      replicaManager.onConfigChanged();
-    });
-    const channels = [controllerChannel, forwardingChannel, controllerQueries, heartbeatChannel];
-    this.parts = {
-      services,
-      lifecycle,
-      assignments,
-      socketServer,
-      listeners,
-      bootstrapListeners: new BootstrapListeners(runtime, logger, socketServer),
-      metrics,
-      transactionChannels,
-      shareState,
-      endOffsets,
-      leadership,
-      health,
-      probes,
-      channels,
-    };
-    const internalTopicGrowth = new InternalTopicGrowth(
-      runtime,
-      logger,
-      controllerChannel,
-      staticConfig,
-      nodeId,
-    );
-    return {
-      ...this.parts,
-      publisher,
-      internalTopicGrowth,
-    };
+    const bootstrapListeners = new BootstrapListeners(runtime, logger, socketServer);
+    return { socketServer, listeners, bootstrapListeners, metrics };
   }
 
   private createLifecycle(channel: BrokerToControllerChannel): BrokerLifecycleManager {
-    const { staticConfig: config } = this;
-    const { nodeId, clusterId, directoryIds, incarnationId } = this.identity;
-    const cutOff = new CutOffBroker(this.runtime.clock, this.logger, {
-      brokerId: nodeId,
-      sessionTimeoutMs: config.int('broker.session.timeout.ms'),
-      isEnabled: () => this.dynamicConfig.current.boolean('healing.handover.enable'),
-      partitions: () => this.parts?.services.replicaManager.partitions() ?? [],
-      connections: () => this.parts?.socketServer.openConnections() ?? [],
-    });
-    return new BrokerLifecycleManager(this.runtime, this.logger, channel, {
+    const { runtime, logger, staticConfig: config } = this.context;
+    const { nodeId, clusterId, directoryIds, incarnationId } = this.context.identity;
+    return new BrokerLifecycleManager(runtime, logger, channel, {
+      ...this.features.healing.heartbeatOptions(),
       brokerId: nodeId,
       clusterId,
       // Called after the listeners are bound, when the ports are known.
@@ -664,30 +494,22 @@ export class BrokerServer {
         previousBrokerEpoch: this.previousBrokerEpoch,
       }),
       cordonedDirectories: () =>
-        this.dynamicConfig.current.cordonedLogDirs.flatMap(logDir => directoryIds.get(logDir) ?? []),
-      onSessionLost: () => cutOff.onSessionLost(),
+        this.context.config().cordonedLogDirs.flatMap(logDir => directoryIds.get(logDir) ?? []),
       freePercent: () => this.logManager.freePercent,
       isCordoningKnown: () => (channel.controllerVersions()?.get(BROKER_HEARTBEAT_API)?.maxVersion ?? 0) >= 2,
-      health: {
-        report: () => this.parts?.health.report() ?? null,
-        onAdvice: advice => {
-          this.parts?.health.onAdvice(advice);
-          this.parts?.services.replicaManager.onAdvice(advice);
-        },
-      },
-      logEnds: wanted =>
-        logEndsOf(wanted, this.metadata().topics, (topic, index) => {
-          const partition = this.parts?.services.replicaManager.partition(topic, index);
-          return partition?.isOffline === false ? partition.log : undefined;
-        }),
       heartbeatIntervalMs: config.int('broker.heartbeat.interval.ms'),
       sessionTimeoutMs: config.int('broker.session.timeout.ms'),
       registrationTimeoutMs: config.int('initial.broker.registration.timeout.ms'),
     });
   }
+}
 
-  private interBrokerClient(purpose: string, maxFrameBytes = FRAME_MAX_BYTES): NetworkClient {
-    const tls = this.options.tls.client(this.staticConfig.interBrokerListenerName);
-    return interBrokerClient(this.runtime, this.logger, this.staticConfig, { purpose, maxFrameBytes, tls });
-  }
+/** `all` has the order in which the features start. */
+function createFeatures(context: BrokerContext) {
+  const shareDelivery = new ShareDeliveryFeature(context);
+  const tier = new TierFeature(context);
+  const healing = new HealingFeature(context, tier.logOptions.hasTier);
+  const recordChecks = recordChecksFeature(context);
+  const all: readonly BrokerFeature[] = [shareDelivery, tier, healing, recordChecks];
+  return { all, shareDelivery, tier, healing, recordChecks };
 }

@@ -42,7 +42,7 @@ export class BrokerMetrics {
     registry.add(topicStateMetrics(nodeId, broker.metadata));
     registry.add(groupMetrics(groupCoordinator, this.groupLag));
     registry.add(shareGroupMetrics(shareCoordinator, this.groupLag, broker.metadata));
-    registry.add(deadLetterMetrics(broker.sharePartitions));
+    registry.add(page => deadLetterMetrics(broker.sharePartitions)(page));
     registry.add(transactionMetrics(runtime.clock, transactionCoordinator));
     registry.add(memoryMetrics(runtime.memory));
     registry.add(quotaMetrics(quotas));

@@ -1,10 +1,7 @@
-import type { Logger } from '../../../common/base/logger.ts';
 import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
-import type { Runtime } from '../../../common/runtime/runtime.ts';
-import type { OpenLeaderChannel } from '../broker/leader-channel.ts';
-import type { BrokerServices } from '../broker-services.ts';
 import { DefaultStatePersister } from './default-state-persister.ts';
+import type { BrokerContext } from '../broker-context.ts';
 
 /** The longest time that one request to another broker takes, in ms. */
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -17,9 +14,8 @@ export class ShareStateChannel {
   readonly ofPartitionLeader: ShareStatePersister;
   private readonly persister: DefaultStatePersister;
 
-  /** `broker` returns the services of the broker. It is not called before they exist. */
-  constructor(runtime: Runtime, logger: Logger, open: OpenLeaderChannel, broker: () => BrokerServices) {
-    const metadata = () => broker().metadata();
+  constructor({ runtime, logger, metadata, openLeaderChannel: open, parts }: BrokerContext) {
+    const broker = () => parts().services;
     const channel = open('share-state-persister', {
       timeoutMs: REQUEST_TIMEOUT_MS,
       maxFrameBytes: FRAME_MAX_BYTES,

@@ -1,12 +1,9 @@
-import type { Logger } from '../../../common/base/logger.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
-import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { AddPartitionsToTxnManager } from './add-partitions-to-txn-manager.ts';
-import type { OpenLeaderChannel } from '../broker/leader-channel.ts';
-import type { BrokerServices } from '../broker-services.ts';
 import { addPartitions } from '../handlers/24-add-partitions-to-txn.ts';
 import { writeTransactionMarkers } from '../handlers/27-write-txn-markers.ts';
 import { TransactionMarkerChannel } from './transaction-marker-channel.ts';
+import type { BrokerContext } from '../broker-context.ts';
 
 /** The first transaction version in which the first write to a partition adds it to the transaction (KIP-890). */
 const ADDED_TRANSACTION_VERSION = 2;
@@ -19,8 +16,8 @@ export class TransactionChannels {
   readonly verifier: AddPartitionsToTxnManager;
   readonly markers: TransactionMarkerChannel;
 
-  /** `broker` returns the services of the broker. It is not called before they exist. */
-  constructor(runtime: Runtime, logger: Logger, open: OpenLeaderChannel, broker: () => BrokerServices) {
+  constructor({ runtime, logger, metadata, openLeaderChannel: open, parts }: BrokerContext) {
+    const broker = () => parts().services;
     const partitionFor = (id: string) => broker().transactionCoordinator.partitionFor(id);
     this.verifier = new AddPartitionsToTxnManager(logger, {
       channel: open('transaction-verifier'),
@@ -32,7 +29,7 @@ export class TransactionChannels {
     });
     this.markers = new TransactionMarkerChannel(runtime, logger, {
       channel: open('transaction-markers'),
-      metadata: () => broker().metadata(),
+      metadata,
       partitionFor,
       writeHere: request => writeTransactionMarkers(request, broker()),
     });

@@ -1,0 +1,89 @@
+import type { NetworkClient } from '../../../common/client/connection/network-client.ts';
+import { HealthMonitor } from '../../replication/health/health-monitor.ts';
+import { logEndsOf } from '../../replication/health/log-ends.ts';
+import { CutOffBroker } from '../broker/cut-off-broker.ts';
+import { BrokerRepairer } from '../broker/broker-repairer.ts';
+import { declareDamagedUnfit, scrubConfigOf } from '../broker/damaged-replicas.ts';
+import { probeBroker } from '../broker/probe-broker.ts';
+import type { BrokerFeature } from './broker-feature.ts';
+import { type BrokerContext, FETCH_FRAME_MAX_BYTES, type LoadedBroker } from '../broker-context.ts';
+import type { BrokerLifecycleOptions } from '../broker/broker-lifecycle-manager.ts';
+
+/** The scrubber, the repair of corrupt logs, and the evidence by which the controller moves and elects leaders. */
+export class HealingFeature implements BrokerFeature {
+  readonly logOptions;
+  private readonly context: BrokerContext;
+  private monitor: HealthMonitor | undefined;
+  /** The connections of the monitor. */
+  private probes: NetworkClient | undefined;
+  private repairer: BrokerRepairer | undefined;
+
+  constructor(context: BrokerContext, hasTier: boolean) {
+    const { config, metadata } = context;
+    this.context = context;
+    this.logOptions = {
+      scrubConfig: () => scrubConfigOf(config()),
+      mayRepair: () => config().boolean('healing.repair.enable'),
+      hasCopies: ({ topic, partition }) =>
+        hasTier || metadata().topics.partition(topic, partition)?.replicas.length !== 1,
+    } satisfies BrokerFeature['logOptions'];
+  }
+
+  /** Returns the feature's part in the heartbeats. */
+  heartbeatOptions(): Pick<BrokerLifecycleOptions, 'health' | 'logEnds' | 'onSessionLost'> {
+    const { runtime, logger, nodeId, staticConfig, config, metadata, parts } = this.context;
+    const replicas = () => parts().services.replicaManager;
+    const cutOff = new CutOffBroker(runtime.clock, logger, {
+      brokerId: nodeId,
+      sessionTimeoutMs: staticConfig.int('broker.session.timeout.ms'),
+      isEnabled: () => config().boolean('healing.handover.enable'),
+      partitions: () => replicas().partitions(),
+      connections: () => parts().socketServer.openConnections(),
+    });
+    return {
+      onSessionLost: () => cutOff.onSessionLost(),
+      health: {
+        report: () => this.monitor?.report() ?? null,
+        onAdvice: advice => {
+          this.monitor?.onAdvice(advice);
+          replicas().onAdvice(advice);
+        },
+      },
+      logEnds: wanted =>
+        logEndsOf(wanted, metadata().topics, (topic, index) => {
+          const partition = replicas().partition(topic, index);
+          return partition?.isOffline === false ? partition.log : undefined;
+        }),
+    };
+  }
+
+  attach({ services: { logManager, replicaManager }, lifecycle }: LoadedBroker): void {
+    const { runtime, nodeId, metadata, connect, addressOf } = this.context;
+    const probes = connect('probe');
+    this.probes = probes;
+    this.monitor = new HealthMonitor(runtime, {
+      brokerId: nodeId,
+      cluster: () => metadata().cluster,
+      logs: () => logManager.allLogs,
+      directoryIdOf: logDir => logManager.directoryIdOf(logDir),
+      unfit: replicaManager.unfit,
+      probe: (id, timeoutMs) => probeBroker(probes, nodeId, addressOf(id), timeoutMs),
+      onChange: () => lifecycle.onHealthChanged(),
+    });
+    declareDamagedUnfit(logManager, replicaManager.unfit);
+  }
+
+  start(): void {
+    const { parts, connect } = this.context;
+    this.repairer = new BrokerRepairer(parts().services, connect('repair', FETCH_FRAME_MAX_BYTES));
+    this.repairer.start();
+  }
+
+  stop(): Promise<void> | undefined {
+    return this.repairer?.stop();
+  }
+
+  close(): void {
+    this.probes?.close();
+  }
+}
