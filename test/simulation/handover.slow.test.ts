@@ -148,7 +148,7 @@ describe('a replica with a broken invariant', { timeout: 120_000 }, () => {
     const victim = victimOf(trial, 'follower');
     const index = role === 'leader' ? victim.id - 1 : victim.id % 3;
     const { log } = victim.server!.services!.replicaManager.partition('watched', index)!;
-    log!.assignEpochStartOffset = () => invariant(false, 'TEST', 'broken in an append');
+    log!.local.assignEpochStartOffset = () => invariant(false, 'TEST', 'broken in an append');
     const lacking = () => [0, 1, 2].filter(each => !trial.partitions[each]!.isr.includes(victim.id));
     // The simulator stops at every logged violation, and this one is intended.
     await expect(trial.run(2_000)).rejects.toThrow('broken in an append');

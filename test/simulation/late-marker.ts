@@ -73,7 +73,9 @@ function producerOn(
   { where, producerId }: SentMarker,
 ): ProducerStateEntry | undefined {
   const partition = server?.services?.replicaManager.partition(where.topic, where.partition);
-  return partition?.isLeader === true ? partition.log?.activeProducers.get(producerId) : undefined;
+  return partition?.isLeader === true
+    ? partition.log?.producerState.activeProducers.get(producerId)
+    : undefined;
 }
 
 /**

@@ -34,8 +34,3 @@ export interface LoadOptions {
   readonly isNew?: boolean;
   readonly topicId?: Uuid | undefined;
 }
-
-/** Whether the cleanup policy is or may be `compact`. */
-export function allowsGaps({ cleanupPolicy, unreadableKeys }: LogConfig): boolean {
-  return cleanupPolicy.has('compact') || unreadableKeys.includes('cleanup.policy');
-}

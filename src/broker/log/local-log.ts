@@ -8,63 +8,36 @@ import {
   sub64,
   type Timestamp,
 } from '../../common/base/int64.ts';
-import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import { AppendQueue, type AppendQueueOwner } from './append/append-queue.ts';
-import type { LogDamage } from './damage/log-damage.ts';
 import { DirectoryNames } from './disk/directory-names.ts';
 import type { DiskState } from './disk/disk-state.ts';
 import { isNoRoom } from './disk/log-dir-space.ts';
-import type { LogDirectoryState, LogEnvironment } from './log-environment.ts';
+import type { LogDirectoryState } from './disk/log-directory-state.ts';
+import type { LogEnvironment } from './log-environment.ts';
 import type { LoadedLog } from './log-loader.ts';
+import { LogManifest } from './log-manifest.ts';
+import type { ProducerStateManager } from './producers/producer-state-manager.ts';
 import { LogReader } from './read/log-reader.ts';
 import { CLEANED_SUFFIX, PARTITION_METADATA, SWAP_SUFFIX } from './log-file-names.ts';
+import { RemovalHistory } from './removal-history.ts';
 import type { LogSegment, SegmentCutPoint, SegmentFiles } from './segment/log-segment.ts';
-import { type LogSegments, openSegment } from './segment/log-segments.ts';
+import { openSegment } from './segment/log-segments.ts';
 import type { ReadSteps } from './segment/read-steps.ts';
 import { SegmentCut } from './segment/segment-cut.ts';
 import type { PendingAppend } from './append/pending-append.ts';
 import type { TailCacheOfLog } from './read/tail-cache.ts';
-import type { TopicPartition } from './topic-partition.ts';
+import { LogState } from './state/log-state.ts';
 
-/** The log that uses a {@link LocalLog}. */
-export interface LocalLogOwner {
-  readonly damage: LogDamage;
-  readonly manifest: { write(): Promise<void> };
-  /** Called once per write when `logEndOffset` has increased, before the callbacks of the appends. Must not throw. */
-  onLogEndOffsetAdvanced(): void;
-  /**
-   * Makes the state outside of the segments durable, such as the leader epochs. The recovery point moves only after
-   * that. Rejects with a `DiskError`.
-   */
-  persistBesideSegments(): Promise<void>;
-  /** Removes the state that came from appends at or above `offset`, because they were not written. */
-  forgetFrom(offset: Offset): void;
-  onClosed(): void;
-}
-
-/**
- * The segments of one log and their files: writes appends, reads, rolls, truncates, deletes and fsyncs. It handles
- * offsets and bytes only. `UnifiedLog` keeps producer state, leader epochs, the high watermark and the log start offset.
- *
- *     recoveryPoint <= logEndOffset <= stagedEndOffset
- */
-export class LocalLog implements AppendQueueOwner {
-  readonly topicPartition: TopicPartition;
-  readonly dir: LogDirectoryState;
-  readonly segments: LogSegments;
+/** The files of one log: writes appends, reads, rolls, truncates, deletes and fsyncs. */
+export class LocalLog extends LogState implements AppendQueueOwner {
   readonly reader: LogReader;
-  config: LogConfig;
-
-  private readonly environment: LogEnvironment;
-  private readonly owner: LocalLogOwner;
+  readonly manifest: LogManifest;
+  readonly removals: RemovalHistory;
   private readonly queue: AppendQueue;
   private readonly tail: TailCacheOfLog;
-  private currentDirectory: string;
-  private endOffset: Offset;
-  private stagedEnd: Offset;
-  private recoveryPointOffset: Offset;
-  private lastFlushMs: number;
+  /** When all records were last known to be on disk. Monotonic clock, ms. */
+  lastFlushTimeMs: number;
   /** Tracks whether the names of the partition's files are on disk. */
   private readonly names = new DirectoryNames(() => this.currentDirectory);
   /** The segments whose `.deleted` files wait for `file.delete.delay.ms`. */
@@ -72,29 +45,18 @@ export class LocalLog implements AppendQueueOwner {
   private flushing: Promise<void> | undefined;
   /** `partition.metadata` may not be on disk yet. */
   owesTopicIdSync: boolean;
-  private rewindCount = 0;
   /** The number of {@link syncStart}s that are in progress or have failed. */
   private startSyncs = 0;
   /** The last cut of a file. Cuts run one after the other. */
   private cutting: Promise<void> | undefined;
   /** Set when a clean stop begins. A truncation that waits for room then fails. */
   isClosing = false;
-  private closed = false;
 
-  constructor(environment: LogEnvironment, dir: LogDirectoryState, loaded: LoadedLog, owner: LocalLogOwner) {
-    this.environment = environment;
-    this.dir = dir;
-    this.owner = owner;
-    this.topicPartition = loaded.topicPartition;
-    this.currentDirectory = loaded.directory;
-    this.config = loaded.config;
-    this.segments = loaded.segments;
+  constructor(environment: LogEnvironment, dir: LogDirectoryState, loaded: LoadedLog) {
+    super(environment, dir, loaded);
     for (const segment of this.segments.all) segment.reportNewFilesTo(this.names);
-    this.endOffset = loaded.nextOffset;
-    this.stagedEnd = loaded.nextOffset;
-    this.recoveryPointOffset = loaded.recoveryPoint;
     this.owesTopicIdSync = loaded.topicId !== undefined && loaded.recoveryPoint === 0;
-    this.lastFlushMs = environment.runtime.clock.monotonicMs();
+    this.lastFlushTimeMs = environment.runtime.clock.monotonicMs();
     this.tail = environment.tailCache.forLog();
     this.queue = new AppendQueue(this, environment.writer);
     this.reader = new LogReader(
@@ -103,57 +65,33 @@ export class LocalLog implements AppendQueueOwner {
       this.segments,
       this.tail,
       () => this.endOffset,
-      owner.damage,
+      this.damage,
     );
+    this.manifest = new LogManifest(this, loaded.facts);
+    this.removals = new RemovalHistory(this);
+    if (loaded.hasRemovalCheckpoint) this.removals.load();
   }
 
-  /** The absolute path of the partition's directory. */
-  get directory(): string {
-    return this.currentDirectory;
+  /** Whether every append is refused because the disk is full. */
+  get hasNoRoom(): boolean {
+    return this.dir.space?.state === 'full';
   }
 
-  get logEndOffset(): Offset {
-    return this.endOffset;
+  /** Throws KAFKA_STORAGE_ERROR if the log directory has too little free space for records of producers and leaders. */
+  checkSpace(): void {
+    this.dir.space?.checkNotLow();
   }
 
-  get stagedEndOffset(): Offset {
-    return this.stagedEnd;
+  /** Whether the last step of a move into this log's directory would hold up the event loop. */
+  get isDiskSlow(): boolean {
+    return !this.dir.lane.stateAt().isFast;
   }
 
-  get recoveryPoint(): Offset {
-    return this.recoveryPointOffset;
-  }
-
-  /** When all records were last known to be on disk. Monotonic clock, ms. */
-  get lastFlushTimeMs(): number {
-    return this.lastFlushMs;
-  }
-
-  /** The number of times that records at the end of the log were removed, or a segment was repaired. */
-  get rewinds(): number {
-    return this.rewindCount;
-  }
-
-  get isClosed(): boolean {
-    return this.closed;
-  }
-
-  get sizeInBytes(): number {
-    let size = 0;
-    for (const segment of this.segments.all) size += segment.writtenBytes;
-    return size;
-  }
-
-  /** Throws KAFKA_STORAGE_ERROR if the log directory is offline, NOT_LEADER_OR_FOLLOWER if the log is closed. */
-  checkOnline(): void {
-    if (this.dir.isOffline)
-      throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `log directory ${this.dir.path} is offline`);
-    if (this.closed) {
-      throw new KafkaError(
-        Errors.NOT_LEADER_OR_FOLLOWER,
-        `the log of ${this.topicPartition.topic}-${this.topicPartition.partition} is closed`,
-      );
-    }
+  /** Resolves when workers can find the files under their current paths; `undefined` if they can now. */
+  changesDone(): Promise<void> | undefined {
+    return this.dir.changesDone(this.directory)?.catch(error => {
+      throw this.dir.storageError(error);
+    });
   }
 
   // Appending.
@@ -265,7 +203,9 @@ export class LocalLog implements AppendQueueOwner {
       this.tail.add(firstOffset, endOffset, segment, position, records);
       this.endOffset = endOffset;
     }
-    this.owner.onLogEndOffsetAdvanced();
+    this.manifest.onAppended(this.mustSync(1));
+    this.producerState.onLogEndOffsetAdvanced(this.endOffset);
+    this.listener?.onLogEndOffsetAdvanced?.();
   }
 
   onError(error: Error): void {
@@ -298,13 +238,43 @@ export class LocalLog implements AppendQueueOwner {
       if (first !== undefined) this.dropStaged(first.segment!, first.firstOffset);
       this.stagedEnd = writtenEnd;
       this.reader.forgetPlaces();
-      this.owner.forgetFrom(writtenEnd);
+      this.forgetFrom(writtenEnd);
     } catch {
       // The end of the log is unknown now, so the log directory must go offline as after any other error.
       return undefined;
     }
     space.onNoRoom();
     return new KafkaError(Errors.KAFKA_STORAGE_ERROR, `the file system of ${this.dir.path} is full`);
+  }
+
+  /** Removes the state that came from appends at or above `offset`, because they were not written. */
+  private forgetFrom(offset: Offset): void {
+    const { leaderEpochCache } = this;
+    // Without any epoch, a leader would refuse the consumers that wait at the end of its empty log. On a follower, the
+    // next append replaces an epoch without records.
+    const keepsFirst =
+      leaderEpochCache.earliest?.startOffset === offset && leaderEpochCache.entries.length === 1;
+    if (!keepsFirst) leaderEpochCache.truncateFromEnd(offset);
+    this.rewindProducerState(offset);
+  }
+
+  /** Lets the producer state end at `endOffset`, by its journal or as the state `replayed`. */
+  rewindProducerState(endOffset: Offset, replayed?: ProducerStateManager): void {
+    const { producerState } = this;
+    producerState.truncateTo(this.logStartOffset, endOffset, replayed);
+    this.damage.suspectReplayed();
+    // Replayed transaction markers do not count as replicated yet. Without this the last stable offset would decrease
+    // (T5).
+    producerState.onHighWatermarkUpdated(this.highWatermark);
+    this.updateFirstUnstableOffset();
+  }
+
+  /** Takes the state of a replay that has reached `stagedEndOffset`. */
+  takeProducerState(state: ProducerStateManager): void {
+    state.recall(this.producerState.activeProducers, this.logStartOffset);
+    this.producerState.takeOver(state);
+    this.updateFirstUnstableOffset();
+    this.listener?.onHighWatermarkUpdated?.();
   }
 
   /** Drops the staged batches from `offset` on. `segment` is the segment of the first one. */
@@ -318,9 +288,15 @@ export class LocalLog implements AppendQueueOwner {
 
   /** Fails all pending appends, because the log directory is offline. */
   markOffline(): void {
+    this.release();
     this.queue.failAll(
       new KafkaError(Errors.KAFKA_STORAGE_ERROR, `log directory ${this.dir.path} is offline`),
     );
+  }
+
+  private release(): void {
+    this.producerState.release();
+    this.readLimit?.stop();
   }
 
   // Segments.
@@ -348,9 +324,11 @@ export class LocalLog implements AppendQueueOwner {
     return true;
   }
 
-  /** The second half of a roll: adds a new active segment. */
-  addSegment(baseOffset: Offset): void {
-    this.adopt(openSegment(this.environment, this.currentDirectory, this.config, baseOffset));
+  /** The second half of a roll: adds a new active segment. A repair adds one between two others. */
+  addSegment(baseOffset: Offset): LogSegment {
+    const segment = openSegment(this.environment, this.currentDirectory, this.config, baseOffset);
+    this.adopt(segment);
+    return segment;
   }
 
   private adopt(segment: LogSegment): void {
@@ -397,18 +375,18 @@ export class LocalLog implements AppendQueueOwner {
   }
 
   /**
-   * The second half of a truncation. Waits for `before` and the names, cuts the .log of the last segment, then runs
-   * `after`. Appends are not written until all of it is on disk, because a crash in between can restore the old content
-   * of the log.
+   * The second half of a truncation. Waits for `before` and the names, cuts the .log of the last segment, then writes
+   * the leader epochs. Appends are not written until all of it is on disk, because a crash in between can restore the old
+   * content of the log.
    */
-  finishTruncation(before: Promise<void>, after: () => Promise<void>): void {
+  finishTruncation(before: Promise<void>): void {
     // Appends that are staged meanwhile may begin a new segment.
     const { active } = this.segments;
     const finish = async (): Promise<void> => {
       await Promise.all([before, this.cutting, this.syncNames()]);
       if (this.closed || this.dir.isOffline) return;
       await this.cutFile(active);
-      await after();
+      await this.persistEpochs();
     };
     this.cutting = finish();
     this.queue.hold(
@@ -467,7 +445,7 @@ export class LocalLog implements AppendQueueOwner {
     try {
       await this.syncNames();
       this.startSyncs--;
-      void this.owner.manifest.write();
+      void this.manifest.write();
     } catch (error) {
       this.onError(error as Error);
     }
@@ -484,10 +462,6 @@ export class LocalLog implements AppendQueueOwner {
     this.endOffset = offset;
     this.stagedEnd = offset;
     this.lowerRecoveryPoint(offset);
-  }
-
-  lowerRecoveryPoint(offset: Offset): void {
-    this.recoveryPointOffset = min64(this.recoveryPointOffset, offset);
   }
 
   private dropSegment(segment: LogSegment): void {
@@ -569,6 +543,8 @@ export class LocalLog implements AppendQueueOwner {
    * place. The indexes of positions and times are removed first, so that a crash leaves no index of the other file.
    */
   replaceLogFile(old: LogSegment, path: string, logBytes: number): LogSegment {
+    this.checkOnline();
+    invariant(old !== this.segments.active, 'repair', 'the active segment is not replaced');
     const { environment, currentDirectory, config } = this;
     const { offsets, times, transactions } = old.indexes;
     const hasTransactionIndex = transactions.file.exists;
@@ -629,7 +605,7 @@ export class LocalLog implements AppendQueueOwner {
     const hasRolled = this.recoveryPointOffset < this.segments.active.baseOffset;
     try {
       // After this flush, only the manifest shows that an unknown range was not synced.
-      if (this.owner.damage.unsyncedFrom !== undefined) await this.owner.manifest.write();
+      if (this.damage.unsyncedFrom !== undefined) await this.manifest.write();
       // Sync the names first: an fsync of a segment can make its own name durable, and after a power failure no segment
       // may exist without its predecessors.
       await this.syncNames();
@@ -648,29 +624,34 @@ export class LocalLog implements AppendQueueOwner {
       throw this.dir.storageError(error);
     }
     this.recoveryPointOffset = max64(this.recoveryPointOffset, target);
-    if (hasRolled && !this.isClosing) void this.owner.manifest.write();
-    this.lastFlushMs = this.environment.runtime.clock.monotonicMs();
+    if (hasRolled && !this.isClosing) void this.manifest.write();
+    this.lastFlushTimeMs = this.environment.runtime.clock.monotonicMs();
     if (this.recoveryPointOffset >= this.stagedEnd) this.queue.resetUnsyncedRecords();
   }
 
-  /** Calls the owner's {@link LocalLogOwner.persistBesideSegments}. Throws KAFKA_STORAGE_ERROR. */
+  /** Makes the leader epochs durable. Rejects with a `DiskError`. */
+  persistEpochs(): Promise<void> {
+    return this.leaderEpochCache.persistAside(() => !this.closed);
+  }
+
+  /** As {@link persistEpochs}, but a full disk stays online. Throws KAFKA_STORAGE_ERROR. */
   async persistBesideSegments(): Promise<void> {
     try {
-      await this.owner.persistBesideSegments();
+      await this.persistEpochs();
     } catch (error) {
       throw this.closed ? error : this.dir.roomError(error);
     }
   }
 
   /** Writes all index files, before a clean shutdown. */
-  persistIndexes(): void {
+  private persistIndexes(): void {
     for (const segment of this.segments.all) segment.indexes.persist(segment.stagedBytes > 0);
   }
 
   /** Closes all files and frees the memory. I/O that has begun continues, but no file is opened afterwards. */
   closeFiles(): void {
     this.closed = true;
-    this.owner.onClosed();
+    this.release();
     this.tail.clear();
     for (const segment of this.segmentsWithFiles) segment.closeFiles();
   }
@@ -680,7 +661,7 @@ export class LocalLog implements AppendQueueOwner {
   }
 
   /** As {@link flush}, for a clean stop. Also syncs the indexes that have changed below the recovery point. */
-  async flushWithIndexes(): Promise<void> {
+  private async flushWithIndexes(): Promise<void> {
     this.dir.onDisk(() => this.persistIndexes());
     await this.flush();
     const changed = this.segments.all.filter(({ indexes }) => indexes.needsSync);
@@ -692,18 +673,48 @@ export class LocalLog implements AppendQueueOwner {
     }
   }
 
-  /** fsyncs everything that is written, on the event loop. Throws `DiskError`. */
-  syncNow(): void {
-    for (const segment of this.segments.all) segment.flushSync();
-    this.syncNamesNow();
+  /**
+   * Closes the log so that the next start needs no recovery: writes and fsyncs everything, and takes a producer
+   * snapshot.
+   */
+  async close(): Promise<void> {
+    if (this.isClosed) return;
+    this.isClosing = true;
+    if (!this.dir.isOffline) {
+      await this.settled();
+      await this.flushWithIndexes();
+      if (this.logEndOffset > 0) await this.persistBesideSegments();
+      if (this.manifest.isNeeded) await this.manifest.write();
+      this.dir.onDisk(() => this.persistEnd());
+    }
+    this.closeFiles();
   }
 
-  /** See `UnifiedLog.finishAppends`. */
-  finishAppends(evenIfSlow: boolean): void {
+  /** As {@link close}, synchronously, for a log without pending appends. Throws `DiskError`. */
+  closeNow(): void {
+    for (const segment of this.segments.all) segment.flushSync();
+    this.syncNamesNow();
+    this.persistEnd();
+    this.closeFiles();
+  }
+
+  private persistEnd(): void {
+    this.persistIndexes();
+    if (this.logEndOffset > 0) this.leaderEpochCache.persist();
+    this.producerState.takeSnapshot();
+    this.manifest.writeAtClose();
+  }
+
+  /**
+   * Writes all pending appends on the event loop, and fsyncs them if required. On a slow disk it only starts the write,
+   * unless `evenIfSlow` is set.
+   */
+  finishAppends(evenIfSlow = false): void {
     if (evenIfSlow && !this.diskState.isBehind) this.onLoop(() => this.queue.finishNow());
     else this.queue.finishNow();
   }
 
+  /** Calls `callback` when no fsync of appends is in progress, possibly at once. */
   whenNotSyncing(callback: () => void): void {
     this.queue.whenNotSyncing(callback);
   }
@@ -712,7 +723,7 @@ export class LocalLog implements AppendQueueOwner {
   moveAside(directory: string): void {
     this.queue.failAll(new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the replica has moved'));
     this.closed = true;
-    this.owner.onClosed();
+    this.release();
     this.tail.clear();
     this.dir.onDisk(() => this.environment.disk.renameSync(this.currentDirectory, directory));
     for (const segment of this.segmentsWithFiles) segment.relocate(directory);

@@ -3,7 +3,6 @@ import { LogRecovery } from './log-recovery.ts';
 import { crc32c } from '../../common/base/bytes/crc32c.ts';
 import { add64, INT64_MAX, max64, min64, type Offset } from '../../common/base/int64.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
-import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import { CorruptCheckpointError } from './directories/checkpoint-file.ts';
 import { type EpochEntry, LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
 import type { LogEnvironment } from './log-environment.ts';
@@ -33,24 +32,11 @@ import { LogSegments, openSegment } from './segment/log-segments.ts';
 import { PartitionMetadataFile } from './directories/partition-metadata-file.ts';
 import { ProducerStateManager } from './producers/producer-state-manager.ts';
 import { type ReadSteps, runInTurns, runNow, type WaitStep } from './segment/read-steps.ts';
-import type { TopicPartition } from './topic-partition.ts';
+import type { LoadedState } from './state/log-state.ts';
 
 /** The state of a log, as loaded from disk or newly created. */
-export interface LoadedLog {
-  readonly topicPartition: TopicPartition;
-  readonly topicId: Uuid | undefined;
-  /** A power failure has destroyed `partition.metadata` before any record was fsynced, and some records are left. */
-  readonly hasLostTopicId: boolean;
+export interface LoadedLog extends LoadedState {
   readonly hasRemovalCheckpoint: boolean;
-  readonly directory: string;
-  readonly isFuture: boolean;
-  readonly config: LogConfig;
-  readonly segments: LogSegments;
-  readonly leaderEpochCache: LeaderEpochFileCache;
-  readonly producerState: ProducerStateManager;
-  readonly logStartOffset: Offset;
-  readonly nextOffset: Offset;
-  readonly recoveryPoint: Offset;
   /** `stored` is the CRC-32C of the manifest. */
   readonly facts: Omit<LogFacts, 'segments'> & { readonly stored: number | undefined };
   /** The segments that show signs of corruption, and must be checked. */

@@ -1,22 +1,13 @@
 import { crc32c } from '../../common/base/bytes/crc32c.ts';
 import { max64, min64, type Offset } from '../../common/base/int64.ts';
-import type { LogDamage } from './damage/log-damage.ts';
 import { unlessFull } from './disk/log-dir-space.ts';
 import { ReplacedFile } from './disk/replaced-file.ts';
-import type { LogEnvironment } from './log-environment.ts';
 import { MANIFEST } from './log-file-names.ts';
-import type { HistoryOwner } from './removal-history.ts';
-import type { LogSegments } from './segment/log-segments.ts';
 import type { DamageFinder } from './segment/damaged-range.ts';
 import type { LogSegment } from './segment/log-segment.ts';
 import type { IndexFacts } from './segment/segment-indexes.ts';
-
-interface ManifestOwner extends HistoryOwner {
-  readonly segments: LogSegments;
-  readonly recoveryPoint: Offset;
-  readonly stagedEndOffset: Offset;
-  lowerRecoveryPoint(offset: Offset): void;
-}
+import type { LogDamage } from './state/log-damage.ts';
+import type { LogState } from './state/log-state.ts';
 
 export interface SegmentFacts extends IndexFacts {
   readonly baseOffset: Offset;
@@ -69,9 +60,7 @@ export class LogManifest {
    * that they keep their copies. It ends when retention or DeleteRecords passes the removed records.
    */
   keptStart: Offset | undefined;
-  private readonly environment: LogEnvironment;
-  private readonly log: ManifestOwner;
-  private readonly damage: LogDamage;
+  private readonly log: LogState;
   private file: ReplacedFile | undefined;
   private syncedOffset: Offset;
   private syncsAppends: boolean;
@@ -80,15 +69,8 @@ export class LogManifest {
   private stored: number | undefined;
 
   /** `facts` are the loaded ones, and `stored` is the CRC-32C of their file. */
-  constructor(
-    environment: LogEnvironment,
-    log: ManifestOwner,
-    damage: LogDamage,
-    facts: Omit<LogFacts, 'segments'> & { readonly stored: number | undefined },
-  ) {
-    this.environment = environment;
+  constructor(log: LogState, facts: Omit<LogFacts, 'segments'> & { readonly stored: number | undefined }) {
     this.log = log;
-    this.damage = damage;
     this.syncedOffset = facts.syncedOffset;
     this.syncsAppends = facts.syncsAppends === true;
     this.hasGaps = facts.hasGaps === true;
@@ -118,9 +100,9 @@ export class LogManifest {
 
   /** Resolves when the current facts are on disk, the disk is full, or the log directory has failed. */
   async write(): Promise<void> {
-    const { environment, log } = this;
+    const { log } = this;
     const isDirectoryGone = (): boolean => log.isClosed || log.dir.isOffline;
-    this.file ??= new ReplacedFile(environment.disk, `${log.directory}/${MANIFEST}`);
+    this.file ??= new ReplacedFile(log.environment.disk, `${log.directory}/${MANIFEST}`);
     try {
       await this.file.replace(() => {
         const content = isDirectoryGone() ? undefined : this.changedContent();
@@ -136,7 +118,7 @@ export class LogManifest {
 
   /** Whether the loss of the file would do harm, so that {@link writeAtClose} is not enough. */
   get isNeeded(): boolean {
-    return this.keptStart !== undefined || this.damage.all.length + this.damage.suspected.length > 0;
+    return this.keptStart !== undefined || this.log.damage.all.length + this.log.damage.suspected.length > 0;
   }
 
   /** Writes the file without an fsync, in the turn in which the synced log is closed. Throws `DiskError`. */
@@ -145,7 +127,7 @@ export class LogManifest {
     const content = this.changedContent();
     if (content === undefined) return;
     unlessFull(() => {
-      const file = this.environment.disk.openSync(`${this.log.directory}/${MANIFEST}`, 'write');
+      const file = this.log.environment.disk.openSync(`${this.log.directory}/${MANIFEST}`, 'write');
       try {
         file.writeSync([content], 0);
         file.truncateSync(content.length);
@@ -156,7 +138,8 @@ export class LogManifest {
   }
 
   private changedContent(): Buffer | undefined {
-    const { environment, log, damage, keptStart, stored, syncsAppends, hasGaps } = this;
+    const { log, keptStart, stored, syncsAppends, hasGaps } = this;
+    const { environment, damage } = log;
     if (environment.damage === undefined || (log.stagedEndOffset === 0 && stored === undefined))
       return undefined;
     const syncedOffset = min64(max64(this.syncedOffset, log.recoveryPoint), log.stagedEndOffset);
@@ -170,7 +153,7 @@ export class LogManifest {
   }
 
   private factsOf(segment: LogSegment, isSynced: boolean): SegmentFacts {
-    const foundBy = this.damage.finderOf(segment);
+    const foundBy = this.log.damage.finderOf(segment);
     return {
       baseOffset: segment.baseOffset,
       ...(isSynced && { bytes: segment.writtenBytes, ...segment.indexes.facts }),

@@ -1,4 +1,4 @@
-import { allowsGaps, type LoadOptions } from './load-options.ts';
+import type { LoadOptions } from './load-options.ts';
 import { logHealing } from '../../common/base/healing.ts';
 import { max64, min64, type Offset, sub64 } from '../../common/base/int64.ts';
 import type { RecordBatch } from '../../common/record/record-batch.ts';
@@ -17,6 +17,7 @@ import type { LogSegment } from './segment/log-segment.ts';
 import type { LogSegments } from './segment/log-segments.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
 import type { ReadSteps, WaitStep } from './segment/read-steps.ts';
+import { allowsGaps } from './state/log-state.ts';
 
 /** Applies the rules of recovery to the segments of a log that is being opened. STORAGE.md has their table. */
 export class LogRecovery {

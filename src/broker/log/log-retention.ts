@@ -1,22 +1,15 @@
 import { diff64, type Offset } from '../../common/base/int64.ts';
-import type { LogConfig } from '../../common/config/topic/log-config.ts';
-import type { LogDamage } from './damage/log-damage.ts';
 import type { LogSegment } from './segment/log-segment.ts';
-import type { LogSegments } from './segment/log-segments.ts';
-
-/** The log whose old segments are deleted. */
-export interface RetainedLog {
-  readonly damage: LogDamage;
-  readonly segments: LogSegments;
-  readonly config: LogConfig;
-  readonly dueOffset: Offset;
-  readonly logStartOffset: Offset;
-  readonly stagedEndOffset: Offset;
-  readonly sizeInBytes: number;
-}
+import type { LogState } from './state/log-state.ts';
 
 /** The limit that lets a segment be deleted. */
 export type RetentionLimit = 'retention.ms' | 'retention.bytes' | 'logStartOffset';
+
+export interface DueSegments {
+  readonly due: Map<LogSegment, RetentionLimit>;
+  /** The first segment that stays, if it does because its timestamps are in the future, or may be incomplete. */
+  readonly undated: { readonly segment: LogSegment; readonly isOfTheFuture: boolean } | undefined;
+}
 
 /** When a segment was first seen to be corrupt, or to lack records. */
 const doubtedMs = new WeakMap<LogSegment, number>();
@@ -24,36 +17,32 @@ const doubtedMs = new WeakMap<LogSegment, number>();
 /**
  * Returns the oldest segments that may be deleted, in order and each with its limit: those older than `retention.ms`,
  * by their highest timestamp or, without timestamps, by their last write; those that exceed `retention.bytes`; and
- * those below the log start offset. Segments that reach the due offset are never deleted (S9). With
- * `cleanup.policy=compact` alone, only the log start offset counts. `onFuture` is called for a segment that stays
- * because its timestamps are in the future.
+ * those below the log start offset. All end at or below `upTo`. With `cleanup.policy=compact` alone, only the log start
+ * offset counts.
  *
  * A tiered log loses these segments for good, copied or not, so that its disk does not fill up for ever while the store
  * is away. `retention.bytes` is left to the leader's count of the whole log, unless copying is switched off.
  */
-export function deletableSegments(
-  log: RetainedLog,
-  nowMs: number,
-  onFuture: (segment: LogSegment) => void = () => {},
-): Map<LogSegment, RetentionLimit> {
+export function deletableSegments(log: LogState, nowMs: number, upTo: Offset): DueSegments {
   const { config, segments } = log;
   const byPolicy = config.cleanupPolicy.has('delete');
   const deletable = new Map<LogSegment, RetentionLimit>();
   const ageless: LogSegment[] = [];
+  let undated: DueSegments['undated'];
   const bySize = byPolicy && (!config.remoteStorageEnable || config.remoteCopyDisable);
   const hasRemotePart = log.logStartOffset < segments.first!.baseOffset;
   let excessBytes = bySize && config.retentionBytes >= 0 ? log.sizeInBytes - config.retentionBytes : 0;
   const { all } = segments;
   for (const [slot, segment] of all.entries()) {
     const next = all[slot + 1];
-    if (log.dueOffset < (next?.baseOffset ?? log.stagedEndOffset)) break;
+    if (upTo < (next?.baseOffset ?? log.stagedEndOffset)) break;
     if (next === undefined && segment.stagedBytes === 0) break;
     const isLongAgo = ({ lastWrittenMs }: LogSegment): boolean => nowMs - lastWrittenMs > config.retentionMs;
     const looksOld = byPolicy && isTooOld(segment, config.retentionMs, nowMs);
     // Damaged or lost records may be newer than the sound ones, and the other replicas would delete their copies.
     // If no records follow, they count from the first doubt, since a copy can give a file any time.
     const isLast = next === undefined || next.baseOffset === log.stagedEndOffset;
-    const isDoubted = mayLackRecords(segment);
+    const isDoubted = mayLackRecords(log, segment, next);
     if (isDoubted && !doubtedMs.has(segment)) doubtedMs.set(segment, nowMs);
     const isAgeless =
       looksOld &&
@@ -66,7 +55,8 @@ export function deletableSegments(
     if (!tooOld && !tooMuch && !belowStart) {
       // A tiered log is checked often, and local retention frees its disk regardless of the timestamps.
       const expires = byPolicy && config.retentionMs >= 0 && !config.remoteStorageEnable;
-      if (expires && isOfTheFuture(segment, nowMs)) onFuture(segment);
+      if (expires && isOfTheFuture(segment, nowMs)) undated = { segment, isOfTheFuture: true };
+      else if (isAgeless) undated ??= { segment, isOfTheFuture: false };
       // A segment without an age of its own, such as one that compaction has emptied, goes with the next one.
       if (segment.stagedBytes > 0 && !isAgeless) break;
       ageless.push(segment);
@@ -76,14 +66,17 @@ export function deletableSegments(
     excessBytes -= segment.writtenBytes;
     const limit = belowStart ? 'logStartOffset' : tooOld ? 'retention.ms' : 'retention.bytes';
     for (const each of [...ageless.splice(0), segment]) deletable.set(each, limit);
+    undated = undefined;
   }
-  return deletable;
+  return { due: deletable, undated };
 }
 
-function mayLackRecords({ damage, indexes }: LogSegment): boolean {
-  return (
-    indexes.loadedEnd === 'damaged' || damage.some(({ firstOffset, endOffset }) => firstOffset < endOffset)
-  );
+function mayLackRecords(log: LogState, segment: LogSegment, next: LogSegment | undefined): boolean {
+  const { loadedEnd } = segment.indexes;
+  if (loadedEnd === 'damaged' || segment.damage.some(each => each.firstOffset < each.endOffset)) return true;
+  // After an append this process has seen the last timestamps itself.
+  if (loadedEnd === undefined || next === undefined || segment.lastStagedMs !== undefined) return false;
+  return loadedEnd < next.baseOffset && !log.mayBeCompacted;
 }
 
 function isOfTheFuture({ stagedBytes, indexes }: LogSegment, nowMs: number): boolean {

@@ -1,8 +1,6 @@
 import type { Offset } from '../../common/base/int64.ts';
 import type { LocalLog } from './local-log.ts';
-import type { LogEnvironment } from './log-environment.ts';
 import { ProducerSnapshotFile } from './producers/producer-snapshot-file.ts';
-import type { ProducerStateManager } from './producers/producer-state-manager.ts';
 
 /** A snapshot of more producers takes over a millisecond, so it is prepared in the background. */
 const SNAPSHOT_NOW_PRODUCERS = 4096;
@@ -12,16 +10,12 @@ const SNAPSHOT_NOW_PRODUCERS = 4096;
  * replay.
  */
 export class LogRoller {
-  private readonly environment: LogEnvironment;
   private readonly local: LocalLog;
-  private readonly producerState: ProducerStateManager;
   /** Set while a snapshot is prepared. Another roll meanwhile writes its own at once, so that they cannot pile up. */
   private isSnapshotPending = false;
 
-  constructor(environment: LogEnvironment, local: LocalLog, producerState: ProducerStateManager) {
-    this.environment = environment;
+  constructor(local: LocalLog) {
     this.local = local;
-    this.producerState = producerState;
   }
 
   /** See {@link UnifiedLog.roll}. If the disk is full, the current segment stays active. */
@@ -38,7 +32,8 @@ export class LogRoller {
   }
 
   private rollTo(baseOffset: Offset, withSnapshot: boolean): void {
-    const { local, producerState } = this;
+    const { local } = this;
+    const { producerState } = local;
     local.checkOnline();
     const isDeferred =
       withSnapshot && !this.isSnapshotPending && producerState.activeProducers.size > SNAPSHOT_NOW_PRODUCERS;
@@ -56,35 +51,32 @@ export class LogRoller {
     };
     // The flush raises the recovery point. Until then a start after a crash rebuilds the snapshot.
     if (isDeferred) this.takeSnapshotInTurns().then(flush, flush);
-    else this.environment.runtime.timers.soon(flush);
+    else local.environment.runtime.timers.soon(flush);
   }
 
   /** Writes the snapshot of the new active segment. If the log is cut meanwhile, a replay takes its place. */
   private async takeSnapshotInTurns(): Promise<void> {
-    const { local, producerState } = this;
-    const { rewinds } = local;
+    const { local } = this;
+    const { producerState } = local;
+    const { life } = local;
     const { active } = local.segments;
     const entries = [...producerState.activeProducers.values()];
     this.isSnapshotPending = true;
     const content = await ProducerSnapshotFile.formatInTurns(
       entries,
-      this.environment.runtime.turns.background,
+      local.environment.runtime.turns.background,
     );
     this.isSnapshotPending = false;
     local.checkOnline();
-    if (
-      local.rewinds !== rewinds ||
-      active.deleted ||
-      producerState.snapshotOffsets.includes(active.baseOffset)
-    )
+    if (local.life !== life || active.deleted || producerState.snapshotOffsets.includes(active.baseOffset))
       return;
     local.dir.onDiskWithRoom(() => producerState.addSnapshot(active.baseOffset, content));
   }
 
-  /** See {@link UnifiedLog.rollIfDue}. */
+  /** Begins a new segment if `segment.ms` is over, even without an append, so that the old one can go. */
   rollIfDue(): void {
     const { local } = this;
     local.checkOnline();
-    if (local.isRollDue(this.environment.runtime.clock.wallMs())) this.roll();
+    if (local.isRollDue(local.environment.runtime.clock.wallMs())) this.roll();
   }
 }

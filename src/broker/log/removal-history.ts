@@ -1,10 +1,8 @@
 import { type LeaderEpoch, max64, min64, type Offset, parseInt64 } from '../../common/base/int64.ts';
-import type { Logger } from '../../common/base/logger.ts';
-import type { Disk } from '../../common/runtime/runtime.ts';
 import { CheckpointFile, CorruptCheckpointError } from './directories/checkpoint-file.ts';
 import { ReplacedFile } from './disk/replaced-file.ts';
-import type { LogDirectoryState } from './log-environment.ts';
 import { REMOVAL_CHECKPOINT } from './log-file-names.ts';
+import type { LogState } from './state/log-state.ts';
 
 /** The effect of compaction on a log, when its records were read for another replica. */
 export interface Removals {
@@ -24,14 +22,6 @@ export function removalsOf(log: {
   return { endOffset, cleanOffset: log.cleanerCheckpoint ?? 0, count };
 }
 
-/** The log that owns a {@link RemovalHistory}. */
-export interface HistoryOwner {
-  readonly directory: string;
-  readonly dir: LogDirectoryState;
-  readonly isClosed: boolean;
-  readonly logEndOffset: Offset;
-}
-
 /**
  * Records the tombstones and transaction markers that compaction has removed from a log, or from a log that it was
  * copied from. Nothing in the log shows that they existed, and a replica that has older records still needs them (R14).
@@ -44,18 +34,16 @@ export class RemovalHistory {
   count = 0;
   /** For a follower: the leader's {@link count} at which this log was last known to lack nothing. */
   confirmed: { readonly leaderEpoch: LeaderEpoch; readonly count: number } | undefined;
-  private readonly disk: Disk;
-  private readonly log: HistoryOwner;
+  private readonly log: LogState;
   private readonly file: ReplacedFile;
   private removedEnd: Offset = 0;
   private cleanEnd: Offset = 0;
   /** The offsets for the next write of the file. */
   private next = { endOffset: 0 as Offset, cleanOffset: 0 as Offset };
 
-  constructor(disk: Disk, log: HistoryOwner) {
-    this.disk = disk;
+  constructor(log: LogState) {
     this.log = log;
-    this.file = new ReplacedFile(disk, `${log.directory}/${REMOVAL_CHECKPOINT}`);
+    this.file = new ReplacedFile(log.environment.disk, `${log.directory}/${REMOVAL_CHECKPOINT}`);
   }
 
   /** All removed tombstones and markers were below this offset. */
@@ -72,10 +60,11 @@ export class RemovalHistory {
   }
 
   /** Reads the file. If it is corrupt, anything in the log may have been removed. Throws `DiskError`. */
-  load(logger: Logger): void {
+  load(): void {
+    const { disk, logger } = this.log.environment;
     const { path } = this.file;
     try {
-      const entries = CheckpointFile.read(this.disk, path);
+      const entries = CheckpointFile.read(disk, path);
       const [endOffset, cleanOffset] = entries?.[0]?.split(' ').map(text => parseInt64(text)) ?? [];
       if (endOffset === undefined || cleanOffset === undefined || endOffset < 0)
         throw new CorruptCheckpointError(path, 'it has no valid entry');

@@ -138,6 +138,12 @@ export class ReplicaManager {
     this.logger = logger;
     this.logManager = logManager;
     this.options = options;
+    logManager.holds.push({
+      stops: ['tombstones'],
+      reason:
+        'Another replica has not fetched them yet. They stay for healing.resync.wait.ms after its last progress.',
+      from: log => this.partition(log.topicPartition.topic, log.topicPartition.partition)?.removalLimit(log),
+    });
     this.creations = new PostponedWork(runtime.turns.answers);
     this.deletions = new PostponedWork(runtime.turns.answers);
     const slots = config().int('max.incremental.fetch.session.cache.slots');

@@ -3,16 +3,16 @@ import { type BrokerEpoch, min64 } from '../../common/base/int64.ts';
 import { LimitedLogger, type Logger } from '../../common/base/logger.ts';
 import { prepareCodecs } from '../../common/compression/codecs.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
+import { BrokerLogManager } from '../log-features/broker-log-manager.ts';
 import { cleanerConfigOf } from '../log/cleaner/cleaner-config.ts';
 import { BatchOffloader } from '../log/append/batch-offloader.ts';
-import { LogManager } from '../log/directories/log-manager.ts';
 import { MetadataImage } from '../metadata/image/metadata-image.ts';
-import { isRetentionPaused } from '../metadata/retention-pause.ts';
 import { ApiKeys } from '../../common/protocol/api-keys.ts';
 import {
   AlterPartitionRequest,
   AlterPartitionResponse,
 } from '../../common/protocol/messages/56-alter-partition.ts';
+import { retentionPauseHold } from '../metadata/retention-pause.ts';
 import { RemoteLeaderEndPoint } from '../replication/follower/leader-end-point.ts';
 import { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
@@ -123,7 +123,7 @@ export class BrokerServer {
   private readonly context: BrokerContext;
   private readonly limitedLogger: LimitedLogger;
   private readonly options: BrokerServerOptions;
-  private readonly logManager: LogManager;
+  private readonly logManager: BrokerLogManager;
   private readonly features: ReturnType<typeof createFeatures>;
   private readonly handlers = new HandlerTable([...brokerHandlers, ...ownHandlers]);
   private metadata: () => MetadataImage = () => MetadataImage.EMPTY;
@@ -285,12 +285,12 @@ export class BrokerServer {
   /** -1 after an unclean stop. A clean one counts as such if a log has lost committed records since. */
   private get previousBrokerEpoch(): BrokerEpoch {
     const { allLogs, previousBrokerEpoch } = this.logManager;
-    return [...allLogs].some(log => log.lacksCommittedRecords) ? -1 : previousBrokerEpoch;
+    return [...allLogs].some(log => log.local.lacksCommittedRecords) ? -1 : previousBrokerEpoch;
   }
 
-  private createLogManager(): LogManager {
+  private createLogManager(): BrokerLogManager {
     const { runtime, logger, identity, staticConfig: config, dynamicConfig } = this.context;
-    return new LogManager(runtime, logger, {
+    return new BrokerLogManager(runtime, logger, {
       ...(Object.assign(
         {},
         ...this.features.all.map(feature => feature.logOptions),
@@ -353,7 +353,7 @@ export class BrokerServer {
       onDirectoryAssigned: (topicId, partition, directoryId) =>
         assignments.assign(topicId, partition, directoryId),
     });
-    logManager.retentionHolds.isPaused = () => isRetentionPaused(metadata());
+    logManager.holds.push(retentionPauseHold(metadata));
     const core = { replicaManager, controllerChannel };
     const coordinators = createCoordinators(context, shared, core, transactionChannels);
     const services = this.createServices(shared, controllerServer, channels, {

@@ -3,8 +3,8 @@ import type { GroupCoordinator } from '../coordinator/group-coordinator.ts';
 import type { ShareStatePersister } from '../coordinator/share-state/share-state-persister.ts';
 import type { ShareCoordinator } from '../coordinator/share-coordinator.ts';
 import type { TransactionCoordinator } from '../coordinator/transaction-coordinator.ts';
+import type { BrokerLogManager } from '../log-features/broker-log-manager.ts';
 import type { BatchOffloader } from '../log/append/batch-offloader.ts';
-import type { LogManager } from '../log/directories/log-manager.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { CreateTopics } from './broker/auto-topic-creator.ts';
 import type { SharePartitionManager } from '../share-delivery/share-partition-manager.ts';
@@ -39,7 +39,7 @@ export interface BrokerServices extends NodeServices {
   /** The reason why the last {@link autoCreateTopics} of a topic failed; `undefined` if it did not fail. */
   topicCreationFailure(name: string): string | undefined;
   readonly replicaManager: ReplicaManager;
-  readonly logManager: LogManager;
+  readonly logManager: BrokerLogManager;
   /** Checks produced batches in worker threads while they would keep the event loop busy. */
   readonly batchOffloader: BatchOffloader;
   /** Checks the produced records of topics that demand valid ones. */

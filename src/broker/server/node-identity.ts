@@ -8,8 +8,8 @@ import {
   MetaPropertiesError,
   writeMetaProperties,
 } from '../log/directories/meta-properties.ts';
-import { isDiskError } from '../log/log-environment.ts';
 import type { Disk, Runtime } from '../../common/runtime/runtime.ts';
+import { isDiskError } from '../log/disk/log-directory-state.ts';
 import { METADATA_DIRECTORY } from './quorum/metadata-log-names.ts';
 import { describeUnownedData, findUnownedData, registeredNodes } from './unowned-data.ts';
 

@@ -1,10 +1,11 @@
-import { min64, type Offset } from '../../common/base/int64.ts';
+import { min64, type Offset, max64 } from '../../common/base/int64.ts';
 import { LimitedLogger, type Logger } from '../../common/base/logger.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { ShareStatePersister } from '../coordinator/share-state/share-state-persister.ts';
-import type { HeldLog } from '../log/retention-holds.ts';
 import { Errors } from '../../common/protocol/errors.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
+import type { Hold } from '../log/state/holds.ts';
+import type { UnifiedLog } from '../log/unified-log.ts';
 import { RecordState } from './record-state.ts';
 import { persisterError } from './share-state-writer.ts';
 
@@ -16,13 +17,26 @@ export interface DeadLetterHoldsOptions {
   readonly persister: ShareStatePersister;
   /** The share groups that have a dead-letter topic. */
   readonly groups: () => readonly string[];
+  /** Called when retention may delete more of a log than before. */
+  readonly onCleared: (log: UnifiedLog) => void;
+}
+
+interface Clearance {
+  readonly life: number;
+  /** Retention may delete the records below this offset. */
+  upTo: Offset;
+  isAsking: boolean;
 }
 
 /**
  * Tells retention which records wait for their dead letters. It reads the stored state, so that followers keep these
  * records too, and so does a leader whose group has not fetched since the start.
  */
-export class DeadLetterHolds {
+export class DeadLetterHolds implements Hold<UnifiedLog> {
+  readonly stops = ['retention'] as const;
+  readonly reason =
+    "Records wait for their dead letters, or the share coordinator has not said whether they do. The broker's log names the group.";
+  private readonly clearances = new WeakMap<UnifiedLog, Clearance>();
   private readonly options: DeadLetterHoldsOptions;
   private readonly logger: LimitedLogger;
 
@@ -31,14 +45,35 @@ export class DeadLetterHolds {
     this.logger = new LimitedLogger(options.logger, () => options.runtime.clock.monotonicMs(), LOG_PERIOD_MS);
   }
 
-  /** See `FirstHeldOffset`. While a state cannot be read, all records are held. */
-  firstHeld(log: HeldLog, upTo: Offset): Promise<Offset> | undefined {
-    const groups = this.options.groups();
-    const { topicId } = log;
-    return groups.length === 0 || topicId === undefined ? undefined : this.ask(groups, log, topicId, upTo);
+  /** Due records stay until the state is read. A log directory that is short of space holds nothing. */
+  from(log: UnifiedLog, due: Offset): Offset | undefined {
+    const { topicId, life, logStartOffset } = log;
+    if (log.isShortOfSpace || due <= logStartOffset || topicId === undefined) return undefined;
+    const known = this.clearances.get(log);
+    const clearance = known?.life === life ? known : { life, upTo: 0, isAsking: false };
+    if (due <= clearance.upTo) return undefined;
+    if (!clearance.isAsking) {
+      const groups = this.options.groups();
+      if (groups.length === 0) return undefined;
+      this.clearances.set(log, clearance);
+      clearance.isAsking = true;
+      void this.ask(groups, log, topicId, due).then(offset => {
+        clearance.isAsking = false;
+        if (offset <= clearance.upTo) return;
+        clearance.upTo = min64(offset, due);
+        this.options.onCleared(log);
+      });
+    }
+    return max64(clearance.upTo, logStartOffset);
   }
 
-  private async ask(groups: readonly string[], log: HeldLog, topicId: Uuid, upTo: Offset): Promise<Offset> {
+  /** The first offset below `upTo` that must stay, or else `upTo`. Never rejects. */
+  private async ask(
+    groups: readonly string[],
+    log: UnifiedLog,
+    topicId: Uuid,
+    upTo: Offset,
+  ): Promise<Offset> {
     const { topicPartition, logStartOffset } = log;
     let first = upTo;
     for (const group of groups) {

@@ -2,7 +2,7 @@ import { Backoff } from '../../common/base/backoff.ts';
 import { RELEASE_BACKOFF } from '../../common/config/keys/group-keys.ts';
 import type { BrokerKeyName } from '../../common/config/keys/broker-keys.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
-import type { FetchIsolation } from '../log/read/fetch-data-info.ts';
+import type { FetchIsolation } from '../log/state/read-limit.ts';
 
 /** Where a share group starts in a new partition: `share.auto.offset.reset`. */
 export type OffsetReset =

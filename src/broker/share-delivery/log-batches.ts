@@ -1,9 +1,10 @@
 import { diff64, type Offset, type ProducerId } from '../../common/base/int64.ts';
 import type { HashSecret } from '../log/cleaner/key-hash.ts';
-import type { AbortedTransaction, FetchDataInfo, FetchIsolation } from '../log/read/fetch-data-info.ts';
+import type { AbortedTransaction, FetchDataInfo } from '../log/read/fetch-data-info.ts';
 import type { RecordBatch } from '../../common/record/record-batch.ts';
 import { inFormatV2, storedBatchesOf } from '../../common/record/stored-batch.ts';
 import type { Executor } from '../../common/runtime/runtime.ts';
+import type { FetchIsolation } from '../log/state/read-limit.ts';
 import type { FetchedBatch } from './in-flight-records.ts';
 import { readKeys } from './record-keys.ts';
 import type { ShareLog } from './share-log.ts';

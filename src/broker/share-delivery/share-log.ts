@@ -1,6 +1,7 @@
 import type { LeaderEpoch, Offset, Timestamp } from '../../common/base/int64.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
-import type { FetchDataInfo, FetchIsolation } from '../log/read/fetch-data-info.ts';
+import type { FetchDataInfo } from '../log/read/fetch-data-info.ts';
+import type { FetchIsolation } from '../log/state/read-limit.ts';
 
 /** A partition of a topic, by the id of the topic. */
 export interface ShareTopicPartition {

@@ -318,9 +318,9 @@ export class Probe {
         partitionEpoch,
         isUnderMinIsr: isLeader && isr.length < minIsr,
         stagedEndOffset: log.stagedEndOffset,
-        producersEndOffset: lastProduced(log.activeProducers.values()),
+        producersEndOffset: lastProduced(log.producerState.activeProducers.values()),
         lastEpochStart: log.epochEntries.at(-1)?.startOffset ?? 0,
-        producers: isLeader ? rememberedProducers(log.activeProducers) : [],
+        producers: isLeader ? rememberedProducers(log.producerState.activeProducers) : [],
       });
     }
   }

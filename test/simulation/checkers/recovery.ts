@@ -26,11 +26,14 @@ const LOOKUPS = 40;
 export function takeRest(world: WorldView): Rest {
   const producers = new Map<string, readonly string[]>();
   for (const [where, log] of logsOf(world)) {
-    const lines = Array.from(log.activeProducers.values(), ({ producerId, producerEpoch, lastBatch }) => {
-      const last =
-        lastBatch === undefined ? 'nothing' : `${lastBatch.lastSequence} at ${lastBatch.lastOffset}`;
-      return `producer ${producerId} epoch ${producerEpoch} sequence ${last}`;
-    });
+    const lines = Array.from(
+      log.producerState.activeProducers.values(),
+      ({ producerId, producerEpoch, lastBatch }) => {
+        const last =
+          lastBatch === undefined ? 'nothing' : `${lastBatch.lastSequence} at ${lastBatch.lastOffset}`;
+        return `producer ${producerId} epoch ${producerEpoch} sequence ${last}`;
+      },
+    );
     producers.set(where, lines.sort());
   }
   return { atMs: world.nowMs, replicas: readReplicas(world), producers };
@@ -137,7 +140,7 @@ function checkLog(
     const expected = records.find(
       ({ offset, timestamp }) => timestamp >= target && offset >= log.logStartOffset,
     );
-    const answer = runNow(offsetByTimestamp(log, target, log.logEndOffset))?.offset;
+    const answer = runNow(offsetByTimestamp(log.local, target, log.logEndOffset))?.offset;
     if (answer !== expected?.offset)
       findings.add(
         'S3',

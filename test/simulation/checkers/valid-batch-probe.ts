@@ -1,4 +1,4 @@
-import type { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
+import type { BrokerLogManager } from '../../../src/broker/log-features/broker-log-manager.ts';
 import type { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
 import type { Offset } from '../../../src/common/base/int64.ts';
 import { isTemporary, missingFrom, validBatches } from '../../support/valid-batches.ts';
@@ -46,7 +46,7 @@ export class ValidBatchProbe {
     });
   }
 
-  private checkStartup(logManager: LogManager): void {
+  private checkStartup(logManager: BrokerLogManager): void {
     const { beforeStartup } = this;
     this.beforeStartup = undefined;
     this.isDurable = false;
@@ -54,7 +54,7 @@ export class ValidBatchProbe {
     for (const log of logManager.allLogs) this.compare(log, beforeStartup, Infinity, 'startup');
   }
 
-  private checkRepairs(logManager: LogManager): void {
+  private checkRepairs(logManager: BrokerLogManager): void {
     const { corruptLogs, world } = this;
     for (const [log, { segments, endOffset }] of corruptLogs) {
       if (endOffset === Infinity ? isWaiting(log) : log.damage.all.length > 0) continue;
@@ -64,7 +64,7 @@ export class ValidBatchProbe {
     const mayLose = world.options.lossAllowed || world.options.uncleanElection;
     for (const log of logManager.damage.logs) {
       if (corruptLogs.has(log) || log.damage.all.length === 0) continue;
-      if (!isWaiting(log) && (mayLose || log.mayBeCompacted)) continue;
+      if (!isWaiting(log) && (mayLose || log.local.mayBeCompacted)) continue;
       const endOffset = isWaiting(log) ? Infinity : log.highWatermark;
       corruptLogs.set(log, { segments: this.segmentsUnder(log.directory), endOffset });
     }

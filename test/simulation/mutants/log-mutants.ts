@@ -2,7 +2,7 @@ import { AppendQueue } from '../../../src/broker/log/append/append-queue.ts';
 import { OffsetMap } from '../../../src/broker/log/cleaner/offset-map.ts';
 import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
 import { LeaderEpochFileCache } from '../../../src/broker/log/leader-epoch-file-cache.ts';
-import { LogCutter } from '../../../src/broker/log/log-cutter.ts';
+import { LocalLog } from '../../../src/broker/log/local-log.ts';
 import { LogSegment } from '../../../src/broker/log/segment/log-segment.ts';
 import { OffsetIndex } from '../../../src/broker/log/segment/offset-index.ts';
 import { ProducerStateEntry } from '../../../src/broker/log/producers/producer-state-entry.ts';
@@ -72,7 +72,7 @@ export const logMutants: readonly Mutant[] = [
     name: 'producer-state-survives-truncation',
     description: 'What a truncation takes from the log stays in the state of the producers.',
     caughtBy: ['S7', 'T1'],
-    apply: () => patch(LogCutter, 'rewindProducerState', () => () => {}),
+    apply: () => patch(LocalLog, 'rewindProducerState', () => () => {}),
   },
   {
     name: 'producer-state-lost-at-restart',

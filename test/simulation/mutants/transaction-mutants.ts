@@ -4,7 +4,7 @@ import { TransactionManager } from '../../../src/broker/coordinator/transaction/
 import { TransactionState } from '../../../src/broker/coordinator/transaction/transaction-state.ts';
 import { TransactionCoordinator } from '../../../src/broker/coordinator/transaction-coordinator.ts';
 import { ProducerStateManager } from '../../../src/broker/log/producers/producer-state-manager.ts';
-import { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
+import { LogState } from '../../../src/broker/log/state/log-state.ts';
 import { Errors, KafkaError } from '../../../src/common/protocol/errors.ts';
 import { Partition } from '../../../src/broker/replication/partition/partition.ts';
 import { TransactionMarkerChannel } from '../../../src/broker/server/transactions/transaction-marker-channel.ts';
@@ -155,7 +155,7 @@ export const transactionMutants: readonly Mutant[] = [
     caughtBy: ['T5'],
     apply: () =>
       patchGetter(
-        UnifiedLog,
+        LogState,
         'lastStableOffset',
         () =>
           function (this: Inner) {

@@ -1,6 +1,6 @@
 import { max64, min64, type Offset } from '../../../common/base/int64.ts';
 import { allowsCompaction } from '../../../common/config/topic/log-config.ts';
-import type { CleanerGuard } from '../../log/cleaner/cleaner-guard.ts';
+import type { Hold } from '../../log/state/holds.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
@@ -19,6 +19,8 @@ interface Watched {
   readonly inheritedTo: Offset;
   /** No cleaning of this process has used a record from this offset on. */
   cleanedTo: Offset;
+  /** The last cleaning has begun during a round. */
+  keepsTombstones?: boolean;
 }
 
 /** A led log at the start of a round. */
@@ -47,7 +49,26 @@ interface Capture {
  * A failed round ends the last two rules, and a log directory that is short of space ends all. Each entry
  * says how far its log was cleaned, so a restore does not depend on these rules for the truth of its report.
  */
-export class CleanerHolds implements CleanerGuard {
+export class CleanerHolds {
+  readonly holds: readonly Hold<UnifiedLog>[] = [
+    {
+      stops: ['compaction'],
+      reason: 'A restore may still need the older records. They stay until the backup has passed them.',
+      from: log => this.limitOf(log),
+      onCleaning: (log, upTo) => this.onCleaning(log, upTo),
+    },
+    {
+      stops: ['tombstones'],
+      reason: 'The last compaction began during a round of the backup. A later one removes them.',
+      from: log => (this.watch(log).keepsTombstones ? 0 : undefined),
+    },
+    {
+      stops: ['deletedSegments'],
+      reason:
+        'The records are deleted, and their segments stay until the next round of the backup has ended.',
+      from: log => this.firstKeptDeleted(log),
+    },
+  ];
   private readonly clock: Clock;
   private readonly delayMs: number;
   private readonly watched = new WeakMap<UnifiedLog, Watched>();
@@ -69,14 +90,11 @@ export class CleanerHolds implements CleanerGuard {
     return min64(settled, this.endedMs === undefined ? capture.limit : capture.highWatermark);
   }
 
-  keepsTombstones(log: UnifiedLog): boolean {
-    return this.endedMs === undefined && this.captureOf(log) !== undefined;
-  }
-
   onCleaning(log: UnifiedLog, upTo: Offset): void {
     const watched = this.watch(log);
     watched.cleanedTo = max64(watched.cleanedTo, upTo);
     const capture = this.captureOf(log);
+    watched.keepsTombstones = this.endedMs === undefined && capture !== undefined;
     if (capture !== undefined && upTo > capture.limit) capture.isOverrun = true;
   }
 
@@ -89,7 +107,8 @@ export class CleanerHolds implements CleanerGuard {
   beginRound(logs: Iterable<UnifiedLog>): void {
     const captures = new WeakMap<UnifiedLog, Capture>();
     for (const log of logs) {
-      const { life, highWatermark, logStartOffset: offset, startMove } = log;
+      const { life, highWatermark, logStartOffset: offset } = log;
+      const { startMove } = log.cutter;
       const last = this.captureOf(log);
       const isCompacted = allowsCompaction(log.config);
       // A log that becomes compacted during the round is not cleaned before its end.
@@ -122,7 +141,7 @@ export class CleanerHolds implements CleanerGuard {
   compactionOf(log: UnifiedLog): Compaction {
     const capture = this.captureOf(log);
     return {
-      knownTo: max64(this.watch(log).cleanedTo, log.cleanerCheckpoint ?? 0),
+      knownTo: max64(this.watch(log).cleanedTo, log.local.cleanerCheckpoint ?? 0),
       upperBound: this.upperBound(log),
       isSettled: capture?.isSettled ?? false,
       isOverrun: capture?.isOverrun ?? true,
@@ -166,7 +185,7 @@ export class CleanerHolds implements CleanerGuard {
     const known = this.watched.get(log);
     if (known?.life === log.life) return known;
     // The checkpoint lacks a cleaning that a crash has broken off. No cleaning uses the active segment.
-    const inheritedTo = max64(log.segments.active.baseOffset, log.cleanerCheckpoint ?? 0);
+    const inheritedTo = max64(log.segments.active.baseOffset, log.local.cleanerCheckpoint ?? 0);
     const watched = { life: log.life, samples: [], inheritedTo, cleanedTo: 0 };
     this.watched.set(log, watched);
     return watched;
@@ -181,7 +200,7 @@ function mayBeTurnedBack(log: UnifiedLog): boolean {
 }
 
 /** Whether a DeleteRecords request may have set the start of the log, even if this process has not served one. */
-function mayBeDeleted({ isTiered, startMove, logStartOffset, segments }: UnifiedLog): boolean {
-  if (isTiered) return startMove?.cause !== 'tier-retention';
+function mayBeDeleted({ isTiered, cutter, logStartOffset, segments }: UnifiedLog): boolean {
+  if (isTiered) return cutter.startMove?.cause !== 'tier-retention';
   return logStartOffset > segments.first!.baseOffset;
 }

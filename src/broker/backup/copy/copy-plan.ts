@@ -170,7 +170,7 @@ function isWasteful({ log, compaction, nowMs }: CopyRequest, kept: readonly Piec
 }
 
 export function hasTransactions(log: UnifiedLog): boolean {
-  for (const { coordinatorEpoch, currentTxnFirstOffset } of log.activeProducers.values()) {
+  for (const { coordinatorEpoch, currentTxnFirstOffset } of log.producerState.activeProducers.values()) {
     if (coordinatorEpoch >= 0 || currentTxnFirstOffset !== undefined) return true;
   }
   return false;

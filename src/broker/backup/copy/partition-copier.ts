@@ -1,6 +1,7 @@
 import { crc32c } from '../../../common/base/bytes/crc32c.ts';
 import { type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
+import { remoteOf } from '../../log/tier/log-tier.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
@@ -254,12 +255,13 @@ export class PartitionCopier {
 /** Returns a copy of the next batches. Recent records of a transactional partition may have left the disk already. */
 async function readBatches(log: UnifiedLog, startOffset: Offset, maxOffset: Offset): Promise<Buffer> {
   const request = { startOffset, maxOffset, maxBytes: READ_BYTES, minOneMessage: true, onlyCommitted: false };
-  const { localLogStartOffset, remote } = log;
+  const { localLogStartOffset } = log;
+  const remote = remoteOf(log);
   const isRemote = startOffset < localLogStartOffset && log.isTiered && remote !== undefined;
   const { slices } = isRemote
     ? ((await remote.read(request)) ?? log.read(localLogStartOffset, READ_BYTES, 'logEnd', true))
     : startOffset < log.logStartOffset
-      ? log.readDeleted(startOffset, READ_BYTES)
+      ? log.queries.readDeleted(startOffset, READ_BYTES)
       : log.read(startOffset, READ_BYTES, 'logEnd', true);
   const loaded: Buffer[] = [];
   for (const slice of slices) loaded.push(await slice.load());

@@ -1,12 +1,12 @@
 import { readInt32BE } from '../../../common/base/bytes/big-endian.ts';
 import { invariant } from '../../../common/base/assert.ts';
 import { diff64, type LeaderEpoch, type Offset } from '../../../common/base/int64.ts';
-import type { Uuid } from '../../../common/base/uuid.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { NO_PRODUCER_ID } from '../../../common/record/record.ts';
 import { BATCH_LENGTH_POSITION, LOG_OVERHEAD, RecordBatch } from '../../../common/record/record-batch.ts';
 import { storedBatch } from '../../../common/record/stored-batch.ts';
 import type { LocalLog } from '../local-log.ts';
+import type { LogCutter } from '../log-cutter.ts';
 import type { LogAppendInfo } from './log-append-info.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { updateProducerState } from '../log-replay.ts';
@@ -37,35 +37,23 @@ export interface AppendOptions {
   readonly refusedBatches?: RefusedBatches | undefined;
 }
 
-/** The log that a {@link LogAppender} appends to. */
-export interface AppendedLog {
-  readonly topicId: Uuid | undefined;
-  readonly logStartOffset: Offset;
-  readonly latestEpoch: LeaderEpoch | undefined;
-  readonly producerState: ProducerStateManager;
-  readonly delay: { onAppend(records: Buffer, freshFrom: Offset | undefined): void } | undefined;
-  readonly manifest: { onGapCopied(): void };
-  assignEpochStartOffset(epoch: LeaderEpoch, startOffset: Offset): void;
-  truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset): void;
-}
-
 /**
  * The first half of every append to one log: validates the records, assigns offsets, updates producer state, leader
  * epochs and indexes, and stages the bytes for {@link AppendQueue}.
  */
 export class LogAppender {
   private readonly environment: LogEnvironment;
-  private readonly log: AppendedLog;
+  private readonly cutter: LogCutter;
   private readonly local: LocalLog;
   private readonly roller: LogRoller;
   private readonly producerState: ProducerStateManager;
 
-  constructor(environment: LogEnvironment, log: AppendedLog, local: LocalLog, roller: LogRoller) {
-    this.environment = environment;
-    this.log = log;
+  constructor(local: LocalLog, roller: LogRoller, cutter: LogCutter) {
+    this.environment = local.environment;
+    this.cutter = cutter;
     this.local = local;
     this.roller = roller;
-    this.producerState = log.producerState;
+    this.producerState = local.producerState;
   }
 
   /** See `UnifiedLog.appendAsLeader`. */
@@ -83,7 +71,7 @@ export class LogAppender {
       config: local.config,
     });
     if (valid.recordCount === 0)
-      return PendingAppend.empty(leaderEpoch, this.log.logStartOffset, local.stagedEndOffset);
+      return PendingAppend.empty(leaderEpoch, this.local.logStartOffset, local.stagedEndOffset);
     const { segmentBytes } = local.config;
     if (valid.records.length > segmentBytes) {
       throw new KafkaError(
@@ -106,15 +94,15 @@ export class LogAppender {
 
   /** See `UnifiedLog.appendAsFollower`. */
   appendAsFollower(records: Buffer, leaderHighWatermark: Offset | undefined): LogAppendInfo {
-    const { log, local } = this;
-    const { logStartOffset } = log;
+    const { local } = this;
+    const { logStartOffset } = local;
     local.checkOnline();
     local.dir.space?.checkNotFull();
     const { stagedEndOffset } = local;
     const around =
       stagedEndOffset === logStartOffset ? startOfBatchAround(records, logStartOffset) : undefined;
     const whole = validateReplicated(records, around ?? stagedEndOffset);
-    if (around !== undefined) log.truncateFullyAndStartAt(around, logStartOffset);
+    if (around !== undefined) this.cutter.truncateFullyAndStartAt(around, logStartOffset);
     const nowMs = this.environment.runtime.clock.wallMs();
     if (leaderHighWatermark === undefined || stagedEndOffset < leaderHighWatermark)
       this.producerState.onCatchingUp(stagedEndOffset);
@@ -123,13 +111,16 @@ export class LogAppender {
       // One fetch can return batches of several leader epochs.
       let endWithoutGaps = local.stagedEndOffset;
       for (const batch of run.batches) {
-        log.assignEpochStartOffset(batch.partitionLeaderEpoch, batch.baseOffset);
+        local.assignEpochStartOffset(batch.partitionLeaderEpoch, batch.baseOffset);
         if (batch.baseOffset === endWithoutGaps) endWithoutGaps = batch.nextOffset;
       }
       pending = this.stage(run, run.leaderEpoch, nowMs, leaderHighWatermark);
-      if (endWithoutGaps < local.stagedEndOffset) log.manifest.onGapCopied();
+      if (endWithoutGaps < local.stagedEndOffset) local.manifest.onGapCopied();
     }
-    return pending ?? PendingAppend.empty(log.latestEpoch ?? -1, logStartOffset, local.stagedEndOffset);
+    return (
+      pending ??
+      PendingAppend.empty(local.leaderEpochCache.latestEpoch ?? -1, logStartOffset, local.stagedEndOffset)
+    );
   }
 
   private isFirstOfProducer({ hasProducerId, producerId, producerEpoch }: RecordBatch): boolean {
@@ -146,7 +137,7 @@ export class LogAppender {
       options.admit?.(batch);
     };
     if (options.refusedBatches === undefined) admit();
-    else options.refusedBatches.admitFirst(topicPartition, this.log.topicId, batch, admit);
+    else options.refusedBatches.admitFirst(topicPartition, this.local.topicId, batch, admit);
   }
 
   private validateProducers(records: Buffer, origin: AppendOrigin, options: AppendOptions): void {
@@ -170,7 +161,7 @@ export class LogAppender {
     const { records, firstOffset, lastOffset, maxTimestamp } = append;
     const { stagedEndOffset } = local;
     invariant(firstOffset >= stagedEndOffset, 'S1', () => `offset ${firstOffset} below ${stagedEndOffset}`);
-    this.log.assignEpochStartOffset(leaderEpoch, firstOffset);
+    this.local.assignEpochStartOffset(leaderEpoch, firstOffset);
     if (local.shouldRoll(records.length, lastOffset, maxTimestamp, nowMs)) {
       // In a compacted log the new records can start above the log end offset. The new segment must start at the log
       // end offset nevertheless: after a crash, recovery would take a gap between two segments for lost records.
@@ -180,19 +171,19 @@ export class LogAppender {
     const segment = local.segments.active;
     const position = segment.stage(records, local.config.indexIntervalBytes);
     segment.lastStagedMs = nowMs;
-    this.log.delay?.onAppend(records, freshFrom);
+    this.local.readLimit?.onAppend(records, freshFrom);
     for (let at = 0; at < records.length; ) {
       updateProducerState(producerState, storedBatch(records, at), segment);
       at += readInt32BE(records, at + BATCH_LENGTH_POSITION) + LOG_OVERHEAD;
     }
-    const pending = PendingAppend.staged(append, leaderEpoch, this.log.logStartOffset, segment, position);
+    const pending = PendingAppend.staged(append, leaderEpoch, this.local.logStartOffset, segment, position);
     producerState.updateMapEndOffset(pending.endOffset);
     local.stage(pending);
     return pending;
   }
 
   private duplicateOf(batch: BatchMetadata, leaderEpoch: LeaderEpoch, recordCount: number): LogAppendInfo {
-    const pending = PendingAppend.duplicateOf(batch, leaderEpoch, recordCount, this.log.logStartOffset);
+    const pending = PendingAppend.duplicateOf(batch, leaderEpoch, recordCount, this.local.logStartOffset);
     // The original batch may still be staged. The duplicate must then be answered after it.
     if (batch.lastOffset < this.local.logEndOffset) pending.settle();
     else this.local.stage(pending);

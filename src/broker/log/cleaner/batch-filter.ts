@@ -32,9 +32,7 @@ export interface RetentionRules {
   /** The wall clock, in ms. */
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
-  /** Whether tombstones and markers stay beyond their delete horizon. */
-  readonly keepsTombstones?: boolean;
-  /** Tombstones and markers from this offset on stay too, because a follower still needs them. */
+  /** Tombstones and markers from this offset on stay beyond their delete horizon. */
   readonly removalLimit?: Offset | undefined;
 }
 
@@ -84,7 +82,6 @@ export class BatchFilter {
       ? rules.transactions.onControlBatch(batch)
       : rules.transactions.onDataBatch(batch);
     const isOver =
-      rules.keepsTombstones !== true &&
       deleteHorizonMs !== undefined &&
       deleteHorizonMs <= rules.nowMs &&
       (rules.removalLimit === undefined || batch.lastOffset < rules.removalLimit);

@@ -1,18 +1,7 @@
 import { diff64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { MAX_RELATIVE_OFFSET, type LogSegment } from '../segment/log-segment.ts';
-import type { LogSegments } from '../segment/log-segments.ts';
-
-/** The properties of a log that decide what can be compacted. */
-interface CompactedLog {
-  readonly segments: LogSegments;
-  readonly config: LogConfig;
-  readonly logStartOffset: Offset;
-  readonly logEndOffset: Offset;
-  readonly lastStableOffset: Offset;
-  readonly dueOffset: Offset;
-  readonly cleanerCheckpoint: Offset | undefined;
-}
+import type { UnifiedLog } from '../unified-log.ts';
 
 /** The part of a log that can be compacted now. */
 export interface CleanableRange {
@@ -29,22 +18,17 @@ export interface CleanableRange {
 }
 
 /**
- * Returns the range of `log` that can be compacted. It ends before the active segment, before the segment with the last
- * stable offset or the due offset, and before the first segment with a record that is younger than
- * `min.compaction.lag.ms` (S10). If the cleaner checkpoint is outside of the log, all records count as dirty. The range
- * does not go beyond `limit`.
+ * Returns the range of `log` that can be compacted. It ends before the active segment, before the first segment with a
+ * record that is younger than `min.compaction.lag.ms`, and before one that a hold keeps (S10). If the cleaner
+ * checkpoint is outside of the log, all records count as dirty.
  */
-export function cleanableRange(
-  log: CompactedLog,
-  nowMs: number,
-  limit = log.lastStableOffset,
-): CleanableRange {
+export function cleanableRange(log: UnifiedLog, nowMs: number): CleanableRange {
   const { segments, config, logStartOffset } = log;
-  const checkpoint = log.cleanerCheckpoint ?? logStartOffset;
+  const checkpoint = log.local.cleanerCheckpoint ?? logStartOffset;
   const isUsable = checkpoint >= logStartOffset && checkpoint <= log.logEndOffset;
   const firstDirtyOffset = isUsable ? checkpoint : logStartOffset;
   const { active } = segments;
-  let bound = min64(min64(active.baseOffset, log.dueOffset), min64(log.lastStableOffset, limit));
+  let bound = active.baseOffset;
   const dirty = segments.overlapping(firstDirtyOffset, active.baseOffset);
   if (config.minCompactionLagMs > 0) {
     const youngestMs = nowMs - config.minCompactionLagMs;
@@ -55,6 +39,7 @@ export function cleanableRange(
     });
     if (tooYoung !== undefined) bound = min64(bound, tooYoung.baseOffset);
   }
+  bound = log.holds.allowedUpTo('compaction', bound);
   const firstUncleanableOffset = segments.floor(bound)?.baseOffset ?? segments.first!.baseOffset;
   let cleanBytes = 0;
   let cleanableBytes = 0;

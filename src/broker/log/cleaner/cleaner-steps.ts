@@ -77,7 +77,6 @@ export interface CopyStep {
   readonly lastBatches: OffsetMapState;
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
-  readonly keepsTombstones: boolean;
   readonly removalLimit: Offset | undefined;
 }
 

@@ -170,7 +170,6 @@ function copyBatches(disk: Disk, step: CopyStep): CopyResult {
     lastBatches: new LastBatches(step.lastBatches),
     nowMs: step.nowMs,
     deleteRetentionMs: step.deleteRetentionMs,
-    keepsTombstones: step.keepsTombstones,
     removalLimit: step.removalLimit,
   });
   const target = new CleanedSegment(disk, step.target, source.bufferBytes);

@@ -3,10 +3,10 @@ import { allowsCompaction } from '../../../common/config/topic/log-config.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import { Sleepers } from '../../../common/runtime/waits.ts';
 import type { LogEnvironment } from '../log-environment.ts';
+import { type Hold, WHOLE_LOG } from '../state/holds.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { type CleanableRange, cleanableRange } from './cleanable-log.ts';
 import type { CleanerConfig } from './cleaner-config.ts';
-import type { CleanerGuard } from './cleaner-guard.ts';
 import { CleanerThrottle } from './cleaner-throttle.ts';
 import {
   CleaningAbortedError,
@@ -20,12 +20,10 @@ import {
 export interface CleanedLogs {
   /** The current logs of all partitions, without future logs. */
   readonly all: Iterable<UnifiedLog>;
-  guard(): CleanerGuard | undefined;
-  /**
-   * Whether the log is still in use and not being moved to another log directory. A copy could otherwise get a record
-   * but miss the tombstone that deletes it.
-   */
-  mayBeCleaned(log: UnifiedLog): boolean;
+  /** Whether the log is still in use. Brings its configuration up to date. */
+  isInUse(log: UnifiedLog): boolean;
+  /** Applies the retention. Never rejects. */
+  cleanUp(log: UnifiedLog): Promise<unknown>;
   /** Writes the cleaner checkpoint of a log directory. Resolves when it is on disk. */
   writeCheckpoint(logDirectory: string): Promise<void>;
 }
@@ -35,10 +33,21 @@ export interface CleanedLogs {
  * exceeds `min.cleanable.dirty.ratio` or a record is older than `max.compaction.lag.ms`. `log.cleaner.threads` logs are
  * compacted at the same time.
  *
- * A log is skipped while it has damage. One with records that cannot be read in a sound batch is logged once, and
- * skipped until the next start.
+ * A log with records that cannot be read in a sound batch is logged once, and skipped until the next start.
  */
 export class LogCleaner {
+  readonly holds: readonly Hold<UnifiedLog>[] = [
+    {
+      stops: ['compaction'],
+      reason: "Compaction has failed, and is tried again after a restart. The broker's log has the error.",
+      from: log => (this.uncleanable.has(log) ? WHOLE_LOG : undefined),
+    },
+    {
+      stops: ['retention'],
+      reason: 'The log is being compacted. Retention follows when that has ended.',
+      from: log => (this.isCleaning(log) ? WHOLE_LOG : undefined),
+    },
+  ];
   private readonly environment: LogEnvironment;
   private readonly logger: Logger;
   private readonly logs: CleanedLogs;
@@ -121,21 +130,20 @@ export class LogCleaner {
   }
 
   private isCandidate(log: UnifiedLog): boolean {
-    if (log.isOffline || this.running.has(log) || this.uncleanable.has(log)) return false;
-    if (log.damage.all.length > 0) return false;
+    if (log.isOffline || this.running.has(log)) return false;
     const untilMs = this.postponed.get(log);
     return untilMs === undefined || untilMs <= this.environment.runtime.clock.monotonicMs();
   }
 
   private isWanted(log: UnifiedLog): boolean {
-    return !this.stopped && !log.isOffline && this.logs.mayBeCleaned(log);
+    return !this.stopped && !log.isOffline && this.logs.isInUse(log);
   }
 
   private rangeOf(log: UnifiedLog): CleanableRange | undefined {
     try {
-      return cleanableRange(log, this.environment.runtime.clock.wallMs(), this.logs.guard()?.limitOf(log));
+      return cleanableRange(log, this.environment.runtime.clock.wallMs());
     } catch (error) {
-      const storageError = log.storageError(error);
+      const storageError = log.local.dir.storageError(error);
       // An error in one log must not stop the compaction of others.
       if (!(storageError instanceof KafkaError)) this.fail(log, storageError);
       return undefined;
@@ -147,20 +155,18 @@ export class LogCleaner {
     const range = this.isWanted(log) && allowsCompaction(log.config) ? this.rangeOf(log) : undefined;
     if (range === undefined || range.cleanableBytes === 0) return;
     let isNoted: Promise<void> | undefined;
-    if (log.cleanerCheckpoint === undefined) {
+    if (log.local.cleanerCheckpoint === undefined) {
       // Compaction leaves gaps between segments. An entry in the checkpoint tells recovery that they are not lost
       // records.
-      log.cleanerCheckpoint = range.firstDirtyOffset;
+      log.local.cleanerCheckpoint = range.firstDirtyOffset;
       isNoted = this.logs.writeCheckpoint(log.logDirectory);
     }
     const memory = this.idleMemories.pop() ?? new MapMemory();
     const { environment, throttle } = this;
     const config = this.config();
-    const guard = this.logs.guard();
-    const keepsTombstones = guard?.keepsTombstones(log) ?? false;
-    guard?.onCleaning(log, range.firstUncleanableOffset);
+    log.holds.onCleaning(range.firstUncleanableOffset);
     const cleaning = new LogCleaning(
-      { environment, config, throttle, memory, keepsTombstones, isWanted: wanted => this.isWanted(wanted) },
+      { environment, config, throttle, memory, isWanted: wanted => this.isWanted(wanted) },
       log,
       range,
     );
@@ -174,29 +180,16 @@ export class LogCleaner {
       .finally(() => {
         this.running.delete(log);
         this.idleMemories.push(memory);
-        this.deleteOldSegments(log);
+        // The periodic check could meet a cleaning each time.
+        void this.logs.cleanUp(log);
         this.idle.wakeAll();
       });
     this.running.set(log, finished);
   }
 
-  /**
-   * Applies retention to a log after its cleaning. The periodic check skips logs that are being compacted, and could
-   * otherwise miss this one each time.
-   */
-  private deleteOldSegments(log: UnifiedLog): void {
-    if (!this.isWanted(log)) return;
-    try {
-      log.deleteOldSegments();
-    } catch (error) {
-      if (!(error instanceof KafkaError) && !log.stopIfBroken(error))
-        this.logger.error('old segments of a log could not be deleted', { log: log.directory, error });
-    }
-  }
-
   private finish(log: UnifiedLog, range: CleanableRange, summary: CleaningSummary, startMs: number): void {
     const { endOffset, ...counts } = summary;
-    log.cleanerCheckpoint = endOffset;
+    log.local.cleanerCheckpoint = endOffset;
     void this.logs.writeCheckpoint(log.logDirectory);
     this.logger.info('a log was compacted', {
       log: log.directory,
@@ -210,7 +203,7 @@ export class LogCleaner {
   private fail(log: UnifiedLog, error: unknown): void {
     const { directory } = log;
     this.postponed.set(log, this.environment.runtime.clock.monotonicMs() + this.config().backoffMs);
-    if (!this.isWanted(log) || error instanceof KafkaError) return;
+    if (!this.isWanted(log) || log.holds.isStopped('compaction') || error instanceof KafkaError) return;
     if (error instanceof CleaningAbortedError) {
       this.logger.warn('a log is compacted later', { log: directory, reason: error.message });
       return;

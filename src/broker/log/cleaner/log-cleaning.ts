@@ -77,8 +77,6 @@ export interface CleaningTools {
   readonly config: CleanerConfig;
   readonly throttle: CleanerThrottle;
   readonly memory: MapMemory;
-  /** Whether tombstones and markers stay beyond their delete horizon. */
-  readonly keepsTombstones: boolean;
   /** Whether the log must still be compacted. */
   isWanted(log: UnifiedLog): boolean;
 }
@@ -156,7 +154,7 @@ export class LogCleaning {
     const { log } = this;
     if (log.isOffline || log.life !== this.life || !this.tools.isWanted(log))
       throw new CleaningAbortedError('the log was changed or closed while it was compacted');
-    if (log.damage.all.length > 0) throw new CleaningAbortedError('the log has damage that is not repaired');
+    if (log.holds.isStopped('compaction')) throw new CleaningAbortedError('a hold has stopped compaction');
     const { config } = log;
     const keepsMore =
       config.deliveryDelayMs > this.startConfig.deliveryDelayMs ||
@@ -169,7 +167,7 @@ export class LogCleaning {
   /** Runs one step in a worker, then waits if the rate limit requires it. */
   private async step(input: CleanerStep): Promise<Exclude<CleanerStepResult, { kind: 'failed' }>> {
     const { runtime } = this.tools.environment;
-    const changes = this.log.changesDone();
+    const changes = this.log.local.changesDone();
     if (changes !== undefined) await changes.then(() => this.check());
     const startMs = runtime.clock.monotonicMs();
     const result = (await runtime.executor.run(CLEANER_TASK, input)) as CleanerStepResult;
@@ -182,7 +180,7 @@ export class LogCleaning {
       const corrupt = this.log.segments.all.find(each => each.log.path === path);
       if (corrupt !== undefined) this.log.damage.suspect(corrupt, position, 'cleaner');
       if (code === undefined || HARMLESS_CODES.has(code)) throw new CleaningAbortedError(message);
-      throw this.log.storageError(Object.assign(new Error(message), { code }));
+      throw this.log.local.dir.storageError(Object.assign(new Error(message), { code }));
     }
     if (result.kind !== 'done') {
       await this.tools.throttle.pass(result.bytes, startMs);
@@ -196,7 +194,7 @@ export class LogCleaning {
     const { log } = this;
     const { environment, throttle } = this.tools;
     const dirty = log.segments.overlapping(this.range.firstDirtyOffset, log.logEndOffset);
-    const audit = new TransactionAudit(environment, log);
+    const audit = new TransactionAudit(log.local);
     const pace = async (bytes: number): Promise<void> => {
       await throttle.pass(bytes, environment.runtime.clock.monotonicMs());
       this.check();
@@ -264,7 +262,7 @@ export class LogCleaning {
 
   /** A producer's last batch only moves forward during a cleaning, so an old answer keeps too much at worst. */
   private async lastBatches({ secret }: OffsetMapState): Promise<OffsetMapState> {
-    const producers = [...this.log.activeProducers.values()];
+    const producers = [...this.log.producerState.activeProducers.values()];
     const batches = LastBatches.withRoomFor(producers.length, secret);
     await this.tools.environment.runtime.turns.background.each(
       producers,
@@ -285,11 +283,8 @@ export class LogCleaning {
       // A corrupt entry must not keep the pass in its place.
       return max64(end, add64(from, 1));
     }
-    const end = await this.lookUp(
-      segment,
-      withTransactionIndex(this.tools.environment, log, segment, findEnd),
-    );
-    const aborted = await log.collectAbortedTxns(from, end).finally(() => this.check());
+    const end = await this.lookUp(segment, withTransactionIndex(log.local, segment, findEnd));
+    const aborted = await log.queries.collectAbortedTxns(from, end).finally(() => this.check());
     this.transactions = withAborted(this.transactions, aborted);
     return end;
   }
@@ -300,7 +295,7 @@ export class LogCleaning {
       if (result !== undefined) return result;
     } catch (error) {
       this.check();
-      if (!segment.deleted) throw this.log.storageError(error);
+      if (!segment.deleted) throw this.log.local.dir.storageError(error);
     }
     throw new CleaningAbortedError('a segment was changed or deleted while it was compacted');
   }
@@ -350,7 +345,7 @@ export class LogCleaning {
     try {
       for (const segment of group) target = await this.copy(segment, tables, target);
       await this.step({ kind: 'finish', target });
-      if (this.removedEnd > 0) await log.removals.announce(this.removedEnd);
+      if (this.removedEnd > 0) await log.local.removals.announce(this.removedEnd);
       this.check();
       this.replace(group, target);
     } catch (error) {
@@ -371,8 +366,7 @@ export class LogCleaning {
         kind: 'copy',
         ...tables,
         ...{ source, endOffset, target, transactions, nowMs, deleteRetentionMs },
-        keepsTombstones: this.tools.keepsTombstones,
-        removalLimit: log.listener?.removalLimit?.(log),
+        removalLimit: log.holds.allowedUpTo('tombstones', endOffset),
       });
       if (result.kind !== 'copy') throw new Error(`a step gave '${result.kind}'`);
       target = result.target;
@@ -388,11 +382,11 @@ export class LogCleaning {
     const { logBytes, baseOffset, hasTransactionIndex } = target;
     const files = { logBytes, hasLog: true, hasOffsetIndex: true, hasTimeIndex: true, hasTransactionIndex };
     const { log, removedEnd } = this;
-    if (removedEnd > (log.listener?.removalLimit?.(log) ?? removedEnd))
+    if (removedEnd > log.holds.allowedUpTo('tombstones', this.range.firstUncleanableOffset))
       throw new CleaningAbortedError('a follower has begun to fetch that needs tombstones or markers');
-    if (!log.replaceSegments(group, baseOffset, files))
+    if (!log.cutter.replaceSegments(group, baseOffset, files))
       throw new CleaningAbortedError('segments were deleted while they were compacted');
-    if (removedEnd > 0) log.removals.onRemoved(removedEnd);
+    if (removedEnd > 0) log.local.removals.onRemoved(removedEnd);
     for (const segment of group) this.bytesBefore += segment.writtenBytes;
     this.bytesAfter += logBytes;
   }
@@ -406,7 +400,7 @@ export class LogCleaning {
       const segment = new LogSegment(environment, log.directory, baseOffset, NEW_SEGMENT_FILES, 0, 0);
       for (const path of segment.paths) environment.disk.removeFileSync(path + CLEANED_SUFFIX);
     } catch (error) {
-      throw log.storageError(error);
+      throw log.local.dir.storageError(error);
     }
   }
 }

@@ -1,10 +1,12 @@
 import { max64, type Offset } from '../../../common/base/int64.ts';
 import { Sleepers } from '../../../common/runtime/waits.ts';
+import type { LogDirectoryState } from '../disk/log-directory-state.ts';
 import { ReplacedFile } from '../disk/replaced-file.ts';
-import type { LogDirectoryState, LogEnvironment } from '../log-environment.ts';
+import type { LogEnvironment } from '../log-environment.ts';
 import { logDirectoryName, SCRUB_CHECKPOINT } from '../log-file-names.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
+import { checkerOf } from './log-checker.ts';
 import { formatScrubState, readScrubState, type ScrubState } from './scrub-checkpoint.ts';
 import { TransactionAudit } from './transaction-audit.ts';
 
@@ -140,7 +142,7 @@ export class LogScrubber {
   /** Checks the segments from the one with `from` on. Later appends wait for the next pass, or a log might never end. */
   private async scrub(log: UnifiedLog, from: Offset): Promise<boolean> {
     const endOffset = log.logEndOffset;
-    const audit = new TransactionAudit(this.environment, log);
+    const audit = new TransactionAudit(log.local);
     let offset = from;
     for (let tries = 1; log.life >= 0; ) {
       const segment: LogSegment = log.segments.floor(max64(offset, log.segments.first!.baseOffset))!;
@@ -148,7 +150,8 @@ export class LogScrubber {
       await this.saveIfDue();
       const isEmpty = segment.writtenBytes === 0 && segment === log.segments.active;
       const isDone =
-        isEmpty || (await log.damage.check(segment, 'scrub', bytes => this.pace(bytes), audit)) !== undefined;
+        isEmpty ||
+        (await checkerOf(log).check(segment, 'scrub', bytes => this.pace(bytes), audit)) !== undefined;
       if (this.isOver || !this.config().isEnabled) return false;
       if (!isDone && tries++ < TRIES_MAX) continue;
       const following = log.segments.higher(max64(offset, segment.baseOffset));

@@ -1,12 +1,13 @@
 import { invariant } from '../../../common/base/assert.ts';
 import type { Offset } from '../../../common/base/int64.ts';
 import type { DiskError, DiskFile } from '../../../common/runtime/runtime.ts';
-import { isDiskError, type LogEnvironment } from '../log-environment.ts';
+import { isDiskError } from '../disk/log-directory-state.ts';
+import type { LogEnvironment } from '../log-environment.ts';
 import { PARTITION_METADATA } from '../log-file-names.ts';
 import { type DamagedRange, isSameRange, lostEnd } from '../segment/damaged-range.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
-import type { DamageSink } from './damage-watch.ts';
-import type { DamagedLog } from './damaged-log.ts';
+import type { UnifiedLog } from '../unified-log.ts';
+import type { DamageWatch } from './damage-watch.ts';
 import { type CheckPlace, type Judgement, judgeSteps } from './segment-check.ts';
 
 /** The most reads of the same bytes, until two in a row give the same result. */
@@ -22,14 +23,14 @@ export class SegmentInspection {
   readonly end: number;
   readonly endOffset: Offset;
   private readonly environment: LogEnvironment;
-  private readonly watch: DamageSink;
-  private readonly log: DamagedLog;
+  private readonly watch: DamageWatch;
+  private readonly log: UnifiedLog;
   private readonly segment: LogSegment;
   private readonly life: number;
   private readonly truncations: number;
 
-  constructor(environment: LogEnvironment, watch: DamageSink, log: DamagedLog, segment: LogSegment) {
-    this.environment = environment;
+  constructor(watch: DamageWatch, log: UnifiedLog, segment: LogSegment) {
+    this.environment = log.local.environment;
     this.watch = watch;
     this.log = log;
     this.segment = segment;
@@ -59,7 +60,7 @@ export class SegmentInspection {
       if (this.isOutdated) return undefined;
       if (!isDiskError(error)) throw error;
       // A check must not stop a broker because of a file that no client needs, such as one that was removed by hand.
-      if ((error as DiskError).code === 'EIO') this.log.storageError(error);
+      if ((error as DiskError).code === 'EIO') this.log.local.dir.storageError(error);
       else
         this.environment.logger.error('a segment cannot be checked', { path: this.segment.log.path, error });
       return undefined;
@@ -113,8 +114,8 @@ export class SegmentInspection {
     // An empty segment may have no file, and must not get one.
     if (end === 0) return { ranges: [], next: from, hasOddEpochs: false, steps: [] };
     const logFile = this.segment.log;
-    const epochAt = (offset: Offset) => log.leaderEpochCache.epochForOffset(offset);
-    const isOnlyCopy = !this.watch.hasCopies(log.topicPartition);
+    const epochAt = (offset: Offset) => log.local.leaderEpochCache.epochForOffset(offset);
+    const isOnlyCopy = !this.environment.damage!.hasCopies(log.topicPartition);
     const steps = judgeSteps({ file: logFile.pin(), end, endOffset, epochAt, isOnlyCopy }, from, until);
     try {
       let step = steps.next();
@@ -144,7 +145,7 @@ async function readFromDisk(
 }
 
 /** Tells a bad block from a failed disk: rejects with a `DiskError` if another file of the log is unreadable too. */
-export async function probeDisk({ disk }: LogEnvironment, log: DamagedLog): Promise<void> {
+export async function probeDisk({ disk }: LogEnvironment, log: UnifiedLog): Promise<void> {
   const file = await disk.open(`${log.directory}/${PARTITION_METADATA}`, 'read');
   try {
     await readFromDisk(file, Buffer.alloc(1), 1, 0);

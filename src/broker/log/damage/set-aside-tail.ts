@@ -5,8 +5,8 @@ import { isNoRoom } from '../disk/log-dir-space.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import type { Damage } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
-import type { DamagedLog } from './damaged-log.ts';
 import { FileWindow, WINDOW_BYTES } from '../segment/file-window.ts';
+import type { LogState } from '../state/log-state.ts';
 
 /** A free path for bytes from `offset` on. Apache Kafka ignores such files, and no broker removes them. */
 export function setAsidePath(disk: Disk, directory: string, offset: Offset): string {
@@ -22,7 +22,7 @@ export function setAsidePath(disk: Disk, directory: string, offset: Offset): str
  */
 export function* setAsideFrom(
   { disk, logger }: LogEnvironment,
-  { segments, directory, topicPartition }: Pick<DamagedLog, 'segments' | 'directory' | 'topicPartition'>,
+  { segments, directory, topicPartition }: Pick<LogState, 'segments' | 'directory' | 'topicPartition'>,
   from: Pick<Damage, 'segment' | 'position' | 'firstOffset' | 'evidence'>,
   renamed: readonly string[] = [],
 ): ReadSteps<void> {

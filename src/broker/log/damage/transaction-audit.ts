@@ -3,37 +3,18 @@ import { add64, type Offset, type ProducerId } from '../../../common/base/int64.
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { unlessFull } from '../disk/log-dir-space.ts';
 import type { LogEnvironment } from '../log-environment.ts';
-import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import type { ReadEnd } from '../segment/batch-reader.ts';
 import type { DamageFinder } from '../segment/damaged-range.ts';
-import type { Damage, LogSegment } from '../segment/log-segment.ts';
-import type { LogSegments } from '../segment/log-segments.ts';
+import type { LogSegment } from '../segment/log-segment.ts';
 import { runInTurns } from '../segment/read-steps.ts';
 import type { TransactionIndex } from '../segment/transaction-index.ts';
-import type { TopicPartition } from '../topic-partition.ts';
+import type { LogState } from '../state/log-state.ts';
 import { type Abort, IndexComparison } from './index-comparison.ts';
 import { noteSteps, type TransactionStep } from './transaction-steps.ts';
 
 /** Beyond this many producers the audit forgets their last markers, as it does at its start. */
 const MARKERS_MAX = 100_000;
 const SLICE_BYTES = 1024 * 1024;
-
-export interface AuditedLog {
-  readonly topicPartition: TopicPartition;
-  readonly segments: LogSegments;
-  readonly producerState: ProducerStateManager;
-  readonly cleanerCheckpoint: Offset | undefined;
-  readonly logStartOffset: Offset;
-  readonly stagedEndOffset: Offset;
-  readonly life: number;
-  readonly isOffline: boolean;
-  readonly damage: {
-    readonly all: readonly Damage[];
-    doubtsEpochOf(batch: RecordBatch, segment: LogSegment): boolean;
-    suspect(segment: LogSegment, position: number, foundBy: DamageFinder): void;
-  };
-  storageError(error: unknown): unknown;
-}
 
 /** The segments whose wrong index was logged, and left as it is. */
 const reported = new WeakSet<LogSegment>();
@@ -49,7 +30,7 @@ export class TransactionAudit {
   /** A wrong index was left as it is, because repairs are switched off. */
   hasLeftWrongIndex = false;
   private readonly environment: LogEnvironment;
-  private readonly log: AuditedLog;
+  private readonly log: LogState;
   /** The first offsets of the open transactions, oldest first. */
   private readonly open = new Map<ProducerId, Offset>();
   private readonly lastMarkers = new Map<ProducerId, Offset>();
@@ -59,8 +40,8 @@ export class TransactionAudit {
   private comparison: IndexComparison | undefined;
   private hasGaps = false;
 
-  constructor(environment: LogEnvironment, log: AuditedLog) {
-    this.environment = environment;
+  constructor(log: LogState) {
+    this.environment = log.environment;
     this.log = log;
   }
 
@@ -111,7 +92,7 @@ export class TransactionAudit {
       }
       await this.finish(segment, from.offset, isOutdated);
     } catch (error) {
-      if (!isOutdated()) throw log.storageError(error);
+      if (!isOutdated()) throw log.dir.storageError(error);
     }
     return !isOutdated();
   }

@@ -1,12 +1,11 @@
 import { add64, diff64, max64, min64, type Offset, type Timestamp } from '../../../common/base/int64.ts';
 import { TimestampType } from '../../../common/record/record.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import { lookUpFrom, maxTimestampOf, type OffsetLookupLog } from '../read/log-offset-lookup.ts';
+import { lookUpFrom, maxTimestampOf } from '../read/log-offset-lookup.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
 import { SegmentGoneError } from '../segment/segment-indexes.ts';
-
-export type SearchedLog = Pick<OffsetLookupLog, 'segments' | 'damage' | 'logEndOffset'>;
+import type { UnifiedLog } from '../unified-log.ts';
 
 /** The result of {@link searchDue}. */
 export interface DueEnd {
@@ -27,7 +26,7 @@ export function isStamped(batch: RecordBatch): boolean {
  * shows it.
  * Throws `SegmentGoneError`, or the error of a read.
  */
-export function* searchDue(log: SearchedLog, from: Offset, to: Offset, latestMs: number): ReadSteps<DueEnd> {
+export function* searchDue(log: UnifiedLog, from: Offset, to: Offset, latestMs: number): ReadSteps<DueEnd> {
   let offset = from;
   for (const segment of log.segments.overlapping(from, to)) {
     const end = min64(to, log.segments.endOf(segment, log.logEndOffset));
@@ -46,7 +45,7 @@ export function* searchDue(log: SearchedLog, from: Offset, to: Offset, latestMs:
 }
 
 function* searchSegment(
-  log: SearchedLog,
+  log: UnifiedLog,
   segment: LogSegment,
   from: Offset,
   to: Offset,
@@ -73,7 +72,7 @@ function* searchSegment(
  * Bisects for the end of the batches from before the delay. The time index cannot skip them, since they have the
  * timestamps of their producers. When such a batch was appended, all earlier ones were visible too.
  */
-function* skipUnstamped(log: SearchedLog, segment: LogSegment, from: Offset, to: Offset): ReadSteps<Offset> {
+function* skipUnstamped(log: UnifiedLog, segment: LogSegment, from: Offset, to: Offset): ReadSteps<Offset> {
   let [low, high] = [from, to];
   for (let probe = add64(to, -1); low < high; probe = add64(low, Math.floor(diff64(high, low) / 2))) {
     let next: Offset | undefined;
@@ -89,7 +88,7 @@ function* skipUnstamped(log: SearchedLog, segment: LogSegment, from: Offset, to:
 
 /** Passes the verified batches in [`from`, `to`) to `visit`, until it returns `false`. Returns `false` for new damage. */
 function* scan(
-  log: SearchedLog,
+  log: UnifiedLog,
   segment: LogSegment,
   from: Offset,
   to: Offset,

@@ -1,14 +1,17 @@
 import { max64, min64, type Offset } from '../../../common/base/int64.ts';
-import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { Clock, Timer } from '../../../common/runtime/runtime.ts';
-import { isDiskError, type LogEnvironment } from '../log-environment.ts';
+import { isDiskError } from '../disk/log-directory-state.ts';
+import type { LogEnvironment } from '../log-environment.ts';
 import { SegmentGoneError } from '../segment/segment-indexes.ts';
 import { runInTurns } from '../segment/read-steps.ts';
+import type { Hold } from '../state/holds.ts';
+import type { ReadLimit } from '../state/read-limit.ts';
+import type { UnifiedLog } from '../unified-log.ts';
 import { AppendTimes } from './append-times.ts';
-import { type DueEnd, isStamped, type SearchedLog, searchDue } from './due-search.ts';
-import { type RemotelySearchedLog, searchRemoteDue } from './remote-due-search.ts';
+import { type DueEnd, isStamped, searchDue } from './due-search.ts';
+import { searchRemoteDue } from './remote-due-search.ts';
 
 /** The shortest time between two searches. Batches that become due within it are released together. */
 const PAUSE_MIN_MS = 25;
@@ -17,17 +20,25 @@ const PAUSE_MAX_MS = 10_000;
 /** The time after which a search is repeated that has failed, or has ended at damage. */
 const RETRY_MS = 1_000;
 
-/** The log of a topic with `delivery.delay.ms`. */
-export interface DelayedLog extends SearchedLog, RemotelySearchedLog {
-  readonly directory: string;
-  readonly config: LogConfig;
-  readonly life: number;
-  readonly isOffline: boolean;
-  readonly logStartOffset: Offset;
-  readonly localLogStartOffset: Offset;
-  readonly highWatermark: Offset;
-  readonly cleanerCheckpoint: Offset | undefined;
-  onRecordsDue(): void;
+export const DELAY_HOLD: Hold<UnifiedLog> = {
+  stops: ['retention', 'localCopies', 'compaction'],
+  reason: 'The records are not due yet. They stay until delivery.delay.ms has passed.',
+  from: log => log.local.readLimit?.offset,
+};
+
+/** Gives the log a {@link LogDelay} for as long as its topic has `delivery.delay.ms`. */
+export function attachDelay(log: UnifiedLog): void {
+  const { local } = log;
+  const { readLimit } = local;
+  if (log.config.deliveryDelayMs > 0 && !local.isClosed) {
+    const delay = readLimit instanceof LogDelay ? readLimit : new LogDelay(log);
+    local.readLimit = delay;
+    delay.reconsider();
+  } else if (readLimit !== undefined) {
+    local.readLimit = undefined;
+    readLimit.stop();
+    local.listener?.onReadable?.();
+  }
 }
 
 /**
@@ -35,10 +46,10 @@ export interface DelayedLog extends SearchedLog, RemotelySearchedLog {
  * `delivery.delay.ms` ago. Nothing is stored. Each replica finds the offset from the timestamps in its log, with one
  * timer that waits for the first batch that is not due. The offset falls only with the high watermark.
  */
-export class LogDelay {
+export class LogDelay implements ReadLimit {
   private readonly environment: LogEnvironment;
   private readonly clock: Clock;
-  private readonly log: DelayedLog;
+  private readonly log: UnifiedLog;
   private readonly times: AppendTimes;
   private foundOffset: Offset = 0;
   /** No further batch is due before this time, as far as the last search knows. Monotonic clock, ms. */
@@ -51,25 +62,24 @@ export class LogDelay {
   private hasSearched = false;
   private isStopped = false;
 
-  constructor(environment: LogEnvironment, log: DelayedLog) {
-    this.environment = environment;
-    this.clock = environment.runtime.clock;
+  constructor(log: UnifiedLog) {
+    this.environment = log.local.environment;
+    this.clock = log.local.environment.runtime.clock;
     this.log = log;
     this.times = new AppendTimes(this.clock);
   }
 
   /** The cleaner has met only due records. They stay visible, because they may have replaced visible ones. */
-  get dueOffset(): Offset {
-    const { logStartOffset, cleanerCheckpoint = 0, highWatermark } = this.log;
+  get offset(): Offset {
+    const { logStartOffset, cleanerCheckpoint = 0, highWatermark } = this.log.local;
     return min64(max64(this.foundOffset, max64(logStartOffset, cleanerCheckpoint)), highWatermark);
   }
 
-  /** False before the first search and after a failed one: {@link dueOffset} may then be far too low. */
+  /** False before the first search and after a failed one: {@link offset} may then be far too low. */
   get isKnown(): boolean {
     return !this.isWaiting || (this.hasSearched && this.failure === undefined);
   }
 
-  /** Notes batches that are staged now. The leader has only just appended those from `freshFrom` on, if it is given. */
   onAppend(records: Buffer, freshFrom: Offset | undefined): void {
     for (const batch of storedBatchesOf(records)) {
       const { baseOffset, maxTimestamp } = batch;
@@ -80,7 +90,7 @@ export class LogDelay {
 
   onHighWatermarkUpdated(): void {
     this.foundOffset = min64(this.foundOffset, this.log.highWatermark);
-    if (this.dueOffset === this.log.highWatermark) this.reconsider();
+    if (this.offset === this.log.highWatermark) this.reconsider();
     else this.schedule();
   }
 
@@ -91,10 +101,7 @@ export class LogDelay {
     this.schedule();
   }
 
-  /**
-   * Resolves when {@link dueOffset} is up to date. After a start it is too low at first, and a consumer that begins
-   * there would get old records. Rejects with OFFSET_NOT_AVAILABLE.
-   */
+  /** After a start the offset is too low at first, and a consumer that begins there would get old records. */
   async refresh(): Promise<void> {
     await this.searching;
     if (!this.isWaiting) return;
@@ -102,16 +109,14 @@ export class LogDelay {
     this.checkKnown();
   }
 
-  /** Throws OFFSET_NOT_AVAILABLE unless {@link isKnown}. */
   checkKnown(): void {
     if (this.isKnown) return;
     const reason = this.failure ?? 'the log is being searched';
     throw new KafkaError(Errors.OFFSET_NOT_AVAILABLE, `the due records are not known: ${reason}`);
   }
 
-  /** Continues where the delay of the same replica in another log directory has stopped. */
   takeOver(other: LogDelay): void {
-    this.foundOffset = other.dueOffset;
+    this.foundOffset = other.offset;
     this.times.takeOver(other.times);
   }
 
@@ -121,7 +126,7 @@ export class LogDelay {
   }
 
   private get isWaiting(): boolean {
-    return !this.isStopped && !this.log.isOffline && this.dueOffset < this.log.highWatermark;
+    return !this.isStopped && !this.log.isOffline && this.offset < this.log.highWatermark;
   }
 
   private cancelTimer(): void {
@@ -152,9 +157,9 @@ export class LogDelay {
     const { log, clock } = this;
     const { highWatermark } = log;
     this.lastSearchMs = clock.monotonicMs();
-    while (this.isWaiting && this.dueOffset < highWatermark) {
+    while (this.isWaiting && this.offset < highWatermark) {
       const { life, config } = log;
-      const from = this.dueOffset;
+      const from = this.offset;
       const { shiftMs, endOffset = highWatermark } = this.times.from(from);
       const to = min64(endOffset, min64(highWatermark, log.highWatermark));
       const waitMs = shiftMs + config.deliveryDelayMs;
@@ -166,7 +171,7 @@ export class LogDelay {
       if ('error' in found) return this.onFailure(found.error);
       this.failure = undefined;
       this.foundOffset = min64(found.offset, log.highWatermark);
-      if (found.offset > from) log.onRecordsDue();
+      if (found.offset > from) log.local.listener?.onReadable?.();
       if (found.offset >= to) continue;
       this.nextDueMs =
         found.timestamp === undefined ? clock.monotonicMs() + RETRY_MS : Number(found.timestamp) + waitMs;
@@ -187,7 +192,7 @@ export class LogDelay {
   /** A bad block does not take the log directory offline here. The check of the segment decides that. */
   private onFailure(error: unknown): void {
     const { log } = this;
-    if (isDiskError(error)) log.damage.suspectAt(this.dueOffset);
+    if (isDiskError(error)) log.damage.suspectAt(this.offset);
     // The tier is not open during the first moments of a broker.
     const isExpected = error instanceof KafkaError && error.code === Errors.REPLICA_NOT_AVAILABLE;
     if (this.failure !== String(error) && !isExpected) {

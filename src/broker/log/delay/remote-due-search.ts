@@ -1,24 +1,14 @@
 import { add64, diff64, max64, min64, type Offset, type Timestamp } from '../../../common/base/int64.ts';
 import { storedBatch } from '../../../common/record/stored-batch.ts';
-import type { FetchDataInfo } from '../read/fetch-data-info.ts';
-import type { TimestampAndOffset } from '../read/log-offset-lookup.ts';
+import type { UnifiedLog } from '../unified-log.ts';
 import { type DueEnd, isStamped } from './due-search.ts';
-
-/** A log whose oldest records are only in the tier. */
-export interface RemotelySearchedLog {
-  fetchOffsetByTimestamp(
-    target: Timestamp,
-    isolation: 'logEnd',
-  ): TimestampAndOffset | undefined | Promise<TimestampAndOffset | undefined>;
-  read(startOffset: Offset, maxBytes: number, isolation: 'logEnd', minOneMessage: true): FetchDataInfo;
-}
 
 /**
  * Finds the first remote batch in [`from`, `to`) that a broker has stamped with a time after `latestMs`; `undefined` if
  * there is none. Rejects if the tier cannot be read.
  */
 export async function searchRemoteDue(
-  log: RemotelySearchedLog,
+  log: UnifiedLog,
   from: Offset,
   to: Offset,
   latestMs: number,
@@ -43,7 +33,7 @@ export async function searchRemoteDue(
   return timestamp === undefined ? undefined : { offset: low, timestamp };
 }
 
-async function headerFrom(log: RemotelySearchedLog, offset: Offset) {
+async function headerFrom(log: UnifiedLog, offset: Offset) {
   let data = log.read(offset, 1, 'logEnd', true);
   for (; data.pending !== undefined; data = log.read(offset, 1, 'logEnd', true)) await data.pending;
   try {

@@ -2,12 +2,11 @@ import { invariant } from '../../../common/base/assert.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
-import type { LogEnvironment } from '../log-environment.ts';
 import { deleteDirectoryName, futureDirectoryName, logDirectoryName } from '../log-file-names.ts';
 import { createCopy, reopenCopy, takeOver } from './log-copying.ts';
 import type { LogRegistry } from './log-registry.ts';
 import type { TopicPartition } from '../topic-partition.ts';
-import type { UnifiedLog } from '../unified-log.ts';
+import type { UnifiedLog, UnifiedLogEnvironment } from '../unified-log.ts';
 
 /**
  * Future logs: copies of replicas that move from one log directory of this broker to another (KIP-113). When a future
@@ -24,7 +23,7 @@ import type { UnifiedLog } from '../unified-log.ts';
  * logs, and sets one aside.
  */
 export class FutureLogs {
-  private readonly environment: LogEnvironment;
+  private readonly environment: UnifiedLogEnvironment;
   private readonly directories: LogDirectories;
   private readonly registry: LogRegistry;
   private readonly removeLater: (path: string, log: UnifiedLog, directory: LogDirectory) => void;
@@ -34,7 +33,7 @@ export class FutureLogs {
    * `file.delete.delay.ms`.
    */
   constructor(
-    environment: LogEnvironment,
+    environment: UnifiedLogEnvironment,
     directories: LogDirectories,
     registry: LogRegistry,
     removeLater: (path: string, log: UnifiedLog, directory: LogDirectory) => void,
@@ -116,15 +115,15 @@ export class FutureLogs {
     const { disk } = this.environment;
     const path = `${target.path}/${logDirectoryName(topicPartition)}`;
     const swap = (): UnifiedLog => {
-      future.removals.copyNow(current.removals);
-      future.manifest.keptStart = current.manifest.keptStart;
-      future.closeNow();
+      future.local.removals.copyNow(current.local.removals);
+      future.local.manifest.keptStart = current.local.manifest.keptStart;
+      future.local.closeNow();
       disk.renameSync(future.directory, path);
       disk.syncDirectorySync(target.path);
       const moved = reopenCopy(this.environment, current, future, target.state);
       moved.producerState.takeOver(current.producerState);
-      moved.removals.takeOver(current.removals);
-      moved.cleanerCheckpoint = current.cleanerCheckpoint;
+      moved.local.removals.takeOver(current.local.removals);
+      moved.local.cleanerCheckpoint = current.local.cleanerCheckpoint;
       takeOver(moved, current);
       return moved;
     };
@@ -140,7 +139,7 @@ export class FutureLogs {
   private setAside(log: UnifiedLog, directory: LogDirectory): void {
     const path = `${directory.path}/${deleteDirectoryName(log.topicPartition, this.uniqueId())}`;
     try {
-      log.moveAside(path);
+      log.local.moveAside(path);
     } catch (error) {
       // The old directory has just gone offline. If it comes back, the newer of the two logs is kept.
       if (!(error instanceof KafkaError)) throw error;

@@ -1,16 +1,16 @@
 import { min64 } from '../../../common/base/int64.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
-import type { LogDirectoryState, LogEnvironment } from '../log-environment.ts';
+import type { LogDirectoryState } from '../disk/log-directory-state.ts';
 import { logDirectoryName } from '../log-file-names.ts';
 import { loadLog } from '../log-loader.ts';
-import { UnifiedLog } from '../unified-log.ts';
+import { UnifiedLog, type UnifiedLogEnvironment } from '../unified-log.ts';
 import { writeTopicId } from './partition-metadata-file.ts';
 
 const CHUNK_BYTES = 1024 * 1024;
 
 /** Creates an empty log in the new `directory`, which will replace the given one. Throws KAFKA_STORAGE_ERROR. */
 export function createCopy(
-  environment: LogEnvironment,
+  environment: UnifiedLogEnvironment,
   { topicPartition, topicId, config }: UnifiedLog,
   state: LogDirectoryState,
   directory: string,
@@ -34,7 +34,7 @@ export function createCopy(
 
 /** Opens the closed `copy` as the log in place of `current`, after its rename. The caller gives it its producers. */
 export function reopenCopy(
-  environment: LogEnvironment,
+  environment: UnifiedLogEnvironment,
   current: UnifiedLog,
   copy: UnifiedLog,
   state: LogDirectoryState,
@@ -49,22 +49,22 @@ export function reopenCopy(
     recoveryPoint: copy.logEndOffset,
     inheritsProducers: true,
     logStartOffset,
-    remoteStart: copy.logEndOffset === current.logEndOffset ? environment.tier && 'given' : undefined,
+    remoteStart: copy.logEndOffset === current.logEndOffset && environment.hasTier ? 'given' : undefined,
   });
   const log = new UnifiedLog(environment, state, loaded);
-  log.lossEpochs = current.lossEpochs;
+  log.local.lossEpochs = current.local.lossEpochs;
   return log;
 }
 
 /** Gives `log` the rest of the state that `from` has only in memory. Both have the same history and the same end. */
 export function takeOver(log: UnifiedLog, from: UnifiedLog): void {
   for (const { epoch, startOffset } of from.epochEntries) {
-    if (epoch > (log.latestEpoch ?? -1)) log.assignEpochStartOffset(epoch, startOffset);
+    if (epoch > (log.latestEpoch ?? -1)) log.local.assignEpochStartOffset(epoch, startOffset);
   }
-  log.isHighWatermarkExact = from.isHighWatermarkExact;
-  log.lacksCommittedRecords = from.lacksCommittedRecords;
+  log.local.isHighWatermarkExact = from.local.isHighWatermarkExact;
+  log.local.lacksCommittedRecords = from.local.lacksCommittedRecords;
   log.updateHighWatermark(from.highWatermark);
-  if (from.delay !== undefined) log.delay?.takeOver(from.delay);
+  if (from.local.readLimit !== undefined) log.local.readLimit?.takeOver(from.local.readLimit);
 }
 
 /** Appends records to `copy`, which will replace `current`. Resolves with the byte count once they are written. */
@@ -77,7 +77,7 @@ export async function appendCopied(
   const records = Buffer.concat(parts);
   await new Promise<void>((resolve, reject) => {
     const info = copy.appendAsFollower(records);
-    copy.writeStaged();
+    copy.local.writeStaged();
     info.onWritten(error => (error === undefined ? resolve() : reject(error)));
   });
   // The copy has no high watermark, and would otherwise keep all its ended transactions in memory.
@@ -100,8 +100,8 @@ export function copyRestNow(current: UnifiedLog, copy: UnifiedLog): boolean {
     }
     const before = copy.logEndOffset;
     copy.appendAsFollower(Buffer.concat(parts));
-    copy.finishAppends();
+    copy.local.finishAppends();
     if (copy.logEndOffset === before) return false;
   }
-  return current.stagedEndOffset === copy.logEndOffset && !copy.isDiskSlow;
+  return current.stagedEndOffset === copy.logEndOffset && !copy.local.isDiskSlow;
 }

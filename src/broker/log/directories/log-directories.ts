@@ -87,7 +87,7 @@ export class LogDirectories {
 
   private onFailed(path: string, error: Error): void {
     this.logger.error('a log directory is offline', { logDir: path, error });
-    for (const log of this.registry.allIn(path)) log.markOffline();
+    for (const log of this.registry.allIn(path)) log.local.markOffline();
     this.onFailure?.(path, error, this.online.length);
   }
 

@@ -3,14 +3,13 @@ import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { readScrubState } from '../damage/scrub-checkpoint.ts';
 import type { LogDirectory } from './log-directory.ts';
-import type { LogEnvironment } from '../log-environment.ts';
 import { parseLogDirectoryName } from '../log-file-names.ts';
 import type { LoadOptions } from '../load-options.ts';
 import { type LoadedLog, loadLogInTurns } from '../log-loader.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { settleReplacements } from './replacement-logs.ts';
 import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
-import { UnifiedLog } from '../unified-log.ts';
+import { UnifiedLog, type UnifiedLogEnvironment } from '../unified-log.ts';
 
 const CLUSTER_METADATA_TOPIC = '__cluster_metadata';
 const FLUSHES_AT_ONCE = 8;
@@ -27,7 +26,7 @@ export interface LoadedLogs {
 
 /** Opens the logs of a log directory, and recovers those that need it. */
 export async function loadLogDirectory(
-  environment: LogEnvironment,
+  environment: UnifiedLogEnvironment,
   directory: LogDirectory,
   configOf: (topic: string) => LogConfig,
   found: LoadedLogs,
@@ -73,7 +72,7 @@ export async function loadLogDirectory(
       recoveryPoint: recoveryPoints.get(key) ?? 0,
       logStartOffset: logStartOffsets.get(key) ?? 0,
       highWatermark: highWatermarks.get(key) ?? 0,
-      remoteStart: environment.tier && (isStartGiven ? 'given' : 'epochs'),
+      remoteStart: environment.hasTier ? (isStartGiven ? 'given' : 'epochs') : undefined,
       isCompacted: cleanerOffsets.has(key) || directory.hasLostCleanerOffsets,
       onRecovery: segment => reportProgress(segment, entries.length - slot),
       suspects: suspects.filter(({ log }) => log === entry.name),
@@ -84,20 +83,21 @@ export async function loadLogDirectory(
       continue;
     }
     const log = new UnifiedLog(environment, directory.state, content);
-    log.checkpointedRecoveryPoint = options.recoveryPoint;
-    log.checkpointedStartOffset = logStartOffsets.get(key);
+    log.local.checkpointedRecoveryPoint = options.recoveryPoint;
+    log.local.checkpointedStartOffset = logStartOffsets.get(key);
     // The next checkpoint will omit this log. The removal of its earlier segments must be on disk by then.
-    if (!log.isTiered && log.checkpointedStartOffset === log.segments.first!.baseOffset) void log.syncStart();
+    if (!log.isTiered && log.local.checkpointedStartOffset === log.segments.first!.baseOffset)
+      void log.local.syncStart();
     log.updateHighWatermark(highWatermarks.get(key) ?? 0);
-    log.lacksCommittedRecords = (highWatermarks.get(key) ?? 0) > log.logEndOffset;
-    for (const epoch of lossEpochs.get(key) ?? []) log.noteLoss(epoch);
-    log.isHighWatermarkExact =
+    log.local.lacksCommittedRecords = (highWatermarks.get(key) ?? 0) > log.logEndOffset;
+    for (const epoch of lossEpochs.get(key) ?? []) log.local.noteLoss(epoch);
+    log.local.isHighWatermarkExact =
       kind === 'current' && directory.exactHighWatermarks.get(key) === log.highWatermark;
     const cleanedUpTo = cleanerOffsets.get(key);
     // Records at the end of the log are not compacted, even if the checkpoint is higher than the log's end.
     if (kind === 'current' && cleanedUpTo !== undefined)
-      log.cleanerCheckpoint = min64(cleanedUpTo, log.logEndOffset);
-    if (log.owesSync) unsynced.push(log);
+      log.local.cleanerCheckpoint = min64(cleanedUpTo, log.logEndOffset);
+    if (log.local.owesSync) unsynced.push(log);
     found.onLog(log);
     loaded++;
     if (isOver()) await runtime.turns.loads.next();
@@ -113,7 +113,7 @@ export async function loadLogDirectory(
 }
 
 /** Returns the function to call before each segment of a recovery. It logs how far a long recovery has come. */
-function progressReporter({ logger, runtime: { clock } }: LogEnvironment) {
+function progressReporter({ logger, runtime: { clock } }: UnifiedLogEnvironment) {
   let reportedMs = clock.monotonicMs();
   let recoveredBytes = 0;
   return ({ log, writtenBytes }: LogSegment, logsLeft: number): void => {
@@ -130,11 +130,11 @@ function progressReporter({ logger, runtime: { clock } }: LogEnvironment) {
  * served.
  */
 async function loadIfSupported(
-  environment: LogEnvironment,
+  environment: UnifiedLogEnvironment,
   options: LoadOptions,
   found: LoadedLogs,
 ): Promise<LoadedLog | undefined> {
-  if (options.config.remoteStorageEnable && environment.tier === undefined) {
+  if (options.config.remoteStorageEnable && !environment.hasTier) {
     // Loading would cut the leader epochs to the local segments and raise the log start offset. Apache Kafka would then
     // delete the remote segments.
     const reason =

@@ -1,10 +1,10 @@
 import { parseInt64, type BrokerEpoch, type Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { Disk, DiskLock } from '../../../common/runtime/runtime.ts';
+import { LogDirectoryState } from '../disk/log-directory-state.ts';
 import { CorruptCheckpointError, OffsetCheckpointFile, type AddOffset } from './checkpoint-file.ts';
 import type { DirectoryLane } from '../disk/directory-lane.ts';
 import { LogDirSpace } from '../disk/log-dir-space.ts';
-import { LogDirectoryState } from '../log-environment.ts';
 import {
   CLEAN_SHUTDOWN_FILE,
   CLEANER_OFFSET_CHECKPOINT,
@@ -189,14 +189,14 @@ export class LogDirectory {
   writeRecoveryPoints(): Promise<void> {
     const lowered: (readonly [log: UnifiedLog, offset: Offset])[] = [];
     const addEntries = (log: UnifiedLog, add: AddOffset): void => {
-      const { topicPartition, recoveryPoint } = log;
+      const { topicPartition, recoveryPoint } = log.local;
       // Until the write is confirmed, a crash can leave either recovery point on disk. Remember the higher one.
-      if (recoveryPoint < log.checkpointedRecoveryPoint) lowered.push([log, recoveryPoint]);
-      else log.checkpointedRecoveryPoint = recoveryPoint;
+      if (recoveryPoint < log.local.checkpointedRecoveryPoint) lowered.push([log, recoveryPoint]);
+      else log.local.checkpointedRecoveryPoint = recoveryPoint;
       add(topicPartition, recoveryPoint);
     };
     return this.write(this.recoveryPoints, addEntries, () => {
-      for (const [log, offset] of lowered) log.checkpointedRecoveryPoint = offset;
+      for (const [log, offset] of lowered) log.local.checkpointedRecoveryPoint = offset;
     });
   }
 
@@ -205,13 +205,13 @@ export class LogDirectory {
     const written: (readonly [log: UnifiedLog, offset: Offset])[] = [];
     const addEntries = (log: UnifiedLog, add: AddOffset): void => {
       const { logStartOffset } = log;
-      if (log.isTiered || log.isSyncingStart || logStartOffset !== log.segments.first!.baseOffset) {
+      if (log.isTiered || log.local.isSyncingStart || logStartOffset !== log.segments.first!.baseOffset) {
         written.push([log, logStartOffset]);
         add(log.topicPartition, logStartOffset);
-      } else log.checkpointedStartOffset = undefined;
+      } else log.local.checkpointedStartOffset = undefined;
     };
     return this.write(this.logStartOffsets, addEntries, () => {
-      for (const [log, offset] of written) log.checkpointedStartOffset = offset;
+      for (const [log, offset] of written) log.local.checkpointedStartOffset = offset;
     });
   }
 
@@ -220,14 +220,14 @@ export class LogDirectory {
     await Promise.all([
       this.write(this.highWatermarks, (log, add) => add(log.topicPartition, log.highWatermark)),
       this.write(this.lossEpochs, (log, add) => {
-        for (const epoch of log.lossEpochs) add(log.topicPartition, Number(epoch));
+        for (const epoch of log.local.lossEpochs) add(log.topicPartition, Number(epoch));
       }),
     ]);
   }
 
   writeCleanerOffsets(): Promise<void> {
     return this.write(this.cleanerOffsets, (log, add) => {
-      if (log.cleanerCheckpoint !== undefined) add(log.topicPartition, log.cleanerCheckpoint);
+      if (log.local.cleanerCheckpoint !== undefined) add(log.topicPartition, log.local.cleanerCheckpoint);
     });
   }
 
@@ -261,7 +261,7 @@ export class LogDirectory {
   writeCleanShutdownMarker(brokerEpoch: BrokerEpoch, logs: readonly UnifiedLog[]): Promise<void> {
     if (this.hasUnrecoveredLog) return Promise.resolve();
     const exact = logs
-      .filter(log => log.isHighWatermarkExact && log.highWatermark < log.logEndOffset)
+      .filter(log => log.local.isHighWatermarkExact && log.highWatermark < log.logEndOffset)
       .map(log => `"${topicPartitionKey(log.topicPartition)}":${log.highWatermark}`);
     const list = exact.length === 0 ? '' : `,"exactHighWatermarks":{${exact.join()}}`;
     const content = Buffer.from(`{"version":0,"brokerEpoch":${brokerEpoch}${list}}`);

@@ -1,5 +1,4 @@
 import { Scheduler } from '../../../common/runtime/scheduler.ts';
-import { SpareRoom } from '../disk/spare-room.ts';
 import type { BrokerEpoch } from '../../../common/base/int64.ts';
 import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
@@ -7,13 +6,12 @@ import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import type { CleanerConfig } from '../cleaner/cleaner-config.ts';
-import type { CleanerGuard } from '../cleaner/cleaner-guard.ts';
 import { LogCleaner } from '../cleaner/log-cleaner.ts';
-import { DamageWatch } from '../damage/damage-watch.ts';
-import { LogScrubber, type ScrubConfig } from '../damage/log-scrubber.ts';
 import type { DescriptorLimits } from '../disk/descriptor-cache.ts';
 import { DirectoryLanes } from '../disk/directory-lanes.ts';
+import { DELETION_SEGMENTS_MAX } from '../retention-run.ts';
 import { IndexMemory } from '../segment/index-memory.ts';
+import { type Hold, OWN_HOLDS, WHOLE_LOG } from '../state/holds.ts';
 import { FutureLogs } from './future-logs.ts';
 import {
   describeLog,
@@ -24,8 +22,6 @@ import {
 import { type CheckpointKind, LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { loadLogDirectory } from './log-directory-loader.ts';
-import { DELETION_SEGMENTS_MAX } from '../log-cutter.ts';
-import type { LogEnvironment, TierEnvironment } from '../log-environment.ts';
 import { deleteDirectoryName, logDirectoryName, strayDirectoryName } from '../log-file-names.ts';
 import { loadLog } from '../log-loader.ts';
 import { LogRegistry } from './log-registry.ts';
@@ -35,13 +31,10 @@ import { PendingDeletions } from './pending-deletions.ts';
 import { reportStrayLogs } from './stray-logs.ts';
 import { ReplacementLogs } from './replacement-logs.ts';
 import { reportDeletion } from '../segment/deletion-report.ts';
-import type { RemoteLog } from '../remote-log.ts';
-import { RemoteReads } from '../tier/remote-reads.ts';
-import { RetentionHolds } from '../retention-holds.ts';
 import { ProducerBudget } from '../producers/producer-budget.ts';
 import { TailCache } from '../read/tail-cache.ts';
 import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
-import { UnifiedLog } from '../unified-log.ts';
+import { UnifiedLog, type UnifiedLogEnvironment } from '../unified-log.ts';
 
 export type { LogDirDescription } from './log-dir-description.ts';
 
@@ -91,15 +84,11 @@ export interface LogManagerOptions extends DescriptorLimits {
   readonly producerIdExpirationCheckMs?: number;
   /** Whether the broker has tiered storage. Without it the logs of tiered topics stay offline and untouched. */
   readonly hasTier?: boolean;
-  /** The remote part of a log; `undefined` until the tier is open. Until then nothing counts as copied. */
-  readonly remoteOf?: (log: UnifiedLog) => RemoteLog | undefined;
   /** Returns the current configuration of the cleaner. Default: nothing is compacted. */
   readonly cleanerConfig?: () => CleanerConfig;
-  /** Returns the current `healing.scrub.*`. Default: only readers find damage. */
-  readonly scrubConfig?: () => ScrubConfig;
   /** Returns the current `healing.repair.enable`. Default: true. */
   readonly mayRepair?: () => boolean;
-  /** See `DamageWatch.hasCopies`. Default: false. */
+  /** See `RepairPolicy.hasCopies`. Default: false. */
   readonly hasCopies?: (partition: TopicPartition) => boolean;
   /**
    * Called when a log directory fails. `remaining` is the number of working log directories; at 0 the broker must stop.
@@ -116,13 +105,24 @@ const REMOVAL_CHECK_MS = 3_000;
 
 /** All logs of a broker, in one or more log directories. */
 export class LogManager {
-  readonly retentionHolds = new RetentionHolds<UnifiedLog>(log => void this.cleanupLog(log));
-  /** Set by the backup. */
-  cleanerGuard: CleanerGuard | undefined;
-  readonly environment: LogEnvironment;
-  readonly damage: DamageWatch<UnifiedLog>;
-  /** One for each log directory that was online at the start. */
-  readonly scrubbers: LogScrubber[] = [];
+  /** All that can keep records from their deletion. Other parts of the broker add to the list. */
+  readonly holds: Hold<UnifiedLog>[] = [
+    ...OWN_HOLDS,
+    {
+      stops: ['retention', 'compaction'],
+      reason:
+        'The topic has remote.storage.enable=true, and this broker has no tiered storage. Configure it here.',
+      from: log => (log.config.remoteStorageEnable && !this.hasTier ? WHOLE_LOG : undefined),
+    },
+    {
+      // The copy could get a record, but miss the tombstone that deletes it.
+      stops: ['compaction'],
+      reason: 'The replica is being copied. Compaction goes on when the copy has replaced it.',
+      from: log =>
+        (this.futures.get(log.topicPartition) ?? this.replacements.of(log)) ? WHOLE_LOG : undefined,
+    },
+  ];
+  readonly environment: UnifiedLogEnvironment;
   /** The logs of replicas that are being moved between log directories. */
   readonly futures: FutureLogs;
   /** The new copies of replicas that may have missed tombstones or markers. */
@@ -131,8 +131,8 @@ export class LogManager {
   private readonly logger: Logger;
   private readonly options: LogManagerOptions;
   private readonly disk: DirectoryLanes;
-  private readonly directories: LogDirectories;
-  private readonly registry = new LogRegistry();
+  protected readonly directories: LogDirectories;
+  protected readonly registry = new LogRegistry();
   /** Partitions whose log was not loaded, with the error. No new log may be created for them. */
   private readonly refused = new Map<string, Error>();
   /** Logs that {@link updateAllConfigs} has not reached yet. */
@@ -141,8 +141,8 @@ export class LogManager {
   private readonly scheduler: Scheduler;
   private readonly cleaner: LogCleaner | undefined;
   private started = false;
-  private cleansUp = false;
-  private stopped = false;
+  protected cleansUp = false;
+  protected stopped = false;
 
   constructor(runtime: Runtime, parentLogger: Logger, options: LogManagerOptions) {
     const logger = parentLogger.child('log');
@@ -152,9 +152,8 @@ export class LogManager {
     const tailCacheBytes = options.tailCacheBytes ?? runtime.memory.tailCache.limitBytes;
     const disk = new DirectoryLanes(runtime, options.logDirs, options);
     this.disk = disk;
-    this.damage = new DamageWatch(runtime.timers, options.mayRepair, options.hasCopies);
     this.environment = {
-      damage: this.damage,
+      damage: { mayRepair: options.mayRepair ?? (() => true), hasCopies: options.hasCopies ?? (() => false) },
       runtime,
       logger,
       disk,
@@ -167,9 +166,9 @@ export class LogManager {
       writeCleanerCheckpoint: logDir => this.checkpointOf('writeCleanerOffsets', logDir),
       writeRecoveryPoints: logDir => this.checkpointOf('writeRecoveryPoints', logDir),
       writeLogStartOffsets: logDir => this.checkpointOf('writeLogStartOffsets', logDir),
-      tier: options.hasTier === true ? this.createTier() : undefined,
-      retentionHolds: this.retentionHolds,
-      firstKeptDeleted: (log: UnifiedLog) => this.cleanerGuard?.firstKeptDeleted(log),
+      hasTier: this.hasTier,
+      holds: this.holds,
+      attach: log => this.attach(log),
       verifyChecksumsOnRead: options.verifyChecksumsOnRead ?? false,
     };
     runtime.memory.indexes.usedBytes = () => this.environment.indexMemory.bytes;
@@ -183,8 +182,6 @@ export class LogManager {
       options.minFreeBytes ?? (() => 0),
       options.onLogDirFailure,
     );
-    for (const { space, path } of options.hasTier === true ? this.directories.all : [])
-      space.keepRoomForTier(new SpareRoom(runtime, path));
     const limited = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), SLOW_LOG_PERIOD_MS);
     for (const logDir of options.logDirs) {
       disk.laneOf(logDir).onSlowForLong = () => {
@@ -201,28 +198,30 @@ export class LogManager {
       this.registry,
       (path, log, directory) => {
         this.reportRemoval(log, 'the replica has moved to another log directory');
-        this.removeLater(path, log.config.fileDeleteDelayMs, directory, () => log.releaseFiles());
+        this.removeLater(path, log.config.fileDeleteDelayMs, directory, () => log.local.closeFiles());
       },
     );
     this.replacements = new ReplacementLogs(this.environment, this.directories, this.registry, {
       isCleaning: log => this.cleaner?.isCleaning(log) === true,
       removeLater: (path, log, directory) => {
         this.reportRemoval(log, 'a new copy from the leader replaces the log');
-        this.removeLater(path, log.config.fileDeleteDelayMs, directory, () => log.releaseFiles());
+        this.removeLater(path, log.config.fileDeleteDelayMs, directory, () => log.local.closeFiles());
       },
     });
     this.cleaner = options.cleanerConfig && this.createCleaner(options.cleanerConfig);
+    this.holds.push(...(this.cleaner?.holds ?? []));
   }
 
-  private createTier(): TierEnvironment {
-    return {
-      reads: new RemoteReads(this.runtime),
-      remoteOf: (log: UnifiedLog) => this.options.remoteOf?.(log),
-    };
+  /** See {@link UnifiedLogEnvironment.attach}. */
+  protected attach(_log: UnifiedLog): void {}
+
+  /** Ends the work in the background, before the logs are closed. */
+  protected async stopWork(): Promise<void> {
+    await this.cleaner?.shutdown();
   }
 
   get hasTier(): boolean {
-    return this.environment.tier !== undefined;
+    return this.options.hasTier === true;
   }
 
   private createCleaner(config: () => CleanerConfig): LogCleaner {
@@ -231,11 +230,8 @@ export class LogManager {
       get all() {
         return registry.current;
       },
-      guard: () => this.cleanerGuard,
-      mayBeCleaned: (log: UnifiedLog) =>
-        this.mayLoseRecords(log) &&
-        registry.get(log.topicPartition, true) === undefined &&
-        this.replacements.of(log) === undefined,
+      isInUse: (log: UnifiedLog) => this.isInUse(log),
+      cleanUp: (log: UnifiedLog) => this.cleanupLog(log),
       writeCheckpoint: (logDir: string) => this.checkpointOf('writeCleanerOffsets', logDir),
     };
     return new LogCleaner(this.environment, logs, config);
@@ -269,7 +265,7 @@ export class LogManager {
         // Recovery may have truncated a log below its recovery point on disk. Write the lower one before new records
         // are appended, or a later start would take unsynced records for synced ones.
         const logs = this.registry.checkpointedIn(directory.path);
-        if (logs.some(log => log.checkpointedRecoveryPoint > log.recoveryPoint)) {
+        if (logs.some(log => log.local.checkpointedRecoveryPoint > log.local.recoveryPoint)) {
           await this.checkpointOf('writeRecoveryPoints', directory.path);
         }
       } catch (error) {
@@ -280,22 +276,6 @@ export class LogManager {
     this.started = true;
     if (this.environment.writer.mode !== 'synchronous') this.directories.allowDeferring();
     this.schedulePeriodicWork();
-    this.startScrubbers();
-  }
-
-  private startScrubbers(): void {
-    const { scrubConfig } = this.options;
-    if (scrubConfig === undefined || this.stopped) return;
-    for (const { state, path } of this.directories.online) {
-      const scrubber = new LogScrubber(
-        this.environment,
-        state,
-        () => this.registry.currentIn(path),
-        scrubConfig,
-      );
-      this.scrubbers.push(scrubber);
-      scrubber.start();
-    }
   }
 
   /**
@@ -314,13 +294,12 @@ export class LogManager {
     if (!this.started) return;
     this.directories.checkSpace();
     this.cleaner?.onConfigChanged();
-    for (const scrubber of this.scrubbers) scrubber.onConfigChanged();
   }
 
   private register(directory: LogDirectory, log: UnifiedLog): void {
     directory.partitions++;
     this.registry.add(log);
-    log.damage.refresh();
+    log.damage.checker?.refresh();
   }
 
   /**
@@ -402,7 +381,7 @@ export class LogManager {
         hadCleanShutdown: isNew,
         recoveryPoint: 0,
         logStartOffset: 0,
-        remoteStart: this.environment.tier && 'epochs',
+        remoteStart: this.hasTier ? 'epochs' : undefined,
         isNew,
         topicId: isNew ? topicId : undefined,
       });
@@ -410,7 +389,7 @@ export class LogManager {
       // The checkpoints may still have entries of a deleted partition with the same name. Remove them before any
       // append.
       if (directory.checkpointsName(topicPartition))
-        log.holdAppends(this.directories.writeCheckpoints(directory));
+        log.local.holdAppends(this.directories.writeCheckpoints(directory));
       if (!isNew && topicId !== undefined) log.assignTopicId(topicId);
       log.updateConfig(loaded.config);
       this.register(directory, log);
@@ -461,7 +440,7 @@ export class LogManager {
         log,
         log.isFuture ? 'a move is cancelled' : 'the replica is removed from this broker',
       );
-    log.retireTo(path);
+    log.local.retireTo(path);
     if (!stray) this.removeLater(path, log.config.fileDeleteDelayMs, directory);
     // Remove the entries of this partition from the checkpoints, so that a new partition of the same name does not get
     // them.
@@ -506,10 +485,10 @@ export class LogManager {
   }
 
   /** Whether retention and compaction may work on the log. Brings its configuration up to date first. */
-  private mayLoseRecords(log: UnifiedLog): boolean {
-    if (this.getLog(log.topicPartition) !== log) return false;
+  protected isInUse(log: UnifiedLog): boolean {
+    if (this.stopped || log.isOffline || this.getLog(log.topicPartition) !== log) return false;
     this.updateIfOutdated(log);
-    return !log.config.remoteStorageEnable || this.hasTier;
+    return true;
   }
 
   private updateIfOutdated(log: UnifiedLog): void {
@@ -581,7 +560,7 @@ export class LogManager {
       const logs = directories.online.flatMap(({ space, path }) =>
         space.isLow ? this.registry.currentIn(path) : [],
       );
-      await this.runtime.turns.background.each(logs, log => log.forgetRemovedSegments());
+      await this.runtime.turns.background.each(logs, log => log.cutter.forgetRemovedSegments());
       return REMOVAL_CHECK_MS;
     });
     scheduler.every(options.flushSchedulerIntervalMs, () => void this.flushDirtyLogs());
@@ -626,8 +605,8 @@ export class LogManager {
     for (const log of [...this.registry.current]) {
       if (isOver()) await background.next();
       if (this.stopped) return;
-      const waitedMs = this.runtime.clock.monotonicMs() - log.lastFlushTimeMs;
-      if (log.isOffline || !log.isDirty || waitedMs < log.config.flushMs) continue;
+      const waitedMs = this.runtime.clock.monotonicMs() - log.local.lastFlushTimeMs;
+      if (log.isOffline || !log.local.isDirty || waitedMs < log.config.flushMs) continue;
       await log.flush().catch(() => {});
     }
   }
@@ -640,46 +619,22 @@ export class LogManager {
     let deleted = 0;
     const { background } = this.runtime.turns;
     const isOver = background.begin();
-    const local: Promise<number>[] = [];
     for (const log of [...this.registry.current]) {
       if (this.stopped) break;
       if (isOver()) await background.next();
       deleted += await this.cleanupLog(log);
-      if (log.isTiered) local.push(this.deleteCopiedSegments(log));
     }
-    for (const count of local) deleted += await count;
     return deleted;
   }
 
-  /**
-   * Applies the log start offset and the local retention to one tiered log now, for example after a copy has finished.
-   * It is cheap if there is nothing to delete, and does nothing before {@link startCleanup}. Never rejects.
-   */
-  async cleanupTieredLog(log: UnifiedLog): Promise<void> {
-    if (!this.cleansUp || !log.isTiered) return;
-    await this.cleanupLog(log);
-    await this.deleteCopiedSegments(log);
-  }
-
-  private async deleteCopiedSegments(log: UnifiedLog): Promise<number> {
-    if (this.stopped || log.isOffline || !this.mayLoseRecords(log)) return 0;
-    try {
-      const count = await log.deleteCopiedSegments();
-      return count < DELETION_SEGMENTS_MAX ? count : count + (await this.deleteCopiedSegments(log));
-    } catch (error) {
-      this.reportCleanupError(log, error);
-      return 0;
-    }
-  }
-
   /** An error in one log does not stop the check of the others. */
-  private reportCleanupError(log: UnifiedLog, error: unknown): void {
+  protected reportCleanupError(log: UnifiedLog, error: unknown): void {
     if (error instanceof KafkaError || log.stopIfBroken(error)) return;
     this.logger.error('old segments of a log could not be deleted', { log: log.directory, error });
   }
 
   /** Applies the retention to one log, and returns the number of deleted segments. Never rejects. */
-  private async cleanupLog(log: UnifiedLog): Promise<number> {
+  async cleanupLog(log: UnifiedLog): Promise<number> {
     for (let deleted = 0; ; await this.runtime.turns.background.next()) {
       const count = this.deleteOldSegments(log);
       deleted += count;
@@ -688,11 +643,13 @@ export class LogManager {
   }
 
   private deleteOldSegments(log: UnifiedLog): number {
-    if (this.stopped || log.isOffline || !this.mayLoseRecords(log)) return 0;
-    // Skip a log that is being compacted: deleting segments now would waste that work. The next check deletes them.
-    if (this.cleaner?.isCleaning(log) === true) return 0;
+    if (!this.isInUse(log)) return 0;
     try {
-      log.rollIfDue();
+      if (log.holds.isStopped('retention')) {
+        log.holds.allowedUpTo('retention', log.segments.active.baseOffset);
+        return 0;
+      }
+      log.roller.rollIfDue();
       const deleted = log.deleteOldSegments();
       // Retention stops at a segment whose indexes are being read. Continue when its age is known.
       const undated = log.segments.all.find(
@@ -719,9 +676,7 @@ export class LogManager {
     if (this.stopped) return;
     this.stopped = true;
     this.scheduler.shutdown();
-    this.environment.tier?.reads.close();
-    this.damage.stop();
-    await Promise.all([this.cleaner?.shutdown(), ...this.scrubbers.map(scrubber => scrubber.stop())]);
+    await this.stopWork();
     await Promise.all(
       this.directories.all.map(async directory => {
         if (directory.isLocked && !directory.state.isOffline)

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { isUuid, type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import { parsePropertiesFile } from '../../../common/config/properties/properties-file.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
-import { isDiskError } from '../log-environment.ts';
+import { isDiskError } from '../disk/log-directory-state.ts';
 
 export const META_PROPERTIES_FILE = 'meta.properties';
 

@@ -1,5 +1,5 @@
 import type { Disk } from '../../../common/runtime/runtime.ts';
-import type { LogDirectoryState } from '../log-environment.ts';
+import type { LogDirectoryState } from '../disk/log-directory-state.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 
 /**

@@ -1,7 +1,6 @@
 import { invariant } from '../../../common/base/assert.ts';
 import { max64, type Offset } from '../../../common/base/int64.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
-import type { LogEnvironment } from '../log-environment.ts';
 import {
   deleteDirectoryName,
   logDirectoryName,
@@ -9,7 +8,7 @@ import {
   replacedDirectoryName,
   strayDirectoryName,
 } from '../log-file-names.ts';
-import type { UnifiedLog } from '../unified-log.ts';
+import type { UnifiedLog, UnifiedLogEnvironment } from '../unified-log.ts';
 import { createCopy, reopenCopy, takeOver } from './log-copying.ts';
 import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
@@ -37,7 +36,7 @@ export interface ReplacementOwner {
  * Apache Kafka and earlier releases also remove `-delete` directories, and keep `-stray` ones.
  */
 export class ReplacementLogs {
-  private readonly environment: LogEnvironment;
+  private readonly environment: UnifiedLogEnvironment;
   private readonly directories: LogDirectories;
   private readonly registry: LogRegistry;
   private readonly owner: ReplacementOwner;
@@ -45,7 +44,7 @@ export class ReplacementLogs {
   private readonly replacements = new Map<UnifiedLog, UnifiedLog>();
 
   constructor(
-    environment: LogEnvironment,
+    environment: UnifiedLogEnvironment,
     directories: LogDirectories,
     registry: LogRegistry,
     owner: ReplacementOwner,
@@ -85,8 +84,8 @@ export class ReplacementLogs {
     const { state, path: logDir } = this.directoryOf(current);
     // Writes that are under way cannot create files in a directory that has another name.
     const path = `${logDir}/${deleteDirectoryName(log.topicPartition, uniqueId(this.environment))}`;
-    if (state.isOffline) log.markOffline();
-    else if (hasSucceeded(() => log.retireTo(path)))
+    if (state.isOffline) log.local.markOffline();
+    else if (hasSucceeded(() => log.local.retireTo(path)))
       this.environment.disk.removeTree(path).catch((error: Error) => state.fail(error));
   }
 
@@ -99,7 +98,7 @@ export class ReplacementLogs {
     await this.replacements.get(current)?.flush();
     await current.settled();
     if (this.owner.isCleaning(current)) return false;
-    current.cleanerCheckpoint = 0;
+    current.local.cleanerCheckpoint = 0;
     try {
       await directory.writeCleanerOffsets();
     } catch (error) {
@@ -115,7 +114,7 @@ export class ReplacementLogs {
   promote(current: UnifiedLog): UnifiedLog {
     const copy = this.replacements.get(current)!;
     invariant(
-      copy.logEndOffset >= current.stagedEndOffset && current.cleanerCheckpoint === 0,
+      copy.logEndOffset >= current.stagedEndOffset && current.local.cleanerCheckpoint === 0,
       'R14',
       () =>
         `the copy of ${current.directory} ends at ${copy.logEndOffset}, the log at ${current.stagedEndOffset}`,
@@ -129,25 +128,25 @@ export class ReplacementLogs {
     const isRepair = copy.logEndOffset === current.logEndOffset;
     if (isRepair) {
       // The batches show neither the epochs nor the producers whose records are gone.
-      copy.leaderEpochCache.clear();
+      copy.local.leaderEpochCache.clear();
       for (const { epoch, startOffset } of current.epochEntries)
-        copy.leaderEpochCache.assign(epoch, startOffset);
-      copy.manifest.keptStart = current.manifest.keptStart;
-      copy.producerState.recall(current.activeProducers, current.logStartOffset);
+        copy.local.leaderEpochCache.assign(epoch, startOffset);
+      copy.local.manifest.keptStart = current.local.manifest.keptStart;
+      copy.producerState.recall(current.producerState.activeProducers, current.logStartOffset);
     }
     const swap = (): UnifiedLog => {
-      copy.closeNow();
-      current.moveAside(`${directory.path}/${aside}`);
+      copy.local.closeNow();
+      current.local.moveAside(`${directory.path}/${aside}`);
       disk.renameSync(copy.directory, path);
       disk.syncDirectorySync(directory.path);
       moveSetAside(this.environment, current.directory, path);
-      current.moveAside(deleted);
+      current.local.moveAside(deleted);
       return reopenCopy(this.environment, current, copy, directory.state);
     };
     const log = directory.state.onDisk(() => directory.state.onLoop(copy.directory, swap));
     log.producerState.takeOver(copy.producerState);
-    log.removals.takeOver(copy.removals);
-    log.cleanerCheckpoint = 0;
+    log.local.removals.takeOver(copy.local.removals);
+    log.local.cleanerCheckpoint = 0;
     if (isRepair) takeOver(log, current);
     else log.updateHighWatermark(max64(copy.highWatermark, current.highWatermark));
     this.replacements.delete(current);
@@ -163,7 +162,7 @@ export class ReplacementLogs {
 }
 
 /** Undoes or completes the replacements that a crash has interrupted in `logDir`. Throws `DiskError`. */
-export function settleReplacements(environment: LogEnvironment, logDir: string): void {
+export function settleReplacements(environment: UnifiedLogEnvironment, logDir: string): void {
   const { disk, logger } = environment;
   for (const { name } of disk.readDirectorySync(logDir)) {
     const topicPartition = name.endsWith('-stray') ? parseLogDirectoryName(name)?.topicPartition : undefined;
@@ -178,13 +177,13 @@ export function settleReplacements(environment: LogEnvironment, logDir: string):
 }
 
 /** Bytes that were set aside stay with the partition. */
-function moveSetAside({ disk }: LogEnvironment, from: string, to: string): void {
+function moveSetAside({ disk }: UnifiedLogEnvironment, from: string, to: string): void {
   const files = disk.readDirectorySync(from).filter(({ name }) => name.endsWith('.bytes'));
   for (const { name } of files) disk.renameSync(`${from}/${name}`, `${to}/${name}`);
   if (files.length > 0) disk.syncDirectorySync(to);
 }
 
-function uniqueId({ runtime }: LogEnvironment): string {
+function uniqueId({ runtime }: UnifiedLogEnvironment): string {
   return runtime.random.bytes(16).toString('hex');
 }
 

@@ -1,29 +1,15 @@
 import type { Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
-import type { LogDamage } from '../damage/log-damage.ts';
 import { unlessFull } from '../disk/log-dir-space.ts';
-import type { LogEnvironment } from '../log-environment.ts';
 import { replaySteps, updateProducerState } from '../log-replay.ts';
-import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import { isSameRange } from '../segment/damaged-range.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
-import type { LogSegments } from '../segment/log-segments.ts';
 import { type ReadSteps, runInTurns, runNow } from '../segment/read-steps.ts';
 import type { AbortedTxn, TransactionIndex } from '../segment/transaction-index.ts';
+import type { LogState } from '../state/log-state.ts';
 
 const WRITE_POLL_MS = 5;
-
-/** The log whose aborted transactions are looked up. */
-export interface TransactionalLog {
-  readonly life: number;
-  readonly damage: LogDamage;
-  readonly isOffline: boolean;
-  readonly logStartOffset: Offset;
-  readonly stagedEndOffset: Offset;
-  readonly segments: LogSegments;
-  readonly producerState: ProducerStateManager;
-}
 
 /** The running rebuilds, which all readers of a segment share. */
 const rebuilds = new WeakMap<LogSegment, Promise<void>>();
@@ -32,17 +18,12 @@ const rebuilds = new WeakMap<LogSegment, Promise<void>>();
  * The aborted transactions that overlap [`from`, `to`), in the order of their markers. Returns `undefined` if the log
  * has changed between two steps. Throws `DiskError`.
  */
-export function* abortedSteps(
-  environment: LogEnvironment,
-  log: TransactionalLog,
-  from: Offset,
-  to: Offset,
-): ReadSteps<AbortedTxn[] | undefined> {
+export function* abortedSteps(log: LogState, from: Offset, to: Offset): ReadSteps<AbortedTxn[] | undefined> {
   const found: AbortedTxn[] = [];
   for (const segment of log.segments.overlapping(from, log.stagedEndOffset)) {
     if (segment.indexes.transactions.isEmpty) continue;
     const { length } = found;
-    const isComplete = yield* withTransactionIndex(environment, log, segment, index => {
+    const isComplete = yield* withTransactionIndex(log, segment, index => {
       found.length = length;
       return index.collect(from, to, found);
     });
@@ -57,8 +38,7 @@ export function* abortedSteps(
  * if the log has changed between two steps. Throws `DiskError`. Not for `runNow`.
  */
 export function* withTransactionIndex<T>(
-  environment: LogEnvironment,
-  log: TransactionalLog,
+  log: LogState,
   segment: LogSegment,
   steps: (index: TransactionIndex) => ReadSteps<T>,
 ): ReadSteps<T | undefined> {
@@ -66,7 +46,7 @@ export function* withTransactionIndex<T>(
   const hasChanged = changeOf(log, [segment]);
   try {
     while (!hasChanged()) {
-      if (transactions.isLost) yield () => sharedRebuild(environment, log, segment);
+      if (transactions.isLost) yield () => sharedRebuild(log, segment);
       else {
         const result = yield* transactions.use(() => steps(transactions));
         if (result !== undefined && !hasChanged()) return result;
@@ -78,19 +58,15 @@ export function* withTransactionIndex<T>(
   return undefined;
 }
 
-function changeOf(log: TransactionalLog, segments: readonly LogSegment[]): () => boolean {
+function changeOf(log: LogState, segments: readonly LogSegment[]): () => boolean {
   const { life } = log;
   return () => life < 0 || log.life !== life || log.isOffline || segments.some(({ deleted }) => deleted);
 }
 
-function sharedRebuild(
-  environment: LogEnvironment,
-  log: TransactionalLog,
-  segment: LogSegment,
-): Promise<void> {
+function sharedRebuild(log: LogState, segment: LogSegment): Promise<void> {
   let running = rebuilds.get(segment);
   if (running === undefined) {
-    running = rebuild(environment, log, segment).finally(() => rebuilds.delete(segment));
+    running = rebuild(log, segment).finally(() => rebuilds.delete(segment));
     rebuilds.set(segment, running);
     // The reader that has started it may not wait for it.
     running.catch(() => {});
@@ -102,11 +78,7 @@ function sharedRebuild(
  * Rebuilds a lost index from the producer state at the segment's base offset and from its batches. Appends go on
  * meanwhile. Leaves the index lost if the log changes in another way.
  */
-async function rebuild(
-  environment: LogEnvironment,
-  log: TransactionalLog,
-  segment: LogSegment,
-): Promise<void> {
+async function rebuild(log: LogState, segment: LogSegment): Promise<void> {
   const { baseOffset, stagedBytes, indexes } = segment;
   const { transactions } = indexes;
   const { version, entries } = transactions;
@@ -143,7 +115,7 @@ async function rebuild(
   }
   try {
     while (segment.writtenBytes < stagedBytes && !hasChanged())
-      await sleep(environment.runtime.timers, WRITE_POLL_MS);
+      await sleep(log.environment.runtime.timers, WRITE_POLL_MS);
     await runInTurns(replay(), 0);
   } catch (error) {
     if (!hasChanged()) throw error;

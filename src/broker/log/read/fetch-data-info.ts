@@ -2,20 +2,6 @@ import { MemoryReference } from '../../../common/base/bytes/counted-memory.ts';
 import type { Offset, ProducerId } from '../../../common/base/int64.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
 
-/**
- * Limits how far a read may go. `logEnd`: to the log end offset, for replicas; `highWatermark`: for consumers;
- * `txnCommitted`: to the last stable offset, for consumers with read_committed.
- */
-export type FetchIsolation = 'logEnd' | 'highWatermark' | 'txnCommitted';
-
-/** The client of a read. */
-export interface LogReader {
-  /** Also gets the records that the topic's delay holds back. */
-  readonly ignoresDelay?: boolean | undefined;
-  /** The reads of one connection share a limit on their downloads from the tier. */
-  readonly connectionId?: string | undefined;
-}
-
 /** Consecutive whole batches of one log, in memory or still on disk. */
 export interface FetchSlice {
   /**

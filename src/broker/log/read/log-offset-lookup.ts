@@ -1,14 +1,12 @@
 import { INT64_MAX, max64, min64, type Offset, sub64, type Timestamp } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import type { LogDamage } from '../damage/log-damage.ts';
-import type { LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
 import type { BatchRead } from '../segment/batch-reader.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
-import type { LogSegments } from '../segment/log-segments.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
 import { SegmentGoneError } from '../segment/segment-indexes.ts';
 import type { TimestampOffset } from '../segment/time-index.ts';
+import type { LogState } from '../state/log-state.ts';
 import type { TimestampAndOffset } from './timestamp-and-offset.ts';
 
 export type { TimestampAndOffset } from './timestamp-and-offset.ts';
@@ -23,30 +21,18 @@ export const ListOffsetsTimestamp = {
   EARLIEST_PENDING_UPLOAD: -6,
 } as const;
 
-/** The log in which offsets are looked up. */
-export interface OffsetLookupLog {
-  readonly segments: LogSegments;
-  readonly leaderEpochCache: LeaderEpochFileCache;
-  readonly damage: LogDamage;
-  readonly logStartOffset: Offset;
-  readonly localLogStartOffset: Offset;
-  readonly logEndOffset: Offset;
-  readonly highWatermark: Offset;
-  readonly lastStableOffset: Offset;
-  readonly dueOffset: Offset;
-}
-
 /**
  * See {@link UnifiedLog.fetchOffsetByTimestamp}. `bound` is the exclusive upper bound of the offsets that the reader
  * may see. If the log changes between two steps, throws {@link SegmentGoneError}, or any error of a failed read.
  */
 export function* offsetByTimestamp(
-  log: OffsetLookupLog,
+  log: LogState,
   target: Timestamp,
   bound: Offset,
 ): ReadSteps<TimestampAndOffset | undefined> {
   const { leaderEpochCache } = log;
-  const hidesRecords = log.dueOffset < log.highWatermark && bound <= log.dueOffset;
+  const visibleEnd = log.upperBound('highWatermark');
+  const hidesRecords = visibleEnd < log.highWatermark && bound <= visibleEnd;
   switch (target) {
     case ListOffsetsTimestamp.LATEST: {
       // Clients order positions by their epochs, so the epoch must not be above that of the next record.
@@ -70,7 +56,7 @@ export function* offsetByTimestamp(
 }
 
 /** Returns the first record at or above the log start offset whose timestamp is >= `target`. */
-function* firstFrom(log: OffsetLookupLog, target: Timestamp): ReadSteps<TimestampAndOffset | undefined> {
+function* firstFrom(log: LogState, target: Timestamp): ReadSteps<TimestampAndOffset | undefined> {
   // The index of a corrupt segment may lack the time of its last records. That matters if no older record follows them.
   let doubted: LogSegment | undefined;
   for (const segment of [...log.segments.all]) {
@@ -103,7 +89,7 @@ export function* maxTimestampOf(segment: LogSegment): ReadSteps<TimestampOffset>
 
 /** Throws CORRUPT_MESSAGE at damage that may hold the record. */
 function* searchSegment(
-  log: OffsetLookupLog,
+  log: LogState,
   segment: LogSegment,
   target: Timestamp,
   startOffset: Offset,
@@ -132,7 +118,7 @@ function* searchSegment(
 
 /** The bounds of a read from an index entry on. Written batches may lie beyond the log end offset. */
 export function lookUpFrom(
-  log: Pick<OffsetLookupLog, 'segments' | 'logEndOffset'>,
+  log: Pick<LogState, 'segments' | 'logEndOffset'>,
   segment: LogSegment,
   position: number,
 ): Partial<BatchRead> {
@@ -155,7 +141,7 @@ export function firstRecord(
 
 /** With `below`, only the records below that offset count. */
 function* offsetOfMaxTimestamp(
-  log: OffsetLookupLog,
+  log: LogState,
   below: Offset | undefined,
 ): ReadSteps<TimestampAndOffset | undefined> {
   let segment: LogSegment | undefined;
@@ -175,13 +161,10 @@ function* offsetOfMaxTimestamp(
 
 /**
  * The result of ListOffsets v0: the base offsets of the segments that were last modified at or before `timestamp`,
- * newest first. For LATEST the due offset comes before them.
+ * newest first. For LATEST the end for consumers comes before them.
  */
-export function legacyFetchOffsetsBefore(
-  log: OffsetLookupLog,
-  timestamp: Timestamp,
-  maxOffsets: number,
-): Offset[] {
+export function legacyFetchOffsetsBefore(log: LogState, timestamp: Timestamp, maxOffsets: number): Offset[] {
+  const visibleEnd = log.upperBound('highWatermark');
   const places: { offset: Offset; modifiedMs: number }[] = [];
   // The remote part counts as one segment that is as old as the first local one.
   if (log.logStartOffset < log.localLogStartOffset)
@@ -191,7 +174,7 @@ export function legacyFetchOffsetsBefore(
     places.push({ offset, modifiedMs: segment.lastWrittenMs });
   }
   if (log.segments.active.writtenBytes > 0)
-    places.push({ offset: log.dueOffset, modifiedMs: Number.POSITIVE_INFINITY });
+    places.push({ offset: visibleEnd, modifiedMs: Number.POSITIVE_INFINITY });
   let last = places.length - 1;
   if (timestamp === ListOffsetsTimestamp.EARLIEST) last = 0;
   else if (timestamp !== ListOffsetsTimestamp.LATEST)
@@ -199,7 +182,7 @@ export function legacyFetchOffsetsBefore(
   const offsets: Offset[] = [];
   for (let slot = last; slot >= 0 && offsets.length < maxOffsets; slot--) {
     const { offset } = places[slot]!;
-    if (offset <= log.dueOffset && offset !== offsets.at(-1)) offsets.push(offset);
+    if (offset <= visibleEnd && offset !== offsets.at(-1)) offsets.push(offset);
   }
   return offsets;
 }

@@ -1,33 +1,19 @@
 import type { Offset, Timestamp } from '../../../common/base/int64.ts';
-import { abortedSteps, type TransactionalLog } from './aborted-transactions.ts';
-import type { FetchDataInfo, FetchIsolation } from './fetch-data-info.ts';
+import { type FetchIsolation, isReadCommitted } from '../state/read-limit.ts';
+import { abortedSteps } from './aborted-transactions.ts';
+import type { FetchDataInfo } from './fetch-data-info.ts';
 import type { LocalLog } from '../local-log.ts';
-import type { LogEnvironment } from '../log-environment.ts';
-import {
-  legacyFetchOffsetsBefore,
-  offsetByTimestamp,
-  type OffsetLookupLog,
-  type TimestampAndOffset,
-} from './log-offset-lookup.ts';
-import type { LogOffsets } from '../log-offsets.ts';
+import { legacyFetchOffsetsBefore, offsetByTimestamp, type TimestampAndOffset } from './log-offset-lookup.ts';
 import { type ReadSteps, runInTurns } from '../segment/read-steps.ts';
 import { SegmentGoneError } from '../segment/segment-indexes.ts';
 import type { AbortedTxn } from '../segment/transaction-index.ts';
 
-type QueriedLog = OffsetLookupLog & TransactionalLog;
-
 /** Reads one log for clients and followers: records, offsets by timestamp, aborted transactions. */
 export class LogQueries {
-  private readonly environment: LogEnvironment;
-  private readonly log: QueriedLog;
   private readonly local: LocalLog;
-  private readonly offsets: LogOffsets;
 
-  constructor(environment: LogEnvironment, log: QueriedLog, local: LocalLog, offsets: LogOffsets) {
-    this.environment = environment;
-    this.log = log;
+  constructor(local: LocalLog) {
     this.local = local;
-    this.offsets = offsets;
   }
 
   /** See `UnifiedLog.read`. */
@@ -36,14 +22,10 @@ export class LogQueries {
     maxBytes: number,
     isolation: FetchIsolation,
     minOneMessage: boolean,
-    ignoresDelay = false,
   ): FetchDataInfo {
-    const { local, offsets } = this;
-    local.checkOnline();
-    offsets.checkInRange(startOffset);
-    const committed = isolation === 'txnCommitted';
-    const bound = offsets.upperBound(isolation, ignoresDelay);
-    const maxOffset = committed ? this.log.damage.decidedEnd(startOffset, bound) : bound;
+    const { local } = this;
+    const maxOffset = local.endOfRead(startOffset, isolation);
+    const committed = isReadCommitted(isolation);
     if (startOffset >= maxOffset || (maxBytes <= 0 && !minOneMessage)) {
       const segment = local.segments.floor(startOffset) ?? local.segments.active;
       return {
@@ -55,15 +37,15 @@ export class LogQueries {
     }
     return local.reader.plan(
       { startOffset, maxBytes, maxOffset, minOneMessage, isolation },
-      committed ? end => abortedSteps(this.environment, this.log, startOffset, end) : undefined,
+      committed ? end => abortedSteps(local, startOffset, end) : undefined,
     );
   }
 
-  /** See `UnifiedLog.readDeleted`. */
+  /** Reads from below the log start. Throws OFFSET_OUT_OF_RANGE if the segment is gone. */
   readDeleted(startOffset: Offset, maxBytes: number): Pick<FetchDataInfo, 'slices'> {
     const { local } = this;
     local.checkOnline();
-    if (startOffset < local.segments.first!.baseOffset) this.offsets.checkInRange(startOffset);
+    if (startOffset < local.segments.first!.baseOffset) local.endOfRead(startOffset, 'logEnd');
     return local.reader.plan({
       startOffset,
       maxBytes,
@@ -85,34 +67,34 @@ export class LogQueries {
     target: Timestamp,
     isolation: FetchIsolation,
   ): ReadSteps<TimestampAndOffset | undefined> {
-    const { local, log, offsets } = this;
+    const { local } = this;
     for (;;) {
       local.checkOnline();
-      const { life } = log;
+      const { life } = local;
       try {
-        const found = yield* offsetByTimestamp(log, target, offsets.upperBound(isolation));
-        if (log.life === life) return found;
+        const found = yield* offsetByTimestamp(local, target, local.upperBound(isolation));
+        if (local.life === life) return found;
       } catch (error) {
         // The error may come from a file that was truncated or removed since the last step. Then start again.
-        if (log.life === life && !(error instanceof SegmentGoneError)) throw local.dir.storageError(error);
+        if (local.life === life && !(error instanceof SegmentGoneError)) throw local.dir.storageError(error);
       }
     }
   }
 
-  /** See `UnifiedLog.legacyFetchOffsetsBefore`. */
+  /** For ListOffsets v0. See {@link legacyFetchOffsetsBefore}. */
   legacyFetchOffsetsBefore(timestamp: Timestamp, maxOffsets: number): Offset[] {
-    const { local, log } = this;
+    const { local } = this;
     local.checkOnline();
-    return local.dir.onDisk(() => legacyFetchOffsetsBefore(log, timestamp, maxOffsets));
+    return local.dir.onDisk(() => legacyFetchOffsetsBefore(local, timestamp, maxOffsets));
   }
 
-  /** See `UnifiedLog.collectAbortedTxns`. */
+  /** The aborted transactions that overlap [`from`, `to`), in the order of their markers. */
   async collectAbortedTxns(from: Offset, to: Offset): Promise<AbortedTxn[]> {
-    const { environment, local, log } = this;
+    const { local } = this;
     try {
       for (;;) {
         local.checkOnline();
-        const found = await runInTurns(abortedSteps(environment, log, from, to));
+        const found = await runInTurns(abortedSteps(local, from, to));
         if (found !== undefined) return found;
       }
     } catch (error) {

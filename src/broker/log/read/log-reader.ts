@@ -3,12 +3,13 @@ import { min64, type Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
-import type { LogDamage } from '../damage/log-damage.ts';
-import type { LogDirectoryState, LogEnvironment } from '../log-environment.ts';
+import type { LogDirectoryState } from '../disk/log-directory-state.ts';
+import type { LogEnvironment } from '../log-environment.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
 import { type ReadSteps, runIfQuick, runInTurns } from '../segment/read-steps.ts';
 import { SegmentGoneError } from '../segment/segment-indexes.ts';
+import type { LogDamage } from '../state/log-damage.ts';
 import { cutAt, skipBelow } from './batch-cuts.ts';
 import { DiskReader, type ReadLimits } from './disk-reader.ts';
 import {

@@ -1,10 +1,10 @@
 import type { Logger } from '../../../common/base/logger.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
-import type { LogDamage } from '../damage/log-damage.ts';
-import { isDiskError, type LogDirectoryState } from '../log-environment.ts';
+import { type LogDirectoryState, isDiskError } from '../disk/log-directory-state.ts';
 import { DiskBytes } from '../segment/disk-bytes.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
+import type { LogDamage } from '../state/log-damage.ts';
 
 export const SHORTER_FILE = 'the file is shorter than it was';
 
@@ -52,7 +52,7 @@ export async function readSegment(
   } catch (error) {
     if (segment.deleted)
       throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, 'the segment was deleted while it was read');
-    throw await damage.onReadError(error, segment, position);
+    throw (await damage.checker?.onReadError(error, segment, position)) ?? directory.storageError(error);
   }
 }
 

@@ -79,8 +79,9 @@ export class CheckedCopy {
     const epoch = first.partitionLeaderEpoch;
     if (epoch === -1 && this.fits(first)) return;
     // Unreadable bytes can only have hidden the start of an epoch, so a copy cannot lower the recorded one there.
-    const lowest = log.leaderEpochCache.epochForOffset(add64(offset, damage.kind === 'epoch' ? -1 : 0)) ?? 0;
-    const knownFrom = max64(damage.endOffset, log.leaderEpochCache.earliest?.startOffset ?? 0);
+    const lowest =
+      log.local.leaderEpochCache.epochForOffset(add64(offset, damage.kind === 'epoch' ? -1 : 0)) ?? 0;
+    const knownFrom = max64(damage.endOffset, log.local.leaderEpochCache.earliest?.startOffset ?? 0);
     const highest = this.epochAt(knownFrom);
     const isTrusted = isCommitted && damage.kind !== 'epoch';
     if (this.fits(first) ? isTrusted || epoch === highest : epoch < lowest || epoch > highest) return;
@@ -94,12 +95,12 @@ export class CheckedCopy {
         throw new NoCopyError(`it has another history at offset ${batch.baseOffset}`);
     }
     const startOffset = max64(first.baseOffset, offset);
-    if (log.leaderEpochCache.correct({ epoch, startOffset, endOffset: first.nextOffset }))
-      await log.persistBesideSegments();
+    if (log.local.leaderEpochCache.correct({ epoch, startOffset, endOffset: first.nextOffset }))
+      await log.local.persistEpochs();
   }
 
   private epochAt(offset: Offset): LeaderEpoch {
-    return this.log.leaderEpochCache.epochForOffset(max64(offset, this.log.logStartOffset)) ?? -1;
+    return this.log.local.leaderEpochCache.epochForOffset(max64(offset, this.log.logStartOffset)) ?? -1;
   }
 
   private fits({ magic, baseOffset, partitionLeaderEpoch }: RecordBatch): boolean {

@@ -1,4 +1,4 @@
-import { isDiskError } from '../log-environment.ts';
+import { isDiskError } from '../disk/log-directory-state.ts';
 import { DiskBytes } from '../segment/disk-bytes.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { UnifiedLog } from '../unified-log.ts';

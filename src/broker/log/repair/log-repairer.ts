@@ -5,11 +5,10 @@ import type { Logger } from '../../../common/base/logger.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import { Sleepers } from '../../../common/runtime/waits.ts';
 import type { DamageWatch } from '../damage/damage-watch.ts';
-import type { Damage } from '../damage/log-damage.ts';
 import type { ReplacementLogs } from '../directories/replacement-logs.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import type { LogEnvironment } from '../log-environment.ts';
-import type { LogSegment } from '../segment/log-segment.ts';
+import type { LogSegment, Damage } from '../segment/log-segment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { type CopySource, NoCopyError, RepairRefusedError } from './copy-source.ts';
 import { resyncLog } from './log-resync.ts';
@@ -39,7 +38,7 @@ const NO_SOURCE = 'the partition has no other replica, no tier and no backup';
 const NOT_REPAIRED = 'damaged records cannot be repaired now';
 
 export interface LogRepairerOptions {
-  readonly damage: DamageWatch<UnifiedLog>;
+  readonly damage: DamageWatch;
   readonly replacements: ReplacementLogs;
   isEnabled(): boolean;
   /** Whether the log is the replica of a partition that this broker has now. */
@@ -164,7 +163,7 @@ export class LogRepairer {
     // A patch closes the active segment, whose records would then be compacted before `segment.ms` is over.
     const active = segments.at(-1) === log.segments.active && !isHeld(log) ? segments.pop() : undefined;
     for (const segment of segments) await patch(segment);
-    if (log.mayBeCompacted || log.manifest.hasGaps || compactedEnd(log) > 0)
+    if (log.local.mayBeCompacted || log.local.manifest.hasGaps || compactedEnd(log) > 0)
       await this.step(attempt, damagesOf(log), resyncLog(attempt, replacements, onReplaced));
     await patch(active);
   }
@@ -177,7 +176,9 @@ export class LogRepairer {
       // A file that has gone with its log is no failure of the disk.
       if (attempt.isOver) return undefined;
       const { log } = attempt;
-      const error = isNoRoom(cause) ? new RepairRefusedError('the disk is full') : log.storageError(cause);
+      const error = isNoRoom(cause)
+        ? new RepairRefusedError('the disk is full')
+        : log.local.dir.storageError(cause);
       const message = 'a repair has failed for an unexpected reason: please report it';
       if (!(error instanceof RepairRefusedError || error instanceof KafkaError))
         this.logger.error(message, { log: log.directory, error });

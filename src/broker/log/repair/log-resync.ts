@@ -1,10 +1,11 @@
 import { add64, INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
-import type { Damage } from '../damage/log-damage.ts';
+import { checkerOf } from '../damage/log-checker.ts';
 import { appendCopied, copyRestNow } from '../directories/log-copying.ts';
 import type { ReplacementLogs } from '../directories/replacement-logs.ts';
 import { type Removals, removalsOf } from '../removal-history.ts';
+import type { Damage } from '../segment/log-segment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { type CheckedBatches, CheckedCopy, isWholeFrom, leading } from './checked-copy.ts';
 import { type Copy, NoCopyError, RepairRefusedError } from './copy-source.ts';
@@ -71,7 +72,7 @@ export async function resyncLog(
 }
 
 async function readOwn(log: UnifiedLog, offset: Offset): Promise<Copy> {
-  const removals = removalsOf(log);
+  const removals = removalsOf(log.local);
   if (log.damage.overlapping(offset, add64(offset, 1)).length > 0)
     throw new NoCopyError(`its copy of offset ${offset} is corrupt`);
   const { slices } = log.read(offset, CHUNK_BYTES, 'logEnd', true);
@@ -111,23 +112,23 @@ export class LogResync {
     for (const damage of log.damage.all) files.set(damage, await attempt.setAside(damage));
     const swap = async (): Promise<boolean> => {
       this.check();
-      log.finishAppends();
+      log.local.finishAppends();
       // The last records are copied without the rule, so the log must have removed none among them.
-      const isSafe = copy.logEndOffset >= min64(log.removals.endOffset, log.logEndOffset);
-      if (!isSafe || copy.isDiskSlow || !copyRestNow(log, copy)) return false;
-      if (copy.removals.endOffset < log.removals.endOffset) return false;
-      copy.removals.count = log.removals.count + 1;
+      const isSafe = copy.logEndOffset >= min64(log.local.removals.endOffset, log.logEndOffset);
+      if (!isSafe || copy.local.isDiskSlow || !copyRestNow(log, copy)) return false;
+      if (copy.local.removals.endOffset < log.local.removals.endOffset) return false;
+      copy.local.removals.count = log.local.removals.count + 1;
       const repaired = replacements.promote(log);
       adopt(repaired);
       for (const [damage, file] of files) attempt.report(repaired, damage, this.sources, file);
-      log.damage.refresh();
+      checkerOf(log).refresh();
       return true;
     };
     for (; await this.catchUp(first); await this.wait()) {
-      const endOffset = max64(log.removals.endOffset, this.removedEnd);
-      if (copy.removals.endOffset < endOffset)
-        await copy.removals.store(endOffset, min64(log.removals.cleanOffset, this.cleanOffset));
-      if (await new Promise(resolve => log.whenNotSyncing(() => resolve(swap())))) return true;
+      const endOffset = max64(log.local.removals.endOffset, this.removedEnd);
+      if (copy.local.removals.endOffset < endOffset)
+        await copy.local.removals.store(endOffset, min64(log.local.removals.cleanOffset, this.cleanOffset));
+      if (await new Promise(resolve => log.local.whenNotSyncing(() => resolve(swap())))) return true;
     }
     return false;
   }

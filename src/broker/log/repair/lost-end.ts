@@ -1,6 +1,7 @@
 import { logHealing } from '../../../common/base/healing.ts';
 import { add64, min64, type Offset } from '../../../common/base/int64.ts';
 import { firstOffsetOf } from '../../../common/record/stored-batch.ts';
+import { checkerOf } from '../damage/log-checker.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { NoCopyError } from './copy-source.ts';
@@ -9,13 +10,13 @@ import { hasRecords, offsetsOf, type RepairAttempt, startOf } from './repair-att
 /** Takes the lost end off `segment`. If it reaches beyond `offset`, returns a new, empty segment with that rest. */
 export function moveLostEnd(log: UnifiedLog, segment: LogSegment, offset: Offset): LogSegment | undefined {
   const lost = segment.damage.at(-1)!;
-  const next = offset < lost.endOffset ? log.insertSegment(offset) : undefined;
+  const next = offset < lost.endOffset ? log.local.addSegment(offset) : undefined;
   if (next !== undefined) {
     next.damage = [{ ...lost, segment: next, firstOffset: offset, position: 0, endPosition: 0 }];
     next.noteUndecided(segment.undecidedOffset);
   }
   segment.damage = segment.damage.slice(0, -1);
-  log.damage.refresh();
+  checkerOf(log).refresh();
   return next;
 }
 
@@ -30,7 +31,7 @@ export async function acceptLoss(
   const { environment, log, copies } = attempt;
   const lost = segment.damage.at(-1);
   if (lost === undefined || lost.position < lost.endPosition || lost.isUnsynced) return undefined;
-  if (!hasRecords(log, lost) || log.mayBeCompacted) return undefined;
+  if (!hasRecords(log, lost) || log.local.mayBeCompacted) return undefined;
   let { endOffset } = lost;
   for (const copy of copies) {
     const firstFrom = (offset: Offset) =>

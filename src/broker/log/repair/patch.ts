@@ -3,7 +3,7 @@ import type { Offset } from '../../../common/base/int64.ts';
 import { MAGIC_POSITION, MAGIC_V2 } from '../../../common/record/record-batch.ts';
 import { storedBatchAt } from '../../../common/record/stored-batch.ts';
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
-import type { Damage } from '../damage/log-damage.ts';
+import type { Damage } from '../segment/log-segment.ts';
 import { type CheckedCopy, isWholeFrom, leading } from './checked-copy.ts';
 import { CorruptCopyError, NoCopyError, RepairRefusedError } from './copy-source.ts';
 import { readBytes } from './local-bytes.ts';

@@ -1,9 +1,9 @@
 import { logHealing } from '../../../common/base/healing.ts';
 import { add64, max64, type Offset } from '../../../common/base/int64.ts';
 import type { LogFields, Logger } from '../../../common/base/logger.ts';
-import type { Damage } from '../damage/log-damage.ts';
 import { setAsideRange } from '../damage/set-aside-tail.ts';
 import type { LogEnvironment } from '../log-environment.ts';
+import type { Damage } from '../segment/log-segment.ts';
 import { checkedSteps, runInTurns } from '../segment/read-steps.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { type CheckedBatches, CheckedCopy } from './checked-copy.ts';
@@ -50,7 +50,7 @@ export class RepairAttempt {
   /** A held replica may use the disk's reserve, because it cannot even delete records until it is repaired. */
   get lacksRoom(): boolean {
     const { log } = this;
-    return log.damage.unsyncedFrom === undefined ? log.isShortOfSpace : log.hasNoRoom;
+    return log.damage.unsyncedFrom === undefined ? log.isShortOfSpace : log.local.hasNoRoom;
   }
 
   /** Throws if the attempt {@link isOver}, or unless `isUnchanged`. */
@@ -143,6 +143,6 @@ export function offsetsOf(log: UnifiedLog, damage: Damage): LogFields {
 }
 
 /** As far as the log knows, compaction has removed none of its records from this offset on, here or at a leader. */
-export function compactedEnd({ cleanerCheckpoint, removals }: UnifiedLog): Offset {
+export function compactedEnd({ local: { cleanerCheckpoint, removals } }: UnifiedLog): Offset {
   return max64(cleanerCheckpoint ?? 0, max64(removals.endOffset, removals.cleanOffset));
 }

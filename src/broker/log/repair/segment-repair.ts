@@ -1,7 +1,7 @@
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
-import type { Damage } from '../damage/log-damage.ts';
+import { checkerOf } from '../damage/log-checker.ts';
 import { DELETED_SUFFIX } from '../log-file-names.ts';
-import type { LogSegment } from '../segment/log-segment.ts';
+import type { LogSegment, Damage } from '../segment/log-segment.ts';
 import { runInTurns } from '../segment/read-steps.ts';
 import { RepairRefusedError } from './copy-source.ts';
 import { readBytes } from './local-bytes.ts';
@@ -93,14 +93,14 @@ export class SegmentRepair {
     const files: (string | undefined)[] = [];
     for (const { damage } of patches) files.push(await attempt.setAside(damage));
     this.check();
-    const repaired = log.replaceLogFile(segment, file.path, size);
+    const repaired = log.local.dir.onDisk(() => log.local.replaceLogFile(segment, file.path, size));
     attempt.life = log.life;
     repaired.damage = damageLeft(segment, patches, repaired);
     if (repaired.damage.length > 0) repaired.noteUndecided(segment.undecidedOffset);
     for (const [slot, { damage, sources, endOffset }] of patches.entries())
       if (sources.size > 0 || files[slot] !== undefined || !isFull)
         attempt.report(log, { ...damage, endOffset }, sources, files[slot]);
-    log.damage.refresh();
+    checkerOf(log).refresh();
     await this.verify(repaired);
     const rest = repaired.damage.at(-1);
     if (!isFull || rest?.firstOffset !== endOffset) return undefined;
@@ -126,11 +126,14 @@ export class SegmentRepair {
       log.roll();
     }
     await log.flush(log.segments.endOf(segment, log.stagedEndOffset));
-    await log.manifest.write();
+    await log.local.manifest.write();
     this.check();
     // A patch ignores the records below the log start. After a crash they must be neither asked for nor replayed.
     if (log.logStartOffset > log.segments.first!.baseOffset)
-      await Promise.all([log.persistLogStartOffset(), environment.writeRecoveryPoints?.(log.logDirectory)]);
+      await Promise.all([
+        log.cutter.persistLogStartOffset(),
+        environment.writeRecoveryPoints?.(log.logDirectory),
+      ]);
     this.check();
     if (segment.writtenBytes < segment.stagedBytes)
       throw new RepairRefusedError('the segment is still being written');
@@ -160,7 +163,7 @@ export class SegmentRepair {
     // Start it before a reader needs the indexes and builds them on the event loop.
     const indexing = Promise.resolve(runInTurns(repaired.indexes.prepareSteps(), 0));
     await Promise.all([
-      log.damage.check(repaired, 'repair', async () => !attempt.isOver),
+      checkerOf(log).check(repaired, 'repair', async () => !attempt.isOver),
       environment.disk.syncDirectory(log.directory),
       indexing.then(() => (repaired.deleted ? undefined : repaired.flush())),
     ]).finally(() => attempt.check(!repaired.deleted));

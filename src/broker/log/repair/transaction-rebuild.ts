@@ -146,9 +146,9 @@ export class TransactionRebuild {
     for (const offset of [...producerState.snapshotOffsets])
       if (offset > segment.baseOffset && offset < (next?.baseOffset ?? Infinity))
         producerState.removeSnapshot(offset);
-    if (next === undefined) log.takeProducerState(state);
+    if (next === undefined) log.local.takeProducerState(state);
     else producerState.addSnapshot(next.baseOffset, state.snapshotContent());
-    await Promise.all([segment.flush(), next && syncSnapshot(environment, log, next.baseOffset)]);
+    await Promise.all([segment.flush(), next && syncSnapshot(log, next.baseOffset)]);
     return next;
   }
 }

@@ -1,3 +1,4 @@
+import { checkerOf } from '../damage/log-checker.ts';
 import { setAsideFrom } from '../damage/set-aside-tail.ts';
 import { checkedSteps, runInTurns } from '../segment/read-steps.ts';
 import { CorruptCopyError, NoCopyError } from './copy-source.ts';
@@ -27,7 +28,7 @@ export async function truncateUnsynced(attempt: RepairAttempt, leader: string | 
   check();
   await runInTurns(checkedSteps(setAsideFrom(environment, log, range), check), 0);
   check();
-  log.lacksCommittedRecords ||= range.firstOffset < log.highWatermark;
+  log.local.lacksCommittedRecords ||= range.firstOffset < log.highWatermark;
   await runInTurns(log.truncationSteps(range.firstOffset, () => !attempt.isOver));
-  log.damage.refresh();
+  checkerOf(log).refresh();
 }

@@ -1,20 +1,9 @@
 import { type Offset, sub64 } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import type { LogEnvironment } from '../log-environment.ts';
 import { replaySteps } from '../log-replay.ts';
 import { CorruptSnapshotError, ProducerSnapshotFile } from '../producers/producer-snapshot-file.ts';
-import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
-import type { LogSegments } from '../segment/log-segments.ts';
 import { checkedSteps, type ReadSteps, runInTurns } from '../segment/read-steps.ts';
-
-/** The log whose producer snapshots are needed. */
-export interface SnapshottedLog {
-  readonly directory: string;
-  readonly life: number;
-  readonly logStartOffset: Offset;
-  readonly segments: LogSegments;
-  readonly producerState: ProducerStateManager;
-}
+import type { UnifiedLog } from '../unified-log.ts';
 
 /** The error of work that the log has overtaken. The caller tries again later. */
 export function logChangedError(): KafkaError {
@@ -25,7 +14,7 @@ export function logChangedError(): KafkaError {
  * Returns the producer snapshot at `offset`, the base offset of a segment. A missing or damaged snapshot is replayed
  * from the batches and written. Rejects with a `DiskError` or with {@link logChangedError}.
  */
-export async function snapshotAt(log: SnapshottedLog, offset: Offset): Promise<Buffer> {
+export async function snapshotAt(log: UnifiedLog, offset: Offset): Promise<Buffer> {
   const { life } = log;
   const first = log.segments.first!;
   const check = (): void => {
@@ -34,7 +23,7 @@ export async function snapshotAt(log: SnapshottedLog, offset: Offset): Promise<B
   return runInTurns(checkedSteps(snapshotSteps(log, offset), check));
 }
 
-function* snapshotSteps(log: SnapshottedLog, offset: Offset): ReadSteps<Buffer> {
+function* snapshotSteps(log: UnifiedLog, offset: Offset): ReadSteps<Buffer> {
   const { producerState } = log;
   const stored = yield* producerState.readSnapshotSteps(offset);
   if (stored !== undefined) return stored;
@@ -46,12 +35,8 @@ function* snapshotSteps(log: SnapshottedLog, offset: Offset): ReadSteps<Buffer> 
 }
 
 /** Makes the content of the snapshot at `offset` durable. Its name needs a sync of the directory. Rejects with a `DiskError`. */
-export async function syncSnapshot(
-  { disk }: LogEnvironment,
-  log: SnapshottedLog,
-  offset: Offset,
-): Promise<void> {
-  const file = disk.openSync(log.producerState.snapshotPath(offset), 'existing');
+export async function syncSnapshot(log: UnifiedLog, offset: Offset): Promise<void> {
+  const file = log.local.environment.disk.openSync(log.producerState.snapshotPath(offset), 'existing');
   try {
     await file.sync();
   } finally {

@@ -1,18 +1,12 @@
 import { min64 } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import type { DamagedLog } from '../damage/damaged-log.ts';
-import type { LogDamage } from '../damage/log-damage.ts';
 import { TransactionAudit } from '../damage/transaction-audit.ts';
 import { outcomeOf } from '../damage/transaction-steps.ts';
-import type { LogEnvironment } from '../log-environment.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { runInTurns } from '../segment/read-steps.ts';
 import type { AbortedTxn } from '../segment/transaction-index.ts';
+import type { UnifiedLog } from '../unified-log.ts';
 import { logChangedError, snapshotAt } from './boundary-snapshots.ts';
-
-export interface UploadedLog extends DamagedLog {
-  readonly damage: LogDamage;
-}
 
 /**
  * Checks the batches and the transaction index of a closed segment, and prepares its indexes. A bad copy in the tier
@@ -20,8 +14,7 @@ export interface UploadedLog extends DamagedLog {
  * outcome means nothing if `isGone` is true afterwards.
  */
 export async function checkBeforeCopy(
-  environment: LogEnvironment,
-  log: UploadedLog,
+  log: UnifiedLog,
   segment: LogSegment,
   isGone: () => boolean,
 ): Promise<void> {
@@ -43,7 +36,7 @@ export async function checkBeforeCopy(
   await runInTurns(indexes.prepareSteps(), 0);
   if (isGone()) return;
   const isAudited = hasAborts || !indexes.transactions.isEmpty;
-  if (isAudited) await auditIndex(environment, log, segment);
+  if (isAudited) await auditIndex(log, segment);
   if (isGone()) return;
   refuseDamage(log, segment);
   refuseHiddenTransactions(log, segment);
@@ -57,7 +50,7 @@ export async function checkBeforeCopy(
 }
 
 /** Only the batches from an entry's first offset on can show that this offset is too low. */
-async function auditIndex(environment: LogEnvironment, log: UploadedLog, segment: LogSegment): Promise<void> {
+async function auditIndex(log: UnifiedLog, segment: LogSegment): Promise<void> {
   const { segments, damage } = log;
   const { transactions } = segment.indexes;
   if (damage.all.length > 0) return;
@@ -72,7 +65,7 @@ async function auditIndex(environment: LogEnvironment, log: UploadedLog, segment
   );
   const audited = [...segments.overlapping(from, segment.baseOffset), segment];
   if (audited[0] !== segments.first) await snapshotAt(log, audited[0]!.baseOffset);
-  const audit = new TransactionAudit(environment, log);
+  const audit = new TransactionAudit(log.local);
   for (const each of audited) {
     const isRead = await audit.read(each, 'upload');
     if (each.deleted) throw logChangedError();
@@ -82,7 +75,7 @@ async function auditIndex(environment: LogEnvironment, log: UploadedLog, segment
 
 /** `position` is that of a bad batch which the log may not know yet. */
 function refuseDamage(
-  { damage }: UploadedLog,
+  { damage }: UnifiedLog,
   segment: LogSegment,
   position = segment.damage[0]?.position,
 ): void {
@@ -96,7 +89,7 @@ function refuseDamage(
 }
 
 /** Behind skipped bytes, the transaction indexes and producer snapshots may be wrong. */
-function refuseHiddenTransactions({ damage }: UploadedLog, { baseOffset }: LogSegment): void {
+function refuseHiddenTransactions({ damage }: UnifiedLog, { baseOffset }: LogSegment): void {
   const hiding = [...damage.all, ...damage.suspected].find(
     ({ segment }) =>
       segment.baseOffset <= baseOffset && !segment.deleted && damage.hasMisledTransactions(segment),

@@ -1,47 +1,35 @@
+import { invariant } from '../../../common/base/assert.ts';
 import { min64, type Offset, type Timestamp } from '../../../common/base/int64.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { type EpochEntry, epochsBetween } from '../leader-epoch-file-cache.ts';
-import type { LocalLog } from '../local-log.ts';
-import type { CutLog, LogCutter } from '../log-cutter.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import { runInTurns } from '../segment/read-steps.ts';
-import type { LogEnvironment } from '../log-environment.ts';
-import type { LogOffsets } from '../log-offsets.ts';
-import type { FetchDataInfo, FetchIsolation, LogReader } from '../read/fetch-data-info.ts';
+import type { FetchDataInfo } from '../read/fetch-data-info.ts';
 import { ListOffsetsTimestamp, type TimestampAndOffset } from '../read/log-offset-lookup.ts';
-import type { LogQueries } from '../read/log-queries.ts';
 import type { RemoteLog, RemoteRecordSource, RemoteState } from '../remote-log.ts';
-import type { SegmentCopy } from '../segment-copy.ts';
+import type { SegmentCopy, ClosedSegment } from '../segment-copy.ts';
+import { type FetchIsolation, isReadCommitted } from '../state/read-limit.ts';
+import type { RemotePart, UnifiedLog } from '../unified-log.ts';
 import { checkedSnapshot, logChangedError, snapshotAt, syncSnapshot } from './boundary-snapshots.ts';
 import { beyondLocalRetention } from './local-retention.ts';
 import { bestOfBoth, earliestPendingUpload, latestTiered, tierNotReadyError } from './remote-lookup.ts';
-import { type RemotelyReadLog, type RemoteReads, withoutRecords } from './remote-reads.ts';
-import { type CopiedLog, openCopy } from './segment-copies.ts';
+import { type RemoteReads, withoutRecords } from './remote-reads.ts';
+import { closedSegments, openCopy } from './segment-copies.ts';
 
-/** The log that a {@link LogTier} belongs to. */
-export interface TieredLog extends CutLog, CopiedLog, RemotelyReadLog {
-  readonly manifest: CutLog['manifest'];
-  cleanerCheckpoint: Offset | undefined;
-  readonly remote: RemoteLog | undefined;
-  readonly isFuture: boolean;
-  readonly hasAllEpochs: boolean;
-  readonly checkpointedStartOffset: Offset | undefined;
-  read(
-    startOffset: Offset,
-    maxBytes: number,
-    isolation: FetchIsolation,
-    minOneMessage: boolean,
-    reader?: LogReader,
-  ): FetchDataInfo;
-  roll(): void;
+/** Shared by the logs of a broker with tiered storage. */
+export interface TierEnvironment {
+  readonly reads: RemoteReads;
+  remoteOf(log: UnifiedLog): RemoteLog | undefined;
 }
 
-/** The other parts of that log. */
-export interface TieredLogParts {
-  readonly local: LocalLog;
-  readonly offsets: LogOffsets;
-  readonly cutter: LogCutter;
-  readonly queries: LogQueries;
+/** See {@link LogTier.remote}; `undefined` also on a broker without tiered storage. */
+export function remoteOf({ remotePart }: UnifiedLog): RemoteLog | undefined {
+  return remotePart instanceof LogTier ? remotePart.remote : undefined;
+}
+
+/** The broker must have tiered storage. */
+export function tierOf({ remotePart }: UnifiedLog): LogTier {
+  invariant(remotePart instanceof LogTier, 'tier', 'the broker has no tiered storage');
+  return remotePart;
 }
 
 /**
@@ -53,47 +41,58 @@ export interface TieredLogParts {
  * The batches below the local start cannot be replayed. So three things are durable before the local start moves: the
  * log start offset, the leader epochs, and the producer snapshot at the new local start (S14).
  */
-export class LogTier {
-  private readonly environment: LogEnvironment;
-  private readonly log: TieredLog;
-  private readonly parts: TieredLogParts;
+export class LogTier implements RemotePart {
+  private readonly tier: TierEnvironment;
+  private readonly log: UnifiedLog;
   private deleting: Promise<number> = Promise.resolve(0);
 
-  constructor(environment: LogEnvironment, log: TieredLog, parts: TieredLogParts) {
-    this.environment = environment;
+  constructor(tier: TierEnvironment, log: UnifiedLog) {
+    this.tier = tier;
     this.log = log;
-    this.parts = parts;
+  }
+
+  /** The part of this log in the tier; `undefined` until the broker has opened the tier. */
+  get remote(): RemoteLog | undefined {
+    return this.tier.remoteOf(this.log);
+  }
+
+  /**
+   * Whether the leader epochs cover the remote part. They do not after the loss of their file, or of the checkpoint of
+   * the log start: the log then starts at 0. Until {@link restoreRemoteHistory} nothing remote may be deleted or read.
+   */
+  get hasAllEpochs(): boolean {
+    const { logStartOffset, localLogStartOffset } = this.log;
+    const { earliest } = this.log.local.leaderEpochCache;
+    return (
+      logStartOffset === localLogStartOffset ||
+      (earliest !== undefined && earliest.startOffset <= logStartOffset)
+    );
   }
 
   // Reading.
 
   /** See `UnifiedLog.read`. `startOffset` is below the local start. */
   read(
-    reads: RemoteReads,
     startOffset: Offset,
     maxBytes: number,
     isolation: FetchIsolation,
     minOneMessage: boolean,
-    reader: LogReader | undefined,
+    connectionId?: string,
   ): FetchDataInfo {
-    const { local, offsets } = this.parts;
-    local.checkOnline();
-    offsets.checkInRange(startOffset);
-    const onlyCommitted = isolation === 'txnCommitted';
-    const bound =
-      isolation === 'logEnd' ? offsets.highWatermark : offsets.upperBound(isolation, reader?.ignoresDelay);
-    const maxOffset = onlyCommitted ? this.log.damage.decidedEnd(startOffset, bound) : bound;
+    const { local } = this.log;
+    const maxOffset = min64(local.endOfRead(startOffset, isolation), local.highWatermark);
+    const onlyCommitted = isReadCommitted(isolation);
     const request = { startOffset, maxOffset, maxBytes, minOneMessage, onlyCommitted };
     if (startOffset >= maxOffset || (maxBytes <= 0 && !minOneMessage)) return withoutRecords(request);
-    const found = reads.read(this.log, this.readableRemote(), request, reader?.connectionId);
+    const found = this.tier.reads.read(local, this.readableRemote(), request, connectionId);
     return 'continuesAt' in found
-      ? this.log.read(found.continuesAt, maxBytes, isolation, minOneMessage, reader)
+      ? this.log.read(found.continuesAt, maxBytes, isolation, minOneMessage, connectionId)
       : found;
   }
 
   /** The remote log, or one that refuses all reads: without all epochs, a read would take missing segments for gaps. */
   private readableRemote(): RemoteRecordSource {
-    const { remote, hasAllEpochs } = this.log;
+    const { remote, hasAllEpochs } = this;
     if (remote !== undefined && hasAllEpochs) return remote;
     const reason = hasAllEpochs
       ? 'this broker has not opened the tier yet'
@@ -105,21 +104,22 @@ export class LogTier {
   /** See `UnifiedLog.fetchOffsetByTimestamp`. */
   async fetchOffsetByTimestamp(
     target: Timestamp,
-    isolation: FetchIsolation,
+    isolation: FetchIsolation = 'highWatermark',
   ): Promise<TimestampAndOffset | undefined> {
     const { log } = this;
-    const { local, offsets, queries } = this.parts;
+    const { local, queries } = this.log;
     local.checkOnline();
     const { LATEST_TIERED, EARLIEST_PENDING_UPLOAD } = ListOffsetsTimestamp;
     if (target === LATEST_TIERED || target === EARLIEST_PENDING_UPLOAD) {
-      const edge = (target === LATEST_TIERED ? latestTiered : earliestPendingUpload)(log, log.remote);
+      const edge = (target === LATEST_TIERED ? latestTiered : earliestPendingUpload)(local, this.remote);
       // As in Apache Kafka, a consumer is not told an offset that is not committed. The delay does not hide copies.
-      return isolation === 'logEnd' || edge.offset < offsets.upperBound(isolation, true) ? edge : undefined;
+      const committedEnd = isReadCommitted(isolation) ? log.lastStableOffset : log.highWatermark;
+      return isolation === 'logEnd' || edge.offset < committedEnd ? edge : undefined;
     }
-    const bound = offsets.upperBound(isolation);
+    const bound = local.upperBound(isolation);
     let found = await queries.fetchOffsetByTimestamp(
       target,
-      offsets.delay === undefined ? 'logEnd' : isolation,
+      local.readLimit === undefined ? 'logEnd' : isolation,
     );
     if (log.logStartOffset < log.localLogStartOffset)
       found = await bestOfBoth(this.readableRemote(), target, found);
@@ -128,11 +128,23 @@ export class LogTier {
 
   // Copying and local deletion.
 
-  /** See `UnifiedLog.openCopy`. */
+  /**
+   * The closed segments that end above `from`, oldest first. The list stops at a segment whose highest timestamp is not
+   * known yet, and its indexes are read for a later call.
+   */
+  closedSegments(from: Offset): ClosedSegment[] {
+    this.log.local.checkOnline();
+    return this.log.local.dir.onDisk(() => closedSegments(this.log, from));
+  }
+
+  /**
+   * Opens the closed segment at `baseOffset` for an upload, with verified indexes; `undefined` if the log does not have
+   * it any more. A missing producer snapshot is replayed. Records without a leader epoch get epoch 0.
+   */
   openCopy(baseOffset: Offset): Promise<SegmentCopy | undefined> {
     return this.onDisk(() => {
       this.completeEpochs();
-      return openCopy(this.environment, this.log, baseOffset);
+      return openCopy(this.log, baseOffset);
     });
   }
 
@@ -141,7 +153,7 @@ export class LogTier {
    * compacted away, or may be older than leader epochs; as in Apache Kafka, these get epoch 0.
    */
   private completeEpochs(): void {
-    const { leaderEpochCache, logStartOffset, localLogStartOffset, segments } = this.log;
+    const { leaderEpochCache, logStartOffset, localLogStartOffset, segments } = this.log.local;
     const { earliest } = leaderEpochCache;
     if (logStartOffset < localLogStartOffset || earliest === undefined) return;
     if (earliest.startOffset <= logStartOffset) return;
@@ -154,7 +166,10 @@ export class LogTier {
     leaderEpochCache.prepend([{ epoch, startOffset: logStartOffset }]);
   }
 
-  /** See `UnifiedLog.deleteCopiedSegments`. */
+  /**
+   * Deletes the segments that are in the tier and beyond `local.retention.*` (S13), and rolls the active segment if it
+   * is beyond that too. The log start offset stays. Resolves with the number of segments.
+   */
   deleteCopiedSegments(): Promise<number> {
     const next = (): Promise<number> => this.onDisk(() => this.deleteCopiedNow());
     this.deleting = this.deleting.then(next, next);
@@ -162,9 +177,11 @@ export class LogTier {
   }
 
   private async deleteCopiedNow(): Promise<number> {
-    const { environment, log } = this;
-    const { local, cutter } = this.parts;
-    const { life, remote } = log;
+    const { log } = this;
+    const { environment } = log.local;
+    const { local, cutter } = this.log;
+    const { life } = log;
+    const { remote } = this;
     if (remote === undefined || !log.config.remoteStorageEnable) return 0;
     this.completeEpochs();
     const excess = () => beyondLocalRetention(log, remote, environment.runtime.clock.wallMs());
@@ -177,13 +194,10 @@ export class LogTier {
       .map(({ baseOffset }) => baseOffset)
       .filter(offset => offset <= upTo);
     const steps = [
-      () => (log.checkpointedStartOffset === undefined ? this.persistLogStartOffset() : undefined),
+      () => (local.checkpointedStartOffset === undefined ? cutter.persistLogStartOffset() : undefined),
       () => local.flush(upTo),
       () => local.persistBesideSegments(),
-      ...starts.flatMap(offset => [
-        () => snapshotAt(log, offset),
-        () => syncSnapshot(environment, log, offset),
-      ]),
+      ...starts.flatMap(offset => [() => snapshotAt(log, offset), () => syncSnapshot(log, offset)]),
       () => environment.disk.syncDirectory(log.directory),
     ];
     for (const step of steps) {
@@ -195,64 +209,56 @@ export class LogTier {
     return cutter.deleteLocalSegments(upTo, cause);
   }
 
-  /** See `UnifiedLog.persistLogStartOffset`. */
-  async persistLogStartOffset(): Promise<void> {
-    const { log } = this;
-    const { logStartOffset } = log;
-    if (log.checkpointedStartOffset === logStartOffset) return;
-    await this.environment.writeLogStartOffsets?.(log.logDirectory);
-    if ((log.checkpointedStartOffset ?? -1) >= logStartOffset) return;
-    // The checkpoint does not list an untiered log that starts with its first segment. Its epochs say where it starts.
-    if (!log.config.remoteStorageEnable && log.logStartOffset === log.segments.first!.baseOffset)
-      return this.parts.local.persistBesideSegments();
-    throw new KafkaError(
-      Errors.KAFKA_STORAGE_ERROR,
-      `the log start offset of ${log.directory} cannot be written`,
-    );
-  }
-
   // Histories that come from elsewhere.
 
-  /** See `UnifiedLog.restoreRemoteHistory`. */
+  /**
+   * Puts the older ones of `epochs` in front of the known epochs, and raises the log start to `logStartOffset`, at most
+   * to the local start. Resolves when both are on disk; with `false`, and without a change, if the epochs disagree.
+   */
   restoreRemoteHistory(epochs: readonly EpochEntry[], logStartOffset: Offset): Promise<boolean> {
     const { log } = this;
-    const { local, cutter } = this.parts;
+    const { local, cutter } = this.log;
     return this.onDisk(async () => {
-      if (!log.leaderEpochCache.prepend(epochs.filter(({ startOffset }) => startOffset < log.logEndOffset))) {
+      if (
+        !local.leaderEpochCache.prepend(epochs.filter(({ startOffset }) => startOffset < log.logEndOffset))
+      ) {
         return false;
       }
       cutter.maybeIncrementLogStartOffset(
         min64(logStartOffset, log.localLogStartOffset),
         'the start of the tier',
       );
-      log.leaderEpochCache.truncateFromStart(log.logStartOffset);
+      local.leaderEpochCache.truncateFromStart(log.logStartOffset);
       await local.persistBesideSegments();
-      await this.persistLogStartOffset();
+      await cutter.persistLogStartOffset();
       return true;
     });
   }
 
-  /** See `UnifiedLog.stateAtLocalStart`. */
+  /** The state with which a copy of this log starts at `localLogStartOffset`. */
   stateAtLocalStart(): Promise<RemoteState> {
     const { log } = this;
     return this.onDisk(async () => {
       const nextOffset = log.localLogStartOffset;
-      const epochs = log.leaderEpochCache.entries.filter(({ startOffset }) => startOffset < nextOffset);
+      const epochs = log.epochEntries.filter(({ startOffset }) => startOffset < nextOffset);
       return { nextOffset, epochs, producerSnapshot: await snapshotAt(log, nextOffset) };
     });
   }
 
   /**
-   * See `UnifiedLog.startAfter`. A crash before the last step leaves an empty log at the log start, which begins again.
+   * Removes all records. The log then continues at `state.nextOffset`, with a remote part from `logStartOffset` on. No
+   * append may be pending. Rejects, and leaves the log empty, if it gets an append or `isWanted` turns false meanwhile.
+   * A crash before the last step leaves an empty log at the log start, which begins again.
    *
    *     1 empty the log, and let it continue at the log start
    *     2 make the log start, the epochs and the producer snapshot durable
    *     3 replace the empty segment by one at the end of the state
    */
   startAfter(state: RemoteState, logStartOffset: Offset, isWanted: () => boolean): Promise<void> {
-    const { environment, log } = this;
-    const { local, cutter } = this.parts;
-    const { leaderEpochCache, producerState } = log;
+    const { log } = this;
+    const { environment } = log.local;
+    const { local, cutter } = this.log;
+    const { leaderEpochCache, producerState } = local;
     const { nextOffset } = state;
     return this.onDisk(async () => {
       const snapshot = checkedSnapshot(state.producerSnapshot, nextOffset);
@@ -263,13 +269,13 @@ export class LogTier {
       let producers: ProducerStateManager | undefined;
       const steps = [
         () => local.settled(),
-        () => (log.isFuture ? undefined : this.persistLogStartOffset()),
+        () => (log.isFuture ? undefined : cutter.persistLogStartOffset()),
         () => {
           leaderEpochCache.announce(epochs);
           producerState.addSnapshot(nextOffset, snapshot);
           return local.persistBesideSegments();
         },
-        () => syncSnapshot(environment, log, nextOffset),
+        () => syncSnapshot(log, nextOffset),
         () => environment.disk.syncDirectory(log.directory),
         async () => {
           producers = await runInTurns(producerState.scratchSteps(logStartOffset, nextOffset));
@@ -298,7 +304,7 @@ export class LogTier {
 
   /** Runs `work`, and converts its disk errors. The files of a log that was closed meanwhile may be gone. */
   private async onDisk<T>(work: () => Promise<T>): Promise<T> {
-    const { local } = this.parts;
+    const { local } = this.log;
     local.checkOnline();
     try {
       return await work();

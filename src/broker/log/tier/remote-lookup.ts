@@ -1,15 +1,8 @@
-import { add64, max64, type Offset, type Timestamp } from '../../../common/base/int64.ts';
+import { add64, max64, type Timestamp } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import type { LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
 import { ListOffsetsTimestamp, type TimestampAndOffset } from '../read/log-offset-lookup.ts';
 import type { RemoteLog, RemoteRecordSource } from '../remote-log.ts';
-
-/** The tiered log in which offsets are looked up. */
-export interface RemoteLookupLog {
-  readonly logStartOffset: Offset;
-  readonly localLogStartOffset: Offset;
-  readonly leaderEpochCache: LeaderEpochFileCache;
-}
+import type { LogState } from '../state/log-state.ts';
 
 const NO_OFFSET: TimestampAndOffset = { timestamp: -1, offset: -1, leaderEpoch: -1 };
 
@@ -19,7 +12,7 @@ export function tierNotReadyError(reason: string): KafkaError {
 }
 
 /** The answer for LATEST_TIERED (KIP-1005). Throws REPLICA_NOT_AVAILABLE if there is one, but it is not known yet. */
-export function latestTiered(log: RemoteLookupLog, remote: RemoteLog | undefined): TimestampAndOffset {
+export function latestTiered(log: LogState, remote: RemoteLog | undefined): TimestampAndOffset {
   if (remote?.isLoaded !== true && log.logStartOffset < log.localLogStartOffset) {
     throw tierNotReadyError('this broker has not loaded the list of remote segments yet');
   }
@@ -30,10 +23,7 @@ export function latestTiered(log: RemoteLookupLog, remote: RemoteLog | undefined
 }
 
 /** The answer for EARLIEST_PENDING_UPLOAD (KIP-1023); offset -1 while it is not known. */
-export function earliestPendingUpload(
-  log: RemoteLookupLog,
-  remote: RemoteLog | undefined,
-): TimestampAndOffset {
+export function earliestPendingUpload(log: LogState, remote: RemoteLog | undefined): TimestampAndOffset {
   const last = remote?.lastCopied;
   if (last === undefined && log.logStartOffset < log.localLogStartOffset) return NO_OFFSET;
   const offset = max64(add64(last?.offset ?? -1, 1), log.logStartOffset);

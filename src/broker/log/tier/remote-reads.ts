@@ -12,6 +12,7 @@ import {
 } from '../read/fetch-data-info.ts';
 import { cutAt } from '../read/batch-cuts.ts';
 import type { RemoteRead, RemoteRecordSource } from '../remote-log.ts';
+import type { LogState } from '../state/log-state.ts';
 
 const MIB = 1024 * 1024;
 const READ_BYTES_MAX = 16 * MIB;
@@ -37,14 +38,6 @@ const FAILURE_DELAY_MS = 400;
 /** How long a reader waits after the quota or the memory has refused its read. */
 const REFUSED_MS = 100;
 
-/** A log whose remote part is read. */
-export interface RemotelyReadLog {
-  readonly life: number;
-  readonly localLogStartOffset: Offset;
-  /** Tells waiting readers to read again. */
-  onRemoteReadEnded(): void;
-}
-
 /** No record is left from the offset of a read up to `continuesAt`. */
 export interface RemoteGap {
   readonly continuesAt: Offset;
@@ -57,7 +50,7 @@ interface RemoteRecords {
 
 /** The reads that one connection has started. */
 interface Consumer {
-  readonly key: string | RemotelyReadLog;
+  readonly key: string | LogState;
   /** The number of its downloads, which is about the number of partitions that it reads at once. */
   downloads: number;
   /** The size of its downloads that are in its window. */
@@ -68,7 +61,7 @@ interface Download {
   readonly consumer: Consumer;
   /** True while the download runs, and then until it is served or {@link PROTECT_MS} have passed. */
   isInWindow: boolean;
-  readonly log: RemotelyReadLog;
+  readonly log: LogState;
   readonly life: number;
   request: RemoteRead;
   /** Resolves when `outcome` is set. */
@@ -89,9 +82,9 @@ interface Download {
  */
 export class RemoteReads {
   private readonly runtime: Runtime;
-  private readonly downloads = new Map<RemotelyReadLog, Set<Download>>();
+  private readonly downloads = new Map<LogState, Set<Download>>();
   private readonly consumers = new Map<Consumer['key'], Consumer>();
-  private readonly refused = new Set<RemotelyReadLog>();
+  private readonly refused = new Set<LogState>();
   private refusal: { readonly timer: Timer; readonly ended: Promise<void> } | undefined;
   private bytes = 0;
 
@@ -105,7 +98,7 @@ export class RemoteReads {
    * The reads of a log that have no `connectionId` count as one consumer.
    */
   read(
-    log: RemotelyReadLog,
+    log: LogState,
     remote: RemoteRecordSource,
     request: RemoteRead,
     connectionId?: string,
@@ -133,7 +126,7 @@ export class RemoteReads {
   }
 
   /** Also drops the downloads of the log that its readers have passed. */
-  private find(log: RemotelyReadLog, { startOffset, onlyCommitted }: RemoteRead): Download | undefined {
+  private find(log: LogState, { startOffset, onlyCommitted }: RemoteRead): Download | undefined {
     let found: Download | undefined;
     for (const download of this.downloads.get(log) ?? []) {
       const isPassed = download.served?.nextOffset === startOffset;
@@ -160,7 +153,7 @@ export class RemoteReads {
   }
 
   private start(
-    log: RemotelyReadLog,
+    log: LogState,
     remote: RemoteRecordSource,
     wanted: RemoteRead,
     key: Consumer['key'],
@@ -229,7 +222,7 @@ export class RemoteReads {
       const error = isOutOfRange ? new KafkaError(Errors.REPLICA_NOT_AVAILABLE, String(cause)) : cause;
       this.end(download, { error }, 0);
     }
-    log.onRemoteReadEnded();
+    log.listener?.onReadable?.();
   }
 
   private end(download: Download, outcome: NonNullable<Download['outcome']>, bytes: number): void {
@@ -274,7 +267,7 @@ export class RemoteReads {
   }
 
   /** Resolves, and wakes the readers of `log`, when they may try again. */
-  private refuse(log: RemotelyReadLog): Promise<void> {
+  private refuse(log: LogState): Promise<void> {
     this.refused.add(log);
     if (this.refusal !== undefined) return this.refusal.ended;
     let timer!: Timer;
@@ -283,7 +276,7 @@ export class RemoteReads {
         const logs = [...this.refused];
         this.refused.clear();
         this.refusal = undefined;
-        for (const each of logs) each.onRemoteReadEnded();
+        for (const each of logs) each.listener?.onReadable?.();
         resolve();
       });
     });

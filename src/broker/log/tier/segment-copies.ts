@@ -1,20 +1,17 @@
 import { max64, type Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { epochsBetween, formatEpochs } from '../leader-epoch-file-cache.ts';
-import type { LogEnvironment } from '../log-environment.ts';
-import { type TransactionalLog, withTransactionIndex } from '../read/aborted-transactions.ts';
+import { withTransactionIndex } from '../read/aborted-transactions.ts';
 import { DiskBytes } from '../segment/disk-bytes.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { type ReadSteps, runInTurns } from '../segment/read-steps.ts';
 import type { ClosedSegment, SegmentCopy, SegmentIndexFiles } from '../segment-copy.ts';
+import type { UnifiedLog } from '../unified-log.ts';
 import { logChangedError, snapshotAt } from './boundary-snapshots.ts';
-import { type UploadedLog, checkBeforeCopy } from './copy-checks.ts';
+import { checkBeforeCopy } from './copy-checks.ts';
 
-/** The log whose segments are copied. */
-export type CopiedLog = UploadedLog & TransactionalLog & { readonly logEndOffset: Offset };
-
-/** See `UnifiedLog.closedSegments`. Throws `DiskError`. */
-export function closedSegments({ segments, logEndOffset }: CopiedLog, from: Offset): ClosedSegment[] {
+/** See `LogTier.closedSegments`. Throws `DiskError`. */
+export function closedSegments({ segments, logEndOffset }: UnifiedLog, from: Offset): ClosedSegment[] {
   const closed: ClosedSegment[] = [];
   for (const segment of segments.overlapping(from, segments.active.baseOffset)) {
     const nextOffset = segments.higher(segment.baseOffset)!.baseOffset;
@@ -32,12 +29,8 @@ function describe(segment: LogSegment, nextOffset: Offset): ClosedSegment {
   return { baseOffset, nextOffset, sizeInBytes: writtenBytes, maxTimestamp };
 }
 
-/** See `UnifiedLog.openCopy`. Rejects with a `DiskError`. */
-export async function openCopy(
-  environment: LogEnvironment,
-  log: CopiedLog,
-  baseOffset: Offset,
-): Promise<SegmentCopy | undefined> {
+/** See `LogTier.openCopy`. Rejects with a `DiskError`. */
+export async function openCopy(log: UnifiedLog, baseOffset: Offset): Promise<SegmentCopy | undefined> {
   const { life, segments } = log;
   const segment = segments.floor(baseOffset);
   const nextOffset = segments.higher(baseOffset)?.baseOffset;
@@ -48,14 +41,14 @@ export async function openCopy(
   let files: IndexContents | undefined;
   try {
     producerSnapshot = await snapshotAt(log, nextOffset);
-    if (!isGone()) await checkBeforeCopy(environment, log, segment, isGone);
-    if (!isGone()) files = await runInTurns(indexesOf(environment, log, segment), 0);
+    if (!isGone()) await checkBeforeCopy(log, segment, isGone);
+    if (!isGone()) files = await runInTurns(indexesOf(log, segment), 0);
   } catch (error) {
     if (isGone()) return undefined;
     throw error;
   }
   if (isGone() || files === undefined) return undefined;
-  const below = log.leaderEpochCache.entries.filter(({ startOffset }) => startOffset < nextOffset);
+  const below = log.local.leaderEpochCache.entries.filter(({ startOffset }) => startOffset < nextOffset);
   const epochs = epochsBetween(below, max64(baseOffset, log.logStartOffset), nextOffset);
   const indexes = { ...files, producerSnapshot, leaderEpochs: formatEpochs(below) };
   return { ...describe(segment, nextOffset), epochs, indexes, ...holdOpen(log, segment) };
@@ -64,23 +57,19 @@ export async function openCopy(
 type IndexContents = Pick<SegmentIndexFiles, 'offsets' | 'times' | 'transactions'>;
 
 /** Checks each page, and rebuilds a corrupt index. Returns `undefined` if the log has changed. */
-function* indexesOf(
-  environment: LogEnvironment,
-  log: CopiedLog,
-  segment: LogSegment,
-): ReadSteps<IndexContents | undefined> {
+function* indexesOf(log: UnifiedLog, segment: LogSegment): ReadSteps<IndexContents | undefined> {
   const { indexes } = segment;
   const both = yield* indexes.lookUp(function* () {
     indexes.addMaxTimestamp();
     return { offsets: yield* indexes.offsets.content(), times: yield* indexes.times.content() };
   });
-  const aborted = yield* withTransactionIndex(environment, log, segment, index => index.content());
+  const aborted = yield* withTransactionIndex(log.local, segment, index => index.content());
   indexes.forget();
   return aborted && { ...both, transactions: aborted.length === 0 ? undefined : aborted };
 }
 
 /** The file stays readable until `close`, even if retention deletes the segment. */
-function holdOpen(log: CopiedLog, segment: LogSegment): Pick<SegmentCopy, 'read' | 'close'> {
+function holdOpen(log: UnifiedLog, segment: LogSegment): Pick<SegmentCopy, 'read' | 'close'> {
   const { life } = log;
   const file = segment.log.pin();
   let isOpen = true;
@@ -93,7 +82,7 @@ function holdOpen(log: CopiedLog, segment: LogSegment): Pick<SegmentCopy, 'read'
       try {
         count = await DiskBytes.readUpToAsync(file, target, target.length, position);
       } catch (error) {
-        if (log.life === life) throw log.storageError(error);
+        if (log.life === life) throw log.local.dir.storageError(error);
       } finally {
         segment.log.unpin();
       }

@@ -18,7 +18,7 @@ export function availableBytes({ target, result }: TargetRead, params: FetchPara
   const last = data.slices.at(-1);
   // No batch fits, or the follower is throttled.
   if (last === undefined) return isConsumer ? target.wanted.maxBytes : 0;
-  const end = isConsumer ? log.upperBound(params.isolation, params.ignoresDelay) : log.logEndOffset;
+  const end = isConsumer ? log.upperBound(params.isolation) : log.logEndOffset;
   if (isInOlderSegment(log, data, end)) return Number.POSITIVE_INFINITY;
   if (!last.isLoaded) return data.sizeInBytes;
   const records = last.load() as Buffer;

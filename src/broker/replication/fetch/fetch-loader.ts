@@ -1,6 +1,7 @@
-import { type FetchDataInfo, type FetchIsolation, LoadedSlice } from '../../log/read/fetch-data-info.ts';
+import { type FetchDataInfo, LoadedSlice } from '../../log/read/fetch-data-info.ts';
 import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
 import type { Timers } from '../../../common/runtime/runtime.ts';
+import type { FetchIsolation } from '../../log/state/read-limit.ts';
 import type { FetchRead } from './delayed-fetch.ts';
 import type { FetchPartitionResult } from './fetch-params.ts';
 import { type FetchTarget, releaseRead, type TargetRead } from './fetch-target.ts';
@@ -150,7 +151,7 @@ function backlogTest(
   return ({ pendingLoad, partition }) =>
     pendingLoad?.late?.isRunning !== false &&
     ((owed.get(partition?.log?.logDirectory) ?? 0) * 2 > maxBytes ||
-      (budget?.isHeldByReads === true && partition?.log?.isDiskSlow === true));
+      (budget?.isHeldByReads === true && partition?.log?.local.isDiskSlow === true));
 }
 
 function mayHaveMore({ data, isAtEnd }: FetchPartitionResult): boolean {
@@ -232,7 +233,7 @@ function loadTarget(
 /** Returns `read` with its records in memory, and releases `read`. */
 async function loadFrom(read: TargetRead, data: FetchDataInfo): Promise<TargetRead> {
   const { target, result } = read;
-  const removals = target.partition?.log?.removals;
+  const removals = target.partition?.log?.local.removals;
   const count = removals?.count;
   try {
     const records = await Promise.all(data.slices.map(slice => slice.load()));

@@ -1,18 +1,16 @@
 import type { BrokerEpoch, Int64, LeaderEpoch, Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
-import type {
-  AbortedTransaction,
-  FetchDataInfo,
-  FetchIsolation,
-  LogReader,
-} from '../../log/read/fetch-data-info.ts';
+import type { AbortedTransaction, FetchDataInfo } from '../../log/read/fetch-data-info.ts';
 import type { Removals } from '../../log/removal-history.ts';
+import type { FetchIsolation } from '../../log/state/read-limit.ts';
 
 /** The replica id of a fetcher that is not a replica. */
 export const CONSUMER = -1;
 
 /** The request-level parameters of a fetch. */
-export interface FetchParams extends LogReader {
+export interface FetchParams {
+  /** The reads of one connection share a limit on their downloads from the tier. */
+  readonly connectionId?: string | undefined;
   /** The broker id of a follower, or {@link CONSUMER}. */
   readonly replicaId: number;
   /** The follower's broker epoch; -1 if not sent. */

@@ -2,6 +2,7 @@ import { max64, min64 } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import type { FetchDataInfo } from '../../log/read/fetch-data-info.ts';
+import { isLimited } from '../../log/state/read-limit.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
 import { removalsOf } from '../../log/removal-history.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
@@ -49,7 +50,7 @@ export interface FetchReaderOptions {
  * | consumer before Fetch v11      | the leader        | the high watermark or last stable offset  |
  * | consumer                       | any replica       | that replica's own (R12)                  |
  *
- * In a topic with a delay, a consumer also stops at that replica's due offset.
+ * A consumer also stops at that replica's read limit.
  * A consumer also gets records from the tier. A follower gets OFFSET_MOVED_TO_TIERED_STORAGE in their place.
  */
 export class FetchReader {
@@ -202,7 +203,9 @@ export class FetchReader {
       const isInside = range !== undefined && range.firstOffset <= wanted.fetchOffset;
       if (
         isInside &&
-        (range.position < range.endPosition || range.endOffset >= log.logEndOffset || log.mayBeCompacted)
+        (range.position < range.endPosition ||
+          range.endOffset >= log.logEndOffset ||
+          log.local.mayBeCompacted)
       )
         return failedFetch(Errors.CORRUPT_MESSAGE);
       const data = log.read(
@@ -210,9 +213,9 @@ export class FetchReader {
         maxBytes,
         'logEnd',
         minOneMessage,
-        params,
+        params.connectionId,
       );
-      return { removals: removalsOf(log), ...consumerResult(log, params, wanted, data) };
+      return { removals: removalsOf(log.local), ...consumerResult(log, params, wanted, data) };
     }
     const log =
       clientRack === undefined ? partition.leaderLog(wanted.currentLeaderEpoch) : partition.anyLog();
@@ -223,7 +226,7 @@ export class FetchReader {
     const isJudge = partition.isLeader || (log.latestEpoch ?? -1) > wanted.lastFetchedEpoch;
     const divergingEpoch = isJudge ? divergence(log, wanted) : undefined;
     if (divergingEpoch !== undefined) return { ...consumerResult(log, params, wanted), divergingEpoch };
-    const data = log.read(wanted.fetchOffset, maxBytes, isolation, minOneMessage, params);
+    const data = log.read(wanted.fetchOffset, maxBytes, isolation, minOneMessage, params.connectionId);
     return consumerResult(log, params, wanted, data);
   }
 
@@ -272,11 +275,12 @@ export class FetchReader {
     }
     let result = resultOf(log, data, fetchOffset >= log.logEndOffset);
     // A follower keeps the records that were removed here by hand, if its log is known to match this one.
-    const { keptStart } = log.manifest;
+    const { keptStart } = log.local.manifest;
     if (keptStart !== undefined && (fetchOffset > log.logStartOffset || partition.isInSync(params.replicaId)))
       result = { ...result, logStartOffset: min64(keptStart, log.logStartOffset) };
-    if (fetchOffset >= log.removals.endOffset && fetchOffset >= (log.cleanerCheckpoint ?? 0)) return result;
-    return { removals: removalsOf(log), ...result };
+    if (fetchOffset >= log.local.removals.endOffset && fetchOffset >= (log.local.cleanerCheckpoint ?? 0))
+      return result;
+    return { removals: removalsOf(log.local), ...result };
   }
 
   /** Whether the leader throttles this replica. A replica that catches up must not starve in-sync replicas. */
@@ -324,18 +328,19 @@ function rotated<T>(items: readonly T[], first: number): readonly T[] {
   return first === 0 ? items : [...items.slice(first), ...items.slice(0, first)];
 }
 
-/** The offsets in the result do not count the records that a delay holds back. */
+/** The offsets in the result do not count the records that a read limit holds back. */
 function consumerResult(
   log: UnifiedLog,
-  { isolation, ignoresDelay }: FetchParams,
+  { isolation }: FetchParams,
   { fetchOffset }: FetchPartition,
   data?: FetchDataInfo,
 ): FetchPartitionResult {
-  const isAtEnd = data !== undefined && fetchOffset >= log.upperBound(isolation, ignoresDelay);
+  const isAtEnd = data !== undefined && fetchOffset >= log.upperBound(isolation);
   const result = resultOf(log, data, isAtEnd);
-  if (log.delay === undefined || ignoresDelay === true || isolation === 'logEnd') return result;
-  // A consumer can be ahead of the due offset, after the delay was raised. It then has no lag, not a negative one.
-  const end = max64(log.dueOffset, fetchOffset);
+  const { readLimit } = log.local;
+  if (readLimit === undefined || !isLimited(isolation)) return result;
+  // A consumer can be ahead of a limit that has fallen. It then has no lag, not a negative one.
+  const end = max64(readLimit.offset, fetchOffset);
   return {
     ...result,
     highWatermark: min64(log.highWatermark, end),

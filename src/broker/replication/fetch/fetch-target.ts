@@ -1,6 +1,6 @@
 import type { Int64, LeaderEpoch, Offset } from '../../../common/base/int64.ts';
-import type { FetchIsolation } from '../../log/read/fetch-data-info.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
+import type { FetchIsolation } from '../../log/state/read-limit.ts';
 import type { FetchPartition, FetchPartitionResult } from './fetch-params.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { PartitionProgress, PartitionWatcher } from '../partition/partition-waits.ts';

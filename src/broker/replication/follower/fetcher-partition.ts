@@ -107,7 +107,7 @@ export class FetcherPartition {
       this.lastFetchedEpoch < this.leaderEpoch;
     if (isInDoubt) {
       // A new start creates files, and a failure there would take the log directory offline.
-      if (log.hasNoRoom) log.checkSpace();
+      if (log.local.hasNoRoom) log.local.checkSpace();
       log.truncateFullyAndStartAt(leaderStart);
     }
     this.isConfirmed = true;
@@ -179,7 +179,7 @@ export class FetcherPartition {
     if (offset < fields.highWatermark) {
       this.isUnclean = true;
       // The election may be long past. Any epoch after those of this log has begun without the records.
-      log.noteLoss(lastFetchedEpoch + 1);
+      log.local.noteLoss(lastFetchedEpoch + 1);
       logger.warn(
         'a log is cut below its high watermark, as after an unclean election: committed records are lost',
         fields,

@@ -1,10 +1,10 @@
 import { type LeaderEpoch, min64, type Offset } from '../../../common/base/int64.ts';
-import type { Removals } from '../../log/removal-history.ts';
+import type { Removals, RemovalHistory } from '../../log/removal-history.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 
 /** The properties of a follower's log that decide whether it can take the leader's next records. */
 type FollowerLog = Pick<UnifiedLog, 'logStartOffset' | 'logEndOffset'> & {
-  readonly removals: Pick<UnifiedLog['removals'], 'cleanOffset' | 'confirmed'>;
+  readonly removals: Pick<RemovalHistory, 'cleanOffset' | 'confirmed'>;
   readonly producerState: Pick<UnifiedLog['producerState'], 'firstUndecidedOffset'>;
 };
 

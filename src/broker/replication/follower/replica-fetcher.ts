@@ -121,7 +121,7 @@ export class ReplicaFetcher {
     this.needsFullFetch ||= this.forgotten.get(keyOf(partition))?.leaderEpoch === partition.leaderEpoch;
     this.partitions.set(keyOf(partition), partition);
     partition.status = 'waiting';
-    partition.log.writeStaged();
+    partition.log.local.writeStaged();
     const settled = partition.log.settled();
     if (settled === undefined) this.begin(partition);
     else void settled.then(() => this.begin(partition));
@@ -506,7 +506,7 @@ export class ReplicaFetcher {
     if (lacksRoom(state)) {
       // Following the leader's log start offset may free space here.
       this.takeOffsets(state, fetched);
-      log.checkSpace();
+      log.local.checkSpace();
     }
     const { baseOffset: before } = log.segments.first!;
     const info = log.appendAsFollower(records, fetched.highWatermark);
@@ -517,7 +517,7 @@ export class ReplicaFetcher {
       this.unsavedStarts.add(state);
     }
     const onEnd = this.awaitDisk(round, state, () => this.onAppended(state, fetched, records.length));
-    log.writeStaged();
+    log.local.writeStaged();
     info.onWritten(onEnd);
   }
 
@@ -700,10 +700,10 @@ export class ReplicaFetcher {
       this.leaveOut(state);
       this.resumeAfter(state, this.truncate(state, state.truncate(leaderEnd, this.logger)));
     } else if (leaderStart > log.logEndOffset) {
-      if (log.hasNoRoom) {
+      if (log.local.hasNoRoom) {
         // Restarting the log creates files. Deleting the old records first may free space for them.
         state.followLogStart(leaderStart);
-        log.checkSpace();
+        log.local.checkSpace();
       }
       this.logger.warn('a replica starts again: the leader has deleted all that it had, and more', {
         partition: state.partition.name,
@@ -786,7 +786,7 @@ class Round {
 
 /** Whether fetching must pause for disk space. */
 function lacksRoom({ log, partition }: FetcherPartition): boolean {
-  return log.hasNoRoom || (log.isShortOfSpace && !mayUseReserve(partition.topicPartition.topic));
+  return log.local.hasNoRoom || (log.isShortOfSpace && !mayUseReserve(partition.topicPartition.topic));
 }
 
 function keyOf({ partition, index }: FetcherPartition): string {

@@ -84,18 +84,18 @@ export class ReplicaResyncs {
     { removals: told, logStartOffset }: FetchedPartition,
   ): Promise<void> | undefined {
     const { log, partition, leaderEpoch } = state;
-    const { removals } = log;
+    const { removals } = log.local;
     if (told === null && this.resyncs.size === 0 && removals.cleanOffset <= log.logEndOffset)
       return undefined;
     const leader = told ?? NO_REMOVALS;
-    if (mayHaveMissed(log, leaderEpoch, leader) && this.isOn(log))
+    if (mayHaveMissed(log.local, leaderEpoch, leader) && this.isOn(log))
       return this.onMissed(state, leader, logStartOffset);
     if (!state.isCopy) this.cancel(partition);
     else if (leader.endOffset > log.logEndOffset) this.resyncs.get(partition)!.goal = leader.endOffset;
     removals.confirmed = { leaderEpoch, count: leader.count };
     // This log will lack the same tombstones and markers, and may lead later.
     const endOffset = leader.endOffset > log.logEndOffset ? leader.endOffset : 0;
-    const cleanOffset = cleanOffsetFor(log, leader);
+    const cleanOffset = cleanOffsetFor(log.local, leader);
     if (endOffset <= removals.endOffset && cleanOffset === removals.cleanOffset) return undefined;
     return removals.store(endOffset, cleanOffset);
   }
@@ -183,9 +183,9 @@ export class ReplicaResyncs {
       await this.runtime.turns.background.next();
       if (state.status !== 'waiting') return;
       // On a slow disk the swap would hold up the event loop.
-      if (isPrepared && !copy.isDiskSlow) break;
+      if (isPrepared && !copy.local.isDiskSlow) break;
     }
-    copy.checkSpace();
+    copy.local.checkSpace();
     const evidence = { ...evidenceOf(resync), bytes: copy.sizeInBytes };
     partition.replaceLog(replacements.promote(current));
     this.resyncs.delete(partition);

@@ -2,6 +2,7 @@ import { type LeaderEpoch, max64, type Offset, sub64 } from '../../../common/bas
 import type { Logger } from '../../../common/base/logger.ts';
 import { ListOffsetsTimestamp } from '../../log/read/log-offset-lookup.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { tierOf, remoteOf } from '../../log/tier/log-tier.ts';
 import type { FetcherPartition } from './fetcher-partition.ts';
 import { answerFor, type KnownOffset, type LeaderOffsets } from './leader-offsets.ts';
 
@@ -63,12 +64,12 @@ export async function startFromTier(
   const { log } = state;
   const isWanted = (): boolean => state.status === 'waiting' && log.isTiered;
   // A new start creates files, and a failure there would take the log directory offline.
-  if (log.hasNoRoom) log.checkSpace();
+  if (log.local.hasNoRoom) log.local.checkSpace();
   if (last === undefined) {
     if (log.logEndOffset < logStartOffset) log.truncateFullyAndStartAt(logStartOffset);
     return;
   }
-  const { remote } = log;
+  const remote = remoteOf(log);
   if (remote === undefined || !log.isTiered) {
     throw new KafkaError(
       Errors.REPLICA_NOT_AVAILABLE,
@@ -79,7 +80,7 @@ export async function startFromTier(
   await log.settled();
   if (!isWanted()) return;
   const { logEndOffset } = log;
-  await log.startAfter(remoteState, max64(logStartOffset, log.logStartOffset), isWanted);
+  await tierOf(log).startAfter(remoteState, max64(logStartOffset, log.logStartOffset), isWanted);
   state.hasStartedFromTier = true;
   // The records that the leader gave in this epoch are gone, so a divergence is no contradiction.
   state.hasAppended = false;

@@ -4,6 +4,7 @@ import type { Logger } from '../../../common/base/logger.ts';
 import { appendCopied, copyRestNow } from '../../log/directories/log-copying.ts';
 import type { LogManager } from '../../log/directories/log-manager.ts';
 import { runInTurns } from '../../log/segment/read-steps.ts';
+import { tierOf } from '../../log/tier/log-tier.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { nextTurn, Sleepers } from '../../../common/runtime/waits.ts';
@@ -102,7 +103,7 @@ export class ReplicaAlterLogDirsManager {
   private begin(partition: Partition, future: UnifiedLog): void {
     const current = partition.log;
     if (current === undefined || partition.isHeld || this.moves.has(partition)) return;
-    const isSuspect = future.logEndOffset < current.removals.endOffset;
+    const isSuspect = future.logEndOffset < current.local.removals.endOffset;
     const move = { partition, current, future, isSuspect, isEnded: false, isClose: false, isFlushed: false };
     this.moves.set(partition, move);
     this.logger.info('a replica moves to another log directory', fieldsOf(move));
@@ -199,13 +200,13 @@ export class ReplicaAlterLogDirsManager {
     }
     // If this attempt does not finish the move, the next step must read from the files again.
     move.isClose = false;
-    if (future.isDiskSlow) {
+    if (future.local.isDiskSlow) {
       // The swap would make the event loop wait for the new disk.
       await this.pauses.sleep(RETRY_MS);
       return false;
     }
     return await new Promise<boolean>((resolve, reject) => {
-      current.whenNotSyncing(() => {
+      current.local.whenNotSyncing(() => {
         try {
           resolve(!move.isEnded && this.finish(move));
         } catch (error) {
@@ -218,9 +219,9 @@ export class ReplicaAlterLogDirsManager {
   /** Lets the copy of a tiered log begin at its local start, with the epochs and the producers of that offset. */
   private async skipRemotePart(move: Move): Promise<void> {
     const { current, future } = move;
-    const state = await current.stateAtLocalStart();
+    const state = await tierOf(current).stateAtLocalStart();
     move.isClose = false;
-    if (!move.isEnded) await future.startAfter(state, current.logStartOffset, () => !move.isEnded);
+    if (!move.isEnded) await tierOf(future).startAfter(state, current.logStartOffset, () => !move.isEnded);
   }
 
   private async copy(move: Move): Promise<void> {
@@ -244,7 +245,7 @@ export class ReplicaAlterLogDirsManager {
     if (partition.log !== current || current.isOffline) return false;
     const nowMs = this.runtime.clock.monotonicMs();
     move.firstTryMs ??= nowMs;
-    current.finishAppends(nowMs - move.firstTryMs >= QUIET_WAIT_MS);
+    current.local.finishAppends(nowMs - move.firstTryMs >= QUIET_WAIT_MS);
     if (align(current, future) !== undefined || future.logEndOffset < current.localLogStartOffset)
       return false;
     if (!copyRestNow(current, future)) return false;
@@ -272,10 +273,11 @@ export class ReplicaAlterLogDirsManager {
  * Whether the copy was begun before the last compaction of the log, as after a failure of its log directory. The copy
  * may then have records whose tombstones or markers are gone (R14).
  */
-function isOutdated({ current, future: { removals } }: Move): boolean {
+function isOutdated({ current, future }: Move): boolean {
+  const { removals } = future.local;
   return (
-    removals.endOffset < current.removals.endOffset ||
-    removals.cleanOffset !== (current.cleanerCheckpoint ?? 0)
+    removals.endOffset < current.local.removals.endOffset ||
+    removals.cleanOffset !== (current.local.cleanerCheckpoint ?? 0)
   );
 }
 
@@ -286,7 +288,7 @@ async function beginAnew(move: Move): Promise<void> {
   move.isClose = false;
   move.isFlushed = false;
   if (future.logEndOffset > future.logStartOffset) future.truncateFullyAndStartAt(current.logStartOffset);
-  await future.removals.store(current.removals.endOffset, current.cleanerCheckpoint ?? 0);
+  await future.local.removals.store(current.local.removals.endOffset, current.local.cleanerCheckpoint ?? 0);
 }
 
 /**

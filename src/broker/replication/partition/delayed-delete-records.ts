@@ -65,7 +65,7 @@ export class DelayedDeleteRecords {
     for (const [index, entry] of entries.entries()) {
       try {
         const deletion = { partition: this.partitionOf(entry), offset: entry.offset };
-        const search = deletion.partition.leaderLog().delay?.refresh();
+        const search = deletion.partition.leaderLog().local.readLimit?.refresh();
         this.cancels.set(index, () => this.onTimeout(index, deletion.partition));
         // After the timeout nothing is deleted: the offset -1 would take records that became due since.
         const deleteLater = (): void => {

@@ -2,7 +2,8 @@ import { invariant } from '../../../common/base/assert.ts';
 import { add64, type LeaderEpoch, min64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { LogAppendInfo } from '../../log/append/log-append-info.ts';
-import type { LogOffsetsListener } from '../../log/unified-log.ts';
+import { checkerOf } from '../../log/damage/log-checker.ts';
+import type { LogOffsetsListener } from '../../log/state/log-state.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
 import type { AppendOptions, UnifiedLog } from '../../log/unified-log.ts';
 import type { VerificationGuard } from '../../log/producers/verification-guard.ts';
@@ -204,7 +205,7 @@ export class Partition implements LogOffsetsListener {
       if (isNewLeader) {
         this.noteLoss(log);
         // An unclean election can choose a replica that has not reached the removals of its source.
-        log.removals.truncateTo(log.stagedEndOffset);
+        log.local.removals.truncateTo(log.stagedEndOffset);
         this.firstLeaderEpoch = leaderEpoch;
         this.waits.onRole(() => this.movedError());
       } else this.waits.onLeaderEpoch();
@@ -217,7 +218,7 @@ export class Partition implements LogOffsetsListener {
   }
 
   private beginEpoch(log: UnifiedLog, knowsFollowers: boolean): void {
-    log.assignEpochStartOffset(this.leaderEpoch, log.stagedEndOffset);
+    log.local.assignEpochStartOffset(this.leaderEpoch, log.stagedEndOffset);
     this.epochStartOffset = log.stagedEndOffset;
     this.knownEndOffset = log.logEndOffset;
     const nowMs = this.context.clock.monotonicMs();
@@ -240,14 +241,14 @@ export class Partition implements LogOffsetsListener {
     const { leader, leaderEpoch, leaderRecoveryState } = this.current;
     const mayLack =
       leaderRecoveryState === LeaderRecoveryState.RECOVERING ||
-      (leader === this.context.localId && log.lacksCommittedRecords);
-    log.lacksCommittedRecords = false;
-    if (mayLack && leaderEpoch > (log.latestEpoch ?? -1)) log.noteLoss(leaderEpoch);
+      (leader === this.context.localId && log.local.lacksCommittedRecords);
+    log.local.lacksCommittedRecords = false;
+    if (mayLack && leaderEpoch > (log.latestEpoch ?? -1)) log.local.noteLoss(leaderEpoch);
   }
 
   private noteExactHighWatermark(log: UnifiedLog): void {
     const start = this.epochStartOffset;
-    if (start !== undefined && log.highWatermark >= start) log.isHighWatermarkExact = true;
+    if (start !== undefined && log.highWatermark >= start) log.local.isHighWatermarkExact = true;
   }
 
   /**
@@ -265,7 +266,7 @@ export class Partition implements LogOffsetsListener {
     this.epochStartOffset = undefined;
     this.replicas.clear();
     if (registration.leader >= 0) {
-      log.isHighWatermarkExact = false;
+      log.local.isHighWatermarkExact = false;
       this.noteLoss(log);
     }
     this.attach(log);
@@ -287,18 +288,18 @@ export class Partition implements LogOffsetsListener {
     this.absences = replicas
       .filter(id => id !== this.context.localId && !isr.includes(id))
       .map(brokerId => this.absences.find(each => each.brokerId === brokerId) ?? { brokerId, sinceMs });
-    log.damage.onLeaderEpoch(this.current.leaderEpoch);
+    checkerOf(log).onLeaderEpoch(this.current.leaderEpoch);
     this.isHeld ||= log.damage.unsyncedFrom !== undefined;
     this.localLog = log;
     this.offlineError = undefined;
-    log.listener = this;
+    log.local.listener = this;
   }
 
   /** Changes the log after a move to another log directory, or after a follower was copied anew. */
   replaceLog(log: UnifiedLog): void {
-    if (this.localLog !== undefined) this.localLog.listener = undefined;
+    if (this.localLog !== undefined) this.localLog.local.listener = undefined;
     this.localLog = log;
-    log.listener = this;
+    log.local.listener = this;
   }
 
   private updateReplicas({ replicas }: PartitionRegistration): void {
@@ -327,7 +328,7 @@ export class Partition implements LogOffsetsListener {
     this.isHeld = false;
     this.epochStartOffset = undefined;
     this.offlineError = undefined;
-    if (this.localLog !== undefined) this.localLog.listener = undefined;
+    if (this.localLog !== undefined) this.localLog.local.listener = undefined;
     this.localLog = undefined;
     this.failWaits(() => new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, `${this.name} has left this broker`));
   }
@@ -379,7 +380,7 @@ export class Partition implements LogOffsetsListener {
     }
     // Coordinators skip the space check: they write little, and groups depend on their writes.
     if ((options.origin ?? 'client') === 'client' && !mayUseReserve(this.topicPartition.topic))
-      log.checkSpace();
+      log.local.checkSpace();
     try {
       return log.appendAsLeader(records, this.current.leaderEpoch, options);
     } catch (error) {
@@ -428,13 +429,14 @@ export class Partition implements LogOffsetsListener {
         `the cleanup.policy of ${this.name} does not delete records`,
       );
     }
-    if (offset === -1 || offset > log.dueOffset) log.delay?.checkKnown();
-    const start = offset === -1 ? log.dueOffset : offset;
+    const visibleEnd = log.upperBound('highWatermark');
+    if (offset === -1 || offset > visibleEnd) log.local.readLimit?.checkKnown();
+    const start = offset === -1 ? visibleEnd : offset;
     if (start < 0) throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, `${start} is no offset of ${this.name}`);
-    if (log.delay !== undefined && start > log.dueOffset) {
+    if (log.local.readLimit !== undefined && start > visibleEnd) {
       throw new KafkaError(
         Errors.OFFSET_OUT_OF_RANGE,
-        `the records of ${this.name} from offset ${log.dueOffset} on are not due yet`,
+        `the records of ${this.name} from offset ${visibleEnd} on are not due yet`,
       );
     }
     log.maybeIncrementLogStartOffset(start, 'DeleteRecords', 'request');
@@ -484,23 +486,20 @@ export class Partition implements LogOffsetsListener {
     this.waits.removeHighWatermarkListener(listener);
   }
 
-  onLogEndOffsetAdvanced(log: UnifiedLog): void {
+  onLogEndOffsetAdvanced(): void {
     if (!this.isLeader) return;
     for (const replica of this.replicas.values()) replica.onLeaderAppend(this.knownEndOffset);
-    this.knownEndOffset = log.logEndOffset;
+    this.knownEndOffset = this.localLog!.logEndOffset;
     this.maybeIncrementHighWatermark();
     this.waits.onLogEnd();
   }
 
-  onRemoteReadEnded(): void {
+  onReadable(): void {
     this.waits.onReadable();
   }
 
-  onRecordsDue(): void {
-    this.waits.onReadable();
-  }
-
-  onHighWatermarkUpdated(log: UnifiedLog): void {
+  onHighWatermarkUpdated(): void {
+    const log = this.localLog!;
     this.noteExactHighWatermark(log);
     this.waits.onHighWatermark(log.highWatermark, () => this.tooFewReplicas());
   }
@@ -569,7 +568,7 @@ export class Partition implements LogOffsetsListener {
         ({ brokerId, sinceMs }) => brokerId === id && sinceMs > oldestMs,
       );
       if (!hasJustLeft && (end < 0 || replica!.lastProgressMs(log.logEndOffset) <= oldestMs)) continue;
-      if (end < log.removals.endOffset) return 0;
+      if (end < log.local.removals.endOffset) return 0;
       limit = min64(limit ?? end, end);
     }
     return limit;

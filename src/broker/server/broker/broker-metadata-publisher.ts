@@ -71,7 +71,8 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
     const { logManager, nodeId } = this.targets;
     logManager.setDuplicatesAside(name => topics.topic(name)?.id);
     for (const log of [...logManager.allLogs, ...logManager.futures.all]) {
-      const { topicPartition, topicId, isFuture, hasLostTopicId } = log;
+      const { topicPartition, topicId, isFuture } = log;
+      const { hasLostTopicId } = log.local;
       const topic = topics.topic(topicPartition.topic);
       const isSame = topic !== undefined && (topicId === undefined ? !hasLostTopicId : topicId === topic.id);
       const isHere = isSame && topic.partitions[topicPartition.partition]?.replicas.includes(nodeId) === true;

@@ -52,7 +52,7 @@ export class BrokerRepairer {
         const lossMs = isCommitted ? config.int('healing.election.loss.wait.ms') : 0;
         return Math.max(lossMs, config.int('healing.election.wait.ms'));
       },
-      isEnabled: logManager.damage.mayRepair,
+      isEnabled: logManager.environment.damage!.mayRepair,
       isOfCoordinator: log => isInternalTopic(log.topicPartition.topic),
       isCurrent: log =>
         replicaManager.partition(log.topicPartition.topic, log.topicPartition.partition)?.log === log,

@@ -1,7 +1,7 @@
 import { sub64 } from '../../../common/base/int64.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
+import type { BrokerLogManager } from '../../log-features/broker-log-manager.ts';
 import type { ScrubConfig } from '../../log/damage/log-scrubber.ts';
-import type { LogManager } from '../../log/directories/log-manager.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { UnfitReplicas } from '../../replication/health/unfit-replicas.ts';
 
@@ -14,7 +14,7 @@ export function scrubConfigOf(config: KafkaConfig): ScrubConfig {
 }
 
 /** Declares each replica unfit to lead for as long as it has damaged records, so that a sound one takes over. */
-export function declareDamagedUnfit(logManager: LogManager, unfit: UnfitReplicas): void {
+export function declareDamagedUnfit(logManager: BrokerLogManager, unfit: UnfitReplicas): void {
   const update = ({ topicId, topicPartition }: UnifiedLog): void => {
     if (topicId === undefined) return;
     // The log of the change may be the copy of a move, or may have been replaced.

@@ -71,8 +71,8 @@ export class EndOffsetReader {
   private async readHere(partition: TopicPartition): Promise<EndOffset> {
     try {
       const log = this.replicaManager.partitionOrThrow(partition).leaderLog();
-      if (log.delay !== undefined) await log.delay.refresh();
-      return { errorCode: Errors.NONE, offset: log.dueOffset };
+      if (log.local.readLimit !== undefined) await log.local.readLimit.refresh();
+      return { errorCode: Errors.NONE, offset: log.upperBound('highWatermark') };
     } catch (error) {
       return failed(errorCodeOf(error));
     }

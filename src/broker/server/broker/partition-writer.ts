@@ -8,6 +8,7 @@ import type {
   PartitionReader,
   PartitionWriter,
 } from '../../coordinator/runtime/partition-writer.ts';
+import { checkerOf } from '../../log/damage/log-checker.ts';
 import { topicPartitionKey } from '../../log/topic-partition.ts';
 import type { VerificationGuard } from '../../log/producers/verification-guard.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
@@ -148,7 +149,7 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
     const replica = this.replicaManager.partition(partition.topic, partition.partition);
     const log = replica?.log;
     if (log === undefined || !replica?.isLeader) return undefined;
-    const { logStartOffset, stagedEndOffset, highWatermark, isHighWatermarkExact } = log;
+    const { logStartOffset, stagedEndOffset, highWatermark, isHighWatermarkExact } = log.local;
     return {
       log,
       logStartOffset,
@@ -176,6 +177,9 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
     const replica = this.replicaManager.partition(topic, partition);
     if (replica?.isHeld) throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, 'the log waits for a repair');
     // A shard without some records expires, prunes and ends transactions wrongly, and no later repair undoes that.
-    return replica?.log?.damage.outwait(offset, this.skipsDamage() ? DAMAGE_PATIENCE_MS : Infinity);
+    return (
+      replica?.log &&
+      checkerOf(replica.log).outwait(offset, this.skipsDamage() ? DAMAGE_PATIENCE_MS : Infinity)
+    );
   }
 }

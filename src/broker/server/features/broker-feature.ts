@@ -1,5 +1,5 @@
+import type { BrokerLogManagerOptions } from '../../log-features/broker-log-manager.ts';
 import type { LoadedBroker } from '../broker-context.ts';
-import type { LogManagerOptions } from '../../log/directories/log-manager.ts';
 import type { MetadataPublisher } from '../../metadata/loader/metadata-publisher.ts';
 
 /**
@@ -7,7 +7,7 @@ import type { MetadataPublisher } from '../../metadata/loader/metadata-publisher
  * follow any step from {@link attach} on, and takes the features in reverse order.
  */
 export interface BrokerFeature {
-  readonly logOptions?: Partial<LogManagerOptions>;
+  readonly logOptions?: Partial<BrokerLogManagerOptions>;
   /** Imports the code that a broker without the feature does not need. The logs are loaded. */
   load?(): Promise<void>;
   /** The broker's parts exist, but it has not bound its listeners or registered yet. */

@@ -1,3 +1,4 @@
+import type { UnifiedLog } from '../../log/unified-log.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import { FeatureName } from '../../metadata/features.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
@@ -45,8 +46,8 @@ function createPartitions(context: BrokerContext, services: BrokerServices): Sha
     const configured = Array.from(configs.ofType(ConfigResourceType.GROUP), ({ resource }) => resource.name);
     return configured.filter(groupId => config(groupId).deadLetterTopic !== '');
   };
-  const holds = new DeadLetterHolds({ runtime, logger, persister, groups });
-  logManager.retentionHolds.firstHeld = (log, upTo) => holds.firstHeld(log, upTo);
+  const onCleared = (log: UnifiedLog): void => void logManager.cleanupLog(log);
+  logManager.holds.push(new DeadLetterHolds({ runtime, logger, persister, groups, onCleared }));
   const topics = new DeadLetterChannel({ ...context, channel, replicaManager, controllerChannel });
   return new SharePartitionManager({
     runtime,

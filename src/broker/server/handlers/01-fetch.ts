@@ -8,6 +8,7 @@ import {
   FetchResponse,
 } from '../../../common/protocol/messages/01-fetch.ts';
 import { type Input, inVersions } from '../../../common/protocol/schema.ts';
+import { consumerIsolation } from '../../log/state/read-limit.ts';
 import {
   CONSUMER,
   type FetchParams,
@@ -239,7 +240,6 @@ function paramsOf(
     replicaEpoch:
       context.apiVersion >= FIRST_VERSION_OF_REPLICA_STATE ? request.replicaState.replicaEpoch : -1,
     isRepair: request.isRepair,
-    ignoresDelay: request.ignoresDelay,
     clientRack: canMove ? request.rackId : undefined,
     maxWaitMs: request.maxWaitMs,
     minBytes: Math.min(request.minBytes, maxBytes),
@@ -247,9 +247,7 @@ function paramsOf(
     isolation:
       isDebugging || request.isRepair
         ? 'logEnd'
-        : request.isolationLevel === READ_COMMITTED
-          ? 'txnCommitted'
-          : 'highWatermark',
+        : consumerIsolation(request.isolationLevel === READ_COMMITTED, request.ignoresDelay),
   };
 }
 

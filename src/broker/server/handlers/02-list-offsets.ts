@@ -1,6 +1,6 @@
 import type { LeaderEpoch, Offset, Timestamp } from '../../../common/base/int64.ts';
-import type { FetchIsolation } from '../../log/read/fetch-data-info.ts';
 import { ListOffsetsTimestamp } from '../../log/read/log-offset-lookup.ts';
+import { type FetchIsolation, consumerIsolation, isLimited } from '../../log/state/read-limit.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
 import { DEBUGGING_CONSUMER } from '../../../common/protocol/messages/01-fetch.ts';
@@ -86,7 +86,7 @@ export const listOffsetsHandler = defineHandler({
         if (isOver()) await broker.runtime.turns.answers.next();
         const found = listOne(context, request, name, wanted, broker);
         const log = broker.replicaManager.partition(name, partitionIndex)?.log;
-        if (!readsTier(timestamp, log) && log?.delay === undefined) {
+        if (!readsTier(timestamp, log) && log?.local.readLimit === undefined) {
           listed.push({ partitionIndex, ...(await found) });
           continue;
         }
@@ -125,9 +125,12 @@ function readsTier(timestamp: Timestamp, log: UnifiedLog | undefined): boolean {
 }
 
 /** A follower, or a tool that compares replicas, asks for the end of the log itself. */
-function isolationOf({ replicaId, isolationLevel }: ListOffsetsRequest): FetchIsolation {
+function isolationOf(
+  { replicaId, isolationLevel, ignoresDelay }: ListOffsetsRequest,
+  timestamp: Timestamp,
+): FetchIsolation {
   if (replicaId !== CONSUMER) return 'logEnd';
-  return isolationLevel === 1 ? 'txnCommitted' : 'highWatermark';
+  return consumerIsolation(isolationLevel === 1, ignoresDelay && timestamp === LATEST);
 }
 
 async function listOne(
@@ -139,7 +142,7 @@ async function listOne(
 ): Promise<ListedOffset> {
   try {
     const { timestamp } = wanted;
-    const isolation = isolationOf(request);
+    const isolation = isolationOf(request, timestamp);
     if (timestamp < 0 && context.apiVersion < (FIRST_VERSION_OF.get(timestamp) ?? Number.POSITIVE_INFINITY)) {
       throw new KafkaError(
         Errors.UNSUPPORTED_VERSION,
@@ -154,10 +157,9 @@ async function listOne(
     partition.checkLeaderEpoch(wanted.currentLeaderEpoch);
     if (context.apiVersion > 0 && timestamp === LATEST && isolation !== 'logEnd')
       checkOffsetsAreKnown(context, partition, log);
-    if (log.delay !== undefined && isolation !== 'logEnd' && timestamp !== EARLIEST) {
-      if (request.ignoresDelay && timestamp === LATEST)
-        return { ...NONE, offset: log.upperBound(isolation, true), leaderEpoch: log.latestEpoch ?? -1 };
-      await log.delay.refresh().catch((error: Error) => {
+    const { readLimit } = log.local;
+    if (readLimit !== undefined && isLimited(isolation) && timestamp !== EARLIEST) {
+      await readLimit.refresh().catch((error: Error) => {
         throw notAvailable(context, error.message);
       });
       if (readsRecords(timestamp)) await broker.runtime.turns.answers.pause();
@@ -210,7 +212,7 @@ function notAvailable({ apiVersion }: RequestContext, reason: string): KafkaErro
 /** The answer of v0: the start offsets of segments, newest first. The high watermark replaces offsets above it. */
 function segmentStarts(log: UnifiedLog, timestamp: Timestamp, maxCount: number): Offset[] {
   const { highWatermark } = log;
-  const offsets = log.legacyFetchOffsetsBefore(timestamp, maxCount);
+  const offsets = log.queries.legacyFetchOffsetsBefore(timestamp, maxCount);
   if (!offsets.some(offset => offset > highWatermark)) return offsets;
   return [highWatermark, ...offsets.filter(offset => offset < highWatermark)];
 }

@@ -4,6 +4,7 @@ import {
   DescribeTierResponse,
 } from '../../../common/protocol/messages/30001-describe-tier.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
+import { tierOf } from '../../log/tier/log-tier.ts';
 import { defineHandler } from './handler.ts';
 
 /** Replaces a problem for a client that must not learn the names and addresses of the store. */
@@ -38,7 +39,7 @@ export const describeTier = defineHandler({
       const status = replica.isLeader ? tier.statusOf(log) : undefined;
       if (status !== undefined)
         partitions.push({ ...topicPartition, ...status, problem: shown(status.problem) });
-      const kept = !replica.isLeader && log.isTiered ? log.remote?.keptCopy : undefined;
+      const kept = !replica.isLeader && log.isTiered ? tierOf(log).remote?.keptCopy : undefined;
       if (kept !== undefined) keptCopies.push({ ...topicPartition, ...kept });
       if (isOver()) await runtime.turns.answers.next();
     }

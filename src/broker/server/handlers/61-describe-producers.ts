@@ -86,7 +86,7 @@ async function describe(
 ): Promise<PartitionResponse> {
   try {
     const log = broker.replicaManager.partitionOrThrow({ topic, partition: partitionIndex }).anyLog();
-    const states = statesOf([...log.activeProducers.values()]);
+    const states = statesOf([...log.producerState.activeProducers.values()]);
     const encoded = await encodeList(broker.runtime.turns.answers, PRODUCER, version, states);
     return { partitionIndex, errorCode: Errors.NONE, activeProducers: encoded as never };
   } catch (error) {

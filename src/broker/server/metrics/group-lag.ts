@@ -68,7 +68,7 @@ export class GroupLag {
   }
 
   private localEnd({ topic, partition }: TopicPartition): Offset | undefined {
-    return this.broker.replicaManager.partition(topic, partition)?.log?.knownDueOffset;
+    return this.broker.replicaManager.partition(topic, partition)?.log?.knownVisibleEnd;
   }
 
   /** Records the current end offsets. */

@@ -75,7 +75,7 @@ const LEADER_GAUGES: readonly PartitionGauge<Offset | undefined>[] = [
   [
     'kafka_topic_partition_current_offset',
     'The high watermark of a partition, without the records that a delay holds back.',
-    ({ log }) => log?.knownDueOffset,
+    ({ log }) => log?.knownVisibleEnd,
   ],
   [
     'kafka_topic_partition_oldest_offset',

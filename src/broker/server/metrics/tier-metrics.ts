@@ -1,5 +1,6 @@
 import { type MetricPage, metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
+import { tierOf } from '../../log/tier/log-tier.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { PartitionTierStatus } from '../../tiered/manager/tier-status.ts';
 import type { BrokerServices } from '../broker-services.ts';
@@ -118,7 +119,7 @@ function* writeTopics(page: MetricPage, tier: BrokerTier, replicaManager: Replic
   const byTopic = new Map<string, number[]>();
   let failing = 0;
   for (const { log, isLeader, topicPartition } of replicaManager.partitions()) {
-    if (!isLeader && log?.isTiered && log.remote?.keptCopy !== undefined) failing++;
+    if (!isLeader && log?.isTiered && tierOf(log).remote?.keptCopy !== undefined) failing++;
     const status = log !== undefined && isLeader ? tier.statusOf(log) : undefined;
     if (status !== undefined) {
       const sums = byTopic.get(topicPartition.topic) ?? TOPIC_GAUGES.map(() => 0);

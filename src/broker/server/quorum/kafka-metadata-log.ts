@@ -6,12 +6,13 @@ import { METADATA_TOPIC_ID } from '../../../common/base/uuid.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { DirectoryLanes } from '../../log/disk/directory-lanes.ts';
 import { isNoRoom, LogDirSpace } from '../../log/disk/log-dir-space.ts';
+import { LogDirectoryState } from '../../log/disk/log-directory-state.ts';
 import { IndexMemory } from '../../log/segment/index-memory.ts';
-import { LogDirectoryState, type LogEnvironment } from '../../log/log-environment.ts';
 import { loadLog } from '../../log/log-loader.ts';
 import { LogWriter } from '../../log/append/log-writer.ts';
 import { TailCache } from '../../log/read/tail-cache.ts';
-import { UnifiedLog } from '../../log/unified-log.ts';
+import { OWN_HOLDS } from '../../log/state/holds.ts';
+import { UnifiedLog, type UnifiedLogEnvironment } from '../../log/unified-log.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
 import type { OffsetAndEpoch } from '../../raft/raft-client.ts';
 import type {
@@ -114,7 +115,8 @@ export class KafkaMetadataLog implements ReplicatedLog {
     // The metadata log may use the last byte. The driver logs a full disk.
     const space = new LogDirSpace(runtime.disk, silentLogger, options.metadataLogDir, () => 0);
     const dir = new LogDirectoryState(options.metadataLogDir, onFailure, disk.laneOf(directory), space);
-    const environment: LogEnvironment = {
+    const environment: UnifiedLogEnvironment = {
+      holds: OWN_HOLDS,
       runtime,
       logger,
       disk,
@@ -167,7 +169,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
   }
 
   initializeLeaderEpoch(epoch: LeaderEpoch): void {
-    this.log.assignEpochStartOffset(epoch, this.endOffset);
+    this.log.local.assignEpochStartOffset(epoch, this.endOffset);
   }
 
   /**
@@ -202,7 +204,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
       stage();
     } finally {
       stagedEnd = this.log.stagedEndOffset;
-      this.log.writeStaged();
+      this.log.local.writeStaged();
     }
     this.throwIfFailed();
     if (this.endOffset < stagedEnd) this.space.checkNotFull();

@@ -1,5 +1,6 @@
 import type { LeaderEpoch, Offset, Timestamp } from '../../../common/base/int64.ts';
-import type { FetchDataInfo, FetchIsolation } from '../../log/read/fetch-data-info.ts';
+import type { FetchDataInfo } from '../../log/read/fetch-data-info.ts';
+import type { FetchIsolation } from '../../log/state/read-limit.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
 import type { PartitionProgress, PartitionWatcher } from '../../replication/partition/partition-waits.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
@@ -52,7 +53,7 @@ class ReplicaShareLog implements ShareLog, PartitionWatcher {
   }
 
   get lossEpochs(): ShareLog['lossEpochs'] {
-    return this.partition.leaderLog().lossEpochs;
+    return this.partition.leaderLog().local.lossEpochs;
   }
 
   endOffset(isolation: FetchIsolation): Offset {
@@ -60,7 +61,7 @@ class ReplicaShareLog implements ShareLog, PartitionWatcher {
   }
 
   refreshEnd(): Promise<void> | undefined {
-    return this.partition.leaderLog().delay?.refresh();
+    return this.partition.leaderLog().local.readLimit?.refresh();
   }
 
   read(offset: Offset, maxBytes: number, isolation: FetchIsolation, minOneMessage: boolean): FetchDataInfo {

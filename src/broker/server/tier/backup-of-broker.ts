@@ -29,7 +29,7 @@ export function createBackup(
     };
   }
   const holds = new CleanerHolds(runtime.clock, config.int('backup.interval.ms'));
-  services.logManager.cleanerGuard = holds;
+  services.logManager.holds.push(...holds.holds);
   return new BackupWriter(runtime, logger, {
     brokerId: services.nodeId,
     clusterId: services.clusterId,

@@ -1,6 +1,7 @@
 import { diff64, max64, type Offset } from '../../../common/base/int64.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import type { ClosedSegment } from '../../log/segment-copy.ts';
+import { tierOf } from '../../log/tier/log-tier.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { Lineage } from '../lineage.ts';
 
@@ -18,7 +19,7 @@ export function firstUncopied(log: UnifiedLog, lineage: Lineage): Offset {
 export function nextToCopy(log: UnifiedLog, lineage: Lineage, nowMs: number): ClosedSegment | undefined {
   const from = firstUncopied(log, lineage);
   if (from >= log.segments.active.baseOffset) return undefined;
-  const [segment] = log.closedSegments(from);
+  const [segment] = tierOf(log).closedSegments(from);
   if (segment === undefined || segment.nextOffset > log.lastStableOffset) return undefined;
   const newerBytes = (): number =>
     log.segments.all.reduce(

@@ -1,6 +1,7 @@
 import { add64, min64, type Offset } from '../../../common/base/int64.ts';
 import { logCause } from '../../../common/base/logger.ts';
 import type { EpochEntry } from '../../log/leader-epoch-file-cache.ts';
+import { tierOf } from '../../log/tier/log-tier.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { epochAt, isInLineage, Lineage, type ReplicaHistory } from '../lineage.ts';
 import type { RemoteReader } from '../read/remote-reader.ts';
@@ -45,7 +46,8 @@ export class HistoryRepair {
     const { catalog, logger, runtime } = this.context;
     await catalog.catchUp(remote.partition);
     if (!this.hasWork(term)) return true;
-    const { life, logStartOffset, hasAllEpochs, logEndOffset } = log;
+    const { life, logStartOffset, logEndOffset } = log;
+    const { hasAllEpochs } = tierOf(log);
     const listed = catalog.of(remote.partition)?.segments;
     if (listed === undefined) throw new Superseded();
     const subject = { type: 'topic', name: remote.partition.topic } as const;
@@ -84,7 +86,7 @@ export class HistoryRepair {
     if (log.life !== life || log.logStartOffset !== logStartOffset) throw new Superseded();
     if (!isUnexplained) {
       if (hasAllEpochs) log.maybeIncrementLogStartOffset(start, 'the tier has no older segment');
-      else await log.restoreRemoteHistory(epochs, start);
+      else await tierOf(log).restoreRemoteHistory(epochs, start);
     }
     const fields = { partition: term.name, logStartOffset: log.logStartOffset };
     const { gap } = term;
@@ -96,7 +98,7 @@ export class HistoryRepair {
     }
     term.lastingGap = { offset: gap, examinedMs: runtime.clock.monotonicMs() };
     const problem =
-      conflict === undefined && (isUnmatched || !log.hasAllEpochs)
+      conflict === undefined && (isUnmatched || !tierOf(log).hasAllEpochs)
         ? unmatchedProblem(term, start, isUnmatched && unlisted.segments.length === 0)
         : gapProblem(term, conflict ?? (unlisted.damage && `${unlisted.damage}. Put that object back.`));
     if (problem !== undefined && problem !== term.problems.history)
@@ -113,7 +115,7 @@ function unmatchedProblem(term: ReplicaTerm, start: Offset, isCatalogWhole: bool
     : 'Restore the records from a backup, or let consumers continue at that offset.';
   return (
     `The tier has segments below offset ${start} that cannot be matched with this replica. They are kept, but not ` +
-    `served from here. ${term.log.hasAllEpochs ? STALE_EPOCHS_ADVICE : ''}` +
+    `served from here. ${tierOf(term.log).hasAllEpochs ? STALE_EPOCHS_ADVICE : ''}` +
     (term.hasFollowers ? 'Let another replica lead.' : alone)
   );
 }

@@ -1,5 +1,6 @@
 import { type LeaderEpoch, min64, type Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
+import { tierOf } from '../../log/tier/log-tier.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { ReplicaRemoteLog } from '../read/replica-remote-log.ts';
 import type { RemoteSegment } from '../remote-segment.ts';
@@ -109,7 +110,8 @@ export class ReplicaTerm {
    * disk nor a segment of the catalog has it. Only a leader looks at the catalog.
    */
   get gap(): Offset | undefined {
-    const { config, hasAllEpochs, logStartOffset, localLogStartOffset } = this.log;
+    const { config, logStartOffset, localLogStartOffset } = this.log;
+    const { hasAllEpochs } = tierOf(this.log);
     if (!config.remoteStorageEnable || logStartOffset === localLogStartOffset) return undefined;
     if (!hasAllEpochs) return logStartOffset;
     const lineage = this.isLeader ? this.remote.soundLineage : undefined;

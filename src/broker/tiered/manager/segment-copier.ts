@@ -1,6 +1,7 @@
 import { add64 } from '../../../common/base/int64.ts';
 import { randomUuid, type Uuid } from '../../../common/base/uuid.ts';
 import type { ClosedSegment, SegmentCopy } from '../../log/segment-copy.ts';
+import { tierOf } from '../../log/tier/log-tier.ts';
 import { isInLineage } from '../lineage.ts';
 import { type RemoteSegment, SegmentState } from '../remote-segment.ts';
 import type { ObjectSource } from '../store/object-store.ts';
@@ -45,7 +46,7 @@ export class SegmentCopier {
       const [before] = term.remote.soundLineage!.chain.slice(-1);
       if (before !== undefined && before.endOffset >= term.log.logStartOffset)
         term.remote.evidence.suspect(before);
-      const copy = await term.log.openCopy(next.baseOffset);
+      const copy = await tierOf(term.log).openCopy(next.baseOffset);
       if (copy === undefined) return false;
       try {
         term.uploaded = { segment: await this.upload(term, copy), mayBeFinished: false };
@@ -60,7 +61,7 @@ export class SegmentCopier {
   private mayCopy(term: ReplicaTerm): boolean {
     const { log } = term;
     // Each segment carries the leader epochs before it, so wait for their repair, unless that has failed for good.
-    const hasHistory = log.hasAllEpochs || term.lastingGap !== undefined;
+    const hasHistory = tierOf(log).hasAllEpochs || term.lastingGap !== undefined;
     return (
       term.isLeader && term.isCurrent && isCopying(log.config) && hasHistory && !this.context.isReadOnly()
     );

@@ -1,5 +1,6 @@
 import type { Offset } from '../../../common/base/int64.ts';
 import { logCause } from '../../../common/base/logger.ts';
+import { tierOf } from '../../log/tier/log-tier.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { type RemoteSegment, SegmentState } from '../remote-segment.ts';
 import {
@@ -41,7 +42,7 @@ export class SegmentExpirer {
     if (unreadableKeys.length > 0) {
       return `Nothing is deleted in the tier until ${unreadableKeys.join(' and ')} of the topic has a valid value.`;
     }
-    if (!log.hasAllEpochs)
+    if (!tierOf(log).hasAllEpochs)
       return 'Nothing is deleted in the tier until the leader epochs are read back from there.';
     if (term.hasUnexaminedGap)
       return 'Nothing is deleted in the tier until the store was searched for segments that the catalog lacks.';
@@ -61,7 +62,7 @@ export class SegmentExpirer {
       retentionBytes,
       logStartOffset: log.logStartOffset,
       localLogStartOffset: log.localLogStartOffset,
-      highWatermark: log.dueOffset,
+      highWatermark: log.upperBound('highWatermark'),
       chain: lineage.chain,
       localSegments: () => localRanges(log),
     };
@@ -70,7 +71,7 @@ export class SegmentExpirer {
 
   /** Needs neither the store nor a write to the catalog, so retention goes on while they are away. */
   moveLogStart({ log, name }: ReplicaTerm, { offset: due, limit }: NewLogStart): void {
-    const offset = log.retentionAllowedUpTo(due);
+    const offset = log.holds.allowedUpTo('retention', due);
     if (offset < due && offset <= log.logStartOffset) return;
     const value = limit === 'retention.ms' ? log.config.retentionMs : log.config.retentionBytes;
     const fields = { partition: name, from: log.logStartOffset, to: offset, setting: `${limit}=${value}` };
@@ -90,7 +91,7 @@ export class SegmentExpirer {
     const start = term.agreedStart;
     const unmarked = (): RemoteSegment[] => this.deletable(term, start).filter(each => !isMarked(each));
     if (unmarked().length > 0) {
-      await term.log.persistLogStartOffset();
+      await term.log.cutter.persistLogStartOffset();
       await catalog.catchUp(partition);
       // All partitions that wait for the catalog continue in the same turn.
       await runtime.turns.background.pause();

@@ -44,7 +44,7 @@ export async function firstInSegment(
  */
 export async function abortedTransactionsOf(
   reader: RemoteReader,
-  log: Pick<UnifiedLog, 'localLogStartOffset' | 'collectAbortedTxns'>,
+  log: UnifiedLog,
   segmentWith: (offset: Offset) => RemoteSegment | Promise<RemoteSegment>,
   [from, to]: readonly [Offset, Offset],
 ): Promise<AbortedTransaction[]> {
@@ -53,7 +53,7 @@ export async function abortedTransactionsOf(
   let last: RemoteSegment | undefined;
   for (let next = from; ; ) {
     if (next >= log.localLogStartOffset) {
-      const local = await log.collectAbortedTxns(next, to);
+      const local = await log.queries.collectAbortedTxns(next, to);
       if (next >= log.localLogStartOffset)
         return found.concat(local.map(({ producerId, firstOffset }) => ({ producerId, firstOffset })));
     }

@@ -1,8 +1,8 @@
+import { isDiskError } from '../../../broker/log/disk/log-directory-state.ts';
 import type { ConfigReport } from '../../../common/config/loader/config-loader.ts';
 import { type ConfigMessage, formatConfigMessage } from '../../../common/config/config-message.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { loadMetaProperties, MetaPropertiesError } from '../../../broker/log/directories/meta-properties.ts';
-import { isDiskError } from '../../../broker/log/log-environment.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { adviceFor } from './broker-findings.ts';
 import type { ClusterSurvey } from './cluster-survey.ts';

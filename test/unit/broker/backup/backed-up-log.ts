@@ -41,7 +41,7 @@ export async function backedUpLog(config: Partial<LogConfig> = {}) {
     leaderEpoch: 0,
   };
   const holds = new CleanerHolds(runtime.clock, 30_000);
-  manager.cleanerGuard = holds;
+  manager.holds.push(...holds.holds);
   const settings = brokerConfig();
   const writer = new BackupWriter(runtime, silentLogger, {
     brokerId: 1,

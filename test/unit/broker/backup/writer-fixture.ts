@@ -44,7 +44,7 @@ export class Replica {
     this.isLeader = true;
     this.leaderEpoch = epoch;
     this.leaderEpochStartOffset = this.log.logEndOffset;
-    this.log.assignEpochStartOffset(epoch, this.log.logEndOffset);
+    this.log.local.assignEpochStartOffset(epoch, this.log.logEndOffset);
     return this;
   }
 

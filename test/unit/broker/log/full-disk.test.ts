@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import type { BrokerLogManagerOptions } from '../../../../src/broker/log-features/broker-log-manager.ts';
 import type { Offset } from '../../../../src/common/base/int64.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
-import type { LogManagerOptions } from '../../../../src/broker/log/directories/log-manager.ts';
 import { Errors, KafkaError } from '../../../../src/common/protocol/errors.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
 import {
@@ -67,7 +67,7 @@ class Filler {
   }
 }
 
-const modes: [string, Partial<LogConfig>, Partial<LogManagerOptions>][] = [
+const modes: [string, Partial<LogConfig>, Partial<BrokerLogManagerOptions>][] = [
   ['writes on the event loop', {}, {}],
   ['writes off it', {}, { writeMode: 'pooled' }],
   ['an fsync for each answer', { durability: 'fsync' }, {}],
@@ -126,7 +126,7 @@ describe('a disk that is filled to the end', () => {
     await filler.turn(opened, 3);
     expect(runtime.disk.contentOf(`${DIRECTORY}/00000000000000000000.log`).equals(before)).toBe(true);
     expect([log.logEndOffset, log.stagedEndOffset]).toEqual([2, 2]);
-    expect(log.activeProducers.get(9)?.lastSequence).toBe(1);
+    expect(log.producerState.activeProducers.get(9)?.lastSequence).toBe(1);
   });
 
   it('keeps what is written and waits for its fsync when the next write has no room', async () => {
@@ -201,7 +201,7 @@ describe('a disk that is filled to the end', () => {
 
   it('leaves an empty log the epoch of its leader', async () => {
     const { log, runtime } = await openLog();
-    log.assignEpochStartOffset(3, 0);
+    log.local.assignEpochStartOffset(3, 0);
     runtime.disk.fault = operation => (operation === 'write' ? { code: 'ENOSPC' } : undefined);
     let code = 0;
     log.appendAsLeader(batchOf(), 3).onWritten(error => (code = error?.code ?? 0));
@@ -289,13 +289,15 @@ describe('log.dirs.min.free.bytes', () => {
     }
     expect(appends).toBeLessThan(30);
     expect(looks() - looksBefore).toBeLessThan(5);
-    expect(() => log.checkSpace()).toThrow(expect.objectContaining({ code: Errors.KAFKA_STORAGE_ERROR }));
+    expect(() => log.local.checkSpace()).toThrow(
+      expect.objectContaining({ code: Errors.KAFKA_STORAGE_ERROR }),
+    );
     expect(runtime.disk.spaceSync('/data').usableBytes).toBeGreaterThan(2 * MIB - 300);
     // Coordinators go on.
     expect(log.appendAsLeader(batchOf(), 0, { origin: 'coordinator' }).firstOffset).toBe(appends);
     runtime.turn();
     runtime.disk.capacityBytes = runtime.disk.usedBytes + 4 * MIB;
     await runtime.pass(1_000);
-    expect(() => log.checkSpace()).not.toThrow();
+    expect(() => log.local.checkSpace()).not.toThrow();
   });
 });

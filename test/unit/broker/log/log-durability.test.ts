@@ -57,11 +57,11 @@ describe('durability', () => {
     const { log, runtime } = await openLog();
     for (let i = 0; i < 4; i++) log.appendAsLeader(batchOf(), 0);
     runtime.turn();
-    expect(log.recoveryPoint).toBe(0);
+    expect(log.local.recoveryPoint).toBe(0);
     const flushed = log.flush();
     await runtime.settle();
     await flushed;
-    expect(log.recoveryPoint).toBe(4);
+    expect(log.local.recoveryPoint).toBe(4);
     log.appendAsLeader(batchOf(), 0);
     const second = log.flush();
     await Promise.resolve();
@@ -69,11 +69,11 @@ describe('durability', () => {
     log.appendAsLeader(batchOf(), 0);
     await runtime.settle();
     await second;
-    expect(log.recoveryPoint <= 3).toBe(true);
+    expect(log.local.recoveryPoint <= 3).toBe(true);
     runtime.die();
     runtime.disk.crash('lose');
     expect(Number((await openLog({}, runtime)).log.logEndOffset)).toBeGreaterThanOrEqual(
-      Number(log.recoveryPoint),
+      Number(log.local.recoveryPoint),
     );
   });
 

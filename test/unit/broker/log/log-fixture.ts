@@ -1,7 +1,10 @@
+import {
+  BrokerLogManager,
+  type BrokerLogManagerOptions,
+} from '../../../../src/broker/log-features/broker-log-manager.ts';
 import { silentLogger, type Logger } from '../../../../src/common/base/logger.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
 import { logConfigOf } from '../../../../src/common/config/topic/topic-config.ts';
-import { LogManager, type LogManagerOptions } from '../../../../src/broker/log/directories/log-manager.ts';
 import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
 import type { RecordBatchOptions } from '../../../../src/common/record/record-batch-builder.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
@@ -28,10 +31,14 @@ export const DIRECTORY = `${LOG_DIR}/orders-0`;
 export async function openManager(
   runtime: ManualRuntime,
   config: LogConfig = LOG_CONFIG,
-  options: Partial<LogManagerOptions> = {},
+  options: Partial<BrokerLogManagerOptions> = {},
   logger: Logger = silentLogger,
-): Promise<LogManager> {
-  const manager = new LogManager(runtime, logger, { logDirs: [LOG_DIR], defaultConfig: config, ...options });
+): Promise<BrokerLogManager> {
+  const manager = new BrokerLogManager(runtime, logger, {
+    logDirs: [LOG_DIR],
+    defaultConfig: config,
+    ...options,
+  });
   const started = manager.startup();
   started.catch(() => {});
   await runtime.settle();
@@ -41,7 +48,7 @@ export async function openManager(
 
 export interface OpenedLog {
   readonly runtime: ManualRuntime;
-  readonly manager: LogManager;
+  readonly manager: BrokerLogManager;
   readonly log: UnifiedLog;
 }
 
@@ -49,7 +56,7 @@ export interface OpenedLog {
 export async function openLog(
   config: Partial<LogConfig> = {},
   runtime = new ManualRuntime(),
-  options: Partial<LogManagerOptions> = {},
+  options: Partial<BrokerLogManagerOptions> = {},
   logger: Logger = silentLogger,
 ): Promise<OpenedLog> {
   const manager = await openManager(runtime, { ...LOG_CONFIG, ...config }, options, logger);

@@ -50,7 +50,7 @@ async function checkAll(model: Model, log: UnifiedLog): Promise<void> {
     ).toBe(true);
   }
   // S7: what a scan of everything that is left says of the producer.
-  const entry = log.activeProducers.get(7);
+  const entry = log.producerState.activeProducers.get(7);
   if (known !== undefined && known.baseOffset >= model.startOffset) {
     expect(entry?.lastBatch?.lastOffset).toBe(known.nextOffset - 1);
     expect(entry?.lastSequence).toBe(model.sequence - 1);
@@ -141,7 +141,7 @@ const truncate = (part: number) =>
     const removed = model.batches.filter(batch => batch.baseOffset >= cut.baseOffset);
     model.batches = model.batches.filter(batch => batch.baseOffset < cut.baseOffset);
     for (const batch of removed) model.sequence -= batch.nextOffset - batch.baseOffset;
-    if (opened.log.activeProducers.get(7) === undefined) model.sequence = 0;
+    if (opened.log.producerState.activeProducers.get(7) === undefined) model.sequence = 0;
   });
 
 const deleteRecords = (part: number) =>
@@ -158,7 +158,7 @@ const flush = command('flush', async (model, { opened }) => {
   const flushed = opened.log.flush();
   await opened.runtime.settle();
   await flushed;
-  expect(opened.log.recoveryPoint).toBe(model.endOffset);
+  expect(opened.log.local.recoveryPoint).toBe(model.endOffset);
 });
 
 const reopen = (clean: boolean) =>

@@ -1,18 +1,17 @@
 import { describe, expect, it } from 'vitest';
+import { LogState } from '../../../../src/broker/log/state/log-state.ts';
 import type { Offset } from '../../../../src/common/base/int64.ts';
 import { silentLogger } from '../../../../src/common/base/logger.ts';
-import { LogOffsets } from '../../../../src/broker/log/log-offsets.ts';
 import { ProducerStateManager } from '../../../../src/broker/log/producers/producer-state-manager.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { RecordBatch } from '../../../../src/common/record/record-batch.ts';
 import { MemoryDisk } from '../../../support/memory-disk.ts';
 import { batchOf, markerOf } from './log-fixture.ts';
 
-/** The offsets of a log whose end is moved by hand. */
+/** The offsets of a log that ends at 100. */
 class Harness {
-  readonly log = { logEndOffset: 100 as Offset, segments: { first: { baseOffset: 0 } } };
   readonly producerState: ProducerStateManager;
-  readonly offsets: LogOffsets;
+  readonly offsets: LogState;
 
   constructor(logStartOffset = 10) {
     const disk = new MemoryDisk();
@@ -27,7 +26,13 @@ class Harness {
       '/p',
       [],
     );
-    this.offsets = new LogOffsets(this.log, this.producerState, logStartOffset);
+    const loaded = {
+      producerState: this.producerState,
+      logStartOffset,
+      nextOffset: 100,
+      segments: { first: { baseOffset: 0 } },
+    };
+    this.offsets = new LogState({} as never, {} as never, loaded as never);
   }
 
   /** Producer 1 has records of a transaction at `offset`. */
@@ -54,11 +59,15 @@ describe('the offsets of a log', () => {
   it('keep the high watermark between the start and the end of the log', () => {
     const h = new Harness();
     expect(h.all).toEqual([10, 10, 10]);
-    expect([h.offsets.updateHighWatermark(50), h.offsets.updateHighWatermark(50)]).toEqual([true, false]);
+    let changes = 0;
+    h.offsets.listener = { onHighWatermarkUpdated: () => void changes++ };
+    h.offsets.updateHighWatermark(50);
+    h.offsets.updateHighWatermark(50);
+    expect(changes).toBe(1);
     expect(h.all).toEqual([10, 50, 50]);
-    expect(h.offsets.updateHighWatermark(101)).toBe(true);
+    h.offsets.updateHighWatermark(101);
     expect(h.offsets.highWatermark).toBe(100);
-    expect(h.offsets.updateHighWatermark(9)).toBe(true);
+    h.offsets.updateHighWatermark(9);
     expect(h.offsets.highWatermark).toBe(10);
   });
 
@@ -84,9 +93,9 @@ describe('the offsets of a log', () => {
       h.offsets.upperBound(isolation),
     );
     expect(bounds).toEqual([100, 60, 40]);
-    for (const offset of [10, 60, 100]) expect(() => h.offsets.checkInRange(offset)).not.toThrow();
+    for (const offset of [10, 60, 100]) expect(() => h.offsets.endOfRead(offset, 'logEnd')).not.toThrow();
     for (const offset of [-1, 9, 101]) {
-      expect(() => h.offsets.checkInRange(offset)).toThrow(
+      expect(() => h.offsets.endOfRead(offset, 'logEnd')).toThrow(
         expect.objectContaining({ code: Errors.OFFSET_OUT_OF_RANGE }),
       );
     }
@@ -107,14 +116,12 @@ describe('the offsets of a log', () => {
     expect(h.offsets.logStartOffset).toBe(10);
     h.offsets.lowerLogStartOffset(5);
     expect(h.all).toEqual([5, 60, 60]);
-    h.log.logEndOffset = 200;
-    h.offsets.restartAt(200);
-    expect(h.all).toEqual([200, 200, 200]);
-    h.log.logEndOffset = 20;
+    h.offsets.restartAt(100);
+    expect(h.all).toEqual([100, 100, 100]);
     h.offsets.restartAt(20);
     // Whoever cuts the log moves it, and tells of that.
-    expect(h.offsets.highWatermark).toBe(200);
-    expect(h.offsets.updateHighWatermark(20)).toBe(true);
+    expect(h.offsets.highWatermark).toBe(100);
+    h.offsets.updateHighWatermark(20);
     expect(h.all).toEqual([20, 20, 20]);
   });
 });

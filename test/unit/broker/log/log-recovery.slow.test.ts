@@ -181,7 +181,7 @@ describe('recovery', () => {
     );
     const opened = await openLog({ segmentBytes: 20_000 }, runtime);
     expect(opened.log.logEndOffset).toBe(200);
-    expect(opened.log.recoveryPoint).toBe(200);
+    expect(opened.log.local.recoveryPoint).toBe(200);
     for (let i = 100; i < 110; i++) opened.log.appendAsLeader(idempotent(i, { valueBytes: 500 }), 0);
     runtime.turn();
     runtime.die();
@@ -347,7 +347,7 @@ describe('recovery', () => {
       );
       expect(records.every(({ offset, text }) => text === `r${Number(offset) >> 1}`)).toBe(true);
       if (log.logEndOffset > 0)
-        expect(log.activeProducers.get(7)?.lastSequence).toBe(Number(log.logEndOffset) - 1);
+        expect(log.producerState.activeProducers.get(7)?.lastSequence).toBe(Number(log.logEndOffset) - 1);
     }
   });
 });

@@ -34,7 +34,7 @@ async function flush({ log, runtime }: OpenedLog): Promise<void> {
 
 function append(log: UnifiedLog, count: number): void {
   for (let i = 0; i < count; i++) log.appendAsLeader(batchOf({ timestamp: NOW_MS }), 0);
-  log.writeStaged();
+  log.local.writeStaged();
 }
 
 function abort(log: UnifiedLog): void {
@@ -52,7 +52,7 @@ function batchAt(offset: number): Buffer {
 
 const offsetsOf = async (log: UnifiedLog) => (await readAll(log)).map(({ offset }) => offset);
 const abortedOf = async (log: UnifiedLog) =>
-  (await log.collectAbortedTxns(0, log.logEndOffset)).map(txn => txn.producerId);
+  (await log.queries.collectAbortedTxns(0, log.logEndOffset)).map(txn => txn.producerId);
 const marksOf = ({ runtime }: OpenedLog) => runtime.disk.paths().filter(path => path.includes('.rolled'));
 
 describe('a log whose first segments were removed (R8)', () => {
@@ -70,9 +70,9 @@ describe('a log whose first segments were removed (R8)', () => {
     const { log, runtime } = await openLog();
     append(log, 2);
     log.truncateFullyAndStartAt(10);
-    expect(log.recoveryPoint).toBe(0);
+    expect(log.local.recoveryPoint).toBe(0);
     await runtime.settle();
-    expect(log.recoveryPoint).toBe(10);
+    expect(log.local.recoveryPoint).toBe(10);
   });
 
   it('keeps its recovery point if the new start cannot be synced', async () => {
@@ -81,7 +81,7 @@ describe('a log whose first segments were removed (R8)', () => {
     runtime.disk.fault = operation => (operation === 'syncDirectory' ? { code: 'EIO' } : undefined);
     log.truncateFullyAndStartAt(10);
     await runtime.settle();
-    expect([log.isOffline, log.recoveryPoint]).toEqual([true, 0]);
+    expect([log.isOffline, log.local.recoveryPoint]).toEqual([true, 0]);
   });
 
   it.each([false, true])('keeps its start when the checkpoint follows; slow directory: %s', async isSlow => {
@@ -225,7 +225,7 @@ describe('a compacted log has no hole (S4)', () => {
       opened.log.appendAsFollower(batchAt(offset));
       if (offset === 5) opened.log.roll();
     }
-    opened.log.writeStaged();
+    opened.log.local.writeStaged();
     expect(await offsetsOf((await afterCrash(opened, 'keep', COMPACTED)).log)).toEqual(offsets);
   });
 

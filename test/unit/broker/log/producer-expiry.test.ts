@@ -23,7 +23,7 @@ describe('producers that write no more', () => {
     log.appendAsLeader(markerOf(3, 0, true), 0, { origin: 'coordinator' });
     runtime.turn();
     log.updateHighWatermark(4);
-    const known = () => [...log.activeProducers.keys()];
+    const known = () => [...log.producerState.activeProducers.keys()];
     await runtime.pass(EXPIRATION_MS - 1);
     expect(known()).toEqual([1, 2, 3]);
     await runtime.pass(CHECK_MS);

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { FetchIsolation } from '../../../../src/broker/log/read/fetch-data-info.ts';
+import type { FetchIsolation } from '../../../../src/broker/log/state/read-limit.ts';
 import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
 import { Errors, type KafkaError } from '../../../../src/common/protocol/errors.ts';
 import { ControlRecordType, controlRecordTypeId } from '../../../../src/common/record/control-records.ts';
@@ -351,7 +351,7 @@ class Run {
     if (model.start > 0) return;
     // S7.
     for (const [producer, expected] of model.fold().producers) {
-      const entry = log.activeProducers.get(producer)!;
+      const entry = log.producerState.activeProducers.get(producer)!;
       expect(
         [entry.producerEpoch, entry.lastSequence, entry.coordinatorEpoch, entry.currentTxnFirstOffset],
         `producer ${producer}`,

@@ -32,7 +32,7 @@ describe('UnifiedLog', () => {
     ]);
     expect([log.stagedEndOffset, log.logEndOffset]).toEqual([5, 0]);
     const order: string[] = [];
-    log.listener = { onLogEndOffsetAdvanced: () => order.push(`end ${log.logEndOffset}`) };
+    log.local.listener = { onLogEndOffsetAdvanced: () => order.push(`end ${log.logEndOffset}`) };
     first.onWritten(() => order.push('first'));
     second.onWritten(() => order.push('second'));
     runtime.turn();
@@ -196,7 +196,9 @@ describe('UnifiedLog', () => {
     const tooLarge = batchOf({ count: 5, valueBytes: 60, producerId: 7, producerEpoch: 0, baseSequence: 0 });
     expect(codeOf(() => log.appendAsLeader(tooLarge, 0))).toBe(Errors.RECORD_LIST_TOO_LARGE);
     runtime.turn();
-    expect([log.logEndOffset, log.stagedEndOffset, log.activeProducers.size]).toEqual([1, 1, 0]);
+    expect([log.logEndOffset, log.stagedEndOffset, log.producerState.activeProducers.size]).toEqual([
+      1, 1, 0,
+    ]);
   });
 
   it('answers the offsets before a time as ListOffsets v0 wants them', async () => {
@@ -206,10 +208,10 @@ describe('UnifiedLog', () => {
       runtime.advance(1000);
     }
     log.updateHighWatermark(3);
-    expect(log.legacyFetchOffsetsBefore(-1, 10)).toEqual([3, 2, 1, 0]);
-    expect(log.legacyFetchOffsetsBefore(-1, 1)).toEqual([3]);
-    expect(log.legacyFetchOffsetsBefore(-2, 10)).toEqual([0]);
-    expect(log.legacyFetchOffsetsBefore(NOW_MS + 1000, 10)).toEqual([1, 0]);
+    expect(log.queries.legacyFetchOffsetsBefore(-1, 10)).toEqual([3, 2, 1, 0]);
+    expect(log.queries.legacyFetchOffsetsBefore(-1, 1)).toEqual([3]);
+    expect(log.queries.legacyFetchOffsetsBefore(-2, 10)).toEqual([0]);
+    expect(log.queries.legacyFetchOffsetsBefore(NOW_MS + 1000, 10)).toEqual([1, 0]);
   });
 
   it('truncates to a batch, with indexes, epochs and producers', async () => {
@@ -233,7 +235,7 @@ describe('UnifiedLog', () => {
     expect(log.truncateTo(11)).toBe(true);
     expect([log.logEndOffset, log.highWatermark, log.latestEpoch]).toEqual([11, 11, 1]);
     expect((await readAll(log)).at(-1)).toEqual({ offset: 9, text: 'r4' });
-    expect(log.activeProducers.get(9)?.lastSequence).toBe(9);
+    expect(log.producerState.activeProducers.get(9)?.lastSequence).toBe(9);
     log.appendAsLeader(
       batchOf({ count: 2, text: 'again', producerId: 9, producerEpoch: 0, baseSequence: 10 }),
       7,

@@ -114,9 +114,9 @@ describe('a topic with a delay', () => {
     await follower.start();
     await cluster.publish();
     await cluster.run(400);
-    expect([follower.log.highWatermark, follower.log.dueOffset]).toEqual([2, 0]);
+    expect([follower.log.highWatermark, follower.log.upperBound('highWatermark')]).toEqual([2, 0]);
     await cluster.run(50);
-    expect(follower.log.dueOffset).toBe(2);
+    expect(follower.log.upperBound('highWatermark')).toBe(2);
   });
 
   it('deletes only due records on request', async () => {
@@ -142,7 +142,7 @@ describe('a topic with a delay', () => {
   it('deletes nothing after a search that outlasts the request, which holds up no other partition', async () => {
     const { cluster, leader } = await started(undefined, 2);
     const { log } = leader;
-    const delay = log.delay!;
+    const delay = log.local.readLimit!;
     const refresh = delay.refresh.bind(delay);
     // A search in the tier can take this long.
     delay.refresh = () => sleep(cluster.clock.timers, 2_000).then(refresh);
@@ -153,7 +153,7 @@ describe('a topic with a delay', () => {
       { errorCode: Errors.REQUEST_TIMED_OUT, lowWatermark: 0 },
       { errorCode: Errors.NONE, lowWatermark: 0 },
     ]);
-    expect([log.logStartOffset, log.dueOffset]).toEqual([0, 1]);
+    expect([log.logStartOffset, log.upperBound('highWatermark')]).toEqual([0, 1]);
   });
 
   it('neither deletes nor reports an end while its due records are not known', async () => {
@@ -163,10 +163,10 @@ describe('a topic with a delay', () => {
     const { config } = log;
     log.updateConfig({ ...config, deliveryDelayMs: 0 });
     log.updateConfig(config);
-    expect([log.dueOffset, log.knownDueOffset]).toEqual([0, undefined]);
+    expect([log.upperBound('highWatermark'), log.knownVisibleEnd]).toEqual([0, undefined]);
     expect(() => leader.partition().deleteRecordsOnLeader(-1)).toThrow('the due records are not known');
     await cluster.run(50);
-    expect(log.knownDueOffset).toBe(1);
+    expect(log.knownVisibleEnd).toBe(1);
   });
 
   it('moves to another log directory with its waiting records', async () => {

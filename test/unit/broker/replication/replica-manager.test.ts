@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { BrokerLogManager } from '../../../../src/broker/log-features/broker-log-manager.ts';
 import { silentLogger } from '../../../../src/common/base/logger.ts';
 import { ZERO_UUID } from '../../../../src/common/base/uuid.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
-import { LogManager } from '../../../../src/broker/log/directories/log-manager.ts';
 import { MetadataImage } from '../../../../src/broker/metadata/image/metadata-image.ts';
 import type { PartitionRegistration } from '../../../../src/broker/metadata/image/partition-registration.ts';
 import { TopicDelta, TopicsDelta } from '../../../../src/broker/metadata/image/topics-delta.ts';
@@ -101,7 +101,7 @@ describe('the replica manager', () => {
     config = LOG_CONFIG;
     image = MetadataImage.EMPTY;
     let failed: (dir: string) => void = () => {};
-    const logManager = new LogManager(runtime, silentLogger, {
+    const logManager = new BrokerLogManager(runtime, silentLogger, {
       logDirs: ['/data'],
       defaultConfig: config,
       onLogDirFailure: dir => failed(dir),

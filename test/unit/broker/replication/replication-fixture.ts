@@ -1,4 +1,5 @@
 import { expect } from 'vitest';
+import { BrokerLogManager } from '../../../../src/broker/log-features/broker-log-manager.ts';
 import { ByteReader } from '../../../../src/common/base/bytes/byte-reader.ts';
 import { ByteWriter } from '../../../../src/common/base/bytes/byte-writer.ts';
 import type { Offset } from '../../../../src/common/base/int64.ts';
@@ -7,7 +8,6 @@ import { type Uuid, ZERO_UUID } from '../../../../src/common/base/uuid.ts';
 import type { KafkaConfig } from '../../../../src/common/config/kafka-config.ts';
 import type { LogConfig } from '../../../../src/common/config/topic/log-config.ts';
 import type { CleanerConfig } from '../../../../src/broker/log/cleaner/cleaner-config.ts';
-import { LogManager } from '../../../../src/broker/log/directories/log-manager.ts';
 import type { BrokerRegistration } from '../../../../src/broker/metadata/image/broker-registration.ts';
 import { ClusterImage } from '../../../../src/broker/metadata/image/cluster-image.ts';
 import { MetadataImage } from '../../../../src/broker/metadata/image/metadata-image.ts';
@@ -121,7 +121,7 @@ export class TestBroker {
   readonly assigned: Uuid[] = [];
   /** For each answer of {@link fetch}, the function that reports it as sent. */
   readonly unsent: (() => void)[] = [];
-  logManager!: LogManager;
+  logManager!: BrokerLogManager;
   replicaManager!: ReplicaManager;
   private readonly cluster: TestCluster;
   /** Ends what an earlier life of the broker has under way. */
@@ -144,7 +144,7 @@ export class TestBroker {
     if (cleanerConfig !== undefined)
       Object.assign(runtime, { executor: new ManualRuntime({ disk: this.disk }).executor });
     this.quotas = new QuotaManagers(cluster.clock.clock, silentLogger, cluster.config, NO_RATE_LIMITS);
-    this.logManager = new LogManager(runtime, silentLogger, {
+    this.logManager = new BrokerLogManager(runtime, silentLogger, {
       logDirs: cluster.logDirs,
       directoryIds: new Map(cluster.logDirs.map((dir, index) => [dir, directoryIdOf(index)])),
       defaultConfig: cluster.logConfig,

@@ -144,7 +144,7 @@ describe('values that are stored for a topic', () => {
     await restartWith(node, CLEANUP);
     await retentionHasRun(node);
     expect(logOf(node, 'orders').logStartOffset).toBe(0);
-    await until('the log is compacted', () => (logOf(node, 'orders').cleanerCheckpoint ?? 0) > 0);
+    await until('the log is compacted', () => (logOf(node, 'orders').local.cleanerCheckpoint ?? 0) > 0);
   });
 
   test('suspend retention and compaction while one cannot be read', async () => {
@@ -155,7 +155,7 @@ describe('values that are stored for a topic', () => {
     await storeConfigs(node, { topic: 'orders' }, { 'retention.ms': 'forever', 'segment.ms': '1d' });
     await restartWith(node, { ...CLEANUP, ...METRICS });
     await retentionHasRun(node);
-    await until('the cleaner has run', () => (logOf(node, 'compacted').cleanerCheckpoint ?? 0) > 0);
+    await until('the cleaner has run', () => (logOf(node, 'compacted').local.cleanerCheckpoint ?? 0) > 0);
     await sleep(50);
     expect(logOf(node, 'orders')).toMatchObject({ logStartOffset: 0, cleanerCheckpoint: undefined });
     expect(complaintsOf(node).join('\n')).toMatch(/neither expired nor compacted.*"topic":"orders".*forever/);

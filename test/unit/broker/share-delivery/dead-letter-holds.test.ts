@@ -26,8 +26,8 @@ async function replicaWithWaitingLetter() {
   await ann.acknowledge(ACCEPT, 1);
   await ann.acknowledge(REJECT, 2);
   const groups = [GROUP];
-  const holds = new DeadLetterHolds({ runtime, logger, persister, groups: () => groups });
-  manager.retentionHolds.firstHeld = (held, upTo) => holds.firstHeld(held, upTo);
+  const onCleared = () => void manager.cleanupLog(log);
+  manager.holds.push(new DeadLetterHolds({ runtime, logger, persister, groups: () => groups, onCleared }));
   async function startAfterRetention() {
     log.deleteOldSegments();
     await runtime.settle();

@@ -1,8 +1,8 @@
+import type { BrokerLogManagerOptions } from '../../../../../src/broker/log-features/broker-log-manager.ts';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
 import { silentLogger, type Logger } from '../../../../../src/common/base/logger.ts';
 import type { Offset, ProducerId } from '../../../../../src/common/base/int64.ts';
 import type { CleanerConfig } from '../../../../../src/broker/log/cleaner/cleaner-config.ts';
-import type { LogManagerOptions } from '../../../../../src/broker/log/directories/log-manager.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import type { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
@@ -36,7 +36,7 @@ export async function openCompacted(
   runtime = new ManualRuntime(),
   cleaner: Partial<CleanerConfig> = {},
   logger: Logger = silentLogger,
-  options: Partial<LogManagerOptions> = {},
+  options: Partial<BrokerLogManagerOptions> = {},
 ): Promise<OpenedLog> {
   const cleanerConfig = { ...CLEANER_CONFIG, ...cleaner };
   const opened = await openLog(

@@ -108,7 +108,9 @@ describe('a process that ends in the middle of a compaction', () => {
         expectPartOf(found, written);
         expect([step, lastOf(found)]).toEqual([step, lastOf(before)]);
         expect(again.log.logEndOffset).toBe(end);
-        expect(again.log.activeProducers.get(5)?.lastSequence).toBe(log.activeProducers.get(5)?.lastSequence);
+        expect(again.log.producerState.activeProducers.get(5)?.lastSequence).toBe(
+          log.producerState.activeProducers.get(5)?.lastSequence,
+        );
         expect(leftovers(runtime)).toEqual([]);
         // It may have gone on compacting meanwhile.
         const once = await reopen(runtime, mode());
@@ -117,7 +119,7 @@ describe('a process that ends in the middle of a compaction', () => {
         expect(lastOf(foundOnce)).toEqual(lastOf(before));
         for (let i = 0; i < 6; i++) await runtime.pass(1000);
         expect(lastOf(await readKeyed(once.log))).toEqual(lastOf(before));
-        expect(once.log.cleanerCheckpoint).toBe(once.log.segments.active.baseOffset);
+        expect(once.log.local.cleanerCheckpoint).toBe(once.log.segments.active.baseOffset);
         expect(leftovers(runtime)).toEqual([]);
         if (!isDead) {
           expect(step).toBeGreaterThan(50);
@@ -237,7 +239,10 @@ async function check(model: Model, { log }: OpenedLog): Promise<void> {
   expect(committed.filter(({ offset }) => !known.has(offset))).toEqual([]);
   for (const [producer, sequence] of model.sequences) {
     if (producer > 0)
-      expect([producer, log.activeProducers.get(producer)?.lastSequence]).toEqual([producer, sequence - 1]);
+      expect([producer, log.producerState.activeProducers.get(producer)?.lastSequence]).toEqual([
+        producer,
+        sequence - 1,
+      ]);
     expect([producer, log.producerState.hasOngoingTransaction(producer, 0)]).toEqual([
       producer,
       model.open.has(producer),

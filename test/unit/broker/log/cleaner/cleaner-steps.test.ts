@@ -53,6 +53,6 @@ test('a step of a cleaning stays small with many aborts and producers, and trans
     'c committed',
     'd active',
   ]);
-  expect(await log.collectAbortedTxns(0, log.logEndOffset)).toHaveLength(ABORTS + 2);
+  expect(await log.queries.collectAbortedTxns(0, log.logEndOffset)).toHaveLength(ABORTS + 2);
   expect(largestStep).toBeLessThan(200_000);
 });

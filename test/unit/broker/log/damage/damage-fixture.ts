@@ -1,5 +1,5 @@
+import type { BrokerLogManagerOptions } from '../../../../../src/broker/log-features/broker-log-manager.ts';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
-import type { LogManagerOptions } from '../../../../../src/broker/log/directories/log-manager.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
@@ -20,7 +20,7 @@ export async function filledLog(
   batches: number,
   valueBytes = 10,
   config: Partial<LogConfig> = {},
-  options: Partial<LogManagerOptions> = {},
+  options: Partial<BrokerLogManagerOptions> = {},
 ): Promise<FilledLog> {
   const logger = new MemoryLogger();
   const opened = await openLog(config, new ManualRuntime(), { ...REPLICATED, ...options }, logger);
@@ -59,7 +59,7 @@ export function rangesOf(log: UnifiedLog): string[] {
 /** Kills the process and starts again, without a tail cache. */
 export async function afterKill(
   { runtime, manager, log }: OpenedLog,
-  options: Partial<LogManagerOptions> = {},
+  options: Partial<BrokerLogManagerOptions> = {},
 ): Promise<OpenedLog & { logger: MemoryLogger }> {
   await finished(runtime, manager.checkpointHighWatermarks());
   runtime.die();

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { checkerOf } from '../../../../../src/broker/log/damage/log-checker.ts';
 import { COMPACT } from '../cleaner/cleaner-fixture.ts';
 import {
   batchOf,
@@ -178,7 +179,7 @@ describe('a recovery', () => {
     before.updateHighWatermark(4);
     runtime.disk.damage(FIRST_FILE, written, Buffer.alloc(512 - written));
     const { log } = await afterKill(filled);
-    await finished(runtime, log.damage.check(log.segments.active, 'scrub'));
+    await finished(runtime, checkerOf(log).check(log.segments.active, 'scrub'));
     expect([log.logEndOffset, log.damage.unsyncedFrom]).toEqual([4, written < first.length ? 0 : 1]);
   });
 
@@ -273,7 +274,7 @@ describe('a recovery', () => {
     const { log } = await afterKill(filled);
     expect([log.logEndOffset, rangesOf(log)]).toEqual([11, ['checksum 9..10']]);
     expect(log.lastStableOffset).toBe(8);
-    expect(await log.collectAbortedTxns(0, 11)).toHaveLength(0);
+    expect(await log.queries.collectAbortedTxns(0, 11)).toHaveLength(0);
   });
 
   /** Three transactions of two batches and a marker each, in one segment. The second one is aborted. */
@@ -301,7 +302,7 @@ describe('a recovery', () => {
     filled.spoil(4, 30, 30);
     const { log } = await afterKill(filled);
     expect([log.logEndOffset, rangesOf(log)]).toEqual([9, ['checksum 1..2', 'checksum 4..5']]);
-    expect(await log.collectAbortedTxns(0, 9)).toMatchObject(ABORTED);
+    expect(await log.queries.collectAbortedTxns(0, 9)).toMatchObject(ABORTED);
   });
 
   test('after a clean stop keeps damage that hides a marker, since the transactions are known', async () => {
@@ -312,7 +313,7 @@ describe('a recovery', () => {
     const { log, runtime } = await openLog({}, filled.runtime);
     await pass(runtime, 200);
     expect([log.logEndOffset, rangesOf(log)]).toEqual([9, ['checksum 2..3', 'framing 4..6']]);
-    expect(await log.collectAbortedTxns(0, 9)).toMatchObject(ABORTED);
+    expect(await log.queries.collectAbortedTxns(0, 9)).toMatchObject(ABORTED);
     log.updateHighWatermark(9);
     expect([log.lastStableOffset, (await readAll(log, 6)).length]).toEqual([9, 3]);
   });
@@ -345,7 +346,7 @@ describe.each(['a kill', 'a clean stop'])('after %s, a flipped leader epoch is d
     const { log, runtime } = await (stop === 'a kill'
       ? afterKill(filled)
       : openLog({}, filled.runtime, REPLICATED));
-    log.damage.onLeaderEpoch(5);
+    checkerOf(log).onLeaderEpoch(5);
     // Nothing shows the epoch of an unsynced batch. A repair records that of its copy.
     const startOffset = stop === 'a kill' && slot === 4 ? 10 : 8;
     const entries = [
@@ -362,7 +363,7 @@ describe.each(['a kill', 'a clean stop'])('after %s, a flipped leader epoch is d
 
 test('epochs above that of the metadata stay if several batches have them', async () => {
   const { log, runtime } = await filledLog(8);
-  log.damage.onLeaderEpoch(2);
+  checkerOf(log).onLeaderEpoch(2);
   await pass(runtime, 200);
   expect([log.latestEpoch, rangesOf(log)]).toEqual([4, []]);
 });

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { checkerOf } from '../../../../../src/broker/log/damage/log-checker.ts';
 import { CHECK_VALID_MS } from '../../../../../src/broker/log/segment/recent-checks.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
@@ -36,7 +37,7 @@ describe('a check', () => {
       const { log, runtime, size } = await filledLog(8);
       for (let at = 0; at < size; at++) {
         flip(runtime, slot * size + at, (at * 3) % 8);
-        const found = await finished(runtime, log.damage.check(log.segments.active, 'scrub'));
+        const found = await finished(runtime, checkerOf(log).check(log.segments.active, 'scrub'));
         expect(found, `byte ${at}`).toMatchObject([
           {
             position: slot * size,
@@ -54,7 +55,7 @@ describe('a check', () => {
     const { log, runtime, size, logger } = await filledLog(12);
     runtime.disk.damage(FIRST_FILE, 2 * size + 30, Buffer.alloc(2 * size));
     flip(runtime, 9 * size + 15, 3);
-    await finished(runtime, log.damage.check(log.segments.active, 'scrub'));
+    await finished(runtime, checkerOf(log).check(log.segments.active, 'scrub'));
     expect(rangesOf(log)).toEqual(['framing 4..10', 'epoch 18..20']);
     expect(logger.entries.filter(({ fields }) => fields.healing === 'damage')).toMatchObject([
       { level: 'error', fields: { topic: 'orders', partition: 0, firstOffset: '4', lastOffset: '9' } },
@@ -69,7 +70,7 @@ describe('a check', () => {
     log.appendAsLeader(batchOf(), 4);
     await runtime.settle();
     flip(runtime, 5 * size + 9);
-    await finished(runtime, log.damage.check(log.segments.active, 'scrub'));
+    await finished(runtime, checkerOf(log).check(log.segments.active, 'scrub'));
     expect(rangesOf(log)).toEqual(['framing 10..11']);
   });
 
@@ -77,13 +78,13 @@ describe('a check', () => {
     const { log, runtime } = await filledLog(0);
     for (const baseOffset of [5, 6, 40, 90])
       log.appendAsFollower(batchOf({ baseOffset, partitionLeaderEpoch: 2 }));
-    expect(await finished(runtime, log.damage.check(log.segments.active, 'scrub'))).toEqual([]);
+    expect(await finished(runtime, checkerOf(log).check(log.segments.active, 'scrub'))).toEqual([]);
   });
 
   test('takes a read that is wrong only once for no damage', async () => {
     const { log, runtime, size, logger } = await filledLog(8);
     flip(runtime, 3 * size - 5);
-    const checking = log.damage.check(log.segments.active, 'scrub');
+    const checking = checkerOf(log).check(log.segments.active, 'scrub');
     await runtime.settle();
     flip(runtime, 3 * size - 5);
     expect(await finished(runtime, checking)).toEqual([]);
@@ -93,7 +94,7 @@ describe('a check', () => {
   test('gives up when a truncation comes between its reads', async () => {
     const { log, runtime, size } = await filledLog(8);
     flip(runtime, 7 * size - 5);
-    const checking = log.damage.check(log.segments.active, 'scrub');
+    const checking = checkerOf(log).check(log.segments.active, 'scrub');
     await runtime.settle();
     log.truncateTo(6);
     expect(await finished(runtime, checking)).toBeUndefined();
@@ -102,7 +103,7 @@ describe('a check', () => {
 
   test('blames the recorded leader epochs if several batches contradict them', async () => {
     const { log, runtime } = await filledLog(8, 10, {}, COLD);
-    log.leaderEpochCache.assign(3, 8);
+    log.local.leaderEpochCache.assign(3, 8);
     await expect(offsetsFrom(log, 8)).rejects.toMatchObject({ code: Errors.KAFKA_STORAGE_ERROR });
     await pass(runtime, 200);
     expect(log.damage.all).toEqual([]);
@@ -189,10 +190,10 @@ describe('a reader', () => {
 
   test('that must go on is sent behind damage only after its patience', async () => {
     const { log, runtime, size } = await filledLog(8);
-    expect(await log.damage.outwait(10, 2_000)).toBeUndefined();
+    expect(await checkerOf(log).outwait(10, 2_000)).toBeUndefined();
     flip(runtime, 5 * size + 70);
-    await finished(runtime, log.damage.check(log.segments.active, 'scrub'));
-    const next = () => finished(runtime, log.damage.outwait(10, 1_500));
+    await finished(runtime, checkerOf(log).check(log.segments.active, 'scrub'));
+    const next = () => finished(runtime, checkerOf(log).outwait(10, 1_500));
     expect([await next(), await next(), await next()]).toEqual([10, 10, 12]);
   });
 
@@ -203,10 +204,10 @@ describe('a reader', () => {
     log.appendAsLeader(batchOf({ count: 2 }), 4);
     await runtime.settle();
     runtime.disk.damage(log.segments.active.log.path, 30, Buffer.from('spoilt'));
-    await finished(runtime, log.damage.check(log.segments.active, 'scrub'));
+    await finished(runtime, checkerOf(log).check(log.segments.active, 'scrub'));
     flip(runtime, 5 * size + 70);
     log.damage.suspect(first, 5 * size, 'read');
-    const next = () => finished(runtime, log.damage.outwait(10, 0));
+    const next = () => finished(runtime, checkerOf(log).outwait(10, 0));
     expect([await next(), await next(), await next()]).toEqual([10, 10, 12]);
   });
 });
@@ -216,7 +217,7 @@ describe('an entry', () => {
     const filled = await filledLog(8);
     const { log, runtime, size, manager } = filled;
     flip(runtime, 5 * size + 11, 2);
-    await finished(runtime, log.damage.check(log.segments.active, 'scrub'));
+    await finished(runtime, checkerOf(log).check(log.segments.active, 'scrub'));
     const changes: string[] = [];
     manager.damage.listen((_, __, change) => changes.push(change));
     return { ...filled, changes };

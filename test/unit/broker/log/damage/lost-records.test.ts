@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { offsetPrefix } from '../../../../../src/broker/log/log-file-names.ts';
+import { tierOf } from '../../../../../src/broker/log/tier/log-tier.ts';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { NOW_MS } from '../../../../support/manual-runtime.ts';
@@ -80,11 +81,13 @@ describe.each(['running', 'open', 'stop', 'kill'] as const)(
         [{ firstOffset: '0', lastOffset: '19' }],
       ]);
       const { log } = await own.restart('kill');
-      expect([log.logStartOffset, log.manifest.keptStart, (await readAll(log)).length]).toEqual([20, 0, 20]);
+      expect([log.logStartOffset, log.local.manifest.keptStart, (await readAll(log)).length]).toEqual([
+        20, 0, 20,
+      ]);
       log.maybeIncrementLogStartOffset(5, 'DeleteRecords');
-      expect(log.manifest.keptStart).toBe(5);
+      expect(log.local.manifest.keptStart).toBe(5);
       log.maybeIncrementLogStartOffset(20, 'DeleteRecords');
-      expect(log.manifest.keptStart).toBeUndefined();
+      expect(log.local.manifest.keptStart).toBeUndefined();
     });
   },
 );
@@ -273,6 +276,7 @@ describe('damage that nobody has found yet makes no segment older', () => {
     ['a length in the middle', 4, own => spoilLength(own, 1)],
     ['the timestamp of the last batch', 4, own => lowerTimestamp(own, 4)],
     ['a cut between two batches', 4, own => cut(own, 0, 3)],
+    ['a cut between two batches without a manifest', 4, own => [cut(own, 0, 3), remove(own, /manifest/)]],
     ['a cut in a batch', 4, own => cut(own, 0, 3.2)],
   ])('%s, also without a time index', async (_, newSlot, change) => {
     for (const hasIndex of [true, false]) {
@@ -335,8 +339,8 @@ test('a truncation into lost records that nobody has missed yet leaves no gap', 
 
 test('a segment that has lost its end is not uploaded', async () => {
   const before = await filled();
-  const own = await before.restart('stop', () => cut(before, 10, 3));
-  await expect(own.log.openCopy(10)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
+  const own = await before.restart('stop', () => cut(before, 10, 3), before.log.config, { hasTier: true });
+  await expect(tierOf(own.log).openCopy(10)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
 });
 
 test('a look-up by time does not skip lost records', async () => {

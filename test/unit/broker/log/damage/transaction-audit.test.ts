@@ -109,7 +109,7 @@ test('the cleaner does not let aborted records replace committed ones because an
   });
   own.opened.manager.startCleanup();
   await own.pass(60_000);
-  expect(own.log.cleanerCheckpoint).toBe(30);
+  expect(own.log.local.cleanerCheckpoint).toBe(30);
   expect(lastOf(await readCommitted(own.log))).toEqual(answers);
 });
 
@@ -123,7 +123,7 @@ test('while repairs are switched off, a wrong index is logged once and its log i
   const own = await before.restart('stop', remove, COMPACT, { mayRepair: () => mayRepair });
   own.opened.manager.startCleanup();
   await own.pass(200_000);
-  expect([own.log.cleanerCheckpoint ?? 0, own.filesLike(/txnindex$/), own.acts('repair')]).toEqual([
+  expect([own.log.local.cleanerCheckpoint ?? 0, own.filesLike(/txnindex$/), own.acts('repair')]).toEqual([
     0,
     [],
     [],
@@ -131,7 +131,7 @@ test('while repairs are switched off, a wrong index is logged once and its log i
   expect(own.acts('damage')).toHaveLength(1);
   mayRepair = true;
   await own.pass(200_000);
-  expect(own.log.cleanerCheckpoint).toBe(30);
+  expect(own.log.local.cleanerCheckpoint).toBe(30);
   expect(lastOf(await readCommitted(own.log))).toEqual(answers);
 });
 
@@ -146,5 +146,5 @@ test('an entry does not grow over committed records whose marker is lost', async
   const lose = () => before.runtime.disk.removeFileSync(before.filesLike(/001\.log/)[0]!);
   const own = await before.restart('stop', lose, COMPACT, SCRUBBED);
   await own.scrubInBackground();
-  expect(await own.log.collectAbortedTxns(0, 4)).toMatchObject([{ firstOffset: 2, lastOffset: 3 }]);
+  expect(await own.log.queries.collectAbortedTxns(0, 4)).toMatchObject([{ firstOffset: 2, lastOffset: 3 }]);
 });

@@ -39,7 +39,7 @@ function append(opened: OpenedLog, options: BatchOptions = {}, epoch = 0): void 
 async function at({ log, runtime }: OpenedLog, nowMs: number) {
   while (runtime.nowMs < nowMs)
     await runtime.pass(Math.min(nowMs - runtime.nowMs, Math.max(25, (nowMs - runtime.nowMs) / 2)));
-  return log.dueOffset;
+  return log.upperBound('highWatermark');
 }
 
 function setDelay({ log }: OpenedLog, delayMs: number): void {
@@ -127,8 +127,8 @@ describe('a log with a delay', () => {
     append(before);
     const opened = await restarted(before, 7_000);
     commit(opened);
-    await opened.log.delay!.refresh();
-    expect(opened.log.dueOffset).toBe(1);
+    await opened.log.local.readLimit!.refresh();
+    expect(opened.log.upperBound('highWatermark')).toBe(1);
     expect(await at(opened, 3_000)).toBe(1);
     expect(await at(opened, 3_000 + LATE_MS)).toBe(2);
   });
@@ -176,7 +176,7 @@ describe('a log with a delay', () => {
     });
     expect(await log.fetchOffsetByTimestamp(NOW_MS + 150)).toMatchObject({ offset: 2 });
     expect(await log.fetchOffsetByTimestamp(NOW_MS + 250)).toBeUndefined();
-    expect(log.legacyFetchOffsetsBefore(LATEST, 5)).toEqual([3, 0]);
+    expect(log.queries.legacyFetchOffsetsBefore(LATEST, 5)).toEqual([3, 0]);
     expect(await log.fetchOffsetByTimestamp(LATEST, 'logEnd')).toMatchObject({ offset: 6, leaderEpoch: 5 });
   });
 
@@ -213,8 +213,8 @@ describe('a change of the delay', () => {
     for (let count = 0; count < 60; count++) append(opened, { timestamp: NOW_MS + HOUR_MS - count });
     setDelay(opened, 1_000);
     append(opened);
-    await opened.log.delay!.refresh();
-    expect(opened.log.dueOffset).toBe(60);
+    await opened.log.local.readLimit!.refresh();
+    expect(opened.log.upperBound('highWatermark')).toBe(60);
     expect(await at(opened, 1_000)).toBe(60);
     expect(await at(opened, 1_000 + LATE_MS)).toBe(61);
   });
@@ -231,9 +231,9 @@ describe('a change of the delay', () => {
     setDelay(opened, 4_300);
     expect(await at(opened, 5_000 + LATE_MS)).toBe(2);
     let wakes = 0;
-    opened.log.listener = { onRecordsDue: () => void wakes++ };
+    opened.log.local.listener = { onReadable: () => void wakes++ };
     setDelay(opened, 0);
-    expect([opened.log.dueOffset, wakes]).toEqual([3, 1]);
+    expect([opened.log.upperBound('highWatermark'), wakes]).toEqual([3, 1]);
   });
 });
 
@@ -266,7 +266,7 @@ describe('waiting records', () => {
       log.roll();
     }
     await at(opened, 14_000);
-    expect([log.cleanerCheckpoint, await values()]).toEqual([1, ['old', 'new']]);
+    expect([log.local.cleanerCheckpoint, await values()]).toEqual([1, ['old', 'new']]);
     await at(opened, 20_000);
     expect(await values()).toEqual(['new']);
     setDelay(opened, HOUR_MS);
@@ -355,8 +355,10 @@ describe('a tiered log with a delay', () => {
     tier.beforeRequest = () => Promise.reject(new KafkaError(Errors.KAFKA_STORAGE_ERROR));
     const next = await restarted(opened, 0, options);
     commit(next);
-    await expect(next.log.delay!.refresh()).rejects.toMatchObject({ code: Errors.OFFSET_NOT_AVAILABLE });
-    expect(next.log.knownDueOffset).toBeUndefined();
+    await expect(next.log.local.readLimit!.refresh()).rejects.toMatchObject({
+      code: Errors.OFFSET_NOT_AVAILABLE,
+    });
+    expect(next.log.knownVisibleEnd).toBeUndefined();
     tier.beforeRequest = () => {};
     expect(await at(next, 3_850)).toBe(0);
     expect(await readFrom(next.log, 0)).toEqual([]);

@@ -24,7 +24,7 @@ async function filled(runtime = new ManualRuntime()) {
 async function copy(log: UnifiedLog, future: UnifiedLog): Promise<void> {
   while (future.logEndOffset < log.logEndOffset) {
     future.appendAsFollower(await bytesOf(log.read(future.logEndOffset, 1_000, 'logEnd', true)));
-    future.writeStaged();
+    future.local.writeStaged();
   }
 }
 
@@ -76,7 +76,7 @@ describe('a log that moves to another log directory', () => {
     const { runtime, manager, log } = await filled();
     const future = manager.futures.create(log, '/other');
     await copy(log, future);
-    const { recoveryPoint } = promote(manager, log, future);
+    const { recoveryPoint } = promote(manager, log, future).local;
     expect(recoveryPoint).toBe(5);
     runtime.die();
     runtime.disk.crash('lose');
@@ -102,18 +102,18 @@ describe('a log that moves to another log directory', () => {
     await runtime.pass(2_000);
     const compacted = await readKeyed(log);
     expect(compacted.length).toBeLessThan(40);
-    const checkpoint = log.cleanerCheckpoint!;
+    const checkpoint = log.local.cleanerCheckpoint!;
     fill(log);
     const future = manager.futures.create(log, '/other');
     await runtime.pass(10_000);
-    expect(log.cleanerCheckpoint).toBe(checkpoint);
+    expect(log.local.cleanerCheckpoint).toBe(checkpoint);
     const before = await readKeyed(log);
     await copy(log, future);
     const moved = promote(manager, log, future);
-    expect(moved.cleanerCheckpoint).toBe(checkpoint);
+    expect(moved.local.cleanerCheckpoint).toBe(checkpoint);
     expect(await readKeyed(moved)).toEqual(before);
     await runtime.pass(2_000);
-    expect(moved.cleanerCheckpoint).not.toBe(checkpoint);
+    expect(moved.local.cleanerCheckpoint).not.toBe(checkpoint);
     expect((await readKeyed(moved)).length).toBeLessThan(before.length);
     await manager.shutdown();
   });

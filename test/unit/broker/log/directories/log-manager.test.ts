@@ -59,7 +59,7 @@ describe('LogManager', () => {
       reopened.highWatermark,
       reopened.logEndOffset,
     ]).toEqual([ID, 2, 4, 5]);
-    expect(reopened.activeProducers.get(1)?.lastSequence).toBe(4);
+    expect(reopened.producerState.activeProducers.get(1)?.lastSequence).toBe(4);
     expect(again.getLog({ topic: 'empty', partition: 3 })?.topicId).toBe(OTHER_ID);
     expect(runtime.disk.paths()).not.toContain('/data/.kafka_cleanshutdown');
   });
@@ -110,7 +110,7 @@ describe('LogManager', () => {
     runtime.disk.counts.clear();
     for (let partition = 0; partition < 300; partition++) {
       const log = manager.getOrCreateLog({ topic: 'many', partition }, ID);
-      log.assignEpochStartOffset(0, 0);
+      log.local.assignEpochStartOffset(0, 0);
     }
     const sum = () => [...runtime.disk.counts.values()].reduce((total, count) => total + count, 0);
     expect(sum() / 300).toBeLessThan(4);
@@ -368,10 +368,10 @@ describe('LogManager', () => {
     runtime.advance(300_000);
     await runtime.settle();
     expect([log.logStartOffset, log.logEndOffset]).toEqual([4, 4]);
-    expect(log.activeProducers.size).toBe(1);
+    expect(log.producerState.activeProducers.size).toBe(1);
     runtime.nowMs += 86_400_000;
     runtime.advance(600_000);
-    expect(log.activeProducers.size).toBe(0);
+    expect(log.producerState.activeProducers.size).toBe(0);
     expect((await manager.describeLogDirs())[0]).toMatchObject({
       errorCode: 0,
       totalBytes: 1_000_000_000,

@@ -18,13 +18,21 @@ describe('the topic id of a new log', () => {
     const { log, disk, reopen } = await logWithRecord(durability);
     if (durability === 'page-cache') await log.flush();
     disk.crash('lose');
-    expect(await reopen()).toMatchObject({ topicId: TOPIC_ID, logEndOffset: 1, hasLostTopicId: false });
+    expect((await reopen())!.local).toMatchObject({
+      topicId: TOPIC_ID,
+      logEndOffset: 1,
+      hasLostTopicId: false,
+    });
   });
 
   it('counts as lost if a power failure has spared only the records', async () => {
     const { disk, reopen } = await logWithRecord('page-cache');
     disk.setContent(`${DIRECTORY}/partition.metadata`, Buffer.alloc(0));
     disk.crash('keep');
-    expect(await reopen()).toMatchObject({ topicId: undefined, logEndOffset: 1, hasLostTopicId: true });
+    expect((await reopen())!.local).toMatchObject({
+      topicId: undefined,
+      logEndOffset: 1,
+      hasLostTopicId: true,
+    });
   });
 });

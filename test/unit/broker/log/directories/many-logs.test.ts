@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { DELETION_SEGMENTS_MAX } from '../../../../../src/broker/log/log-cutter.ts';
+import { DELETION_SEGMENTS_MAX } from '../../../../../src/broker/log/retention-run.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { steppingBudget } from '../../../../support/stepping-budget.ts';
 import { batchOf, LOG_CONFIG, LOG_DIR, openManager, TP } from '../log-fixture.ts';

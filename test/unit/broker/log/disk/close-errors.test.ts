@@ -2,8 +2,8 @@ import { mkdtempSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import type { BrokerLogManagerOptions } from '../../../../../src/broker/log-features/broker-log-manager.ts';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
-import type { LogManagerOptions } from '../../../../../src/broker/log/directories/log-manager.ts';
 import { DirectoryLanes } from '../../../../../src/broker/log/disk/directory-lanes.ts';
 import { LogFile } from '../../../../../src/broker/log/segment/log-file.ts';
 import { NodeDisk } from '../../../../../src/common/runtime/node/disk/node-disk.ts';
@@ -25,7 +25,7 @@ function failNextClose(directory: string, code = 'EIO'): void {
   });
 }
 
-async function twoDirectories(options: Partial<LogManagerOptions>) {
+async function twoDirectories(options: Partial<BrokerLogManagerOptions>) {
   const runtime = new ManualRuntime();
   const manager = await openManager(runtime, LOG_CONFIG, { logDirs: ['/a', '/b'], ...options });
   const [bad, good] = ['/a', '/b'].map((logDir, partition) =>

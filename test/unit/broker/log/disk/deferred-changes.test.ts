@@ -116,7 +116,7 @@ describe('the event loop does not touch a slow log directory', () => {
       await commit(create(OTHER, '/fast'), numbered(12));
       expect((await readAll(log)).length).toBe(12);
       expect((await log.fetchOffsetByTimestamp(NOW_MS))?.offset).toBe(0);
-      expect(log.legacyFetchOffsetsBefore(-2, 1)).toEqual([0]);
+      expect(log.queries.legacyFetchOffsetsBefore(-2, 1)).toEqual([0]);
       await pass(1_000);
       // The last answer of the disk, less the 48 bytes that were written since.
       expect((await manager.describeLogDirs())[1]).toMatchObject({ usableBytes: 500_000_000 - 48 });
@@ -185,11 +185,11 @@ describe('the event loop does not touch a slow log directory', () => {
     const log = create();
     await slowDown();
     log.appendAsLeader(batchOf(), 0);
-    log.finishAppends();
+    log.local.finishAppends();
     expect([log.logEndOffset, onLoop]).toEqual([0, []]);
     await runtime.settle();
     log.appendAsLeader(batchOf(), 0);
-    log.finishAppends(true);
+    log.local.finishAppends(true);
     expect(log.logEndOffset).toBe(2);
   });
 
@@ -238,7 +238,7 @@ describe('changes that a slow disk has not carried out yet', () => {
     log.roll();
     log.truncateTo(1);
     await thaw();
-    expect(log.activeProducers.get(1)?.lastBatch?.lastOffset).toBe(0);
+    expect(log.producerState.activeProducers.get(1)?.lastBatch?.lastOffset).toBe(0);
     await commit(log, [ofProducer(1)]);
     expect((await readAll(log)).length).toBe(2);
     expect(manager.hasOfflineLogDirs).toBe(false);
@@ -289,7 +289,7 @@ describe('changes that a slow disk has not carried out yet', () => {
     await commit(log, numbered(3));
     disk.capacityBytes = disk.usedBytes;
     await commit(log, numbered(1));
-    expect([log.logEndOffset, log.hasNoRoom]).toEqual([3, true]);
+    expect([log.logEndOffset, log.local.hasNoRoom]).toEqual([3, true]);
     disk.capacityBytes = Number.POSITIVE_INFINITY;
     await pass(2_000);
     await commit(log, numbered(4));

@@ -55,8 +55,8 @@ describe('expired producers', () => {
 
   it('do not fill the budget of a follower that catches up', async () => {
     const { log } = await copied(runtimeFor(1000), COUNT);
-    expect(log.activeProducers.size).toBeLessThan(500);
-    expect([0, 1, COUNT - 100].filter(id => !log.activeProducers.has(id))).toEqual([]);
+    expect(log.producerState.activeProducers.size).toBeLessThan(500);
+    expect([0, 1, COUNT - 100].filter(id => !log.producerState.activeProducers.has(id))).toEqual([]);
   });
 
   it.each([
@@ -64,7 +64,7 @@ describe('expired producers', () => {
     ['has ample memory', 100_000, COUNT],
   ])('stay until the periodic check on a follower that %s', async (_name, entries, leaderHighWatermark) => {
     const { log } = await copied(runtimeFor(entries), leaderHighWatermark);
-    expect(log.activeProducers.size).toBe(COUNT);
+    expect(log.producerState.activeProducers.size).toBe(COUNT);
   });
 });
 
@@ -112,7 +112,9 @@ describe('the budget of producer state', () => {
     await closeManager(opened);
     expect(counted()).toBe(0);
     const { log } = await openLog({}, runtime);
-    expect([...log.activeProducers.values()]).toEqual([...opened.log.activeProducers.values()]);
+    expect([...log.producerState.activeProducers.values()]).toEqual([
+      ...opened.log.producerState.activeProducers.values(),
+    ]);
     log.appendAsLeader(batchFrom(0, { baseSequence: 1 }), 0);
     expect(counted()).toBeGreaterThan(COUNT);
     for (const offset of [COUNT, 10]) {
@@ -135,7 +137,7 @@ describe('the snapshot of many producers', () => {
   it('is written after the roll, with the state at the roll', async () => {
     const { log, runtime } = await rolled();
     log.appendAsLeader(batchFrom(4999, { baseSequence: 1 }), 0);
-    while (log.recoveryPoint === 0) await runtime.settle();
+    while (log.local.recoveryPoint === 0) await runtime.settle();
     const entries = ProducerSnapshotFile.parse(runtime.disk.contentOf(log.producerState.snapshotPath(5000)));
     expect([entries.length, entries.at(-1)!.lastSequence]).toEqual([5000, 0]);
   });
@@ -143,7 +145,7 @@ describe('the snapshot of many producers', () => {
   it('is dropped if the log is truncated meanwhile', async () => {
     const { log, runtime } = await rolled();
     log.truncateTo(4999);
-    while (log.recoveryPoint === 0) await runtime.settle();
+    while (log.local.recoveryPoint === 0) await runtime.settle();
     expect(log.producerState.snapshotOffsets).toEqual([]);
   });
 });

@@ -37,7 +37,10 @@ async function filled() {
 
 function expectOpenTransaction(log: UnifiedLog): void {
   expect([log.logEndOffset, log.lastStableOffset]).toEqual([BULK + 2, BULK]);
-  expect(log.activeProducers.get(1)!.batches.map(each => each.lastOffset)).toEqual([BULK, BULK + 1]);
+  expect(log.producerState.activeProducers.get(1)!.batches.map(each => each.lastOffset)).toEqual([
+    BULK,
+    BULK + 1,
+  ]);
 }
 
 describe('uncommitted batches are undone without a replay', () => {
@@ -65,14 +68,16 @@ describe('uncommitted batches are undone without a replay', () => {
   it('but not those that were written before a duplicate', async () => {
     const { log, runtime } = await openLog({ durability: 'fsync' });
     for (const sequence of [0, 1, 0]) send(log, sequence);
-    log.writeStaged();
+    log.local.writeStaged();
     runtime.disk.capacityBytes = runtime.disk.usedBytes;
     send(log, 2);
-    log.writeStaged();
+    log.local.writeStaged();
     await runtime.settle();
-    expect([log.logEndOffset, log.stagedEndOffset, log.activeProducers.get(1)!.lastSequence]).toEqual([
-      2, 2, 1,
-    ]);
+    expect([
+      log.logEndOffset,
+      log.stagedEndOffset,
+      log.producerState.activeProducers.get(1)!.lastSequence,
+    ]).toEqual([2, 2, 1]);
   });
 });
 

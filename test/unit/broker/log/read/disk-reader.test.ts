@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { LogManagerOptions } from '../../../../../src/broker/log/directories/log-manager.ts';
+import type { BrokerLogManagerOptions } from '../../../../../src/broker/log-features/broker-log-manager.ts';
 import { MANIFEST } from '../../../../../src/broker/log/log-file-names.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
@@ -11,7 +11,7 @@ const NO_CACHE = { tailCacheBytes: 0 };
 /** A log of single records, three in each segment but the last, whose first segment is `change`d before it is opened. */
 async function damagedLog(
   change: (content: Buffer, batchBytes: number) => Buffer,
-  manager: Partial<LogManagerOptions> = {},
+  manager: Partial<BrokerLogManagerOptions> = {},
 ) {
   const batchBytes = batchOf({ text: 'r0' }).length;
   const options = { segmentBytes: 3 * batchBytes };

@@ -188,7 +188,7 @@ test('transactions across lost segments keep their outcomes', async () => {
         before.runtime.disk.removeFileSync(path);
   });
   await own.repairFrom(other.source);
-  const aborts = (each: Replica) => each.until(each.log.collectAbortedTxns(0, 100));
+  const aborts = (each: Replica) => each.until(each.log.queries.collectAbortedTxns(0, 100));
   expect(await aborts(await own.restart('kill'))).toEqual(await aborts(other));
   expect(await aborts(other)).toHaveLength(5);
 });

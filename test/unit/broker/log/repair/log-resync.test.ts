@@ -153,7 +153,7 @@ describe('the copy reaches beyond the corrupt batch, and the answers stay,', () 
     const { own, answers } = await repaired(history, offset, cleanings);
     expect([own.reasons, lastOf(await readCommitted(own.log))]).toEqual(['', answers]);
     expect(own.log.lastStableOffset).toBe(own.log.logEndOffset);
-    if (cleanings[1] > 1) expect(own.log.removals.endOffset).toBeGreaterThan(offset);
+    if (cleanings[1] > 1) expect(own.log.local.removals.endOffset).toBeGreaterThan(offset);
   });
 });
 
@@ -239,7 +239,7 @@ test('a flipped bit stays without a source', async () => {
 test('a leader is repaired from an older backup, and keeps its later records and its epoch', async () => {
   const [own, backup] = await Promise.all([replicaOf(THINNED, 2), replicaOf(THINNED, 0)]);
   own.append([put(['a', '2'])], 1);
-  own.log.assignEpochStartOffset(2, own.log.logEndOffset);
+  own.log.local.assignEpochStartOffset(2, own.log.logEndOffset);
   const stateOf = async ({ log }: Replica) => [lastOf(await readCommitted(log)), [...log.epochEntries]];
   const before = await stateOf(own);
   own.flip(2, 62);

@@ -1,4 +1,5 @@
-import type { LogManagerOptions } from '../../../../../src/broker/log/directories/log-manager.ts';
+import type { BrokerLogManagerOptions } from '../../../../../src/broker/log-features/broker-log-manager.ts';
+import { checkerOf } from '../../../../../src/broker/log/damage/log-checker.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { removalsOf } from '../../../../../src/broker/log/removal-history.ts';
 import {
@@ -60,7 +61,7 @@ export class Replica {
   static async open(
     config: Partial<LogConfig> = {},
     runtime = new ManualRuntime(),
-    more: Partial<LogManagerOptions> = {},
+    more: Partial<BrokerLogManagerOptions> = {},
   ): Promise<Replica> {
     const logger = new JournalLogger();
     const options = {
@@ -91,7 +92,7 @@ export class Replica {
     stop: 'stop' | 'kill',
     change: () => void = () => {},
     config: Partial<LogConfig> = this.log.config,
-    options: Partial<LogManagerOptions> = {},
+    options: Partial<BrokerLogManagerOptions> = {},
   ): Promise<Replica> {
     const { disk } = this.runtime;
     if (stop === 'stop') await closeManager(this.opened);
@@ -115,7 +116,7 @@ export class Replica {
   /** Appends and commits the batches. */
   append(batches: readonly Buffer[], epoch = 0): void {
     const { log } = this;
-    log.assignEpochStartOffset(epoch, log.stagedEndOffset);
+    log.local.assignEpochStartOffset(epoch, log.stagedEndOffset);
     for (const batch of batches) {
       const copy = Buffer.from(batch);
       copy.writeBigInt64BE(BigInt(log.stagedEndOffset), 0);
@@ -153,7 +154,7 @@ export class Replica {
   /** Checks all segments, as the scrubber does. */
   async scrub(): Promise<void> {
     for (const segment of [...this.log.segments.all])
-      await this.until(this.log.damage.check(segment, 'scrub'));
+      await this.until(checkerOf(this.log).check(segment, 'scrub'));
   }
 
   async until<Result>(work: Promise<Result>): Promise<Result> {
@@ -192,7 +193,7 @@ export class Replica {
   get source(): CopySource {
     const read = async (offset: Offset) => {
       const { log } = this;
-      const known = { highWatermark: log.highWatermark, removals: removalsOf(log) };
+      const known = { highWatermark: log.highWatermark, removals: removalsOf(log.local) };
       try {
         return { ...known, records: Buffer.from(await bytesOf(log.read(offset, 500, 'logEnd', true))) };
       } catch (error) {

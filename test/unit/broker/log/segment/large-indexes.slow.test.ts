@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { checkerOf } from '../../../../../src/broker/log/damage/log-checker.ts';
 import { TransactionAudit } from '../../../../../src/broker/log/damage/transaction-audit.ts';
 import { READ_ALLOWANCE_BYTES } from '../../../../../src/broker/log/disk/read-allowance.ts';
-import type { LogEnvironment } from '../../../../../src/broker/log/log-environment.ts';
 import { MANIFEST } from '../../../../../src/broker/log/log-file-names.ts';
 import { runInTurns } from '../../../../../src/broker/log/segment/read-steps.ts';
 import { batchesOf, RECORD_BATCH_OVERHEAD } from '../../../../../src/common/record/record-batch.ts';
@@ -250,7 +250,7 @@ describe('a segment with long indexes', () => {
       garble(disk, '.txnindex');
       disk.damage(`${STEM}.log`, 10_000, Buffer.alloc(2_000));
     });
-    await expect(opened.log.collectAbortedTxns(END / 2, END)).rejects.toThrow('checked for damage');
+    await expect(opened.log.queries.collectAbortedTxns(END / 2, END)).rejects.toThrow('checked for damage');
     for (let step = 0; step < 20; step++) await opened.runtime.pass(100);
     await expectRightAt(opened, END / 2);
   });
@@ -271,11 +271,8 @@ describe('a segment with long indexes', () => {
       const at = 3_000 * 34 + byte;
       const opened = await reopen(disk => disk.damage(path, at, Buffer.of(stored.contentOf(path)[at]! ^ 1)));
       const { log, runtime } = opened;
-      const audit = new TransactionAudit(
-        (log as unknown as { environment: LogEnvironment }).environment,
-        log,
-      );
-      await finished(opened, log.damage.check(log.segments.active, 'scrub', undefined, audit));
+      const audit = new TransactionAudit(log.local);
+      await finished(opened, checkerOf(log).check(log.segments.active, 'scrub', undefined, audit));
       expect(runtime.disk.contentOf(path).equals(stored.contentOf(path))).toBe(true);
     },
   );
@@ -314,7 +311,7 @@ describe('a transaction index that looks sound', () => {
     await closeManager(opened);
     const again = await reopen(undefined, opened.runtime.disk);
     const { transactions } = again.log.segments.active.indexes;
-    expect(await again.log.collectAbortedTxns(0, END)).toHaveLength(4_000);
+    expect(await again.log.queries.collectAbortedTxns(0, END)).toHaveLength(4_000);
     expect([transactions.version, transactions.facts?.checksums.length]).toEqual([0, 16]);
   });
 });

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { tierOf } from '../../../../../src/broker/log/tier/log-tier.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { NOW_MS } from '../../../../support/manual-runtime.ts';
 import type { MemoryDisk } from '../../../../support/memory-disk.ts';
@@ -23,7 +24,8 @@ async function filled(tier = new FakeTier()): Promise<Replica> {
   return replica;
 }
 
-const copyOf = ({ log, runtime }: Replica, baseOffset: number) => finished(runtime, log.openCopy(baseOffset));
+const copyOf = ({ log, runtime }: Replica, baseOffset: number) =>
+  finished(runtime, tierOf(log).openCopy(baseOffset));
 
 test.each([
   ['checksum', 70],

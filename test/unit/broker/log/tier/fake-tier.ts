@@ -1,3 +1,4 @@
+import { tierOf } from '../../../../../src/broker/log/tier/log-tier.ts';
 import type { Offset } from '../../../../../src/common/base/int64.ts';
 import type { EpochEntry } from '../../../../../src/broker/log/leader-epoch-file-cache.ts';
 import { type AbortedTransaction, LoadedSlice } from '../../../../../src/broker/log/read/fetch-data-info.ts';
@@ -29,15 +30,15 @@ export class FakeTier {
   /** Copies the closed segments of `log` that are missing here, up to the offset `upTo`. */
   async copy(log: UnifiedLog, upTo: Offset = log.lastStableOffset): Promise<void> {
     const { partition } = log.topicPartition;
-    for (const { baseOffset, nextOffset } of log.closedSegments(log.logStartOffset)) {
+    for (const { baseOffset, nextOffset } of tierOf(log).closedSegments(log.logStartOffset)) {
       if (nextOffset > upTo || this.of(log).isCopied(baseOffset, nextOffset)) continue;
-      const copy = (await log.openCopy(baseOffset))!;
+      const copy = (await tierOf(log).openCopy(baseOffset))!;
       const bytes = Buffer.alloc(copy.sizeInBytes);
       await copy.read(bytes, 0);
       copy.close();
       const history = log.epochEntries.filter(({ startOffset }) => startOffset < nextOffset);
       this.segments.push({ partition, copy, batches: [...batchesOf(bytes)], history });
-      const aborted = await log.collectAbortedTxns(baseOffset, nextOffset);
+      const aborted = await log.queries.collectAbortedTxns(baseOffset, nextOffset);
       this.aborted.set(partition, [...(this.aborted.get(partition) ?? []), ...aborted]);
     }
   }
@@ -47,7 +48,7 @@ export class FakeTier {
     const all = this.segments.filter(segment => segment.partition === partition);
     const isOwn = ({ lastOffset, partitionLeaderEpoch }: RecordBatch): boolean =>
       lastOffset < log.logEndOffset &&
-      log.leaderEpochCache.epochForOffset(lastOffset) === partitionLeaderEpoch;
+      log.local.leaderEpochCache.epochForOffset(lastOffset) === partitionLeaderEpoch;
     const own = this.isLoaded ? all.filter(({ batches }) => isOwn(batches.at(-1)!)) : [];
     const batches = [
       ...new Map(own.flatMap(each => each.batches).map(each => [each.baseOffset, each])).values(),

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { tierOf } from '../../../../../src/broker/log/tier/log-tier.ts';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
 import { ProducerSnapshotFile } from '../../../../../src/broker/log/producers/producer-snapshot-file.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
@@ -104,7 +105,7 @@ describe('local retention', () => {
     }
     log.updateHighWatermark(log.logEndOffset);
     await Promise.all([tier.copy(log), runtime.settle()]);
-    const [first] = await Promise.all([log.deleteCopiedSegments(), runtime.settle()]);
+    const [first] = await Promise.all([tierOf(log).deleteCopiedSegments(), runtime.settle()]);
     const [others] = await Promise.all([manager.cleanupLogs(), runtime.settle()]);
     expect([first, others]).toEqual([64, 69]);
   });
@@ -123,7 +124,7 @@ describe('local retention', () => {
     expect(starts(log)).toEqual([0, 4]);
     expect(() => log.read(0, 10_000, 'txnCommitted', true)).toThrow('may hide the end of the transaction');
     log.roll();
-    await expect(log.openCopy(6)).rejects.toThrow('no later segment is copied');
+    await expect(tierOf(log).openCopy(6)).rejects.toThrow('no later segment is copied');
   });
 
   it('waits for the repair of any damage that a start has skipped, which may begin a transaction', async () => {
@@ -135,7 +136,7 @@ describe('local retention', () => {
     await manager.cleanupLogs();
     expect(starts(log)).toEqual([0, 4]);
     log.roll();
-    await expect(log.openCopy(6)).rejects.toThrow('no later segment is copied');
+    await expect(tierOf(log).openCopy(6)).rejects.toThrow('no later segment is copied');
   });
 
   it('keeps the producers of remote segments if a power loss undoes a part of a deletion', async () => {
@@ -146,7 +147,9 @@ describe('local retention', () => {
       runtime.disk.crash(() => share / 40);
       const { log } = await open(tier, {}, runtime.disk);
       localStarts.add(log.localLogStartOffset);
-      expect([...log.activeProducers.keys()], `${share}`).toEqual(expect.arrayContaining([0, 1, 2]));
+      expect([...log.producerState.activeProducers.keys()], `${share}`).toEqual(
+        expect.arrayContaining([0, 1, 2]),
+      );
     }
     expect([...localStarts]).toEqual(expect.arrayContaining([2, 4]));
   });
@@ -221,10 +224,10 @@ describe('the log start of a tiered log', () => {
       if (mode === 'clean') await closeManager(before);
       else disk.crash(mode);
       const { log } = await open(before.tier, {}, disk);
-      expect([log.logStartOffset, log.hasAllEpochs]).toEqual([0, true]);
+      expect([log.logStartOffset, tierOf(log).hasAllEpochs]).toEqual([0, true]);
       expect(log.highWatermark).toBeGreaterThanOrEqual(log.localLogStartOffset);
       expect(log.epochEntries).toEqual(HISTORY);
-      expect(log.activeProducers.get(7)?.lastSequence).toBe(5);
+      expect(log.producerState.activeProducers.get(7)?.lastSequence).toBe(5);
     },
   );
 
@@ -245,7 +248,7 @@ describe('the log start of a tiered log', () => {
     expect(() => log.read(2, 100, 'highWatermark', true)).toThrow(
       expect.objectContaining({ code: Errors.OFFSET_OUT_OF_RANGE }),
     );
-    await log.persistLogStartOffset();
+    await log.cutter.persistLogStartOffset();
     runtime.disk.crash('keep');
     const again = await open(tier, {}, runtime.disk);
     expect(starts(again.log)).toEqual([3, 6]);
@@ -256,7 +259,9 @@ describe('the log start of a tiered log', () => {
     const { log, runtime } = await tiered();
     log.maybeIncrementLogStartOffset(3, 'DeleteRecords');
     runtime.disk.capacityBytes = 0;
-    await expect(log.persistLogStartOffset()).rejects.toMatchObject({ code: Errors.KAFKA_STORAGE_ERROR });
+    await expect(log.cutter.persistLogStartOffset()).rejects.toMatchObject({
+      code: Errors.KAFKA_STORAGE_ERROR,
+    });
   });
 
   it.each([
@@ -276,19 +281,19 @@ describe('the log start of a tiered log', () => {
     await closeManager(before);
     damage(disk);
     const { log, runtime } = await open(before.tier, {}, disk);
-    expect([...starts(log), log.hasAllEpochs]).toEqual([0, 6, false]);
+    expect([...starts(log), tierOf(log).hasAllEpochs]).toEqual([0, 6, false]);
     const refused = expect(readFrom(log, 0)).rejects.toMatchObject({ code: Errors.REPLICA_NOT_AVAILABLE });
     await runtime.pass(500);
     await refused;
 
-    expect(await log.restoreRemoteHistory([{ epoch: 4, startOffset: 0 }], 0)).toBe(false);
-    expect(await log.restoreRemoteHistory([...HISTORY.slice(0, 3), { epoch: 5, startOffset: 7 }], 0)).toBe(
-      false,
-    );
-    expect(await log.restoreRemoteHistory(HISTORY.slice(0, 3), 2)).toBe(true);
+    expect(await tierOf(log).restoreRemoteHistory([{ epoch: 4, startOffset: 0 }], 0)).toBe(false);
+    expect(
+      await tierOf(log).restoreRemoteHistory([...HISTORY.slice(0, 3), { epoch: 5, startOffset: 7 }], 0),
+    ).toBe(false);
+    expect(await tierOf(log).restoreRemoteHistory(HISTORY.slice(0, 3), 2)).toBe(true);
     disk.crash('lose');
     const restored = (await open(before.tier, {}, disk)).log;
-    expect([...starts(restored), restored.hasAllEpochs]).toEqual([2, 6, true]);
+    expect([...starts(restored), tierOf(restored).hasAllEpochs]).toEqual([2, 6, true]);
     expect(await readFrom(restored, 2)).toEqual([2, 4]);
   });
 
@@ -297,11 +302,11 @@ describe('the log start of a tiered log', () => {
     log.updateConfig({ ...LOG_CONFIG, unreadableKeys: ['remote.storage.enable'] });
     expect(starts(log)).toEqual([0, 6]);
     log.updateConfig({ ...LOG_CONFIG, remoteDeleteOnDisable: true });
-    await log.persistLogStartOffset();
+    await log.cutter.persistLogStartOffset();
     runtime.disk.crash('lose');
     expect((await open(tier, {}, runtime.disk.clone())).log.logStartOffset).toBe(6);
     log.updateConfig({ ...LOG_CONFIG, ...TIERED });
-    expect([...starts(log), log.hasAllEpochs]).toEqual([6, 6, true]);
+    expect([...starts(log), tierOf(log).hasAllEpochs]).toEqual([6, 6, true]);
   });
 
   it('stays when the log is truncated below its local start, and the log begins again there', async () => {
@@ -315,11 +320,15 @@ describe('the log start of a tiered log', () => {
 describe('a copy of a segment', () => {
   it('has the bytes and the indexes of the files, and the epochs up to its end', async () => {
     const { log, runtime } = await filled();
-    expect(log.closedSegments(2).map(({ baseOffset, nextOffset }) => [baseOffset, nextOffset])).toEqual([
+    expect(
+      tierOf(log)
+        .closedSegments(2)
+        .map(({ baseOffset, nextOffset }) => [baseOffset, nextOffset]),
+    ).toEqual([
       [2, 4],
       [4, 6],
     ]);
-    const copy = (await log.openCopy(2))!;
+    const copy = (await tierOf(log).openCopy(2))!;
     const bytes = Buffer.alloc(copy.sizeInBytes);
     await copy.read(bytes, 0);
     const file = (suffix: string) => runtime.disk.contentOf(snapshotPath(2).replace('snapshot', suffix));
@@ -328,7 +337,7 @@ describe('a copy of a segment', () => {
     );
     expect(copy).toMatchObject({ maxTimestamp: NOW_MS, epochs: [{ epoch: 1, startOffset: 2 }] });
     expect(copy.indexes.leaderEpochs.toString()).toBe('0\n2\n0 0\n1 2\n');
-    expect(await log.openCopy(6)).toBeUndefined();
+    expect(await tierOf(log).openCopy(6)).toBeUndefined();
     log.truncateTo(3);
     await expect(copy.read(bytes, 0)).rejects.toMatchObject({ code: Errors.REPLICA_NOT_AVAILABLE });
     copy.close();
@@ -342,7 +351,7 @@ describe('a copy of a segment', () => {
     disk.removeFileSync(snapshotPath(4));
     disk.damage(snapshotPath(2), 12, Buffer.of(0xff));
     const { log } = await open(before.tier, {}, disk);
-    const { producerSnapshot } = (await log.openCopy(2))!.indexes;
+    const { producerSnapshot } = (await tierOf(log).openCopy(2))!.indexes;
     expect(ProducerSnapshotFile.parse(producerSnapshot)[0]!.lastSequence).toBe(3);
     expect(producerSnapshot).toEqual(expected);
   });
@@ -355,7 +364,7 @@ describe('a copy of a segment', () => {
       await closeManager(before);
       disk.damage(snapshotPath(0).replace('snapshot', 'log'), at, Buffer.of(0xff));
       const { log } = await open(before.tier, {}, disk);
-      await expect(log.openCopy(0)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
+      await expect(tierOf(log).openCopy(0)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
       log.maybeIncrementLogStartOffset(2, 'DeleteRecords');
       await before.tier.copy(log);
       expect(before.tier.segments.map(({ copy }) => copy.baseOffset)).toEqual([2, 4]);
@@ -368,7 +377,7 @@ describe('a copy of a segment', () => {
     log.appendAsLeader(batchOf(), 3);
     log.roll();
     await runtime.settle();
-    expect((await log.openCopy(0))!.epochs).toEqual([
+    expect((await tierOf(log).openCopy(0))!.epochs).toEqual([
       { epoch: 0, startOffset: 0 },
       { epoch: 3, startOffset: 1 },
     ]);
@@ -384,12 +393,12 @@ describe('a log that starts after a remote segment', () => {
     await runtime.settle();
     const disks: MemoryDisk[] = [];
     runtime.disk.fault = () => void disks.push(runtime.disk.clone());
-    await log.startAfter(state, 1, () => true);
+    await tierOf(log).startAfter(state, 1, () => true);
     const outcomes = new Set<string>();
     for (const disk of [...disks, runtime.disk.clone()]) {
       const found = (await open(tier, {}, disk)).log;
       const epochs = found.epochEntries.map(({ epoch, startOffset }) => `${epoch}@${startOffset}`);
-      const sequence = found.activeProducers.get(7)?.lastSequence;
+      const sequence = found.producerState.activeProducers.get(7)?.lastSequence;
       outcomes.add(`${found.logStartOffset}..${found.logEndOffset} [${epochs}] ${sequence}`);
     }
     expect([...outcomes]).toEqual([
@@ -405,11 +414,11 @@ describe('a log that starts after a remote segment', () => {
     const before = await filled({}, () => ({ isTransactional: true }));
     await before.tier.copy(before.log, 6);
     const { log, runtime } = await open(before.tier);
-    await log.startAfter(await before.tier.of(log).stateAfter(5, 2), 0, () => true);
+    await tierOf(log).startAfter(await before.tier.of(log).stateAfter(5, 2), 0, () => true);
     expect([log.highWatermark, log.lastStableOffset]).toEqual([6, 0]);
     log.appendAsLeader(markerOf(7, 0, false), 4, { origin: 'coordinator' });
     await runtime.settle();
-    expect(await log.collectAbortedTxns(0, 2)).toMatchObject([
+    expect(await log.queries.collectAbortedTxns(0, 2)).toMatchObject([
       { producerId: 7, firstOffset: 0, lastOffset: 6 },
     ]);
   });
@@ -418,7 +427,7 @@ describe('a log that starts after a remote segment', () => {
     const { tier, log: leader } = await tiered();
     const state = await tier.of(leader).stateAfter(5, 2);
     const { log, runtime } = await open(tier);
-    const started = log.startAfter(state, 0, () => true);
+    const started = tierOf(log).startAfter(state, 0, () => true);
     log.appendAsLeader(batchOf(), 9);
     await expect(started).rejects.toMatchObject({ code: Errors.REPLICA_NOT_AVAILABLE });
     await runtime.settle();
@@ -428,7 +437,7 @@ describe('a log that starts after a remote segment', () => {
   it('refuses a damaged producer snapshot before it changes anything', async () => {
     const { log } = await filled();
     const state = { nextOffset: 20, epochs: HISTORY, producerSnapshot: Buffer.alloc(56, 1) };
-    await expect(log.startAfter(state, 0, () => true)).rejects.toThrow(
+    await expect(tierOf(log).startAfter(state, 0, () => true)).rejects.toThrow(
       /snapshot at offset 20 in the tier is damaged/,
     );
     expect(log.logEndOffset).toBe(8);

@@ -142,10 +142,7 @@ describe('a fetch of remote offsets', () => {
     cluster.holdStore();
     await begin(cluster, Array(18).fill(0));
     expect(cluster.tier.reads).toHaveLength(16);
-    cluster
-      .broker(1)
-      .partition(17)
-      .log!.read(0, MIB, 'highWatermark', true, { connectionId: 'another connection' });
+    cluster.broker(1).partition(17).log!.read(0, MIB, 'highWatermark', true, 'another connection');
     expect(cluster.tier.reads.slice(15).map(({ aheadBytesMax }) => aheadBytesMax)).toEqual([
       MIB / 16,
       16 * MIB,

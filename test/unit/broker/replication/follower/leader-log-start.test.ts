@@ -31,7 +31,7 @@ describe('a follower whose log ends at the log start of its leader (R1)', () => 
     await reconnect(cluster);
     await cluster.run(1_500);
     const { log } = cluster.broker(1);
-    expect([log.segments.first!.baseOffset, log.activeProducers.size]).toEqual([6, 0]);
+    expect([log.segments.first!.baseOffset, log.producerState.activeProducers.size]).toEqual([6, 0]);
     expect([log.logEndOffset, log.lastStableOffset]).toEqual([6 + later, 6 + later]);
     expect(cluster.partitions[0]!.isr.toSorted()).toEqual([1, 2]);
   });
@@ -39,7 +39,7 @@ describe('a follower whose log ends at the log start of its leader (R1)', () => 
   it('does not join the ISR before it has dropped them', async () => {
     const cluster = await divergedBelowStart(0);
     await reconnect(cluster);
-    expect(cluster.broker(1).log.activeProducers.size).toBe(1);
+    expect(cluster.broker(1).log.producerState.activeProducers.size).toBe(1);
     expect(cluster.partitions[0]!.isr).toEqual([2]);
   });
 
@@ -54,7 +54,11 @@ describe('a follower whose log ends at the log start of its leader (R1)', () => 
     expect([log.isOffline, log.highWatermark]).toEqual([false, 2]);
     disk.capacityBytes = Number.POSITIVE_INFINITY;
     for (let i = 0; i < 4; i++) await cluster.clock.pass(1_000);
-    expect([log.segments.first!.baseOffset, log.activeProducers.size, log.logEndOffset]).toEqual([6, 0, 8]);
+    expect([
+      log.segments.first!.baseOffset,
+      log.producerState.activeProducers.size,
+      log.logEndOffset,
+    ]).toEqual([6, 0, 8]);
   });
 
   it('keeps its producers if it has followed the deletion, also under a new leader epoch', async () => {
@@ -68,7 +72,7 @@ describe('a follower whose log ends at the log start of its leader (R1)', () => 
     await cluster.elect(1);
     await cluster.run(600);
     const { log } = cluster.broker(2);
-    expect([log.logStartOffset, log.activeProducers.size]).toEqual([2, 1]);
+    expect([log.logStartOffset, log.producerState.activeProducers.size]).toEqual([2, 1]);
   });
 });
 

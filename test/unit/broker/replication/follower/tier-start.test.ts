@@ -190,7 +190,7 @@ describe('a tiered replica that moves to another log directory', () => {
     await cluster.elect(1);
     expect([broker.log.logDirectory, ...offsetsOf(broker)]).toEqual(['/b', 0, 4, 5]);
     expect(broker.log.epochEntries.slice(0, -1)).toEqual(epochs);
-    expect(broker.log.activeProducers.get(7)?.lastSequence).toBe(1);
+    expect(broker.log.producerState.activeProducers.get(7)?.lastSequence).toBe(1);
     expect(cluster.tier.reads).toEqual([]);
     await cluster.write();
     await cluster.offload();

@@ -37,7 +37,7 @@ describe('a follower whose truncation waits for a replay', () => {
     former.disk.release();
     await cluster.run(2000);
     expect(cluster.contentOf(1).equals(cluster.contentOf(2))).toBe(true);
-    expect(former.log.activeProducers.get(7)!.lastSequence).toBe(0);
+    expect(former.log.producerState.activeProducers.get(7)!.lastSequence).toBe(0);
   });
 
   it('keeps its records and producers if it becomes the leader', async () => {
@@ -46,6 +46,9 @@ describe('a follower whose truncation waits for a replay', () => {
     await cluster.elect(1, [1]);
     former.disk.release();
     await cluster.run(2000);
-    expect([former.log.logEndOffset, former.log.activeProducers.get(7)!.lastSequence]).toEqual([BULK + 1, 1]);
+    expect([former.log.logEndOffset, former.log.producerState.activeProducers.get(7)!.lastSequence]).toEqual([
+      BULK + 1,
+      1,
+    ]);
   });
 });

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { checkerOf } from '../../../../../src/broker/log/damage/log-checker.ts';
 import { UnfitReplicas } from '../../../../../src/broker/replication/health/unfit-replicas.ts';
 import { declareDamagedUnfit } from '../../../../../src/broker/server/broker/damaged-replicas.ts';
 import { damageMetrics } from '../../../../../src/broker/server/metrics/damage-metrics.ts';
@@ -10,7 +11,7 @@ test('a replica is unfit to lead, and its offsets are counted, for as long as it
   const unfit = new UnfitReplicas();
   const afterFlip = async (slot: number): Promise<unknown[]> => {
     flip(runtime, slot * size + 70);
-    await finished(runtime, log.damage.check(log.segments.active, 'scrub'));
+    await finished(runtime, checkerOf(log).check(log.segments.active, 'scrub'));
     const page = new MetricPage();
     Array.from(damageMetrics(runtime.clock, manager)(page));
     const count = /^odradek_damaged_offsets (\d+)$/m.exec(page.take())?.[1];

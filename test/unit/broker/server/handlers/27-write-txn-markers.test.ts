@@ -79,7 +79,7 @@ describe('WriteTxnMarkers', () => {
   const send = (version: number, ...markers: Marker[]) => client.ask(TYPES, version, { markers });
 
   const entry = (producerId: ProducerId, topic = 'orders', index = 0) =>
-    partition(topic, index).log!.activeProducers.get(producerId)!;
+    partition(topic, index).log!.producerState.activeProducers.get(producerId)!;
 
   it.each([0, 1, 2])('version %i ends transactions in several partitions and topics', async version => {
     const producerId = 100 + version;
@@ -117,7 +117,9 @@ describe('WriteTxnMarkers', () => {
     const answer = await send(2, marker(wide), marker(201, { transactionResult: false }));
     expect(told(answer)).toEqual([`${wide} orders-0: 0`, '201 orders-0: 0']);
     const log = partition().log!;
-    const aborted = (await log.collectAbortedTxns(0, log.logEndOffset)).map(({ producerId }) => producerId);
+    const aborted = (await log.queries.collectAbortedTxns(0, log.logEndOffset)).map(
+      ({ producerId }) => producerId,
+    );
     expect(aborted).toContain(201);
     expect(aborted).not.toContain(wide);
   });

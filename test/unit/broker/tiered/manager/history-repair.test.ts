@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { tierOf } from '../../../../../src/broker/log/tier/log-tier.ts';
 import { SegmentState } from '../../../../../src/broker/tiered/remote-segment.ts';
 import { PARTITION, TieredCluster, texts } from './manager-fixture.ts';
 
@@ -44,7 +45,7 @@ describe('the history is read back from the tier, and nothing is deleted before'
     await restartAfter(cluster, 1, damage);
     await cluster.rounds(3);
     const { log } = cluster.broker(1);
-    expect(log.hasAllEpochs).toBe(false);
+    expect(tierOf(log).hasAllEpochs).toBe(false);
     expect(cluster.status(1).problem).toContain('leader epochs');
     cluster.bucket.fault = () => undefined;
     await cluster.run(1_500);

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { tierOf } from '../../../../../src/broker/log/tier/log-tier.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { TieredCluster, texts } from './manager-fixture.ts';
 
@@ -62,7 +63,7 @@ describe('a segment that the store has lost', () => {
     cluster.configure({ localRetentionMs: 0 });
     await cluster.rounds(3);
     expect([localStart(cluster, 1), localStart(cluster, 2)]).toEqual([20, 0]);
-    const kept = () => cluster.broker(2).log.remote!.keptCopy;
+    const kept = () => tierOf(cluster.broker(2).log).remote!.keptCopy;
     expect(kept()).toEqual({ firstOffset: 0, lastOffset: 19, isHeldBack: false });
     await cluster.elect(2);
     await cluster.rounds(4);
@@ -84,7 +85,7 @@ describe('a segment that the store has lost', () => {
     await cluster.restart(2);
     await cluster.run(2_000);
     const { log } = cluster.broker(2);
-    expect(cluster.broker(2).log.remote!.keptCopy).toEqual({
+    expect(tierOf(cluster.broker(2).log).remote!.keptCopy).toEqual({
       firstOffset: 0,
       lastOffset: 9,
       isHeldBack: true,

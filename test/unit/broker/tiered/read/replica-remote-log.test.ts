@@ -89,7 +89,7 @@ function setUp(configLines = '') {
     localLogStartOffset: 0,
     logEndOffset: 1_000,
     localAborted: [] as object[],
-    collectAbortedTxns: async () => log.localAborted,
+    queries: { collectAbortedTxns: async () => log.localAborted },
   };
   const source = { clock: runtime.clock, store: {} as never, catalog, onWanted: () => {} };
   const remote = new ReplicaRemoteLog(log as never, source, reader, () => false);

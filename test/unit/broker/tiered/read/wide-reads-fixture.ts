@@ -1,10 +1,10 @@
+import { ReplicaRemoteLog } from '../../../../../src/broker/tiered/read/replica-remote-log.ts';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
 import { sleep } from '../../../../../src/common/runtime/waits.ts';
 import { RemoteReads } from '../../../../../src/broker/log/tier/remote-reads.ts';
 import { RemoteReader } from '../../../../../src/broker/tiered/read/remote-reader.ts';
-import { ReplicaRemoteLog } from '../../../../../src/broker/tiered/read/replica-remote-log.ts';
 import { SegmentState } from '../../../../../src/broker/tiered/remote-segment.ts';
 import { brokerConfig } from '../../../../support/broker-config.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
@@ -89,8 +89,10 @@ export class WideTopic {
         logStartOffset: 0,
         localLogStartOffset: batches.length,
         logEndOffset: batches.length,
-        onRemoteReadEnded: () => {
-          for (const wake of this.waiting.splice(0)) wake();
+        listener: {
+          onReadable: () => {
+            for (const wake of this.waiting.splice(0)) wake();
+          },
         },
       };
       return { log, remote: new ReplicaRemoteLog(log as never, source, this.reader, () => false) };
@@ -158,7 +160,7 @@ export class WideTopic {
         const { log, remote, startOffset } = each;
         const limits = { maxBytes: Math.min(partitionMaxBytes, left), minOneMessage: served.size === 0 };
         const request = { startOffset, maxOffset, onlyCommitted: false, ...limits };
-        const data = this.reads.read(log, remote, request, connectionId);
+        const data = this.reads.read(log as never, remote, request, connectionId);
         for (const slice of 'slices' in data ? data.slices : []) {
           const bytes = slice.load() as Buffer;
           this.heldBytesMax = Math.max(this.heldBytesMax, bytes.buffer.byteLength);

@@ -1,0 +1,166 @@
+import { type LeaderEpoch, min64, type Offset } from '../../../common/base/int64.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import { hasOddEpoch } from '../damage/segment-check.ts';
+import type { LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
+import type { LogEnvironment } from '../log-environment.ts';
+import type { DamageFinder } from '../segment/damaged-range.ts';
+import type { Damage, LogSegment } from '../segment/log-segment.ts';
+import type { LogSegments } from '../segment/log-segments.ts';
+import type { TopicPartition } from '../topic-partition.ts';
+
+/** Reads suspected segments from the disk, and keeps a {@link LogDamage} up to date. */
+export interface DamageChecker {
+  onSuspect(foundBy: DamageFinder): void;
+  /** Compares the damage of the segments with the announced one, and announces the difference. */
+  refresh(): void;
+  /** Starts to write the damage to the manifest. */
+  persist(): void;
+  /** Returns the error for a reader whose read of `segment` has failed. */
+  onReadError(error: unknown, segment: LogSegment, position: number): Promise<unknown>;
+}
+
+interface DamagedLog {
+  readonly environment: LogEnvironment;
+  readonly topicPartition: TopicPartition;
+  readonly segments: LogSegments;
+  readonly leaderEpochCache: LeaderEpochFileCache;
+  readonly logStartOffset: Offset;
+  readonly stagedEndOffset: Offset;
+  readonly life: number;
+  readonly isOffline: boolean;
+}
+
+/**
+ * The ranges of one log that cannot be read. A reader that meets a bad batch only *suspects* its segment, and the
+ * checker decides. Without a checker, as in the metadata log, nothing is registered.
+ */
+export class LogDamage {
+  checker: DamageChecker | undefined;
+  /** The damage that the checker has announced. */
+  announced: readonly Damage[] = [];
+  suspects: Map<LogSegment, { position: number; foundBy: DamageFinder }> | undefined;
+  private readonly log: DamagedLog;
+
+  constructor(log: DamagedLog) {
+    this.log = log;
+  }
+
+  /** By offset. */
+  get all(): readonly Damage[] {
+    if (this.announced.length === 0) return this.announced;
+    const segments = new Set(this.announced.map(({ segment }) => segment));
+    return [...segments].flatMap(segment => (this.isInLog(segment) ? segment.damage : []));
+  }
+
+  /**
+   * The first offset of the first unknown range that a recovery has found in unsynced bytes. Possibly no replica has
+   * those records, so nothing may be appended until the range is filled, or the log is truncated there.
+   */
+  get unsyncedFrom(): Offset | undefined {
+    return this.all.find(each => each.isUnsynced && each.endOffset > this.log.logStartOffset)?.firstOffset;
+  }
+
+  /** Whether damage has records that a client may ask for. */
+  get affectsRecords(): boolean {
+    return this.overlapping(this.log.logStartOffset, this.log.stagedEndOffset).length > 0;
+  }
+
+  /** The damage that has offsets in [`from`, `to`). */
+  overlapping(from: Offset, to: Offset): Damage[] {
+    return this.all.filter(
+      ({ firstOffset, endOffset }) => firstOffset < endOffset && firstOffset < to && endOffset > from,
+    );
+  }
+
+  /**
+   * The end of a read with `read_committed` from `offset` up to `end`. It stops before a transaction whose marker may
+   * be damaged: see `LogSegment.undecidedOffset`. From there up to the end of the damage it throws CORRUPT_MESSAGE, and
+   * KAFKA_STORAGE_ERROR while the damage is only suspected.
+   */
+  decidedEnd(offset: Offset, end: Offset): Offset {
+    if (this.announced.length === 0 && (this.suspects?.size ?? 0) === 0) return end;
+    const { segments, stagedEndOffset } = this.log;
+    const suspected = this.suspected
+      .filter(({ segment, foundBy }) => foundBy === 'start' && this.isInLog(segment))
+      .map(({ segment }) => ({ segment, endOffset: segments.endOf(segment, stagedEndOffset) }));
+    const known = this.all.filter(({ foundBy }) => foundBy === 'start');
+    let decided = end;
+    for (const [slot, { segment, endOffset }] of [...known, ...suspected].entries()) {
+      const { undecidedOffset } = segment;
+      if (undecidedOffset === undefined || offset >= endOffset) continue;
+      if (offset >= undecidedOffset) {
+        const code = slot < known.length ? Errors.CORRUPT_MESSAGE : Errors.KAFKA_STORAGE_ERROR;
+        const message = `damage below offset ${endOffset} may hide the end of the transaction at ${undecidedOffset}`;
+        throw new KafkaError(code, message);
+      }
+      decided = min64(decided, undecidedOffset);
+    }
+    return decided;
+  }
+
+  /** Whether a transaction may stay open until `segment` is repaired. Its deletion would leave it open. */
+  mayHideMarker(segment: LogSegment): boolean {
+    return segment.undecidedOffset !== undefined && this.hasMisledTransactions(segment);
+  }
+
+  /** Whether a replay has skipped bytes of `segment`. The later transaction indexes and snapshots may lack them. */
+  hasMisledTransactions(segment: LogSegment): boolean {
+    return [...segment.damage, this.suspects?.get(segment)].some(each => each?.foundBy === 'start');
+  }
+
+  /** The finder of the corruption or suspicion in `segment`; `start` if that is one of them. */
+  finderOf(segment: LogSegment): DamageFinder | undefined {
+    if (this.hasMisledTransactions(segment)) return 'start';
+    return (segment.damage[0] ?? this.suspects?.get(segment))?.foundBy;
+  }
+
+  /** The segments that wait for a check, with their finders. */
+  get suspected(): { segment: LogSegment; foundBy: DamageFinder }[] {
+    return [...(this.suspects ?? [])].map(([segment, { foundBy }]) => ({ segment, foundBy }));
+  }
+
+  /** Has `segment` checked in the background, unless `position` is known to be damaged. Never throws. */
+  suspect(segment: LogSegment, position: number, foundBy: DamageFinder): void {
+    // The loading of the log may have found the damage again, without knowing what an earlier start has skipped.
+    if (foundBy === 'start')
+      segment.damage = segment.damage.map(each => (each.foundBy === foundBy ? each : { ...each, foundBy }));
+    if (segment.damage.some(each => each.position <= position && position < each.endPosition)) return;
+    segment.recentChecks.clear();
+    if (this.checker === undefined) return;
+    this.suspects ??= new Map();
+    if (foundBy === 'start' || !this.suspects.has(segment)) this.suspects.set(segment, { position, foundBy });
+    this.checker.onSuspect(foundBy);
+  }
+
+  /** As {@link suspect}, for the segment with `offset`. */
+  suspectAt(offset: Offset): void {
+    const segment = this.log.segments.floor(offset);
+    if (segment !== undefined) this.suspect(segment, segment.writtenBytes, 'load');
+  }
+
+  /** Has the segments checked in which a replay of the producers has met bad bytes. */
+  suspectReplayed(): void {
+    for (const segment of this.log.segments.all)
+      if (segment.hasMisledReplay) this.suspect(segment, segment.writtenBytes, 'start');
+    // Known damage may now hide a marker, and the manifest must say so before a crash.
+    if (this.all.length > 0) this.checker?.persist();
+  }
+
+  /** Whether `batch` contradicts the recorded leader epochs, and no check has found those to be at fault. */
+  doubtsEpochOf(batch: RecordBatch, segment: LogSegment): boolean {
+    const { damage: policy } = this.log.environment;
+    if (policy === undefined || segment.hasOddEpochs) return false;
+    return hasOddEpoch(batch, this) && policy.hasCopies(this.log.topicPartition);
+  }
+
+  /** The leader epoch that the log has recorded for `offset`. */
+  epochAt(offset: Offset): LeaderEpoch | undefined {
+    return this.log.leaderEpochCache.epochForOffset(offset);
+  }
+
+  isInLog(segment: LogSegment): boolean {
+    const { log } = this;
+    return log.life >= 0 && !log.isOffline && log.segments.floor(segment.baseOffset) === segment;
+  }
+}
