@@ -69,7 +69,10 @@ async function auditIndex(log: UnifiedLog, segment: LogSegment): Promise<void> {
   for (const each of audited) {
     const isRead = await audit.read(each, 'upload');
     if (each.deleted) throw logChangedError();
-    if (!isRead) return;
+    if (isRead) continue;
+    // Its bad batch is only suspected so far, and this refuses the copy.
+    each.indexes.needsAudit = true;
+    return;
   }
 }
 
