@@ -6,7 +6,7 @@ import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import type { LogAppendInfo } from '../log/append/log-append-info.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import { type TopicPartition, topicPartitionKey } from '../log/topic-partition.ts';
-import type { AppendOptions, UnifiedLog } from '../log/unified-log.ts';
+import type { UnifiedLog } from '../log/unified-log.ts';
 import { DirectoryId } from '../metadata/directory-id.ts';
 import type { PartitionRegistration } from '../metadata/image/partition-registration.ts';
 import type { TopicImage } from '../metadata/image/topics-image.ts';
@@ -45,6 +45,7 @@ import {
   type TransactionalBatch,
   type TransactionalRequest,
 } from './append/transactional-appends.ts';
+import type { WriteOptions } from './partition/write-gate.ts';
 
 export type { ReplicaManagerOptions } from './replication-options.ts';
 
@@ -55,8 +56,8 @@ export interface AppendEntry {
   readonly records: Buffer | null;
   /** If set, nothing is appended and this error is the result. */
   readonly refusal?: KafkaError | undefined;
-  /** Set if the topic demands valid records. */
-  readonly admit?: AppendOptions['admit'];
+  /** Set if the check of the records' schemas has not passed them. */
+  readonly admit?: WriteOptions['admit'];
 }
 
 /** An append entry with its batch header, if the records are transactional. */
@@ -363,7 +364,7 @@ export class ReplicaManager {
     entries: readonly AppendEntry[],
     acks: number,
     timeoutMs: number,
-    options: AppendOptions,
+    options: WriteOptions,
     onComplete: AppendCallback,
     onWritten?: () => void,
   ): void {
@@ -381,7 +382,7 @@ export class ReplicaManager {
   private append(
     { topicPartition, records, refusal, admit }: AppendEntry,
     acks: number,
-    options: AppendOptions,
+    options: WriteOptions,
     produce: DelayedProduce,
     index: number,
     verified?: Partition,
@@ -414,7 +415,7 @@ export class ReplicaManager {
     entries: readonly TransactionalEntry[],
     acks: number,
     timeoutMs: number,
-    request: TransactionalRequest & Pick<AppendOptions, 'refusedBatches'>,
+    request: TransactionalRequest & Pick<WriteOptions, 'refusedBatches'>,
     onComplete: AppendCallback,
     onWritten?: () => void,
   ): void {
@@ -774,7 +775,7 @@ export class ReplicaManager {
 }
 
 /** Returns the callback that tells the client's connection of each failed entry. */
-function noteIn({ refusedBatches }: Pick<AppendOptions, 'refusedBatches'>, entries: readonly AppendEntry[]) {
+function noteIn({ refusedBatches }: Pick<WriteOptions, 'refusedBatches'>, entries: readonly AppendEntry[]) {
   return (index: number, errorCode: number): void => {
     const { topicPartition, records } = entries[index]!;
     refusedBatches?.onFailure(topicPartition, records, errorCode);

@@ -17,9 +17,7 @@ import type { AppendOrigin } from '../append-origin.ts';
 import { type AppendedRecords, PendingAppend } from './pending-append.ts';
 import type { BatchMetadata } from '../producers/producer-state-entry.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
-import type { RefusedBatches } from '../producers/refused-batches.ts';
 import { startOfBatchAround, runsOf, validateReplicated } from './replicated-records.ts';
-import { topicPartitionKey } from '../topic-partition.ts';
 import type { VerificationGuard } from '../producers/verification-guard.ts';
 
 /** Has the last word on a batch that is valid, in sequence and no duplicate, and refuses it by throwing `KafkaError`. */
@@ -33,8 +31,6 @@ export interface AppendOptions {
   /** The guard that `UnifiedLog.maybeStartTransactionVerification` returned for these records. */
   readonly verificationGuard?: VerificationGuard | undefined;
   readonly admit?: Admission | undefined;
-  /** The batches that were refused earlier on the client's connection. */
-  readonly refusedBatches?: RefusedBatches | undefined;
 }
 
 /**
@@ -87,8 +83,7 @@ export class LogAppender {
       }
       this.validateProducers(valid.records, origin, options);
     }
-    if (origin === 'client' && this.isFirstOfProducer(first)) this.admitFirst(first, options);
-    else options.admit?.(first);
+    options.admit?.(first);
     return this.stage(valid, leaderEpoch, nowMs, valid.firstOffset);
   }
 
@@ -121,23 +116,6 @@ export class LogAppender {
       pending ??
       PendingAppend.empty(local.leaderEpochCache.latestEpoch ?? -1, logStartOffset, local.stagedEndOffset)
     );
-  }
-
-  private isFirstOfProducer({ hasProducerId, producerId, producerEpoch }: RecordBatch): boolean {
-    return (
-      hasProducerId && this.producerState.activeProducers.get(producerId)?.producerEpoch !== producerEpoch
-    );
-  }
-
-  private admitFirst(batch: RecordBatch, options: AppendOptions): void {
-    const { topicPartition } = this.local;
-    const admit = (): void => {
-      if (!this.producerState.activeProducers.has(batch.producerId))
-        this.environment.producerBudget?.admit(topicPartitionKey(topicPartition), batch);
-      options.admit?.(batch);
-    };
-    if (options.refusedBatches === undefined) admit();
-    else options.refusedBatches.admitFirst(topicPartition, this.local.topicId, batch, admit);
   }
 
   private validateProducers(records: Buffer, origin: AppendOrigin, options: AppendOptions): void {

@@ -6,7 +6,6 @@ import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { ListOffsetsTimestamp } from '../../log/read/log-offset-lookup.ts';
 import { type ReadSteps, runInTurns } from '../../log/segment/read-steps.ts';
-import { mayUseReserve } from '../../metadata/topic-name.ts';
 import { Errors, errorCodeOf, errorName, KafkaError } from '../../../common/protocol/errors.ts';
 import type { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
 import type { Infer, Input } from '../../../common/protocol/schema.ts';
@@ -19,6 +18,7 @@ import type { ReplicaResyncs } from './replica-resyncs.ts';
 import { findTierStarts, startFromTier, type TierStart } from './tier-start.ts';
 import type { FollowerThrottle } from './follower-throttle.ts';
 import type { TopicTraffic } from '../topic-traffic.ts';
+import { lacksRoom } from '../partition/write-gate.ts';
 
 export interface ReplicaFetcherOptions {
   readonly brokerId: number;
@@ -503,7 +503,7 @@ export class ReplicaFetcher {
 
   private append(state: FetcherPartition, fetched: FetchedPartition, records: Buffer, round: Round): void {
     const { log } = state;
-    if (lacksRoom(state)) {
+    if (lacksRoom(state.log)) {
       // Following the leader's log start offset may free space here.
       this.takeOffsets(state, fetched);
       log.local.checkSpace();
@@ -603,7 +603,7 @@ export class ReplicaFetcher {
     const timer = this.runtime.timers.after(delayMs, () => {
       this.timers.delete(state);
       if (state.status !== 'waiting') return;
-      if (!lacksRoom(state)) this.resume(state);
+      if (!lacksRoom(state.log)) this.resume(state);
       else {
         this.resumeLater(state, ROOM_PERIOD_MS);
         this.askLogStarts();
@@ -650,7 +650,9 @@ export class ReplicaFetcher {
    * space. If a log start offset moves, the partition is fetched once to report it to the leader.
    */
   private async followLogStarts(): Promise<void> {
-    const states = [...this.partitions.values()].filter(each => each.status === 'waiting' && lacksRoom(each));
+    const states = [...this.partitions.values()].filter(
+      each => each.status === 'waiting' && lacksRoom(each.log),
+    );
     if (states.length === 0) return;
     try {
       const starts = await this.offsets.list(states, EARLIEST);
@@ -782,11 +784,6 @@ class Round {
   end(): void {
     if (--this.pending === 0) this.onDone();
   }
-}
-
-/** Whether fetching must pause for disk space. */
-function lacksRoom({ log, partition }: FetcherPartition): boolean {
-  return log.local.hasNoRoom || (log.isShortOfSpace && !mayUseReserve(partition.topicPartition.topic));
 }
 
 function keyOf({ partition, index }: FetcherPartition): string {

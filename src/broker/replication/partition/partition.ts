@@ -5,13 +5,12 @@ import type { LogAppendInfo } from '../../log/append/log-append-info.ts';
 import { checkerOf } from '../../log/damage/log-checker.ts';
 import type { LogOffsetsListener } from '../../log/state/log-state.ts';
 import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
-import type { AppendOptions, UnifiedLog } from '../../log/unified-log.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { VerificationGuard } from '../../log/producers/verification-guard.ts';
 import {
   LeaderRecoveryState,
   type PartitionRegistration,
 } from '../../metadata/image/partition-registration.ts';
-import { mayUseReserve } from '../../metadata/topic-name.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { PartitionContext } from './partition-context.ts';
 import { PartitionIsr } from './partition-isr.ts';
@@ -20,6 +19,7 @@ import { type HighWatermarkCallback, PartitionWaits, type PartitionWatcher } fro
 import { type LowWatermarkCallback, LowWatermarkWaits } from './low-watermark-waits.ts';
 import { type FollowerFetch, Replica } from './replica.ts';
 import { TopicTraffic } from '../topic-traffic.ts';
+import { passGate, type WriteOptions } from './write-gate.ts';
 
 /**
  * A replica of a partition on this broker: its role as the controller decided it, its log, what a leader knows of its
@@ -365,10 +365,9 @@ export class Partition implements LogOffsetsListener {
 
   /**
    * The synchronous half of an append. With `acks` = -1 the ISR must have `min.insync.replicas` members.
-   * Throws the codes of `UnifiedLog.appendAsLeader`, NOT_LEADER_OR_FOLLOWER and NOT_ENOUGH_REPLICAS; and for records of
-   * a client KAFKA_STORAGE_ERROR where the log directory is short of space.
+   * Throws the codes of `UnifiedLog.appendAsLeader` and {@link passGate}, NOT_LEADER_OR_FOLLOWER and NOT_ENOUGH_REPLICAS.
    */
-  appendAsLeader(records: Buffer, acks: number, options: AppendOptions): LogAppendInfo {
+  appendAsLeader(records: Buffer, acks: number, options: WriteOptions): LogAppendInfo {
     const log = this.leaderLog();
     if (acks === -1 && this.isUnderMinIsr) {
       const { isr } = this.isr.state;
@@ -378,11 +377,9 @@ export class Partition implements LogOffsetsListener {
           `min.insync.replicas asks for ${this.effectiveMinIsr}`,
       );
     }
-    // Coordinators skip the space check: they write little, and groups depend on their writes.
-    if ((options.origin ?? 'client') === 'client' && !mayUseReserve(this.topicPartition.topic))
-      log.local.checkSpace();
+    const gated = passGate(log, options);
     try {
-      return log.appendAsLeader(records, this.current.leaderEpoch, options);
+      return log.appendAsLeader(records, this.current.leaderEpoch, gated);
     } catch (error) {
       throw log.stopIfBroken(error) ? this.offlineError : error;
     }

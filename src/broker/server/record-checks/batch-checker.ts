@@ -3,7 +3,7 @@ import type { SchemaStore } from '../../../common/schemas/topic/schema-store.ts'
 import type { Admission } from '../../log/append/log-appender.ts';
 import { invalidRecord, RECORD_ERRORS_MAX, RecordValidationError } from '../../log/append/record-errors.ts';
 import type { RequestContext } from '../network/request-context.ts';
-import { Admissions } from './admissions.ts';
+import { reportRefusal } from './refusal-report.ts';
 import { BatchInspector } from './batch-inspector.ts';
 import {
   type CheckedTopic,
@@ -15,7 +15,10 @@ import {
 import { type Answer, type Finding, SCHEMAS_OF_BATCH_MAX, type SchemaId } from './inspect-records.ts';
 import { SchemasFeed } from './schemas-feed.ts';
 import { answerFor } from './topic-subjects.ts';
+import { LimitedLogger } from '../../../common/base/logger.ts';
 
+/** The refusals of one topic, user and address are logged at most once in this time. */
+const LOG_PERIOD_MS = 60_000;
 /** After this many bytes and values, the other batches of a request wait for later turns of the event loop. */
 const REQUEST_WORK_MAX = 512 * 1024;
 /** The text of the schemas against which one batch is checked. A worker gets a copy of it. */
@@ -45,7 +48,7 @@ export class BatchChecker {
   private readonly broker: CheckingBroker;
   private readonly feed: SchemasFeed;
   private readonly inspector: BatchInspector;
-  private readonly admissions: Admissions;
+  private readonly refusalLogger: LimitedLogger;
   private readonly taken = new WeakMap<CheckedTopic, Taken>();
   /** By the `records` of the request. */
   private readonly verdicts = new WeakMap<Buffer, Verdict>();
@@ -54,7 +57,11 @@ export class BatchChecker {
     this.broker = broker;
     this.feed = new SchemasFeed(broker);
     this.inspector = new BatchInspector(broker);
-    this.admissions = new Admissions(broker);
+    this.refusalLogger = new LimitedLogger(
+      broker.logger,
+      () => broker.runtime.clock.monotonicMs(),
+      LOG_PERIOD_MS,
+    );
   }
 
   /** Returns `undefined` if all verdicts are known already. Never rejects. */
@@ -73,11 +80,18 @@ export class BatchChecker {
   }
 
   /** A batch without a verdict is never stored. This broker has then become its leader during the request. */
-  admissionOf({ topic, records }: ProducedBatch, partition: number, client: RequestContext): Admission {
+  admissionOf(
+    { topic, records }: ProducedBatch,
+    partition: number,
+    client: RequestContext,
+  ): Admission | undefined {
     const verdict = this.verdicts.get(records);
-    const refusal =
-      verdict === undefined ? unchecked('the partition has changed during the request') : verdict;
-    return this.admissions.of(topic, partition, refusal ?? undefined, client);
+    if (verdict === null) return undefined;
+    const refusal = verdict ?? unchecked('the partition has changed during the request');
+    return batch => {
+      reportRefusal(this.refusalLogger, topic, partition, batch, refusal, client);
+      throw refusal;
+    };
   }
 
   onMetadataUpdate(): void {

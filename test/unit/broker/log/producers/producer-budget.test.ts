@@ -6,6 +6,7 @@ import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
 import { type BatchOptions, batchOf, closeManager, openLog } from '../log-fixture.ts';
+import { passGate } from '../../../../../src/broker/replication/partition/write-gate.ts';
 
 const ENTRY_BYTES = new ProducerStateEntry(0).heapBytes;
 const WEEK_AGO_MS = NOW_MS - 7 * 86_400_000;
@@ -74,15 +75,17 @@ describe('the budget of producer state', () => {
     const { log, runtime } = await openLog({}, runtimeFor(2), { producerIdExpirationCheckMs: 1000 }, logger);
     const refusedBatches = new RefusedBatches(runtime.clock, expect.unreachable);
     const send = (id: number, baseSequence: number) =>
-      log.appendAsLeader(batchFrom(id, { baseSequence, ...(id === 1 && { timestamp: WEEK_AGO_MS }) }), 0, {
-        refusedBatches,
-      });
+      log.appendAsLeader(
+        batchFrom(id, { baseSequence, ...(id === 1 && { timestamp: WEEK_AGO_MS }) }),
+        0,
+        passGate(log, { refusedBatches }),
+      );
     send(1, 0);
     send(2, 0);
     expect(() => send(3, 0)).toThrow(expect.objectContaining({ code: Errors.NOT_ENOUGH_REPLICAS }));
     expect(logger.entries.at(-1)!.message).toContain('producer.id.expiration.ms');
     expect(send(2, 1).firstOffset).toBe(2);
-    expect(log.appendAsLeader(batchOf(), 0).firstOffset).toBe(3);
+    expect(log.appendAsLeader(batchOf(), 0, passGate(log, {})).firstOffset).toBe(3);
     await runtime.pass(1000);
     expect(() => send(3, 1)).toThrow(expect.objectContaining({ code: Errors.OUT_OF_ORDER_SEQUENCE_NUMBER }));
     expect([send(3, 0).firstOffset, send(3, 1).firstOffset]).toEqual([4, 5]);
@@ -93,7 +96,7 @@ describe('the budget of producer state', () => {
     let closes = 0;
     const refusedBatches = new RefusedBatches(runtime.clock, () => closes++);
     const send = (id: number, baseSequence: number) => () =>
-      log.appendAsLeader(batchFrom(id, { baseSequence }), 0, { refusedBatches });
+      log.appendAsLeader(batchFrom(id, { baseSequence }), 0, passGate(log, { refusedBatches }));
     for (let id = 0; id < 300; id++) expect(send(id, 0)).toThrow('no memory');
     Object.assign(runtime.memory.producers, { limitBytes: Infinity });
     expect(send(0, 1)).toThrow('may not come before 0');

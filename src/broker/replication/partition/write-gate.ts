@@ -1,0 +1,49 @@
+import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import type { RefusedBatches } from '../../log/producers/refused-batches.ts';
+import { topicPartitionKey } from '../../log/topic-partition.ts';
+import type { AppendOptions, UnifiedLog } from '../../log/unified-log.ts';
+import { mayUseReserve } from '../../metadata/topic-name.ts';
+
+/** The options of an append that passes the gate. Here `admit` is only the verdict on the records' schemas. */
+export interface WriteOptions extends AppendOptions {
+  /** The batches that were refused earlier on the client's connection. */
+  readonly refusedBatches?: RefusedBatches | undefined;
+}
+
+/**
+ * The gate for the records of clients. It throws the first refusal below, and returns options with which the log
+ * checks the others. The log does that last, so that a duplicate stays a success.
+ *
+ * | refused                                  | error                                             |
+ * |------------------------------------------|---------------------------------------------------|
+ * | the log directory is short of space      | KAFKA_STORAGE_ERROR                               |
+ * | the batch may overtake a refused one     | see {@link RefusedBatches}                        |
+ * | no memory is left for a new producer     | NOT_ENOUGH_REPLICAS                               |
+ * | the records do not fit their schemas     | INVALID_RECORD; NOT_ENOUGH_REPLICAS if not known  |
+ */
+export function passGate(log: UnifiedLog, options: WriteOptions): AppendOptions {
+  const { origin = 'client', verificationGuard, refusedBatches } = options;
+  // Coordinators write little, and groups depend on their writes.
+  if (origin !== 'client') return options;
+  // This precedes the check of the sequence, so that all batches in flight get the same retriable error.
+  if (lacksRoom(log)) log.local.checkSpace();
+  const admit = (batch: RecordBatch): void => {
+    const { hasProducerId } = batch;
+    const known = hasProducerId ? log.producerState.activeProducers.get(batch.producerId) : undefined;
+    const check = (): void => {
+      if (hasProducerId && known === undefined)
+        log.local.environment.producerBudget?.admit(topicPartitionKey(log.topicPartition), batch);
+      options.admit?.(batch);
+    };
+    const isFirst = hasProducerId && known?.producerEpoch !== batch.producerEpoch;
+    if (isFirst && refusedBatches !== undefined)
+      refusedBatches.admitFirst(log.topicPartition, log.topicId, batch, check);
+    else check();
+  };
+  return { origin, verificationGuard, admit };
+}
+
+/** Whether the records of a client, or of a leader, must wait for disk space. */
+export function lacksRoom(log: UnifiedLog): boolean {
+  return log.local.hasNoRoom || (log.isShortOfSpace && !mayUseReserve(log.topicPartition.topic));
+}
