@@ -139,6 +139,22 @@ export class FetcherPartition {
     return log.maybeIncrementLogStartOffset(start, 'the log start of the leader');
   }
 
+  /** Empties a log that ends below the leader's log start offset. */
+  restartAt(leaderStart: Offset, logger: Logger): void {
+    const { log } = this;
+    if (log.local.hasNoRoom) {
+      // Restarting the log creates files. Deleting the old records first may free space for them.
+      this.followLogStart(leaderStart);
+      log.local.checkSpace();
+    }
+    logger.warn('a replica starts again: the leader has deleted all that it had, and more', {
+      partition: this.partition.name,
+      logEndOffset: log.logEndOffset,
+      leaderStart,
+    });
+    log.truncateFullyAndStartAt(leaderStart);
+  }
+
   /**
    * Truncates to the end of the largest epoch that both logs share (KIP-101, KIP-279). `leaderEpoch` is the leader's
    * largest epoch not above our last one, and `leaderEnd` is its end offset. If we lack that epoch too, the next fetch

@@ -15,10 +15,11 @@ import { FetcherSession } from './fetcher-session.ts';
 import type { LeaderEndPoint } from './leader-end-point.ts';
 import { answerFor, LeaderOffsets } from './leader-offsets.ts';
 import type { ReplicaResyncs } from './replica-resyncs.ts';
-import { findTierStarts, startFromTier, type TierStart } from './tier-start.ts';
+import { findTierStarts, mustStartFromTier, startFromTier } from './tier-start.ts';
 import type { FollowerThrottle } from './follower-throttle.ts';
 import type { TopicTraffic } from '../topic-traffic.ts';
 import { lacksRoom } from '../partition/write-gate.ts';
+import { SpaceRecovery } from './space-recovery.ts';
 
 export interface ReplicaFetcherOptions {
   readonly brokerId: number;
@@ -48,8 +49,6 @@ const LOG_PERIOD_MS = 10_000;
 const SLOW_DISK_MS = 100;
 /** How often a paused partition checks its log directory for free space. */
 const ROOM_PERIOD_MS = 1_000;
-/** How often a leader is asked for the log start offsets of partitions that are paused for lack of space. */
-const LOG_START_PERIOD_MS = 5_000;
 
 /**
  * Follows one leader for some of the partitions that it leads. There is one fetch at a time; the next one is sent as
@@ -73,6 +72,7 @@ export class ReplicaFetcher {
   private readonly limitedLogger: LimitedLogger;
   private readonly endPoint: LeaderEndPoint;
   private readonly offsets: LeaderOffsets;
+  private readonly space: SpaceRecovery;
   private readonly options: ReplicaFetcherOptions;
   private readonly session = new FetcherSession();
   private readonly partitions = new Map<string, FetcherPartition>();
@@ -92,8 +92,6 @@ export class ReplicaFetcher {
   private truncations = 0;
   /** The number of partitions that are not paused. */
   private fetching = 0;
-  private logStartsAskedMs = Number.NEGATIVE_INFINITY;
-  private mustAskLogStarts = false;
   private needsFullFetch = false;
   private isBusy = false;
   private isScheduled = false;
@@ -105,6 +103,7 @@ export class ReplicaFetcher {
     this.limitedLogger = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), LOG_PERIOD_MS);
     this.endPoint = endPoint;
     this.offsets = new LeaderOffsets(endPoint, options.brokerId);
+    this.space = new SpaceRecovery(this.offsets, logger);
     this.options = options;
   }
 
@@ -206,10 +205,14 @@ export class ReplicaFetcher {
 
   private fetch(): void {
     if (this.isBusy || this.closed || this.backoffTimer !== undefined) return;
-    if (this.mustAskLogStarts) {
-      this.mustAskLogStarts = false;
+    if (this.space.isDue) {
       this.isBusy = true;
-      void this.followLogStarts().then(() => this.next());
+      // The partition is fetched once, to report its new start to the leader.
+      const onMoved = (state: FetcherPartition, before: Offset): void => {
+        this.saveStartLater(state, before);
+        this.resume(state);
+      };
+      void this.space.run(this.partitions.values(), onMoved).then(() => this.next());
       return;
     }
     this.leaveOutEmptied();
@@ -252,6 +255,12 @@ export class ReplicaFetcher {
       if (settled === undefined || !this.leaveOut(state)) continue;
       void settled.then(() => (state.log.isOffline ? this.remove(state) : this.resume(state)));
     }
+  }
+
+  /** Until the next checkpoint, the leader is told `saved` as the log start offset. */
+  private saveStartLater(state: FetcherPartition, saved: Offset): void {
+    state.savedStartOffset ??= saved;
+    this.unsavedStarts.add(state);
   }
 
   /** Checkpoints the log start offsets, then fetches. Partitions on other disks do not wait for a slow one. */
@@ -373,6 +382,7 @@ export class ReplicaFetcher {
     }
     this.failures = 0;
     this.session.onAnswer(response.sessionId);
+    const config = this.options.config();
     const round = new Round(() => this.next());
     const outOfRange: FetcherPartition[] = [];
     const moved: FetcherPartition[] = [];
@@ -380,20 +390,13 @@ export class ReplicaFetcher {
       for (const fetched of partitions) {
         const state = this.stateOf(topic, topicId, fetched.partitionIndex);
         if (state === undefined) continue;
-        if (fetched.errorCode === Errors.OFFSET_MOVED_TO_TIERED_STORAGE) moved.push(state);
-        else if (fetched.errorCode !== Errors.OFFSET_OUT_OF_RANGE) this.onPartition(state, fetched, round);
-        else if (state.log.isTiered && state.fetchOffset === 0 && this.skipsCopied) moved.push(state);
-        else outOfRange.push(state);
+        if (mustStartFromTier(state, fetched.errorCode, config)) moved.push(state);
+        else if (fetched.errorCode === Errors.OFFSET_OUT_OF_RANGE) outOfRange.push(state);
+        else this.onPartition(state, fetched, round);
       }
     }
-    if (moved.length > 0) {
-      round.begin();
-      void this.resolveMoved(moved).then(() => round.end());
-    }
-    if (outOfRange.length > 0) {
-      round.begin();
-      void this.resolveOutOfRange(outOfRange).then(() => round.end());
-    }
+    if (moved.length > 0) this.reposition(round, moved, this.askTierStarts(moved));
+    if (outOfRange.length > 0) this.reposition(round, outOfRange, this.askRange(outOfRange));
     round.end();
     if (round.changing.size > 0) this.leaveSlowOnes(round);
   }
@@ -512,10 +515,7 @@ export class ReplicaFetcher {
     const info = log.appendAsFollower(records, fetched.highWatermark);
     // An empty log has taken a batch that begins below its start. From now on only the checkpoint keeps that start.
     const { baseOffset } = log.segments.first!;
-    if (baseOffset < before) {
-      state.savedStartOffset ??= baseOffset;
-      this.unsavedStarts.add(state);
-    }
+    if (baseOffset < before) this.saveStartLater(state, baseOffset);
     const onEnd = this.awaitDisk(round, state, () => this.onAppended(state, fetched, records.length));
     log.local.writeStaged();
     info.onWritten(onEnd);
@@ -531,8 +531,7 @@ export class ReplicaFetcher {
     const isUntold =
       state.savedStartOffset === undefined && state.toldStartOffset < min64(before, logStartOffset);
     if (!state.onLeaderOffsets(highWatermark, logStartOffset) && !isUntold) return;
-    state.savedStartOffset ??= isUntold ? state.toldStartOffset : before;
-    this.unsavedStarts.add(state);
+    this.saveStartLater(state, isUntold ? state.toldStartOffset : before);
     // A DeleteRecords request on the leader may be waiting for our new log start offset.
     this.changed.add(state);
   }
@@ -603,19 +602,22 @@ export class ReplicaFetcher {
     const timer = this.runtime.timers.after(delayMs, () => {
       this.timers.delete(state);
       if (state.status !== 'waiting') return;
-      if (!lacksRoom(state.log)) this.resume(state);
+      if (!this.space.mustWait(state, this.runtime.clock.monotonicMs())) this.resume(state);
       else {
         this.resumeLater(state, ROOM_PERIOD_MS);
-        this.askLogStarts();
+        if (this.space.isDue) this.schedule();
       }
     });
     this.timers.set(state, timer);
   }
 
   /** Resumes a waiting partition when `work` has ended. */
-  private resumeAfter(state: FetcherPartition, work: Promise<void>): void {
+  private resumeAfter(state: FetcherPartition, work: Promise<void>, onDone?: () => void): void {
     work.then(
-      () => this.resume(state),
+      () => {
+        this.resume(state);
+        onDone?.();
+      },
       error => {
         if (state.status !== 'waiting') return;
         this.resume(state);
@@ -635,122 +637,57 @@ export class ReplicaFetcher {
     this.schedule();
   }
 
-  // Lack of disk space.
+  // Fetch offsets that are outside the leader's local log.
 
-  private askLogStarts(): void {
-    const nowMs = this.runtime.clock.monotonicMs();
-    if (nowMs - this.logStartsAskedMs < LOG_START_PERIOD_MS) return;
-    this.logStartsAskedMs = nowMs;
-    this.mustAskLogStarts = true;
-    this.schedule();
-  }
-
-  /**
-   * Asks the leader for the log start offsets of partitions paused for lack of space, since deleting records may free
-   * space. If a log start offset moves, the partition is fetched once to report it to the leader.
-   */
-  private async followLogStarts(): Promise<void> {
-    const states = [...this.partitions.values()].filter(
-      each => each.status === 'waiting' && lacksRoom(each.log),
-    );
-    if (states.length === 0) return;
-    try {
-      const starts = await this.offsets.list(states, EARLIEST);
+  /** The next fetch waits until `ask` has the leader's offsets, and its result has moved each partition. */
+  private reposition(round: Round, states: readonly FetcherPartition[], ask: Promise<Move>): void {
+    const moveAll = (move: Move): void => {
       for (const state of states) {
-        const start = starts.get(state);
-        if (state.status !== 'waiting' || start === undefined || start instanceof KafkaError) continue;
-        if (state.isTruncating) continue;
-        const { logStartOffset: before } = state.log;
-        if (!state.followLogStart(start.offset)) continue;
-        state.savedStartOffset ??= before;
-        this.unsavedStarts.add(state);
-        this.resume(state);
+        try {
+          if (state.status === 'fetching') move(state);
+        } catch (error) {
+          this.onPartitionFailure(state, error);
+        }
       }
-    } catch (error) {
-      // The offsets are requested again later.
-      this.logger.debug('a leader does not say where its logs start', { error: String(error) });
-    }
+    };
+    const failAll = (error: unknown): void => moveAll(state => this.onPartitionFailure(state, error));
+    round.begin();
+    void ask.then(moveAll, failAll).then(() => round.end());
   }
-
-  // Out of range.
 
   /**
    * Handles OFFSET_OUT_OF_RANGE. The leader's log was truncated (an unclean election), or the leader has deleted all
    * records that we have, or this replica is new and the leader's log does not start at 0.
    */
-  private async resolveOutOfRange(states: readonly FetcherPartition[]): Promise<void> {
-    try {
-      const latest = await this.offsets.list(states, LATEST);
-      const earliest = await this.offsets.list(states, EARLIEST);
-      for (const state of states) {
-        if (state.status !== 'fetching') continue;
-        try {
-          this.moveIntoRange(state, answerFor(earliest, state).offset, answerFor(latest, state).offset);
-          if (state.status === 'fetching') this.changed.add(state);
-        } catch (error) {
-          this.onPartitionFailure(state, error);
-        }
-      }
-    } catch (error) {
-      for (const state of states) if (state.status === 'fetching') this.onPartitionFailure(state, error);
-    }
+  private async askRange(states: readonly FetcherPartition[]): Promise<Move> {
+    const latest = await this.offsets.list(states, LATEST);
+    const earliest = await this.offsets.list(states, EARLIEST);
+    return state => {
+      const start = answerFor(earliest, state).offset;
+      const end = answerFor(latest, state).offset;
+      if (end < state.fetchOffset) {
+        this.leaveOut(state);
+        this.resumeAfter(state, this.truncate(state, state.truncate(end, this.logger)));
+      } else if (start > state.fetchOffset) state.restartAt(start, this.logger);
+      if (state.status === 'fetching') this.changed.add(state);
+    };
   }
 
-  private moveIntoRange(state: FetcherPartition, leaderStart: Offset, leaderEnd: Offset): void {
-    const { log } = state;
-    if (leaderEnd < log.logEndOffset) {
-      this.leaveOut(state);
-      this.resumeAfter(state, this.truncate(state, state.truncate(leaderEnd, this.logger)));
-    } else if (leaderStart > log.logEndOffset) {
-      if (log.local.hasNoRoom) {
-        // Restarting the log creates files. Deleting the old records first may free space for them.
-        state.followLogStart(leaderStart);
-        log.local.checkSpace();
-      }
-      this.logger.warn('a replica starts again: the leader has deleted all that it had, and more', {
-        partition: state.partition.name,
-        logEndOffset: log.logEndOffset,
-        leaderStart,
-      });
-      log.truncateFullyAndStartAt(leaderStart);
-    }
-  }
-
-  // Records that the leader has only in the tier.
-
-  private get skipsCopied(): boolean {
-    return this.options.config().boolean('follower.fetch.last.tiered.offset.enable');
-  }
-
-  /**
-   * Handles OFFSET_MOVED_TO_TIERED_STORAGE. Resolves when the leader has answered. The partitions then wait for the
-   * store, and the others are fetched meanwhile.
-   */
-  private async resolveMoved(states: readonly FetcherPartition[]): Promise<void> {
-    try {
-      const startOf = await findTierStarts(this.offsets, states, this.skipsCopied);
-      for (const state of states) if (this.leaveOut(state)) void this.startFromTier(state, startOf);
-    } catch (error) {
-      for (const state of states) if (state.status === 'fetching') this.onPartitionFailure(state, error);
-    }
-  }
-
-  private async startFromTier(
-    state: FetcherPartition,
-    startOf: (state: FetcherPartition) => TierStart,
-  ): Promise<void> {
-    try {
+  /** The partitions wait for the store after their move has begun, and the others are fetched meanwhile. */
+  private async askTierStarts(states: readonly FetcherPartition[]): Promise<Move> {
+    const startOf = await findTierStarts(this.offsets, states, this.options.config());
+    return state => {
       const { fetchOffset } = state;
-      await startFromTier(state, startOf(state), this.logger);
-      this.resume(state);
-      if (state.fetchOffset === fetchOffset) this.pause(state, this.backoffMs(state.failures++));
-    } catch (error) {
-      if (state.status !== 'waiting') return;
-      this.resume(state);
-      this.onPartitionFailure(state, error);
-    }
+      const start = startOf(state);
+      this.leaveOut(state);
+      this.resumeAfter(state, startFromTier(state, start, this.logger), () => {
+        if (state.fetchOffset === fetchOffset) this.pause(state, this.backoffMs(state.failures++));
+      });
+    };
   }
 }
+
+type Move = (state: FetcherPartition) => void;
 
 /** Errors that clear up once the metadata has reached both brokers. */
 const EXPECTED_ERRORS: ReadonlySet<number> = new Set([

@@ -5,6 +5,7 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { tierOf, remoteOf } from '../../log/tier/log-tier.ts';
 import type { FetcherPartition } from './fetcher-partition.ts';
 import { answerFor, type KnownOffset, type LeaderOffsets } from './leader-offsets.ts';
+import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 
 /** Where a follower goes on when the leader has the records that it lacks only in the tier (KIP-405). */
 export interface TierStart {
@@ -13,19 +14,28 @@ export interface TierStart {
   readonly last: KnownOffset | undefined;
 }
 
+const SKIPS_COPIED = 'follower.fetch.last.tiered.offset.enable';
+
+/** Whether the error of a fetch sends the follower to the tier. */
+export function mustStartFromTier(state: FetcherPartition, errorCode: number, config: KafkaConfig): boolean {
+  if (errorCode !== Errors.OFFSET_OUT_OF_RANGE) return errorCode === Errors.OFFSET_MOVED_TO_TIERED_STORAGE;
+  return state.log.isTiered && state.fetchOffset === 0 && config.boolean(SKIPS_COPIED);
+}
+
 /**
  * Asks the leader where the followers `states` go on: at its local start, or where its uploads end (KIP-1023). Returns
  * a function that gives the place of one follower, or throws the leader's error for it.
  *
- * `skipsCopied` is `follower.fetch.last.tiered.offset.enable`. A follower that has started from the tier before in this
- * epoch takes the end of the uploads too: local retention has overtaken it, or its segment was of a lost leader.
+ * With {@link SKIPS_COPIED}, an empty follower takes the end of the uploads. So does any follower that has started from
+ * the tier before in this epoch: local retention has overtaken it, or its segment was of a lost leader.
  */
 export async function findTierStarts(
   leader: LeaderOffsets,
   states: readonly FetcherPartition[],
-  skipsCopied: boolean,
+  config: KafkaConfig,
 ): Promise<(state: FetcherPartition) => TierStart> {
   const { EARLIEST, EARLIEST_LOCAL, EARLIEST_PENDING_UPLOAD } = ListOffsetsTimestamp;
+  const skipsCopied = config.boolean(SKIPS_COPIED);
   const skipping = states.filter(state => state.hasStartedFromTier || (skipsCopied && state.isEmpty));
   const locals = await leader.list(states, EARLIEST_LOCAL);
   const uploads = await leader.list(skipping, EARLIEST_PENDING_UPLOAD);
