@@ -11,6 +11,7 @@ import type {
 import type { Infer, Input } from '../../../common/protocol/schema.ts';
 import type { Timers } from '../../../common/runtime/runtime.ts';
 import type { BrokerState } from './partition-state.ts';
+import { groupBy } from '../../../common/base/collections/lists.ts';
 
 /**
  * Sends a request to the active controller, following controller changes. It may take long. After a rejection it is
@@ -89,11 +90,6 @@ export class AlterPartitionManager {
     this.timers = timers;
     this.logger = logger;
     this.options = options;
-  }
-
-  /** Whether something is proposed for the partition and not answered yet. */
-  isPending(topicId: Uuid, partition: number): boolean {
-    return this.waiting.has(keyOf(topicId, partition));
   }
 
   /**
@@ -197,25 +193,19 @@ function requestOf(
   brokerEpoch: BrokerEpoch,
   sent: readonly Waiting[],
 ): Input<typeof AlterPartitionRequest> {
-  type Topics = NonNullable<Input<typeof AlterPartitionRequest>['topics']>;
-  type Partition = NonNullable<NonNullable<Topics[number]>['partitions']>[number];
-  const topics = new Map<Uuid, { topicName: string; topicId: Uuid; partitions: Partition[] }>();
-  for (const { proposal } of sent) {
-    const { topicPartition, topicId, leaderEpoch, partitionEpoch, isr } = proposal;
-    let topic = topics.get(topicId);
-    if (topic === undefined) {
-      topic = { topicName: topicPartition.topic, topicId, partitions: [] };
-      topics.set(topicId, topic);
-    }
-    const hasEpochs = version >= FIRST_VERSION_OF_BROKER_EPOCHS;
-    topic.partitions.push({
+  const hasEpochs = version >= FIRST_VERSION_OF_BROKER_EPOCHS;
+  const byTopic = groupBy(sent, ({ proposal }) => proposal.topicId);
+  const topics = Array.from(byTopic, ([topicId, own]) => ({
+    topicName: own[0]!.proposal.topicPartition.topic,
+    topicId,
+    partitions: own.map(({ proposal: { topicPartition, leaderEpoch, partitionEpoch, isr } }) => ({
       partitionIndex: topicPartition.partition,
       leaderEpoch,
       partitionEpoch,
       ...(hasEpochs ? { newIsrWithEpochs: [...isr] } : { newIsr: isr.map(state => state.brokerId) }),
-    });
-  }
-  return { brokerId, brokerEpoch, topics: [...topics.values()] };
+    })),
+  }));
+  return { brokerId, brokerEpoch, topics };
 }
 
 /** By topic id, or by topic name where the version has no ids. */

@@ -9,9 +9,9 @@ import {
   AssignReplicasToDirsRequest,
   AssignReplicasToDirsResponse,
 } from '../../../common/protocol/messages/73-assign-replicas-to-dirs.ts';
-import type { Input } from '../../../common/protocol/schema.ts';
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
+import { groupBy } from '../../../common/base/collections/lists.ts';
 
 const ASSIGN_REPLICAS_TO_DIRS = {
   request: AssignReplicasToDirsRequest,
@@ -148,22 +148,12 @@ function keyOf(topicId: Uuid, partition: number): string {
   return `${topicId}:${partition}`;
 }
 
-function directoriesOf(
-  batch: readonly Assignment[],
-): Input<typeof AssignReplicasToDirsRequest>['directories'] {
-  const byDirectory = new Map<Uuid, Map<Uuid, number[]>>();
-  for (const { topicId, partition, directoryId } of batch) {
-    let topics = byDirectory.get(directoryId);
-    if (topics === undefined) byDirectory.set(directoryId, (topics = new Map()));
-    let partitions = topics.get(topicId);
-    if (partitions === undefined) topics.set(topicId, (partitions = []));
-    partitions.push(partition);
-  }
-  return Array.from(byDirectory, ([id, topics]) => ({
+function directoriesOf(batch: readonly Assignment[]) {
+  return [...groupBy(batch, each => each.directoryId)].map(([id, inDirectory]) => ({
     id,
-    topics: Array.from(topics, ([topicId, partitions]) => ({
+    topics: [...groupBy(inDirectory, each => each.topicId)].map(([topicId, own]) => ({
       topicId,
-      partitions: partitions.map(partitionIndex => ({ partitionIndex })),
+      partitions: own.map(({ partition }) => ({ partitionIndex: partition })),
     })),
   }));
 }

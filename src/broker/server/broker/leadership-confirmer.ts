@@ -14,6 +14,7 @@ import type { Partition } from '../../replication/partition/partition.ts';
 import type { Timers } from '../../../common/runtime/runtime.ts';
 import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
 import { type Claim, type Verdict, Witness } from './witness.ts';
+import { groupBy } from '../../../common/base/collections/lists.ts';
 
 const EPOCH_ENDS = { request: OffsetForLeaderEpochRequest, response: OffsetForLeaderEpochResponse };
 const ALTER_PARTITION = { request: AlterPartitionRequest, response: AlterPartitionResponse };
@@ -181,6 +182,5 @@ export class LeadershipConfirmer {
 }
 
 function byTopic(claims: readonly Claim[]): Claim[][] {
-  const topics = new Set(claims.map(({ topic }) => topic));
-  return Array.from(topics, topic => claims.filter(claim => claim.topic === topic));
+  return [...groupBy(claims, ({ topic }) => topic).values()];
 }

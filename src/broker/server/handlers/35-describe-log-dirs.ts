@@ -5,6 +5,7 @@ import {
   DescribeLogDirsResponse,
 } from '../../../common/protocol/messages/35-describe-log-dirs.ts';
 import { defineHandler } from './handler.ts';
+import { groupBy } from '../../../common/base/collections/lists.ts';
 
 /**
  * DescribeLogDirs, 0 to 5. v3 a top-level error; v4 the space of the file system (KIP-827); v5 whether a directory gets
@@ -40,25 +41,13 @@ function* distinct(topics: NonNullable<DescribeLogDirsRequest['topics']>) {
 }
 
 function topicsOf(directory: LogDirDescription) {
-  const topics = new Map<string, PartitionSize[]>();
-  for (const { topicPartition, sizeInBytes, offsetLag, isFuture } of directory.logs) {
-    const { topic, partition } = topicPartition;
-    let partitions = topics.get(topic);
-    if (partitions === undefined) topics.set(topic, (partitions = []));
-    partitions.push({
-      partitionIndex: partition,
+  return [...groupBy(directory.logs, log => log.topicPartition.topic)].map(([name, logs]) => ({
+    name,
+    partitions: logs.map(({ topicPartition, sizeInBytes, offsetLag, isFuture }) => ({
+      partitionIndex: topicPartition.partition,
       partitionSize: sizeInBytes,
       offsetLag,
       isFutureKey: isFuture,
-    });
-  }
-  return [...topics].map(([name, partitions]) => ({ name, partitions }));
-}
-
-interface PartitionSize {
-  readonly partitionIndex: number;
-  /** Bytes. */
-  readonly partitionSize: number;
-  readonly offsetLag: number;
-  readonly isFutureKey: boolean;
+    })),
+  }));
 }

@@ -21,7 +21,7 @@ import type { RaftRequest, RaftResponse } from '../../raft/core/raft-message.ts'
 import type { ReplicaKey, VoterEndpoint } from '../../raft/voter-set.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import type { QuorumMembers } from './quorum-members.ts';
-import { type NodeEndpoint, snapshotIdFields } from './raft-network-messages.ts';
+import { inMetadataTopic, type NodeEndpoint, snapshotIdFields } from './raft-network-messages.ts';
 
 type Answer<Response> = Promise<Input<Response>>;
 
@@ -139,12 +139,7 @@ export class QuorumRequests {
     );
     const { voteGranted } = message;
     return {
-      topics: [
-        {
-          topicName: METADATA_TOPIC,
-          partitions: [{ partitionIndex: 0, ...leaderFields(message), voteGranted }],
-        },
-      ],
+      topics: inMetadataTopic({ partitionIndex: 0, ...leaderFields(message), voteGranted }),
       ...this.nodeEndpoints(message.leaderId, context, VOTE_ENDPOINTS_VERSION),
     };
   }
@@ -204,7 +199,7 @@ export class QuorumRequests {
   ) {
     const { message } = await this.ask<RaftResponse>(request, context);
     return {
-      topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0, ...leaderFields(message) }] }],
+      topics: inMetadataTopic({ partitionIndex: 0, ...leaderFields(message) }),
       ...this.nodeEndpoints(message.leaderId, context, VOTE_ENDPOINTS_VERSION),
     };
   }
@@ -246,26 +241,18 @@ export class QuorumRequests {
     );
     const { divergingEpoch, snapshotId } = message;
     return {
-      responses: [
-        {
-          topic: METADATA_TOPIC,
-          topicId: METADATA_TOPIC_ID,
-          partitions: [
-            {
-              partitionIndex: 0,
-              errorCode: message.error,
-              highWatermark: message.highWatermark,
-              logStartOffset: message.logStartOffset,
-              currentLeader: { leaderId: message.leaderId ?? -1, leaderEpoch: message.epoch },
-              ...(divergingEpoch === undefined
-                ? {}
-                : { divergingEpoch: { epoch: divergingEpoch.epoch, endOffset: divergingEpoch.offset } }),
-              ...(snapshotId === undefined ? {} : { snapshotId: snapshotIdFields(snapshotId) }),
-              records: records ?? NO_RECORDS,
-            },
-          ],
-        },
-      ],
+      responses: inMetadataTopic({
+        partitionIndex: 0,
+        errorCode: message.error,
+        highWatermark: message.highWatermark,
+        logStartOffset: message.logStartOffset,
+        currentLeader: { leaderId: message.leaderId ?? -1, leaderEpoch: message.epoch },
+        ...(divergingEpoch === undefined
+          ? {}
+          : { divergingEpoch: { epoch: divergingEpoch.epoch, endOffset: divergingEpoch.offset } }),
+        ...(snapshotId === undefined ? {} : { snapshotId: snapshotIdFields(snapshotId) }),
+        records: records ?? NO_RECORDS,
+      }),
       ...this.nodeEndpoints(message.leaderId, context, FETCH_ENDPOINTS_VERSION),
     };
   }
@@ -298,22 +285,15 @@ export class QuorumRequests {
     const { size = 0, bytes = NO_RECORDS } = message;
     const outside = message.error === Errors.NONE && position >= size;
     return {
-      topics: [
-        {
-          name: METADATA_TOPIC,
-          partitions: [
-            {
-              index: 0,
-              errorCode: outside ? Errors.POSITION_OUT_OF_RANGE : message.error,
-              snapshotId,
-              currentLeader: { leaderId: message.leaderId ?? -1, leaderEpoch: message.epoch },
-              size,
-              position,
-              unalignedRecords: bytes,
-            },
-          ],
-        },
-      ],
+      topics: inMetadataTopic({
+        index: 0,
+        errorCode: outside ? Errors.POSITION_OUT_OF_RANGE : message.error,
+        snapshotId,
+        currentLeader: { leaderId: message.leaderId ?? -1, leaderEpoch: message.epoch },
+        size,
+        position,
+        unalignedRecords: bytes,
+      }),
       ...this.nodeEndpoints(message.leaderId, context, FETCH_SNAPSHOT_ENDPOINTS_VERSION),
     };
   }

@@ -68,7 +68,11 @@ export interface Exchange<Req extends Message = Message, Res extends Message = M
 export const FETCH_MIN_VERSION = 12;
 const PRE_VOTE_MIN_VERSION = 2;
 
-const METADATA_TOPIC = InternalTopic.CLUSTER_METADATA;
+/** Returns the topics of a message about the metadata partition. Each API has its own field for the topic's name. */
+export function inMetadataTopic<Partition>(partition: Partition) {
+  const name = InternalTopic.CLUSTER_METADATA;
+  return [{ name, topic: name, topicName: name, topicId: METADATA_TOPIC_ID, partitions: [partition] }];
+}
 
 export function exchangeOf(request: raft.RaftRequest, sender: Sender): Exchange {
   switch (request.type) {
@@ -135,7 +139,7 @@ function voteExchange(
       return {
         clusterId,
         voterId: request.voter.id,
-        topics: [{ topicName: METADATA_TOPIC, partitions: [partition] }],
+        topics: inMetadataTopic(partition),
       };
     },
     received({ errorCode, topics, nodeEndpoints }) {
@@ -159,19 +163,12 @@ function beginExchange(
     body: () => ({
       clusterId,
       voterId: request.voter.id,
-      topics: [
-        {
-          topicName: METADATA_TOPIC,
-          partitions: [
-            {
-              partitionIndex: 0,
-              voterDirectoryId: request.voter.directoryId,
-              leaderId: request.leaderId,
-              leaderEpoch: request.epoch,
-            },
-          ],
-        },
-      ],
+      topics: inMetadataTopic({
+        partitionIndex: 0,
+        voterDirectoryId: request.voter.directoryId,
+        leaderId: request.leaderId,
+        leaderEpoch: request.epoch,
+      }),
       leaderEndpoints: endpoints,
     }),
     received: response => quorumEpochReceived(request, 'beginQuorumEpochResponse', response),
@@ -186,23 +183,16 @@ function endExchange(
     api: { request: EndQuorumEpochRequest, response: EndQuorumEpochResponse },
     body: () => ({
       clusterId,
-      topics: [
-        {
-          topicName: METADATA_TOPIC,
-          partitions: [
-            {
-              partitionIndex: 0,
-              leaderId: request.leaderId,
-              leaderEpoch: request.epoch,
-              preferredSuccessors: request.preferredCandidates.map(({ id }) => id),
-              preferredCandidates: request.preferredCandidates.map(({ id, directoryId }) => ({
-                candidateId: id,
-                candidateDirectoryId: directoryId,
-              })),
-            },
-          ],
-        },
-      ],
+      topics: inMetadataTopic({
+        partitionIndex: 0,
+        leaderId: request.leaderId,
+        leaderEpoch: request.epoch,
+        preferredSuccessors: request.preferredCandidates.map(({ id }) => id),
+        preferredCandidates: request.preferredCandidates.map(({ id, directoryId }) => ({
+          candidateId: id,
+          candidateDirectoryId: directoryId,
+        })),
+      }),
       leaderEndpoints: endpoints,
     }),
     received: response => quorumEpochReceived(request, 'endQuorumEpochResponse', response),
@@ -246,22 +236,14 @@ function fetchExchange(
         ...(version < 15 ? { replicaId: id } : { replicaState: { replicaId: id } }),
         maxWaitMs: request.maxWaitMs,
         maxBytes: request.maxBytes ?? fetchMaxBytes,
-        topics: [
-          {
-            topic: METADATA_TOPIC,
-            topicId: METADATA_TOPIC_ID,
-            partitions: [
-              {
-                partition: 0,
-                currentLeaderEpoch: request.epoch,
-                fetchOffset: request.fetchOffset,
-                lastFetchedEpoch: request.lastFetchedEpoch,
-                replicaDirectoryId: directoryId,
-                highWatermark: request.highWatermark,
-              },
-            ],
-          },
-        ],
+        topics: inMetadataTopic({
+          partition: 0,
+          currentLeaderEpoch: request.epoch,
+          fetchOffset: request.fetchOffset,
+          lastFetchedEpoch: request.lastFetchedEpoch,
+          replicaDirectoryId: directoryId,
+          highWatermark: request.highWatermark,
+        }),
       };
     },
     received({ errorCode, responses, nodeEndpoints }) {
@@ -297,20 +279,13 @@ function fetchSnapshotExchange(
       clusterId,
       replicaId: request.replica.id,
       maxBytes: fetchSnapshotMaxBytes,
-      topics: [
-        {
-          name: METADATA_TOPIC,
-          partitions: [
-            {
-              partition: 0,
-              currentLeaderEpoch: request.epoch,
-              snapshotId: snapshotIdFields(request.snapshotId),
-              position: request.position,
-              replicaDirectoryId: request.replica.directoryId,
-            },
-          ],
-        },
-      ],
+      topics: inMetadataTopic({
+        partition: 0,
+        currentLeaderEpoch: request.epoch,
+        snapshotId: snapshotIdFields(request.snapshotId),
+        position: request.position,
+        replicaDirectoryId: request.replica.directoryId,
+      }),
     }),
     received({ errorCode, topics, nodeEndpoints }) {
       const partition = onlyPartition(errorCode, topics);

@@ -20,6 +20,7 @@ import type { Leadership } from '../../../common/protocol/request-stamp.ts';
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import { coordinatorCodeOf, type LeaderChannel } from '../broker/leader-channel.ts';
 import { LeaderQueue } from '../broker/leader-queue.ts';
+import { groupBy } from '../../../common/base/collections/lists.ts';
 
 /** The longest time from a call to its last attempt, ms. Clients that depend on the call wait 30 s. */
 const ATTEMPTS_MS = 15_000;
@@ -267,13 +268,8 @@ export class DefaultStatePersister {
 }
 
 function topicsOf(calls: readonly PartitionCall[]): ShareStateRequest['topics'] {
-  const topics = new Map<Uuid, PartitionCall['data'][]>();
-  for (const { topicId, data } of calls) {
-    const partitions = topics.get(topicId);
-    if (partitions === undefined) topics.set(topicId, [data]);
-    else partitions.push(data);
-  }
-  return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions }));
+  const topics = groupBy(calls, ({ topicId }) => topicId);
+  return Array.from(topics, ([topicId, own]) => ({ topicId, partitions: own.map(({ data }) => data) }));
 }
 
 function resultsOf(groupId: string, { results }: ShareStateResponse): Map<string, SharePartitionResult> {
