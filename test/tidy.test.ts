@@ -56,7 +56,23 @@ const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['restore'],
   ],
   'src/programs/tools': [['frame'], ['odradek', 'kafka', 'docs'], [OWN_FILES]],
-  'src/programs/tools/kafka': [['common'], ['dump'], ['metadata-shell'], [OWN_FILES]],
+  'src/programs/tools/kafka': [
+    ['common'],
+    [
+      'cluster',
+      'configs',
+      'console',
+      'dump',
+      'groups',
+      'metadata-shell',
+      'perf',
+      'replicas',
+      'security',
+      'topics',
+      'verifiable',
+    ],
+    [OWN_FILES],
+  ],
 };
 
 /** What may stand at the top, besides names that begin with a dot. Git ignores the last four. */

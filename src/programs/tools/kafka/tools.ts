@@ -1,48 +1,53 @@
 import { withPlainText } from '../frame/plain-text.ts';
 import { type ToolContext, ToolError } from '../frame/tool-context.ts';
-import { type CommandTool, type PlainTool, runCommandTool, runPlainTool } from './command-tool.ts';
+import { type CommandTool, type PlainTool, runCommandTool, runPlainTool } from './common/command-tool.ts';
 import { type KafkaTool, runKafkaTool } from './common/kafka-tool.ts';
 import { KAFKA_TOOL_NAMES, type KafkaToolName } from '../frame/kafka-tool-names.ts';
 
 type Tool = KafkaTool | CommandTool | PlainTool;
 
 const TOOLS: Readonly<Record<KafkaToolName, () => Promise<Tool>>> = {
-  'kafka-topics': async () => (await import('./topics.ts')).topicsTool,
-  'kafka-console-producer': async () => (await import('./console-producer.ts')).consoleProducerTool,
-  'kafka-console-consumer': async () => (await import('./console-consumer.ts')).consoleConsumerTool,
-  'kafka-consumer-groups': async () => (await import('./consumer-groups.ts')).consumerGroupsTool,
-  'kafka-share-groups': async () => (await import('./share-groups.ts')).shareGroupsTool,
+  'kafka-topics': async () => (await import('./topics/topics.ts')).topicsTool,
+  'kafka-console-producer': async () => (await import('./console/console-producer.ts')).consoleProducerTool,
+  'kafka-console-consumer': async () => (await import('./console/console-consumer.ts')).consoleConsumerTool,
+  'kafka-consumer-groups': async () => (await import('./groups/consumer-groups.ts')).consumerGroupsTool,
+  'kafka-share-groups': async () => (await import('./groups/share-groups.ts')).shareGroupsTool,
   'kafka-console-share-consumer': async () =>
-    (await import('./console-share-consumer.ts')).consoleShareConsumerTool,
-  'kafka-acls': async () => (await import('./acls.ts')).aclsTool,
-  'kafka-broker-api-versions': async () => (await import('./broker-api-versions.ts')).brokerApiVersionsTool,
-  'kafka-client-metrics': async () => (await import('./client-metrics.ts')).clientMetricsTool,
-  'kafka-cluster': async () => (await import('./cluster.ts')).clusterTool,
-  'kafka-configs': async () => (await import('./configs.ts')).configsTool,
-  'kafka-consumer-perf-test': async () => (await import('./consumer-perf-test.ts')).consumerPerfTestTool,
-  'kafka-delegation-tokens': async () => (await import('./delegation-tokens.ts')).delegationTokensTool,
-  'kafka-delete-records': async () => (await import('./delete-records.ts')).deleteRecordsTool,
-  'kafka-dump-log': async () => (await import('./dump-log.ts')).dumpLogTool,
-  'kafka-e2e-latency': async () => (await import('./end-to-end-latency.ts')).endToEndLatencyTool,
-  'kafka-features': async () => (await import('./features.ts')).featuresTool,
-  'kafka-get-offsets': async () => (await import('./get-offsets.ts')).getOffsetsTool,
-  'kafka-groups': async () => (await import('./groups.ts')).groupsTool,
-  'kafka-leader-election': async () => (await import('./leader-election.ts')).leaderElectionTool,
-  'kafka-log-dirs': async () => (await import('./log-dirs.ts')).logDirsTool,
-  'kafka-metadata-quorum': async () => (await import('./metadata-quorum.ts')).metadataQuorumTool,
-  'kafka-metadata-shell': async () => (await import('./metadata-shell.ts')).metadataShellTool,
-  'kafka-producer-perf-test': async () => (await import('./producer-perf-test.ts')).producerPerfTestTool,
-  'kafka-reassign-partitions': async () => (await import('./reassign-partitions.ts')).reassignPartitionsTool,
-  'kafka-transactions': async () => (await import('./transactions.ts')).transactionsTool,
-  'kafka-verifiable-consumer': async () => (await import('./verifiable-consumer.ts')).verifiableConsumerTool,
-  'kafka-verifiable-producer': async () => (await import('./verifiable-producer.ts')).verifiableProducerTool,
-  'kafka-streams-groups': async () => (await import('./streams-groups.ts')).streamsGroupsTool,
+    (await import('./console/console-share-consumer.ts')).consoleShareConsumerTool,
+  'kafka-acls': async () => (await import('./security/acls.ts')).aclsTool,
+  'kafka-broker-api-versions': async () =>
+    (await import('./cluster/broker-api-versions.ts')).brokerApiVersionsTool,
+  'kafka-client-metrics': async () => (await import('./configs/client-metrics.ts')).clientMetricsTool,
+  'kafka-cluster': async () => (await import('./cluster/cluster.ts')).clusterTool,
+  'kafka-configs': async () => (await import('./configs/configs.ts')).configsTool,
+  'kafka-consumer-perf-test': async () => (await import('./perf/consumer-perf-test.ts')).consumerPerfTestTool,
+  'kafka-delegation-tokens': async () =>
+    (await import('./security/delegation-tokens.ts')).delegationTokensTool,
+  'kafka-delete-records': async () => (await import('./topics/delete-records.ts')).deleteRecordsTool,
+  'kafka-dump-log': async () => (await import('./dump/dump-log.ts')).dumpLogTool,
+  'kafka-e2e-latency': async () => (await import('./perf/end-to-end-latency.ts')).endToEndLatencyTool,
+  'kafka-features': async () => (await import('./cluster/features.ts')).featuresTool,
+  'kafka-get-offsets': async () => (await import('./topics/get-offsets.ts')).getOffsetsTool,
+  'kafka-groups': async () => (await import('./groups/groups.ts')).groupsTool,
+  'kafka-leader-election': async () => (await import('./replicas/leader-election.ts')).leaderElectionTool,
+  'kafka-log-dirs': async () => (await import('./replicas/log-dirs.ts')).logDirsTool,
+  'kafka-metadata-quorum': async () => (await import('./cluster/metadata-quorum.ts')).metadataQuorumTool,
+  'kafka-metadata-shell': async () => (await import('./metadata-shell/metadata-shell.ts')).metadataShellTool,
+  'kafka-producer-perf-test': async () => (await import('./perf/producer-perf-test.ts')).producerPerfTestTool,
+  'kafka-reassign-partitions': async () =>
+    (await import('./replicas/reassign-partitions.ts')).reassignPartitionsTool,
+  'kafka-transactions': async () => (await import('./topics/transactions.ts')).transactionsTool,
+  'kafka-verifiable-consumer': async () =>
+    (await import('./verifiable/verifiable-consumer.ts')).verifiableConsumerTool,
+  'kafka-verifiable-producer': async () =>
+    (await import('./verifiable/verifiable-producer.ts')).verifiableProducerTool,
+  'kafka-streams-groups': async () => (await import('./groups/streams-groups.ts')).streamsGroupsTool,
   'kafka-replica-verification': async () =>
-    (await import('./replica-verification.ts')).replicaVerificationTool,
+    (await import('./replicas/replica-verification.ts')).replicaVerificationTool,
   'kafka-share-consumer-perf-test': async () =>
-    (await import('./share-consumer-perf-test.ts')).shareConsumerPerfTestTool,
+    (await import('./perf/share-consumer-perf-test.ts')).shareConsumerPerfTestTool,
   'kafka-streams-application-reset': async () =>
-    (await import('./streams-application-reset.ts')).streamsApplicationResetTool,
+    (await import('./groups/streams-application-reset.ts')).streamsApplicationResetTool,
 };
 
 /** Runs the tool that the first argument names. Resolves to the exit code. */

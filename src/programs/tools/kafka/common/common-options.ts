@@ -1,5 +1,6 @@
+import type { ToolContext } from '../../frame/tool-context.ts';
 import type { AdminArguments } from '../../frame/with-cluster.ts';
-import type { OptionSpec, ParsedOptions } from './option-parser.ts';
+import { type OptionSpec, type ParsedOptions, UsageError } from './option-parser.ts';
 
 /** The options that name the cluster and the client's settings. */
 export const CONNECTION_OPTIONS = {
@@ -33,4 +34,27 @@ export function nodeConnectionOf(options: ParsedOptions<keyof typeof NODE_OPTION
   const controllers = options.value('bootstrap-controller');
   if (controllers === undefined) return connectionOf(options);
   return { ...connectionOf(options), bootstrapServer: controllers, asksControllers: true };
+}
+
+/** Refuses an option that is given under both its old and its new name. The old name alone gets a warning. */
+export function refuseBoth<Name extends string>(
+  context: ToolContext,
+  options: ParsedOptions<Name>,
+  [first, second]: readonly [Name, Name],
+  old: Name,
+): void {
+  if (options.has(first) && options.has(second)) {
+    throw new UsageError(`Options --${first} and --${second} cannot be specified together.`);
+  }
+  const current = old === first ? second : first;
+  if (options.has(old)) context.complain(`Warning: --${old} is deprecated. Use --${current} instead.`);
+}
+
+/** The properties in a file; none without a path. */
+export async function propertiesIn(
+  context: ToolContext,
+  path: string | undefined,
+): Promise<Map<string, string>> {
+  if (path === undefined) return new Map();
+  return (await import('../../frame/command-config.ts')).readClientProperties(context, path);
 }

@@ -8,7 +8,7 @@ import { TIME_INDEX_ENTRY_BYTES } from '../../../../broker/log/segment/time-inde
 import { decrementSequence } from '../../../../common/record/record.ts';
 import { RecordBatch } from '../../../../common/record/record-batch.ts';
 import type { DiskFile } from '../../../../common/runtime/runtime.ts';
-import { batchesInFile } from './log-file-reader.ts';
+import { batchesInFile } from '../common/log-file-reader.ts';
 
 /** An index file and the log file of its segment. */
 export interface IndexInput {

@@ -8,7 +8,7 @@ import {
 import { decodeMetadataRecord } from '../../../../broker/metadata/records/metadata-record-serde.ts';
 import { RecordBatch } from '../../../../common/record/record-batch.ts';
 import type { DiskFile } from '../../../../common/runtime/runtime.ts';
-import { batchesInFile } from '../dump/log-file-reader.ts';
+import { batchesInFile } from '../common/log-file-reader.ts';
 
 /** Builds the metadata image from a snapshot, or from a segment of the metadata log. */
 export function readMetadata(file: DiskFile): MetadataImage {

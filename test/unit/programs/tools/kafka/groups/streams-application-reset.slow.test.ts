@@ -1,0 +1,82 @@
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { type Cluster, createCluster } from '../../../../../../src/cluster/create-cluster.ts';
+import { StreamsBeats } from '../../../../../oracle/streams-beats.ts';
+import { WireClient } from '../../../../../oracle/wire-client.ts';
+import { runTool } from '../../../../../support/tool-runner.ts';
+import { subtopology } from '../../../../broker/coordinator/group/streams/streams-members.ts';
+
+let cluster: Cluster;
+
+beforeAll(async () => {
+  cluster = await createCluster({ brokers: 1, topics: { in: 1 } });
+  await run('produce in a b c');
+});
+
+afterAll(() => cluster?.close());
+
+const run = (line: string) => runTool([...line.split(' '), '--bootstrap-server', cluster.bootstrapServers]);
+const reset = (line: string) => run(`kafka-streams-application-reset --application-id ${line}`);
+
+async function create(...topics: string[]): Promise<void> {
+  for (const topic of topics) expect((await run(`topic create ${topic} -p 1`)).exitCode).toBe(0);
+}
+
+async function topicsOf(prefix: string): Promise<string[]> {
+  return (await run('kafka-topics --list')).stdout.split('\n').filter(name => name.startsWith(prefix));
+}
+
+async function commit(group: string, topic: string): Promise<void> {
+  const line = `kafka-consumer-groups --group ${group} --topic ${topic} --reset-offsets --to-latest --execute`;
+  expect((await run(line)).exitCode).toBe(0);
+}
+
+/** Joins a group of the streams protocol. The member stays until it is removed. */
+async function joinStreams(id: string, changelog: string): Promise<void> {
+  const client = await WireClient.open(Number(cluster.bootstrapServers.split(':').at(-1)), 10_000);
+  onTestFinished(() => client.close());
+  const subtopologies = [subtopology('0', ['in'], { changelogs: [changelog] })];
+  await new StreamsBeats(client, id, { epoch: 0, subtopologies }).ready();
+}
+
+test('keeps the topics of applications with a longer id, and input topics', async () => {
+  const kept = [
+    'shop-eu-carts-changelog',
+    'shop-imported-changelog',
+    'shop-output',
+    'shop-us-KSTREAM-AGGREGATE-STATE-STORE-0000000001-changelog',
+    'shop-us-carts-changelog',
+    'shopping-carts-changelog',
+  ];
+  await create(...kept, 'shop-carts-changelog', 'shop-KSTREAM-KEY-SELECT-0000000002-repartition');
+  await commit('shop-eu', 'in');
+  await commit('shop', 'shop-imported-changelog');
+  const { exitCode, stderr } = await reset('shop');
+  expect([exitCode, await topicsOf('shop')]).toEqual([0, kept]);
+  expect(stderr).toContain("shop-eu-carts-changelog is kept: it may belong to application 'shop-eu'");
+  await reset('shop --internal-topics shop-us-carts-changelog');
+  expect(await topicsOf('shop-us-c')).toEqual([]);
+});
+
+test('never deletes a topic that an application with a shorter id uses, and then changes nothing', async () => {
+  await create('mail-eu-sent-repartition', 'mail-eu-own-changelog');
+  await commit('mail', 'mail-eu-sent-repartition');
+  await joinStreams('mail', 'mail-eu-boxes-changelog');
+  await commit('mail-eu', 'in');
+  const refused = await reset('mail-eu --input-topics in --internal-topics mail-eu-boxes-changelog');
+  expect(refused).toMatchObject({ exitCode: 1, stderr: expect.stringContaining("group 'mail' uses it") });
+  expect((await reset('mail-eu --input-topics in --shift-by -1')).stdout).toContain('Partition: 0 Offset: 2');
+  expect(await topicsOf('mail')).toEqual(['mail-eu-boxes-changelog', 'mail-eu-sent-repartition']);
+});
+
+test('refuses an active streams group; --force removes its members, but not in a dry run', async () => {
+  await create('pay-unknown-changelog');
+  await joinStreams('pay', 'pay-sums-changelog');
+  expect((await reset('pay --force --dry-run')).stdout).toContain('internal topics [pay-sums-changelog]');
+  expect(await reset('pay')).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringContaining('is still active'),
+  });
+  expect(await topicsOf('pay')).toHaveLength(2);
+  expect((await reset('pay --force --input-topics in')).exitCode).toBe(0);
+  expect(await topicsOf('pay')).toEqual(['pay-unknown-changelog']);
+});
