@@ -30,25 +30,11 @@ export function* inOldFormat(
   wanted: FetchPartition,
 ): Generator<void, Buffer> {
   const magic = version >= FIRST_VERSION_OF_MAGIC_1 ? 1 : 0;
-  const converted: Buffer[] = [];
-  let bytes = 0;
-  try {
-    for (const slice of records) {
-      for (const { position, end } of storedBatchesOf(slice)) {
-        if (bytes >= wanted.maxBytes) break;
-        const messages = downConvert(slice.subarray(position, end), magic, wanted.fetchOffset).records;
-        converted.push(messages);
-        bytes += messages.length;
-        yield;
-      }
-    }
-  } catch (error) {
-    // The converted records are returned. The next fetch begins with the ones that cannot be converted.
-    if (bytes === 0) throw error;
-  }
+  const messages = yield* downConvert(records, magic, wanted.fetchOffset, wanted.maxBytes);
   // Up to v2 an answer is cut at the requested size, even within a message. The client then asks for more.
-  const isCut = version <= LAST_VERSION_OF_HARD_LIMITS && bytes > 0;
-  return Buffer.concat(converted, isCut ? Math.min(bytes, wanted.maxBytes) : bytes);
+  const isCut = version <= LAST_VERSION_OF_HARD_LIMITS && messages.length > wanted.maxBytes;
+  // A view would keep the memory of the whole batch until the answer is sent.
+  return isCut ? Buffer.from(messages.subarray(0, wanted.maxBytes)) : messages;
 }
 
 /**

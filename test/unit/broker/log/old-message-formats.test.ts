@@ -4,9 +4,9 @@ import type { LogConfig } from '../../../../src/common/config/topic/log-config.t
 import { ListOffsetsTimestamp } from '../../../../src/broker/log/read/log-offset-lookup.ts';
 import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
-import { downConvert } from '../../../../src/common/record/down-convert.ts';
 import { MAGIC_POSITION } from '../../../../src/common/record/record-batch.ts';
 import { inFormatV2, storedBatchesOf } from '../../../../src/common/record/stored-batch.ts';
+import { downConverted } from '../../../support/down-converted.ts';
 import { ManualRuntime, NOW_MS } from '../../../support/manual-runtime.ts';
 import { compacted, DAY_MS, oldFormatLog, recordsIn } from '../../../support/old-format-log.ts';
 import { COMPACT, CLEANER_CONFIG } from './cleaner/cleaner-fixture.ts';
@@ -155,7 +155,7 @@ describe('a log with messages of the formats v0 and v1', () => {
 
   it('is converted for clients that know only v0, and for share groups', () => {
     const withoutTimes = old.records.map(record => ({ ...record, timestamp: -1 }));
-    expect(recordsIn(downConvert(whole, 0, 0).records)).toEqual(withoutTimes);
+    expect(recordsIn(downConverted(whole, 0, 0))).toEqual(withoutTimes);
     const converted = [...storedBatchesOf(whole)].map(batch => inFormatV2(batch));
     expect(recordsIn(Buffer.concat(converted.map(batch => batch.bytes)))).toEqual(old.records);
     expect(converted.slice(2, 5).map(batch => [batch.baseOffset, batch.lastOffset])).toEqual([

@@ -5,7 +5,6 @@ import { TurnBudget } from '../../../../src/common/runtime/turn-budget.ts';
 import { prepareCodecs } from '../../../../src/common/compression/codecs.ts';
 import { CompressionType } from '../../../../src/common/compression/compression-type.ts';
 import { Decoders } from '../../../../src/programs/decoding/decoders.ts';
-import { downConvert } from '../../../../src/common/record/down-convert.ts';
 import type { RecordInput } from '../../../../src/common/record/record.ts';
 import { RecordBatch } from '../../../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../../src/common/record/record-batch-builder.ts';
@@ -14,6 +13,7 @@ import { FetchScan } from '../../../../src/programs/search/fetch-scan.ts';
 import { RecordMatcher } from '../../../../src/programs/search/record-matcher.ts';
 import type { SearchQuery } from '../../../../src/programs/search/search-query.ts';
 import { Tally } from '../../../../src/programs/search/tally.ts';
+import { downConverted } from '../../../support/down-converted.ts';
 
 const runtime = new NodeRuntime();
 const decoders = new Decoders();
@@ -216,7 +216,7 @@ test('batches with any damage under a right checksum are scanned or reported', a
 test.each([0, 1] as const)('messages of the format v%i are searched', async magic => {
   const records = [record('hay'), record('needle'), record('hay')];
   const bytes = Buffer.concat([batch(records), batch(records, 3, CompressionType.GZIP)]);
-  expect(await scan(downConvert(bytes, magic, 0).records, { text: 'needle' })).toMatchObject({
+  expect(await scan(downConverted(bytes, magic, 0), { text: 'needle' })).toMatchObject({
     offsets: [1, 4],
     next: 6,
   });
