@@ -1,13 +1,13 @@
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import { diff64, max64, min64, type Offset, sub64 } from '../../common/base/int64.ts';
 import type { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
+import { fetchFrom, type PartitionAnswer } from '../../common/client/cluster/fetch.ts';
 import type { Position } from '../../common/client/cluster/list-offsets.ts';
 import { TopicLeaders } from '../../common/client/cluster/topic-leaders.ts';
-import { byTopic, partitionKey, type TopicPartition } from '../../common/client/cluster/topic-partition.ts';
+import { partitionKey, type TopicPartition } from '../../common/client/cluster/topic-partition.ts';
 import type { HostAndPort } from '../../common/client/connection/network-client.ts';
 import { BatchFilter, type FetchedPartition } from '../../common/client/consumer/fetched-records.ts';
 import { Errors } from '../../common/protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../common/protocol/messages/01-fetch.ts';
 import {
   HEADER_SIZE_UP_TO_MAGIC,
   MAGIC_POSITION,
@@ -24,7 +24,6 @@ const PARTITION_MIN_BYTES = 1024;
 /** No round begins at a leader after this much. Pages ask for figures every few seconds, and for causes seldom. */
 const FOR_FIGURES = { rounds: 12, bytes: 8 * 1024 * 1024 };
 const FOR_CAUSES = { rounds: 48, bytes: 32 * 1024 * 1024 };
-const LAST_VERSION_WITH_NAMES = 12;
 /** A batch that holds more is not decompressed to find one record. */
 const DECOMPRESSED_MAX_BYTES = 16 * 1024 * 1024;
 
@@ -223,42 +222,12 @@ export async function findFirstRecord(
 async function fetchOnce(
   client: ClusterClient,
   leader: HostAndPort,
-  ranges: readonly Position[],
+  positions: readonly Position[],
   { onlyCommitted = false, maxBytes = ANSWER_BYTES, shares = 1 } = {},
-): Promise<(FetchedPartition & { readonly errorCode: number })[]> {
+): Promise<PartitionAnswer[]> {
   const partitionMaxBytes = Math.max(PARTITION_MIN_BYTES, Math.floor(maxBytes / shares));
-  const answer = await ifGiven(
-    client.send(
-      'look for transaction markers',
-      leader,
-      { request: FetchRequest, response: FetchResponse },
-      {
-        maxWaitMs: 0,
-        minBytes: 0,
-        maxBytes,
-        isolationLevel: onlyCommitted ? 1 : 0,
-        topics: Array.from(byTopic(ranges), ([topic, own]) => ({
-          topic,
-          partitions: own.map(({ partition, offset }) => ({
-            partition,
-            fetchOffset: offset,
-            partitionMaxBytes,
-          })),
-        })),
-        forgottenTopicsData: [],
-      },
-      { minVersion: 4, maxVersion: LAST_VERSION_WITH_NAMES },
-    ),
-  );
-  return (answer?.responses ?? []).flatMap(({ topic, partitions }) =>
-    partitions.map(({ partitionIndex: partition, records, abortedTransactions, errorCode }) => ({
-      topic,
-      partition,
-      bytes: records ?? Buffer.alloc(0),
-      abortedTransactions,
-      errorCode,
-    })),
-  );
+  const query = { positions, maxBytes, partitionMaxBytes, onlyCommitted };
+  return (await ifGiven(fetchFrom(client, 'look for transaction markers', leader, query))) ?? [];
 }
 
 /** Ends at a batch that is cut off, or of a format from before transactions. */

@@ -1,12 +1,12 @@
 import type { MemoryReference } from '../../common/base/bytes/counted-memory.ts';
 import type { Offset } from '../../common/base/int64.ts';
 import { type ClusterClient, RefusedError } from '../../common/client/cluster/cluster-client.ts';
+import { fetchFrom, type PartitionAnswer } from '../../common/client/cluster/fetch.ts';
 import { EARLIEST, listOffsets } from '../../common/client/cluster/list-offsets.ts';
 import { TopicLeaders } from '../../common/client/cluster/topic-leaders.ts';
 import { partitionKey } from '../../common/client/cluster/topic-partition.ts';
 import { addressKey, type HostAndPort } from '../../common/client/connection/network-client.ts';
 import { Errors, isRetriable, KafkaError } from '../../common/protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../common/protocol/messages/01-fetch.ts';
 import { Sleepers } from '../../common/runtime/waits.ts';
 import type { PartitionSearch } from './partition-search.ts';
 import type { SearchQuery } from './search-query.ts';
@@ -15,7 +15,6 @@ import type { SearchQuery } from './search-query.ts';
 const REQUESTS_PER_LEADER = 2;
 const REQUESTS_MAX = 16;
 const REQUEST_BYTES = 2 * 1024 * 1024;
-const LAST_VERSION_WITH_NAMES = 12;
 /** The records exist, so a leader uses this time only to read from remote storage. */
 const FETCH_WAIT_MS = 500;
 const RETRY_MS = 200;
@@ -25,8 +24,6 @@ const NEW_PARTITIONS_MS = 5_000;
 /** A partition is given up when so many attempts in a row have failed, over so long a time. */
 const GIVE_UP_MS = 30_000;
 const GIVE_UP_ATTEMPTS = 3;
-
-type PartitionAnswer = FetchResponse['responses'][number]['partitions'][number];
 
 interface Response {
   readonly leader: string;
@@ -145,38 +142,23 @@ export class SearchFetcher {
     let answers: Response['answers'];
     let logStarts: Response['logStarts'] = new Map();
     try {
-      const { errorCode, responses } = await this.client.send(
-        'read records',
-        leader,
-        { request: FetchRequest, response: FetchResponse },
-        {
-          maxWaitMs: partitions.some(each => each.isAtKnownEnd) ? 0 : FETCH_WAIT_MS,
-          minBytes: 1,
-          maxBytes: REQUEST_BYTES,
-          isolationLevel: onlyCommitted ? 1 : 0,
-          topics: [
-            {
-              topic,
-              partitions: partitions.map(({ partition, fetchOffset, fetchBytes }) => ({
-                partition,
-                fetchOffset,
-                partitionMaxBytes: fetchBytes,
-              })),
-            },
-          ],
-          forgottenTopicsData: [],
+      const query = {
+        positions: partitions.map(({ partition, fetchOffset, fetchBytes }) => ({
+          topic,
+          partition,
+          offset: fetchOffset,
+          maxBytes: fetchBytes,
+        })),
+        maxWaitMs: partitions.some(each => each.isAtKnownEnd) ? 0 : FETCH_WAIT_MS,
+        maxBytes: REQUEST_BYTES,
+        onlyCommitted,
+      };
+      const found = await fetchFrom(this.client, 'read records', leader, query, {
+        onFrame: received => {
+          frame = received;
         },
-        {
-          minVersion: 4,
-          maxVersion: LAST_VERSION_WITH_NAMES,
-          onFrame: received => {
-            frame = received;
-          },
-        },
-      );
-      if (errorCode !== Errors.NONE) throw new RefusedError(errorCode, 'read records', undefined);
-      const found = responses.flatMap(each => each.partitions);
-      answers = new Map(found.map(each => [each.partitionIndex, each]));
+      });
+      answers = new Map(found.map(each => [each.partition, each]));
       logStarts = await this.logStartsOf(found.filter(each => each.errorCode === Errors.OFFSET_OUT_OF_RANGE));
     } catch (error) {
       answers = { error };
@@ -188,11 +170,7 @@ export class SearchFetcher {
   private async logStartsOf(answers: readonly PartitionAnswer[]): Promise<Map<number, Offset>> {
     if (answers.length === 0) return new Map();
     const { topic } = this.query;
-    const queries = answers.map(({ partitionIndex }) => ({
-      topic,
-      partition: partitionIndex,
-      timestamp: EARLIEST,
-    }));
+    const queries = answers.map(({ partition }) => ({ topic, partition, timestamp: EARLIEST }));
     const found = await listOffsets(this.client, queries, { waitMs: 0 });
     return new Map(
       queries.flatMap(({ partition }) => {
@@ -214,7 +192,7 @@ export class SearchFetcher {
     if (answer !== undefined && answer.errorCode !== Errors.NONE) {
       return this.refused(search, new RefusedError(answer.errorCode, what, undefined));
     }
-    const bytes = answer?.records ?? Buffer.alloc(0);
+    const bytes = answer?.bytes ?? Buffer.alloc(0);
     const abortedTransactions = answer?.abortedTransactions ?? null;
     this.readBytes += bytes.length;
     const end = this.query.onlyCommitted === true ? answer?.lastStableOffset : answer?.highWatermark;

@@ -1,9 +1,10 @@
 import type { Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
+import { FETCH, fetchRequestOf, partitionAnswersOf } from '../../../common/client/cluster/fetch.ts';
 import type { TopicPartition } from '../../log/topic-partition.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
+import type { FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
 import {
   ListOffsetsRequest,
   ListOffsetsResponse,
@@ -25,7 +26,6 @@ import type { BrokerServices } from '../broker-services.ts';
 import { createTopicsOnDemand } from '../controller-requests.ts';
 
 const TOPIC = InternalTopic.REMOTE_LOG_METADATA;
-const FETCH = { request: FetchRequest, response: FetchResponse };
 const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
 const TIMESTAMPS = { latest: -1, earliest: -2 } as const;
 /** The first version of ListOffsets in which a new leader answers OFFSET_NOT_AVAILABLE instead of too low an offset. */
@@ -61,12 +61,11 @@ export class BrokerCatalogChannel implements CatalogChannel {
   }
 
   fetch(request: CatalogFetch): Promise<FetchedRecords[]> {
-    const { leader, topicId, positions, maxWaitMs, signal } = request;
-    const topics = [{ topic: TOPIC, topicId, partitions: fetchPartitionsOf(request) }];
+    const { leader, positions, maxWaitMs, signal } = request;
     return this.polls.send(leader, {
       partitions: positions.map(topicPartitionOf),
       api: FETCH,
-      body: { maxWaitMs, minBytes: 1, maxBytes: FETCH_MAX_BYTES, topics },
+      body: fetchRequestOf({ positions: fetchPositionsOf(request), maxWaitMs, maxBytes: FETCH_MAX_BYTES }),
       ifLate: 'harmless',
       poll: { maxWaitMs, signal },
       read: recordsIn,
@@ -117,13 +116,11 @@ export class BrokerCatalogChannel implements CatalogChannel {
 
   private fetchHere(request: CatalogFetch): Promise<FetchedRecords[]> {
     const { replicaManager, metadata } = this.broker;
-    const { topicId, maxWaitMs, signal } = request;
-    const partitions = fetchPartitionsOf(request).map(each => ({
+    const { maxWaitMs, signal } = request;
+    const partitions = fetchPositionsOf(request).map(({ offset, ...each }) => ({
       ...each,
-      topic: TOPIC,
-      topicId,
+      fetchOffset: offset,
       logStartOffset: -1,
-      maxBytes: each.partitionMaxBytes,
     }));
     const context = replicaManager.fetchSessions.open(
       {
@@ -181,27 +178,21 @@ function topicPartitionOf({ index }: LedPartition): TopicPartition {
   return { topic: TOPIC, partition: index };
 }
 
-function fetchPartitionsOf({ positions }: CatalogFetch) {
+function fetchPositionsOf({ topicId, positions }: CatalogFetch) {
   return positions.map(({ index, leaderEpoch, offset, lastEpoch }) => ({
+    topic: TOPIC,
+    topicId,
     partition: index,
     currentLeaderEpoch: leaderEpoch,
-    fetchOffset: offset,
+    offset,
     lastFetchedEpoch: lastEpoch,
-    partitionMaxBytes: PARTITION_MAX_BYTES,
+    maxBytes: PARTITION_MAX_BYTES,
   }));
 }
 
-function recordsIn({ errorCode, responses }: FetchResponse): FetchedRecords[] {
-  if (errorCode !== Errors.NONE) throw new KafkaError(errorCode);
-  return responses.flatMap(({ partitions }) =>
-    partitions.map(each => ({
-      index: each.partitionIndex,
-      errorCode: each.errorCode,
-      logStartOffset: each.logStartOffset,
-      hasDiverged: each.divergingEpoch.endOffset >= 0,
-      records: each.records ?? Buffer.alloc(0),
-    })),
-  );
+function recordsIn(response: FetchResponse): FetchedRecords[] {
+  if (response.errorCode !== Errors.NONE) throw new KafkaError(response.errorCode);
+  return partitionAnswersOf(response).map(each => ({ ...each, index: each.partition, records: each.bytes }));
 }
 
 /** Copies the records, because the pool reuses their memory. */

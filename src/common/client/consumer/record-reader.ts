@@ -1,11 +1,11 @@
+import { fetchFrom, type PartitionAnswer } from '../cluster/fetch.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
 import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../protocol/messages/01-fetch.ts';
 import { type ClusterClient, RefusedError } from '../cluster/cluster-client.ts';
 import { type ReadRecord, readFetched } from './fetched-records.ts';
 import { EARLIEST, type LATEST, type Position, positionsAt } from '../cluster/list-offsets.ts';
 import { TopicLeaders } from '../cluster/topic-leaders.ts';
-import { byTopic, partitionKey } from '../cluster/topic-partition.ts';
+import { partitionKey } from '../cluster/topic-partition.ts';
 
 export interface ReaderOptions {
   /** Leave out records of transactions that are open or aborted. */
@@ -16,7 +16,6 @@ export interface ReaderOptions {
 
 const PARTITION_BYTES = 1024 * 1024;
 const ANSWER_BYTES = 8 * 1024 * 1024;
-const LAST_VERSION_WITH_NAMES = 12;
 
 /** Fetches records from the leaders of partitions, and tracks the position in each partition. */
 export class RecordReader {
@@ -57,29 +56,15 @@ export class RecordReader {
     positions: readonly Position[],
     waitMs: number,
   ): Promise<ReadRecord[]> {
-    let answer: FetchResponse;
+    let answers: PartitionAnswer[];
     try {
-      answer = await this.client.send(
-        'read records',
-        leader,
-        { request: FetchRequest, response: FetchResponse },
-        {
-          maxWaitMs: waitMs,
-          minBytes: 1,
-          maxBytes: ANSWER_BYTES,
-          isolationLevel: this.options.onlyCommitted === true ? 1 : 0,
-          topics: Array.from(byTopic(positions), ([topic, partitions]) => ({
-            topic,
-            partitions: partitions.map(({ partition, offset }) => ({
-              partition,
-              fetchOffset: offset,
-              partitionMaxBytes: PARTITION_BYTES,
-            })),
-          })),
-          forgottenTopicsData: [],
-        },
-        { minVersion: 4, maxVersion: LAST_VERSION_WITH_NAMES },
-      );
+      answers = await fetchFrom(this.client, 'read records', leader, {
+        positions,
+        maxWaitMs: waitMs,
+        maxBytes: ANSWER_BYTES,
+        partitionMaxBytes: PARTITION_BYTES,
+        onlyCommitted: this.options.onlyCommitted,
+      });
     } catch (error) {
       if (!(error instanceof KafkaError) || !isRetriable(error.code)) throw error;
       await this.client.pause(100);
@@ -87,17 +72,12 @@ export class RecordReader {
       return [];
     }
     const found: ReadRecord[] = [];
-    for (const { topic, partitions } of answer.responses) {
-      for (const each of partitions) found.push(...(await this.take(topic, each)));
-    }
+    for (const answer of answers) found.push(...(await this.take(answer)));
     return found;
   }
 
-  private async take(
-    topic: string,
-    answer: FetchResponse['responses'][number]['partitions'][number],
-  ): Promise<ReadRecord[]> {
-    const { partitionIndex: partition, errorCode, records, abortedTransactions } = answer;
+  private async take(answer: PartitionAnswer): Promise<ReadRecord[]> {
+    const { topic, partition, errorCode } = answer;
     const key = partitionKey(topic, partition);
     const position = this.positions.get(key)!;
     if (errorCode === Errors.OFFSET_OUT_OF_RANGE) {
@@ -110,8 +90,7 @@ export class RecordReader {
       this.isStale = true;
       return [];
     }
-    const bytes = records ?? Buffer.alloc(0);
-    const fetched = readFetched({ topic, partition, bytes, abortedTransactions }, position.offset);
+    const fetched = readFetched(answer, position.offset);
     this.positions.set(key, { ...position, offset: fetched.nextOffset });
     return fetched.records;
   }

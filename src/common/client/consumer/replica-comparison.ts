@@ -1,12 +1,13 @@
 import { groupBy } from '../../base/collections/lists.ts';
 import { diff64, max64, type Offset } from '../../base/int64.ts';
 import { errorName, Errors, KafkaError } from '../../protocol/errors.ts';
-import { DEBUGGING_CONSUMER, FetchRequest, FetchResponse } from '../../protocol/messages/01-fetch.ts';
+import { DEBUGGING_CONSUMER } from '../../protocol/messages/01-fetch.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
 import { storedBatchesOf } from '../../record/stored-batch.ts';
-import { type ClusterClient, failOn, REQUEST_TIMEOUT_MS } from '../cluster/cluster-client.ts';
+import { type ClusterClient, REQUEST_TIMEOUT_MS } from '../cluster/cluster-client.ts';
+import { fetchFrom, type PartitionAnswer } from '../cluster/fetch.ts';
 import type { Position } from '../cluster/list-offsets.ts';
-import { byTopic, partitionKey } from '../cluster/topic-partition.ts';
+import { partitionKey } from '../cluster/topic-partition.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
 
 /** A partition whose replicas are compared from `offset` on. */
@@ -55,7 +56,6 @@ interface Progress extends ComparedPartition {
 }
 
 const ANSWER_BYTES = 32 * 1024 * 1024;
-const LAST_VERSION_WITH_NAMES = 12;
 /** The pause after a round without progress. Brokers answer at once if only some replicas have new records. */
 const IDLE_MS = 100;
 
@@ -125,55 +125,33 @@ export class ReplicaComparison {
     partitions: readonly Progress[],
   ): Promise<void> {
     for (const { fetched } of partitions) fetched.delete(replica);
-    let answer: FetchResponse;
+    const { fetchBytes, maxWaitMs } = this.options;
+    const query = {
+      positions: partitions,
+      replicaId: DEBUGGING_CONSUMER,
+      maxWaitMs,
+      maxBytes: ANSWER_BYTES,
+      partitionMaxBytes: fetchBytes,
+    };
+    let answers: PartitionAnswer[];
     try {
       if (address === undefined)
         throw new KafkaError(Errors.BROKER_NOT_AVAILABLE, 'its broker is not running');
-      answer = await this.send(address, partitions);
+      const timeoutMs = REQUEST_TIMEOUT_MS + maxWaitMs;
+      answers = await fetchFrom(this.client, 'read replicas', address, query, { timeoutMs });
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       for (const { fetched } of partitions) fetched.set(replica, error.message);
       this.brokers = undefined;
       return;
     }
-    for (const { topic, partitions: answered } of answer.responses) {
-      for (const { partitionIndex, errorCode, highWatermark, records } of answered) {
-        const progress = this.partitions.get(partitionKey(topic, partitionIndex));
-        if (progress === undefined) continue;
-        progress.highWatermark = max64(progress.highWatermark, highWatermark);
-        const batches = records === null ? [] : [...storedBatchesOf(records)];
-        const committed = batches.filter(({ lastOffset }) => lastOffset < highWatermark);
-        progress.fetched.set(replica, errorCode === Errors.NONE ? committed : errorName(errorCode));
-      }
+    for (const { topic, partition, errorCode, highWatermark, bytes } of answers) {
+      const progress = this.partitions.get(partitionKey(topic, partition));
+      if (progress === undefined) continue;
+      progress.highWatermark = max64(progress.highWatermark, highWatermark);
+      const committed = [...storedBatchesOf(bytes)].filter(({ lastOffset }) => lastOffset < highWatermark);
+      progress.fetched.set(replica, errorCode === Errors.NONE ? committed : errorName(errorCode));
     }
-  }
-
-  private async send(address: HostAndPort, partitions: readonly Progress[]): Promise<FetchResponse> {
-    const { fetchBytes, maxWaitMs } = this.options;
-    const what = 'read replicas';
-    const answer = await this.client.send(
-      what,
-      address,
-      { request: FetchRequest, response: FetchResponse },
-      {
-        replicaId: DEBUGGING_CONSUMER,
-        maxWaitMs,
-        minBytes: 1,
-        maxBytes: ANSWER_BYTES,
-        topics: Array.from(byTopic(partitions), ([topic, own]) => ({
-          topic,
-          partitions: own.map(({ partition, offset }) => ({
-            partition,
-            fetchOffset: offset,
-            partitionMaxBytes: fetchBytes,
-          })),
-        })),
-        forgottenTopicsData: [],
-      },
-      { minVersion: 4, maxVersion: LAST_VERSION_WITH_NAMES, timeoutMs: REQUEST_TIMEOUT_MS + maxWaitMs },
-    );
-    failOn(what, answer);
-    return answer;
   }
 }
 

@@ -4,7 +4,6 @@ import type { LeaderEpoch, Offset } from '../../base/int64.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../protocol/messages/01-fetch.ts';
 import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts';
 import { incrementSequence } from '../../record/record.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
@@ -13,6 +12,7 @@ import { Sleepers, within } from '../../runtime/waits.ts';
 import { SchemaStore } from '../../schemas/topic/schema-store.ts';
 import { ID_MARK_KEY, REGISTRY_PRODUCER_ID } from '../../schemas/topic/topic-records.ts';
 import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.ts';
+import { fetchFrom } from '../cluster/fetch.ts';
 import { EARLIEST, LATEST, offsetsAt } from '../cluster/list-offsets.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
 
@@ -200,7 +200,7 @@ export class SchemasCopy {
     const { reading } = this;
     const isLoading = reading !== this.served;
     const answer = await this.fetch(place, reading, isLoading ? 0 : WAIT_MS);
-    if (answer.errorCode === Errors.OFFSET_OUT_OF_RANGE || answer.divergingEpoch.endOffset >= 0) {
+    if (answer.errorCode === Errors.OFFSET_OUT_OF_RANGE || answer.hasDiverged) {
       if (this.served === undefined) this.reading = undefined;
       else this.loss = 'it has lost records';
       return;
@@ -210,7 +210,7 @@ export class SchemasCopy {
       this.loss = 'its oldest records were deleted';
       return;
     }
-    for (const batch of storedBatchesOf(answer.records ?? Buffer.alloc(0))) {
+    for (const batch of storedBatchesOf(answer.bytes)) {
       if (batch.nextOffset <= reading.head.offset) continue;
       if (!isLoading && (batch.baseOffset > reading.head.offset || batch.count <= batch.lastOffsetDelta)) {
         // Compaction has passed this reader, and may have removed tombstones that it has not seen.
@@ -229,29 +229,19 @@ export class SchemasCopy {
 
   private async fetch(place: TopicPlace, { head, leaderEpoch }: Reading, maxWaitMs: number) {
     const what = `read topic ${this.topic}`;
-    const partition = {
+    const position = {
+      topic: this.topic,
+      topicId: place.topicId,
       partition: 0,
       // An earlier leader then refuses the fetch, and does not report records as lost that it never had.
       currentLeaderEpoch: Math.max(place.leaderEpoch, leaderEpoch),
-      fetchOffset: head.offset,
+      offset: head.offset,
       lastFetchedEpoch: leaderEpoch,
-      partitionMaxBytes: FETCH_BYTES,
     };
-    const answer = await this.client.send(
-      what,
-      place.leader,
-      { request: FetchRequest, response: FetchResponse },
-      {
-        maxWaitMs,
-        minBytes: 1,
-        maxBytes: FETCH_BYTES,
-        topics: [{ topic: this.topic, topicId: place.topicId, partitions: [partition] }],
-        forgottenTopicsData: [],
-      },
-      { minVersion: FIRST_VERSION_WITH_EPOCH },
-    );
-    failOn(what, answer);
-    const found = answer.responses[0]?.partitions[0];
+    const query = { positions: [position], maxWaitMs, maxBytes: FETCH_BYTES };
+    const [found] = await fetchFrom(this.client, what, place.leader, query, {
+      minVersion: FIRST_VERSION_WITH_EPOCH,
+    });
     if (found === undefined) throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, `cannot ${what}: no answer`);
     return found;
   }
