@@ -8,43 +8,36 @@ import {
 } from './broker-registration.ts';
 import { ClusterImage } from './cluster-image.ts';
 import type { MetadataRecordData } from '../records/metadata-record.ts';
+import { TableDelta } from './table-delta.ts';
 
 /** Changes of the registered nodes on top of an image. */
 export class ClusterDelta {
-  readonly image: ClusterImage;
-  /** New or changed; `undefined` for one that is gone. */
-  readonly changedBrokers = new Map<number, BrokerRegistration | undefined>();
-  readonly changedControllers = new Map<number, ControllerRegistration | undefined>();
+  private readonly brokers: TableDelta<number, BrokerRegistration>;
+  private readonly controllers: TableDelta<number, ControllerRegistration>;
 
   constructor(image: ClusterImage) {
-    this.image = image;
-  }
-
-  /** The broker's registration with the changes so far. */
-  broker(brokerId: number): BrokerRegistration | undefined {
-    return this.changedBrokers.has(brokerId)
-      ? this.changedBrokers.get(brokerId)
-      : this.image.broker(brokerId);
+    this.brokers = new TableDelta(image.brokers);
+    this.controllers = new TableDelta(image.controllers);
   }
 
   replayRegisterBroker(record: MetadataRecordData<'RegisterBrokerRecord'>): void {
-    this.changedBrokers.set(record.brokerId, brokerRegistrationFrom(record));
+    this.brokers.set(record.brokerId, brokerRegistrationFrom(record));
   }
 
   replayUnregisterBroker(record: MetadataRecordData<'UnregisterBrokerRecord'>): void {
     this.existing(record.brokerId, record.brokerEpoch);
-    this.changedBrokers.set(record.brokerId, undefined);
+    this.brokers.delete(record.brokerId);
   }
 
   replayFence(brokerId: number, epoch: BrokerEpoch, fenced: boolean): void {
-    this.changedBrokers.set(brokerId, { ...this.existing(brokerId, epoch), fenced });
+    this.brokers.set(brokerId, { ...this.existing(brokerId, epoch), fenced });
   }
 
   replayRegistrationChange(record: MetadataRecordData<'BrokerRegistrationChangeRecord'>): void {
     const old = this.existing(record.brokerId, record.brokerEpoch);
     const fenced = change(record.fenced, 'fenced');
     const inControlledShutdown = change(record.inControlledShutdown, 'inControlledShutdown');
-    this.changedBrokers.set(record.brokerId, {
+    this.brokers.set(record.brokerId, {
       ...old,
       fenced: fenced ?? old.fenced,
       inControlledShutdown: inControlledShutdown ?? old.inControlledShutdown,
@@ -55,41 +48,25 @@ export class ClusterDelta {
   }
 
   replayRegisterController(record: MetadataRecordData<'RegisterControllerRecord'>): void {
-    this.changedControllers.set(record.controllerId, controllerRegistrationFrom(record));
+    this.controllers.set(record.controllerId, controllerRegistrationFrom(record));
   }
 
   replayUnregisterController(record: MetadataRecordData<'UnregisterControllerRecord'>): void {
-    this.changedControllers.set(record.controllerId, undefined);
+    this.controllers.delete(record.controllerId);
   }
 
   /** Call after replaying a snapshot: removes the nodes that it did not contain. */
   finishSnapshot(): void {
-    for (const id of this.image.brokers.keys()) {
-      if (!this.changedBrokers.has(id)) this.changedBrokers.set(id, undefined);
-    }
-    for (const id of this.image.controllers.keys()) {
-      if (!this.changedControllers.has(id)) this.changedControllers.set(id, undefined);
-    }
+    this.brokers.finishSnapshot();
+    this.controllers.finishSnapshot();
   }
 
   apply(): ClusterImage {
-    const brokers = this.image.brokers.mutate(draft => {
-      for (const [id, broker] of this.changedBrokers) {
-        if (broker === undefined) draft.delete(id);
-        else draft.set(id, broker);
-      }
-    });
-    const controllers = this.image.controllers.mutate(draft => {
-      for (const [id, controller] of this.changedControllers) {
-        if (controller === undefined) draft.delete(id);
-        else draft.set(id, controller);
-      }
-    });
-    return new ClusterImage(brokers, controllers);
+    return new ClusterImage(this.brokers.apply(), this.controllers.apply());
   }
 
   private existing(brokerId: number, epoch: BrokerEpoch): BrokerRegistration {
-    const broker = this.broker(brokerId);
+    const broker = this.brokers.get(brokerId);
     if (broker === undefined) throw new MalformedError(`broker ${brokerId} changes, but is not registered`);
     if (broker.epoch !== epoch) {
       throw new MalformedError(`broker ${brokerId} of epoch ${epoch} changes, but has epoch ${broker.epoch}`);

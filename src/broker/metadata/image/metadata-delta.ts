@@ -66,22 +66,46 @@ export class MetadataDelta {
         this.producerIds = new ProducerIdsImage(record.data.nextProducerId);
         break;
       case 'RegisterBrokerRecord':
+        this.getOrCreateCluster().replayRegisterBroker(record.data);
+        break;
       case 'UnregisterBrokerRecord':
+        this.getOrCreateCluster().replayUnregisterBroker(record.data);
+        break;
       case 'FenceBrokerRecord':
+        this.getOrCreateCluster().replayFence(record.data.id, record.data.epoch, true);
+        break;
       case 'UnfenceBrokerRecord':
+        this.getOrCreateCluster().replayFence(record.data.id, record.data.epoch, false);
+        break;
       case 'BrokerRegistrationChangeRecord':
+        this.getOrCreateCluster().replayRegistrationChange(record.data);
+        break;
       case 'RegisterControllerRecord':
+        this.getOrCreateCluster().replayRegisterController(record.data);
+        break;
       case 'UnregisterControllerRecord':
-        this.replayCluster(record);
+        this.getOrCreateCluster().replayUnregisterController(record.data);
         break;
       case 'ClientQuotaRecord':
+        this.getOrCreateQuotas().replay(record.data);
+        break;
       case 'AccessControlEntryRecord':
+        this.getOrCreateAcls().set(record.data.id, record.data);
+        break;
       case 'RemoveAccessControlEntryRecord':
+        this.getOrCreateAcls().delete(record.data.id);
+        break;
       case 'UserScramCredentialRecord':
+        this.replayScram(record.data);
+        break;
       case 'RemoveUserScramCredentialRecord':
+        this.getOrCreateScram().delete(scramKey(record.data.mechanism, record.data.name));
+        break;
       case 'DelegationTokenRecord':
+        this.getOrCreateTokens().set(record.data.tokenId, record.data);
+        break;
       case 'RemoveDelegationTokenRecord':
-        this.replaySecurity(record);
+        this.getOrCreateTokens().delete(record.data.tokenId);
         break;
       // Leftover ZooKeeper migration records and no-ops do not change the image.
       case 'ZkMigrationStateRecord':
@@ -169,59 +193,6 @@ export class MetadataDelta {
     else this.features.set(name, featureLevel);
   }
 
-  private replayCluster(record: ClusterRecord): void {
-    const cluster = this.getOrCreateCluster();
-    switch (record.type) {
-      case 'RegisterBrokerRecord':
-        cluster.replayRegisterBroker(record.data);
-        break;
-      case 'UnregisterBrokerRecord':
-        cluster.replayUnregisterBroker(record.data);
-        break;
-      case 'FenceBrokerRecord':
-        cluster.replayFence(record.data.id, record.data.epoch, true);
-        break;
-      case 'UnfenceBrokerRecord':
-        cluster.replayFence(record.data.id, record.data.epoch, false);
-        break;
-      case 'BrokerRegistrationChangeRecord':
-        cluster.replayRegistrationChange(record.data);
-        break;
-      case 'RegisterControllerRecord':
-        cluster.replayRegisterController(record.data);
-        break;
-      case 'UnregisterControllerRecord':
-        cluster.replayUnregisterController(record.data);
-        break;
-    }
-  }
-
-  private replaySecurity(record: SecurityRecord): void {
-    switch (record.type) {
-      case 'ClientQuotaRecord':
-        this.getOrCreateQuotas().replay(record.data);
-        break;
-      case 'AccessControlEntryRecord':
-        this.getOrCreateAcls().set(record.data.id, record.data);
-        break;
-      case 'RemoveAccessControlEntryRecord':
-        this.getOrCreateAcls().delete(record.data.id);
-        break;
-      case 'UserScramCredentialRecord':
-        this.replayScram(record.data);
-        break;
-      case 'RemoveUserScramCredentialRecord':
-        this.getOrCreateScram().delete(scramKey(record.data.mechanism, record.data.name));
-        break;
-      case 'DelegationTokenRecord':
-        this.getOrCreateTokens().set(record.data.tokenId, record.data);
-        break;
-      case 'RemoveDelegationTokenRecord':
-        this.getOrCreateTokens().delete(record.data.tokenId);
-        break;
-    }
-  }
-
   private replayScram(data: MetadataRecordData<'UserScramCredentialRecord'>): void {
     // The bytes are views of the log's buffer, which an image must not keep alive.
     this.getOrCreateScram().set(scramKey(data.mechanism, data.name), {
@@ -232,25 +203,3 @@ export class MetadataDelta {
     });
   }
 }
-
-type RecordOf<T extends MetadataRecord['type']> = Extract<MetadataRecord, { type: T }>;
-
-type ClusterRecord = RecordOf<
-  | 'RegisterBrokerRecord'
-  | 'UnregisterBrokerRecord'
-  | 'FenceBrokerRecord'
-  | 'UnfenceBrokerRecord'
-  | 'BrokerRegistrationChangeRecord'
-  | 'RegisterControllerRecord'
-  | 'UnregisterControllerRecord'
->;
-
-type SecurityRecord = RecordOf<
-  | 'ClientQuotaRecord'
-  | 'AccessControlEntryRecord'
-  | 'RemoveAccessControlEntryRecord'
-  | 'UserScramCredentialRecord'
-  | 'RemoveUserScramCredentialRecord'
-  | 'DelegationTokenRecord'
-  | 'RemoveDelegationTokenRecord'
->;

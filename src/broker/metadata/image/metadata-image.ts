@@ -25,23 +25,13 @@ export const NO_PROVENANCE: MetadataProvenance = {
   lastContainedLogTimeMs: -1,
 };
 
-export interface MetadataImageParts {
-  readonly features: FeaturesImage;
-  readonly cluster: ClusterImage;
-  readonly topics: TopicsImage;
-  readonly configs: ConfigurationsImage;
-  readonly clientQuotas: ClientQuotasImage;
-  readonly producerIds: ProducerIdsImage;
-  readonly acls: AclsImage;
-  readonly scram: ScramImage;
-  readonly delegationTokens: DelegationTokenImage;
-}
+type MetadataImageParts = Omit<MetadataImage, 'provenance' | 'highestOffset' | 'records'>;
 
 /**
  * The metadata of the cluster as of one offset of the metadata log: the fold of all records up to it. An image never
  * changes; a later one shares with it whatever stayed the same. `MetadataDelta` makes the next image.
  */
-export class MetadataImage implements MetadataImageParts {
+export class MetadataImage {
   static readonly EMPTY = new MetadataImage(NO_PROVENANCE, {
     features: FeaturesImage.EMPTY,
     cluster: ClusterImage.EMPTY,

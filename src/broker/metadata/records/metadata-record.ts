@@ -2,35 +2,7 @@ import * as records from '../../../common/protocol/records/metadata-records.ts';
 import type { Infer, Message } from '../../../common/protocol/schema.ts';
 
 /** The definition of every record of the metadata log, by the record's name. */
-export const METADATA_RECORDS = {
-  RegisterBrokerRecord: records.RegisterBrokerRecord,
-  UnregisterBrokerRecord: records.UnregisterBrokerRecord,
-  TopicRecord: records.TopicRecord,
-  PartitionRecord: records.PartitionRecord,
-  ConfigRecord: records.ConfigRecord,
-  PartitionChangeRecord: records.PartitionChangeRecord,
-  FenceBrokerRecord: records.FenceBrokerRecord,
-  UnfenceBrokerRecord: records.UnfenceBrokerRecord,
-  RemoveTopicRecord: records.RemoveTopicRecord,
-  DelegationTokenRecord: records.DelegationTokenRecord,
-  UserScramCredentialRecord: records.UserScramCredentialRecord,
-  FeatureLevelRecord: records.FeatureLevelRecord,
-  ClientQuotaRecord: records.ClientQuotaRecord,
-  ProducerIdsRecord: records.ProducerIdsRecord,
-  BrokerRegistrationChangeRecord: records.BrokerRegistrationChangeRecord,
-  AccessControlEntryRecord: records.AccessControlEntryRecord,
-  RemoveAccessControlEntryRecord: records.RemoveAccessControlEntryRecord,
-  NoOpRecord: records.NoOpRecord,
-  ZkMigrationStateRecord: records.ZkMigrationStateRecord,
-  RemoveUserScramCredentialRecord: records.RemoveUserScramCredentialRecord,
-  BeginTransactionRecord: records.BeginTransactionRecord,
-  EndTransactionRecord: records.EndTransactionRecord,
-  AbortTransactionRecord: records.AbortTransactionRecord,
-  RemoveDelegationTokenRecord: records.RemoveDelegationTokenRecord,
-  RegisterControllerRecord: records.RegisterControllerRecord,
-  ClearElrRecord: records.ClearElrRecord,
-  UnregisterControllerRecord: records.UnregisterControllerRecord,
-} as const satisfies Record<string, Message>;
+export const METADATA_RECORDS = { ...records } satisfies Record<string, Message>;
 
 export type MetadataRecordType = keyof typeof METADATA_RECORDS;
 
