@@ -1,4 +1,5 @@
 import type { Offset } from '../../common/base/int64.ts';
+import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import type { MetadataImage } from '../metadata/image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata/records/metadata-record.ts';
 
@@ -41,4 +42,21 @@ export function inSteps<I, T>(
   if (items.length <= PARTITIONS_PER_STEP) return splittableResult(records, response);
   const others = items.slice(PARTITIONS_PER_STEP);
   return { records, rest: next => inSteps(next, others, decide, response) };
+}
+
+/** Decides one entry of a request, which fails independently of the others. Returns the `KafkaError` if it is refused. */
+export function attempt<T>(decide: () => T): T | KafkaError {
+  try {
+    return decide();
+  } catch (error) {
+    if (error instanceof KafkaError) return error;
+    throw error;
+  }
+}
+
+/** The error fields of a response for the outcome of {@link attempt}. */
+export function errorFields(outcome: unknown): { errorCode: number; errorMessage: string | null } {
+  return outcome instanceof KafkaError
+    ? { errorCode: outcome.code, errorMessage: outcome.message }
+    : { errorCode: Errors.NONE, errorMessage: null };
 }

@@ -18,7 +18,7 @@ import type {
   AlterClientQuotasRequest,
   AlterClientQuotasResponse,
 } from '../../../common/protocol/messages/49-alter-client-quotas.ts';
-import { atomicResult, type ControllerResult } from '../controller-result.ts';
+import { atomicResult, attempt, type ControllerResult, errorFields } from '../controller-result.ts';
 
 /** How many records one request may write. */
 const MAX_RECORDS = 10_000;
@@ -43,19 +43,11 @@ export class ClientQuotaControlManager {
     for (const entry of entries) {
       const entity = entityOf(entry);
       const key = clientQuotaKey(entity);
-      let error: KafkaError | undefined;
-      try {
+      const outcome = attempt(() => {
         if (results.has(key)) throw invalidRequest('an entity may be in a request only once');
         records.push(...changesOf(image, entity, entry));
-      } catch (refusal) {
-        if (!(refusal instanceof KafkaError)) throw refusal;
-        error = refusal;
-      }
-      results.set(key, {
-        errorCode: error?.code ?? Errors.NONE,
-        errorMessage: error?.message ?? null,
-        entity: entity.map(part => ({ ...part })),
       });
+      results.set(key, { ...errorFields(outcome), entity: entity.map(part => ({ ...part })) });
     }
     if (records.length > MAX_RECORDS) {
       throw new KafkaError(Errors.POLICY_VIOLATION, `a request may change ${MAX_RECORDS} quotas: split it`);

@@ -13,7 +13,7 @@ import {
   type ScramMechanism,
   scramMechanism,
 } from '../../../common/security/sasl/scram-credential.ts';
-import { atomicResult, type ControllerResult } from '../controller-result.ts';
+import { atomicResult, attempt, type ControllerResult, errorFields } from '../controller-result.ts';
 
 type Deletion = AlterUserScramCredentialsRequest['deletions'][number];
 type Upsertion = AlterUserScramCredentialsRequest['upsertions'][number];
@@ -41,20 +41,10 @@ export class ScramControlManager {
 
     const records: MetadataRecord[] = [];
     const results = Array.from(changes, ([user, change]): AlterScramResult => {
-      if (change instanceof KafkaError) return { user, errorCode: change.code, errorMessage: change.message };
-      records.push(change);
-      return { user, errorCode: Errors.NONE, errorMessage: null };
+      if (!(change instanceof KafkaError)) records.push(change);
+      return { user, ...errorFields(change) };
     });
     return atomicResult(records, results);
-  }
-}
-
-function attempt(change: () => MetadataRecord): MetadataRecord | KafkaError {
-  try {
-    return change();
-  } catch (error) {
-    if (error instanceof KafkaError) return error;
-    throw error;
   }
 }
 

@@ -1,3 +1,4 @@
+import { groupBy } from '../../../common/base/collections/lists.ts';
 import { hasReference } from '../../../common/config/properties/config-references.ts';
 import {
   KEPT_BY_LEGACY_ALTER,
@@ -28,7 +29,7 @@ import {
   validateBrokerConfigs,
   validateConfigs,
 } from './config-validation.ts';
-import { atomicResult, type ControllerResult } from '../controller-result.ts';
+import { atomicResult, attempt, type ControllerResult, errorFields } from '../controller-result.ts';
 import type { TopicElectionConfigs } from '../partitions/partition-changes.ts';
 import type { PolicyChecks } from '../policies.ts';
 
@@ -255,28 +256,18 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
     isForwarded: boolean,
     alterationsOf: (resource: R) => ConfigAlteration[],
   ): ControllerResult<ResourceResult[]> {
-    const counts = new Map<string, number>();
-    for (const { resourceType, resourceName } of resources) {
-      const key = configResourceKey(resourceType, resourceName);
-      counts.set(key, (counts.get(key) ?? 0) + 1);
-    }
+    const byKey = groupBy(resources, each => configResourceKey(each.resourceType, each.resourceName));
     const records: MetadataRecord[] = [];
     const results = resources.map(resource => {
       const { resourceType, resourceName } = resource;
-      try {
-        if (counts.get(configResourceKey(resourceType, resourceName)) !== 1) {
+      const outcome = attempt(() => {
+        if (byKey.get(configResourceKey(resourceType, resourceName))!.length > 1) {
           throw new KafkaError(Errors.INVALID_REQUEST, 'a resource may be in a request only once');
         }
-        records.push(
-          ...this.alter(image, { type: resourceType, name: resourceName }, alterationsOf(resource), {
-            isForwarded,
-          }),
-        );
-        return { resourceType, resourceName, errorCode: Errors.NONE, errorMessage: null };
-      } catch (error) {
-        if (!(error instanceof KafkaError)) throw error;
-        return { resourceType, resourceName, errorCode: error.code, errorMessage: error.message };
-      }
+        const altered = { type: resourceType, name: resourceName };
+        records.push(...this.alter(image, altered, alterationsOf(resource), { isForwarded }));
+      });
+      return { resourceType, resourceName, ...errorFields(outcome) };
     });
     return atomicResult(validateOnly ? [] : records, results);
   }

@@ -11,11 +11,12 @@ import { atLeast, between, distinct, oneOf, type Validator } from '../../../comm
 
 /** A key of a group's configuration, with the broker's key that gives its default. */
 export interface GroupKeyDefinition extends KeyDefinition {
-  readonly brokerKey: string | undefined;
+  readonly brokerKey?: string;
 }
 
-function group(brokerKey: string | undefined, definition: KeyDefinition): [string, GroupKeyDefinition] {
-  return [definition.name, { ...definition, updateMode: 'cluster-wide', brokerKey }];
+/** A key whose default is the value of a broker key. */
+function inherited(key: KeyDefinition, brokerKey = `group.${key.name}`): GroupKeyDefinition {
+  return { ...key, brokerKey };
 }
 
 const ms = (name: string, value: number, what: string): KeyDefinition =>
@@ -44,159 +45,92 @@ const DEAD_LETTER_TOPIC: Validator = {
   accepts: value => typeof value === 'string' && !value.startsWith('__'),
 };
 
+const timingKeys = (type: string): GroupKeyDefinition[] =>
+  [
+    ms(
+      `${type}.session.timeout.ms`,
+      45000,
+      'The time in ms without a heartbeat after which a member is removed.',
+    ),
+    ms(`${type}.heartbeat.interval.ms`, 5000, 'The time in ms between two heartbeats of a member.'),
+    count(`${type}.assignment.interval.ms`, 1000, 'The shortest time in ms between two assignments.'),
+  ].map(key => inherited(key));
+
+function byName<Key extends KeyDefinition>(keys: readonly Key[]): ReadonlyMap<string, Key> {
+  return new Map(keys.map(key => [key.name, { ...key, updateMode: 'cluster-wide' }]));
+}
+
 /** The configuration of a consumer, share or streams group, by key. */
-export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new Map([
-  group(
-    'group.consumer.session.timeout.ms',
-    ms(
-      'consumer.session.timeout.ms',
-      45000,
-      'The time in ms without a heartbeat after which a member is removed.',
-    ),
-  ),
-  group(
-    'group.consumer.heartbeat.interval.ms',
-    ms('consumer.heartbeat.interval.ms', 5000, 'The time in ms between two heartbeats of a member.'),
-  ),
-  group(
-    'group.consumer.assignment.interval.ms',
-    count('consumer.assignment.interval.ms', 1000, 'The shortest time in ms between two assignments.'),
-  ),
-  group(
-    'group.share.session.timeout.ms',
-    ms(
-      'share.session.timeout.ms',
-      45000,
-      'The time in ms without a heartbeat after which a member is removed.',
-    ),
-  ),
-  group(
-    'group.share.heartbeat.interval.ms',
-    ms('share.heartbeat.interval.ms', 5000, 'The time in ms between two heartbeats of a member.'),
-  ),
-  group(
-    'group.share.assignment.interval.ms',
-    count('share.assignment.interval.ms', 1000, 'The shortest time in ms between two assignments.'),
-  ),
-  group(
-    'group.share.record.lock.duration.ms',
-    int(
+export const GROUP_RESOURCE_KEYS = byName<GroupKeyDefinition>([
+  ...timingKeys('consumer'),
+  ...timingKeys('share'),
+  inherited(
+    count(
       'share.record.lock.duration.ms',
       30000,
-      'MEDIUM',
       'The time in ms that a consumer has to acknowledge a record before it is released.',
-      { check: atLeast(1000) },
+      1000,
     ),
   ),
-  group(
-    'group.share.delivery.count.limit',
-    int(
-      'share.delivery.count.limit',
-      5,
-      'MEDIUM',
-      'The maximum number of times that a record is delivered.',
-      { check: atLeast(2) },
-    ),
+  inherited(
+    count('share.delivery.count.limit', 5, 'The maximum number of times that a record is delivered.', 2),
   ),
-  group(
-    'group.share.partition.max.record.locks',
-    int(
+  inherited(
+    count(
       'share.partition.max.record.locks',
       2000,
-      'MEDIUM',
       'The maximum number of records of a partition that are in delivery at one time.',
-      { check: atLeast(100) },
+      100,
     ),
   ),
-  group(
-    undefined,
-    string(
-      'share.auto.offset.reset',
-      'latest',
-      'MEDIUM',
-      'The position at which a share group begins: earliest, latest or by_duration:<ISO 8601>.',
-      { check: OFFSET_RESET },
-    ),
+  string(
+    'share.auto.offset.reset',
+    'latest',
+    'MEDIUM',
+    'The position at which a share group begins: earliest, latest or by_duration:<ISO 8601>.',
+    { check: OFFSET_RESET },
   ),
-  group(
-    undefined,
-    string(
-      'share.isolation.level',
-      'read_uncommitted',
-      'MEDIUM',
-      'Whether records of open transactions are delivered.',
-      { check: oneOf('read_committed', 'read_uncommitted') },
-    ),
+  string(
+    'share.isolation.level',
+    'read_uncommitted',
+    'MEDIUM',
+    'Whether records of open transactions are delivered.',
+    { check: oneOf('read_committed', 'read_uncommitted') },
   ),
-  group(
-    undefined,
-    boolean('share.renew.acknowledge.enable', true, 'MEDIUM', 'Whether a consumer may keep a record longer.'),
+  boolean('share.renew.acknowledge.enable', true, 'MEDIUM', 'Whether a consumer may keep a record longer.'),
+  boolean(
+    'share.key.order.enable',
+    false,
+    'MEDIUM',
+    'Whether the next record of a key waits until the one before it is acknowledged. Apache Kafka has no such key.',
   ),
-  group(
-    undefined,
-    boolean(
-      'share.key.order.enable',
-      false,
-      'MEDIUM',
-      'Whether the next record of a key waits until the one before it is acknowledged. Apache Kafka has no such key.',
-    ),
+  string(
+    'share.release.backoff.mode',
+    'off',
+    'MEDIUM',
+    'Whether a record waits before it is delivered again: not at all, a fixed time, or twice as long each time.',
+    { check: oneOf('off', 'fixed', 'exponential') },
   ),
-  group(
-    undefined,
-    string(
-      'share.release.backoff.mode',
-      'off',
-      'MEDIUM',
-      'Whether a record waits before it is delivered again: not at all, a fixed time, or twice as long each time.',
-      { check: oneOf('off', 'fixed', 'exponential') },
-    ),
+  backoffMs(
+    'share.release.backoff.ms',
+    RELEASE_BACKOFF.firstMs,
+    'The time in ms that a record waits after its first delivery.',
   ),
-  group(
-    undefined,
-    backoffMs(
-      'share.release.backoff.ms',
-      RELEASE_BACKOFF.firstMs,
-      'The time in ms that a record waits after its first delivery.',
-    ),
+  backoffMs(
+    'share.release.backoff.max.ms',
+    RELEASE_BACKOFF.maxMs,
+    'The time in ms at which an exponential back-off stops growing.',
   ),
-  group(
-    undefined,
-    backoffMs(
-      'share.release.backoff.max.ms',
-      RELEASE_BACKOFF.maxMs,
-      'The time in ms at which an exponential back-off stops growing.',
-    ),
-  ),
-  group(
-    'group.streams.session.timeout.ms',
-    ms(
-      'streams.session.timeout.ms',
-      45000,
-      'The time in ms without a heartbeat after which a member is removed.',
-    ),
-  ),
-  group(
-    'group.streams.heartbeat.interval.ms',
-    ms('streams.heartbeat.interval.ms', 5000, 'The time in ms between two heartbeats of a member.'),
-  ),
-  group(
-    'group.streams.assignment.interval.ms',
-    count('streams.assignment.interval.ms', 1000, 'The shortest time in ms between two assignments.'),
-  ),
-  group(
-    'group.streams.num.standby.replicas',
-    count('streams.num.standby.replicas', 0, 'The number of standby replicas of each task.'),
-  ),
-  group(
-    'group.streams.num.warmup.replicas',
+  ...timingKeys('streams'),
+  inherited(count('streams.num.standby.replicas', 0, 'The number of standby replicas of each task.')),
+  inherited(
     count(
       'streams.num.warmup.replicas',
       0,
       'The number of tasks whose state is copied to their next owners at one time.',
     ),
   ),
-  group(
-    'group.streams.acceptable.recovery.lag',
+  inherited(
     long(
       'streams.acceptable.recovery.lag',
       10000,
@@ -205,7 +139,7 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
       { check: atLeast(0) },
     ),
   ),
-  group('group.streams.task.offset.interval.ms', {
+  inherited({
     ...ms(
       'streams.task.offset.interval.ms',
       60000,
@@ -213,28 +147,24 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
     ),
     internal: true,
   }),
-  ...['consumer', 'share', 'streams'].map(kind =>
-    group(`group.${kind}.assignor.offload.enable`, offloadKey(`${kind}.assignor.offload.enable`)),
-  ),
-  group(
-    'group.streams.initial.rebalance.delay.ms',
+  ...['consumer', 'share', 'streams'].map(kind => inherited(offloadKey(`${kind}.assignor.offload.enable`))),
+  inherited(
     count(
       'streams.initial.rebalance.delay.ms',
       3000,
       'The time in ms that a new group waits for more members.',
     ),
   ),
-  group(
-    'group.streams.assignors',
+  inherited(
     string(
       'streams.assignor.name',
       'sticky',
       'MEDIUM',
       'The assignor of tasks, one of group.streams.assignors.',
     ),
+    'group.streams.assignors',
   ),
-  group(
-    'group.streams.rack.aware.assignment.tags',
+  inherited(
     list(
       'streams.rack.aware.assignment.tags',
       '',
@@ -243,39 +173,31 @@ export const GROUP_RESOURCE_KEYS: ReadonlyMap<string, GroupKeyDefinition> = new 
       { check: distinct() },
     ),
   ),
-  group(
-    undefined,
-    string(
-      'errors.deadletterqueue.topic.name',
-      '',
-      'MEDIUM',
-      'The dead-letter topic of a share group. If it is empty, the group has none.',
-      { check: DEAD_LETTER_TOPIC },
-    ),
+  string(
+    'errors.deadletterqueue.topic.name',
+    '',
+    'MEDIUM',
+    'The dead-letter topic of a share group. If it is empty, the group has none.',
+    { check: DEAD_LETTER_TOPIC },
   ),
-  group(
-    undefined,
-    boolean(
-      'errors.deadletterqueue.copy.record.enable',
-      false,
-      'MEDIUM',
-      'Whether the dead-letter topic gets whole records, or only a description of them.',
-    ),
+  boolean(
+    'errors.deadletterqueue.copy.record.enable',
+    false,
+    'MEDIUM',
+    'Whether the dead-letter topic gets whole records, or only a description of them.',
   ),
 ]);
 
 /** The configuration of a subscription to the metrics of clients, by key (KIP-714). */
-export const CLIENT_METRICS_KEYS: ReadonlyMap<string, KeyDefinition> = new Map(
-  [
-    int('interval.ms', 300000, 'MEDIUM', 'The time in ms between two reports of a client.', {
-      check: between(100, 3600000),
-    }),
-    list(
-      'match',
-      '',
-      'MEDIUM',
-      'The clients that the subscription applies to, as pairs of an attribute and a pattern.',
-    ),
-    list('metrics', '', 'MEDIUM', 'The prefixes of the names of the wanted metrics. * means all metrics.'),
-  ].map(key => [key.name, { ...key, updateMode: 'cluster-wide' }]),
-);
+export const CLIENT_METRICS_KEYS = byName<KeyDefinition>([
+  int('interval.ms', 300000, 'MEDIUM', 'The time in ms between two reports of a client.', {
+    check: between(100, 3600000),
+  }),
+  list(
+    'match',
+    '',
+    'MEDIUM',
+    'The clients that the subscription applies to, as pairs of an attribute and a pattern.',
+  ),
+  list('metrics', '', 'MEDIUM', 'The prefixes of the names of the wanted metrics. * means all metrics.'),
+]);

@@ -13,7 +13,7 @@ import type {
   ListPartitionReassignmentsRequest,
   ListPartitionReassignmentsResponse,
 } from '../../../common/protocol/messages/46-list-partition-reassignments.ts';
-import { atomicResult, type ControllerResult } from '../controller-result.ts';
+import { atomicResult, attempt, type ControllerResult, errorFields } from '../controller-result.ts';
 import { PartitionChanges, type TopicElectionConfigs } from './partition-changes.ts';
 import { isReassigning, type PartitionIndex } from './partition-index.ts';
 import { reassignmentTo, revertedReassignment } from './partition-reassignment.ts';
@@ -63,7 +63,7 @@ export class ReassignmentControlManager {
     const responses = request.topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex, replicas }) => {
-        try {
+        const outcome = attempt(() => {
           const topic = image.topics.topic(name);
           const partition = topic === undefined ? undefined : changes.partition(topic, partitionIndex);
           if (topic === undefined || partition === undefined) throw unknown(name, topic, partitionIndex);
@@ -73,11 +73,8 @@ export class ReassignmentControlManager {
             if (!allowReplicationFactorChange) checkFactor(partition, replicas);
             reassign(changes, topic, partitionIndex, partition, replicas);
           }
-          return { partitionIndex, errorCode: Errors.NONE, errorMessage: null };
-        } catch (error) {
-          if (!(error instanceof KafkaError)) throw error;
-          return { partitionIndex, errorCode: error.code, errorMessage: error.message };
-        }
+        });
+        return { partitionIndex, ...errorFields(outcome) };
       }),
     }));
     const results = { allowReplicationFactorChange, errorMessage: null, responses };

@@ -1,3 +1,4 @@
+import { groupBy } from '../../../common/base/collections/lists.ts';
 import { randomUuid, type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
@@ -25,7 +26,7 @@ import {
   ConfigOperation,
   type ConfigurationControlManager,
 } from '../configs/configuration-control-manager.ts';
-import { atomicResult, type ControllerResult } from '../controller-result.ts';
+import { atomicResult, attempt, type ControllerResult, errorFields } from '../controller-result.ts';
 import type { PartitionChangeQuota } from './partition-change-quota.ts';
 import type { CreateTopicRequestMetadata, PolicyChecks } from '../policies.ts';
 import {
@@ -92,40 +93,33 @@ export class TopicControlManager {
     validateOnly: boolean,
     quota: PartitionChangeQuota,
   ): ControllerResult<CreatableTopicResult[]> {
-    const counts = countBy(topics.map(topic => topic.name));
     const total = topics.reduce((sum, topic) => sum + this.partitionsAsked(topic), 0);
-    const byName = new Map(topics.map(topic => [topic.name, topic]));
-    const plans = [...counts].map(([name, count]) =>
-      capture<TopicPlan | KafkaError>(
-        () => {
-          if (count > 1)
-            throw new KafkaError(Errors.INVALID_REQUEST, `topic '${name}' is in the request twice`);
-          if (total > MAX_PARTITIONS_PER_REQUEST) throw tooMany();
-          checkNewName(image, name);
-          return this.planTopic(image, byName.get(name)!);
-        },
-        error => error,
-      ),
+    const byName = groupBy(topics, topic => topic.name);
+    const plans = Array.from(byName, ([name, entries]) =>
+      attempt(() => {
+        if (entries.length > 1) throw twice(`topic '${name}'`);
+        if (total > MAX_PARTITIONS_PER_REQUEST) throw tooMany();
+        checkNewName(image, name);
+        return this.planTopic(image, entries[0]!);
+      }),
     );
     const sound = plans.filter((plan): plan is TopicPlan => !(plan instanceof KafkaError));
     const refusals = this.policies.checkCreateTopics(sound.map(policyMetadata));
     const refused = new Map(sound.map((plan, i) => [plan, refusals[i]]));
     const records: MetadataRecord[] = [];
-    const results = [...counts.keys()].map((name, i) =>
-      capture(
-        () => {
-          const plan = plans[i]!;
-          if (plan instanceof KafkaError) throw plan;
-          const refusal = refused.get(plan);
-          if (refusal !== undefined) throw refusal;
-          quota(plan.assignments.length);
-          const created = this.createTopic(image, plan);
-          records.push(...created.records);
-          return created.result;
-        },
-        error => failedTopic(name, error),
-      ),
-    );
+    const results = [...byName.keys()].map((name, i) => {
+      const outcome = attempt(() => {
+        const plan = plans[i]!;
+        if (plan instanceof KafkaError) throw plan;
+        const refusal = refused.get(plan);
+        if (refusal !== undefined) throw refusal;
+        quota(plan.assignments.length);
+        const created = this.createTopic(image, plan);
+        records.push(...created.records);
+        return created.result;
+      });
+      return outcome instanceof KafkaError ? failedTopic(name, outcome) : outcome;
+    });
     return atomicResult(validateOnly ? [] : records, results);
   }
 
@@ -152,21 +146,20 @@ export class TopicControlManager {
       const key = `${topicId}${name ?? ''}`;
       if (reported.has(key)) continue;
       reported.add(key);
-      results.push(
-        capture<DeletableTopicResult>(
-          () => {
-            if ((byName.get(name ?? '') ?? 0) > 1) throw twice(`topic '${name}'`);
-            if ((byId.get(topicId) ?? 0) > 1) throw twice(`topic id ${topicId}`);
-            const topic = this.topicToDelete(image, name, topicId);
-            if (deleted.has(topic.id)) throw twice(`topic '${topic.name}', by name and by id`);
-            quota(topic.partitions.length);
-            deleted.add(topic.id);
-            records.push(metadataRecord('RemoveTopicRecord', { topicId: topic.id }));
-            return { name: topic.name, topicId: topic.id, errorCode: Errors.NONE, errorMessage: null };
-          },
-          error => ({ name, topicId, errorCode: error.code, errorMessage: error.message }),
-        ),
-      );
+      const outcome = attempt(() => {
+        if ((byName.get(name ?? '') ?? 0) > 1) throw twice(`topic '${name}'`);
+        if ((byId.get(topicId) ?? 0) > 1) throw twice(`topic id ${topicId}`);
+        const topic = this.topicToDelete(image, name, topicId);
+        if (deleted.has(topic.id)) throw twice(`topic '${topic.name}', by name and by id`);
+        quota(topic.partitions.length);
+        deleted.add(topic.id);
+        records.push(metadataRecord('RemoveTopicRecord', { topicId: topic.id }));
+        return { name: topic.name, topicId: topic.id };
+      });
+      results.push({
+        ...(outcome instanceof KafkaError ? { name, topicId } : outcome),
+        ...errorFields(outcome),
+      });
     }
     return atomicResult(records, results);
   }
@@ -184,22 +177,15 @@ export class TopicControlManager {
       return sum + Math.max(0, count - (image.topics.topic(name)?.partitions.length ?? count));
     }, 0);
     if (asked > MAX_PARTITIONS_PER_REQUEST) throw tooMany();
-    const counts = countBy(request.topics.map(topic => topic.name));
+    const byName = groupBy(request.topics, topic => topic.name);
     const records: MetadataRecord[] = [];
-    const results: CreatePartitionsTopicResult[] = [];
-    for (const [name, count] of counts) {
-      results.push(
-        capture<CreatePartitionsTopicResult>(
-          () => {
-            if (count > 1) throw twice(`topic '${name}'`);
-            const topic = request.topics.find(each => each.name === name)!;
-            records.push(...this.addPartitions(image, topic, quota));
-            return { name, errorCode: Errors.NONE, errorMessage: null };
-          },
-          error => ({ name, errorCode: error.code, errorMessage: error.message }),
-        ),
-      );
-    }
+    const results = Array.from(byName, ([name, entries]) => {
+      const outcome = attempt(() => {
+        if (entries.length > 1) throw twice(`topic '${name}'`);
+        records.push(...this.addPartitions(image, entries[0]!, quota));
+      });
+      return { name, ...errorFields(outcome) };
+    });
     return atomicResult(request.validateOnly ? [] : records, results);
   }
 
@@ -477,16 +463,6 @@ function failedTopic(name: string, error: KafkaError): CreatableTopicResult {
     replicationFactor: -1,
     configs: [],
   };
-}
-
-/** Runs `body`; a refusal becomes a result. */
-function capture<T>(body: () => T, failed: (error: KafkaError) => T): T {
-  try {
-    return body();
-  } catch (error) {
-    if (error instanceof KafkaError) return failed(error);
-    throw error;
-  }
 }
 
 function countBy<K>(keys: readonly K[]): Map<K, number> {
