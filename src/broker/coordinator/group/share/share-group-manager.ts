@@ -247,13 +247,15 @@ export class ShareGroupManager {
     return this.initialized(groupId, answer);
   }
 
-  /** Records which partitions now have a state. Failed ones are tried again with the next heartbeat. */
+  /**
+   * Records which partitions now have a state. Failed ones stay initializing, because a later request for them may
+   * still succeed. The next heartbeat tries them again.
+   */
   initialized(groupId: string, { results }: InitializeShareGroupStateResponse): Result {
     const group = this.groups.find(groupId);
     if (group === undefined) return emptyResult();
     const { stateTopics } = group;
     const done = new Map<Uuid, StateTopic>();
-    const failed = new Map<Uuid, readonly number[]>();
     for (const { topicId, partitions } of results) {
       // The topic may have been deleted in the meantime.
       const topic = stateTopics.initializing.get(topicId);
@@ -262,15 +264,9 @@ export class ShareGroupManager {
       const succeeded = own.filter(({ errorCode }) => errorCode === Errors.NONE);
       if (succeeded.length > 0)
         done.set(topicId, { name: topic.name, partitions: succeeded.map(({ partition }) => partition) });
-      const others = own.filter(({ errorCode }) => errorCode !== Errors.NONE);
-      if (others.length > 0)
-        failed.set(
-          topicId,
-          others.map(({ partition }) => partition),
-        );
     }
-    if (done.size === 0 && failed.size === 0) return emptyResult();
-    return { records: [stateTopics.complete(done, failed).record(groupId)], response: undefined };
+    if (done.size === 0) return emptyResult();
+    return { records: [stateTopics.complete(done).record(groupId)], response: undefined };
   }
 
   // Leaving

@@ -1,6 +1,5 @@
 import type { Uuid } from '../../../../common/base/uuid.ts';
 import type { ShareGroupStatePartitionMetadataValue } from '../../../../common/protocol/records/group-records.ts';
-import type { Assignment } from '../assignor/assignment.ts';
 import type { ShareGroupRecord } from '../records/share-group-records.ts';
 
 /** Partitions of a topic, ascending. */
@@ -90,14 +89,11 @@ export class ShareStateTopics {
     return new ShareStateTopics(joined(this.initializing, topics), this.initialized, deleting);
   }
 
-  /** Ends the initialization of partitions: `done` become initialized, and `failed` do not. */
-  complete(done: StateTopics, failed: Assignment): ShareStateTopics {
-    const isOver = (topicId: Uuid, partition: number): boolean =>
-      done.get(topicId)?.partitions.includes(partition) === true ||
-      failed.get(topicId)?.includes(partition) === true;
+  /** Marks partitions as initialized. */
+  complete(done: StateTopics): ShareStateTopics {
     const initializing = new Map<Uuid, StateTopic>();
     for (const [topicId, { name, partitions }] of this.initializing) {
-      const left = partitions.filter(partition => !isOver(topicId, partition));
+      const left = partitions.filter(partition => !done.get(topicId)?.partitions.includes(partition));
       if (left.length > 0) initializing.set(topicId, { name, partitions: left });
     }
     return new ShareStateTopics(initializing, joined(this.initialized, done), this.deleting);

@@ -96,3 +96,24 @@ test('offsets are described for the partitions asked for, known or not', async (
     ],
   });
 });
+
+test('an offset stays set if the initialization for a former member fails meanwhile', async () => {
+  const members = await ShareMembers.started();
+  const { persister } = members.h;
+  members.consumers.topic('t', 1);
+  members.h.endOffset = 10;
+  const initialize = persister.initialize.bind(persister);
+  let overtake = (): void => {};
+  const overtaken = new Promise<void>(resolve => (overtake = resolve));
+  persister.initialize = async request => {
+    const isOfMember = request.topics[0]!.partitions[0]!.startOffset === -1;
+    if (!isOfMember) overtake();
+    await overtaken;
+    persister.errorCode = isOfMember ? Errors.FENCED_STATE_EPOCH : Errors.NONE;
+    return initialize(request);
+  };
+  await members.beat('a');
+  await members.beat('a', { epoch: -1 });
+  expect(await members.alter({ 0: 4 })).toEqual(['NONE']);
+  expect(await members.offsets()).toEqual({ 't-0': '4 6' });
+});
