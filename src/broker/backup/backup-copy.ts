@@ -1,7 +1,7 @@
 import { crc32c } from '../../common/base/bytes/crc32c.ts';
 import type { Offset } from '../../common/base/int64.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
-import { type Copy, type CopySource, NoCopyError } from '../log/repair/copy-source.ts';
+import { AbsentError, type Copy, type CopySource, NoCopyError } from '../log/repair/copy-source.ts';
 import type { BackupFolder, BackupState } from './format/backup-folder.ts';
 import { entryKey } from './format/backup-format.ts';
 
@@ -22,7 +22,8 @@ export function backupCopy(
       const piece = (await state).entries
         .get(entryKey(partition))
         ?.pieces.find(each => each.endOffset > offset);
-      if (piece === undefined || piece.startOffset > offset) return { records: Buffer.alloc(0) };
+      if (piece === undefined || piece.startOffset > offset)
+        throw new AbsentError(offset, piece?.startOffset);
       const key = folder.objectKey(piece.object);
       const bytes = Buffer.allocUnsafeSlow(piece.sizeInBytes);
       await folder.store.readRange(key, piece.position, bytes);

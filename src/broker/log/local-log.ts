@@ -9,6 +9,7 @@ import {
   type Timestamp,
 } from '../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
+import { sleep } from '../../common/runtime/waits.ts';
 import { AppendQueue, type AppendQueueOwner } from './append/append-queue.ts';
 import { DirectoryNames } from './disk/directory-names.ts';
 import type { DiskState } from './disk/disk-state.ts';
@@ -28,6 +29,8 @@ import { SegmentCut } from './segment/segment-cut.ts';
 import type { PendingAppend } from './append/pending-append.ts';
 import type { TailCacheOfLog } from './read/tail-cache.ts';
 import { LogState } from './state/log-state.ts';
+
+const ROOM_RETRY_MS = 1_000;
 
 /** The files of one log: writes appends, reads, rolls, truncates, deletes and fsyncs. */
 export class LocalLog extends LogState implements AppendQueueOwner {
@@ -397,6 +400,15 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     );
   }
 
+  /** Repeats a write that a truncation needs while the disk is full. Rejects if a clean stop begins first. */
+  async untilStored(write: () => Promise<boolean> | undefined): Promise<void> {
+    while ((await write()) === false && !this.isClosed && !this.dir.isOffline) {
+      if (this.isClosing)
+        throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${this.dir.path} is too full for a truncation`);
+      await sleep(this.environment.runtime.timers, ROOM_RETRY_MS);
+    }
+  }
+
   private cutFile(segment: LogSegment): Promise<void> {
     const { runtime, disk, logger } = this.environment;
     const context = {
@@ -603,9 +615,9 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     const { rewindCount } = this;
     const isOver = (): boolean => this.closed || this.rewindCount !== rewindCount;
     const hasRolled = this.recoveryPointOffset < this.segments.active.baseOffset;
+    // Below the recovery point, only the manifest shows that an unknown range was not synced.
+    const mayRaise = this.damage.unsyncedFrom === undefined || (await this.manifest.write());
     try {
-      // After this flush, only the manifest shows that an unknown range was not synced.
-      if (this.damage.unsyncedFrom !== undefined) await this.manifest.write();
       // Sync the names first: an fsync of a segment can make its own name durable, and after a power failure no segment
       // may exist without its predecessors.
       await this.syncNames();
@@ -623,7 +635,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
       if (isOver()) return;
       throw this.dir.storageError(error);
     }
-    this.recoveryPointOffset = max64(this.recoveryPointOffset, target);
+    if (mayRaise) this.recoveryPointOffset = max64(this.recoveryPointOffset, target);
     if (hasRolled && !this.isClosing) void this.manifest.write();
     this.lastFlushTimeMs = this.environment.runtime.clock.monotonicMs();
     if (this.recoveryPointOffset >= this.stagedEnd) this.queue.resetUnsyncedRecords();
@@ -684,7 +696,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
       await this.settled();
       await this.flushWithIndexes();
       if (this.logEndOffset > 0) await this.persistBesideSegments();
-      if (this.manifest.isNeeded) await this.manifest.write();
+      await this.manifest.write();
       this.dir.onDisk(() => this.persistEnd());
     }
     this.closeFiles();

@@ -162,11 +162,11 @@ export class LogCutter {
     const writes = [log.manifest.truncateTo(offset)];
     if (log.cleanerCheckpoint !== undefined && log.cleanerCheckpoint > offset) {
       log.cleanerCheckpoint = offset;
-      writes.push(log.environment.writeCleanerCheckpoint?.(log.dir.path));
+      writes.push(log.untilStored(() => log.environment.writeCleanerCheckpoint?.(log.dir.path)));
     }
     if (log.checkpointedRecoveryPoint > offset) {
       log.lowerRecoveryPoint(offset);
-      writes.push(log.environment.writeRecoveryPoints?.(log.dir.path));
+      writes.push(log.untilStored(() => log.environment.writeRecoveryPoints?.(log.dir.path)));
     }
     await Promise.all(writes);
   }

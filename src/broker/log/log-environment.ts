@@ -13,6 +13,7 @@ export interface RepairPolicy {
   readonly mayRepair: () => boolean;
   /** Whether another replica, a tier or a backup may have the records of a partition. */
   readonly hasCopies: (partition: TopicPartition) => boolean;
+  readonly isOnlyReplica: (partition: TopicPartition) => boolean;
 }
 
 /** Shared by all logs of a broker. */
@@ -24,12 +25,12 @@ export interface LogEnvironment extends SegmentEnvironment, Omit<ProducerEnviron
   readonly writer: LogWriter;
   /** Whether an append that begins a transaction needs a {@link VerificationGuard}. Called at each such append. */
   readonly verifiesTransactions: () => boolean;
-  /** Writes the cleaner checkpoint of a log directory. Resolves when it is on disk. */
-  readonly writeCleanerCheckpoint?: (logDirectory: string) => Promise<void>;
-  /** Writes the recovery points of a log directory. Resolves when they are on disk. */
-  readonly writeRecoveryPoints?: (logDirectory: string) => Promise<void>;
+  /** Writes the cleaner checkpoint of a log directory. Resolves with whether it is on disk. */
+  readonly writeCleanerCheckpoint?: (logDirectory: string) => Promise<boolean>;
+  /** Writes the recovery points of a log directory. Resolves with whether they are on disk. */
+  readonly writeRecoveryPoints?: (logDirectory: string) => Promise<boolean>;
   /** Writes the log start offsets of a log directory. Resolves when they are on disk, or when the write has failed. */
-  readonly writeLogStartOffsets?: (logDirectory: string) => Promise<void>;
+  readonly writeLogStartOffsets?: (logDirectory: string) => Promise<boolean>;
   /** Whether a log may start below its first segment. */
   readonly hasTier?: boolean;
   /** `undefined` for the metadata log, whose damage is not registered. */

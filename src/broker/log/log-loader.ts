@@ -145,6 +145,10 @@ class LogLoader {
     yield* replaySteps(producers, this.segments, nextOffset);
     producers.finishLoading();
     const topicId = options.topicId ?? this.readTopicId();
+    const stored = new Set(this.storedEpochs.map(each => each.startOffset));
+    const learnedUpTo = this.epochsAreSuspect
+      ? nextOffset
+      : epochs.entries.findLast(each => !stored.has(each.startOffset))?.startOffset;
     const isUnsynced = !options.hadCleanShutdown && options.recoveryPoint === 0 && nextOffset > 0;
     return {
       topicPartition: options.topicPartition,
@@ -167,6 +171,10 @@ class LogLoader {
           options.hadCleanShutdown ? nextOffset : min64(recovery.syncedOffset, nextOffset),
         ),
         keptStart: recovery.facts?.keptStart ?? recovery.startBeforeRemoval(deleted, this.storedEpochs),
+        learnedUpTo:
+          recovery.suspects.size > 0 || this.segments.all.some(each => each.damage.length > 0)
+            ? max64(learnedUpTo ?? 0, recovery.facts?.learnedUpTo ?? 0)
+            : undefined,
         stored: manifest && crc32c(manifest),
       },
       suspects: recovery.suspects,
@@ -398,30 +406,25 @@ class LogLoader {
    * Truncates the leader epochs to the range of the log. Rebuilds them from the batches if they lack the epoch of the
    * last one. The epochs of the remote part stay if the first batch confirms them.
    */
-  private *fitEpochs(
-    logStartOffset: Offset,
-    nextOffset: Offset,
-    lastEpoch: number | undefined,
-  ): ReadSteps<void> {
+  private *fitEpochs(logStartOffset: Offset, nextOffset: Offset, lastEpoch = -1): ReadSteps<void> {
     const { epochs } = this;
     epochs.truncateFromEnd(nextOffset);
-    const suspect =
-      this.epochsAreSuspect ||
-      (lastEpoch !== undefined && lastEpoch !== -1 && epochs.latestEpoch !== lastEpoch);
-    if (suspect) {
-      const firstBase = this.segments.first!.baseOffset;
+    const { all, first } = this.segments;
+    const firstBase = first!.baseOffset;
+    const { earliest, latestEpoch = -1 } = epochs;
+    // Lost batches at the end may have had later epochs.
+    const isEndLost = all.at(-2)?.hasLostEnd && all.at(-1)!.writtenBytes === 0;
+    const isEndWrong = lastEpoch !== -1 && (isEndLost ? latestEpoch < lastEpoch : latestEpoch !== lastEpoch);
+    // Without the file, a recovery learns only the epochs of its segments, and a corrupt end shows none.
+    const isPartial =
+      earliest === undefined ? all.some(each => each.damage.length > 0) : earliest.startOffset > firstBase;
+    this.epochsAreSuspect ||= isEndWrong || (this.storedEpochs.length === 0 && isPartial);
+    if (this.epochsAreSuspect) {
       const remote =
         logStartOffset < firstBase ? epochs.entries.filter(each => each.startOffset < firstBase) : [];
       const storedEpoch = epochs.epochForOffset(firstBase);
       epochs.clear();
-      const learner = this.recovery.epochLearner(epochs, this.storedEpochs);
-      for (const segment of this.segments.all) {
-        yield* segment.scanSteps(0, segment.writtenBytes, (batch, position) => {
-          learner.take(batch, position);
-          return true;
-        });
-      }
-      learner.finish();
+      yield* this.recovery.learnEpochs(this.recovery.epochLearner(epochs, this.storedEpochs), nextOffset);
       if (epochs.earliest?.epoch === storedEpoch) epochs.prepend(remote);
     }
     epochs.truncateFromStart(logStartOffset);

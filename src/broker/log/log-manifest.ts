@@ -1,5 +1,5 @@
 import { crc32c } from '../../common/base/bytes/crc32c.ts';
-import { max64, min64, type Offset } from '../../common/base/int64.ts';
+import { max64, min64, type Offset, sub64 } from '../../common/base/int64.ts';
 import { unlessFull } from './disk/log-dir-space.ts';
 import { ReplacedFile } from './disk/replaced-file.ts';
 import { MANIFEST } from './log-file-names.ts';
@@ -8,6 +8,8 @@ import type { LogSegment } from './segment/log-segment.ts';
 import type { IndexFacts } from './segment/segment-indexes.ts';
 import type { LogDamage } from './state/log-damage.ts';
 import type { LogState } from './state/log-state.ts';
+
+type ManifestOwner = LogState & { untilStored(write: () => Promise<boolean>): Promise<void> };
 
 export interface SegmentFacts extends IndexFacts {
   readonly baseOffset: Offset;
@@ -32,6 +34,8 @@ export interface LogFacts {
   readonly unsyncedFrom?: Offset | undefined;
   /** See {@link LogManifest.keptStart}. */
   readonly keptStart?: Offset | undefined;
+  /** Up to this offset, a startup has read the starts of leader epochs from a log with corruption. */
+  readonly learnedUpTo?: Offset | undefined;
   readonly segments: readonly SegmentFacts[];
 }
 
@@ -60,22 +64,36 @@ export class LogManifest {
    * that they keep their copies. It ends when retention or DeleteRecords passes the removed records.
    */
   keptStart: Offset | undefined;
-  private readonly log: LogState;
+  private readonly log: ManifestOwner;
   private file: ReplacedFile | undefined;
+  private lowering: Promise<void> | undefined;
   private syncedOffset: Offset;
   private syncsAppends: boolean;
+  private readonly learnedUpTo: Offset | undefined;
   hasGaps: boolean;
   /** The checksum of the content of the file. */
   private stored: number | undefined;
 
   /** `facts` are the loaded ones, and `stored` is the CRC-32C of their file. */
-  constructor(log: LogState, facts: Omit<LogFacts, 'segments'> & { readonly stored: number | undefined }) {
+  constructor(
+    log: ManifestOwner,
+    facts: Omit<LogFacts, 'segments'> & { readonly stored: number | undefined },
+  ) {
     this.log = log;
     this.syncedOffset = facts.syncedOffset;
     this.syncsAppends = facts.syncsAppends === true;
     this.hasGaps = facts.hasGaps === true;
     this.keptStart = facts.keptStart;
+    this.learnedUpTo = facts.learnedUpTo;
     this.stored = facts.stored;
+  }
+
+  /** Whether the leader epoch that seems to end at `endOffset` may end below `offset`, inside a corrupt range. */
+  mayHideEpochStart(endOffset: Offset, offset: Offset): boolean {
+    if (endOffset > (this.learnedUpTo ?? 0)) return false;
+    return this.log.damage
+      .overlapping(sub64(endOffset, 1), endOffset)
+      .some(each => each.firstOffset < offset);
   }
 
   onGapCopied(): void {
@@ -92,14 +110,16 @@ export class LogManifest {
 
   /** Call it before a truncation. New records must not be written at `offset` until the result has resolved. */
   truncateTo(offset: Offset): Promise<void> | undefined {
-    if (this.syncedOffset <= offset) return undefined;
+    if (this.syncedOffset <= offset) return this.lowering;
     this.syncedOffset = offset;
     this.log.lowerRecoveryPoint(offset);
-    return this.stored === undefined && this.file === undefined ? undefined : this.write();
+    if (this.stored !== undefined || this.file !== undefined)
+      this.lowering = this.log.untilStored(() => this.write());
+    return this.lowering;
   }
 
-  /** Resolves when the current facts are on disk, the disk is full, or the log directory has failed. */
-  async write(): Promise<void> {
+  /** Resolves with whether the current facts are on disk. They are not if the disk is full or has failed. */
+  async write(): Promise<boolean> {
     const { log } = this;
     const isDirectoryGone = (): boolean => log.isClosed || log.dir.isOffline;
     this.file ??= new ReplacedFile(log.environment.disk, `${log.directory}/${MANIFEST}`);
@@ -111,34 +131,28 @@ export class LogManifest {
         };
         return content && { content, onReplaced, isDirectoryGone };
       });
+      return !log.dir.isOffline;
     } catch (error) {
       if (!log.isClosed) log.dir.roomError(error);
+      return false;
     }
   }
 
-  /** Whether the loss of the file would do harm, so that {@link writeAtClose} is not enough. */
-  get isNeeded(): boolean {
-    return this.keptStart !== undefined || this.log.damage.all.length + this.log.damage.suspected.length > 0;
-  }
-
-  /** Writes the file without an fsync, in the turn in which the synced log is closed. Throws `DiskError`. */
+  /** Writes any last change on the event loop, in the turn in which the synced log is closed. Throws `DiskError`. */
   writeAtClose(): void {
-    this.syncedOffset = this.log.logEndOffset;
+    const { log } = this;
+    const { environment, damage } = log;
+    this.syncedOffset = log.logEndOffset;
     const content = this.changedContent();
     if (content === undefined) return;
-    unlessFull(() => {
-      const file = this.log.environment.disk.openSync(`${this.log.directory}/${MANIFEST}`, 'write');
-      try {
-        file.writeSync([content], 0);
-        file.truncateSync(content.length);
-      } finally {
-        file.closeSync();
-      }
-    });
+    const write = (): void => environment.disk.replaceFileSync(`${log.directory}/${MANIFEST}`, content);
+    // After a clean stop, only the manifest shows that an unknown range was not synced.
+    if (damage.unsyncedFrom === undefined) unlessFull(write);
+    else write();
   }
 
   private changedContent(): Buffer | undefined {
-    const { log, keptStart, stored, syncsAppends, hasGaps } = this;
+    const { log, keptStart, stored, syncsAppends, hasGaps, learnedUpTo } = this;
     const { environment, damage } = log;
     if (environment.damage === undefined || (log.stagedEndOffset === 0 && stored === undefined))
       return undefined;
@@ -148,7 +162,15 @@ export class LogManifest {
       this.factsOf(segment, (all[slot + 1]?.baseOffset ?? log.stagedEndOffset) <= syncedOffset),
     );
     const { unsyncedFrom } = damage;
-    const content = formatFacts({ syncedOffset, syncsAppends, hasGaps, unsyncedFrom, keptStart, segments });
+    const content = formatFacts({
+      syncedOffset,
+      syncsAppends,
+      hasGaps,
+      unsyncedFrom,
+      keptStart,
+      learnedUpTo,
+      segments,
+    });
     return crc32c(content) === stored ? undefined : content;
   }
 

@@ -1,6 +1,6 @@
 import type { LoadOptions } from './load-options.ts';
 import { logHealing } from '../../common/base/healing.ts';
-import { max64, min64, type Offset, sub64 } from '../../common/base/int64.ts';
+import { INT64_MAX, max64, min64, type Offset, sub64 } from '../../common/base/int64.ts';
 import type { RecordBatch } from '../../common/record/record-batch.ts';
 import { setAsideFrom, setAsidePath, setAsideRange } from './damage/set-aside-tail.ts';
 import { isNoRoom } from './disk/log-dir-space.ts';
@@ -11,13 +11,15 @@ import { offsetFromFileName } from './log-file-names.ts';
 import { updateProducerState } from './log-replay.ts';
 import { type LogFacts, parseFacts } from './log-manifest.ts';
 import { confirmedEnd, judgeSegment, type SegmentWalk, walkSegment } from './segment-walk.ts';
-import { type DamagedRange, type DamageFinder, lostEnd } from './segment/damaged-range.ts';
+import { type DamagedRange, type DamageFinder, isFramed, lostEnd } from './segment/damaged-range.ts';
 import { reportRemovedStart } from './segment/deletion-report.ts';
 import type { LogSegment } from './segment/log-segment.ts';
-import type { LogSegments } from './segment/log-segments.ts';
+import { type LogSegments, openSegment } from './segment/log-segments.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
 import type { ReadSteps, WaitStep } from './segment/read-steps.ts';
 import { allowsGaps } from './state/log-state.ts';
+
+export const NO_COPY = 'segments have lost records that have no other copy: consumers skip them';
 
 /** Applies the rules of recovery to the segments of a log that is being opened. STORAGE.md has their table. */
 export class LogRecovery {
@@ -89,7 +91,10 @@ export class LogRecovery {
       const mayCover = this.mayBeCompacted || this.facts !== undefined || isRecovered;
       if (!mayCover || (isListed && foundBy === undefined)) continue;
       yield pause;
-      const end = yield* confirmedEnd(segments, segment, next);
+      const isMixed =
+        slots.has(segment.baseOffset) !== slots.has(next.baseOffset) &&
+        next.baseOffset <= listed.at(-1)!.baseOffset;
+      const end = yield* confirmedEnd(segments, segment, next, isMixed);
       const covered = segments.overlapping(next.baseOffset, end);
       const isOutdated = !slots.has(segment.baseOffset) && covered.some(each => slots.has(each.baseOffset));
       // Compaction never merges the last segment, so an end inside it needs a second source.
@@ -98,7 +103,8 @@ export class LogRecovery {
     }
     if (paths.length === 0) return;
     const { topicPartition } = options;
-    const message = 'outdated segments overlapped a newer one: they are set aside, and you may delete them';
+    const message =
+      'segments overlapped another one, and are set aside: keep them until you know that no record is missing';
     logHealing(environment.logger, 'repair', { type: 'topic', name: topicPartition.topic }, message, {
       ...topicPartition,
       setAside: paths,
@@ -123,7 +129,7 @@ export class LogRecovery {
   *applyFacts(): ReadSteps<void> {
     const { segments, mayBeCompacted } = this;
     const earlier = this.options.suspects?.map(each => ({ ...each, hasLostEnd: !mayBeCompacted }));
-    const shortened = new Set<LogSegment>();
+    const shortened = new Set(yield* this.restoreEnd());
     const listed = this.facts?.segments ?? earlier ?? [];
     for (const { baseOffset, bytes = 0, foundBy, undecidedOffset, hasLostEnd } of listed) {
       const segment = segments.floor(baseOffset);
@@ -159,13 +165,32 @@ export class LogRecovery {
       for (const range of ranges) this.register(segment, range, 'load');
       if (next.offset >= end || ranges.at(-1)?.endPosition === next.position) continue;
       if (this.hasCopies) this.register(segment, lostEnd(next, end), 'load');
-      else
-        this.reportLoss(
-          'segments have lost records that have no other copy: consumers skip them',
-          next.offset,
-          end,
-        );
+      else reportLoss(this.environment, this.options, NO_COPY, next.offset, end);
     }
+  }
+
+  /**
+   * Rule 5, for an only replica that has lost its newest records. No leader brings them back, and new records at their
+   * offsets would hide those in the tier or the backup. So an empty segment keeps the end. Returns the one before it.
+   */
+  private *restoreEnd(): ReadSteps<LogSegment[]> {
+    const { environment, options, segments, facts, syncedOffset } = this;
+    if (facts === undefined || facts.unsyncedFrom !== undefined || this.mayBeCompacted || options.isFuture)
+      return [];
+    if (!this.hasCopies || !environment.damage!.isOnlyReplica(options.topicPartition)) return [];
+    const last = segments.all.at(-1);
+    const lost = facts.segments.find(({ baseOffset, bytes = 0 }) =>
+      baseOffset === last?.baseOffset ? bytes > last.writtenBytes : baseOffset > (last?.baseOffset ?? -1),
+    );
+    if (lost === undefined) return [];
+    const end = last === undefined ? lost.baseOffset : (yield* judgeSegment(last, INT64_MAX)).next.offset;
+    if (max64(end, options.logStartOffset) >= syncedOffset) return [];
+    for (const baseOffset of last === undefined ? [end, syncedOffset] : [syncedOffset]) {
+      segments.add(openSegment(environment, options.directory, options.config, baseOffset));
+      segments.active.log.open();
+      environment.disk.syncDirectorySync(options.directory);
+    }
+    return [segments.all.at(-2)!];
   }
 
   /** Takes an incomplete batch off the end of a shortened segment. Returns `false` if the disk has no room for it. */
@@ -187,7 +212,9 @@ export class LogRecovery {
     const { hadCleanShutdown, highWatermark = 0 } = this.options;
     const { syncedOffset = 0 } = this.facts ?? {};
     if (this.hasTruncated) return;
-    this.reportLoss(
+    reportLoss(
+      this.environment,
+      this.options,
       'the newest records of a log are missing: unless another replica has them, their offsets are used again',
       nextOffset,
       hadCleanShutdown ? syncedOffset : min64(syncedOffset, highWatermark),
@@ -327,6 +354,29 @@ export class LogRecovery {
     });
   }
 
+  /** Passes the header of each batch to `learner`, and registers the bad ranges, which may hide the start of an epoch. */
+  *learnEpochs(learner: EpochLearner, nextOffset: Offset): ReadSteps<void> {
+    for (const segment of this.segments.all) {
+      const { writtenBytes } = segment;
+      const keeps = (range: DamagedRange): boolean => {
+        if (!segment.damage.some(each => each.position === range.position))
+          this.register(segment, range, 'load');
+        return true;
+      };
+      const endOffset = this.segments.endOf(segment, nextOffset);
+      if (!this.isMetadata) yield* walkSegment(segment, { endOffset, take: () => true, keeps });
+      const holes = segment.damage.filter(({ kind }) => !isFramed(kind));
+      for (let slot = 0; slot <= holes.length; slot++) {
+        const [from, to] = [holes[slot - 1]?.endPosition ?? 0, holes[slot]?.position ?? writtenBytes];
+        yield* segment.scanSteps(from, to, (batch, position) => {
+          learner.take(batch, position);
+          return true;
+        });
+      }
+    }
+    learner.finish();
+  }
+
   drop(segment: LogSegment): void {
     this.segments.remove(segment);
     segment.removeFiles();
@@ -369,9 +419,10 @@ export class LogRecovery {
   private *setAsideTail(segment: LogSegment, cut: DamagedRange): ReadSteps<void> {
     const { environment, options, segments } = this;
     this.hasTruncated = true;
-    const renamed = this.setAside(segments.all.filter(each => each.baseOffset > segment.baseOffset));
-    if (!this.isMetadata)
-      yield* setAsideFrom(environment, { ...options, segments }, { ...cut, segment }, renamed);
+    const renameLater = () =>
+      this.setAside(segments.all.filter(each => each.baseOffset > segment.baseOffset));
+    if (this.isMetadata) renameLater();
+    else yield* setAsideFrom(environment, { ...options, segments }, { ...cut, segment }, renameLater);
     environment.logger.warn('a segment was truncated after its last valid batch', {
       path: segment.log.path,
       bytesCut: segment.writtenBytes - cut.position,
@@ -380,19 +431,19 @@ export class LogRecovery {
     });
     const message =
       'a recovery has cut committed records that were not whole: they are lost unless another replica has them';
-    this.reportLoss(message, cut.firstOffset, options.highWatermark ?? 0);
+    reportLoss(environment, options, message, cut.firstOffset, options.highWatermark ?? 0);
   }
+}
 
-  private reportLoss(message: string, from: Offset, to: Offset): void {
-    const { topicPartition, isFuture } = this.options;
-    if (from >= to || isFuture) return;
-    const evidence = { ...topicPartition, firstOffset: String(from), lastOffset: String(sub64(to, 1)) };
-    logHealing(
-      this.environment.logger,
-      'damage',
-      { type: 'topic', name: topicPartition.topic },
-      message,
-      evidence,
-    );
-  }
+/** Logs the loss of the offsets [`from`, `to`), if there are any. */
+export function reportLoss(
+  { logger }: LogEnvironment,
+  { topicPartition, isFuture }: Pick<LoadOptions, 'topicPartition' | 'isFuture'>,
+  message: string,
+  from: Offset,
+  to: Offset,
+): void {
+  if (from >= to || isFuture) return;
+  const evidence = { ...topicPartition, firstOffset: String(from), lastOffset: String(sub64(to, 1)) };
+  logHealing(logger, 'damage', { type: 'topic', name: topicPartition.topic }, message, evidence);
 }

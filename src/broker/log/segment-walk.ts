@@ -95,12 +95,14 @@ function* rangeAt(
 
 /**
  * The offset after the last batch of `segment`. No checksum covers it, so it reaches into later segments only if those
- * have no other records there. Compaction may have taken records from the batch, or given it a delete horizon.
+ * have the same batch, which compaction may have thinned or given a delete horizon. If they have no batch there,
+ * another fact must show the overlap. `isMixed` is one: the manifest lists only one of `segment` and `next`.
  */
 export function* confirmedEnd(
   segments: LogSegments,
   segment: LogSegment,
   next: LogSegment,
+  isMixed: boolean,
 ): ReadSteps<Offset> {
   let own = { crc: 0, count: 0, hasDeleteHorizon: false, baseOffset: segment.baseOffset };
   const take = (batch: RecordBatch): boolean => {
@@ -116,13 +118,20 @@ export function* confirmedEnd(
   if (end.isOutOfOrder || end.nextOffset <= next.baseOffset || own.baseOffset < next.baseOffset)
     return next.baseOffset;
   const other = segments.floor(own.baseOffset)!;
-  let isConfirmed = true;
+  let isConfirmed =
+    isMixed ||
+    segments.floor(end.nextOffset)!.baseOffset === end.nextOffset ||
+    segments.overlapping(next.baseOffset, end.nextOffset).every(each => each.writtenBytes === 0);
+  // The batch before the last one may already reach the next segment.
+  yield* segment.scanSteps(0, segment.writtenBytes, (batch, _, successor) => {
+    isConfirmed ||= successor !== undefined && batch.nextOffset >= next.baseOffset;
+    return !isConfirmed;
+  });
   yield* other.scanSteps(0, other.writtenBytes, batch => {
     if (batch.nextOffset <= own.baseOffset) return true;
     const isSame = batch.crc === own.crc || batch.count > own.count || own.hasDeleteHorizon;
-    isConfirmed =
-      batch.baseOffset >= end.nextOffset ||
-      (isSame && batch.baseOffset === own.baseOffset && batch.nextOffset === end.nextOffset);
+    if (batch.baseOffset < end.nextOffset)
+      isConfirmed = isSame && batch.baseOffset === own.baseOffset && batch.nextOffset === end.nextOffset;
     return false;
   });
   return isConfirmed ? end.nextOffset : next.baseOffset;

@@ -88,8 +88,8 @@ export class UnifiedLog {
     for (const [segment, foundBy] of loaded.suspects)
       this.damage.suspect(segment, segment.writtenBytes, foundBy);
     this.damage.suspectReplayed();
-    const lowered = local.manifest.truncateTo(loaded.nextOffset);
-    if (lowered !== undefined) local.holdAppends(lowered);
+    // The loader of the log directory holds the appends until this is on disk.
+    local.manifest.truncateTo(loaded.nextOffset)?.catch(() => {});
   }
 
   // Properties.

@@ -26,6 +26,8 @@ export class ValidBatchProbe {
   /** Whether a power loss has left those files, so that another one cannot change them. */
   private isDurable = false;
   private readonly corruptLogs = new Map<UnifiedLog, CorruptLog>();
+  /** The logs that had corruption at the last tick. */
+  private repairing: UnifiedLog[] = [];
 
   constructor(world: WorldView, node: SimNode) {
     this.world = world;
@@ -33,6 +35,7 @@ export class ValidBatchProbe {
     world.onNodeChange((changed, change) => {
       if (changed !== node) return;
       this.corruptLogs.clear();
+      this.repairing = [];
       if (change === 'started') this.beforeStartup ??= this.segmentsUnder('');
       else if (change !== 'crashed' && !(change === 'powerLost' && this.isDurable))
         this.beforeStartup = undefined;
@@ -43,6 +46,7 @@ export class ValidBatchProbe {
       if (logManager === undefined) return;
       this.checkStartup(logManager);
       this.checkRepairs(logManager);
+      this.checkResyncs(logManager);
     });
   }
 
@@ -68,6 +72,31 @@ export class ValidBatchProbe {
       const endOffset = isWaiting(log) ? Infinity : log.highWatermark;
       corruptLogs.set(log, { segments: this.segmentsUnder(log.directory), endOffset });
     }
+  }
+
+  /** The source of a resync may have thinned a batch, so batches are compared by their offsets. */
+  private checkResyncs(logManager: BrokerLogManager): void {
+    const { disk, process } = this.node;
+    const offsetsOf = ({ directory }: UnifiedLog): Offset[] =>
+      disk
+        .paths()
+        .filter(path => folderOf(path) === directory && /\.(log|bytes)$/.test(path))
+        .flatMap(path => validBatches(disk.contentOf(path)).map(each => each.lastOffset));
+    for (const old of this.repairing) {
+      const log = logManager.getLog(old.topicPartition);
+      // Only the copy of a repair raises the count. A follower's copy from its leader begins at 0.
+      if (log === undefined || log.local.removals.count <= old.local.removals.count) continue;
+      const kept = new Set(offsetsOf(log));
+      const gone = [...this.segmentsUnder(old.directory).values()]
+        .flatMap(validBatches)
+        .find(
+          ({ count, lastOffset }) => count > 0 && lastOffset >= log.logStartOffset && !kept.has(lastOffset),
+        );
+      if (gone === undefined) continue;
+      const message = `a resync of ${process.name} has destroyed the valid batch at offset ${gone.baseOffset} of ${log.directory}`;
+      this.world.violation({ invariant: 'S15', message });
+    }
+    this.repairing = [...logManager.damage.logs];
   }
 
   /** Leaves out a log in the middle of a compaction's swap, which a startup completes. */

@@ -24,8 +24,8 @@ export interface CleanedLogs {
   isInUse(log: UnifiedLog): boolean;
   /** Applies the retention. Never rejects. */
   cleanUp(log: UnifiedLog): Promise<unknown>;
-  /** Writes the cleaner checkpoint of a log directory. Resolves when it is on disk. */
-  writeCheckpoint(logDirectory: string): Promise<void>;
+  /** Writes the cleaner checkpoint of a log directory. Resolves with whether it is on disk. */
+  writeCheckpoint(logDirectory: string): Promise<boolean>;
 }
 
 /**
@@ -154,7 +154,7 @@ export class LogCleaner {
     // Check the range again, since the log may have changed while others were checked.
     const range = this.isWanted(log) && allowsCompaction(log.config) ? this.rangeOf(log) : undefined;
     if (range === undefined || range.cleanableBytes === 0) return;
-    let isNoted: Promise<void> | undefined;
+    let isNoted: Promise<boolean> | undefined;
     if (log.local.cleanerCheckpoint === undefined) {
       // Compaction leaves gaps between segments. An entry in the checkpoint tells recovery that they are not lost
       // records.

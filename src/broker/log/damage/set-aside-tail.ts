@@ -1,12 +1,22 @@
 import { logHealing } from '../../../common/base/healing.ts';
 import type { Offset } from '../../../common/base/int64.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { MAGIC_POSITION, MAGIC_V2, RecordBatch } from '../../../common/record/record-batch.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import type { LogEnvironment } from '../log-environment.ts';
+import { framedBatch } from '../segment/batch-scanner.ts';
+import { FileWindow, WINDOW_BYTES } from '../segment/file-window.ts';
 import type { Damage } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
-import { FileWindow, WINDOW_BYTES } from '../segment/file-window.ts';
 import type { LogState } from '../state/log-state.ts';
+
+/** The part of a file that a disk reads, or fails to read, as a whole. */
+export const BLOCK_BYTES = 4096;
+/** The search for a valid batch gives up when it has checked this many bytes of false ones. */
+const SEARCH_BYTES_MAX = 32 * 1024 * 1024;
+
+export type ByteRange = Pick<Damage, 'segment' | 'position' | 'endPosition' | 'firstOffset'>;
 
 /** A free path for bytes from `offset` on. Apache Kafka ignores such files, and no broker removes them. */
 export function setAsidePath(disk: Disk, directory: string, offset: Offset): string {
@@ -17,32 +27,42 @@ export function setAsidePath(disk: Disk, directory: string, offset: Offset): str
 }
 
 /**
- * Copies the end of a log that is about to be truncated at `from`, and logs that. `renamed` are the paths of later
- * segments that the caller has set aside itself. A full disk does not hold up the truncation. Throws `DiskError`.
+ * Copies the end of a log that is about to be truncated at `from`, and logs that. `renameLater` sets the later segments
+ * aside without a copy. Throws `DiskError`, and KAFKA_STORAGE_ERROR if the disk has no room for a valid batch.
  */
 export function* setAsideFrom(
   { disk, logger }: LogEnvironment,
   { segments, directory, topicPartition }: Pick<LogState, 'segments' | 'directory' | 'topicPartition'>,
   from: Pick<Damage, 'segment' | 'position' | 'firstOffset' | 'evidence'>,
-  renamed: readonly string[] = [],
+  renameLater?: () => string[],
 ): ReadSteps<void> {
+  const copied = renameLater ? [from.segment] : segments.all.slice(segments.all.indexOf(from.segment));
+  const ranges = copied.map(segment => ({
+    ...(segment === from.segment ? from : { segment, position: 0, firstOffset: segment.baseOffset }),
+    endPosition: segment.writtenBytes,
+  }));
   const setAside: string[] = [];
-  for (const segment of segments.all.slice(segments.all.indexOf(from.segment))) {
-    const { position, firstOffset } =
-      segment === from.segment ? from : { position: 0, firstOffset: segment.baseOffset };
-    try {
-      const range = { segment, position, endPosition: segment.writtenBytes, firstOffset };
+  // Each attempt that cannot succeed would fill the disk for the other partitions.
+  const bytes = ranges.reduce((sum, each) => sum + each.endPosition - each.position, 0);
+  let hasRoom = bytes <= disk.spaceSync(directory.slice(0, directory.lastIndexOf('/'))).usableBytes;
+  try {
+    for (const range of hasRoom ? ranges : []) {
       const path = yield* setAsideRange(disk, directory, range);
       if (path !== undefined) setAside.push(path);
-    } catch (error) {
-      if (!isNoRoom(error)) throw error;
-      logger.error('the disk is too full to keep a copy of truncated bytes', {
-        path: segment.log.path,
-        position,
-      });
     }
+  } catch (error) {
+    if (!isNoRoom(error)) throw error;
+    for (const path of setAside.splice(0)) disk.removeFileSync(path);
+    hasRoom = false;
   }
-  if (setAside.push(...renamed) === 0) return;
+  for (const range of hasRoom ? [] : ranges) {
+    if (yield* mayHaveValidBatch(range))
+      throw new KafkaError(
+        Errors.KAFKA_STORAGE_ERROR,
+        `${directory} needs ${bytes} free bytes to set valid batches aside`,
+      );
+  }
+  if (setAside.push(...(renameLater?.() ?? [])) === 0) return;
   yield () => disk.syncDirectory(directory);
   logHealing(
     logger,
@@ -60,19 +80,18 @@ export function* setAsideFrom(
 export function* setAsideRange(
   disk: Disk,
   directory: string,
-  range: Pick<Damage, 'segment' | 'position' | 'endPosition' | 'firstOffset'>,
+  range: ByteRange,
 ): ReadSteps<string | undefined> {
   const { segment, position: from, endPosition: end } = range;
   if (from >= end) return undefined;
   const path = setAsidePath(disk, directory, range.firstOffset);
   const zeros = Buffer.alloc(Math.min(WINDOW_BYTES, end - from));
-  const window = new FileWindow(segment.log.pin(), { to: end, passesBadBlocks: true });
+  const window = new FileWindow(segment.log.pin(), { to: end, readBytes: 0, passesBadBlocks: true });
   let copy: ReturnType<Disk['openSync']> | undefined;
   try {
     for (let at = from; at < end; at += WINDOW_BYTES) {
-      const bytes = yield* window.bytes(at, WINDOW_BYTES);
-      if (bytes === undefined || (copy === undefined && bytes.equals(zeros.subarray(0, bytes.length))))
-        continue;
+      const bytes = yield* readableBytes(window, at);
+      if (copy === undefined && bytes.equals(zeros.subarray(0, bytes.length))) continue;
       copy ??= disk.openSync(path, 'write');
       yield async () => void (await copy!.write([bytes], at - from));
     }
@@ -86,4 +105,38 @@ export function* setAsideRange(
     window.release();
     segment.log.unpin();
   }
+}
+
+/** Whether a batch with a valid checksum may lie anywhere in the range. */
+export function* mayHaveValidBatch({ segment, position, endPosition: to }: ByteRange): ReadSteps<boolean> {
+  if (position >= to) return false;
+  const window = new FileWindow(segment.log.pin(), { to, readBytes: 0, passesBadBlocks: true });
+  let checkedBytes = 0;
+  try {
+    for (let start = position; start + MAGIC_POSITION < to; start += WINDOW_BYTES) {
+      const magics = Buffer.from(yield* readableBytes(window, start + MAGIC_POSITION));
+      for (let at = 0; at >= 0; at = magics.indexOf(MAGIC_V2, at + 1)) {
+        const batch = yield* framedBatch(window, start + at);
+        if (!(batch instanceof RecordBatch)) continue;
+        checkedBytes += batch.sizeInBytes;
+        if (checkedBytes > SEARCH_BYTES_MAX || batch.isValid()) return true;
+      }
+    }
+    return false;
+  } finally {
+    window.release();
+    segment.log.unpin();
+  }
+}
+
+/** Up to {@link WINDOW_BYTES} from the position `from`, with zeros for each unreadable block. */
+function* readableBytes(window: FileWindow, from: number): ReadSteps<Buffer> {
+  const whole = yield* window.bytes(from, WINDOW_BYTES);
+  if (whole !== undefined) return whole;
+  const bytes = Buffer.alloc(Math.min(WINDOW_BYTES, window.to - from));
+  for (let at = 0, length = 0; at < bytes.length; at += length) {
+    length = BLOCK_BYTES - ((from + at) % BLOCK_BYTES);
+    (yield* window.bytes(from + at, length))?.copy(bytes, at);
+  }
+  return bytes;
 }

@@ -155,14 +155,15 @@ export class LogDirectories {
    * Writes one kind of checkpoint in every online log directory, or only in those of `logDirs`. Resolves when the files
    * are on disk. A directory that fails or is full does not reject the promise.
    */
-  async checkpoint(kind: CheckpointKind, logDirs?: ReadonlySet<string>): Promise<void> {
+  async checkpoint(kind: CheckpointKind, logDirs?: ReadonlySet<string>): Promise<boolean> {
     const directories = this.all.filter(({ path }) => logDirs?.has(path) !== false);
-    await Promise.all(directories.map(directory => this.guardedAside(directory, () => directory[kind]())));
+    const writes = directories.map(directory => this.guardedAside(directory, () => directory[kind]()));
+    return (await Promise.all(writes)).every(Boolean);
   }
 
   /** Writes all checkpoints of one log directory. See {@link checkpoint}. */
-  writeCheckpoints(directory: LogDirectory): Promise<void> {
-    return this.guardedAside(directory, () => directory.writeCheckpoints());
+  async writeCheckpoints(directory: LogDirectory): Promise<void> {
+    await this.guardedAside(directory, () => directory.writeCheckpoints());
   }
 
   /**
@@ -177,14 +178,16 @@ export class LogDirectories {
       if (!(error instanceof KafkaError)) throw error;
     }
   }
-  /** As {@link guarded}, for work off the event loop. */
-  async guardedAside(directory: LogDirectory, work: () => Promise<void>): Promise<void> {
-    if (directory.state.isOffline) return;
+  /** As {@link guarded}, for work off the event loop. Resolves with whether it has succeeded. */
+  async guardedAside(directory: LogDirectory, work: () => Promise<void>): Promise<boolean> {
+    if (directory.state.isOffline) return false;
     try {
       await work();
+      return true;
     } catch (error) {
       const refusal = directory.state.roomError(error);
       if (!(refusal instanceof KafkaError)) throw refusal;
+      return false;
     }
   }
 }

@@ -18,7 +18,7 @@ const PROGRESS_PERIOD_MS = 5_000;
 /** Receives the partitions that {@link loadLogDirectory} finds in a log directory. */
 export interface LoadedLogs {
   onLog(log: UnifiedLog): void;
-  /** Called for a partition that cannot be served, because it needs a tier that this broker lacks. */
+  /** Called for a partition that cannot be served, because it needs a tier, or disk space for its recovery. */
   onRefused(topicPartition: TopicPartition, error: Error): void;
   /** Called for the directory of a deleted partition, which still has to be removed. */
   onDeleted(path: string): void;
@@ -40,7 +40,7 @@ export async function loadLogDirectory(
   const lossEpochs = directory.readLossEpochs();
   const { suspects } = readScrubState(environment, directory.path);
   const unsynced: UnifiedLog[] = [];
-  let loaded = 0;
+  const loaded: UnifiedLog[] = [];
   const isOver = runtime.turns.loads.begin();
   const entries = disk.readDirectorySync(directory.path).filter(entry => entry.isDirectory);
   const reportProgress = progressReporter(environment);
@@ -99,14 +99,19 @@ export async function loadLogDirectory(
       log.local.cleanerCheckpoint = min64(cleanedUpTo, log.logEndOffset);
     if (log.local.owesSync) unsynced.push(log);
     found.onLog(log);
-    loaded++;
+    loaded.push(log);
     if (isOver()) await runtime.turns.loads.next();
   }
   // fsync before anybody relies on the log end offsets: replicas and clients take them for a guarantee.
   while (unsynced.length > 0) await Promise.all(unsynced.splice(0, FLUSHES_AT_ONCE).map(log => log.flush()));
+  // A flush waits for held appends, so on a full disk an earlier hold would keep the broker from starting.
+  for (const log of loaded) {
+    const lowered = log.local.manifest.truncateTo(log.logEndOffset);
+    if (lowered !== undefined) log.local.holdAppends(lowered);
+  }
   logger.info('logs loaded', {
     logDir: directory.path,
-    logs: loaded,
+    logs: loaded.length,
     cleanShutdown: directory.hadCleanShutdown,
     ms: Math.round(runtime.clock.monotonicMs() - startedMs),
   });
@@ -142,5 +147,11 @@ async function loadIfSupported(
     found.onRefused(options.topicPartition, new KafkaError(Errors.KAFKA_STORAGE_ERROR, reason));
     return undefined;
   }
-  return loadLogInTurns(environment, options);
+  try {
+    return await loadLogInTurns(environment, options);
+  } catch (error) {
+    if (!(error instanceof KafkaError && error.code === Errors.KAFKA_STORAGE_ERROR)) throw error;
+    found.onRefused(options.topicPartition, error);
+    return undefined;
+  }
 }

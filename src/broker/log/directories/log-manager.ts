@@ -88,6 +88,8 @@ export interface LogManagerOptions extends DescriptorLimits {
   readonly cleanerConfig?: () => CleanerConfig;
   /** Returns the current `healing.repair.enable`. Default: true. */
   readonly mayRepair?: () => boolean;
+  /** Whether a partition has no replica on another broker. Default: false. */
+  readonly isOnlyReplica?: (partition: TopicPartition) => boolean;
   /** See `RepairPolicy.hasCopies`. Default: false. */
   readonly hasCopies?: (partition: TopicPartition) => boolean;
   /**
@@ -153,7 +155,11 @@ export class LogManager {
     const disk = new DirectoryLanes(runtime, options.logDirs, options);
     this.disk = disk;
     this.environment = {
-      damage: { mayRepair: options.mayRepair ?? (() => true), hasCopies: options.hasCopies ?? (() => false) },
+      damage: {
+        mayRepair: options.mayRepair ?? (() => true),
+        hasCopies: options.hasCopies ?? (() => false),
+        isOnlyReplica: options.isOnlyReplica ?? (() => false),
+      },
       runtime,
       logger,
       disk,
@@ -237,7 +243,7 @@ export class LogManager {
     return new LogCleaner(this.environment, logs, config);
   }
 
-  private checkpointOf(kind: CheckpointKind, logDir: string): Promise<void> {
+  private checkpointOf(kind: CheckpointKind, logDir: string): Promise<boolean> {
     return this.directories.checkpoint(kind, new Set([logDir]));
   }
 
@@ -586,16 +592,16 @@ export class LogManager {
   }
 
   /** Writes the high watermarks now, for example before a controlled shutdown. Resolves when they are on disk. */
-  checkpointHighWatermarks(): Promise<void> {
-    return this.directories.checkpoint('writeHighWatermarks');
+  async checkpointHighWatermarks(): Promise<void> {
+    await this.directories.checkpoint('writeHighWatermarks');
   }
 
   /**
    * Writes the log start offsets of `logDirs` now. When it resolves, DeleteRecords may be answered: the offsets survive
    * a crash.
    */
-  checkpointStartOffsets(logDirs: ReadonlySet<string>): Promise<void> {
-    return this.directories.checkpoint('writeLogStartOffsets', logDirs);
+  async checkpointStartOffsets(logDirs: ReadonlySet<string>): Promise<void> {
+    await this.directories.checkpoint('writeLogStartOffsets', logDirs);
   }
 
   /** Applies `flush.ms`: fsyncs the logs whose last fsync is longer ago than that. */

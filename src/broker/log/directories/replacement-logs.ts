@@ -109,9 +109,9 @@ export class ReplacementLogs {
 
   /**
    * Replaces `current` after {@link prepare}, and returns the partition's new log. The disk must not be slow. Throws
-   * KAFKA_STORAGE_ERROR.
+   * KAFKA_STORAGE_ERROR. `isRepair`: the copy has the history and the end of `current`.
    */
-  promote(current: UnifiedLog): UnifiedLog {
+  promote(current: UnifiedLog, { isRepair = false } = {}): UnifiedLog {
     const copy = this.replacements.get(current)!;
     invariant(
       copy.logEndOffset >= current.stagedEndOffset && current.local.cleanerCheckpoint === 0,
@@ -125,7 +125,6 @@ export class ReplacementLogs {
     const id = uniqueId(this.environment);
     const aside = replacedDirectoryName(topicPartition) ?? strayDirectoryName(topicPartition, id);
     const deleted = `${directory.path}/${deleteDirectoryName(topicPartition, id)}`;
-    const isRepair = copy.logEndOffset === current.logEndOffset;
     if (isRepair) {
       // The batches show neither the epochs nor the producers whose records are gone.
       copy.local.leaderEpochCache.clear();

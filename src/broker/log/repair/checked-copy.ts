@@ -5,7 +5,7 @@ import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { firstOffsetOf, isLegacyMagic, storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import { isConsistent } from '../segment/batch-scanner.ts';
 import type { UnifiedLog } from '../unified-log.ts';
-import { type Copy, type CopySource, NoCopyError, RepairRefusedError } from './copy-source.ts';
+import { AbsentError, type Copy, type CopySource, NoCopyError, RepairRefusedError } from './copy-source.ts';
 
 export interface CheckedBatches extends Copy {
   /** Never empty. */
@@ -87,6 +87,8 @@ export class CheckedCopy {
     if (this.fits(first) ? isTrusted || epoch === highest : epoch < lowest || epoch > highest) return;
     if (epoch !== highest || damage.kind === 'epoch') {
       const common = await this.readSound(knownFrom).catch(error => {
+        // The source does have `offset`.
+        if (!isLastResort && error instanceof AbsentError) throw new NoCopyError(error.message);
         if (!isLastResort || !(error instanceof NoCopyError)) throw error;
         return offset > log.logStartOffset ? this.readSound(add64(offset, -1)) : undefined;
       });
@@ -116,7 +118,7 @@ export class CheckedCopy {
         throw this.unavailable;
       });
       await this.pause();
-      if (copy.records.length === 0) throw new NoCopyError(`it does not have offset ${offset}`);
+      if (copy.records.length === 0) throw new AbsentError(offset);
       const batches = this.soundBatches(copy.records, offset);
       if (batches.length > 0) return { ...copy, batches };
     }

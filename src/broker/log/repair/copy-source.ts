@@ -1,4 +1,4 @@
-import type { Offset } from '../../../common/base/int64.ts';
+import { INT64_MAX, type Offset } from '../../../common/base/int64.ts';
 import type { Removals } from '../removal-history.ts';
 
 /** The result of one read from a {@link CopySource}. */
@@ -27,6 +27,16 @@ export class RepairRefusedError extends Error {}
 
 /** A source has responded, and has no copy that fits. */
 export class NoCopyError extends RepairRefusedError {}
+
+/** A source is known to have no record from the wanted offset up to `endOffset`. */
+export class AbsentError extends NoCopyError {
+  readonly endOffset: Offset;
+
+  constructor(offset: Offset, endOffset: Offset = INT64_MAX) {
+    super(`it does not have offset ${offset}`);
+    this.endOffset = endOffset;
+  }
+}
 
 /** The source's own log has a corrupt or lost range there, which it may still fill. */
 export class CorruptCopyError extends NoCopyError {}

@@ -1,11 +1,9 @@
+import { BLOCK_BYTES } from '../damage/set-aside-tail.ts';
 import { isDiskError } from '../disk/log-directory-state.ts';
 import { DiskBytes } from '../segment/disk-bytes.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { RepairRefusedError } from './copy-source.ts';
-
-/** The part of a file that a disk reads, or fails to read, as a whole. */
-const BLOCK_BYTES = 4096;
 
 /** Reads the bytes [`from`, `to`) of a .log, which may be damaged. Zeros stand for unreadable or missing damaged bytes. */
 export async function readBytes(

@@ -240,7 +240,7 @@ export class LogRepairer {
       return (
         'This replica is out of service. Remove the causes that the reasons name. An unavailable source is given up ' +
         'after healing.election.loss.wait.ms at most, or at once with unclean.leader.election.enable=true on the topic. ' +
-        'healing.repair.enable=false ends every wait. The log is then truncated, which can lose acknowledged records.'
+        'healing.repair.enable=false ends the wait for sources. The log is then truncated, which can lose acknowledged records.'
       );
     if (!hasNoCopy(refusals))
       return 'A copy may still exist, so do not give these records up. Remove the causes that the reasons name.';

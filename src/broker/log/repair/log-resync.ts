@@ -1,11 +1,15 @@
+import { countWhile } from '../../../common/base/collections/count-while.ts';
+import { logHealing } from '../../../common/base/healing.ts';
 import { add64, INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import { firstOffsetOf, storedBatchAt } from '../../../common/record/stored-batch.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import { checkerOf } from '../damage/log-checker.ts';
 import { appendCopied, copyRestNow } from '../directories/log-copying.ts';
 import type { ReplacementLogs } from '../directories/replacement-logs.ts';
 import { type Removals, removalsOf } from '../removal-history.ts';
-import type { Damage } from '../segment/log-segment.ts';
+import type { Damage, LogSegment } from '../segment/log-segment.ts';
+import { checkedSteps, type ReadSteps, runInTurns } from '../segment/read-steps.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { type CheckedBatches, CheckedCopy, isWholeFrom, leading } from './checked-copy.ts';
 import { type Copy, NoCopyError, RepairRefusedError } from './copy-source.ts';
@@ -79,6 +83,23 @@ async function readOwn(log: UnifiedLog, offset: Offset): Promise<Copy> {
   return { records: Buffer.concat(await Promise.all(slices.map(slice => slice.load()))), removals };
 }
 
+/** The next sound batches of `segment` from `offset` on, also behind corruption. */
+function* soundFrom(segment: LogSegment, offset: Offset): ReadSteps<RecordBatch[]> {
+  const batches: RecordBatch[] = [];
+  let bytes = 0;
+  yield* segment.readSteps({
+    from: { position: yield* segment.indexes.floorSteps(offset), offset: segment.baseOffset },
+    passes: () => true,
+    take(batch) {
+      if (firstOffsetOf(batch) < offset) return true;
+      batches.push(storedBatchAt(Buffer.from(batch.bytes), 0)!);
+      bytes += batch.sizeInBytes;
+      return bytes < CHUNK_BYTES;
+    },
+  });
+  return batches;
+}
+
 /** Fills one replacement of a log, and swaps it in. */
 export class LogResync {
   private readonly attempt: RepairAttempt;
@@ -88,6 +109,8 @@ export class LogResync {
   private readonly damage: Damage;
   private readonly copy: UnifiedLog;
   private readonly sources = new Set<string>();
+  /** The segments of the log with valid batches that the copy lacks. */
+  private readonly dropped = new Set<LogSegment>();
   private last: Run | undefined;
   /** The sources of all batches were compacted up to this offset. */
   private cleanOffset: Offset = INT64_MAX;
@@ -118,19 +141,36 @@ export class LogResync {
       if (!isSafe || copy.local.isDiskSlow || !copyRestNow(log, copy)) return false;
       if (copy.local.removals.endOffset < log.local.removals.endOffset) return false;
       copy.local.removals.count = log.local.removals.count + 1;
-      const repaired = replacements.promote(log);
+      const repaired = replacements.promote(log, { isRepair: true });
       adopt(repaired);
       for (const [damage, file] of files) attempt.report(repaired, damage, this.sources, file);
       checkerOf(log).refresh();
       return true;
     };
     for (; await this.catchUp(first); await this.wait()) {
+      await this.setAsideDropped();
       const endOffset = max64(log.local.removals.endOffset, this.removedEnd);
       if (copy.local.removals.endOffset < endOffset)
         await copy.local.removals.store(endOffset, min64(log.local.removals.cleanOffset, this.cleanOffset));
       if (await new Promise(resolve => log.local.whenNotSyncing(() => resolve(swap())))) return true;
     }
     return false;
+  }
+
+  private async setAsideDropped(): Promise<void> {
+    const { environment, log } = this.attempt;
+    for (const segment of this.dropped) {
+      const whole = {
+        segment,
+        position: 0,
+        endPosition: segment.writtenBytes,
+        firstOffset: segment.baseOffset,
+      };
+      const fields = { ...log.topicPartition, setAside: await this.attempt.setAside(whole) };
+      const message = 'the source of a repair has compacted or lost batches of a segment, which is set aside';
+      logHealing(environment.logger, 'repair', { type: 'topic', name: fields.topic }, message, fields);
+    }
+    this.dropped.clear();
   }
 
   private check(): void {
@@ -153,17 +193,47 @@ export class LogResync {
       this.check();
       attempt.check(log.logStartOffset <= offset);
       if (read === undefined) return false;
+      const batches = read.copy === own ? read.batches : await this.withOwn(read);
       if (copy.isShortOfSpace) throw new RepairRefusedError('the disk is full');
       // Retention and compaction go by segments, so the copy keeps their borders.
-      const { baseOffset } = log.segments.floor(read.batches[0]!.baseOffset) ?? copy.segments.active;
+      const { baseOffset } = log.segments.floor(batches[0]!.baseOffset) ?? copy.segments.active;
       if (baseOffset >= offset && copy.segments.active.stagedBytes > 0) copy.roll();
       await appendCopied(
         log,
         copy,
-        read.batches.map(batch => batch.bytes),
+        batches.map(batch => batch.bytes),
       );
     }
     return true;
+  }
+
+  /**
+   * Adds the log's own valid batches that a source lacks, since a lost segment looks like a gap of compaction. Below the
+   * source's removals such a batch could bring back a deleted key, so its segment is set aside instead.
+   */
+  private async withOwn({ batches, removals = UNKNOWN }: CheckedBatches): Promise<RecordBatch[]> {
+    const { log } = this.attempt;
+    let end = batches.at(-1)!.nextOffset;
+    const kept: RecordBatch[] = [];
+    for (let offset = this.copy.logEndOffset; offset < end; ) {
+      const segment = log.segments.floor(offset)!;
+      const own = await runInTurns(checkedSteps(soundFrom(segment, offset), () => this.check()));
+      this.check();
+      offset = own.at(-1)?.nextOffset ?? log.segments.endOf(segment, end);
+      for (const batch of own) {
+        const next =
+          batches[countWhile(batches.length, slot => batches[slot]!.nextOffset <= firstOffsetOf(batch))];
+        if (next === undefined || firstOffsetOf(next) < batch.nextOffset || batch.count === 0) continue;
+        if (batch.baseOffset >= removals.endOffset) kept.push(batch);
+        else this.dropped.add(segment);
+      }
+      if (kept.length === 0) continue;
+      end = offset;
+      this.cleanOffset = min64(this.cleanOffset, removalsOf(log.local).cleanOffset);
+    }
+    return [...kept, ...batches.filter(each => each.nextOffset <= end)].sort((a, b) =>
+      a.baseOffset < b.baseOffset ? -1 : 1,
+    );
   }
 
   /** The log's own valid batches come first, unless a change of the source could make the copy wrong or stuck. */

@@ -1,11 +1,12 @@
-import { logHealing } from '../../../common/base/healing.ts';
-import { add64, min64, type Offset } from '../../../common/base/int64.ts';
+import { min64, type Offset } from '../../../common/base/int64.ts';
 import { firstOffsetOf } from '../../../common/record/stored-batch.ts';
 import { checkerOf } from '../damage/log-checker.ts';
+import { NO_COPY, reportLoss } from '../log-recovery.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { UnifiedLog } from '../unified-log.ts';
-import { NoCopyError } from './copy-source.ts';
-import { hasRecords, offsetsOf, type RepairAttempt, startOf } from './repair-attempt.ts';
+import type { CheckedCopy } from './checked-copy.ts';
+import { AbsentError } from './copy-source.ts';
+import { hasRecords, type RepairAttempt, startOf } from './repair-attempt.ts';
 
 /** Takes the lost end off `segment`. If it reaches beyond `offset`, returns a new, empty segment with that rest. */
 export function moveLostEnd(log: UnifiedLog, segment: LogSegment, offset: Offset): LogSegment | undefined {
@@ -33,22 +34,19 @@ export async function acceptLoss(
   if (lost === undefined || lost.position < lost.endPosition || lost.isUnsynced) return undefined;
   if (!hasRecords(log, lost) || log.local.mayBeCompacted) return undefined;
   let { endOffset } = lost;
-  for (const copy of copies) {
-    const firstFrom = (offset: Offset) =>
-      copy.read(offset).then(
-        ({ batches }) => firstOffsetOf(batches[0]!),
-        error => (error instanceof NoCopyError ? undefined : -1),
-      );
-    const first = await firstFrom(startOf(log, lost));
-    // A source that begins inside the range, or is corrupt at its start, does not tell where its records begin.
-    if (first === undefined && ((await firstFrom(add64(endOffset, -1))) ?? endOffset) < endOffset)
-      return undefined;
-    endOffset = min64(endOffset, first ?? endOffset);
-    if (endOffset <= startOf(log, lost)) return undefined;
-  }
+  const start = startOf(log, lost);
+  for (const copy of copies) endOffset = await absentUpTo(copy, start, endOffset);
+  if (endOffset <= start) return undefined;
   attempt.check(!segment.deleted && segment.damage.at(-1) === lost);
-  const message = 'segments have lost records that have no other copy: consumers skip them';
-  const subject = { type: 'topic', name: log.topicPartition.topic } as const;
-  logHealing(environment.logger, 'damage', subject, message, offsetsOf(log, { ...lost, endOffset }));
+  reportLoss(environment, log, NO_COPY, start, endOffset);
   return moveLostEnd(log, segment, endOffset);
+}
+
+/** The first offset in [`from`, `to`) that `copy` may have, or else `to`. A corrupt source may have any. */
+async function absentUpTo(copy: CheckedCopy, from: Offset, to: Offset): Promise<Offset> {
+  try {
+    return from >= to ? to : min64(to, firstOffsetOf((await copy.read(from)).batches[0]!));
+  } catch (error) {
+    return error instanceof AbsentError ? absentUpTo(copy, error.endOffset, to) : from;
+  }
 }

@@ -1,16 +1,11 @@
-import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import type { Offset } from '../../../common/base/int64.ts';
-import { MAGIC_POSITION, MAGIC_V2 } from '../../../common/record/record-batch.ts';
-import { storedBatchAt } from '../../../common/record/stored-batch.ts';
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
 import type { Damage } from '../segment/log-segment.ts';
+import { mayHaveValidBatch } from '../damage/set-aside-tail.ts';
+import { checkedSteps, runInTurns } from '../segment/read-steps.ts';
 import { type CheckedCopy, isWholeFrom, leading } from './checked-copy.ts';
 import { CorruptCopyError, NoCopyError, RepairRefusedError } from './copy-source.ts';
-import { readBytes } from './local-bytes.ts';
 import { compactedEnd, hasRecords, type RepairAttempt, startOf, THIS_BROKER } from './repair-attempt.ts';
-
-/** A longer range is not searched for valid batches. */
-const SEARCH_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Verified batches in the new file of a segment, which take the place of corrupt bytes. */
 export interface Patch {
@@ -43,7 +38,9 @@ export async function writePatch(
   };
   if (!hasRecords(log, damage)) {
     const isDeleted = firstOffset < endOffset;
-    if (isDeleted || !(await mayHaveValidBatch(attempt, damage))) return emptyPatch(endOffset);
+    // No source can judge a range without offsets. So it is removed only if no batch in it has a valid checksum.
+    const search = checkedSteps(mayHaveValidBatch(damage), () => attempt.check());
+    if (isDeleted || !(await runInTurns(search, 0))) return emptyPatch(endOffset);
     const reason = `${segment.log.path} may have a valid batch out of order at position ${damage.position}`;
     attempt.refusalsOf(damage).set(THIS_BROKER, new RepairRefusedError(reason));
     return undefined;
@@ -112,20 +109,4 @@ async function fill(
     borders.push(end);
     patch.sources.add(read.copy.name);
   }
-}
-
-/** No source can judge a range without offsets. So it is removed only if no batch in it has a valid checksum. */
-async function mayHaveValidBatch({ log, pause }: RepairAttempt, damage: Damage): Promise<boolean> {
-  const { segment, position, endPosition } = damage;
-  if (endPosition - position > SEARCH_BYTES_MAX) return true;
-  const bytes = await readBytes(log, segment, position, endPosition);
-  for (let at = 0; at >= 0; at = bytes.indexOf(MAGIC_V2, at + MAGIC_POSITION + 1) - MAGIC_POSITION) {
-    await pause();
-    try {
-      if (storedBatchAt(bytes, at)?.isValid() === true) return true;
-    } catch (error) {
-      if (!(error instanceof MalformedError)) throw error;
-    }
-  }
-  return false;
 }

@@ -1,7 +1,7 @@
 import { logHealing } from '../../../common/base/healing.ts';
 import { add64, max64, type Offset } from '../../../common/base/int64.ts';
 import type { LogFields, Logger } from '../../../common/base/logger.ts';
-import { setAsideRange } from '../damage/set-aside-tail.ts';
+import { type ByteRange, setAsideRange } from '../damage/set-aside-tail.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import type { Damage } from '../segment/log-segment.ts';
 import { checkedSteps, runInTurns } from '../segment/read-steps.ts';
@@ -102,7 +102,7 @@ export class RepairAttempt {
   }
 
   /** Writes the bytes of `damage` to a file. Resolves with its path, unless they are all zero. */
-  async setAside(damage: Damage): Promise<string | undefined> {
+  async setAside(damage: ByteRange): Promise<string | undefined> {
     const { disk } = this.environment;
     const { directory } = this.log;
     const check = (): void => this.check(!damage.segment.deleted);

@@ -126,14 +126,14 @@ export class SegmentRepair {
       log.roll();
     }
     await log.flush(log.segments.endOf(segment, log.stagedEndOffset));
-    await log.local.manifest.write();
+    if (!(await log.local.manifest.write())) throw new RepairRefusedError('the disk is full');
     this.check();
     // A patch ignores the records below the log start. After a crash they must be neither asked for nor replayed.
-    if (log.logStartOffset > log.segments.first!.baseOffset)
-      await Promise.all([
-        log.cutter.persistLogStartOffset(),
-        environment.writeRecoveryPoints?.(log.logDirectory),
-      ]);
+    if (log.logStartOffset > log.segments.first!.baseOffset) {
+      await log.cutter.persistLogStartOffset();
+      if ((await environment.writeRecoveryPoints?.(log.logDirectory)) === false)
+        throw new RepairRefusedError('the disk is full');
+    }
     this.check();
     if (segment.writtenBytes < segment.stagedBytes)
       throw new RepairRefusedError('the segment is still being written');

@@ -198,6 +198,9 @@ export class FetchReader {
     const { clientRack, isolation } = params;
     if (params.isRepair === true) {
       const log = partition.isHeld ? partition.log! : partition.anyLog();
+      const { logStartOffset } = log;
+      if (wanted.fetchOffset < logStartOffset || wanted.fetchOffset > log.logEndOffset)
+        return { ...failedFetch(Errors.OFFSET_OUT_OF_RANGE), logStartOffset };
       // A repair learns where the records behind lost ones begin, unless it could take that for a gap of compaction.
       const [range] = log.damage.overlapping(wanted.fetchOffset, log.logEndOffset);
       const isInside = range !== undefined && range.firstOffset <= wanted.fetchOffset;
@@ -376,6 +379,8 @@ function divergence(log: UnifiedLog, wanted: FetchPartition): FetchPartitionResu
       `offset ${fetchOffset} is below the log start offset ${log.logStartOffset}`,
     );
   }
+  if (log.local.manifest.mayHideEpochStart(end.offset, fetchOffset))
+    throw new KafkaError(Errors.CORRUPT_MESSAGE, `corruption hides the end of epoch ${end.leaderEpoch}`);
   const diverges = end.leaderEpoch < lastFetchedEpoch || end.offset < fetchOffset;
   return diverges ? { epoch: end.leaderEpoch, endOffset: end.offset } : undefined;
 }

@@ -4,6 +4,7 @@ import { Errors, errorName } from '../../../common/protocol/errors.ts';
 import { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import {
+  AbsentError,
   type Copy,
   type CopySource,
   CorruptCopyError,
@@ -107,7 +108,12 @@ export class BrokerRepairer {
       const code = partition?.errorCode ?? errorCode;
       const refusal = `it answers ${errorName(code)} at offset ${offset}`;
       if (code === Errors.CORRUPT_MESSAGE) throw new CorruptCopyError(refusal);
-      if (code === Errors.OFFSET_OUT_OF_RANGE) throw new NoCopyError(refusal);
+      if (code === Errors.OFFSET_OUT_OF_RANGE) {
+        const start = partition?.logStartOffset ?? -1;
+        throw start < 0
+          ? new NoCopyError(refusal)
+          : new AbsentError(offset, start > offset ? start : undefined);
+      }
       if (code !== Errors.NONE) throw new RepairRefusedError(refusal);
       const records = partition?.records ?? Buffer.alloc(0);
       if (partition !== undefined && (records.length > 0 || offset >= partition.highWatermark))

@@ -1,4 +1,5 @@
 import type { NetworkClient } from '../../../common/client/connection/network-client.ts';
+import type { TopicPartition } from '../../log/topic-partition.ts';
 import { HealthMonitor } from '../../replication/health/health-monitor.ts';
 import { logEndsOf } from '../../replication/health/log-ends.ts';
 import { CutOffBroker } from '../broker/cut-off-broker.ts';
@@ -21,11 +22,13 @@ export class HealingFeature implements BrokerFeature {
   constructor(context: BrokerContext, hasTier: boolean) {
     const { config, metadata } = context;
     this.context = context;
+    const isOnlyReplica = ({ topic, partition }: TopicPartition): boolean =>
+      metadata().topics.partition(topic, partition)?.replicas.length === 1;
     this.logOptions = {
       scrubConfig: () => scrubConfigOf(config()),
       mayRepair: () => config().boolean('healing.repair.enable'),
-      hasCopies: ({ topic, partition }) =>
-        hasTier || metadata().topics.partition(topic, partition)?.replicas.length !== 1,
+      isOnlyReplica,
+      hasCopies: partition => hasTier || !isOnlyReplica(partition),
     } satisfies BrokerFeature['logOptions'];
   }
 

@@ -1,5 +1,5 @@
 import { add64, type Offset } from '../../../common/base/int64.ts';
-import type { Copy, CopySource } from '../../log/repair/copy-source.ts';
+import { AbsentError, type Copy, type CopySource } from '../../log/repair/copy-source.ts';
 import type { Lineage } from '../lineage.ts';
 import { CHUNK_BYTES } from './range-cache.ts';
 import type { RemoteReader } from './remote-reader.ts';
@@ -11,12 +11,13 @@ export function tierCopy(reader: RemoteReader, lineage: Lineage | undefined): Co
     name: 'the tier',
     async read(offset: Offset): Promise<Copy> {
       if (lineage === undefined) throw new Error('its list of segments is not loaded yet');
-      const [segment] = lineage.holdersOf(offset, add64(offset, 1));
-      if (segment === undefined) return { records: Buffer.alloc(0) };
+      const segment = lineage.chain[lineage.slotFrom(offset)];
+      if (segment === undefined || segment.startOffset > offset)
+        throw new AbsentError(offset, segment?.startOffset);
       const cursor = await SegmentCursor.before(reader, segment, offset);
       for (;;) {
         const read = await cursor.next(CHUNK_BYTES);
-        if (read === undefined) return { records: Buffer.alloc(0) };
+        if (read === undefined) throw new AbsentError(offset, add64(segment.endOffset, 1));
         const wanted = read.batches.filter(batch => batch.lastOffset >= offset);
         const bytes = Buffer.concat(wanted.map(batch => batch.bytes));
         read.memory.release();

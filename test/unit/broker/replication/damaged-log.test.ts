@@ -100,3 +100,33 @@ it('a follower keeps the oldest records when they are removed by hand on its lea
   expect(cluster.broker(2).logManager.getLog({ topic: 't', partition: 0 })!.logEndOffset).toBe(10);
   expect(starts()).toEqual([3, 0]);
 });
+
+it.each([5, 6])(
+  'a leader without its epoch file confirms no epoch that may end in a hole up to %i',
+  async end => {
+    const size = batch().length;
+    const cluster = new TestCluster([1]);
+    await cluster.start({ replicas: [1], isr: [1] });
+    const broker = cluster.broker(1);
+    const lastFetchedEpoch = broker.log.latestEpoch!;
+    for (let offset = 0; offset < 6; offset++) {
+      if (offset === 3) await cluster.elect(1);
+      broker.append(batch());
+      await cluster.clock.settle();
+    }
+    const fetchAt = async (fetchOffset: number) => {
+      const partitions = [{ partition: 0, fetchOffset, lastFetchedEpoch, partitionMaxBytes: 1 }];
+      const answer = await broker.fetch({ sessionEpoch: -1, topics: [{ topicId: TOPIC_ID, partitions }] });
+      return answer!.responses[0]!.partitions[0]!.errorCode;
+    };
+    for (const isFirst of [true, false]) {
+      await broker.logManager.shutdown(1);
+      await broker.crash();
+      broker.disk.damage(FIRST_SEGMENT, 2 * size, Buffer.alloc((end - 2) * size));
+      if (isFirst) broker.disk.removeFileSync('/data/t-0/leader-epoch-checkpoint');
+      await broker.start();
+      await cluster.publish();
+      expect([await fetchAt(1), await fetchAt(end)]).toEqual([Errors.NONE, Errors.CORRUPT_MESSAGE]);
+    }
+  },
+);

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { offsetPrefix } from '../../../../../src/broker/log/log-file-names.ts';
 import { tierOf } from '../../../../../src/broker/log/tier/log-tier.ts';
+import { AbsentError } from '../../../../../src/broker/log/repair/copy-source.ts';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { NOW_MS } from '../../../../support/manual-runtime.ts';
@@ -109,6 +110,65 @@ test.each([
   const before = await filled();
   const own = await before.restart('stop', () => remove(before, files));
   expect(own.acts('damage')).toMatchObject([{ firstOffset, lastOffset: '39' }]);
+});
+
+describe.each(['stop', 'kill'] as const)('an only replica with a tier or a backup, after a %s,', stop => {
+  const ONLY = { isOnlyReplica: () => true };
+
+  test.each([/0[23]0\./, /030\./, /0\.log/, /0\./])(
+    'keeps its end without %s, and is repaired',
+    async files => {
+      const [before, other] = await Promise.all([filled(), filled()]);
+      const first = await before.restart(stop, () => remove(before, files), undefined, ONLY);
+      const own = await first.restart(stop, undefined, undefined, ONLY);
+      expect(own.log.logEndOffset).toBe(40);
+      await own.repairFrom(other.source);
+      expect([own.bytes, rangesOf(own.log)]).toEqual([other.bytes, []]);
+    },
+  );
+
+  test('ends where a restored snapshot of its directory ends', async () => {
+    const before = await filled();
+    const { disk } = before.runtime;
+    const snapshot = before.filesLike(/./).map(path => [path, Buffer.from(disk.contentOf(path))] as const);
+    before.append([batchOf()], 2);
+    const restore = () => {
+      remove(before, /orders-0\/./);
+      for (const [path, bytes] of snapshot) disk.setContent(path, bytes);
+    };
+    const own = await before.restart(stop, restore, undefined, ONLY);
+    expect([own.log.logEndOffset, rangesOf(own.log)]).toEqual([40, []]);
+  });
+});
+
+test('lost offsets do not become a gap while a source is corrupt at both of their ends', async () => {
+  const [before, other] = await Promise.all([filled(), filled()]);
+  const own = await before.restart('stop', () => remove(before, /010\./));
+  for (const offset of [10, 18]) other.flip(offset);
+  await other.scrub();
+  await own.repairFrom(other.source);
+  expect(rangesOf(own.log)).toEqual(['missing 10..20']);
+});
+
+test('a source that has only the middle of the lost offsets repairs those', async () => {
+  const [before, other] = await Promise.all([filled(), filled()]);
+  const own = await before.restart('stop', () => remove(before, /010\./));
+  const { name, read } = uncheckedSource(other.bytes.subarray(6 * SIZE, 8 * SIZE));
+  await own.repairFrom({ name, read: at => (at < 12 ? Promise.reject(new AbsentError(at, 12)) : read(at)) });
+  await own.pass(3_000);
+  expect((await readAll(own.log, 10)).slice(0, 5).map(each => each.offset)).toEqual([12, 13, 14, 15, 20]);
+});
+
+test.each([12, 16])('a base offset that is raised to %i, into a gap, displaces no segment', async raised => {
+  const before = await Replica.open({ ...COMPACT, segmentBytes: 2 * SIZE });
+  for (const baseOffset of [0, 2, 10, 14, 20])
+    before.log.appendAsFollower(batchOf({ count: 2, baseOffset, partitionLeaderEpoch: 0 }));
+  const own = await before.restart('stop', () => {
+    remove(before, /manifest/);
+    before.runtime.disk.damage(fileOf(0), SIZE + 7, Buffer.of(raised));
+  });
+  expect(own.filesLike(/set-aside/)).toEqual([]);
+  expect(await readAll(own.log, 10)).toHaveLength(6);
 });
 
 test.each(LOSSES)('the background check finds the loss of %s', async (_, change, first, end) => {

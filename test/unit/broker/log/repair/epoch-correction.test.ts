@@ -219,3 +219,11 @@ test('a copy with a lowered epoch does not overrule the recorded one', async () 
   await own.repairFrom(uncheckedSource(lowered), other.source);
   expect([own.bytes, own.log.epochEntries]).toEqual([other.bytes, EPOCHS]);
 });
+
+test('a recovery without a leader-epoch-checkpoint also learns the epochs below the recovery point', async () => {
+  const before = await filled();
+  await before.until(before.log.flush());
+  await before.runtime.pass(60_000);
+  const own = await before.restart('kill', () => before.runtime.disk.removeFileSync(FILE));
+  expect(own.log.epochEntries).toEqual(EPOCHS);
+});

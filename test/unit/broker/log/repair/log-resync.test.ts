@@ -274,3 +274,22 @@ test('a power failure during the copy leaves the old log or a whole one', async 
   }
   expect(outcomes.size).toBe(2);
 });
+
+test.each([true, false])(
+  'batches that the source has lost are kept (it reports its removals: %s)',
+  async reports => {
+    const [own, other] = await Promise.all([replicaOf(THINNED, 1), replicaOf(THINNED, 0)]);
+    const answers = lastOf(await readCommitted(own.log));
+    const { bytes } = [...batchesOf(own.bytes)].find(each => each.baseOffset === 6)!;
+    const left = [...batchesOf(other.bytes)].filter(each => each.baseOffset !== 6);
+    const { name, read } = uncheckedSource(Buffer.concat(left.map(each => each.bytes)));
+    const removals = reports ? { endOffset: 0, cleanOffset: 0, count: 0 } : undefined;
+    own.flip(2, 62);
+    await own.repairFrom({ name, read: async offset => ({ ...(await read(offset)), removals }) });
+    expect(own.log.damage.all).toEqual([]);
+    expect(
+      own.filesLike(/\.(log|bytes)$/).some(path => own.runtime.disk.contentOf(path).includes(bytes)),
+    ).toBe(true);
+    if (reports) expect(lastOf(await readCommitted(own.log))).toEqual(answers);
+  },
+);

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { THIS_BROKER } from '../../../../../src/broker/log/repair/repair-attempt.ts';
-import { batchOf, readAll } from '../log-fixture.ts';
+import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { batchOf, openManager, readAll, TP } from '../log-fixture.ts';
 import { PATIENCE_MS, Replica } from './repair-fixture.ts';
 
 const BATCHES = Array.from({ length: 10 }, (_, index) => batchOf({ text: `v${index}` }));
@@ -110,4 +111,56 @@ test('a leader without room for a copy keeps its log, until the operator follows
   own.isEnabled = false;
   await own.pass(2_000);
   expect(stateOf(own)).toEqual([3, undefined]);
+});
+
+function refuseWrites({ runtime }: Replica, name: string): void {
+  runtime.disk.fault = (operation, path) =>
+    operation === 'write' && path.includes(name) ? { code: 'ENOSPC' } : undefined;
+}
+
+test('a truncation waits until the disk has room for the valid batches', async () => {
+  const own = await torn(10, 3, 6);
+  refuseWrites(own, 'set-aside');
+  await own.repairFrom();
+  expect([...stateOf(own), own.reasons]).toEqual([10, 3, expect.stringContaining('free bytes')]);
+  own.runtime.disk.fault = undefined;
+  await own.pass(2_000);
+  expect([...stateOf(own), own.filesLike(/set-aside/).length]).toEqual([3, undefined, 1]);
+});
+
+test.each([
+  ['truncates a torn tail', [9], 9],
+  ['leaves a log with valid batches behind a hole unopened', [3], undefined],
+  ['finds a valid batch between two torn ones', [7, 9], undefined],
+])('a startup on a full disk %s', async (_, offsets, end) => {
+  const own = await torn(10);
+  const [{ disk }, { path }] = [own.runtime, own.placeOf(0)];
+  own.runtime.die();
+  disk.crash('keep');
+  for (const offset of offsets) disk.damage(path, offset * SIZE, Buffer.alloc(20));
+  disk.capacityBytes = 0;
+  const manager = await openManager(new ManualRuntime({ disk }));
+  expect([manager.getLog(TP)?.logEndOffset, own.bytes.length]).toEqual([end, (end ?? 10) * SIZE]);
+});
+
+test('a read error costs the bytes that are set aside only its block', async () => {
+  const before = await Replica.open({ segmentBytes: 1e6 });
+  before.append([...BATCHES, batchOf({ valueBytes: 10_000 })]);
+  const own = await before.restart('kill', () => before.flip(3));
+  const rest = own.bytes.subarray(3 * SIZE);
+  own.runtime.disk.fault = (operation, _, bytes) =>
+    operation === 'read' && bytes === rest.length ? { code: 'EIO' } : undefined;
+  await own.repairFrom();
+  expect(own.filesLike(/set-aside/).map(path => own.runtime.disk.contentOf(path))).toEqual([rest]);
+});
+
+test('a range stays unsynced through a flush while the manifest cannot be written', async () => {
+  const before = await torn(10);
+  const own = await before.restart('kill', () => {
+    before.flip(3);
+    refuseWrites(before, 'manifest');
+  });
+  await own.until(own.log.flush());
+  await own.runtime.pass(60_000);
+  expect(stateOf(await own.restart('kill'))).toEqual([10, 3]);
 });

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { alterQuotas } from '../../../../../src/common/client/admin/quotas.ts';
@@ -89,3 +89,36 @@ test('the only replica is repaired from the backup', async () => {
   await awaitBackup(cluster.nodes.tierDirectory!, [1]);
   expect(await damageAndRepair()).toBe('the backup');
 });
+
+test.each([-2, 0])(
+  'the only replica loses its .log files from slot %i, and keeps its remote records',
+  async slot => {
+    cluster = await TieredCluster.start({ brokers: 1 });
+    await cluster.create('orders', [1], { 'local.retention.ms': -2, 'segment.ms': 1 });
+    const broker = cluster.nodes.brokers[0]!;
+    const untilCopied = (offset: number) =>
+      expect.poll(() => cluster.offsetAt('orders', -5), { timeout: 30_000 }).toBe(offset);
+    await write();
+    await broker.stop();
+    await broker.restart();
+    await cluster.write('orders', numbers(30, 40));
+    await untilCopied(39);
+    await cluster.configure('orders', { 'segment.ms': 3_600_000 });
+    await cluster.write('orders', ['only local']);
+    await broker.stop();
+    const directory = join(broker.directory, 'orders-0');
+    for (const name of readdirSync(directory)
+      .filter(each => each.endsWith('.log'))
+      .slice(slot))
+      rmSync(join(directory, name));
+    await broker.restart();
+    await cluster.write('orders', ['new']);
+    expect(await cluster.offsetAt('orders', -1)).toBe(42);
+    await cluster.configure('orders', { 'segment.ms': 1 });
+    await untilCopied(41);
+    expect(await cluster.read('orders')).toEqual([...numbers(0, 40), 'new']);
+    await cluster.configure('orders', { 'local.retention.ms': 1 });
+    await cluster.untilRemote('orders');
+    expect(await cluster.read('orders')).toEqual([...numbers(0, 40), 'new']);
+  },
+);
