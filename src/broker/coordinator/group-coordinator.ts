@@ -1,4 +1,5 @@
-import type { LeaderEpoch, Offset } from '../../common/base/int64.ts';
+import { groupBy } from '../../common/base/collections/lists.ts';
+import type { Offset } from '../../common/base/int64.ts';
 import type { Logger } from '../../common/base/logger.ts';
 import type { MetadataImage } from '../metadata/image/metadata-image.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
@@ -27,7 +28,7 @@ import type {
 } from './group/consumer/consumer-group-manager.ts';
 import type { DescribedConsumerGroup } from './group/consumer/describe-consumer-group.ts';
 import { validateHeartbeat } from './group/consumer/consumer-heartbeat-validation.ts';
-import type { ForcedChange } from './group/forced-changes.ts';
+import { forceChange, type ForcedChange } from './group/forced-changes.ts';
 import type { GroupCoordinatorConfig } from './group/common/group-coordinator-config.ts';
 import type { GroupRequestContext } from './group/common/group-request-context.ts';
 import {
@@ -55,9 +56,9 @@ import { validateStreamsHeartbeat } from './group/streams/streams-heartbeat-vali
 import { validateDescription } from './group/streams/topology-description.ts';
 import { type GrownTopic, TopicArrivals } from './group/classic/topic-arrivals.ts';
 import { coordinatorErrorOf } from './runtime/coordinator-errors.ts';
-import { coordinatorPartitionOf } from './runtime/coordinator-partition.ts';
 import { CoordinatorRuntime } from './runtime/coordinator-runtime.ts';
 import type { OperationOutcome } from './runtime/coordinator-shard.ts';
+import { Coordinator } from './runtime/coordinator.ts';
 import type { PartitionReader, PartitionWriter } from './runtime/partition-writer.ts';
 import type { ShareStatePersister } from './share-state/share-state-persister.ts';
 
@@ -93,22 +94,20 @@ export type ListGroupsAnswer = Input<typeof ListGroupsResponse>;
  * `COORDINATOR_LOAD_IN_PROGRESS` or `COORDINATOR_NOT_AVAILABLE`, after which the client looks for the coordinator
  * again.
  */
-export class GroupCoordinator {
+export class GroupCoordinator extends Coordinator<GroupCoordinatorShard, GroupRecord> {
   /** The requests about share groups. */
   readonly shareGroups: ShareGroupService;
   private readonly config: GroupCoordinatorConfig;
-  private readonly partitionCount: () => number | undefined;
-  private readonly shards: CoordinatorRuntime<GroupCoordinatorShard, GroupRecord>;
+  protected readonly shards: CoordinatorRuntime<GroupCoordinatorShard, GroupRecord>;
   private readonly runtime: Runtime;
   private readonly arrivals: TopicArrivals;
   private readonly consumerConfig: () => ConsumerGroupConfig;
   private readonly streamsConfig: () => StreamsGroupConfig;
   private newestTopicVersion: Offset | undefined;
-  private stopped = false;
 
   constructor(runtime: Runtime, logger: Logger, options: GroupCoordinatorOptions) {
-    const { config, consumerConfig, shareConfig, streamsConfig, metadata, writer, reader, partitionCount } =
-      options;
+    super(() => options.partitionCount() ?? options.config.offsetsTopicPartitions);
+    const { config, consumerConfig, shareConfig, streamsConfig, metadata, writer, reader } = options;
     this.config = config;
     this.consumerConfig = consumerConfig;
     this.streamsConfig = streamsConfig;
@@ -122,7 +121,6 @@ export class GroupCoordinator {
       newestTopicVersion: () => (this.newestTopicVersion ??= metadata().highestOffset),
     };
     this.runtime = runtime;
-    this.partitionCount = partitionCount;
     this.shards = new CoordinatorRuntime(runtime, logger.child('group-coordinator'), {
       topic: InternalTopic.CONSUMER_OFFSETS,
       serde: groupRecordSerde(() => metadata().features.metadataVersion),
@@ -140,12 +138,14 @@ export class GroupCoordinator {
       write: (groupId, operation) => this.write(groupId, operation),
       writeUnconfirmed: (groupId, operation) => this.writeUnconfirmed(groupId, operation),
       read: groupId =>
-        this.shards.read(this.activePartition(groupId), (shard, offset) => shard.shareGroup(groupId, offset)),
+        this.shards.read(this.activePartition(groupId), (shard, offset) =>
+          shard.groups.share.find(groupId, offset),
+        ),
     });
     this.arrivals = new TopicArrivals(runtime, topics => {
       for (const partition of this.shards.activePartitions()) {
         this.shards
-          .write(partition, shard => shard.onTopicsDue(topics))
+          .write(partition, shard => shard.classic.onTopicsDue(topics))
           .catch(() => {
             // The shard has stopped. The next coordinator reacts only to later topics.
           });
@@ -154,21 +154,6 @@ export class GroupCoordinator {
   }
 
   // The partitions
-
-  /** The partition of `__consumer_offsets` that a group belongs to. */
-  partitionFor(groupId: string): number {
-    return coordinatorPartitionOf(groupId, this.partitionCount() ?? this.config.offsetsTopicPartitions);
-  }
-
-  /** Loads a partition of `__consumer_offsets` that this broker now leads. Resolves when its groups are loaded. */
-  onElection(partition: number, leaderEpoch: LeaderEpoch): Promise<void> {
-    return this.stopped ? Promise.resolve() : this.shards.load(partition, leaderEpoch);
-  }
-
-  /** Another broker leads the partition from `leaderEpoch` on, or, without an epoch, the partition is deleted. */
-  onResignation(partition: number, leaderEpoch?: LeaderEpoch): void {
-    this.shards.unload(partition, leaderEpoch);
-  }
 
   /**
    * Reports new topics and topics with new partitions, as of the metadata offset `version`. Classic groups that miss
@@ -189,11 +174,9 @@ export class GroupCoordinator {
     await Promise.allSettled(writes);
   }
 
-  /** Unloads all partitions; nothing is served afterwards. */
-  shutdown(): void {
-    this.stopped = true;
+  override shutdown(): void {
     this.arrivals.close();
-    this.shards.close();
+    super.shutdown();
   }
 
   // Members
@@ -279,7 +262,7 @@ export class GroupCoordinator {
     request: ConsumerGroupHeartbeatRequest,
   ): Promise<ConsumerGroupHeartbeatAnswer> {
     validateHeartbeat(request, context.apiVersion, this.consumerConfig().assignors);
-    return this.writeUnconfirmed(request.groupId, shard => shard.consumerHeartbeat(context, request));
+    return this.writeUnconfirmed(request.groupId, shard => shard.consumer.heartbeat(context, request));
   }
 
   /**
@@ -293,7 +276,7 @@ export class GroupCoordinator {
   ): Promise<StreamsHeartbeatResult> {
     validateStreamsHeartbeat(request);
     const result = await this.writeUnconfirmed(request.groupId, shard =>
-      shard.streamsHeartbeat(context, request),
+      shard.streams.heartbeat(context, request),
     );
     // The large answers of all members become ready at one moment, and encoding them takes long.
     if (result.answer.partitionsByUserEndpoint) await this.runtime.turns.answers.next();
@@ -302,7 +285,7 @@ export class GroupCoordinator {
 
   /** Forces a change on a group, for a test. Resolves with the ids of the affected members: see `forceChange`. */
   force(groupId: string, change: ForcedChange): Promise<string[]> {
-    return this.write(groupId, shard => shard.force(groupId, change));
+    return this.write(groupId, shard => forceChange(shard, groupId, change));
   }
 
   // Groups
@@ -320,7 +303,7 @@ export class GroupCoordinator {
   /** A group that cannot be described has an error code in its entry. */
   describeStreamsGroups(groupIds: readonly string[], withDescription: boolean): DescribedStreamsGroup[] {
     return this.describe(groupIds, (groupId, shard, offset) =>
-      shard.describeStreamsGroup(groupId, withDescription, offset),
+      shard.streams.describe(groupId, withDescription, offset),
     );
   }
 
@@ -338,7 +321,7 @@ export class GroupCoordinator {
     }
     validateDescription(request);
     this.shards.read(this.activePartition(request.groupId), shard =>
-      shard.updateTopologyDescription(request),
+      shard.streams.updateDescription(request),
     );
   }
 
@@ -348,11 +331,6 @@ export class GroupCoordinator {
    */
   confirm(groupIds: readonly string[]): Promise<ReadonlyMap<string, KafkaError>> {
     return this.shards.confirmEach(groupIds, groupId => this.activePartition(groupId));
-  }
-
-  /** As {@link confirm}, before all groups are listed. Rejects with `COORDINATOR_NOT_AVAILABLE`. */
-  confirmAll(): Promise<void> {
-    return this.shards.confirmAll();
   }
 
   private describe<T>(
@@ -377,7 +355,7 @@ export class GroupCoordinator {
     return groupIds.map(groupId => {
       try {
         return this.shards.read(this.activePartition(groupId), (shard, committedOffset) =>
-          shard.describeGroup(groupId, apiVersion, committedOffset),
+          shard.groups.describe(groupId, apiVersion, committedOffset),
         );
       } catch (error) {
         return { groupId, errorCode: coordinatorErrorOf(error) };
@@ -394,7 +372,7 @@ export class GroupCoordinator {
     for (const partition of this.shards.partitions()) {
       try {
         const listed = this.shards.read(partition, (shard, offset) =>
-          shard.listGroups(stateSet, typeSet, offset),
+          shard.groups.list(stateSet, typeSet, offset),
         );
         for (const group of listed) groups.push(group);
       } catch (error) {
@@ -408,13 +386,7 @@ export class GroupCoordinator {
 
   /** One result for each group. */
   async deleteGroups(groupIds: readonly string[]): Promise<DeletedGroupResult[]> {
-    const byPartition = new Map<number, string[]>();
-    for (const groupId of new Set(groupIds)) {
-      const partition = this.partitionFor(groupId);
-      const ids = byPartition.get(partition);
-      if (ids === undefined) byPartition.set(partition, [groupId]);
-      else ids.push(groupId);
-    }
+    const byPartition = groupBy(new Set(groupIds), groupId => this.partitionFor(groupId));
     const results = await Promise.all(
       Array.from(byPartition, async ([partition, ids]) => {
         try {
@@ -449,7 +421,7 @@ export class GroupCoordinator {
    * `GROUP_ID_NOT_FOUND`. Kafka allows the empty group id here and for fetches.
    */
   commitOffsets(request: OffsetCommitRequest, apiVersion: number): Promise<OffsetCommitAnswer> {
-    return this.write(request.groupId, shard => shard.commitOffsets(request, apiVersion));
+    return this.write(request.groupId, shard => shard.offsets.commit(request, apiVersion));
   }
 
   /**
@@ -469,7 +441,7 @@ export class GroupCoordinator {
     const operation = transactionOperationOf('TxnOffsetCommit', apiVersion);
     const transaction = { transactionalId, producerId, producerEpoch, operation };
     return this.shards.writeTransactional(partition, transaction, shard =>
-      shard.commitTransactionalOffsets(request, apiVersion),
+      shard.offsets.commitTransactional(request, apiVersion),
     );
   }
 
@@ -494,18 +466,18 @@ export class GroupCoordinator {
     if (confirmation !== undefined) await confirmation;
     if (!requireStable) {
       return this.shards.read(partition, (shard, committedOffset) =>
-        shard.fetchOffsets(request, false, committedOffset),
+        shard.offsets.fetch(request, false, committedOffset),
       );
     }
     if (this.shards.lacksReplicas(partition)) {
       return this.shards.readAtHighWatermark(partition, (shard, committedOffset) =>
-        shard.fetchSettledOffsets(request, committedOffset),
+        shard.offsets.fetchSettled(request, committedOffset),
       );
     }
     // Run as a write operation, so that the answer waits until the state that it has read is committed.
     return this.writeUnconfirmed(request.groupId, shard => ({
       records: [],
-      response: shard.fetchOffsets(request, true, 0),
+      response: shard.offsets.fetch(request, true, 0),
     }));
   }
 
@@ -515,7 +487,7 @@ export class GroupCoordinator {
   *groupOffsets(): Iterable<GroupOffsets> {
     for (const partition of this.shards.activePartitions()) {
       try {
-        const ids = this.shards.read(partition, shard => shard.groupIds());
+        const ids = this.shards.read(partition, shard => shard.groups.ids());
         const next = () =>
           this.shards.read(partition, (shard, offset) => shard.nextGroupOffsets(ids, offset));
         for (let group = next(); group !== undefined; group = next()) yield group;
@@ -529,7 +501,7 @@ export class GroupCoordinator {
   /** Rejects with `INVALID_GROUP_ID`, `GROUP_ID_NOT_FOUND`, `NON_EMPTY_GROUP`. */
   async deleteOffsets(request: OffsetDeleteRequest): Promise<OffsetDeleteAnswer> {
     if (request.groupId === '') throw new KafkaError(Errors.INVALID_GROUP_ID);
-    return this.write(request.groupId, shard => shard.deleteOffsets(request));
+    return this.write(request.groupId, shard => shard.offsets.delete(request));
   }
 
   private write<T>(
@@ -547,10 +519,5 @@ export class GroupCoordinator {
   ): Promise<T> {
     if (this.stopped) return Promise.reject(new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE));
     return this.shards.writeUnconfirmed(this.partitionFor(groupId), operation);
-  }
-
-  private activePartition(groupId: string): number {
-    if (this.stopped) throw new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE);
-    return this.partitionFor(groupId);
   }
 }

@@ -1,4 +1,4 @@
-import type { LeaderEpoch, Offset } from '../../common/base/int64.ts';
+import type { Offset } from '../../common/base/int64.ts';
 import type { Logger } from '../../common/base/logger.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { MetadataImage } from '../metadata/image/metadata-image.ts';
@@ -10,9 +10,9 @@ import type { WriteShareGroupStateRequest } from '../../common/protocol/messages
 import type { DeleteShareGroupStateRequest } from '../../common/protocol/messages/86-delete-share-group-state.ts';
 import type { ReadShareGroupStateSummaryRequest } from '../../common/protocol/messages/87-read-share-group-state-summary.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
-import { coordinatorPartitionOf } from './runtime/coordinator-partition.ts';
 import { CoordinatorRuntime } from './runtime/coordinator-runtime.ts';
 import type { CoordinatorResult } from './runtime/coordinator-shard.ts';
+import { Coordinator } from './runtime/coordinator.ts';
 import type { PartitionReader, PartitionWriter } from './runtime/partition-writer.ts';
 import type { ShareCoordinatorConfig } from './share-state/share-coordinator-config.ts';
 import {
@@ -59,18 +59,17 @@ type Operation<P> = (
  * `COORDINATOR_LOAD_IN_PROGRESS` and `COORDINATOR_NOT_AVAILABLE`, after which the caller looks for the coordinator
  * again. As in Apache Kafka, the answer is empty if the group id is empty or a topic has no partitions.
  */
-export class ShareCoordinator implements ShareStatePersister {
+export class ShareCoordinator
+  extends Coordinator<ShareCoordinatorShard, ShareRecord>
+  implements ShareStatePersister
+{
   private readonly runtime: Runtime;
-  private readonly config: ShareCoordinatorConfig;
-  private readonly partitionCount: () => number | undefined;
-  private readonly shards: CoordinatorRuntime<ShareCoordinatorShard, ShareRecord>;
-  private stopped = false;
+  protected readonly shards: CoordinatorRuntime<ShareCoordinatorShard, ShareRecord>;
 
   constructor(runtime: Runtime, logger: Logger, options: ShareCoordinatorOptions) {
-    const { config, metadata, writer, reader, partitionCount } = options;
+    super(() => options.partitionCount() ?? options.config.topicPartitions);
+    const { config, metadata, writer, reader } = options;
     this.runtime = runtime;
-    this.config = config;
-    this.partitionCount = partitionCount;
     const topic = InternalTopic.SHARE_GROUP_STATE;
     const deleteRecords = (partition: number, offset: Offset): void =>
       writer.deleteRecords({ topic, partition }, offset);
@@ -88,21 +87,6 @@ export class ShareCoordinator implements ShareStatePersister {
 
   // The partitions
 
-  /** The partition of `__share_group_state` that a share partition belongs to, by its {@link sharePartitionKey}. */
-  partitionFor(key: string): number {
-    return coordinatorPartitionOf(key, this.partitionCount() ?? this.config.topicPartitions);
-  }
-
-  /** Loads a partition of `__share_group_state` that this broker now leads. Resolves when its states are loaded. */
-  onElection(partition: number, leaderEpoch: LeaderEpoch): Promise<void> {
-    return this.stopped ? Promise.resolve() : this.shards.load(partition, leaderEpoch);
-  }
-
-  /** Another broker leads the partition from `leaderEpoch` on, or, without an epoch, the partition is deleted. */
-  onResignation(partition: number, leaderEpoch?: LeaderEpoch): void {
-    this.shards.unload(partition, leaderEpoch);
-  }
-
   /** Removes the states of deleted topics. */
   onTopicsDeleted(): void {
     for (const partition of this.shards.activePartitions())
@@ -119,12 +103,6 @@ export class ShareCoordinator implements ShareStatePersister {
         if (!(error instanceof KafkaError)) throw error;
       }
     }
-  }
-
-  /** Unloads all partitions; nothing is served afterwards. */
-  shutdown(): void {
-    this.stopped = true;
-    this.shards.close();
   }
 
   // Requests
@@ -197,8 +175,7 @@ export class ShareCoordinator implements ShareStatePersister {
     operation: (shard: ShareCoordinatorShard) => CoordinatorResult<StateAnswer, ShareRecord>,
   ): Promise<SharePartitionResult> {
     try {
-      if (this.stopped) throw new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE);
-      const statePartition = this.partitionFor(sharePartitionKey(groupId, topicId, partition));
+      const statePartition = this.activePartition(sharePartitionKey(groupId, topicId, partition));
       const answer = await this.shards.write(statePartition, operation);
       return { ...failedPartition(api, partition, Errors.NONE, null), ...answer };
     } catch (error) {

@@ -1,5 +1,5 @@
 import type { LatencyHistogram } from '../../common/base/metrics/latency-histogram.ts';
-import type { LeaderEpoch, ProducerId } from '../../common/base/int64.ts';
+import type { ProducerId } from '../../common/base/int64.ts';
 import type { Logger } from '../../common/base/logger.ts';
 import type { TopicPartition } from '../log/topic-partition.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
@@ -7,9 +7,9 @@ import { Errors, errorCodeOf, KafkaError } from '../../common/protocol/errors.ts
 import type { ListTransactionsResponse } from '../../common/protocol/messages/66-list-transactions.ts';
 import type { Input } from '../../common/protocol/schema.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
-import { coordinatorPartitionOf } from './runtime/coordinator-partition.ts';
 import { CoordinatorRuntime } from './runtime/coordinator-runtime.ts';
 import type { CoordinatorResult } from './runtime/coordinator-shard.ts';
+import { Coordinator } from './runtime/coordinator.ts';
 import type { PartitionReader, PartitionWriter } from './runtime/partition-writer.ts';
 import type { ProducerIdManager } from './transaction/producer-id-manager.ts';
 import type { TransactionCoordinatorConfig } from './transaction/transaction-coordinator-config.ts';
@@ -68,19 +68,17 @@ const UNCOMPRESSED = 0;
  * Besides the codes listed for a method, the answer can have `NOT_COORDINATOR`, `COORDINATOR_LOAD_IN_PROGRESS` or
  * `COORDINATOR_NOT_AVAILABLE`, after which the client looks for the coordinator again.
  */
-export class TransactionCoordinator {
+export class TransactionCoordinator extends Coordinator<TransactionCoordinatorShard, TransactionRecord> {
   private readonly config: TransactionCoordinatorConfig;
   private readonly runtime: Runtime;
-  private readonly partitionCount: () => number | undefined;
   private readonly producerIds: ProducerIdManager;
-  private readonly shards: CoordinatorRuntime<TransactionCoordinatorShard, TransactionRecord>;
-  private stopped = false;
+  protected readonly shards: CoordinatorRuntime<TransactionCoordinatorShard, TransactionRecord>;
 
   constructor(runtime: Runtime, logger: Logger, options: TransactionCoordinatorOptions) {
+    super(() => options.partitionCount() ?? options.config.topicPartitions);
     const { config, writer, reader, transactionVersion, markerWriter } = options;
     this.config = config;
     this.runtime = runtime;
-    this.partitionCount = options.partitionCount;
     this.producerIds = options.producerIds;
     const nextProducerId = () => this.producerIds.next();
     const shardOptions = { config, markerWriter, transactionVersion, nextProducerId };
@@ -101,30 +99,6 @@ export class TransactionCoordinator {
   /** For how long partitions took to load. */
   get loadTimes(): LatencyHistogram {
     return this.shards.loadTimes;
-  }
-
-  /** The partition of `__transaction_state` that a transactional id belongs to. */
-  partitionFor(transactionalId: string): number {
-    return coordinatorPartitionOf(transactionalId, this.partitionCount() ?? this.config.topicPartitions);
-  }
-
-  /**
-   * Loads a partition of `__transaction_state` that this broker now leads, and completes its prepared transactions.
-   * Resolves when it is loaded.
-   */
-  onElection(partition: number, leaderEpoch: LeaderEpoch): Promise<void> {
-    return this.stopped ? Promise.resolve() : this.shards.load(partition, leaderEpoch);
-  }
-
-  /** Another broker leads the partition from `leaderEpoch` on, or, without an epoch, the partition is deleted. */
-  onResignation(partition: number, leaderEpoch?: LeaderEpoch): void {
-    this.shards.unload(partition, leaderEpoch);
-  }
-
-  /** Unloads all partitions; nothing is served afterwards. */
-  shutdown(): void {
-    this.stopped = true;
-    this.shards.close();
   }
 
   // Producers
@@ -151,7 +125,9 @@ export class TransactionCoordinator {
       if (!enable2Pc && (transactionTimeoutMs <= 0 || transactionTimeoutMs > this.config.maxTimeoutMs))
         return withoutProducer(Errors.INVALID_TRANSACTION_TIMEOUT);
       const init = { transactionalId, transactionTimeoutMs, producerId, producerEpoch };
-      return await this.withProducerId(transactionalId, (shard, id) => shard.initProducerId(init, id));
+      return await this.withProducerId(transactionalId, (shard, id) =>
+        shard.manager.initProducerId(init, id),
+      );
     } catch (error) {
       return withoutProducer(errorCodeOf(error));
     }
@@ -165,7 +141,7 @@ export class TransactionCoordinator {
    */
   async addPartitions(request: AddPartitions): Promise<number> {
     try {
-      return await this.write(request.transactionalId, shard => shard.addPartitions(request), isBusy);
+      return await this.write(request.transactionalId, shard => shard.manager.addPartitions(request), isBusy);
     } catch (error) {
       return errorCodeOf(error);
     }
@@ -182,7 +158,7 @@ export class TransactionCoordinator {
       // A leader that still asks this broker has taken no marker from its successor (R13). That marker will end the
       // verified records too.
       return await this.shards.writeUnconfirmed(this.activePartition(transactionalId), shard =>
-        shard.verifyPartitions({ ...producer, partitions }),
+        shard.manager.verifyPartitions({ ...producer, partitions }),
       );
     } catch (error) {
       const code = errorCodeOf(error);
@@ -200,7 +176,9 @@ export class TransactionCoordinator {
   async endTransaction(request: EndTransaction): Promise<ProducerAnswer> {
     try {
       const { transactionalId } = request;
-      return await this.withProducerId(transactionalId, (shard, id) => shard.endTransaction(request, id));
+      return await this.withProducerId(transactionalId, (shard, id) =>
+        shard.manager.endTransaction(request, id),
+      );
     } catch (error) {
       return withoutProducer(errorCodeOf(error));
     }
@@ -217,18 +195,13 @@ export class TransactionCoordinator {
     return this.shards.confirmEach(valid, id => this.activePartition(id));
   }
 
-  /** As {@link confirm}, before all ids are listed. Rejects with `COORDINATOR_NOT_AVAILABLE`. */
-  confirmAll(): Promise<void> {
-    return this.shards.confirmAll();
-  }
-
   /** Errors: `INVALID_REQUEST` for an empty id, `TRANSACTIONAL_ID_NOT_FOUND`. */
   describeTransactions(transactionalIds: readonly string[]): DescribedTransaction[] {
     return transactionalIds.map(transactionalId => {
       try {
         if (transactionalId === '') throw new KafkaError(Errors.INVALID_REQUEST);
         return this.shards.read(this.activePartition(transactionalId), (shard, committedOffset) =>
-          shard.describeTransaction(transactionalId, committedOffset),
+          shard.manager.describe(transactionalId, committedOffset),
         );
       } catch (error) {
         return { transactionalId, errorCode: errorCodeOf(error) };
@@ -268,9 +241,9 @@ export class TransactionCoordinator {
   ): Promise<void> {
     // If the partition has moved, its new leader lists its ids.
     if (!this.isServed(partition)) return;
-    const ids = this.shards.read(partition, shard => shard.transactionalIds());
+    const ids = this.shards.read(partition, shard => shard.manager.transactions.keys());
     const go = () =>
-      this.shards.read(partition, (shard, offset) => shard.listTransactions(ids, filter, listed, offset));
+      this.shards.read(partition, (shard, offset) => shard.manager.list(ids, filter, listed, offset));
     while (this.isServed(partition) && !go()) {
       await this.runtime.turns.answers.next();
     }
@@ -305,11 +278,6 @@ export class TransactionCoordinator {
   ): Promise<T> {
     if (transactionalId === '') throw new KafkaError(Errors.INVALID_REQUEST);
     return this.shards.write(this.activePartition(transactionalId), operation, isRetried);
-  }
-
-  private activePartition(transactionalId: string): number {
-    if (this.stopped) throw new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE);
-    return this.partitionFor(transactionalId);
   }
 }
 

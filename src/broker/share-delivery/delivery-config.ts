@@ -1,6 +1,5 @@
 import { Backoff } from '../../common/base/backoff.ts';
 import { RELEASE_BACKOFF } from '../../common/config/keys/group-keys.ts';
-import type { BrokerKeyName } from '../../common/config/keys/broker-keys.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import type { FetchIsolation } from '../log/state/read-limit.ts';
 
@@ -28,7 +27,8 @@ export interface ShareDeliveryConfig {
   readonly copiesDeadLetters: boolean;
 }
 
-type IntKey = BrokerKeyName<'INT'>;
+/** The group keys `share.*` for which the broker has a default, a minimum and a maximum. */
+type BoundedKey = 'record.lock.duration.ms' | 'delivery.count.limit' | 'partition.max.record.locks';
 
 /**
  * Combines a group's `own` configuration with the broker's. As in Kafka, values are clamped to the broker's limits.
@@ -39,30 +39,16 @@ export function shareDeliveryConfig(
   own: ReadonlyMap<string, string>,
   hasDeadLetters: boolean,
 ): ShareDeliveryConfig {
-  const bounded = (key: string, brokerKey: IntKey, minKey: IntKey, maxKey: IntKey): number => {
-    const value = own.get(key);
-    if (value === undefined) return broker.int(brokerKey);
-    return Math.min(Math.max(Number(value), broker.int(minKey)), broker.int(maxKey));
+  const bounded = (key: BoundedKey): number => {
+    const value = own.get(`share.${key}`);
+    if (value === undefined) return broker.int(`group.share.${key}`);
+    const atLeastMin = Math.max(Number(value), broker.int(`group.share.min.${key}`));
+    return Math.min(atLeastMin, broker.int(`group.share.max.${key}`));
   };
   return {
-    recordLockDurationMs: bounded(
-      'share.record.lock.duration.ms',
-      'group.share.record.lock.duration.ms',
-      'group.share.min.record.lock.duration.ms',
-      'group.share.max.record.lock.duration.ms',
-    ),
-    deliveryCountLimit: bounded(
-      'share.delivery.count.limit',
-      'group.share.delivery.count.limit',
-      'group.share.min.delivery.count.limit',
-      'group.share.max.delivery.count.limit',
-    ),
-    maxRecordLocks: bounded(
-      'share.partition.max.record.locks',
-      'group.share.partition.max.record.locks',
-      'group.share.min.partition.max.record.locks',
-      'group.share.max.partition.max.record.locks',
-    ),
+    recordLockDurationMs: bounded('record.lock.duration.ms'),
+    deliveryCountLimit: bounded('delivery.count.limit'),
+    maxRecordLocks: bounded('partition.max.record.locks'),
     offsetReset: offsetResetOf(own.get('share.auto.offset.reset') ?? 'latest'),
     isolation: own.get('share.isolation.level') === 'read_committed' ? 'txnCommitted' : 'highWatermark',
     renewsLocks: own.get('share.renew.acknowledge.enable') !== 'false',

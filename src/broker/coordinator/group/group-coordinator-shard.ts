@@ -1,15 +1,9 @@
 import type { Offset, ProducerId } from '../../../common/base/int64.ts';
 import { errorCodeOf, Errors } from '../../../common/protocol/errors.ts';
-import type { OffsetCommitRequest } from '../../../common/protocol/messages/08-offset-commit.ts';
 import type { JoinGroupRequest } from '../../../common/protocol/messages/11-join-group.ts';
 import type { HeartbeatRequest } from '../../../common/protocol/messages/12-heartbeat.ts';
 import type { LeaveGroupRequest } from '../../../common/protocol/messages/13-leave-group.ts';
 import type { SyncGroupRequest } from '../../../common/protocol/messages/14-sync-group.ts';
-import type { TxnOffsetCommitRequest } from '../../../common/protocol/messages/28-txn-offset-commit.ts';
-import type { OffsetDeleteRequest } from '../../../common/protocol/messages/47-offset-delete.ts';
-import type { ConsumerGroupHeartbeatRequest } from '../../../common/protocol/messages/68-consumer-group-heartbeat.ts';
-import type { StreamsGroupHeartbeatRequest } from '../../../common/protocol/messages/88-streams-group-heartbeat.ts';
-import type { StreamsGroupTopologyDescriptionUpdateRequest } from '../../../common/protocol/messages/93-streams-group-topology-description-update.ts';
 import type {
   CoordinatorResult,
   CoordinatorShard,
@@ -23,42 +17,20 @@ import {
   type LeaveGroupAnswer,
 } from './classic/classic-group-manager.ts';
 import type { JoinGroupAnswer, Respond, SyncGroupAnswer } from './classic/classic-group-member.ts';
-import type { PartitionCounts } from './classic/topic-arrivals.ts';
 import type { GroupCoordinatorConfig } from './common/group-coordinator-config.ts';
 import type { GroupRequestContext } from './common/group-request-context.ts';
 import { ClassicMembers } from './consumer/classic-members.ts';
 import type { ConsumerGroup } from './consumer/consumer-group.ts';
-import {
-  type ConsumerGroupHeartbeatAnswer,
-  ConsumerGroupManager,
-  type ConsumerGroupSurroundings,
-  type ConsumerRequestContext,
-} from './consumer/consumer-group-manager.ts';
+import { ConsumerGroupManager, type ConsumerGroupSurroundings } from './consumer/consumer-group-manager.ts';
 import { describeConsumerGroup, type DescribedConsumerGroup } from './consumer/describe-consumer-group.ts';
-import { type ForcedChange, forceChange } from './forced-changes.ts';
-import {
-  type CommittedOffset,
-  type DeletedTopic,
-  type OffsetCommitAnswer,
-  type OffsetDeleteAnswer,
-  type OffsetFetchGroup,
-  type OffsetFetchGroupAnswer,
-  OffsetManager,
-  type TxnOffsetCommitAnswer,
-} from './offsets/offset-manager.ts';
+import { type CommittedOffset, type DeletedTopic, OffsetManager } from './offsets/offset-manager.ts';
 import type { GroupRecord } from './records/group-records.ts';
-import { type DescribedGroup, GroupManager, type ListedGroup } from './registry/group-manager.ts';
+import { GroupManager } from './registry/group-manager.ts';
 import { type DescribedShareGroup, describeShareGroup } from './share/describe-share-group.ts';
-import type { ShareGroup } from './share/share-group.ts';
 import { ShareGroupManager, type ShareGroupSurroundings } from './share/share-group-manager.ts';
 import type { ShareGroupShard } from './share/share-group-service.ts';
 import { ShareOffsetsManager } from './share/share-offsets-manager.ts';
-import type { DescribedStreamsGroup } from './streams/describe-streams-group.ts';
-import {
-  StreamsGroupManager,
-  type StreamsGroupSurroundings,
-  type StreamsHeartbeatResult,
-} from './streams/streams-group-manager.ts';
+import { StreamsGroupManager, type StreamsGroupSurroundings } from './streams/streams-group-manager.ts';
 
 type Result<T = void> = CoordinatorResult<T, GroupRecord>;
 type Outcome<T = void> = OperationOutcome<T, GroupRecord>;
@@ -83,17 +55,17 @@ const EXPIRY_KEY = 'expire-offsets';
 
 /** The groups and offsets of one partition of `__consumer_offsets`. */
 export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, ShareGroupShard {
+  readonly groups: GroupManager;
+  readonly classic: ClassicGroupManager;
+  readonly consumer: ConsumerGroupManager;
+  readonly streams: StreamsGroupManager;
+  readonly offsets: OffsetManager;
   readonly shareGroups: ShareGroupManager;
   readonly shareOffsets: ShareOffsetsManager;
   private readonly context: CoordinatorShardContext<GroupRecord>;
   private readonly config: GroupCoordinatorConfig;
-  private readonly groups: GroupManager;
-  private readonly classic: ClassicGroupManager;
-  private readonly consumer: ConsumerGroupManager;
   private readonly classicMembers: ClassicMembers;
-  private readonly streams: StreamsGroupManager;
   private readonly surroundings: GroupSurroundings;
-  private readonly offsets: OffsetManager;
 
   constructor(
     context: CoordinatorShardContext<GroupRecord>,
@@ -147,40 +119,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
     return group?.isEmpty === false ? group : undefined;
   }
 
-  consumerHeartbeat(
-    context: ConsumerRequestContext,
-    request: ConsumerGroupHeartbeatRequest,
-  ): Outcome<ConsumerGroupHeartbeatAnswer> {
-    return this.consumer.heartbeat(context, request);
-  }
-
-  streamsHeartbeat(
-    context: GroupRequestContext,
-    request: StreamsGroupHeartbeatRequest,
-  ): Outcome<StreamsHeartbeatResult> {
-    return this.streams.heartbeat(context, request);
-  }
-
-  force(groupId: string, change: ForcedChange): Outcome<string[]> {
-    const { groups, classic, consumer } = this;
-    return forceChange({ groups, classic, consumer }, groupId, change);
-  }
-
   // Groups
-
-  /** Throws `GROUP_ID_NOT_FOUND`. */
-  describeStreamsGroup(
-    groupId: string,
-    withDescription: boolean,
-    committedOffset: Offset,
-  ): DescribedStreamsGroup {
-    return this.streams.describe(groupId, withDescription, committedOffset);
-  }
-
-  /** Throws `GROUP_ID_NOT_FOUND`, `UNKNOWN_MEMBER_ID`, `INVALID_REQUEST`. */
-  updateTopologyDescription(request: StreamsGroupTopologyDescriptionUpdateRequest): void {
-    this.streams.updateDescription(request);
-  }
 
   /** Throws `GROUP_ID_NOT_FOUND`. */
   describeConsumerGroup(groupId: string, committedOffset: Offset): DescribedConsumerGroup {
@@ -189,27 +128,10 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
     return describeConsumerGroup(this.groups.consumer.get(groupId, committedOffset), assignors[0]!, topics);
   }
 
-  /** The share group as of `committedOffset`; `undefined` for a group of another type, too. */
-  shareGroup(groupId: string, committedOffset: Offset): ShareGroup | undefined {
-    return this.groups.share.find(groupId, committedOffset);
-  }
-
   /** Throws `GROUP_ID_NOT_FOUND`. */
   describeShareGroup(groupId: string, committedOffset: Offset): DescribedShareGroup {
     const { topics } = this.surroundings.metadata();
     return describeShareGroup(this.groups.share.get(groupId, committedOffset), topics);
-  }
-
-  describeGroup(groupId: string, apiVersion: number, committedOffset: Offset): DescribedGroup {
-    return this.groups.describe(groupId, apiVersion, committedOffset);
-  }
-
-  listGroups(
-    states: ReadonlySet<string>,
-    types: ReadonlySet<string>,
-    committedOffset: Offset,
-  ): ListedGroup[] {
-    return this.groups.list(states, types, committedOffset);
   }
 
   deleteGroups(groupIds: readonly string[]): Result<DeletedGroupResult[]> {
@@ -230,29 +152,6 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
 
   // Offsets
 
-  commitOffsets(request: OffsetCommitRequest, apiVersion: number): Result<OffsetCommitAnswer> {
-    return this.offsets.commit(request, apiVersion);
-  }
-
-  commitTransactionalOffsets(
-    request: TxnOffsetCommitRequest,
-    apiVersion: number,
-  ): Result<TxnOffsetCommitAnswer> {
-    return this.offsets.commitTransactional(request, apiVersion);
-  }
-
-  fetchOffsets(
-    request: OffsetFetchGroup,
-    requireStable: boolean,
-    committedOffset: Offset,
-  ): OffsetFetchGroupAnswer {
-    return this.offsets.fetch(request, requireStable, committedOffset);
-  }
-
-  fetchSettledOffsets(request: OffsetFetchGroup, committedOffset: Offset): OffsetFetchGroupAnswer {
-    return this.offsets.fetchSettled(request, committedOffset);
-  }
-
   /** Returns the next group of `ids` with its offsets, or `undefined` at the end. A deleted group has no state. */
   nextGroupOffsets(ids: Iterator<string>, committedOffset: Offset): GroupOffsets | undefined {
     const { done, value: groupId } = ids.next();
@@ -261,23 +160,10 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord>, Sha
     return { groupId, state, offsets: [...this.offsets.committed(groupId, committedOffset)] };
   }
 
-  /** The ids of all groups. The iterator can be continued in later turns. */
-  groupIds(): Iterator<string> {
-    return this.groups.ids();
-  }
-
-  deleteOffsets(request: OffsetDeleteRequest): Result<OffsetDeleteAnswer> {
-    return this.offsets.delete(request);
-  }
-
   onTopicsDeleted(topics: readonly DeletedTopic[]): Result {
     const topicIds = new Set(topics.map(({ topicId }) => topicId));
     const records = [...this.offsets.deleteTopics(topics), ...this.shareOffsets.onTopicsDeleted(topicIds)];
     return { records, response: undefined, atomic: false };
-  }
-
-  onTopicsDue(topics: PartitionCounts): Result {
-    return this.classic.onTopicsDue(topics);
   }
 
   /** Removes expired offsets, and empty groups without offsets. */

@@ -19,13 +19,13 @@ import {
   ReadShareGroupStateSummaryRequest,
   ReadShareGroupStateSummaryResponse,
 } from '../../../common/protocol/messages/87-read-share-group-state-summary.ts';
-import type { ShareStatePersister } from './share-state-persister.ts';
+import type { Infer } from '../../../common/protocol/schema.ts';
 
 /** The APIs of share group state, by the name of the persister's method. */
-export type ShareStateApi = keyof ShareStatePersister;
+export type ShareStateApi = keyof typeof SHARE_STATE_APIS;
 
 /** The answer of an API. */
-export type ShareStateAnswer<Api extends ShareStateApi> = Awaited<ReturnType<ShareStatePersister[Api]>>;
+export type ShareStateAnswer<Api extends ShareStateApi> = Infer<(typeof SHARE_STATE_APIS)[Api]['response']>;
 
 /** The fields that the requests of all these APIs have. */
 export interface ShareStateRequest<
@@ -48,6 +48,7 @@ export interface ShareStateResponse<R extends SharePartitionResult = SharePartit
 }
 
 export const SHARE_STATE_APIS = {
+  /** Creates or resets the state with a start offset. With -1, the partition's leader chooses the offset. */
   initialize: { request: InitializeShareGroupStateRequest, response: InitializeShareGroupStateResponse },
   read: { request: ReadShareGroupStateRequest, response: ReadShareGroupStateResponse },
   write: { request: WriteShareGroupStateRequest, response: WriteShareGroupStateResponse },

@@ -39,14 +39,14 @@ export function sameWithEpochs(a: AssignmentWithEpochs, b: AssignmentWithEpochs)
   return true;
 }
 
+export function ascending(partitions: Iterable<number>): number[] {
+  return [...partitions].sort((a, b) => a - b);
+}
+
 export function assignmentOf(topics: TopicPartitions): Assignment {
   const assignment = new Map<Uuid, readonly number[]>();
   for (const { topicId, partitions } of topics) {
-    if (partitions.length > 0)
-      assignment.set(
-        topicId,
-        [...partitions].sort((a, b) => a - b),
-      );
+    if (partitions.length > 0) assignment.set(topicId, ascending(partitions));
   }
   return assignment;
 }
@@ -57,14 +57,7 @@ export function topicPartitionsOf(assignment: Assignment): { topicId: Uuid; part
 
 /** Without the epochs. */
 export function partitionsOf(assigned: AssignmentWithEpochs): Assignment {
-  const assignment = new Map<Uuid, readonly number[]>();
-  for (const [topicId, partitions] of assigned) {
-    assignment.set(
-      topicId,
-      [...partitions.keys()].sort((a, b) => a - b),
-    );
-  }
-  return assignment;
+  return new Map(Array.from(assigned, ([topicId, partitions]) => [topicId, ascending(partitions.keys())]));
 }
 
 /** Gives all partitions the same epoch. */

@@ -1,3 +1,4 @@
+import { groupBy } from '../../../../common/base/collections/lists.ts';
 import type { Uuid } from '../../../../common/base/uuid.ts';
 import type { Steps } from '../../runtime/coordinator-shard.ts';
 import type { Assignment } from './assignment.ts';
@@ -30,12 +31,7 @@ export function* alignPartitions(
 export function* alignRanges(assignments: Assignments, { racks }: AssignorInput): Steps<Assignments> {
   if (racks === undefined) return assignments;
   const owners = ownersOf(assignments);
-  const alike = new Map<string, Uuid[]>();
-  for (const [topicId, members] of owners) {
-    const key = JSON.stringify(members);
-    if (!alike.has(key)) alike.set(key, []);
-    alike.get(key)!.push(topicId);
-  }
+  const alike = groupBy(owners.keys(), topicId => JSON.stringify(owners.get(topicId)));
   const lists: PartitionLot[][] = [];
   for (const topicIds of alike.values()) lists.push(yield* lotsOf(topicIds, owners, racks));
   return yield* traded(lists, racks);

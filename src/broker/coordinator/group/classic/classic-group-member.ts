@@ -81,13 +81,7 @@ export class ClassicGroupMember {
 
   /** Whether `protocols` equal the member's, in the same order and with the same metadata. */
   matches(protocols: readonly MemberProtocol[]): boolean {
-    return (
-      protocols.length === this.protocols.length &&
-      protocols.every((protocol, i) => {
-        const own = this.protocols[i]!;
-        return protocol.name === own.name && protocol.metadata.equals(own.metadata);
-      })
-    );
+    return sameProtocols(protocols, this.protocols);
   }
 
   /** The metadata of its protocol `name`; empty if it has none of that name. */
@@ -106,6 +100,13 @@ export class ClassicGroupMember {
 }
 
 /** A request's buffers are views of the received frame. Without a copy, the member would keep the whole frame alive. */
-function copyProtocols(protocols: readonly MemberProtocol[]): MemberProtocol[] {
+export function copyProtocols(protocols: readonly MemberProtocol[]): MemberProtocol[] {
   return protocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) }));
+}
+
+export function sameProtocols(a: readonly MemberProtocol[], b: readonly MemberProtocol[]): boolean {
+  return (
+    a.length === b.length &&
+    a.every(({ name, metadata }, i) => name === b[i]!.name && metadata.equals(b[i]!.metadata))
+  );
 }

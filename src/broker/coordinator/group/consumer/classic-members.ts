@@ -12,7 +12,12 @@ import {
 } from '../../runtime/coordinator-shard.ts';
 import { partitionsOf, topicPartitionsOf } from '../assignor/assignment.ts';
 import type { HeartbeatAnswer, LeaveGroupAnswer } from '../classic/classic-group-manager.ts';
-import type { JoinGroupAnswer, Respond, SyncGroupAnswer } from '../classic/classic-group-member.ts';
+import {
+  copyProtocols,
+  type JoinGroupAnswer,
+  type Respond,
+  type SyncGroupAnswer,
+} from '../classic/classic-group-member.ts';
 import { decodeSubscription } from '../classic/consumer-protocol.ts';
 import type { GroupRequestContext } from '../common/group-request-context.ts';
 import { GroupEdit } from '../modern/group-edit.ts';
@@ -89,14 +94,7 @@ export class ClassicMembers {
       subscribedPattern: '',
       clientId: context.clientId,
       clientHost: context.clientHost,
-      classic: {
-        sessionTimeoutMs,
-        // Copied, because the request's buffers are views of the received frame.
-        supportedProtocols: protocols.map(({ name, metadata }) => ({
-          name,
-          metadata: Buffer.from(metadata),
-        })),
-      },
+      classic: { sessionTimeoutMs, supportedProtocols: copyProtocols(protocols) },
     };
     const owned = assignmentByIds(subscription.ownedPartitions, this.surroundings.metadata().topics);
     const next = yield* this.manager.update(edit, context, {

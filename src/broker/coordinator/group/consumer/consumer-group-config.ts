@@ -1,5 +1,9 @@
 import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
-import { type ModernGroupConfig, perConfiguration, readTiming } from '../modern/modern-group-config.ts';
+import {
+  type ModernGroupConfig,
+  modernGroupConfigOf,
+  perConfiguration,
+} from '../modern/modern-group-config.ts';
 import { CONSUMER_ASSIGNORS } from './consumer-target-assignment.ts';
 
 /** `group.consumer.migration.policy`: which groups may change their protocol while they have members. */
@@ -28,25 +32,7 @@ function consumerGroupConfigOf(config: KafkaConfig): ConsumerGroupConfig {
   return {
     assignors: assignors.length === 0 ? ['uniform', 'range'] : assignors,
     migrationPolicy: config.string('group.consumer.migration.policy').toLowerCase() as MigrationPolicy,
-    maxSize: config.int('group.consumer.max.size'),
-    sessionTimeoutMs: readTiming(
-      config,
-      'group.consumer.session.timeout.ms',
-      'group.consumer.min.session.timeout.ms',
-      'group.consumer.max.session.timeout.ms',
-    ),
-    heartbeatIntervalMs: readTiming(
-      config,
-      'group.consumer.heartbeat.interval.ms',
-      'group.consumer.min.heartbeat.interval.ms',
-      'group.consumer.max.heartbeat.interval.ms',
-    ),
-    assignmentIntervalMs: readTiming(
-      config,
-      'group.consumer.assignment.interval.ms',
-      'group.consumer.min.assignment.interval.ms',
-      'group.consumer.max.assignment.interval.ms',
-    ),
+    ...modernGroupConfigOf(config, 'consumer'),
     patternRefreshIntervalMs: config.int('group.consumer.regex.refresh.interval.ms'),
   };
 }

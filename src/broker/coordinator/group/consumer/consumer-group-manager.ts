@@ -45,7 +45,7 @@ import {
   sameMetadata,
   sameProgress,
 } from './consumer-member.ts';
-import { dynamicMember, staticMember } from './consumer-member-identity.ts';
+import { consumerMemberOf } from './consumer-member-identity.ts';
 import { CONSUMER_ASSIGNORS, memberTargetRecords, preferredAssignor } from './consumer-target-assignment.ts';
 import { downgradeRecords, isDowngradeDue, upgradedGroup } from './group-migration.ts';
 import { reconcile, type ReconcileInput } from './member-reconciler.ts';
@@ -162,10 +162,7 @@ export class ConsumerGroupManager {
         ? randomUuidString(size => this.context.runtime.random.bytes(size))
         : request.memberId;
     this.membership.refuseIfFull(edit.group, memberId, instanceId);
-    const former =
-      instanceId === null
-        ? dynamicMember(edit.group, memberId, memberEpoch, owned)
-        : staticMember(edit, memberId, instanceId, memberEpoch, owned);
+    const former = consumerMemberOf(edit, memberId, instanceId, memberEpoch, owned);
     const topics = request.subscribedTopicNames;
     const member: ConsumerMember = {
       ...former,

@@ -114,9 +114,6 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment, Field
     return false;
   }
 
-  /** Never refuses the whole request: the caller decides for each topic. */
-  validateOffsetDelete(): void {}
-
   // Records
 
   /** Returns the group after `record`, which must have this group's id. */

@@ -1,50 +1,37 @@
 import { NO_ASSIGNMENT, type TopicPartitions } from '../assignor/assignment.ts';
 import type { GroupEdit } from '../modern/group-edit.ts';
-import {
-  fenceMember,
-  knownMember,
-  knownStaticMember,
-  unreleasedInstanceId,
-} from '../modern/member-identity.ts';
+import { fenceMember, namedMember, unreleasedInstanceId } from '../modern/member-identity.ts';
 import { LEFT_FOR_A_WHILE } from '../modern/modern-member.ts';
 import { memberTargetRecord, memberTombstones } from '../modern/modern-records.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
 import { type ConsumerMember, memberRecord, newMember, progressRecord } from './consumer-member.ts';
 
-/** The member that sends a heartbeat, or a new one. Throws `UNKNOWN_MEMBER_ID`, `FENCED_MEMBER_EPOCH`. */
-export function dynamicMember(
-  group: ConsumerGroup,
-  memberId: string,
-  memberEpoch: number,
-  owned: TopicPartitions | null,
-): ConsumerMember {
-  const member = memberEpoch === 0 ? group.member(memberId) : knownMember(group, memberId);
-  if (member === undefined) return newMember(memberId);
-  fenceOtherEpochs(member, memberEpoch, owned);
-  return member;
-}
-
 /**
- * As {@link dynamicMember}, for a member with an instance id. It replaces a member that has left temporarily. Also
- * throws `FENCED_INSTANCE_ID` and `UNRELEASED_INSTANCE_ID`.
+ * The member that sends a heartbeat, or a new one; a static member that is away is replaced. Throws `UNKNOWN_MEMBER_ID`,
+ * `FENCED_MEMBER_EPOCH`, `FENCED_INSTANCE_ID`, `UNRELEASED_INSTANCE_ID`.
  */
-export function staticMember(
+export function consumerMemberOf(
   edit: GroupEdit<ConsumerGroup>,
   memberId: string,
-  instanceId: string,
+  instanceId: string | null,
   memberEpoch: number,
   owned: TopicPartitions | null,
 ): ConsumerMember {
   if (memberEpoch !== 0) {
-    const member = knownStaticMember(edit.group, memberId, instanceId);
-    fenceOtherEpochs(member, memberEpoch, owned);
+    const member = namedMember(edit.group, memberId, instanceId);
+    fenceMember('consumer', member, memberEpoch, () =>
+      owned?.every(({ topicId, partitions }) => {
+        const assigned = member.assigned.get(topicId);
+        return assigned !== undefined && partitions.every(partition => assigned.has(partition));
+      }),
+    );
     return member;
   }
-  const former = edit.group.staticMember(instanceId);
+  const former = instanceId === null ? undefined : edit.group.staticMember(instanceId);
   if (former === undefined) return edit.group.member(memberId) ?? newMember(memberId);
   // A classic member never announces a temporary leave, so it can always be replaced.
   if (former.classic === null && former.memberEpoch !== LEFT_FOR_A_WHILE) {
-    throw unreleasedInstanceId(memberId, instanceId, former.memberId);
+    throw unreleasedInstanceId(memberId, instanceId!, former.memberId);
   }
   return replaceMember(edit, former, memberId);
 }
@@ -65,13 +52,4 @@ export function replaceMember(
     progressRecord(groupId, member),
   );
   return member;
-}
-
-function fenceOtherEpochs(member: ConsumerMember, memberEpoch: number, owned: TopicPartitions | null): void {
-  fenceMember('consumer', member, memberEpoch, () => {
-    return owned?.every(({ topicId, partitions }) => {
-      const assigned = member.assigned.get(topicId);
-      return assigned !== undefined && partitions.every(partition => assigned.has(partition));
-    });
-  });
 }

@@ -4,34 +4,22 @@ import type {
   ConsumerGroupMemberMetadataValue,
 } from '../../../../common/protocol/records/group-records.ts';
 import { type AssignmentWithEpochs, NO_PARTITIONS, sameWithEpochs } from '../assignor/assignment.ts';
-import { MemberState, memberStateOf } from '../modern/modern-member.ts';
+import { sameProtocols } from '../classic/classic-group-member.ts';
+import { MemberState, memberStateOf, type RevokingMember } from '../modern/modern-member.ts';
 import type { ConsumerGroupRecord } from '../records/group-records.ts';
 
 /** The extra fields of a classic-protocol member in a consumer group. */
 export type ClassicMemberMetadata = NonNullable<ConsumerGroupMemberMetadataValue['classicMemberMetadata']>;
 
 /** A member of a {@link ConsumerGroup}. Immutable. */
-export interface ConsumerMember {
-  readonly memberId: string;
-  /** Set for a static member. */
-  readonly instanceId: string | null;
-  readonly rackId: string | null;
-  readonly clientId: string;
-  /** `/` and the IP address. */
-  readonly clientHost: string;
+export interface ConsumerMember extends RevokingMember {
   /** Sorted, without duplicates. */
   readonly subscribedTopics: readonly string[];
   /** The topic pattern that the member subscribes to; empty if it has none. */
   readonly subscribedPattern: string;
-  /** How long the member may take to revoke partitions, ms. */
-  readonly rebalanceTimeoutMs: number;
   readonly serverAssignor: string | null;
   /** Set for a member that uses the classic protocol. */
   readonly classic: ClassicMemberMetadata | null;
-  /** {@link LEFT_FOR_A_WHILE} for a static member that is away. */
-  readonly memberEpoch: number;
-  readonly previousMemberEpoch: number;
-  readonly state: MemberState;
   readonly assigned: AssignmentWithEpochs;
   /** The partitions that the member has been told to revoke and still reports as owned. */
   readonly pendingRevocation: AssignmentWithEpochs;
@@ -75,12 +63,7 @@ export function sameMetadata(a: ConsumerMember, b: ConsumerMember): boolean {
 function sameClassic(a: ClassicMemberMetadata | null, b: ClassicMemberMetadata | null): boolean {
   if (a === null || b === null) return a === b;
   return (
-    a.sessionTimeoutMs === b.sessionTimeoutMs &&
-    a.supportedProtocols.length === b.supportedProtocols.length &&
-    a.supportedProtocols.every(({ name, metadata }, i) => {
-      const other = b.supportedProtocols[i]!;
-      return name === other.name && metadata.equals(other.metadata);
-    })
+    a.sessionTimeoutMs === b.sessionTimeoutMs && sameProtocols(a.supportedProtocols, b.supportedProtocols)
   );
 }
 

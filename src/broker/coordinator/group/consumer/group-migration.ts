@@ -2,7 +2,7 @@ import { MalformedError } from '../../../../common/base/bytes/byte-reader.ts';
 import type { Uuid } from '../../../../common/base/uuid.ts';
 import type { TopicsImage } from '../../../metadata/image/topics-image.ts';
 import { Errors, KafkaError } from '../../../../common/protocol/errors.ts';
-import { type Assignment, NO_ASSIGNMENT, withEpoch } from '../assignor/assignment.ts';
+import { ascending, type Assignment, NO_ASSIGNMENT, withEpoch } from '../assignor/assignment.ts';
 import { ClassicGroup } from '../classic/classic-group.ts';
 import { ClassicGroupMember } from '../classic/classic-group-member.ts';
 import { decodeAssignment, decodeSubscription, encodeAssignment } from '../classic/consumer-protocol.ts';
@@ -21,11 +21,7 @@ export function assignmentByIds(named: NamedPartitions, topics: TopicsImage): As
   const assignment = new Map<Uuid, readonly number[]>();
   for (const { topic, partitions } of named) {
     const id = topics.topic(topic)?.id;
-    if (id !== undefined && partitions.length > 0)
-      assignment.set(
-        id,
-        [...partitions].sort((a, b) => a - b),
-      );
+    if (id !== undefined && partitions.length > 0) assignment.set(id, ascending(partitions));
   }
   return assignment;
 }

@@ -3,7 +3,7 @@ import type { MetadataImage } from '../../../metadata/image/metadata-image.ts';
 import type { TopicsImage } from '../../../metadata/image/topics-image.ts';
 import type { Steps } from '../../runtime/coordinator-shard.ts';
 import type { GroupEdit } from './group-edit.ts';
-import type { RecordOfType } from './modern-records.ts';
+import type { RecordOfType } from '../records/group-records.ts';
 import type { Subscriptions } from './subscriptions.ts';
 import { TopicsHash } from './topics-hash.ts';
 

@@ -1,5 +1,5 @@
-import type { BrokerKeyName } from '../../../../common/config/keys/broker-keys.ts';
 import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
+import type { ModernGroupType } from './modern-records.ts';
 
 /** A broker's value for groups, with the bounds for a group's own value. Timings are in ms. */
 export interface GroupTiming {
@@ -25,11 +25,18 @@ export const GROUP_TIMING_KEYS = {
   assignmentIntervalMs: 'assignment.interval.ms',
 } as const;
 
-type IntKey = BrokerKeyName<'INT'>;
-
-/** Reads a timing from the keys for its value, minimum and maximum. */
-export function readTiming(config: KafkaConfig, value: IntKey, min: IntKey, max: IntKey): GroupTiming {
-  return { value: config.int(value), min: config.int(min), max: config.int(max) };
+export function modernGroupConfigOf(config: KafkaConfig, type: ModernGroupType): ModernGroupConfig {
+  const timing = (name: keyof typeof GROUP_TIMING_KEYS): GroupTiming => ({
+    value: config.int(`group.${type}.${GROUP_TIMING_KEYS[name]}`),
+    min: config.int(`group.${type}.min.${GROUP_TIMING_KEYS[name]}`),
+    max: config.int(`group.${type}.max.${GROUP_TIMING_KEYS[name]}`),
+  });
+  return {
+    maxSize: config.int(`group.${type}.max.size`),
+    sessionTimeoutMs: timing('sessionTimeoutMs'),
+    heartbeatIntervalMs: timing('heartbeatIntervalMs'),
+    assignmentIntervalMs: timing('assignmentIntervalMs'),
+  };
 }
 
 /** Returns a function that applies `read` to the current configuration, and caches the result until that changes. */

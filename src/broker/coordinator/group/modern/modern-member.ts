@@ -26,14 +26,19 @@ export interface ModernMember {
   readonly memberId: string;
   /** Set for a static member. Share groups have no static members. */
   readonly instanceId?: string | null;
+  readonly rackId: string | null;
   readonly clientId: string;
+  /** `/` and the IP address. */
   readonly clientHost: string;
+  /** {@link LEFT_FOR_A_WHILE} for a static member that is away. */
   readonly memberEpoch: number;
   readonly previousMemberEpoch: number;
 }
 
 /** A member of a consumer or streams group. It must revoke partitions or tasks before another member gets them. */
 export interface RevokingMember extends ModernMember {
+  readonly instanceId: string | null;
   readonly state: MemberState;
+  /** How long the member may take to revoke partitions or tasks, ms. */
   readonly rebalanceTimeoutMs: number;
 }

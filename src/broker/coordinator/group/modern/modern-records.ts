@@ -1,15 +1,9 @@
 import { type Assignment, topicPartitionsOf } from '../assignor/assignment.ts';
 import type { GroupType } from '../common/group-type.ts';
-import type { ValueGroupRecord } from '../records/group-records.ts';
+import type { RecordOfType } from '../records/group-records.ts';
 
 /** Kafka calls the groups that the coordinator assigns "modern", as opposed to classic groups. */
 export type ModernGroupType = Exclude<GroupType, 'classic'>;
-
-/** The records of groups of one type. */
-export type RecordOfType<Type extends ModernGroupType> = Extract<
-  ValueGroupRecord,
-  { type: `${Type}-${string}` }
->;
 
 /** The records that remove a member, in the order in which Kafka expects them. */
 export function memberTombstones<Type extends ModernGroupType>(

@@ -329,7 +329,7 @@ export class OffsetManager {
   delete(request: OffsetDeleteRequest): CoordinatorResult<OffsetDeleteAnswer, GroupRecord> {
     const group = this.groups.group(request.groupId);
     if (group.type === 'share') throw groupOfOtherType(group, 'consumer');
-    group.validateOffsetDelete();
+    if (group.type === 'classic') group.validateOffsetDelete();
     const records: GroupRecord[] = [];
     const topics = request.topics.map(({ name, partitions }) => {
       const errorCode = group.isSubscribedToTopic(name) ? Errors.GROUP_SUBSCRIBED_TO_TOPIC : Errors.NONE;

@@ -2,22 +2,8 @@ import { ByteReader } from '../../../../common/base/bytes/byte-reader.ts';
 import { ZERO_UUID } from '../../../../common/base/uuid.ts';
 import { metadataVersionSupports } from '../../../metadata/metadata-version.ts';
 import { codecOf } from '../../../../common/protocol/codec.ts';
-import type { Input, Message } from '../../../../common/protocol/schema.ts';
+import type { Infer, Input, Message } from '../../../../common/protocol/schema.ts';
 import {
-  ConsumerGroupCurrentMemberAssignmentKey,
-  ConsumerGroupCurrentMemberAssignmentValue,
-  ConsumerGroupMemberMetadataKey,
-  ConsumerGroupMemberMetadataValue,
-  ConsumerGroupMetadataKey,
-  ConsumerGroupMetadataValue,
-  ConsumerGroupPartitionMetadataKey,
-  ConsumerGroupPartitionMetadataValue,
-  ConsumerGroupRegularExpressionKey,
-  ConsumerGroupRegularExpressionValue,
-  ConsumerGroupTargetAssignmentMemberKey,
-  ConsumerGroupTargetAssignmentMemberValue,
-  ConsumerGroupTargetAssignmentMetadataKey,
-  ConsumerGroupTargetAssignmentMetadataValue,
   GroupMetadataKey,
   GroupMetadataValue,
   LegacyOffsetCommitKey,
@@ -25,11 +11,9 @@ import {
   OffsetCommitKey,
   OffsetCommitValue,
 } from '../../../../common/protocol/records/group-records.ts';
+import * as stored from '../../../../common/protocol/records/group-records.ts';
 import type { CoordinatorRecordSerde, SerializedRecord } from '../../runtime/coordinator-shard.ts';
 import { decodeValue, encodeKey, encodeValue } from '../../../../common/protocol/coordinator-record-codec.ts';
-import { SHARE_GROUP_MESSAGES, type ShareGroupRecord } from './share-group-records.ts';
-import { STREAMS_GROUP_MESSAGES, type StreamsGroupRecord } from './streams-group-records.ts';
-import type { RecordOf } from './record-of.ts';
 
 /** A committed offset; a null value removes it. */
 export interface OffsetCommitRecord {
@@ -45,74 +29,91 @@ export interface GroupMetadataRecord {
   readonly value: GroupMetadataValue | null;
 }
 
-/** The records of groups of the consumer protocol (KIP-848). */
-export type ConsumerGroupRecord =
-  | RecordOf<'consumer-group', ConsumerGroupMetadataKey, ConsumerGroupMetadataValue>
-  | RecordOf<'consumer-member', ConsumerGroupMemberMetadataKey, ConsumerGroupMemberMetadataValue>
-  | RecordOf<
-      'consumer-target',
-      ConsumerGroupTargetAssignmentMetadataKey,
-      ConsumerGroupTargetAssignmentMetadataValue
-    >
-  | RecordOf<
-      'consumer-member-target',
-      ConsumerGroupTargetAssignmentMemberKey,
-      ConsumerGroupTargetAssignmentMemberValue
-    >
-  | RecordOf<
-      'consumer-member-assignment',
-      ConsumerGroupCurrentMemberAssignmentKey,
-      ConsumerGroupCurrentMemberAssignmentValue
-    >
-  | RecordOf<'consumer-pattern', ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue>
-  | RecordOf<'consumer-partitions', ConsumerGroupPartitionMetadataKey, ConsumerGroupPartitionMetadataValue>;
+/**
+ * The messages for the key and the value of each record of consumer (KIP-848), share (KIP-932) and streams groups
+ * (KIP-1071). All are written in version 0. Kafka 4.0 was the last to write `consumer-partitions`; since then it is only
+ * removed.
+ */
+const MESSAGES = {
+  'consumer-group': [stored.ConsumerGroupMetadataKey, stored.ConsumerGroupMetadataValue],
+  'consumer-partitions': [
+    stored.ConsumerGroupPartitionMetadataKey,
+    stored.ConsumerGroupPartitionMetadataValue,
+  ],
+  'consumer-member': [stored.ConsumerGroupMemberMetadataKey, stored.ConsumerGroupMemberMetadataValue],
+  'consumer-target': [
+    stored.ConsumerGroupTargetAssignmentMetadataKey,
+    stored.ConsumerGroupTargetAssignmentMetadataValue,
+  ],
+  'consumer-member-target': [
+    stored.ConsumerGroupTargetAssignmentMemberKey,
+    stored.ConsumerGroupTargetAssignmentMemberValue,
+  ],
+  'consumer-member-assignment': [
+    stored.ConsumerGroupCurrentMemberAssignmentKey,
+    stored.ConsumerGroupCurrentMemberAssignmentValue,
+  ],
+  'consumer-pattern': [stored.ConsumerGroupRegularExpressionKey, stored.ConsumerGroupRegularExpressionValue],
+  'share-group': [stored.ShareGroupMetadataKey, stored.ShareGroupMetadataValue],
+  'share-member': [stored.ShareGroupMemberMetadataKey, stored.ShareGroupMemberMetadataValue],
+  'share-target': [
+    stored.ShareGroupTargetAssignmentMetadataKey,
+    stored.ShareGroupTargetAssignmentMetadataValue,
+  ],
+  'share-member-target': [
+    stored.ShareGroupTargetAssignmentMemberKey,
+    stored.ShareGroupTargetAssignmentMemberValue,
+  ],
+  'share-member-assignment': [
+    stored.ShareGroupCurrentMemberAssignmentKey,
+    stored.ShareGroupCurrentMemberAssignmentValue,
+  ],
+  'share-state-topics': [
+    stored.ShareGroupStatePartitionMetadataKey,
+    stored.ShareGroupStatePartitionMetadataValue,
+  ],
+  'streams-group': [stored.StreamsGroupMetadataKey, stored.StreamsGroupMetadataValue],
+  'streams-topology': [stored.StreamsGroupTopologyKey, stored.StreamsGroupTopologyValue],
+  'streams-member': [stored.StreamsGroupMemberMetadataKey, stored.StreamsGroupMemberMetadataValue],
+  'streams-target': [
+    stored.StreamsGroupTargetAssignmentMetadataKey,
+    stored.StreamsGroupTargetAssignmentMetadataValue,
+  ],
+  'streams-member-target': [
+    stored.StreamsGroupTargetAssignmentMemberKey,
+    stored.StreamsGroupTargetAssignmentMemberValue,
+  ],
+  'streams-member-assignment': [
+    stored.StreamsGroupCurrentMemberAssignmentKey,
+    stored.StreamsGroupCurrentMemberAssignmentValue,
+  ],
+} as const;
+
+type Messages = typeof MESSAGES;
+
+/** The records of consumer, share and streams groups, which are immutable values in memory. */
+export type ValueGroupRecord = {
+  [Type in keyof Messages]: {
+    readonly type: Type;
+    readonly key: Infer<Messages[Type][0]>;
+    /** Null for a tombstone. */
+    readonly value: Infer<Messages[Type][1]> | null;
+  };
+}[keyof Messages];
+
+/** The records of groups of one type. */
+export type RecordOfType<Type extends string> = Extract<ValueGroupRecord, { type: `${Type}-${string}` }>;
+export type ConsumerGroupRecord = RecordOfType<'consumer'>;
+export type ShareGroupRecord = RecordOfType<'share'>;
+export type StreamsGroupRecord = RecordOfType<'streams'>;
 
 /** The records of `__consumer_offsets` that the group coordinator keeps. */
 export type GroupRecord = OffsetCommitRecord | GroupMetadataRecord | ValueGroupRecord;
 
-/** The records of consumer, share and streams groups, which are immutable values in memory. */
-export type ValueGroupRecord = ConsumerGroupRecord | ShareGroupRecord | StreamsGroupRecord;
-
-/**
- * All are written in version 0. Kafka 4.0 was the last to write `consumer-partitions`; since then it is only removed.
- */
-const CONSUMER_GROUP_MESSAGES: Readonly<
-  Record<ConsumerGroupRecord['type'], { readonly key: Message; readonly value: Message }>
-> = {
-  'consumer-group': { key: ConsumerGroupMetadataKey, value: ConsumerGroupMetadataValue },
-  'consumer-partitions': {
-    key: ConsumerGroupPartitionMetadataKey,
-    value: ConsumerGroupPartitionMetadataValue,
-  },
-  'consumer-member': { key: ConsumerGroupMemberMetadataKey, value: ConsumerGroupMemberMetadataValue },
-  'consumer-target': {
-    key: ConsumerGroupTargetAssignmentMetadataKey,
-    value: ConsumerGroupTargetAssignmentMetadataValue,
-  },
-  'consumer-member-target': {
-    key: ConsumerGroupTargetAssignmentMemberKey,
-    value: ConsumerGroupTargetAssignmentMemberValue,
-  },
-  'consumer-member-assignment': {
-    key: ConsumerGroupCurrentMemberAssignmentKey,
-    value: ConsumerGroupCurrentMemberAssignmentValue,
-  },
-  'consumer-pattern': {
-    key: ConsumerGroupRegularExpressionKey,
-    value: ConsumerGroupRegularExpressionValue,
-  },
-};
-
-const VALUE_GROUP_MESSAGES = {
-  ...CONSUMER_GROUP_MESSAGES,
-  ...SHARE_GROUP_MESSAGES,
-  ...STREAMS_GROUP_MESSAGES,
-};
-
-const VALUE_GROUP_TYPES: ReadonlyMap<number, ValueGroupRecord['type']> = new Map(
-  Object.entries(VALUE_GROUP_MESSAGES).map(([type, { key }]) => [
-    key.apiKey!,
-    type as ValueGroupRecord['type'],
+const FORMATS_BY_NUMBER = new Map(
+  Object.entries<readonly [Message, Message]>(MESSAGES).map(([type, [key, value]]) => [
+    key.apiKey,
+    { type, key, value },
   ]),
 );
 
@@ -144,10 +145,10 @@ function serialize(record: GroupRecord, metadataVersion: number): SerializedReco
     };
   }
   if (record.type !== 'offset-commit') {
-    const messages = VALUE_GROUP_MESSAGES[record.type];
+    const [key, value]: readonly [Message, Message] = MESSAGES[record.type];
     return {
-      key: encodeKey(messages.key, record.key as Input<Message>),
-      value: record.value && encodeValue(messages.value, 0, record.value as Input<Message>),
+      key: encodeKey(key, record.key as Input<Message>),
+      value: record.value && encodeValue(value, 0, record.value as Input<Message>),
     };
   }
   const { key, value } = record;
@@ -189,13 +190,12 @@ export function deserializeGroupRecord(key: Buffer, value: Buffer | null): Group
         value: value && decodeValue(GroupMetadataValue, value),
       };
     default: {
-      const valueType = VALUE_GROUP_TYPES.get(type);
-      if (valueType === undefined) return undefined;
-      const messages = VALUE_GROUP_MESSAGES[valueType];
+      const format = FORMATS_BY_NUMBER.get(type);
+      if (format === undefined) return undefined;
       return {
-        type: valueType,
-        key: codecOf(messages.key, 0).decode(keyReader),
-        value: value && decodeValue(messages.value, value),
+        type: format.type,
+        key: codecOf(format.key, 0).decode(keyReader),
+        value: value && decodeValue(format.value, value),
       } as ValueGroupRecord;
     }
   }

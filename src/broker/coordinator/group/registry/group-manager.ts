@@ -11,9 +11,13 @@ import { ClassicGroups } from '../classic/classic-groups.ts';
 import { groupNotFound, groupOfOtherType } from '../common/group-type.ts';
 import { GroupsOfType } from '../common/groups-of-type.ts';
 import { ConsumerGroup } from '../consumer/consumer-group.ts';
-import type { GroupMetadataRecord, GroupRecord, ValueGroupRecord } from '../records/group-records.ts';
-import type { ShareGroupRecord } from '../records/share-group-records.ts';
-import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
+import type {
+  GroupMetadataRecord,
+  GroupRecord,
+  ShareGroupRecord,
+  StreamsGroupRecord,
+  ValueGroupRecord,
+} from '../records/group-records.ts';
 import { ShareGroup } from '../share/share-group.ts';
 import { StreamsGroup } from '../streams/streams-group.ts';
 

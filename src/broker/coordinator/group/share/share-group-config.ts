@@ -1,5 +1,9 @@
 import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
-import { type ModernGroupConfig, perConfiguration, readTiming } from '../modern/modern-group-config.ts';
+import {
+  type ModernGroupConfig,
+  modernGroupConfigOf,
+  perConfiguration,
+} from '../modern/modern-group-config.ts';
 
 /** The broker keys `group.share.*` that concern membership. */
 export interface ShareGroupConfig extends ModernGroupConfig {
@@ -11,28 +15,8 @@ export interface ShareGroupConfig extends ModernGroupConfig {
  * Returns a function that gives the current values. The keys are read again only after the configuration has changed.
  */
 export function currentShareGroupConfig(current: () => KafkaConfig): () => ShareGroupConfig {
-  return perConfiguration(current, config => {
-    return {
-      maxSize: config.int('group.share.max.size'),
-      sessionTimeoutMs: readTiming(
-        config,
-        'group.share.session.timeout.ms',
-        'group.share.min.session.timeout.ms',
-        'group.share.max.session.timeout.ms',
-      ),
-      heartbeatIntervalMs: readTiming(
-        config,
-        'group.share.heartbeat.interval.ms',
-        'group.share.min.heartbeat.interval.ms',
-        'group.share.max.heartbeat.interval.ms',
-      ),
-      assignmentIntervalMs: readTiming(
-        config,
-        'group.share.assignment.interval.ms',
-        'group.share.min.assignment.interval.ms',
-        'group.share.max.assignment.interval.ms',
-      ),
-      initializeRetryIntervalMs: config.int('group.share.initialize.retry.interval.ms'),
-    };
-  });
+  return perConfiguration(current, config => ({
+    ...modernGroupConfigOf(config, 'share'),
+    initializeRetryIntervalMs: config.int('group.share.initialize.retry.interval.ms'),
+  }));
 }

@@ -14,6 +14,7 @@ import type { AlterShareGroupOffsetsRequest } from '../../../../common/protocol/
 import type { DeleteShareGroupOffsetsRequest } from '../../../../common/protocol/messages/92-delete-share-group-offsets.ts';
 import type { Input } from '../../../../common/protocol/schema.ts';
 import type { OperationOutcome } from '../../runtime/coordinator-shard.ts';
+import type { ShareStateResponse } from '../../share-state/share-state-apis.ts';
 import type { ShareStatePersister } from '../../share-state/share-state-persister.ts';
 import type { GroupRequestContext } from '../common/group-request-context.ts';
 import { refuseEmpty, refuseEmptyIds } from '../modern/heartbeat-validation.ts';
@@ -285,14 +286,7 @@ function describedPartition(partition: PartitionSummary, end: EndOffset | undefi
 
 /** The errors in an answer of the persister, by `topicId:partition`. */
 function refusalsOf(
-  results: readonly {
-    readonly topicId: Uuid;
-    readonly partitions: readonly {
-      readonly partition: number;
-      readonly errorCode: number;
-      readonly errorMessage: string | null;
-    }[];
-  }[],
+  results: ShareStateResponse['results'],
 ): Map<string, { readonly errorCode: number; readonly errorMessage: string | null }> {
   return new Map(
     results.flatMap(({ topicId, partitions }) =>

@@ -4,7 +4,7 @@ import { type Assignment, assignmentOf, NO_ASSIGNMENT } from '../assignor/assign
 import { ModernGroup, type ModernGroupFields, newGroupFields } from '../modern/modern-group.ts';
 import { LEFT } from '../modern/modern-member.ts';
 import { Subscriptions } from '../modern/subscriptions.ts';
-import type { ShareGroupRecord } from '../records/share-group-records.ts';
+import type { ShareGroupRecord } from '../records/group-records.ts';
 import { newShareMember, type ShareMember, withShareMetadata, withShareProgress } from './share-member.ts';
 import { ShareStateTopics } from './share-state-topics.ts';
 

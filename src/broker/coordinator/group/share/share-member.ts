@@ -10,20 +10,13 @@ import {
   sameAssignment,
   topicPartitionsOf,
 } from '../assignor/assignment.ts';
-import { MemberState } from '../modern/modern-member.ts';
-import type { ShareGroupRecord } from '../records/share-group-records.ts';
+import { MemberState, type ModernMember } from '../modern/modern-member.ts';
+import type { ShareGroupRecord } from '../records/group-records.ts';
 
 /** A member of a `ShareGroup`. Immutable. */
-export interface ShareMember {
-  readonly memberId: string;
-  readonly rackId: string | null;
-  readonly clientId: string;
-  /** `/` and the IP address. */
-  readonly clientHost: string;
+export interface ShareMember extends ModernMember {
   /** Sorted, without duplicates. */
   readonly subscribedTopics: readonly string[];
-  readonly memberEpoch: number;
-  readonly previousMemberEpoch: number;
   readonly assigned: Assignment;
 }
 

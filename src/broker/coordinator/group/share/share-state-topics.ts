@@ -1,6 +1,6 @@
 import type { Uuid } from '../../../../common/base/uuid.ts';
 import type { ShareGroupStatePartitionMetadataValue } from '../../../../common/protocol/records/group-records.ts';
-import type { ShareGroupRecord } from '../records/share-group-records.ts';
+import type { ShareGroupRecord } from '../records/group-records.ts';
 
 /** Partitions of a topic, ascending. */
 export interface StateTopic {

@@ -7,7 +7,7 @@ import { hashOrder } from '../assignor/hash-order.ts';
 import { assignSimply } from '../assignor/simple-assignor.ts';
 import { targetRecord } from '../modern/modern-records.ts';
 import { assignorMembers, changedTargetRecords } from '../modern/target-assignment.ts';
-import type { ShareGroupRecord } from '../records/share-group-records.ts';
+import type { ShareGroupRecord } from '../records/group-records.ts';
 import type { ShareGroup } from './share-group.ts';
 
 /** The only assignor of share groups. */

@@ -2,8 +2,8 @@ import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
 import {
   type GroupTiming,
   type ModernGroupConfig,
+  modernGroupConfigOf,
   perConfiguration,
-  readTiming,
   timingOf,
 } from '../modern/modern-group-config.ts';
 
@@ -31,56 +31,36 @@ const INT_MAX = 0x7fff_ffff;
  * Returns a function that gives the current values. The keys are read again only after the configuration has changed.
  */
 export function currentStreamsGroupConfig(current: () => KafkaConfig): () => StreamsGroupConfig {
-  return perConfiguration(current, config => {
-    return {
-      maxSize: config.int('group.streams.max.size'),
-      sessionTimeoutMs: readTiming(
-        config,
-        'group.streams.session.timeout.ms',
-        'group.streams.min.session.timeout.ms',
-        'group.streams.max.session.timeout.ms',
-      ),
-      heartbeatIntervalMs: readTiming(
-        config,
-        'group.streams.heartbeat.interval.ms',
-        'group.streams.min.heartbeat.interval.ms',
-        'group.streams.max.heartbeat.interval.ms',
-      ),
-      assignmentIntervalMs: readTiming(
-        config,
-        'group.streams.assignment.interval.ms',
-        'group.streams.min.assignment.interval.ms',
-        'group.streams.max.assignment.interval.ms',
-      ),
-      initialRebalanceDelayMs: {
-        value: config.int('group.streams.initial.rebalance.delay.ms'),
-        min: 0,
-        max: INT_MAX,
-      },
-      standbyReplicas: {
-        value: config.int('group.streams.num.standby.replicas'),
-        min: 0,
-        max: config.int('group.streams.max.standby.replicas'),
-      },
-      warmupReplicas: {
-        value: config.int('group.streams.num.warmup.replicas'),
-        min: 0,
-        max: config.int('group.streams.max.warmup.replicas'),
-      },
-      acceptableRecoveryLag: {
-        value: config.int('group.streams.acceptable.recovery.lag'),
-        min: 0,
-        max: INT_MAX,
-      },
-      taskOffsetIntervalMs: {
-        value: config.int('group.streams.task.offset.interval.ms'),
-        min: config.int('group.streams.min.task.offset.interval.ms'),
-        max: INT_MAX,
-      },
-      rackAwareTags: config.list('group.streams.rack.aware.assignment.tags'),
-      keepsDescriptions: config.optionalString('group.streams.topology.description.plugin.class') !== null,
-    };
-  });
+  return perConfiguration(current, config => ({
+    ...modernGroupConfigOf(config, 'streams'),
+    initialRebalanceDelayMs: {
+      value: config.int('group.streams.initial.rebalance.delay.ms'),
+      min: 0,
+      max: INT_MAX,
+    },
+    standbyReplicas: {
+      value: config.int('group.streams.num.standby.replicas'),
+      min: 0,
+      max: config.int('group.streams.max.standby.replicas'),
+    },
+    warmupReplicas: {
+      value: config.int('group.streams.num.warmup.replicas'),
+      min: 0,
+      max: config.int('group.streams.max.warmup.replicas'),
+    },
+    acceptableRecoveryLag: {
+      value: config.int('group.streams.acceptable.recovery.lag'),
+      min: 0,
+      max: INT_MAX,
+    },
+    taskOffsetIntervalMs: {
+      value: config.int('group.streams.task.offset.interval.ms'),
+      min: config.int('group.streams.min.task.offset.interval.ms'),
+      max: INT_MAX,
+    },
+    rackAwareTags: config.list('group.streams.rack.aware.assignment.tags'),
+    keepsDescriptions: config.optionalString('group.streams.topology.description.plugin.class') !== null,
+  }));
 }
 
 /** The group keys that override the broker's values. */

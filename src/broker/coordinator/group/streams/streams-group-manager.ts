@@ -1,7 +1,7 @@
 import type { Offset } from '../../../../common/base/int64.ts';
 import { ConfigResourceType } from '../../../metadata/config-resource.ts';
 import type { MetadataImage } from '../../../metadata/image/metadata-image.ts';
-import { Errors, KafkaError } from '../../../../common/protocol/errors.ts';
+import { Errors, invalidRequest, KafkaError } from '../../../../common/protocol/errors.ts';
 import type {
   StreamsGroupHeartbeatRequest,
   StreamsGroupHeartbeatResponse,
@@ -219,7 +219,7 @@ export class StreamsGroupManager {
       if (sent === null) throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the group has no topology');
       edit.write({ type: 'streams-topology', key: { groupId }, value: sent });
     } else if (sent !== null && sent.epoch >= group.topology.epoch && !sameTopology(sent, group.topology)) {
-      throw new KafkaError(Errors.INVALID_REQUEST, 'Topology updates are not supported yet.');
+      throw invalidRequest('Topology updates are not supported yet.');
     }
     const configured = this.topologies.check(edit.group.topology!, this.surroundings.metadata());
     if (configured.problem === undefined && owned !== null) refuseUnknownTasks(owned, configured);
@@ -390,8 +390,7 @@ export class StreamsGroupManager {
     knownMember(group, memberId);
     const epoch = group.topology?.epoch ?? -1;
     if (topologyEpoch !== epoch) {
-      throw new KafkaError(
-        Errors.INVALID_REQUEST,
+      throw invalidRequest(
         `Topology epoch ${topologyEpoch} does not match the group's current topology epoch ${epoch}.`,
       );
     }
@@ -493,15 +492,11 @@ function refuseUnknownTasks(owned: MemberTasks, { subtopologies }: ConfiguredTop
     for (const [subtopologyId, partitions] of tasks) {
       const count = subtopologies?.get(subtopologyId)?.tasks;
       if (count === undefined) {
-        throw new KafkaError(
-          Errors.INVALID_REQUEST,
-          `Subtopology ${subtopologyId} does not exist in the topology.`,
-        );
+        throw invalidRequest(`Subtopology ${subtopologyId} does not exist in the topology.`);
       }
       const unknown = partitions.find(partition => partition < 0 || partition >= count);
       if (unknown !== undefined) {
-        throw new KafkaError(
-          Errors.INVALID_REQUEST,
+        throw invalidRequest(
           `Task ${unknown} for subtopology ${subtopologyId} is invalid. Number of tasks for this subtopology: ${count}`,
         );
       }

@@ -11,7 +11,7 @@ import {
   reconciliationState,
 } from '../modern/modern-group.ts';
 import { LEFT } from '../modern/modern-member.ts';
-import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
+import type { StreamsGroupRecord } from '../records/group-records.ts';
 import {
   newStreamsMember,
   type StreamsMember,
@@ -102,9 +102,6 @@ export class StreamsGroup extends ModernGroup<StreamsMember, MemberTasks, Fields
       return 'NotReady';
     return reconciliationState(this);
   }
-
-  /** Never refuses the whole request: the caller decides for each topic. */
-  validateOffsetDelete(): void {}
 
   /** Whether the application reads the topic, so that its offsets are kept. */
   isSubscribedToTopic(topic: string): boolean {

@@ -3,8 +3,8 @@ import type {
   StreamsGroupMemberMetadataValue,
 } from '../../../../common/protocol/records/group-records.ts';
 import { NO_PARTITIONS, partitionsOf, sameWithEpochs } from '../assignor/assignment.ts';
-import { MemberState } from '../modern/modern-member.ts';
-import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
+import { MemberState, type RevokingMember } from '../modern/modern-member.ts';
+import type { StreamsGroupRecord } from '../records/group-records.ts';
 import {
   type MemberTasks,
   NO_TASKS,
@@ -22,24 +22,12 @@ export interface UserEndpoint {
 }
 
 /** A member of a streams group: one thread of an application. Immutable. */
-export interface StreamsMember {
-  readonly memberId: string;
-  readonly instanceId: string | null;
-  readonly rackId: string | null;
-  readonly clientId: string;
-  /** `/` and the IP address. */
-  readonly clientHost: string;
-  /** How long the member may take to revoke tasks, ms. */
-  readonly rebalanceTimeoutMs: number;
+export interface StreamsMember extends RevokingMember {
   readonly topologyEpoch: number;
   /** The process that the thread belongs to: all its threads share one state directory. */
   readonly processId: string;
   readonly userEndpoint: UserEndpoint | null;
   readonly clientTags: ReadonlyMap<string, string>;
-  readonly memberEpoch: number;
-  readonly previousMemberEpoch: number;
-  /** As for consumers, with tasks instead of partitions. */
-  readonly state: MemberState;
   readonly assigned: MemberTasks;
   /** The active tasks of {@link assigned}, each with the member epoch in which it was assigned. */
   readonly activeEpochs: TasksWithEpochs;

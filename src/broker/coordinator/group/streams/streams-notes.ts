@@ -1,5 +1,5 @@
 import { type Int64, INT64_MAX } from '../../../../common/base/int64.ts';
-import { Errors, KafkaError } from '../../../../common/protocol/errors.ts';
+import { invalidRequest } from '../../../../common/protocol/errors.ts';
 import type { StreamsGroupHeartbeatRequest } from '../../../../common/protocol/messages/88-streams-group-heartbeat.ts';
 import type { ConfiguredTopology } from './configured-topology.ts';
 import { taskKey } from './tasks.ts';
@@ -62,8 +62,7 @@ function byTask(
   for (const { subtopologyId, partition, offset } of offsets) {
     const key = taskKey(subtopologyId, partition);
     if (known.has(key)) {
-      throw new KafkaError(
-        Errors.INVALID_REQUEST,
+      throw invalidRequest(
         `Task offsets contain a duplicate entry for subtopology ${subtopologyId} and partition ${partition}.`,
       );
     }

@@ -1,7 +1,7 @@
 import type { Int64 } from '../../../../common/base/int64.ts';
 import type { Steps } from '../../runtime/coordinator-shard.ts';
 import { targetRecord } from '../modern/modern-records.ts';
-import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
+import type { StreamsGroupRecord } from '../records/group-records.ts';
 import type { ConfiguredTopology } from './configured-topology.ts';
 import type { StreamsGroup } from './streams-group.ts';
 import type { AssignmentConfigs } from './streams-group-config.ts';

@@ -1,4 +1,5 @@
 import {
+  ascending,
   type Assignment,
   type AssignmentWithEpochs,
   NO_ASSIGNMENT,
@@ -27,10 +28,7 @@ export function tasksOf(taskIds: TaskIds): Tasks {
   for (const { subtopologyId, partitions } of taskIds) {
     if (partitions.length === 0) continue;
     const all = new Set([...(tasks.get(subtopologyId) ?? []), ...partitions]);
-    tasks.set(
-      subtopologyId,
-      [...all].sort((a, b) => a - b),
-    );
+    tasks.set(subtopologyId, ascending(all));
   }
   return tasks;
 }
