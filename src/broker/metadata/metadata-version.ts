@@ -7,43 +7,35 @@ export interface MetadataVersion {
   readonly didMetadataChange: boolean;
 }
 
-const NAMES: readonly (readonly [level: number, name: string, didMetadataChange: boolean])[] = [
-  [7, '3.3-IV3', true],
-  [8, '3.4-IV0', true],
-  [9, '3.5-IV0', false],
-  [10, '3.5-IV1', false],
-  [11, '3.5-IV2', true],
-  [12, '3.6-IV0', false],
-  [13, '3.6-IV1', true],
-  [14, '3.6-IV2', true],
-  [15, '3.7-IV0', true],
-  [16, '3.7-IV1', false],
-  [17, '3.7-IV2', true],
-  [18, '3.7-IV3', false],
-  [19, '3.7-IV4', false],
-  [20, '3.8-IV0', false],
-  [21, '3.9-IV0', false],
-  [22, '4.0-IV0', false],
-  [23, '4.0-IV1', true],
-  [24, '4.0-IV2', false],
-  [25, '4.0-IV3', false],
-  [26, '4.1-IV0', false],
-  [27, '4.1-IV1', false],
-  [28, '4.2-IV0', false],
-  [29, '4.2-IV1', false],
-  [30, '4.3-IV0', true],
-  [31, '4.4-IV0', false],
-  [32, '4.4-IV1', true],
-  [33, '4.4-IV2', true],
+export const METADATA_VERSIONS: readonly MetadataVersion[] = [
+  { level: 7, name: '3.3-IV3', didMetadataChange: true },
+  { level: 8, name: '3.4-IV0', didMetadataChange: true },
+  { level: 9, name: '3.5-IV0', didMetadataChange: false },
+  { level: 10, name: '3.5-IV1', didMetadataChange: false },
+  { level: 11, name: '3.5-IV2', didMetadataChange: true },
+  { level: 12, name: '3.6-IV0', didMetadataChange: false },
+  { level: 13, name: '3.6-IV1', didMetadataChange: true },
+  { level: 14, name: '3.6-IV2', didMetadataChange: true },
+  { level: 15, name: '3.7-IV0', didMetadataChange: true },
+  { level: 16, name: '3.7-IV1', didMetadataChange: false },
+  { level: 17, name: '3.7-IV2', didMetadataChange: true },
+  { level: 18, name: '3.7-IV3', didMetadataChange: false },
+  { level: 19, name: '3.7-IV4', didMetadataChange: false },
+  { level: 20, name: '3.8-IV0', didMetadataChange: false },
+  { level: 21, name: '3.9-IV0', didMetadataChange: false },
+  { level: 22, name: '4.0-IV0', didMetadataChange: false },
+  { level: 23, name: '4.0-IV1', didMetadataChange: true },
+  { level: 24, name: '4.0-IV2', didMetadataChange: false },
+  { level: 25, name: '4.0-IV3', didMetadataChange: false },
+  { level: 26, name: '4.1-IV0', didMetadataChange: false },
+  { level: 27, name: '4.1-IV1', didMetadataChange: false },
+  { level: 28, name: '4.2-IV0', didMetadataChange: false },
+  { level: 29, name: '4.2-IV1', didMetadataChange: false },
+  { level: 30, name: '4.3-IV0', didMetadataChange: true },
+  { level: 31, name: '4.4-IV0', didMetadataChange: false },
+  { level: 32, name: '4.4-IV1', didMetadataChange: true },
+  { level: 33, name: '4.4-IV2', didMetadataChange: true },
 ];
-
-export const METADATA_VERSIONS: readonly MetadataVersion[] = NAMES.map(
-  ([level, name, didMetadataChange]) => ({
-    level,
-    name,
-    didMetadataChange,
-  }),
-);
 
 /** The first level that Kafka 4 still reads. */
 export const METADATA_VERSION_MIN = 7;

@@ -15,10 +15,6 @@ export class DeferredEvents {
   private events: DeferredEvent[] = [];
   private head = 0;
 
-  get isEmpty(): boolean {
-    return this.head === this.events.length;
-  }
-
   /** `offset` must not be below that of the previous event. */
   add(offset: Offset, deadlineMs: number, complete: Completion): void {
     this.events.push({ offset, deadlineMs, complete });

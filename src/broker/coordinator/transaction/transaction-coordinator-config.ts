@@ -1,32 +1,19 @@
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 
 /** The broker keys that the transaction coordinator uses. Times are in ms. */
-export interface TransactionCoordinatorConfig {
-  /** `transaction.state.log.num.partitions`, used when `__transaction_state` is created. */
-  readonly topicPartitions: number;
-  /** `transaction.max.timeout.ms`. */
-  readonly maxTimeoutMs: number;
-  /** `transactional.id.expiration.ms`. */
-  readonly idExpirationMs: number;
-  /** `transaction.abort.timed.out.transaction.cleanup.interval.ms`. */
-  readonly abortTimedOutIntervalMs: number;
-  /** `transaction.remove.expired.transaction.cleanup.interval.ms`. */
-  readonly removeExpiredIntervalMs: number;
-  /** `transaction.two.phase.commit.enable`. */
-  readonly twoPhaseCommitEnabled: boolean;
-  /** `request.timeout.ms`. It applies to every write of the coordinator. */
-  readonly writeTimeoutMs: number;
-}
+export type TransactionCoordinatorConfig = Readonly<ReturnType<typeof transactionCoordinatorConfigOf>>;
 
 /** The coordinator's part of a broker configuration. */
-export function transactionCoordinatorConfigOf(config: KafkaConfig): TransactionCoordinatorConfig {
+export function transactionCoordinatorConfigOf(config: KafkaConfig) {
   return {
+    /** Used when `__transaction_state` is created. */
     topicPartitions: config.int('transaction.state.log.num.partitions'),
     maxTimeoutMs: config.int('transaction.max.timeout.ms'),
     idExpirationMs: config.int('transactional.id.expiration.ms'),
     abortTimedOutIntervalMs: config.int('transaction.abort.timed.out.transaction.cleanup.interval.ms'),
     removeExpiredIntervalMs: config.int('transaction.remove.expired.transaction.cleanup.interval.ms'),
     twoPhaseCommitEnabled: config.boolean('transaction.two.phase.commit.enable'),
+    /** Applies to every write of the coordinator. */
     writeTimeoutMs: config.int('request.timeout.ms'),
   };
 }

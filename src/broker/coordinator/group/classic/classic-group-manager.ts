@@ -43,6 +43,14 @@ const KNOWN_MEMBER_ID_MIN_VERSION = 4;
 /** From JoinGroup v9 on, a returning static leader can be told to skip the assignment. */
 const SKIP_ASSIGNMENT_MIN_VERSION = 9;
 
+/** A JoinGroup request with its group. */
+interface Join {
+  readonly context: GroupRequestContext;
+  readonly request: JoinGroupRequest;
+  readonly group: ClassicGroup;
+  readonly respond: Respond<JoinGroupAnswer>;
+}
+
 /**
  * The classic group protocol: JoinGroup, SyncGroup, Heartbeat and LeaveGroup of members, static or not. Answers to
  * JoinGroup and SyncGroup are sent through `respond`, at once or later in the rebalance. The result of the operation
@@ -124,9 +132,8 @@ export class ClassicGroupManager {
       respond({ memberId: '', errorCode: Errors.GROUP_MAX_SIZE_REACHED });
       return emptyResult();
     }
-    const result = isUnknownMember
-      ? this.joinNewMember(context, request, group, respond)
-      : this.joinExistingMember(context, request, group, respond);
+    const join = { context, request, group, respond };
+    const result = isUnknownMember ? this.joinNewMember(join) : this.joinExistingMember(join);
     if (existing !== undefined || result.records.length > 0) return result;
     // Write the new group as an empty record, so that the log has its creation in the right order.
     return {
@@ -157,12 +164,8 @@ export class ClassicGroupManager {
     }
   }
 
-  private joinNewMember(
-    context: GroupRequestContext,
-    request: JoinGroupRequest,
-    group: ClassicGroup,
-    respond: Respond<JoinGroupAnswer>,
-  ): Result {
+  private joinNewMember(join: Join): Result {
+    const { context, request, group, respond } = join;
     const refusal = this.refuseJoin(group, request);
     if (refusal !== undefined) {
       respond({ memberId: '', errorCode: refusal });
@@ -173,11 +176,11 @@ export class ClassicGroupManager {
     if (groupInstanceId !== null) {
       const oldMemberId = group.staticMemberId(groupInstanceId);
       return oldMemberId === undefined
-        ? this.addMember(context, request, group, newMemberId, respond)
-        : this.rejoinStaticMember(context, request, group, oldMemberId, newMemberId, respond);
+        ? this.addMember(join, newMemberId)
+        : this.rejoinStaticMember(join, oldMemberId, newMemberId);
     }
     if (context.apiVersion < KNOWN_MEMBER_ID_MIN_VERSION) {
-      return this.addMember(context, request, group, newMemberId, respond);
+      return this.addMember(join, newMemberId);
     }
     group.addPendingMember(newMemberId);
     this.rebalancer.scheduleHeartbeat(group, newMemberId, request.sessionTimeoutMs);
@@ -185,12 +188,8 @@ export class ClassicGroupManager {
     return emptyResult();
   }
 
-  private joinExistingMember(
-    context: GroupRequestContext,
-    request: JoinGroupRequest,
-    group: ClassicGroup,
-    respond: Respond<JoinGroupAnswer>,
-  ): Result {
+  private joinExistingMember(join: Join): Result {
+    const { request, group, respond } = join;
     const { memberId, groupInstanceId } = request;
     const refuse = (errorCode: number): Result => {
       respond({ memberId, errorCode });
@@ -199,7 +198,7 @@ export class ClassicGroupManager {
     const refusal = this.refuseJoin(group, request);
     if (refusal !== undefined) return refuse(refusal);
     if (group.isPendingMember(memberId) && groupInstanceId === null) {
-      return this.addMember(context, request, group, memberId, respond);
+      return this.addMember(join, memberId);
     }
     try {
       group.validateMember(memberId, groupInstanceId);
@@ -232,13 +231,7 @@ export class ClassicGroupManager {
     return undefined;
   }
 
-  private addMember(
-    context: GroupRequestContext,
-    request: JoinGroupRequest,
-    group: ClassicGroup,
-    memberId: string,
-    respond: Respond<JoinGroupAnswer>,
-  ): Result {
+  private addMember({ context, request, group, respond }: Join, memberId: string): Result {
     const member = new ClassicGroupMember({ ...request, ...context, memberId });
     member.isNew = true;
     logGroupCause(
@@ -255,14 +248,8 @@ export class ClassicGroupManager {
     return this.rebalancer.maybePrepareRebalanceOrCompleteJoin(group);
   }
 
-  private rejoinStaticMember(
-    context: GroupRequestContext,
-    request: JoinGroupRequest,
-    group: ClassicGroup,
-    oldMemberId: string,
-    newMemberId: string,
-    respond: Respond<JoinGroupAnswer>,
-  ): Result {
+  private rejoinStaticMember(join: Join, oldMemberId: string, newMemberId: string): Result {
+    const { context, request, group, respond } = join;
     const groupInstanceId = request.groupInstanceId!;
     const formerLeader = group.leaderId;
     const member = group.replaceStaticMember(groupInstanceId, oldMemberId, newMemberId);

@@ -1,6 +1,7 @@
 import { type Int64, min64, type Offset, max64, sub64 } from '../../../../common/base/int64.ts';
 import type { Logger } from '../../../../common/base/logger.ts';
 import { type Uuid, ZERO_UUID } from '../../../../common/base/uuid.ts';
+import type { TopicPartition } from '../../../log/topic-partition.ts';
 import type { MetadataImage } from '../../../metadata/image/metadata-image.ts';
 import { errorCodeOf, Errors, invalidRequest, KafkaError } from '../../../../common/protocol/errors.ts';
 import type { ShareGroupHeartbeatRequest } from '../../../../common/protocol/messages/76-share-group-heartbeat.ts';
@@ -37,11 +38,6 @@ export interface EndOffset {
   readonly errorCode: number;
   /** The offset of the next record that consumers will see. */
   readonly offset: Offset;
-}
-
-export interface TopicPartition {
-  readonly topic: string;
-  readonly partition: number;
 }
 
 /** The part of a shard that serves share groups. */

@@ -26,6 +26,7 @@ export interface StreamsGroupConfig extends ModernGroupConfig {
 }
 
 const INT_MAX = 0x7fff_ffff;
+const unlimited = (value: number): GroupTiming => ({ value, min: 0, max: INT_MAX });
 
 /**
  * Returns a function that gives the current values. The keys are read again only after the configuration has changed.
@@ -33,11 +34,7 @@ const INT_MAX = 0x7fff_ffff;
 export function currentStreamsGroupConfig(current: () => KafkaConfig): () => StreamsGroupConfig {
   return perConfiguration(current, config => ({
     ...modernGroupConfigOf(config, 'streams'),
-    initialRebalanceDelayMs: {
-      value: config.int('group.streams.initial.rebalance.delay.ms'),
-      min: 0,
-      max: INT_MAX,
-    },
+    initialRebalanceDelayMs: unlimited(config.int('group.streams.initial.rebalance.delay.ms')),
     standbyReplicas: {
       value: config.int('group.streams.num.standby.replicas'),
       min: 0,
@@ -48,11 +45,7 @@ export function currentStreamsGroupConfig(current: () => KafkaConfig): () => Str
       min: 0,
       max: config.int('group.streams.max.warmup.replicas'),
     },
-    acceptableRecoveryLag: {
-      value: config.int('group.streams.acceptable.recovery.lag'),
-      min: 0,
-      max: INT_MAX,
-    },
+    acceptableRecoveryLag: unlimited(config.int('group.streams.acceptable.recovery.lag')),
     taskOffsetIntervalMs: {
       value: config.int('group.streams.task.offset.interval.ms'),
       min: config.int('group.streams.min.task.offset.interval.ms'),
