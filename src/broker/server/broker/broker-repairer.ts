@@ -1,7 +1,8 @@
 import type { Offset } from '../../../common/base/int64.ts';
+import { FETCH, fetchRequestOf, partitionAnswersOf } from '../../../common/client/cluster/fetch.ts';
 import type { NetworkClient } from '../../../common/client/connection/network-client.ts';
 import { Errors, errorName } from '../../../common/protocol/errors.ts';
-import { FetchRequest, FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
+import type { FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import {
   AbsentError,
@@ -18,7 +19,6 @@ import { isInternalTopic } from '../../metadata/topic-name.ts';
 import { brokerEndPoint } from '../../replication/replication-options.ts';
 import type { BrokerServices } from '../broker-services.ts';
 
-const FETCH = { request: FetchRequest, response: FetchResponse };
 /** From this version on, a Fetch names its topic by id. */
 const FIRST_VERSION_OF_TOPIC_IDS = 13;
 const FETCH_BYTES = 1024 * 1024;
@@ -103,8 +103,9 @@ export class BrokerRepairer {
   /** Waits while the source withholds records that it has, because of a quota or a download from the tier. */
   private async read(brokerId: number, log: UnifiedLog, offset: Offset): Promise<Copy> {
     for (let withheld = 1; ; withheld++) {
-      const { errorCode, throttleTimeMs, responses } = await this.fetch(brokerId, log, offset);
-      const partition = responses[0]?.partitions[0];
+      const response = await this.fetch(brokerId, log, offset);
+      const { errorCode, throttleTimeMs } = response;
+      const [partition] = partitionAnswersOf(response);
       const code = partition?.errorCode ?? errorCode;
       const refusal = `it answers ${errorName(code)} at offset ${offset}`;
       if (code === Errors.CORRUPT_MESSAGE) throw new CorruptCopyError(refusal);
@@ -115,7 +116,7 @@ export class BrokerRepairer {
           : new AbsentError(offset, start > offset ? start : undefined);
       }
       if (code !== Errors.NONE) throw new RepairRefusedError(refusal);
-      const records = partition?.records ?? Buffer.alloc(0);
+      const records = partition?.bytes ?? Buffer.alloc(0);
       if (partition !== undefined && (records.length > 0 || offset >= partition.highWatermark))
         return { records, highWatermark: partition.highWatermark, removals: partition.removals ?? undefined };
       if (withheld === WITHHELD_MAX || throttleTimeMs > FETCH_TIMEOUT_MS)
@@ -124,27 +125,23 @@ export class BrokerRepairer {
     }
   }
 
-  private async fetch(brokerId: number, log: UnifiedLog, fetchOffset: Offset): Promise<FetchResponse> {
+  private async fetch(brokerId: number, log: UnifiedLog, offset: Offset): Promise<FetchResponse> {
     const { config, metadata } = this.services;
     const { topicId } = log;
-    const { partition } = log.topicPartition;
     const address = brokerEndPoint(metadata(), brokerId, config.interBrokerListenerName);
     if (address === undefined || metadata().cluster.broker(brokerId)?.fenced !== false)
       throw new Error('it is not running');
     if (topicId === undefined) throw new Error('the damaged log has no topic id');
-    const topics = [{ topicId, partitions: [{ partition, fetchOffset, partitionMaxBytes: FETCH_BYTES }] }];
-    return this.client.send(
-      address,
-      FETCH,
-      {
-        maxWaitMs: FETCH_WAIT_MS,
-        minBytes: 1,
-        maxBytes: FETCH_BYTES,
-        topics,
-        ignoresDelay: true,
-        isRepair: true,
-      },
-      { timeoutMs: FETCH_TIMEOUT_MS, minVersion: FIRST_VERSION_OF_TOPIC_IDS },
-    );
+    const request = fetchRequestOf({
+      positions: [{ ...log.topicPartition, topicId, offset }],
+      maxWaitMs: FETCH_WAIT_MS,
+      maxBytes: FETCH_BYTES,
+      ignoresDelay: true,
+      isRepair: true,
+    });
+    return this.client.send(address, FETCH, request, {
+      timeoutMs: FETCH_TIMEOUT_MS,
+      minVersion: FIRST_VERSION_OF_TOPIC_IDS,
+    });
   }
 }
