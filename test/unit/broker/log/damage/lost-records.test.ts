@@ -161,14 +161,15 @@ test('a source that has only the middle of the lost offsets repairs those', asyn
 
 test.each([12, 16])('a base offset that is raised to %i, into a gap, displaces no segment', async raised => {
   const before = await Replica.open({ ...COMPACT, segmentBytes: 2 * SIZE });
-  for (const baseOffset of [0, 2, 10, 14, 20])
+  for (const baseOffset of [0, 2, 10, 14])
     before.log.appendAsFollower(batchOf({ count: 2, baseOffset, partitionLeaderEpoch: 0 }));
+  before.log.roll(20);
   const own = await before.restart('stop', () => {
     remove(before, /manifest/);
     before.runtime.disk.damage(fileOf(0), SIZE + 7, Buffer.of(raised));
   });
   expect(own.filesLike(/set-aside/)).toEqual([]);
-  expect(await readAll(own.log, 10)).toHaveLength(6);
+  expect(await readAll(own.log, 10)).toHaveLength(4);
 });
 
 test.each(LOSSES)('the background check finds the loss of %s', async (_, change, first, end) => {
