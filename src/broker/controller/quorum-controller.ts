@@ -99,6 +99,7 @@ import {
   type DeletableTopicResult,
   TopicControlManager,
 } from './topics/topic-control-manager.ts';
+import type { HealingRecorder } from '../../common/base/healing.ts';
 
 export interface QuorumControllerOptions {
   readonly config: KafkaConfig;
@@ -115,6 +116,7 @@ export interface QuorumControllerOptions {
   readonly replicaIds?: () => readonly number[];
   /** The user's policies for this node. */
   readonly policies?: Policies | undefined;
+  readonly healing?: HealingRecorder | undefined;
 }
 
 const POLICY_LOG_PERIOD_MS = 10_000;
@@ -159,7 +161,7 @@ export class QuorumController implements MetadataPublisher {
     committed: CommittedMetadata,
     options: QuorumControllerOptions,
   ) {
-    const { config } = options;
+    const { config, healing } = options;
     this.runtime = runtime;
     this.log = log;
     this.committed = committed;
@@ -176,12 +178,13 @@ export class QuorumController implements MetadataPublisher {
     this.acls = new AclControlManager(runtime.random);
     this.tokens = new DelegationTokenControlManager(runtime, config);
     const currentConfig = options.currentConfig ?? (() => config);
-    this.longestLogs = new LongestLogs(runtime.clock, ownLogger, currentConfig, this.index);
+    this.longestLogs = new LongestLogs(runtime.clock, ownLogger, currentConfig, this.index, healing);
     const electionConfigs = this.electionConfigs();
     this.replication = new ReplicationControlManager(electionConfigs, this.index);
     this.elections = new ElectionControlManager(electionConfigs, this.index);
     this.reassignments = new ReassignmentControlManager(electionConfigs, this.index);
     this.replacer = new ReplicaReplacer(runtime.clock, ownLogger.child('replacement'), {
+      healing,
       configs: this.configs,
       index: this.index,
       heartbeats: this.heartbeats,
@@ -209,6 +212,7 @@ export class QuorumController implements MetadataPublisher {
       this.health.clear();
     });
     this.handovers = new Handovers(runtime.clock, ownLogger, {
+      healing,
       config: currentConfig,
       writer: this.writer,
       health: this.health,

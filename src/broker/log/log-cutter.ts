@@ -220,7 +220,7 @@ export class LogCutter {
       );
       if (count < 1 || all[count]!.baseOffset > log.highWatermark) return;
       const [removed, start] = [all.slice(0, count), all[count]!.baseOffset];
-      reportRemovedStart(log.environment.logger, log.topicPartition, all[0]!.baseOffset, start);
+      reportRemovedStart(log.environment, log.topicPartition, all[0]!.baseOffset, start);
       if (!log.config.remoteStorageEnable && start > log.logStartOffset) {
         log.manifest.keptStart ??= log.logStartOffset;
         this.maybeIncrementLogStartOffset(start, 'segments were removed by hand', 'removal');

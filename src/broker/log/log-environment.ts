@@ -6,6 +6,7 @@ import type { SegmentEnvironment } from './segment/segment-indexes.ts';
 import type { TailCache } from './read/tail-cache.ts';
 import type { ProducerEnvironment } from './producers/producer-state-manager.ts';
 import type { TopicPartition } from './topic-partition.ts';
+import type { HealingRecorder } from '../../common/base/healing.ts';
 
 /** Decides whether recovery leaves bad bytes to a repair. */
 export interface RepairPolicy {
@@ -37,4 +38,5 @@ export interface LogEnvironment extends SegmentEnvironment, Omit<ProducerEnviron
   readonly damage?: RepairPolicy | undefined;
   /** Whether reads from disk verify the checksum of each batch. They always check the framing. */
   readonly verifyChecksumsOnRead: boolean;
+  readonly healing: HealingRecorder | undefined;
 }

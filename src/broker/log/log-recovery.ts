@@ -105,7 +105,7 @@ export class LogRecovery {
     const { topicPartition } = options;
     const message =
       'segments overlapped another one, and are set aside: keep them until you know that no record is missing';
-    logHealing(environment.logger, 'repair', { type: 'topic', name: topicPartition.topic }, message, {
+    logHealing(environment, 'repair', { type: 'topic', name: topicPartition.topic }, message, {
       ...topicPartition,
       setAside: paths,
     });
@@ -121,7 +121,7 @@ export class LogRecovery {
     if (!options.hadCleanShutdown && deleted.some(name => offsetFromFileName(name) === recorded))
       return undefined;
     if (options.hadCleanShutdown || facts !== undefined)
-      reportRemovedStart(environment.logger, options.topicPartition, start, baseOffset);
+      reportRemovedStart(environment, options.topicPartition, start, baseOffset);
     return start;
   }
 
@@ -437,7 +437,7 @@ export class LogRecovery {
 
 /** Logs the loss of the offsets [`from`, `to`), if there are any. */
 export function reportLoss(
-  { logger }: LogEnvironment,
+  environment: LogEnvironment,
   { topicPartition, isFuture }: Pick<LoadOptions, 'topicPartition' | 'isFuture'>,
   message: string,
   from: Offset,
@@ -445,5 +445,5 @@ export function reportLoss(
 ): void {
   if (from >= to || isFuture) return;
   const evidence = { ...topicPartition, firstOffset: String(from), lastOffset: String(sub64(to, 1)) };
-  logHealing(logger, 'damage', { type: 'topic', name: topicPartition.topic }, message, evidence);
+  logHealing(environment, 'damage', { type: 'topic', name: topicPartition.topic }, message, evidence);
 }

@@ -1,4 +1,3 @@
-import { reportOpenHealing } from '../../common/base/healing.ts';
 import { type Offset, parseInt64 } from '../../common/base/int64.ts';
 import type { Logger } from '../../common/base/logger.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
@@ -206,6 +205,7 @@ export class ReplicaManager {
       }),
       persistLogStartOffsets: logDirs => logManager.checkpointStartOffsets(logDirs),
       traffic: this.traffic,
+      healing: logManager.environment.healing,
       replacements: logManager.replacements,
       onReplaced: partition => {
         this.moves.end(partition);
@@ -760,7 +760,7 @@ export class ReplicaManager {
     this.logger.error(message, { partition: partition.name, advice, error });
     const subject = { type: 'topic', name: topic } as const;
     const evidence = { partition: index, error: error.message };
-    reportOpenHealing(this.logger, () =>
+    this.logManager.environment.healing?.addSource(() =>
       partition.isOffline ? [{ act: 'handover', state: 'blocked', subject, message, evidence, advice }] : [],
     );
     this.moves.end(partition);

@@ -149,7 +149,7 @@ export class BrokerServer {
       LOG_PERIOD_MS,
     );
     this.options = options;
-    this.features = createFeatures(this.context);
+    this.features = createFeatures(this.context, options.causes);
     this.logManager = this.createLogManager();
   }
 
@@ -505,10 +505,10 @@ export class BrokerServer {
 }
 
 /** `all` has the order in which the features start. */
-function createFeatures(context: BrokerContext) {
+function createFeatures(context: BrokerContext, causes: CauseJournal) {
   const shareDelivery = new ShareDeliveryFeature(context);
   const tier = new TierFeature(context);
-  const healing = new HealingFeature(context, tier.logOptions.hasTier);
+  const healing = new HealingFeature(context, causes.healing, tier.logOptions.hasTier);
   const recordChecks = recordChecksFeature(context);
   const all: readonly BrokerFeature[] = [shareDelivery, tier, healing, recordChecks];
   return { all, shareDelivery, tier, healing, recordChecks };

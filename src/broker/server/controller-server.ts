@@ -88,6 +88,7 @@ export class ControllerServer {
     // An empty metadata log needs these files as soon as the node leads the quorum, so report errors in them now.
     if (shared.hasEmptyLog) readBootstrap();
     const controller = new QuorumController(runtime, logger, raft, loader, {
+      healing: causes.healing,
       config,
       currentConfig: () => dynamicConfig.current,
       clusterId,

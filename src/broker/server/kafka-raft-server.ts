@@ -263,6 +263,7 @@ export class KafkaRaftServer {
     const { runtime, config, logger } = this;
     const locked = this.brokerServer === undefined ? [] : config.logDirs;
     const shared = new SharedServer(runtime, logger, config, identity, {
+      healing: this.causes.healing,
       directoriesLocked: locked,
       tls: this.tls,
       modules: this.options.securityModules,

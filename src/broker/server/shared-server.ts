@@ -24,6 +24,7 @@ import { RaftNetwork } from './quorum/raft-network.ts';
 import type { SecurityModules } from './modules/security-modules.ts';
 import type { TlsStores } from './network/tls-stores.ts';
 import type { NodeIdentity } from './node-identity.ts';
+import type { HealingRecorder } from '../../common/base/healing.ts';
 
 /** The longest time for which a leader of the quorum holds a Fetch if there are no new records. */
 const RAFT_FETCH_MAX_WAIT_MS = 500;
@@ -37,6 +38,7 @@ export interface SharedServerOptions {
   readonly modules: SecurityModules | undefined;
   /** Called after a failure that the node cannot recover from. */
   readonly onFatal: (error: Error) => void;
+  readonly healing: HealingRecorder;
 }
 
 /**
@@ -76,7 +78,7 @@ export class SharedServer {
     logger: Logger,
     config: KafkaConfig,
     identity: NodeIdentity,
-    { directoriesLocked, tls, modules, onFatal }: SharedServerOptions,
+    { directoriesLocked, tls, modules, healing, onFatal }: SharedServerOptions,
   ) {
     const { metadataLogDir } = config;
     this.runtime = runtime;
@@ -89,7 +91,7 @@ export class SharedServer {
       ? undefined
       : runtime.disk.lockSync(join(metadataLogDir, LOCK_FILE));
     try {
-      const log = openMetadataLog(runtime, logger, config);
+      const log = openMetadataLog(runtime, logger, config, healing);
       this.hasEmptyLog = log.endOffset === 0;
       const directoryId = identity.directoryIds.get(metadataLogDir) ?? ZERO_UUID;
       this.network = new RaftNetwork(
@@ -112,6 +114,7 @@ export class SharedServer {
           requestTimeoutMs: config.int('controller.quorum.request.timeout.ms'),
           retryBackoffMs: config.int('controller.quorum.retry.backoff.ms'),
           fetchMaxWaitMs: RAFT_FETCH_MAX_WAIT_MS,
+          healing,
           onFatal,
         },
         {
@@ -202,7 +205,12 @@ export class SharedServer {
   }
 }
 
-function openMetadataLog(runtime: Runtime, logger: Logger, config: KafkaConfig): KafkaMetadataLog {
+function openMetadataLog(
+  runtime: Runtime,
+  logger: Logger,
+  config: KafkaConfig,
+  healing: HealingRecorder,
+): KafkaMetadataLog {
   if (runtime.disk.statSync(join(config.metadataLogDir, RECOVERY_MARKER)) !== undefined) {
     throw new KafkaError(
       Errors.KAFKA_STORAGE_ERROR,
@@ -218,6 +226,7 @@ function openMetadataLog(runtime: Runtime, logger: Logger, config: KafkaConfig):
     );
   }
   return KafkaMetadataLog.open(runtime, logger, {
+    healing,
     metadataLogDir: config.metadataLogDir,
     baseConfig: logConfigOf(config, new Map()),
     segmentBytes:

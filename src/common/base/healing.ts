@@ -1,11 +1,4 @@
-import {
-  type LogFields,
-  type Logger,
-  type LogLevel,
-  logCause,
-  type Subject,
-  type SubjectJournal,
-} from './logger.ts';
+import { type LogFields, type Logger, type LogLevel, logCause, type Subject } from './logger.ts';
 
 /** The kinds of healing. They are the values of the metrics' label `act`. */
 export const HEALING_ACTS = ['handover', 'damage', 'repair', 'resync', 'replacement', 'election'] as const;
@@ -35,29 +28,25 @@ export type OpenHealingSource = () => Iterable<OpenHealing>;
 /** Where a node keeps its healing, for `odradek why` and the metrics. */
 export interface HealingRecorder {
   note(act: HealingAct, subject: Subject, message: string, evidence: LogFields): void;
+  /** Shows the open healing of `source` for as long as the node runs. */
   addSource(source: OpenHealingSource): void;
+}
+
+export interface HealingOutputs {
+  readonly logger: Logger;
+  /** `undefined` outside a node. */
+  readonly healing: HealingRecorder | undefined;
 }
 
 /** Logs a healing act of this node with its evidence, records it for `odradek why`, and counts it. */
 export function logHealing(
-  logger: Logger,
+  { logger, healing }: HealingOutputs,
   act: HealingAct,
   subject: Subject,
   message: string,
   evidence: LogFields,
   level: LogLevel = 'warn',
 ): void {
-  recorderOf(logger)?.note(act, subject, message, evidence);
+  healing?.note(act, subject, message, evidence);
   logCause(logger, subject, message, { healing: act, ...evidence }, level);
-}
-
-/** Shows the open healing of `source` in `odradek why` and in the metrics, for as long as the node runs. */
-export function reportOpenHealing(logger: Logger, source: OpenHealingSource): void {
-  recorderOf(logger)?.addSource(source);
-}
-
-/** The healing section of the logger's journal; `undefined` outside a node. */
-function recorderOf(logger: Logger): HealingRecorder | undefined {
-  const journal: (SubjectJournal & { readonly healing?: HealingRecorder }) | undefined = logger.causes;
-  return journal?.healing;
 }

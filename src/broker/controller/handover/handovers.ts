@@ -1,4 +1,4 @@
-import { logHealing, type OpenHealing, reportOpenHealing } from '../../../common/base/healing.ts';
+import { type HealingRecorder, logHealing, type OpenHealing } from '../../../common/base/healing.ts';
 import type { BrokerEpoch } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
@@ -23,6 +23,7 @@ export interface HandoversParts {
   readonly health: BrokerHealth;
   readonly configs: TopicElectionConfigs;
   readonly index: PartitionIndex;
+  readonly healing: HealingRecorder | undefined;
 }
 
 /** The active controller's side of handovers: it takes the brokers' reports, advises them, and runs the elections. */
@@ -38,7 +39,7 @@ export class Handovers {
     this.logger = logger;
     this.parts = parts;
     this.manager = new HandoverControlManager(parts.configs, parts.index, parts.health);
-    reportOpenHealing(logger, () => this.open());
+    this.parts.healing?.addSource(() => this.open());
   }
 
   /** Takes the report of a heartbeat. Returns the advice for its answer; null if handovers are switched off. */
@@ -82,19 +83,20 @@ export class Handovers {
   /** Logs one act for each unfit replica, and one for all partitions that a broker has lost for the same reason. */
   private log(handovers: readonly Handover[]): void {
     const byFinding = new Map<Handover['finding'], Handover[]>();
+    const outputs = { logger: this.logger, healing: this.parts.healing };
     for (const handover of handovers) {
       const { topic, partition, from, to, finding } = handover;
       if (finding.condition === Condition.UNFIT) {
         const message = 'a replica that is unfit to lead has handed its partition over';
         const evidence = { topic, partition, from, to, reason: finding.reason };
-        logHealing(this.logger, 'handover', { type: 'topic', name: topic }, message, evidence);
+        logHealing(outputs, 'handover', { type: 'topic', name: topic }, message, evidence);
       } else if (byFinding.has(finding)) byFinding.get(finding)!.push(handover);
       else byFinding.set(finding, [handover]);
     }
     for (const [{ reason }, all] of byFinding) {
       const { from } = all[0]!;
       const subject = { type: 'broker', name: String(from) } as const;
-      logHealing(this.logger, 'handover', subject, 'a sick broker has handed partitions over', {
+      logHealing(outputs, 'handover', subject, 'a sick broker has handed partitions over', {
         brokerId: from,
         reason,
         partitions: all.length,

@@ -1,4 +1,4 @@
-import { logHealing, type OpenHealing, reportOpenHealing } from '../../../common/base/healing.ts';
+import { type HealingRecorder, logHealing, type OpenHealing } from '../../../common/base/healing.ts';
 import type { BrokerEpoch, LeaderEpoch } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
@@ -50,6 +50,7 @@ interface Comparison extends WantedLog {
  */
 export class LongestLogs {
   private readonly clock: Clock;
+  private readonly healing: HealingRecorder | undefined;
   private readonly logger: Logger;
   private readonly config: () => KafkaConfig;
   private readonly index: PartitionIndex;
@@ -57,12 +58,19 @@ export class LongestLogs {
   /** The brokers that cannot tell of their logs, with their broker epochs. */
   private readonly mute = new Map<number, BrokerEpoch>();
 
-  constructor(clock: Clock, logger: Logger, config: () => KafkaConfig, index: PartitionIndex) {
+  constructor(
+    clock: Clock,
+    logger: Logger,
+    config: () => KafkaConfig,
+    index: PartitionIndex,
+    healing: HealingRecorder | undefined,
+  ) {
     this.clock = clock;
     this.logger = logger;
     this.config = config;
     this.index = index;
-    reportOpenHealing(logger, () => this.open());
+    this.healing = healing;
+    this.healing?.addSource(() => this.open());
   }
 
   clear(): void {
@@ -155,7 +163,8 @@ export class LongestLogs {
         missing.length === 0
           ? 'elected a replica with a longer log than the last leader has'
           : 'elected a leader without the logs of some replicas: records that only they have are lost';
-      logHealing(this.logger, 'election', { type: 'topic', name: topic.name }, message, evidence);
+      const outputs = { logger: this.logger, healing: this.healing };
+      logHealing(outputs, 'election', { type: 'topic', name: topic.name }, message, evidence);
     }
     return leader;
   }

@@ -1,4 +1,4 @@
-import { logHealing, type OpenHealing, reportOpenHealing } from '../../../common/base/healing.ts';
+import { type HealingRecorder, logHealing, type OpenHealing } from '../../../common/base/healing.ts';
 import type { BrokerEpoch } from '../../../common/base/int64.ts';
 import type { LogFields, Logger } from '../../../common/base/logger.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
@@ -28,6 +28,7 @@ export interface ReplacerParts {
   readonly index: PartitionIndex;
   readonly heartbeats: BrokerHeartbeatManager;
   readonly health: BrokerHealth;
+  readonly healing: HealingRecorder | undefined;
 }
 
 /** The inputs and results of one round while replacement is switched on. */
@@ -76,7 +77,7 @@ export class ReplicaReplacer {
     this.clock = clock;
     this.logger = logger;
     this.parts = parts;
-    reportOpenHealing(logger, () => this.open);
+    this.parts.healing?.addSource(() => this.open);
   }
 
   /** Forgets all observations. Call it when this controller stops being active. */
@@ -135,8 +136,9 @@ export class ReplicaReplacer {
       for (const id of brokers) changes.setToBeFilled(id, false);
     }
     append(changes.records);
+    const outputs = { logger: this.logger, healing: this.parts.healing };
     for (const { subject, message, evidence } of changes.acts)
-      logHealing(this.logger, 'replacement', subject, message, evidence, 'info');
+      logHealing(outputs, 'replacement', subject, message, evidence, 'info');
     for (const { state, subject, message, evidence } of open) {
       const isNew = !this.open.some(each => each.message === message && each.subject.name === subject.name);
       if (isNew) this.logger[state === 'blocked' ? 'warn' : 'info'](message, evidence);

@@ -236,7 +236,7 @@ export class LogChecker implements DamageChecker {
     };
     const place = { path: segment.log.path, position, bytes: endPosition - position };
     logHealing(
-      this.environment.logger,
+      this.environment,
       'damage',
       { type: 'topic', name: topic },
       hasRecords

@@ -31,7 +31,7 @@ export function setAsidePath(disk: Disk, directory: string, offset: Offset): str
  * aside without a copy. Throws `DiskError`, and KAFKA_STORAGE_ERROR if the disk has no room for a valid batch.
  */
 export function* setAsideFrom(
-  { disk, logger }: LogEnvironment,
+  { disk, logger, healing }: LogEnvironment,
   { segments, directory, topicPartition }: Pick<LogState, 'segments' | 'directory' | 'topicPartition'>,
   from: Pick<Damage, 'segment' | 'position' | 'firstOffset' | 'evidence'>,
   renameLater?: () => string[],
@@ -65,7 +65,7 @@ export function* setAsideFrom(
   if (setAside.push(...(renameLater?.() ?? [])) === 0) return;
   yield () => disk.syncDirectory(directory);
   logHealing(
-    logger,
+    { logger, healing },
     'repair',
     { type: 'topic', name: topicPartition.topic },
     'the end of a log was incomplete, and is truncated: its bytes are set aside, and you may delete them',

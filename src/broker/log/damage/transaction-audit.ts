@@ -204,6 +204,6 @@ export class TransactionAudit {
   private report(act: HealingAct, { indexes }: LogSegment, message: string): void {
     const { topic, partition } = this.log.topicPartition;
     const evidence = { topic, partition, path: indexes.transactions.file.path };
-    logHealing(this.environment.logger, act, { type: 'topic', name: topic }, message, evidence);
+    logHealing(this.environment, act, { type: 'topic', name: topic }, message, evidence);
   }
 }

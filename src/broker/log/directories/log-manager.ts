@@ -35,6 +35,7 @@ import { ProducerBudget } from '../producers/producer-budget.ts';
 import { TailCache } from '../read/tail-cache.ts';
 import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
 import { UnifiedLog, type UnifiedLogEnvironment } from '../unified-log.ts';
+import type { HealingRecorder } from '../../../common/base/healing.ts';
 
 export type { LogDirDescription } from './log-dir-description.ts';
 
@@ -96,6 +97,7 @@ export interface LogManagerOptions extends DescriptorLimits {
    * Called when a log directory fails. `remaining` is the number of working log directories; at 0 the broker must stop.
    */
   readonly onLogDirFailure?: (logDir: string, error: Error, remaining: number) => void;
+  readonly healing?: HealingRecorder | undefined;
 }
 
 const MIB = 1024 * 1024;
@@ -155,6 +157,7 @@ export class LogManager {
     const disk = new DirectoryLanes(runtime, options.logDirs, options);
     this.disk = disk;
     this.environment = {
+      healing: options.healing,
       damage: {
         mayRepair: options.mayRepair ?? (() => true),
         hasCopies: options.hasCopies ?? (() => false),

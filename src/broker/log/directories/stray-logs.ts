@@ -1,4 +1,4 @@
-import { type OpenHealing, reportOpenHealing } from '../../../common/base/healing.ts';
+import type { OpenHealing } from '../../../common/base/healing.ts';
 import { bytesText } from '../../../common/base/text/bytes-text.ts';
 import type { Scheduler } from '../../../common/runtime/scheduler.ts';
 import type { LogDirectoryState } from '../disk/log-directory-state.ts';
@@ -14,7 +14,7 @@ const METADATA_PREFIX = '__cluster_metadata-';
  * them: after an unclean election or a loss of metadata, they may have the only copy of their records.
  */
 export function reportStrayLogs(
-  { runtime, logger }: LogEnvironment,
+  { runtime, logger, healing }: LogEnvironment,
   scheduler: Scheduler,
   dir: LogDirectoryState,
 ): void {
@@ -45,7 +45,7 @@ export function reportStrayLogs(
     }
     if (!dir.isOffline) scheduler.after(CHECK_MS, () => void check());
   };
-  reportOpenHealing(logger, () => (sizes.size === 0 ? [] : [describe(dir.path, sizes)]));
+  healing?.addSource(() => (sizes.size === 0 ? [] : [describe(dir.path, sizes)]));
   void check();
 }
 

@@ -1,5 +1,5 @@
 import { Backoff } from '../../../common/base/backoff.ts';
-import { type OpenHealing, reportOpenHealing } from '../../../common/base/healing.ts';
+import type { OpenHealing } from '../../../common/base/healing.ts';
 import type { Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
@@ -82,7 +82,7 @@ export class LogRepairer {
     this.logger = environment.logger.child('repair');
     this.options = options;
     this.sleepers = new Sleepers(environment.runtime.timers);
-    reportOpenHealing(this.logger, () => this.open());
+    environment.healing?.addSource(() => this.open());
   }
 
   /** Call it when the broker has current metadata. */

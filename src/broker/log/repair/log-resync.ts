@@ -168,7 +168,7 @@ export class LogResync {
       };
       const fields = { ...log.topicPartition, setAside: await this.attempt.setAside(whole) };
       const message = 'the source of a repair has compacted or lost batches of a segment, which is set aside';
-      logHealing(environment.logger, 'repair', { type: 'topic', name: fields.topic }, message, fields);
+      logHealing(environment, 'repair', { type: 'topic', name: fields.topic }, message, fields);
     }
     this.dropped.clear();
   }

@@ -118,7 +118,8 @@ export class RepairAttempt {
     const message = isCopied
       ? 'damaged records were repaired from a verified copy'
       : 'damaged bytes without needed records were removed';
-    logHealing(this.logger, 'repair', { type: 'topic', name: log.topicPartition.topic }, message, {
+    const outputs = { logger: this.logger, healing: this.environment.healing };
+    logHealing(outputs, 'repair', { type: 'topic', name: log.topicPartition.topic }, message, {
       ...(isCopied ? { ...offsetsOf(log, range), source: [...sources].join(', ') } : log.topicPartition),
       ...(file !== undefined && { setAside: file }),
     });

@@ -1,4 +1,4 @@
-import { logHealing } from '../../../common/base/healing.ts';
+import { type HealingOutputs, logHealing } from '../../../common/base/healing.ts';
 import { type Offset, sub64 } from '../../../common/base/int64.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import type { Logger } from '../../../common/base/logger.ts';
@@ -32,13 +32,13 @@ export function reportDeletion(
 
 /** Warns that another program has removed the segments with the offsets [`from`, `to`). */
 export function reportRemovedStart(
-  logger: Logger,
+  outputs: HealingOutputs,
   partition: TopicPartition,
   from: Offset,
   to: Offset,
 ): void {
   logHealing(
-    logger,
+    outputs,
     'repair',
     { type: 'topic', name: partition.topic },
     'the oldest segments were removed by hand: this replica starts later, and other replicas keep their records',

@@ -1,5 +1,5 @@
 import { invariant } from '../../../common/base/assert.ts';
-import { logHealing, type OpenHealing, reportOpenHealing } from '../../../common/base/healing.ts';
+import { type HealingRecorder, logHealing, type OpenHealing } from '../../../common/base/healing.ts';
 import {
   add64,
   diff64,
@@ -49,6 +49,7 @@ export interface RaftDriverOptions extends Omit<RaftCoreOptions, 'random' | 'fir
   readonly cleanIntervalMs?: number;
   /** Called when the driver has stopped for good, by a failed write or a broken invariant. The process should end. */
   readonly onFatal: (error: Error) => void;
+  readonly healing?: HealingRecorder | undefined;
 }
 
 export interface RaftDriverParts {
@@ -144,7 +145,7 @@ export class RaftDriver implements RaftClient {
       fail,
     });
     this.watches = new StepWatches(runtime.timers);
-    reportOpenHealing(this.logger, () => (this.unstored === undefined ? [] : [fullDiskOf(this.nodeId)]));
+    this.options.healing?.addSource(() => (this.unstored === undefined ? [] : [fullDiskOf(this.nodeId)]));
   }
 
   // Start and end.
@@ -554,7 +555,7 @@ export class RaftDriver implements RaftClient {
     this.fullCount++;
     const { act, subject, message, evidence } = fullDiskOf(this.nodeId);
     logHealing(
-      this.logger,
+      { logger: this.logger, healing: this.options.healing },
       act,
       subject,
       message,

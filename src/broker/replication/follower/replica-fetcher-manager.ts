@@ -13,6 +13,7 @@ import { ReplicaFetcher } from './replica-fetcher.ts';
 import { ReplicaResyncs } from './replica-resyncs.ts';
 import type { FollowerThrottle } from './follower-throttle.ts';
 import type { TopicTraffic } from '../topic-traffic.ts';
+import type { HealingRecorder } from '../../../common/base/healing.ts';
 
 export interface ReplicaFetcherManagerOptions {
   readonly brokerId: number;
@@ -28,6 +29,7 @@ export interface ReplicaFetcherManagerOptions {
   readonly replacements: ReplacementLogs;
   /** Called after a new copy from the leader has become the partition's log. */
   readonly onReplaced: (partition: Partition) => void;
+  readonly healing: HealingRecorder | undefined;
 }
 
 interface Assignment {

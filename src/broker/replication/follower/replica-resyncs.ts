@@ -1,4 +1,4 @@
-import { logHealing, type OpenHealing, reportOpenHealing } from '../../../common/base/healing.ts';
+import { type HealingRecorder, logHealing, type OpenHealing } from '../../../common/base/healing.ts';
 import { max64, type Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
@@ -19,6 +19,7 @@ export interface ReplicaResyncsOptions {
   readonly fetchInto: (partition: Partition, copy?: UnifiedLog) => void;
   /** Called after a copy has become the partition's log. */
   readonly onReplaced: (partition: Partition) => void;
+  readonly healing: HealingRecorder | undefined;
 }
 
 /** A replica that must be copied anew. */
@@ -72,7 +73,7 @@ export class ReplicaResyncs {
     this.logger = logger;
     this.options = options;
     this.pauses = new Sleepers(runtime.timers);
-    reportOpenHealing(logger, () => Array.from(this.resyncs.values(), resync => this.describe(resync)));
+    this.options.healing?.addSource(() => Array.from(this.resyncs.values(), resync => this.describe(resync)));
   }
 
   /**
@@ -145,7 +146,7 @@ export class ReplicaResyncs {
     this.resyncs.set(partition, resync);
     this.reviewLater();
     logHealing(
-      this.logger,
+      { logger: this.logger, healing: this.options.healing },
       'resync',
       { type: 'topic', name: partition.topicPartition.topic },
       'a replica is copied anew: the leader has removed tombstones or transaction markers that it may lack',

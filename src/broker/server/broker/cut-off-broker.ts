@@ -1,4 +1,4 @@
-import { logHealing } from '../../../common/base/healing.ts';
+import { type HealingRecorder, logHealing } from '../../../common/base/healing.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
@@ -11,6 +11,7 @@ export interface CutOffBrokerOptions {
   readonly isEnabled: () => boolean;
   readonly partitions: () => Iterable<Pick<Partition, 'remoteReplicas' | 'isInSync'>>;
   readonly connections: () => Iterable<Pick<Connection, 'peerRole' | 'openedMs' | 'destroy'>>;
+  readonly healing?: HealingRecorder | undefined;
 }
 
 /**
@@ -46,7 +47,7 @@ export class CutOffBroker {
     this.closedMs = nowMs;
     for (const connection of clients) connection.destroy();
     logHealing(
-      this.logger,
+      { logger: this.logger, healing: this.options.healing },
       'handover',
       { type: 'broker', name: String(brokerId) },
       'a broker that hears neither a controller nor a follower has closed its connections, so that clients ask others',

@@ -9,6 +9,7 @@ import { probeBroker } from '../broker/probe-broker.ts';
 import type { BrokerFeature } from './broker-feature.ts';
 import { type BrokerContext, FETCH_FRAME_MAX_BYTES, type LoadedBroker } from '../broker-context.ts';
 import type { BrokerLifecycleOptions } from '../broker/broker-lifecycle-manager.ts';
+import type { HealingRecorder } from '../../../common/base/healing.ts';
 
 /** The scrubber, the repair of corrupt logs, and the evidence by which the controller moves and elects leaders. */
 export class HealingFeature implements BrokerFeature {
@@ -19,12 +20,13 @@ export class HealingFeature implements BrokerFeature {
   private probes: NetworkClient | undefined;
   private repairer: BrokerRepairer | undefined;
 
-  constructor(context: BrokerContext, hasTier: boolean) {
+  constructor(context: BrokerContext, healing: HealingRecorder, hasTier: boolean) {
     const { config, metadata } = context;
     this.context = context;
     const isOnlyReplica = ({ topic, partition }: TopicPartition): boolean =>
       metadata().topics.partition(topic, partition)?.replicas.length === 1;
     this.logOptions = {
+      healing,
       scrubConfig: () => scrubConfigOf(config()),
       mayRepair: () => config().boolean('healing.repair.enable'),
       isOnlyReplica,
@@ -38,6 +40,7 @@ export class HealingFeature implements BrokerFeature {
     const replicas = () => parts().services.replicaManager;
     const cutOff = new CutOffBroker(runtime.clock, logger, {
       brokerId: nodeId,
+      healing: this.logOptions.healing,
       sessionTimeoutMs: staticConfig.int('broker.session.timeout.ms'),
       isEnabled: () => config().boolean('healing.handover.enable'),
       partitions: () => replicas().partitions(),

@@ -26,6 +26,7 @@ import { readSnapshotHeader } from '../../raft/storage/snapshot-file.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { METADATA_DIRECTORY, METADATA_PARTITION } from './metadata-log-names.ts';
 import { SnapshotFiles } from './snapshot-files.ts';
+import type { HealingRecorder } from '../../../common/base/healing.ts';
 
 export interface KafkaMetadataLogOptions {
   /** `metadata.log.dir`, or the first of `log.dirs`, as an absolute path. */
@@ -42,6 +43,7 @@ export interface KafkaMetadataLogOptions {
   readonly retentionMs: number;
   /** Whether this node never votes. Its copy of the metadata can then be replaced by fetching it again. */
   readonly isObserver: boolean;
+  readonly healing?: HealingRecorder | undefined;
 }
 
 /** The largest batch: 8 MiB of records plus the framing. */
@@ -120,6 +122,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
       runtime,
       logger,
       disk,
+      healing: options.healing,
       indexMemory: new IndexMemory(INDEX_MEMORY_BYTES),
       tailCache: new TailCache(TAIL_CACHE_BYTES, TAIL_CACHE_BYTES),
       writer: new LogWriter(runtime, 'synchronous'),

@@ -1,7 +1,5 @@
 import { OWN_NODE_FEATURE } from '../../../../../src/broker/metadata/features.ts';
 import { CauseJournal } from '../../../../../src/common/base/cause-journal.ts';
-import { silentLogger } from '../../../../../src/common/base/logger.ts';
-import { LoggingController } from '../../../../../src/common/base/logging-controller.ts';
 import type { Uuid } from '../../../../../src/common/base/uuid.ts';
 import { ControllerHarness, heartbeat } from '../support/controller-harness.ts';
 import { epochOf, partitionOf, withReplicas } from '../support/topics.ts';
@@ -24,10 +22,8 @@ export class ReplacedCluster {
   private readonly running = new Set<number>();
 
   private constructor() {
-    const logging = new LoggingController(silentLogger, 'INFO');
-    logging.causes = this.journal;
     const config = { 'healing.replacement.enable': 'true', 'healing.replacement.delay.ms': `${DELAY_MS}` };
-    this.harness = new ControllerHarness({ config, logger: logging.root });
+    this.harness = new ControllerHarness({ config, healing: this.journal.healing });
     this.harness.quorum.elect(1);
   }
 

@@ -14,6 +14,7 @@ import type { BrokerHeartbeatRequest } from '../../../../../src/common/protocol/
 import type { BrokerRegistrationRequest } from '../../../../../src/common/protocol/messages/62-broker-registration.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { FakeQuorum } from './fake-quorum.ts';
+import type { HealingRecorder } from '../../../../../src/common/base/healing.ts';
 
 export const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg';
 
@@ -50,6 +51,7 @@ export class ControllerHarness {
       bootstrap?: readonly MetadataRecord[];
       quorum?: FakeQuorum;
       logger?: Logger;
+      healing?: HealingRecorder;
       /** May use the clock of the harness, which is made before them. */
       policies?: (clock: ManualRuntime) => Policies;
     } = {},
@@ -64,6 +66,7 @@ export class ControllerHarness {
       this.loader,
       {
         config: this.config,
+        healing: options.healing,
         clusterId: CLUSTER_ID,
         bootstrapRecords: () => options.bootstrap ?? defaultBootstrapRecords(METADATA_VERSION_LATEST),
         policies: options.policies?.(this.clock),

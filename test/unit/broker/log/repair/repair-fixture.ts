@@ -9,7 +9,7 @@ import {
 } from '../../../../../src/broker/log/repair/copy-source.ts';
 import { LogRepairer } from '../../../../../src/broker/log/repair/log-repairer.ts';
 import { THIS_BROKER } from '../../../../../src/broker/log/repair/repair-attempt.ts';
-import { CauseJournal } from '../../../../../src/common/base/cause-journal.ts';
+import { HealingJournal } from '../../../../../src/common/base/cause-journal.ts';
 import type { Offset } from '../../../../../src/common/base/int64.ts';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
@@ -25,24 +25,18 @@ export const SCRUBBED = {
 
 export const PATIENCE_MS = 30_000;
 
-class JournalLogger extends MemoryLogger {
-  readonly causes = new CauseJournal(() => 0);
-
-  override child(): JournalLogger {
-    return this;
-  }
-}
-
 /** A log on a broker of its own, with a repairer that is not started. */
 export class Replica {
   readonly opened: OpenedLog;
-  readonly logger: JournalLogger;
+  readonly logger: MemoryLogger;
+  private readonly healing: HealingJournal;
   readonly repairer: LogRepairer;
   sources: CopySource[] = [];
   isEnabled = true;
   leader: string | undefined = THIS_BROKER;
 
-  private constructor(opened: OpenedLog, logger: JournalLogger) {
+  private constructor(opened: OpenedLog, logger: MemoryLogger, healing: HealingJournal) {
+    this.healing = healing;
     const { manager } = opened;
     this.opened = opened;
     this.logger = logger;
@@ -63,12 +57,13 @@ export class Replica {
     runtime = new ManualRuntime(),
     more: Partial<BrokerLogManagerOptions> = {},
   ): Promise<Replica> {
-    const logger = new JournalLogger();
+    const logger = new MemoryLogger();
     const options = {
       cleanerConfig: () => CLEANER_CONFIG,
       tailCacheBytes: 0,
       hasCopies: () => true,
       ...more,
+      healing: new HealingJournal(() => 0),
     };
     const opened = await openLog(
       { segmentBytes: 2000, indexIntervalBytes: 100, ...config },
@@ -76,7 +71,7 @@ export class Replica {
       options,
       logger,
     );
-    return new Replica(opened, logger);
+    return new Replica(opened, logger, options.healing);
   }
 
   get log(): UnifiedLog {
@@ -181,7 +176,7 @@ export class Replica {
 
   /** The repairs that are open, as `odradek why` gets them. */
   get open() {
-    return [...this.logger.causes.healing.open()].filter(({ act }) => act === 'repair');
+    return this.healing.open().filter(({ act }) => act === 'repair');
   }
 
   /** The reasons that the operator was told for damage that stays. */

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { logHealing, type OpenHealing, reportOpenHealing } from '../../../../../src/common/base/healing.ts';
+import { logHealing, type OpenHealing } from '../../../../../src/common/base/healing.ts';
 import { TestBroker } from '../../../../support/test-broker.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
 
@@ -18,7 +18,7 @@ beforeAll(async () => {
       'allow.everyone.if.no.acl.found': 'true',
     },
   });
-  reportOpenHealing(broker.services.logger, () => open);
+  broker.services.causes.healing.addSource(() => open);
   for (const name of ['orders', 'secret']) await odradek(`topic create ${name}`);
 });
 
@@ -29,12 +29,12 @@ test('a cluster without faults says so', async () => {
 });
 
 test('blocked healing comes first, with its advice, and past acts follow with their evidence', async () => {
-  const { logger } = broker.services;
+  const { environment } = broker.services.logManager;
   const orders = { type: 'topic', name: 'orders' } as const;
   const secret = { type: 'topic', name: 'secret' } as const;
-  logHealing(logger, 'damage', orders, 'damage was found', { topic: 'orders', firstOffset: 7 });
-  logHealing(logger, 'handover', { type: 'broker', name: '1' }, 'a broker hands over', {});
-  logHealing(logger, 'damage', secret, 'other damage was found', {});
+  logHealing(environment, 'damage', orders, 'damage was found', { topic: 'orders', firstOffset: 7 });
+  logHealing(environment, 'handover', { type: 'broker', name: '1' }, 'a broker hands over', {});
+  logHealing(environment, 'damage', secret, 'other damage was found', {});
   open.push(
     { act: 'resync', state: 'working', subject: secret, message: 'copying', evidence: {} },
     {
