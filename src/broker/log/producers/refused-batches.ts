@@ -14,6 +14,7 @@ const AWAITED_MS = 900_000;
 const REFUSALS_MAX = 256;
 /** No topic has a longer name. */
 const TOPIC_CHARACTERS_MAX = 249;
+const CLOSING = 'a connection is closed so that its producer sends its refused batches again, in order';
 
 interface Refusal {
   readonly sequence: number;
@@ -45,6 +46,12 @@ export class RefusedBatches {
   onFailure(partition: TopicPartition, records: Buffer | null, errorCode: number): void {
     if (records?.[MAGIC_POSITION] !== MAGIC_V2 || records.length < RECORD_BATCH_OVERHEAD) return;
     const batch = new RecordBatch(records);
+    if (errorCode === Errors.OUT_OF_ORDER_SEQUENCE_NUMBER) {
+      // On this error librdkafka begins a new epoch, in which it stores its unacknowledged batches a second time.
+      const { sequence = Infinity, asFirst } = this.refusals.get(keyOf(partition, batch)) ?? {};
+      if (asFirst === undefined && (sequence < batch.baseSequence || this.isIncomplete))
+        this.close(partition, batch);
+    }
     if (!batch.hasProducerId || !isRetriable(errorCode)) return;
     // The request has named the topic by an id that was not resolved.
     if (partition.topic === '') this.isIncomplete = true;
@@ -74,9 +81,8 @@ export class RefusedBatches {
       );
     }
     if (overtakes || (this.isIncomplete && sequence > 0)) {
-      const reason = 'a connection is closed so that its producer sends its refused batches again, in order';
-      this.closeConnection(reason, { ...partition, producerId: String(producerId) });
-      throw new KafkaError(Errors.NETWORK_EXCEPTION, reason);
+      this.close(partition, batch);
+      throw new KafkaError(Errors.NETWORK_EXCEPTION, CLOSING);
     }
     this.refusals.delete(key);
     try {
@@ -85,6 +91,10 @@ export class RefusedBatches {
       this.note(key, { sequence, asFirst: { topicId, atMs } });
       throw error;
     }
+  }
+
+  private close(partition: TopicPartition, { producerId }: RecordBatch): void {
+    this.closeConnection(CLOSING, { ...partition, producerId: String(producerId) });
   }
 
   private note(key: string, refusal: Refusal): void {

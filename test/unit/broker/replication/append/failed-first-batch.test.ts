@@ -76,3 +76,19 @@ describe("no batch overtakes a producer's first one", () => {
     expect(events).toEqual([Errors.NOT_LEADER_OR_FOLLOWER, ...CLOSED]);
   });
 });
+
+it('a gap in the sequences that a change of the leader has caused closes the connection', async () => {
+  const cluster = new TestCluster([1, 2]);
+  await cluster.start({ replicas: [1, 2] });
+  const first = connect(cluster);
+  await first.send(0);
+  await cluster.elect(2);
+  await first.send(1);
+  await cluster.elect(1, [1]);
+  await first.send(2);
+  expect(first.events.slice(0, 3)).toEqual([Errors.NONE, Errors.NOT_LEADER_OR_FOLLOWER, 'closed']);
+  const second = connect(cluster);
+  await second.send(2);
+  await second.send(1);
+  expect(second.events).toEqual([Errors.OUT_OF_ORDER_SEQUENCE_NUMBER, Errors.NONE]);
+});
