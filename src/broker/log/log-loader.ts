@@ -73,6 +73,7 @@ class LogLoader {
   private readonly segments = new LogSegments();
   private readonly epochs: LeaderEpochFileCache;
   private producers: ProducerStateManager | undefined;
+  private hasSwapped = false;
   private epochsAreSuspect = false;
   /** The entries of the file. */
   private storedEpochs: readonly EpochEntry[] = [];
@@ -109,7 +110,7 @@ class LogLoader {
     const deleted = [...this.names].filter(name => name.endsWith(LOG_SUFFIX + DELETED_SUFFIX));
     yield* this.removeLeftovers();
     yield* this.findSegments();
-    yield* recovery.setAsideCovered(this.pause);
+    yield* recovery.setAsideCovered(this.pause, this.hasSwapped);
     yield* recovery.applyFacts();
     this.findRollMarks();
     try {
@@ -249,6 +250,7 @@ class LogLoader {
       to = max64(to, yield* this.endOfSwap(name, baseOffset));
     }
     if (from !== undefined) {
+      this.hasSwapped = true;
       for (const name of [...this.names]) {
         const offset = offsetFromFileName(name);
         const isSegmentFile = /\.(log|index|timeindex|txnindex)$/.test(name);
@@ -263,6 +265,7 @@ class LogLoader {
     }
   }
 
+  /** The lowest possible end: nothing confirms the offset of the last batch. Rule 3 judges any further overlap. */
   private *endOfSwap(name: string, baseOffset: Offset): ReadSteps<Offset> {
     const segment = new LogSegment(
       this.environment,
@@ -278,9 +281,11 @@ class LogLoader {
     );
     segment.log.relocate(this.pathOf(name));
     let end = add64(baseOffset, 1);
-    yield* segment.scanSteps(0, segment.writtenBytes, batch => {
-      end = batch.nextOffset;
-      return true;
+    yield* segment.readSteps({
+      take(batch, _, expected) {
+        end = add64(expected, batch.lastOffsetDelta + 1);
+        return true;
+      },
     });
     segment.closeFiles();
     return end;

@@ -74,7 +74,7 @@ export class LogRecovery {
    * leaves such files, and an interrupted truncation leaves an empty one. The end of a segment is read if it differs
    * from the manifest. Without a manifest it is read if it may be compacted, or may need recovery.
    */
-  *setAsideCovered(pause: WaitStep): ReadSteps<void> {
+  *setAsideCovered(pause: WaitStep, hasSwapped: boolean): ReadSteps<void> {
     const { segments, options, environment } = this;
     const listed = this.facts?.segments ?? [];
     const slots = new Map(listed.map(({ baseOffset }, slot) => [baseOffset, slot]));
@@ -89,7 +89,7 @@ export class LogRecovery {
       const isRecovered =
         !options.hadCleanShutdown && (segment === last || next.baseOffset > options.recoveryPoint);
       const mayCover = this.mayBeCompacted || this.facts !== undefined || isRecovered;
-      if (!mayCover || (isListed && foundBy === undefined)) continue;
+      if (!hasSwapped && (!mayCover || (isListed && foundBy === undefined))) continue;
       yield pause;
       const isMixed =
         slots.has(segment.baseOffset) !== slots.has(next.baseOffset) &&

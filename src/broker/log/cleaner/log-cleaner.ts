@@ -172,7 +172,11 @@ export class LogCleaner {
     );
     const startMs = environment.runtime.clock.monotonicMs();
     const finished = Promise.resolve(isNoted)
-      .then(() => cleaning.run())
+      .then(isWritten => {
+        if (isWritten !== false) return cleaning.run();
+        log.local.cleanerCheckpoint = undefined;
+        throw new CleaningAbortedError('the cleaner checkpoint cannot be written');
+      })
       .then(
         summary => this.finish(log, range, summary, startMs),
         error => this.fail(log, error),

@@ -273,10 +273,12 @@ export class LogManager {
         });
         // Recovery may have truncated a log below its recovery point on disk. Write the lower one before new records
         // are appended, or a later start would take unsynced records for synced ones.
-        const logs = this.registry.checkpointedIn(directory.path);
-        if (logs.some(log => log.local.checkpointedRecoveryPoint > log.local.recoveryPoint)) {
-          await this.checkpointOf('writeRecoveryPoints', directory.path);
-        }
+        const write = () => this.checkpointOf('writeRecoveryPoints', directory.path);
+        const lowered = this.registry
+          .checkpointedIn(directory.path)
+          .filter(({ local }) => local.checkpointedRecoveryPoint > local.recoveryPoint);
+        if (lowered.length > 0 && !(await write()))
+          for (const { local } of lowered) local.holdAppends(local.untilStored(write));
       } catch (error) {
         this.logger.error('a log directory cannot be loaded', { logDir: directory.path, error });
         directory.state.fail(error as Error);
@@ -399,6 +401,8 @@ export class LogManager {
       // append.
       if (directory.checkpointsName(topicPartition))
         log.local.holdAppends(this.directories.writeCheckpoints(directory));
+      const lowered = log.local.manifest.truncateTo(log.logEndOffset);
+      if (lowered !== undefined) log.local.holdAppends(lowered);
       if (!isNew && topicId !== undefined) log.assignTopicId(topicId);
       log.updateConfig(loaded.config);
       this.register(directory, log);

@@ -317,6 +317,24 @@ describe('recovery', () => {
     expect((await readAll(again.log)).length).toBe(20);
   });
 
+  it.each([
+    ['behind a gap', 0],
+    ['with a corrupt offset', 1_000],
+  ])('keeps the later segments when it finishes a swap whose last batch lies %s', async (_, shift) => {
+    const batches = Array.from({ length: 10 }, (_, i) => idempotent(i, { valueBytes: 300 }));
+    const size = batches[0]!.length;
+    const config = { segmentBytes: 2000, cleanupPolicy: new Set(['compact'] as const) };
+    const runtime = await written(batches, config, true);
+    const logs = runtime.disk.paths().filter(path => path.endsWith('.log'));
+    const [first, second] = logs.map(path => runtime.disk.contentOf(path));
+    const merged = Buffer.concat([first!.subarray(0, size), second!.subarray(size)]);
+    merged.writeBigInt64BE(BigInt(6 + shift), size);
+    runtime.disk.setContent(`${logs[0]}.swap`, merged);
+    const { log } = await openLog(config, runtime);
+    expect([log.logEndOffset, (await readAll(log, 6)).length]).toEqual([20, 14]);
+    if (shift === 0) expect((await readAll(log)).length).toBe(16);
+  });
+
   it('keeps what was fsynced through a power failure, as a prefix with its producers (S4, S7)', async () => {
     for (let seed = 1; seed <= 60; seed++) {
       let state = seed;
