@@ -26,7 +26,7 @@ const tests = (...folders) => folders.map(folder => `test/${folder}/`);
 /** The code that every request passes, and that stores and replicates records. */
 const CORE = [
   ...common('base', 'runtime', 'config', 'compression', 'protocol', 'record', 'client', 'schemas'),
-  ...broker('log', 'raft', 'metadata', 'controller', 'replication', 'coordinator', 'server'),
+  ...broker('log', 'log-features', 'raft', 'metadata', 'controller', 'replication', 'coordinator', 'server'),
 ];
 const BROKER = [...CORE, ...common('security'), ...broker('share-delivery', 'tiered', 'backup')];
 /** The programs around the broker. */
@@ -312,7 +312,9 @@ const FULL = [
     limitMinutes: 10,
     concerns: [...broker('log'), ...common('record'), 'test/unit/broker/log/'],
     run: run =>
-      run('npx', [...VITEST, 'test/unit/broker/log/log-recovery.'], { env: { ODRADEK_EVERY_BYTE: '1' } }),
+      run('npx', [...VITEST, 'test/unit/broker/log/recovery/log-recovery.'], {
+        env: { ODRADEK_EVERY_BYTE: '1' },
+      }),
   },
   {
     name: 'no-compiler',

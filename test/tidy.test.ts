@@ -13,7 +13,7 @@ const RANKS: readonly (readonly string[])[] = [
   ['common/config', 'common/compression', 'common/protocol'],
   ['common/record', 'common/security', 'common/schemas'],
   ['broker/log', 'broker/raft'],
-  ['broker/metadata', 'common/client'],
+  ['broker/log-features', 'broker/metadata', 'common/client'],
   [
     'broker/controller',
     'broker/replication',
@@ -40,6 +40,18 @@ const OWN_FILES = '.';
  */
 const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
   src: [['common'], ['broker'], ['programs'], ['cluster']],
+  'src/broker/log': [
+    ['format'],
+    ['disk'],
+    ['segment'],
+    ['producers'],
+    ['state'],
+    ['append', 'read', 'recovery', 'audit'],
+    [OWN_FILES],
+    ['cleaner'],
+    ['directories'],
+  ],
+  'src/broker/log-features': [['damage', 'delay', 'tier'], ['repair'], [OWN_FILES]],
   'src/broker/raft': [[OWN_FILES], ['core'], ['storage'], ['driver']],
   'src/common/client': [
     ['connection'],

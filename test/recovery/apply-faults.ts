@@ -1,7 +1,7 @@
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { bytesFromRollMarkName } from '../../src/broker/log/log-file-names.ts';
+import { bytesFromRollMarkName } from '../../src/broker/log/format/log-file-names.ts';
 import type { RecordBatch } from '../../src/common/record/record-batch.ts';
 import type { SimRandom } from '../simulation/sim-random.ts';
 import { validBatches } from '../support/valid-batches.ts';

@@ -1,5 +1,5 @@
 import type { Offset, ProducerId } from '../../src/common/base/int64.ts';
-import type { TopicPartition } from '../../src/broker/log/topic-partition.ts';
+import type { TopicPartition } from '../../src/broker/log/format/topic-partition.ts';
 import { InternalTopic } from '../../src/broker/metadata/topic-name.ts';
 import { WriteTxnMarkersRequest } from '../../src/common/protocol/messages/27-write-txn-markers.ts';
 import type { ProducerStateEntry } from '../../src/broker/log/producers/producer-state-entry.ts';

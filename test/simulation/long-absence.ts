@@ -1,5 +1,5 @@
-import { REMOVAL_CHECKPOINT } from '../../src/broker/log/log-file-names.ts';
-import type { TopicPartition } from '../../src/broker/log/topic-partition.ts';
+import { REMOVAL_CHECKPOINT } from '../../src/broker/log/format/log-file-names.ts';
+import type { TopicPartition } from '../../src/broker/log/format/topic-partition.ts';
 import { CHANGELOG_TOPIC, COMPACTED_TOPIC } from './checkers/compaction.ts';
 import { leads, moveLeader, successorOf } from './move-leader.ts';
 import type { ScenarioSteps } from './scenario-steps.ts';

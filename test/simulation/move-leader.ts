@@ -1,4 +1,4 @@
-import type { TopicPartition } from '../../src/broker/log/topic-partition.ts';
+import type { TopicPartition } from '../../src/broker/log/format/topic-partition.ts';
 import type { ScenarioSteps } from './scenario-steps.ts';
 import type { ClusterNode } from './sim-node.ts';
 import type { World } from './world.ts';

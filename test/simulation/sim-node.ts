@@ -2,7 +2,7 @@ import type { InvariantError } from '../../src/common/base/assert.ts';
 import type { Uuid } from '../../src/common/base/uuid.ts';
 import { loadKafkaConfig } from '../../src/common/config/loader/config-loader.ts';
 import type { KafkaConfig } from '../../src/common/config/kafka-config.ts';
-import type { LogEnvironment } from '../../src/broker/log/log-environment.ts';
+import type { LogEnvironment } from '../../src/broker/log/state/log-environment.ts';
 import { FeatureName } from '../../src/broker/metadata/features.ts';
 import type { Runtime } from '../../src/common/runtime/runtime.ts';
 import { KafkaRaftServer } from '../../src/broker/server/kafka-raft-server.ts';

@@ -1,13 +1,13 @@
 import { existsSync, linkSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CheckpointFile } from '../../src/broker/log/directories/checkpoint-file.ts';
+import { CheckpointFile } from '../../src/broker/log/disk/checkpoint-file.ts';
 import {
   HIGH_WATERMARK_CHECKPOINT,
   LEADER_EPOCH_CHECKPOINT,
   offsetPrefix,
   PARTITION_METADATA,
   RECOVERY_POINT_CHECKPOINT,
-} from '../../src/broker/log/log-file-names.ts';
+} from '../../src/broker/log/format/log-file-names.ts';
 import { createServingTopics, waitForLeaders } from '../bench/bench-client.ts';
 import type { BrokerProcess } from './broker-process.ts';
 import { batchOf, OldSegment } from './old-segment.ts';

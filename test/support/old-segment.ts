@@ -1,6 +1,6 @@
 import { closeSync, openSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { offsetPrefix } from '../../src/broker/log/log-file-names.ts';
+import { offsetPrefix } from '../../src/broker/log/format/log-file-names.ts';
 import { writeInt64 } from '../../src/common/base/int64.ts';
 import { ControlRecordType, endTransactionMarkerBatch } from '../../src/common/record/control-records.ts';
 import { RecordBatchBuilder, writeBatchHeader } from '../../src/common/record/record-batch-builder.ts';

@@ -1,4 +1,4 @@
-import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -63,7 +63,7 @@ function flip(paths: readonly string[], text: string, bits: number): void {
   writeFileSync(path, bytes);
 }
 
-describe.each(RELEASES.filter(({ format }) => format >= 6))(
+describe.each(RELEASES.filter(({ format }) => format === 6))(
   'release $commit',
   { timeout: TEST_MS },
   ({ commit }) => {
@@ -189,5 +189,27 @@ describe.each(RELEASES.filter(({ format }) => format >= 6))(
       });
       expect(await register(registry, 'next')).toMatchObject({ id: 3 });
     });
+  },
+);
+
+test.each(RELEASES.filter(({ format }) => format >= 7))(
+  'the manifest of release $commit shows this version that a segment is lost',
+  { timeout: TEST_MS },
+  async ({ commit }) => {
+    const folder = temporaryFolder('released-manifest');
+    onTestFinished(() => folder.remove());
+    const dataDirectory = join(folder.path, 'data');
+    const { released, current } = await onSameDirectory(commit, { dataDirectory, properties: PROPERTIES });
+    await released.start();
+    await createTopic(released.bootstrap, 'rolled', 1, { 'segment.ms': '100' });
+    for (const value of ['first', 'second', 'third']) {
+      await write(released, 'rolled', value);
+      await sleep(200);
+    }
+    await released.stop();
+    for (const path of filesIn(dataDirectory)) if (/rolled-0\/0+1\./.test(path)) rmSync(path);
+    await current.start();
+    expect(await odradek(current, 'why healing rolled')).toMatch(/firstOffset\W+1\b/);
+    expect(await valuesIn(current, 'rolled')).toEqual(['first', 'third']);
   },
 );

@@ -1,7 +1,7 @@
 import type { LatencyHistogram } from '../../common/base/metrics/latency-histogram.ts';
 import type { ProducerId } from '../../common/base/int64.ts';
 import type { Logger } from '../../common/base/logger.ts';
-import type { TopicPartition } from '../log/topic-partition.ts';
+import type { TopicPartition } from '../log/format/topic-partition.ts';
 import { InternalTopic } from '../metadata/topic-name.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../common/protocol/errors.ts';
 import type { ListTransactionsResponse } from '../../common/protocol/messages/66-list-transactions.ts';

@@ -1,16 +1,16 @@
 import type { Logger } from '../../common/base/logger.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
-import { DAMAGE_HOLDS, DamageWatch } from '../log/damage/damage-watch.ts';
-import { LogChecker } from '../log/damage/log-checker.ts';
-import { LogScrubber, type ScrubConfig } from '../log/damage/log-scrubber.ts';
-import { DELAY_HOLD, attachDelay } from '../log/delay/log-delay.ts';
+import { DAMAGE_HOLDS, DamageWatch } from './damage/damage-watch.ts';
+import { LogChecker } from './damage/log-checker.ts';
+import { LogScrubber, type ScrubConfig } from './damage/log-scrubber.ts';
+import { DELAY_HOLD, attachDelay } from './delay/log-delay.ts';
 import { LogManager, type LogManagerOptions } from '../log/directories/log-manager.ts';
 import { SpareRoom } from '../log/disk/spare-room.ts';
-import type { RemoteLog } from '../log/remote-log.ts';
+import type { RemoteLog } from './tier/remote-log.ts';
 import { DELETION_SEGMENTS_MAX } from '../log/retention-run.ts';
-import { uncopiedHold } from '../log/tier/local-retention.ts';
-import { LogTier, type TierEnvironment, tierOf } from '../log/tier/log-tier.ts';
-import { RemoteReads } from '../log/tier/remote-reads.ts';
+import { uncopiedHold } from './tier/local-retention.ts';
+import { LogTier, type TierEnvironment, tierOf } from './tier/log-tier.ts';
+import { RemoteReads } from './tier/remote-reads.ts';
 import type { UnifiedLog } from '../log/unified-log.ts';
 
 export interface BrokerLogManagerOptions extends LogManagerOptions {

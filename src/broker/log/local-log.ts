@@ -15,19 +15,19 @@ import { DirectoryNames } from './disk/directory-names.ts';
 import type { DiskState } from './disk/disk-state.ts';
 import { isNoRoom } from './disk/log-dir-space.ts';
 import type { LogDirectoryState } from './disk/log-directory-state.ts';
-import type { LogEnvironment } from './log-environment.ts';
-import type { LoadedLog } from './log-loader.ts';
-import { LogManifest } from './log-manifest.ts';
+import type { LogEnvironment } from './state/log-environment.ts';
+import type { LoadedLog } from './recovery/log-loader.ts';
+import { LogManifest } from './state/log-manifest.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
 import { LogReader } from './read/log-reader.ts';
-import { CLEANED_SUFFIX, PARTITION_METADATA, SWAP_SUFFIX } from './log-file-names.ts';
-import { RemovalHistory } from './removal-history.ts';
+import { CLEANED_SUFFIX, PARTITION_METADATA, SWAP_SUFFIX } from './format/log-file-names.ts';
+import { RemovalHistory } from './state/removal-history.ts';
 import type { LogSegment, SegmentCutPoint, SegmentFiles } from './segment/log-segment.ts';
 import { openSegment } from './segment/log-segments.ts';
 import type { ReadSteps } from './segment/read-steps.ts';
 import { SegmentCut } from './segment/segment-cut.ts';
 import type { PendingAppend } from './append/pending-append.ts';
-import type { TailCacheOfLog } from './read/tail-cache.ts';
+import type { TailCacheOfLog } from './segment/tail-cache.ts';
 import { LogState } from './state/log-state.ts';
 
 const ROOM_RETRY_MS = 1_000;
@@ -379,8 +379,8 @@ export class LocalLog extends LogState implements AppendQueueOwner {
 
   /**
    * The second half of a truncation. Waits for `before` and the names, cuts the .log of the last segment, then writes
-   * the leader epochs. Appends are not written until all of it is on disk, because a crash in between can restore the old
-   * content of the log.
+   * the leader epochs. Appends are not written until all of it is on disk, because a crash in between can restore
+   * the old content of the log.
    */
   finishTruncation(before: Promise<void>): void {
     // Appends that are staged meanwhile may begin a new segment.

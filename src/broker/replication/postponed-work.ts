@@ -1,5 +1,5 @@
 import type { LoopShare } from '../../common/runtime/turn-budget.ts';
-import { type TopicPartition, topicPartitionKey } from '../log/topic-partition.ts';
+import { type TopicPartition, topicPartitionKey } from '../log/format/topic-partition.ts';
 
 /** Work on partitions that is done over the next turns of the event loop, or as soon as its partition is needed. */
 export class PostponedWork {

@@ -4,7 +4,7 @@ import type { Uuid } from '../../common/base/uuid.ts';
 import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import type { LogAppendInfo } from '../log/append/log-append-info.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
-import { type TopicPartition, topicPartitionKey } from '../log/topic-partition.ts';
+import { type TopicPartition, topicPartitionKey } from '../log/format/topic-partition.ts';
 import type { UnifiedLog } from '../log/unified-log.ts';
 import { DirectoryId } from '../metadata/directory-id.ts';
 import type { PartitionRegistration } from '../metadata/image/partition-registration.ts';

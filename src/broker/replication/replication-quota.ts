@@ -1,5 +1,5 @@
 import { type RateWindow, SampledRate } from '../../common/base/metrics/sampled-rate.ts';
-import type { TopicPartition } from '../log/topic-partition.ts';
+import type { TopicPartition } from '../log/format/topic-partition.ts';
 import type { Clock } from '../../common/runtime/runtime.ts';
 
 /**

@@ -6,7 +6,7 @@ import { SaslLogin } from '../../common/client/connection/sasl-login.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import type { HostAndPort } from '../../common/config/listeners.ts';
 import { logConfigOf } from '../../common/config/topic/topic-config.ts';
-import { LOCK_FILE } from '../log/log-file-names.ts';
+import { LOCK_FILE } from '../log/format/log-file-names.ts';
 import { MetadataLoader } from '../metadata/loader/metadata-loader.ts';
 import { SnapshotGenerator } from '../metadata/loader/snapshot-generator.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';

@@ -3,7 +3,7 @@ import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import { scanSteps } from '../log/segment/batch-scanner.ts';
 import { runNow } from '../log/segment/read-steps.ts';
-import { LOG_SUFFIX, parseLogDirectoryName } from '../log/log-file-names.ts';
+import { LOG_SUFFIX, parseLogDirectoryName } from '../log/format/log-file-names.ts';
 import { META_PROPERTIES_FILE, readMetaProperties } from '../log/directories/meta-properties.ts';
 import { decodeMetadataRecord } from '../metadata/records/metadata-record-serde.ts';
 import { decodeBatch } from '../raft/storage/raft-batch.ts';

@@ -1,6 +1,6 @@
 import type { Offset, Timestamp } from '../../common/base/int64.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
-import type { EpochEntry } from '../log/leader-epoch-file-cache.ts';
+import type { EpochEntry } from '../log/state/leader-epoch-file-cache.ts';
 
 /** A partition of one life of a topic. */
 export interface TopicIdPartition {

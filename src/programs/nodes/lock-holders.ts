@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { ToolError } from '../../common/base/tool-error.ts';
-import { LOCK_FILE } from '../../broker/log/log-file-names.ts';
+import { LOCK_FILE } from '../../broker/log/format/log-file-names.ts';
 import { LockedError } from '../../common/runtime/runtime.ts';
 import type { NodeContext } from './node-context.ts';
 

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { add64, type Int64, type Offset } from '../../../src/common/base/int64.ts';
 import type { Uuid } from '../../../src/common/base/uuid.ts';
 import type { ProducerStateEntry } from '../../../src/broker/log/producers/producer-state-entry.ts';
-import type { TopicPartition } from '../../../src/broker/log/topic-partition.ts';
+import type { TopicPartition } from '../../../src/broker/log/format/topic-partition.ts';
 import type { MetadataImage } from '../../../src/broker/metadata/image/metadata-image.ts';
 import { parseElectionState } from '../../../src/broker/raft/storage/quorum-state-store.ts';
 import type { RaftCore } from '../../../src/broker/raft/core/raft-core.ts';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Offset } from '../../../src/common/base/int64.ts';
-import { PARTITION_METADATA } from '../../../src/broker/log/log-file-names.ts';
-import { PartitionMetadataFile } from '../../../src/broker/log/directories/partition-metadata-file.ts';
+import { PARTITION_METADATA } from '../../../src/broker/log/format/log-file-names.ts';
+import { PartitionMetadataFile } from '../../../src/broker/log/format/partition-metadata-file.ts';
 import type { MetadataImage } from '../../../src/broker/metadata/image/metadata-image.ts';
 import { batchesOf, type RecordBatch } from '../../../src/common/record/record-batch.ts';
 import type { SimNode, WorldView } from '../simulation-types.ts';

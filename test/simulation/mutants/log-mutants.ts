@@ -1,7 +1,7 @@
 import { AppendQueue } from '../../../src/broker/log/append/append-queue.ts';
 import { OffsetMap } from '../../../src/broker/log/cleaner/offset-map.ts';
 import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
-import { LeaderEpochFileCache } from '../../../src/broker/log/leader-epoch-file-cache.ts';
+import { LeaderEpochFileCache } from '../../../src/broker/log/state/leader-epoch-file-cache.ts';
 import { LocalLog } from '../../../src/broker/log/local-log.ts';
 import { LogSegment } from '../../../src/broker/log/segment/log-segment.ts';
 import { OffsetIndex } from '../../../src/broker/log/segment/offset-index.ts';

@@ -1,4 +1,4 @@
-import { RemovalHistory } from '../../../src/broker/log/removal-history.ts';
+import { RemovalHistory } from '../../../src/broker/log/state/removal-history.ts';
 import { ReplicaResyncs } from '../../../src/broker/replication/follower/replica-resyncs.ts';
 import { type Inner, type Mutant, patch } from './mutant.ts';
 

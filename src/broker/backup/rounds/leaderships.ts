@@ -1,5 +1,5 @@
 import { max64, min64, type Offset } from '../../../common/base/int64.ts';
-import { logDirectoryName } from '../../log/log-file-names.ts';
+import { logDirectoryName } from '../../log/format/log-file-names.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';

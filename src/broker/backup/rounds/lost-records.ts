@@ -1,6 +1,6 @@
 import { crc32c } from '../../../common/base/bytes/crc32c.ts';
 import { formatTime } from '../../../common/base/text/time-text.ts';
-import { logDirectoryName } from '../../log/log-file-names.ts';
+import { logDirectoryName } from '../../log/format/log-file-names.ts';
 import type { BackupContext } from '../backup-context.ts';
 import type { BackupFolder } from '../format/backup-folder.ts';
 import { entryKey, type PartitionEntry } from '../format/backup-format.ts';

@@ -1,4 +1,4 @@
-import { logDirectoryName } from '../../log/log-file-names.ts';
+import { logDirectoryName } from '../../log/format/log-file-names.ts';
 import { isInternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { BackupContext } from '../backup-context.ts';

@@ -1,6 +1,6 @@
 import type { Offset, ProducerId, Timestamp } from '../../../common/base/int64.ts';
 import type { TimelineMap } from '../../../common/base/collections/timeline-map.ts';
-import type { TopicPartition } from '../../log/topic-partition.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import type { DescribeTransactionsResponse } from '../../../common/protocol/messages/65-describe-transactions.ts';
 import type { ListTransactionsResponse } from '../../../common/protocol/messages/66-list-transactions.ts';
 import { errorCodeOf, Errors, KafkaError } from '../../../common/protocol/errors.ts';

@@ -1,5 +1,5 @@
 import type { ProducerId } from '../../../common/base/int64.ts';
-import type { TopicPartition } from '../../log/topic-partition.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 
 /** The outcome of a transaction, to be written to its partitions. */
 export interface TransactionMarkers {

@@ -1,6 +1,6 @@
 import { invariant } from '../../../common/base/assert.ts';
 import { max64, type ProducerId, type Timestamp } from '../../../common/base/int64.ts';
-import type { TopicPartition } from '../../log/topic-partition.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { NO_PARTITIONS, type TransactionPartitions, withPartitions } from './transaction-partitions.ts';
 import { checkTransition, isIdle, TransactionState } from './transaction-state.ts';

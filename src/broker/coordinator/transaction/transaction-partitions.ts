@@ -1,4 +1,4 @@
-import type { TopicPartition } from '../../log/topic-partition.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 
 /** The partitions that a transaction has written to, by topic. Never changed in place. */
 export type TransactionPartitions = ReadonlyMap<string, ReadonlySet<number>>;

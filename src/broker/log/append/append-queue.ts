@@ -3,7 +3,7 @@ import type { Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { DiskState } from '../disk/disk-state.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
-import type { LogWriter } from './log-writer.ts';
+import type { LogWriter } from '../disk/log-writer.ts';
 import type { PendingAppend } from './pending-append.ts';
 
 /** The log that an {@link AppendQueue} belongs to. */

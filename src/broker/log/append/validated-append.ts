@@ -3,7 +3,7 @@ import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { NO_TIMESTAMP, TimestampType } from '../../../common/record/record.ts';
 import type { AppendedRecords } from './pending-append.ts';
 import type { RecordConditions } from './record-errors.ts';
-import type { AppendOrigin } from '../append-origin.ts';
+import type { AppendOrigin } from '../producers/append-origin.ts';
 
 export type ValidatorConfig = Pick<
   LogConfig,

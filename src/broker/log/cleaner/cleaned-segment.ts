@@ -2,7 +2,7 @@ import { invariant } from '../../../common/base/assert.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import type { LogFile } from '../segment/log-file.ts';
 import { IndexMemory } from '../segment/index-memory.ts';
-import { CLEANED_SUFFIX } from '../log-file-names.ts';
+import { CLEANED_SUFFIX } from '../format/log-file-names.ts';
 import { LogSegment, NEW_SEGMENT_FILES } from '../segment/log-segment.ts';
 import type { AbortedTxn } from '../segment/transaction-index.ts';
 import type { StepTarget } from './cleaner-steps.ts';

@@ -2,7 +2,7 @@ import type { Logger } from '../../../common/base/logger.ts';
 import { allowsCompaction } from '../../../common/config/topic/log-config.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import { Sleepers } from '../../../common/runtime/waits.ts';
-import type { LogEnvironment } from '../log-environment.ts';
+import type { LogEnvironment } from '../state/log-environment.ts';
 import { type Hold, WHOLE_LOG } from '../state/holds.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 import { type CleanableRange, cleanableRange } from './cleanable-log.ts';

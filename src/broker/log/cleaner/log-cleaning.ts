@@ -1,7 +1,7 @@
 import { add64, diff64, max64, type Offset, sub64 } from '../../../common/base/int64.ts';
-import { TransactionAudit } from '../damage/transaction-audit.ts';
-import { CLEANED_SUFFIX } from '../log-file-names.ts';
-import type { LogEnvironment } from '../log-environment.ts';
+import { TransactionAudit } from '../audit/transaction-audit.ts';
+import { CLEANED_SUFFIX } from '../format/log-file-names.ts';
+import type { LogEnvironment } from '../state/log-environment.ts';
 import { withTransactionIndex } from '../read/aborted-transactions.ts';
 import { LogSegment, NEW_SEGMENT_FILES } from '../segment/log-segment.ts';
 import { type ReadSteps, runInTurns } from '../segment/read-steps.ts';

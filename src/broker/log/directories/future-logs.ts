@@ -2,10 +2,10 @@ import { invariant } from '../../../common/base/assert.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
-import { deleteDirectoryName, futureDirectoryName, logDirectoryName } from '../log-file-names.ts';
+import { deleteDirectoryName, futureDirectoryName, logDirectoryName } from '../format/log-file-names.ts';
 import { createCopy, reopenCopy, takeOver } from './log-copying.ts';
 import type { LogRegistry } from './log-registry.ts';
-import type { TopicPartition } from '../topic-partition.ts';
+import type { TopicPartition } from '../format/topic-partition.ts';
 import type { UnifiedLog, UnifiedLogEnvironment } from '../unified-log.ts';
 
 /**

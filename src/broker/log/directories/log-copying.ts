@@ -1,10 +1,10 @@
 import { min64 } from '../../../common/base/int64.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import type { LogDirectoryState } from '../disk/log-directory-state.ts';
-import { logDirectoryName } from '../log-file-names.ts';
-import { loadLog } from '../log-loader.ts';
+import { logDirectoryName } from '../format/log-file-names.ts';
+import { loadLog } from '../recovery/log-loader.ts';
 import { UnifiedLog, type UnifiedLogEnvironment } from '../unified-log.ts';
-import { writeTopicId } from './partition-metadata-file.ts';
+import { writeTopicId } from '../format/partition-metadata-file.ts';
 
 const CHUNK_BYTES = 1024 * 1024;
 

@@ -4,7 +4,7 @@ import { Errors } from '../../../common/protocol/errors.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogRegistry } from './log-registry.ts';
-import type { TopicPartition } from '../topic-partition.ts';
+import type { TopicPartition } from '../format/topic-partition.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 
 export interface LogDirDescription {

@@ -1,14 +1,14 @@
 import { min64 } from '../../../common/base/int64.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { readScrubState } from '../damage/scrub-checkpoint.ts';
+import { readScrubState } from './scrub-checkpoint.ts';
 import type { LogDirectory } from './log-directory.ts';
-import { parseLogDirectoryName } from '../log-file-names.ts';
-import type { LoadOptions } from '../load-options.ts';
-import { type LoadedLog, loadLogInTurns } from '../log-loader.ts';
+import { parseLogDirectoryName } from '../format/log-file-names.ts';
+import type { LoadOptions } from '../recovery/load-options.ts';
+import { type LoadedLog, loadLogInTurns } from '../recovery/log-loader.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { settleReplacements } from './replacement-logs.ts';
-import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
+import { type TopicPartition, topicPartitionKey } from '../format/topic-partition.ts';
 import { UnifiedLog, type UnifiedLogEnvironment } from '../unified-log.ts';
 
 const CLUSTER_METADATA_TOPIC = '__cluster_metadata';

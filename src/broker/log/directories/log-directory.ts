@@ -2,7 +2,7 @@ import { parseInt64, type BrokerEpoch, type Offset } from '../../../common/base/
 import type { Logger } from '../../../common/base/logger.ts';
 import type { Disk, DiskLock } from '../../../common/runtime/runtime.ts';
 import { LogDirectoryState } from '../disk/log-directory-state.ts';
-import { CorruptCheckpointError, OffsetCheckpointFile, type AddOffset } from './checkpoint-file.ts';
+import { CorruptCheckpointError, OffsetCheckpointFile, type AddOffset } from '../disk/checkpoint-file.ts';
 import type { DirectoryLane } from '../disk/directory-lane.ts';
 import { LogDirSpace } from '../disk/log-dir-space.ts';
 import {
@@ -13,9 +13,9 @@ import {
   LOG_START_OFFSET_CHECKPOINT,
   LOSS_EPOCH_CHECKPOINT,
   RECOVERY_POINT_CHECKPOINT,
-} from '../log-file-names.ts';
+} from '../format/log-file-names.ts';
 import { ReplacedFile } from '../disk/replaced-file.ts';
-import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
+import { type TopicPartition, topicPartitionKey } from '../format/topic-partition.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 
 /** The entries of the four offset checkpoints of a log directory, by {@link topicPartitionKey}. */

@@ -22,18 +22,18 @@ import {
 import { type CheckpointKind, LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { loadLogDirectory } from './log-directory-loader.ts';
-import { deleteDirectoryName, logDirectoryName, strayDirectoryName } from '../log-file-names.ts';
-import { loadLog } from '../log-loader.ts';
+import { deleteDirectoryName, logDirectoryName, strayDirectoryName } from '../format/log-file-names.ts';
+import { loadLog } from '../recovery/log-loader.ts';
 import { LogRegistry } from './log-registry.ts';
-import { LogWriter, type WriteMode } from '../append/log-writer.ts';
-import { writeTopicId } from './partition-metadata-file.ts';
+import { LogWriter, type WriteMode } from '../disk/log-writer.ts';
+import { writeTopicId } from '../format/partition-metadata-file.ts';
 import { PendingDeletions } from './pending-deletions.ts';
 import { reportStrayLogs } from './stray-logs.ts';
 import { ReplacementLogs } from './replacement-logs.ts';
 import { reportDeletion } from '../segment/deletion-report.ts';
 import { ProducerBudget } from '../producers/producer-budget.ts';
-import { TailCache } from '../read/tail-cache.ts';
-import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
+import { TailCache } from '../segment/tail-cache.ts';
+import { type TopicPartition, topicPartitionKey } from '../format/topic-partition.ts';
 import { UnifiedLog, type UnifiedLogEnvironment } from '../unified-log.ts';
 import type { HealingRecorder } from '../../../common/base/healing.ts';
 

@@ -1,5 +1,5 @@
 import type { LoopShare } from '../../../common/runtime/turn-budget.ts';
-import { type TopicPartition, topicPartitionKey } from '../topic-partition.ts';
+import { type TopicPartition, topicPartitionKey } from '../format/topic-partition.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 
 /** The open logs of a broker, by partition. */

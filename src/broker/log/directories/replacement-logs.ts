@@ -7,7 +7,7 @@ import {
   parseLogDirectoryName,
   replacedDirectoryName,
   strayDirectoryName,
-} from '../log-file-names.ts';
+} from '../format/log-file-names.ts';
 import type { UnifiedLog, UnifiedLogEnvironment } from '../unified-log.ts';
 import { createCopy, reopenCopy, takeOver } from './log-copying.ts';
 import type { LogDirectories } from './log-directories.ts';

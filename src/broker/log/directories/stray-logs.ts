@@ -2,7 +2,7 @@ import type { OpenHealing } from '../../../common/base/healing.ts';
 import { bytesText } from '../../../common/base/text/bytes-text.ts';
 import type { Scheduler } from '../../../common/runtime/scheduler.ts';
 import type { LogDirectoryState } from '../disk/log-directory-state.ts';
-import type { LogEnvironment } from '../log-environment.ts';
+import type { LogEnvironment } from '../state/log-environment.ts';
 
 const CHECK_MS = 5_000;
 const NAMED_MAX = 10;

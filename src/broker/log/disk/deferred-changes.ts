@@ -1,4 +1,4 @@
-import { isAtOrBelow } from '../log-file-names.ts';
+import { isAtOrBelow } from '../format/log-file-names.ts';
 
 /** One change of a file or of a name, which runs off the event loop. */
 export interface DeferredChange {

@@ -1,5 +1,5 @@
 import type { Disk } from '../../../common/runtime/runtime.ts';
-import { isAtOrBelow } from '../log-file-names.ts';
+import { isAtOrBelow } from '../format/log-file-names.ts';
 import { PathIndex } from './path-index.ts';
 
 export interface DescriptorLimits {

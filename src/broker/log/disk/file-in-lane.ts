@@ -1,6 +1,6 @@
 import { invariant } from '../../../common/base/assert.ts';
 import type { Disk, DiskError, DiskFile, OpenMode } from '../../../common/runtime/runtime.ts';
-import { TRANSACTION_INDEX_SUFFIX } from '../log-file-names.ts';
+import { TRANSACTION_INDEX_SUFFIX } from '../format/log-file-names.ts';
 import type { DeferredChange } from './deferred-changes.ts';
 import type { CachedFile, DescriptorCache } from './descriptor-cache.ts';
 import type { DirectoryLane } from './directory-lane.ts';

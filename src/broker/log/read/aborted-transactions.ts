@@ -2,7 +2,7 @@ import type { Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import { unlessFull } from '../disk/log-dir-space.ts';
-import { replaySteps, updateProducerState } from '../log-replay.ts';
+import { replaySteps, updateProducerState } from '../producers/log-replay.ts';
 import { isSameRange } from '../segment/damaged-range.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { type ReadSteps, runInTurns, runNow } from '../segment/read-steps.ts';

@@ -13,12 +13,12 @@ import {
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
 import { type LogDirectoryState, isDiskError } from '../disk/log-directory-state.ts';
-import type { LogEnvironment } from '../log-environment.ts';
+import type { LogEnvironment } from '../state/log-environment.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
 import type { LogDamage } from '../state/log-damage.ts';
 import type { FetchIsolation } from '../state/read-limit.ts';
-import { findCachedRun, RUN_BYTES_MIN, type Run } from './cached-run.ts';
+import { findCachedRun, RUN_BYTES_MIN, type Run } from '../segment/cached-run.ts';
 import { damageIn, type ReadContext, readSegment, SegmentRange, SHORTER_FILE } from './segment-range.ts';
 
 const EMPTY = Buffer.alloc(0);

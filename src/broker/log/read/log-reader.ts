@@ -4,7 +4,7 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
 import type { LogDirectoryState } from '../disk/log-directory-state.ts';
-import type { LogEnvironment } from '../log-environment.ts';
+import type { LogEnvironment } from '../state/log-environment.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
 import { type ReadSteps, runIfQuick, runInTurns } from '../segment/read-steps.ts';
@@ -18,7 +18,7 @@ import {
   type FetchSlice,
   LoadedSlice,
 } from './fetch-data-info.ts';
-import type { TailCacheOfLog } from './tail-cache.ts';
+import type { TailCacheOfLog } from '../segment/tail-cache.ts';
 
 /** Finds the aborted transactions of a read that ends below `end`. Returns `undefined` if the log changes meanwhile. */
 type AbortedSearch = (end: Offset) => ReadSteps<readonly AbortedTransaction[] | undefined>;

@@ -1,6 +1,6 @@
 import { type HealingOutputs, logHealing } from '../../../common/base/healing.ts';
 import { type Offset, sub64 } from '../../../common/base/int64.ts';
-import type { TopicPartition } from '../topic-partition.ts';
+import type { TopicPartition } from '../format/topic-partition.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { LogSegment } from './log-segment.ts';
 

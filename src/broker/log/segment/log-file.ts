@@ -6,7 +6,7 @@ import type { DirectoryNames } from '../disk/directory-names.ts';
 import type { DiskState } from '../disk/disk-state.ts';
 import type { FileOwner } from '../disk/file-in-lane.ts';
 import { lostFile } from '../disk/lost-file.ts';
-import { DELETED_SUFFIX } from '../log-file-names.ts';
+import { DELETED_SUFFIX } from '../format/log-file-names.ts';
 import type { ReadSteps } from './read-steps.ts';
 
 /** A file of a log. It is opened when it is used, and closed when the `DescriptorCache` needs its place. */

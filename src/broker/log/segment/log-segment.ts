@@ -17,7 +17,7 @@ import { type BatchRead, type ReadEnd, readBatches } from './batch-reader.ts';
 import { type BatchVisitor, isConsistent, type ScanResult, scanSteps } from './batch-scanner.ts';
 import { type DamagedRange, type DamageFinder, isFramed } from './damaged-range.ts';
 import type { DirectoryNames } from '../disk/directory-names.ts';
-import { DELETED_SUFFIX, LOG_SUFFIX, offsetPrefix, rollMarkName } from '../log-file-names.ts';
+import { DELETED_SUFFIX, LOG_SUFFIX, offsetPrefix, rollMarkName } from '../format/log-file-names.ts';
 import { LogFile } from './log-file.ts';
 import { type ReadSteps, runInTurns, runNow } from './read-steps.ts';
 import { RecentChecks } from './recent-checks.ts';

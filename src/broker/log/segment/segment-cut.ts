@@ -2,7 +2,7 @@ import type { Logger } from '../../../common/base/logger.ts';
 import type { Disk, DiskFile, Runtime } from '../../../common/runtime/runtime.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
-import { DELETED_SUFFIX } from '../log-file-names.ts';
+import { DELETED_SUFFIX } from '../format/log-file-names.ts';
 import { DiskBytes } from './disk-bytes.ts';
 import type { LogSegment } from './log-segment.ts';
 

@@ -3,7 +3,11 @@ import { OffsetOrder } from '../../../common/record/offset-order.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { unlessFull } from '../disk/log-dir-space.ts';
-import { OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../log-file-names.ts';
+import {
+  OFFSET_INDEX_SUFFIX,
+  TIME_INDEX_SUFFIX,
+  TRANSACTION_INDEX_SUFFIX,
+} from '../format/log-file-names.ts';
 import type { BatchVisitor, ScanResult } from './batch-scanner.ts';
 import { LogFile } from './log-file.ts';
 import { verifyEnds } from './index-ends.ts';

@@ -1,13 +1,12 @@
 import { type LeaderEpoch, min64, type Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import { hasOddEpoch } from '../damage/segment-check.ts';
-import type { LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
-import type { LogEnvironment } from '../log-environment.ts';
+import type { LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
+import type { LogEnvironment } from './log-environment.ts';
 import type { DamageFinder } from '../segment/damaged-range.ts';
 import type { Damage, LogSegment } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
-import type { TopicPartition } from '../topic-partition.ts';
+import type { TopicPartition } from '../format/topic-partition.ts';
 
 /** Reads suspected segments from the disk, and keeps a {@link LogDamage} up to date. */
 export interface DamageChecker {
@@ -163,4 +162,14 @@ export class LogDamage {
     const { log } = this;
     return log.life >= 0 && !log.isOffline && log.segments.floor(segment.baseOffset) === segment;
   }
+}
+
+/** Whether a batch has another leader epoch than the log has recorded for all of its offsets. */
+export function hasOddEpoch(batch: RecordBatch, log: Pick<LogDamage, 'epochAt'>): boolean {
+  const epoch = batch.partitionLeaderEpoch;
+  const recorded = log.epochAt(batch.baseOffset);
+  // Batches of old formats, also converted ones, have the epoch -1.
+  if (recorded === undefined || epoch === recorded || epoch === -1) return false;
+  // The last offset of an unchecked header can be beyond 64 bits.
+  return typeof batch.baseOffset === 'bigint' || epoch !== log.epochAt(batch.lastOffset);
 }

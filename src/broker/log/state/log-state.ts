@@ -4,11 +4,11 @@ import type { Uuid } from '../../../common/base/uuid.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { LogDirectoryState } from '../disk/log-directory-state.ts';
-import type { LeaderEpochFileCache } from '../leader-epoch-file-cache.ts';
-import type { LogEnvironment } from '../log-environment.ts';
+import type { LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
+import type { LogEnvironment } from './log-environment.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
-import type { TopicPartition } from '../topic-partition.ts';
+import type { TopicPartition } from '../format/topic-partition.ts';
 import { LogDamage } from './log-damage.ts';
 import { type FetchIsolation, type ReadLimit, isLimited, isReadCommitted } from './read-limit.ts';
 

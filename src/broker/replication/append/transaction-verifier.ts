@@ -1,5 +1,5 @@
 import type { ProducerId } from '../../../common/base/int64.ts';
-import type { TopicPartition } from '../../log/topic-partition.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import type { TransactionOperation } from '../../../common/protocol/transaction-operation.ts';
 
 /** Partitions that begin to take part in a transaction. */

@@ -1,7 +1,7 @@
 import type { BrokerEpoch, Int64, LeaderEpoch, Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { AbortedTransaction, FetchDataInfo } from '../../log/read/fetch-data-info.ts';
-import type { Removals } from '../../log/removal-history.ts';
+import type { Removals } from '../../log/state/removal-history.ts';
 import type { FetchIsolation } from '../../log/state/read-limit.ts';
 
 /** The replica id of a fetcher that is not a replica. */

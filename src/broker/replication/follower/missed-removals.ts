@@ -1,5 +1,5 @@
 import { type LeaderEpoch, min64, type Offset } from '../../../common/base/int64.ts';
-import type { Removals, RemovalHistory } from '../../log/removal-history.ts';
+import type { Removals, RemovalHistory } from '../../log/state/removal-history.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 
 /** The properties of a follower's log that decide whether it can take the leader's next records. */

@@ -3,7 +3,7 @@ import type { Logger } from '../../../common/base/logger.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import type { ReplacementLogs } from '../../log/directories/replacement-logs.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
-import type { TopicPartition } from '../../log/topic-partition.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import { NO_LEADER } from '../../metadata/image/partition-registration.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { FetcherPartition } from './fetcher-partition.ts';

@@ -5,7 +5,7 @@ import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import { Sleepers } from '../../../common/runtime/waits.ts';
 import type { ReplacementLogs } from '../../log/directories/replacement-logs.ts';
-import type { Removals } from '../../log/removal-history.ts';
+import type { Removals } from '../../log/state/removal-history.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { FetchedPartition, FetcherPartition } from './fetcher-partition.ts';

@@ -2,7 +2,7 @@ import { type LeaderEpoch, max64, type Offset, sub64 } from '../../../common/bas
 import type { Logger } from '../../../common/base/logger.ts';
 import { ListOffsetsTimestamp } from '../../log/read/log-offset-lookup.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { tierOf, remoteOf } from '../../log/tier/log-tier.ts';
+import { tierOf, remoteOf } from '../../log-features/tier/log-tier.ts';
 import type { FetcherPartition } from './fetcher-partition.ts';
 import { answerFor, type KnownOffset, type LeaderOffsets } from './leader-offsets.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';

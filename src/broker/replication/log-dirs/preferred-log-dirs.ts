@@ -1,4 +1,4 @@
-import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
+import { type TopicPartition, topicPartitionKey } from '../../log/format/topic-partition.ts';
 
 /** Requests may name partitions that never come, so the oldest entry is forgotten above this number. */
 export const PREFERRED_LOG_DIRS_MAX = 10_000;

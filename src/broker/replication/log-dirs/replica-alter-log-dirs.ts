@@ -4,7 +4,7 @@ import type { Logger } from '../../../common/base/logger.ts';
 import { appendCopied, copyRestNow } from '../../log/directories/log-copying.ts';
 import type { LogManager } from '../../log/directories/log-manager.ts';
 import { runInTurns } from '../../log/segment/read-steps.ts';
-import { tierOf } from '../../log/tier/log-tier.ts';
+import { tierOf } from '../../log-features/tier/log-tier.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { nextTurn, Sleepers } from '../../../common/runtime/waits.ts';

@@ -1,8 +1,8 @@
 import type { BrokerEpoch, LeaderEpoch } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
-import type { TopicPartition } from '../../log/topic-partition.ts';
-import { topicPartitionKey } from '../../log/topic-partition.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
+import { topicPartitionKey } from '../../log/format/topic-partition.ts';
 import { Errors, errorCodeOf, errorName } from '../../../common/protocol/errors.ts';
 import type {
   AlterPartitionRequest,

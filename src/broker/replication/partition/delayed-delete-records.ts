@@ -1,5 +1,5 @@
 import type { Offset } from '../../../common/base/int64.ts';
-import type { TopicPartition } from '../../log/topic-partition.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import { isInternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
 import type { Timer, Timers } from '../../../common/runtime/runtime.ts';

@@ -1,6 +1,6 @@
 import type { BrokerEpoch } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
-import type { TopicPartition } from '../../log/topic-partition.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import type { ClusterImage } from '../../metadata/image/cluster-image.ts';
 import type { HealthAdvice } from '../../../common/protocol/broker-health.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';

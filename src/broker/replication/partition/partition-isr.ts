@@ -1,7 +1,7 @@
 import { diff64, type LeaderEpoch, type Offset } from '../../../common/base/int64.ts';
 import { logCause, type LogFields } from '../../../common/base/logger.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
-import type { TopicPartition } from '../../log/topic-partition.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import { DirectoryId } from '../../metadata/directory-id.ts';
 import { isDirectoryOnline } from '../../metadata/image/broker-registration.ts';
 import type { PartitionRegistration } from '../../metadata/image/partition-registration.ts';

@@ -2,9 +2,9 @@ import { invariant } from '../../../common/base/assert.ts';
 import { add64, type LeaderEpoch, min64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { LogAppendInfo } from '../../log/append/log-append-info.ts';
-import { checkerOf } from '../../log/damage/log-checker.ts';
+import { checkerOf } from '../../log-features/damage/log-checker.ts';
 import type { LogOffsetsListener } from '../../log/state/log-state.ts';
-import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
+import { type TopicPartition, topicPartitionKey } from '../../log/format/topic-partition.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { VerificationGuard } from '../../log/producers/verification-guard.ts';
 import {

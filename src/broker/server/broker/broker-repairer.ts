@@ -11,9 +11,9 @@ import {
   CorruptCopyError,
   NoCopyError,
   RepairRefusedError,
-} from '../../log/repair/copy-source.ts';
-import { LogRepairer } from '../../log/repair/log-repairer.ts';
-import { THIS_BROKER } from '../../log/repair/repair-attempt.ts';
+} from '../../log-features/repair/copy-source.ts';
+import { LogRepairer } from '../../log-features/repair/log-repairer.ts';
+import { THIS_BROKER } from '../../log-features/repair/repair-attempt.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { isInternalTopic } from '../../metadata/topic-name.ts';
 import { brokerEndPoint } from '../../replication/replication-options.ts';

@@ -1,7 +1,7 @@
 import { sub64 } from '../../../common/base/int64.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import type { BrokerLogManager } from '../../log-features/broker-log-manager.ts';
-import type { ScrubConfig } from '../../log/damage/log-scrubber.ts';
+import type { ScrubConfig } from '../../log-features/damage/log-scrubber.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { UnfitReplicas } from '../../replication/health/unfit-replicas.ts';
 

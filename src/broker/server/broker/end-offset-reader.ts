@@ -1,7 +1,7 @@
 import { groupBy } from '../../../common/base/collections/lists.ts';
 import type { EndOffset } from '../../coordinator/group/share/share-group-service.ts';
 import { ListOffsetsTimestamp } from '../../log/read/log-offset-lookup.ts';
-import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
+import { type TopicPartition, topicPartitionKey } from '../../log/format/topic-partition.ts';
 import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
 import {
   ListOffsetsRequest,

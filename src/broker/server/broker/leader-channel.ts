@@ -1,5 +1,5 @@
 import type { Api, NetworkClient } from '../../../common/client/connection/network-client.ts';
-import type { TopicPartition } from '../../log/topic-partition.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { NO_LEADER } from '../../metadata/image/partition-registration.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';

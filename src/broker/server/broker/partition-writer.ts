@@ -8,8 +8,8 @@ import type {
   PartitionReader,
   PartitionWriter,
 } from '../../coordinator/runtime/partition-writer.ts';
-import { checkerOf } from '../../log/damage/log-checker.ts';
-import { topicPartitionKey } from '../../log/topic-partition.ts';
+import { checkerOf } from '../../log-features/damage/log-checker.ts';
+import { topicPartitionKey } from '../../log/format/topic-partition.ts';
 import type { VerificationGuard } from '../../log/producers/verification-guard.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { type Partition, requiredOffset } from '../../replication/partition/partition.ts';

@@ -1,5 +1,5 @@
 import { groupBy } from '../../../common/base/collections/lists.ts';
-import type { TopicPartition } from '../../log/topic-partition.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 
 /** Groups partitions by topic for a request: one entry per topic, built by `entry`, in order of first appearance. */
 export function partitionsByTopic<T>(

@@ -1,6 +1,6 @@
 import type { LeaderEpoch } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
-import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
+import { type TopicPartition, topicPartitionKey } from '../../log/format/topic-partition.ts';
 import type { Timers } from '../../../common/runtime/runtime.ts';
 
 /** The claim that this broker leads a partition, and that `leaderEpoch` is the latest epoch. */

@@ -1,5 +1,5 @@
 import type { NetworkClient } from '../../../common/client/connection/network-client.ts';
-import type { TopicPartition } from '../../log/topic-partition.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import { HealthMonitor } from '../../replication/health/health-monitor.ts';
 import { logEndsOf } from '../../replication/health/log-ends.ts';
 import { CutOffBroker } from '../broker/cut-off-broker.ts';

@@ -1,4 +1,4 @@
-import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
+import { type TopicPartition, topicPartitionKey } from '../../log/format/topic-partition.ts';
 import { isInternalTopic } from '../../metadata/topic-name.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
 import {

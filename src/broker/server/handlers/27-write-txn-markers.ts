@@ -1,5 +1,5 @@
 import type { ProducerId } from '../../../common/base/int64.ts';
-import type { TopicPartition } from '../../log/topic-partition.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';

@@ -4,7 +4,7 @@ import {
   DescribeTierResponse,
 } from '../../../common/protocol/messages/30001-describe-tier.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
-import { tierOf } from '../../log/tier/log-tier.ts';
+import { tierOf } from '../../log-features/tier/log-tier.ts';
 import { defineHandler } from './handler.ts';
 
 /** Replaces a problem for a client that must not learn the names and addresses of the store. */

@@ -1,5 +1,5 @@
 import { diff64, type Offset } from '../../../common/base/int64.ts';
-import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
+import { type TopicPartition, topicPartitionKey } from '../../log/format/topic-partition.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
 import type { Timer } from '../../../common/runtime/runtime.ts';
 import { EndOffsetReader } from '../broker/end-offset-reader.ts';

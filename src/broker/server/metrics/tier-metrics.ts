@@ -1,6 +1,6 @@
 import { type MetricPage, metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
-import { tierOf } from '../../log/tier/log-tier.ts';
+import { tierOf } from '../../log-features/tier/log-tier.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { PartitionTierStatus } from '../../tiered/manager/tier-status.ts';
 import type { BrokerServices } from '../broker-services.ts';

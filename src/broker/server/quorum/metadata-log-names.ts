@@ -1,5 +1,5 @@
-import { logDirectoryName } from '../../log/log-file-names.ts';
-import type { TopicPartition } from '../../log/topic-partition.ts';
+import { logDirectoryName } from '../../log/format/log-file-names.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 
 /** The partition of the metadata log. */

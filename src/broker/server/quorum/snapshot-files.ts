@@ -1,5 +1,5 @@
 import { compare64, max64, type Offset, parseInt64 } from '../../../common/base/int64.ts';
-import { DELETED_SUFFIX } from '../../log/log-file-names.ts';
+import { DELETED_SUFFIX } from '../../log/format/log-file-names.ts';
 import { DiskBytes } from '../../log/segment/disk-bytes.ts';
 import type { OffsetAndEpoch } from '../../raft/raft-client.ts';
 import type { RawSnapshotReader, RawSnapshotWriter } from '../../raft/storage/replicated-log.ts';

@@ -1,6 +1,6 @@
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { SchemaStore } from '../../../common/schemas/topic/schema-store.ts';
-import type { Admission } from '../../log/append/log-appender.ts';
+import type { Admission } from '../../log/log-appender.ts';
 import { invalidRecord, RECORD_ERRORS_MAX, RecordValidationError } from '../../log/append/record-errors.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { reportRefusal } from './refusal-report.ts';

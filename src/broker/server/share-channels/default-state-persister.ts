@@ -13,7 +13,7 @@ import {
   type ShareStateResponse,
 } from '../../coordinator/share-state/share-state-apis.ts';
 import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
-import type { TopicPartition } from '../../log/topic-partition.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import { NO_LEADER } from '../../metadata/image/partition-registration.ts';
 import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
 import type { Leadership } from '../../../common/protocol/request-stamp.ts';

@@ -1,7 +1,7 @@
 import type { Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { FETCH, fetchRequestOf, partitionAnswersOf } from '../../../common/client/cluster/fetch.ts';
-import type { TopicPartition } from '../../log/topic-partition.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
 import type { FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';

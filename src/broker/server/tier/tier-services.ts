@@ -1,5 +1,5 @@
 import type { BackupStatus } from '../../backup/backup-status.ts';
-import type { CopySource } from '../../log/repair/copy-source.ts';
+import type { CopySource } from '../../log-features/repair/copy-source.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { SegmentCatalog } from '../../tiered/catalog/segment-catalog.ts';
 import type { SegmentStore } from '../../tiered/layout/segment-store.ts';

@@ -1,5 +1,5 @@
 import type { Logger } from '../../../common/base/logger.ts';
-import { topicPartitionKey } from '../../log/topic-partition.ts';
+import { topicPartitionKey } from '../../log/format/topic-partition.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
 import {

@@ -5,7 +5,7 @@ import type {
   TransactionMarkers,
   TransactionMarkerWriter,
 } from '../../coordinator/transaction/transaction-marker-writer.ts';
-import { type TopicPartition, topicPartitionKey } from '../../log/topic-partition.ts';
+import { type TopicPartition, topicPartitionKey } from '../../log/format/topic-partition.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { NO_LEADER } from '../../metadata/image/partition-registration.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';

@@ -3,7 +3,7 @@ import { ByteReader, MalformedError } from '../../../common/base/bytes/byte-read
 import { ByteWriter } from '../../../common/base/bytes/byte-writer.ts';
 import { crc32c } from '../../../common/base/bytes/crc32c.ts';
 import { type Uuid, uuidFromBytes } from '../../../common/base/uuid.ts';
-import type { EpochEntry } from '../../log/leader-epoch-file-cache.ts';
+import type { EpochEntry } from '../../log/state/leader-epoch-file-cache.ts';
 import type { Disk, DiskFile } from '../../../common/runtime/runtime.ts';
 import type { RemoteSegment, SegmentState, TopicIdPartition } from '../remote-segment.ts';
 import type { StoredPosition } from './catalog-cursor.ts';

@@ -1,6 +1,6 @@
 import type { LeaderEpoch, Offset, Timestamp } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
-import type { EpochEntry } from '../../log/leader-epoch-file-cache.ts';
+import type { EpochEntry } from '../../log/state/leader-epoch-file-cache.ts';
 import type { RemoteSegment, SegmentState, TopicIdPartition } from '../remote-segment.ts';
 
 type StateChange = Pick<RemoteSegment, 'state' | 'brokerId' | 'changedMs' | 'customMetadata'>;

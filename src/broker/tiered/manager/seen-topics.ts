@@ -1,6 +1,6 @@
 import { type Offset, parseInt64 } from '../../../common/base/int64.ts';
 import { isUuid, type Uuid } from '../../../common/base/uuid.ts';
-import { CheckpointFile } from '../../log/directories/checkpoint-file.ts';
+import { CheckpointFile } from '../../log/disk/checkpoint-file.ts';
 import { ReplacedFile } from '../../log/disk/replaced-file.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';

@@ -1,5 +1,5 @@
 import { isUuid, type Uuid } from '../../../common/base/uuid.ts';
-import { CheckpointFile } from '../../log/directories/checkpoint-file.ts';
+import { CheckpointFile } from '../../log/disk/checkpoint-file.ts';
 import { ReplacedFile } from '../../log/disk/replaced-file.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
-import { CheckpointFile } from '../../log/directories/checkpoint-file.ts';
+import { CheckpointFile } from '../../log/disk/checkpoint-file.ts';
 import { ReplacedFile } from '../../log/disk/replaced-file.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { type Mark, markName, parseMark } from './owner-records.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { CheckpointFile } from '../../log/directories/checkpoint-file.ts';
+import { CheckpointFile } from '../../log/disk/checkpoint-file.ts';
 import { ReplacedFile } from '../../log/disk/replaced-file.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { type ObjectSource, type ObjectStore, type StoredObject, StoreError } from './object-store.ts';

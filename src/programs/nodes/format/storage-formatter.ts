@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { randomUuid, type Uuid } from '../../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
-import { LOCK_FILE } from '../../../broker/log/log-file-names.ts';
+import { LOCK_FILE } from '../../../broker/log/format/log-file-names.ts';
 import {
   META_PROPERTIES_FILE,
   type MetaProperties,

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { formatHostAndPort } from '../../../common/config/listeners.ts';
-import { parseLogDirectoryName } from '../../../broker/log/log-file-names.ts';
+import { parseLogDirectoryName } from '../../../broker/log/format/log-file-names.ts';
 import { InternalTopic } from '../../../broker/metadata/topic-name.ts';
 import { loadConfig } from '../configuration-files.ts';
 import type { SupervisedNode } from '../supervised-node.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Timestamp } from '../../../common/base/int64.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
-import { LOG_SUFFIX, offsetFromFileName, offsetPrefix } from '../../../broker/log/log-file-names.ts';
+import { LOG_SUFFIX, offsetFromFileName, offsetPrefix } from '../../../broker/log/format/log-file-names.ts';
 import { MetadataDelta } from '../../../broker/metadata/image/metadata-delta.ts';
 import { MetadataImage, NO_PROVENANCE } from '../../../broker/metadata/image/metadata-image.ts';
 import { decodeMetadataRecord } from '../../../broker/metadata/records/metadata-record-serde.ts';

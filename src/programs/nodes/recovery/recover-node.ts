@@ -7,7 +7,7 @@ import {
   readMetaProperties,
   writeMetaProperties,
 } from '../../../broker/log/directories/meta-properties.ts';
-import { strayDirectoryName } from '../../../broker/log/log-file-names.ts';
+import { strayDirectoryName } from '../../../broker/log/format/log-file-names.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import {
   METADATA_DIRECTORY,

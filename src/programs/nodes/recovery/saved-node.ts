@@ -3,7 +3,7 @@ import { ToolError } from '../../../common/base/tool-error.ts';
 import { isUuid, type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { readMetaProperties } from '../../../broker/log/directories/meta-properties.ts';
-import { LOCK_FILE } from '../../../broker/log/log-file-names.ts';
+import { LOCK_FILE } from '../../../broker/log/format/log-file-names.ts';
 import { FileQuorumStateStore } from '../../../broker/raft/storage/quorum-state-store.ts';
 import type { VoterEndpoint } from '../../../broker/raft/voter-set.ts';
 import { type Disk, type DiskLock, LockedError } from '../../../common/runtime/runtime.ts';

@@ -2,12 +2,12 @@ import { join } from 'node:path';
 import { sizeOfPieces } from '../../../broker/backup/format/backup-format.ts';
 import type { Offset } from '../../../common/base/int64.ts';
 import { prepareCodecs } from '../../../common/compression/codecs.ts';
-import { CheckpointFile } from '../../../broker/log/directories/checkpoint-file.ts';
+import { CheckpointFile } from '../../../broker/log/disk/checkpoint-file.ts';
 import {
   HIGH_WATERMARK_CHECKPOINT,
   LOG_START_OFFSET_CHECKPOINT,
-} from '../../../broker/log/log-file-names.ts';
-import { topicPartitionKey } from '../../../broker/log/topic-partition.ts';
+} from '../../../broker/log/format/log-file-names.ts';
+import { topicPartitionKey } from '../../../broker/log/format/topic-partition.ts';
 import { InternalTopic } from '../../../broker/metadata/topic-name.ts';
 import { delayOf } from '../../../common/config/topic/topic-config.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';

@@ -47,7 +47,7 @@ import { NO_RATE_LIMITS } from '../../../../src/broker/server/quotas/connection-
 import { QuotaManagers } from '../../../../src/broker/server/quotas/quota-managers.ts';
 import { listOffsetsHandler } from '../../../../src/broker/server/handlers/02-list-offsets.ts';
 import { offsetForLeaderEpochHandler } from '../../../../src/broker/server/handlers/23-offset-for-leader-epoch.ts';
-import type { RemoteLog } from '../../../../src/broker/log/remote-log.ts';
+import type { RemoteLog } from '../../../../src/broker/log-features/tier/remote-log.ts';
 import type { UnifiedLog } from '../../../../src/broker/log/unified-log.ts';
 import { LOG_CONFIG } from '../log/log-fixture.ts';
 import { brokerConfig } from '../../../support/broker-config.ts';

@@ -9,7 +9,7 @@ import {
   type Timestamp,
 } from '../../../../common/base/int64.ts';
 import { type Uuid, ZERO_UUID } from '../../../../common/base/uuid.ts';
-import type { TopicPartition } from '../../../log/topic-partition.ts';
+import type { TopicPartition } from '../../../log/format/topic-partition.ts';
 import { errorCodeOf, Errors, KafkaError } from '../../../../common/protocol/errors.ts';
 import type {
   OffsetCommitRequest,

@@ -1,7 +1,7 @@
 import { type Int64, min64, type Offset, max64, sub64 } from '../../../../common/base/int64.ts';
 import type { Logger } from '../../../../common/base/logger.ts';
 import { type Uuid, ZERO_UUID } from '../../../../common/base/uuid.ts';
-import type { TopicPartition } from '../../../log/topic-partition.ts';
+import type { TopicPartition } from '../../../log/format/topic-partition.ts';
 import type { MetadataImage } from '../../../metadata/image/metadata-image.ts';
 import { errorCodeOf, Errors, invalidRequest, KafkaError } from '../../../../common/protocol/errors.ts';
 import type { ShareGroupHeartbeatRequest } from '../../../../common/protocol/messages/76-share-group-heartbeat.ts';

@@ -1,5 +1,5 @@
 import { groupRecordSerde } from '../../../../broker/coordinator/group/records/group-records.ts';
-import { topicPartitionKey } from '../../../../broker/log/topic-partition.ts';
+import { topicPartitionKey } from '../../../../broker/log/format/topic-partition.ts';
 import type { RecordBatch } from '../../../../common/record/record-batch.ts';
 import type { PartitionPlan } from '../source/partition-plan.ts';
 import { CLOCK_SKEW_MS } from './transaction-cut.ts';

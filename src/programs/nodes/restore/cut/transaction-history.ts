@@ -9,7 +9,7 @@ import {
   isPrepared,
   TransactionState,
 } from '../../../../broker/coordinator/transaction/transaction-state.ts';
-import { topicPartitionKey } from '../../../../broker/log/topic-partition.ts';
+import { topicPartitionKey } from '../../../../broker/log/format/topic-partition.ts';
 import { InternalTopic } from '../../../../broker/metadata/topic-name.ts';
 import { ControlRecordType, controlRecordTypeId } from '../../../../common/record/control-records.ts';
 import type { RecordBatch } from '../../../../common/record/record-batch.ts';

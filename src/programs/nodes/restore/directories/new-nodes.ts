@@ -7,7 +7,7 @@ import {
   readMetaProperties,
   writeMetaProperties,
 } from '../../../../broker/log/directories/meta-properties.ts';
-import { LOCK_FILE } from '../../../../broker/log/log-file-names.ts';
+import { LOCK_FILE } from '../../../../broker/log/format/log-file-names.ts';
 import type { VoterEndpoint } from '../../../../broker/raft/voter-set.ts';
 import { type Disk, type DiskLock, LockedError } from '../../../../common/runtime/runtime.ts';
 import { RESTORE_MARKER } from '../../../../broker/server/quorum/metadata-log-names.ts';

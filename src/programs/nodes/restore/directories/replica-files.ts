@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { diff64, type LeaderEpoch, min64, type Offset } from '../../../../common/base/int64.ts';
-import { writeTopicId } from '../../../../broker/log/directories/partition-metadata-file.ts';
-import { withChecksum } from '../../../../broker/log/leader-epoch-file-cache.ts';
+import { writeTopicId } from '../../../../broker/log/format/partition-metadata-file.ts';
+import { withChecksum } from '../../../../broker/log/state/leader-epoch-file-cache.ts';
 import {
   LEADER_EPOCH_CHECKPOINT,
   LOG_SUFFIX,
   offsetPrefix,
   PRODUCER_SNAPSHOT_SUFFIX,
-} from '../../../../broker/log/log-file-names.ts';
+} from '../../../../broker/log/format/log-file-names.ts';
 import { ProducerSnapshotFile } from '../../../../broker/log/producers/producer-snapshot-file.ts';
 import { RecordBatch } from '../../../../common/record/record-batch.ts';
 import { firstOffsetOf } from '../../../../common/record/stored-batch.ts';

@@ -1,5 +1,5 @@
 import { min64 } from '../../../../common/base/int64.ts';
-import type { EpochEntry } from '../../../../broker/log/leader-epoch-file-cache.ts';
+import type { EpochEntry } from '../../../../broker/log/state/leader-epoch-file-cache.ts';
 import type { RecordBatch } from '../../../../common/record/record-batch.ts';
 import type { PartitionPlan } from '../source/partition-plan.ts';
 

@@ -4,7 +4,7 @@ import { TimestampType } from '../../../../common/record/record.ts';
 import { RecordBatch } from '../../../../common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../../common/record/stored-batch.ts';
 import { transactionMarkerBatch } from '../../../../common/record/transaction-marker.ts';
-import { isStamped } from '../../../../broker/log/delay/due-search.ts';
+import { isStamped } from '../../../../broker/log-features/delay/due-search.ts';
 import { epochAt } from '../../../../broker/tiered/lineage.ts';
 import type { OffsetCorrections } from './offset-corrections.ts';
 import type { PartitionPlan } from '../source/partition-plan.ts';

@@ -10,7 +10,7 @@ import {
   REPORT_WAIT_MS,
 } from '../../../../common/client/cluster/list-offsets.ts';
 import { TopicLeaders } from '../../../../common/client/cluster/topic-leaders.ts';
-import { topicPartitionKey } from '../../../../broker/log/topic-partition.ts';
+import { topicPartitionKey } from '../../../../broker/log/format/topic-partition.ts';
 import { InternalTopic } from '../../../../broker/metadata/topic-name.ts';
 import { Errors, KafkaError } from '../../../../common/protocol/errors.ts';
 import type { RemoteSegment } from '../../../../broker/tiered/remote-segment.ts';

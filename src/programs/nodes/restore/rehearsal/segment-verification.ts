@@ -1,8 +1,8 @@
 import { isDamage } from '../../../../broker/backup/format/backup-folder.ts';
 import { add64, type Offset, type ProducerId } from '../../../../common/base/int64.ts';
 import { mapLimited } from '../../../../common/base/slots.ts';
-import { CorruptCheckpointError } from '../../../../broker/log/directories/checkpoint-file.ts';
-import { parseEpochs } from '../../../../broker/log/leader-epoch-file-cache.ts';
+import { CorruptCheckpointError } from '../../../../broker/log/disk/checkpoint-file.ts';
+import { parseEpochs } from '../../../../broker/log/state/leader-epoch-file-cache.ts';
 import {
   CorruptSnapshotError,
   ProducerSnapshotFile,

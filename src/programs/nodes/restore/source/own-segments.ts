@@ -10,7 +10,7 @@ import {
   min64,
   type Offset,
 } from '../../../../common/base/int64.ts';
-import { topicPartitionKey } from '../../../../broker/log/topic-partition.ts';
+import { topicPartitionKey } from '../../../../broker/log/format/topic-partition.ts';
 import type { PartitionRegistration } from '../../../../broker/metadata/image/partition-registration.ts';
 import { InternalTopic } from '../../../../broker/metadata/topic-name.ts';
 import { isInLineage, Lineage } from '../../../../broker/tiered/lineage.ts';

@@ -15,18 +15,18 @@ import {
   type Offset,
 } from '../../../../common/base/int64.ts';
 import { isTieredTopic } from '../../../../common/config/topic/topic-config.ts';
-import { CorruptCheckpointError } from '../../../../broker/log/directories/checkpoint-file.ts';
+import { CorruptCheckpointError } from '../../../../broker/log/disk/checkpoint-file.ts';
 import {
   type EpochEntry,
   epochsBetween,
   parseEpochs,
-} from '../../../../broker/log/leader-epoch-file-cache.ts';
+} from '../../../../broker/log/state/leader-epoch-file-cache.ts';
 import {
   CorruptSnapshotError,
   ProducerSnapshotFile,
 } from '../../../../broker/log/producers/producer-snapshot-file.ts';
 import type { ProducerStateEntry } from '../../../../broker/log/producers/producer-state-entry.ts';
-import { topicPartitionKey } from '../../../../broker/log/topic-partition.ts';
+import { topicPartitionKey } from '../../../../broker/log/format/topic-partition.ts';
 import type { PartitionRegistration } from '../../../../broker/metadata/image/partition-registration.ts';
 import type { IndexKind } from '../../../../broker/tiered/layout/segment-store.ts';
 import { epochAt, Lineage } from '../../../../broker/tiered/lineage.ts';

@@ -8,7 +8,7 @@ import {
   PRODUCER_SNAPSHOT_SUFFIX,
   TIME_INDEX_SUFFIX,
   TRANSACTION_INDEX_SUFFIX,
-} from '../../../../broker/log/log-file-names.ts';
+} from '../../../../broker/log/format/log-file-names.ts';
 import type { DiskFile } from '../../../../common/runtime/runtime.ts';
 import { abortedLines, offsetEntries, producerLines, timeEntries } from './dump-index.ts';
 import { dumpLog } from './dump-segment.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { BrokerLogManagerOptions } from '../../../../../src/broker/log-features/broker-log-manager.ts';
-import { MANIFEST } from '../../../../../src/broker/log/log-file-names.ts';
+import { MANIFEST } from '../../../../../src/broker/log/format/log-file-names.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { batchOf, bytesOf, closeManager, DIRECTORY, markerOf, openLog, readAll } from '../log-fixture.ts';

@@ -10,7 +10,7 @@ import {
   type AbortedTxn,
   TransactionIndex,
 } from '../../../../../src/broker/log/segment/transaction-index.ts';
-import { parseLogDirectoryName } from '../../../../../src/broker/log/log-file-names.ts';
+import { parseLogDirectoryName } from '../../../../../src/broker/log/format/log-file-names.ts';
 import { MemoryDisk } from '../../../../support/memory-disk.ts';
 
 const PATH = '/i/00000000000000000100.index';

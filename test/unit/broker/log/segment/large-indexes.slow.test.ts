@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { checkerOf } from '../../../../../src/broker/log/damage/log-checker.ts';
-import { TransactionAudit } from '../../../../../src/broker/log/damage/transaction-audit.ts';
+import { checkerOf } from '../../../../../src/broker/log-features/damage/log-checker.ts';
+import { TransactionAudit } from '../../../../../src/broker/log/audit/transaction-audit.ts';
 import { READ_ALLOWANCE_BYTES } from '../../../../../src/broker/log/disk/read-allowance.ts';
-import { MANIFEST } from '../../../../../src/broker/log/log-file-names.ts';
+import { MANIFEST } from '../../../../../src/broker/log/format/log-file-names.ts';
 import { runInTurns } from '../../../../../src/broker/log/segment/read-steps.ts';
 import { batchesOf, RECORD_BATCH_OVERHEAD } from '../../../../../src/common/record/record-batch.ts';
 import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { checkerOf } from '../../../../../src/broker/log/damage/log-checker.ts';
+import { checkerOf } from '../../../../../src/broker/log-features/damage/log-checker.ts';
 import { UnfitReplicas } from '../../../../../src/broker/replication/health/unfit-replicas.ts';
 import { declareDamagedUnfit } from '../../../../../src/broker/server/broker/damaged-replicas.ts';
 import { damageMetrics } from '../../../../../src/broker/server/metrics/damage-metrics.ts';
 import { MetricPage } from '../../../../../src/common/base/metrics/metric-page.ts';
-import { filledLog, finished, flip } from '../../log/damage/damage-fixture.ts';
+import { filledLog, finished, flip } from '../../log-features/damage/damage-fixture.ts';
 
 test('a replica is unfit to lead, and its offsets are counted, for as long as it has damaged records', async () => {
   const { log, manager, runtime, size } = await filledLog(8);

@@ -8,7 +8,7 @@ import {
 import type { Input } from '../../../../../src/common/protocol/schema.ts';
 import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
 import { describeLogDirs } from '../../../../../src/broker/server/handlers/35-describe-log-dirs.ts';
-import type { TopicPartition } from '../../../../../src/broker/log/topic-partition.ts';
+import type { TopicPartition } from '../../../../../src/broker/log/format/topic-partition.ts';
 import { broker } from './cluster-image.ts';
 import { ask, imageOf } from './handler-harness.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { writeInt64 } from '../../../../../src/common/base/int64.ts';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
-import { formatEpochs } from '../../../../../src/broker/log/leader-epoch-file-cache.ts';
+import { formatEpochs } from '../../../../../src/broker/log/state/leader-epoch-file-cache.ts';
 import { ProducerSnapshotFile } from '../../../../../src/broker/log/producers/producer-snapshot-file.ts';
 import { ProducerStateEntry } from '../../../../../src/broker/log/producers/producer-state-entry.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
@@ -15,7 +15,7 @@ import { StoreError } from '../../../../../src/broker/tiered/store/object-store.
 import { brokerConfig } from '../../../../support/broker-config.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { MemoryCatalog } from '../../../../support/memory-catalog.ts';
-import { finished } from '../../log/damage/damage-fixture.ts';
+import { finished } from '../../log-features/damage/damage-fixture.ts';
 import { ORDERS, segmentOf } from '../catalog/catalog-fixture.ts';
 import { indexReads } from './index-fixture.ts';
 

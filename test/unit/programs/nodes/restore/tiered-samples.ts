@@ -1,10 +1,13 @@
 import { BackupFolder } from '../../../../../src/broker/backup/format/backup-folder.ts';
 import { entryKey, type PartitionEntry } from '../../../../../src/broker/backup/format/backup-format.ts';
 import { randomUuid } from '../../../../../src/common/base/uuid.ts';
-import { type EpochEntry, formatEpochs } from '../../../../../src/broker/log/leader-epoch-file-cache.ts';
+import {
+  type EpochEntry,
+  formatEpochs,
+} from '../../../../../src/broker/log/state/leader-epoch-file-cache.ts';
 import { ProducerSnapshotFile } from '../../../../../src/broker/log/producers/producer-snapshot-file.ts';
 import type { ProducerStateEntry } from '../../../../../src/broker/log/producers/producer-state-entry.ts';
-import type { SegmentIndexFiles } from '../../../../../src/broker/log/segment-copy.ts';
+import type { SegmentIndexFiles } from '../../../../../src/broker/log-features/tier/segment-copy.ts';
 import { metadataRecord } from '../../../../../src/broker/metadata/records/metadata-record.ts';
 import { planPartition } from '../../../../../src/programs/nodes/restore/source/partition-plan.ts';
 import type { RestoreSource } from '../../../../../src/programs/nodes/restore/source/restore-source.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { PartitionEntry } from '../../../../../../src/broker/backup/format/backup-format.ts';
-import { parseEpochs } from '../../../../../../src/broker/log/leader-epoch-file-cache.ts';
+import { parseEpochs } from '../../../../../../src/broker/log/state/leader-epoch-file-cache.ts';
 import { crc32c } from '../../../../../../src/common/base/bytes/crc32c.ts';
 import { RecordBatchBuilder } from '../../../../../../src/common/record/record-batch-builder.ts';
 import { batchesOf } from '../../../../../../src/common/record/record-batch.ts';

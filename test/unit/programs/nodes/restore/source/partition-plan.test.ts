@@ -3,7 +3,7 @@ import {
   failedEntry,
   type PartitionEntry,
 } from '../../../../../../src/broker/backup/format/backup-format.ts';
-import type { EpochEntry } from '../../../../../../src/broker/log/leader-epoch-file-cache.ts';
+import type { EpochEntry } from '../../../../../../src/broker/log/state/leader-epoch-file-cache.ts';
 import { ProducerStateEntry } from '../../../../../../src/broker/log/producers/producer-state-entry.ts';
 import type { RemoteSegment } from '../../../../../../src/broker/tiered/remote-segment.ts';
 import { entry, NOW_MS, piece } from '../../../../broker/backup/backup-samples.ts';

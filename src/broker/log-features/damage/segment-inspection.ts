@@ -1,0 +1,155 @@
+import { invariant } from '../../../common/base/assert.ts';
+import type { Offset } from '../../../common/base/int64.ts';
+import type { DiskError, DiskFile } from '../../../common/runtime/runtime.ts';
+import { isDiskError } from '../../log/disk/log-directory-state.ts';
+import type { LogEnvironment } from '../../log/state/log-environment.ts';
+import { PARTITION_METADATA } from '../../log/format/log-file-names.ts';
+import { type DamagedRange, isSameRange, lostEnd } from '../../log/segment/damaged-range.ts';
+import type { LogSegment } from '../../log/segment/log-segment.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
+import type { DamageWatch } from './damage-watch.ts';
+import { type CheckPlace, type Judgement, judgeSteps } from './segment-check.ts';
+
+/** The most reads of the same bytes, until two in a row give the same result. */
+const READS_MAX = 4;
+const REREAD_DELAY_MS = 50;
+const WRITE_POLL_MS = 10;
+
+/**
+ * Reads one segment from the disk, past the page cache, up to its end at the time of the constructor. It gives up as
+ * soon as the segment is cut, replaced or deleted, because the bytes then mean nothing.
+ */
+export class SegmentInspection {
+  readonly end: number;
+  readonly endOffset: Offset;
+  private readonly environment: LogEnvironment;
+  private readonly watch: DamageWatch;
+  private readonly log: UnifiedLog;
+  private readonly segment: LogSegment;
+  private readonly life: number;
+  private readonly truncations: number;
+
+  constructor(watch: DamageWatch, log: UnifiedLog, segment: LogSegment) {
+    this.environment = log.local.environment;
+    this.watch = watch;
+    this.log = log;
+    this.segment = segment;
+    // Only the staged end is known both as a position and as an offset.
+    this.end = segment.stagedBytes;
+    this.endOffset = log.segments.endOf(segment, log.stagedEndOffset);
+    this.life = log.life;
+    this.truncations = segment.truncations;
+  }
+
+  get isOutdated(): boolean {
+    const { log, segment } = this;
+    if (this.watch.isStopped || log.isOffline || log.life < 0 || log.life !== this.life) return true;
+    return segment.truncations !== this.truncations || log.segments.floor(segment.baseOffset) !== segment;
+  }
+
+  /**
+   * As `judgeSteps`. Damage counts only if the next read finds it too. `undefined` if the inspection is outdated, or if
+   * the reads do not agree. A disk that fails as a whole takes its log directory offline.
+   */
+  async judge(from: CheckPlace, until: number): Promise<Judgement | undefined> {
+    try {
+      while (!this.isOutdated && this.segment.writtenBytes < this.end)
+        await this.watch.sleepers.sleep(WRITE_POLL_MS);
+      return await this.judgeUntilAgreed(from, until);
+    } catch (error) {
+      if (this.isOutdated) return undefined;
+      if (!isDiskError(error)) throw error;
+      // A check must not stop a broker because of a file that no client needs, such as one that was removed by hand.
+      if ((error as DiskError).code === 'EIO') this.log.local.dir.storageError(error);
+      else
+        this.environment.logger.error('a segment cannot be checked', { path: this.segment.log.path, error });
+      return undefined;
+    }
+  }
+
+  /** The damage without bytes, for a judgement that has reached the end. */
+  faultAtEnd({ ranges, next }: Judgement): DamagedRange | undefined {
+    const { end, endOffset, segment } = this;
+    if (ranges.at(-1)?.endPosition === end) return undefined;
+    if (segment.hasLostEnd && next.offset < endOffset) return lostEnd(next, endOffset);
+    const { path, isOpen, diskState } = segment.log;
+    if (end === 0 || !isOpen || diskState.defers) return undefined;
+    try {
+      if (this.environment.disk.statSync(path) !== undefined) return undefined;
+    } catch {
+      return undefined;
+    }
+    return {
+      ...lostEnd(next, endOffset),
+      firstOffset: endOffset,
+      evidence: 'the file was removed while it is open',
+    };
+  }
+
+  private async judgeUntilAgreed(from: CheckPlace, until: number): Promise<Judgement | undefined> {
+    let earlier: Judgement | undefined;
+    for (let reads = 0; reads < READS_MAX; reads++) {
+      const judgement = await this.judgeOnce(from, until);
+      if (judgement === undefined) return undefined;
+      const { ranges } = judgement;
+      if (ranges.some(({ kind }) => kind === 'unreadable')) await probeDisk(this.environment, this.log);
+      if (ranges.length === 0 && earlier !== undefined) {
+        const { position, evidence } = earlier.ranges[0]!;
+        const message = 'a read from the disk was wrong, and the next read of the same bytes was right';
+        this.environment.logger.warn(message, { path: this.segment.log.path, position, evidence });
+      }
+      const before = earlier?.ranges ?? [];
+      const agrees =
+        before.length === ranges.length && ranges.every((each, at) => isSameRange(each, before[at]!));
+      if (ranges.length === 0 || agrees) return this.isOutdated ? undefined : judgement;
+      earlier = judgement;
+      if (!this.isOutdated) await this.watch.sleepers.sleep(REREAD_DELAY_MS);
+    }
+    return undefined;
+  }
+
+  private async judgeOnce(from: CheckPlace, until: number): Promise<Judgement | undefined> {
+    if (this.isOutdated) return undefined;
+    const { end, endOffset, log } = this;
+    // An empty segment may have no file, and must not get one.
+    if (end === 0) return { ranges: [], next: from, hasOddEpochs: false, steps: [] };
+    const logFile = this.segment.log;
+    const epochAt = (offset: Offset) => log.local.leaderEpochCache.epochForOffset(offset);
+    const isOnlyCopy = !this.environment.damage!.hasCopies(log.topicPartition);
+    const steps = judgeSteps({ file: logFile.pin(), end, endOffset, epochAt, isOnlyCopy }, from, until);
+    try {
+      let step = steps.next();
+      while (step.done !== true) {
+        invariant(typeof step.value !== 'function', 'inspection', 'a check uses no index');
+        const { file, target, length, position } = step.value;
+        const result = await readFromDisk(file, target, length, position).catch((error: Error) => error);
+        await this.environment.runtime.turns.background.pause();
+        if (this.isOutdated) return undefined;
+        step = typeof result === 'number' ? steps.next(result) : steps.throw(result);
+      }
+      this.watch.checkedBytes += step.value.next.position - from.position;
+      return step.value;
+    } finally {
+      logFile.unpin();
+    }
+  }
+}
+
+async function readFromDisk(
+  file: DiskFile,
+  target: Buffer,
+  length: number,
+  position: number,
+): Promise<number> {
+  return file.readUncached?.(target, length, position) ?? file.read(target, 0, length, position);
+}
+
+/** Tells a bad block from a failed disk: rejects with a `DiskError` if another file of the log is unreadable too. */
+export async function probeDisk({ disk }: LogEnvironment, log: UnifiedLog): Promise<void> {
+  const file = await disk.open(`${log.directory}/${PARTITION_METADATA}`, 'read');
+  try {
+    await readFromDisk(file, Buffer.alloc(1), 1, 0);
+  } finally {
+    file.closeSync();
+  }
+}

@@ -1,0 +1,45 @@
+import { BLOCK_BYTES } from '../../log/recovery/set-aside-tail.ts';
+import { isDiskError } from '../../log/disk/log-directory-state.ts';
+import { DiskBytes } from '../../log/segment/disk-bytes.ts';
+import type { LogSegment } from '../../log/segment/log-segment.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
+import { RepairRefusedError } from './copy-source.ts';
+
+/** Reads the bytes [`from`, `to`) of a .log, which may be damaged. Zeros stand for unreadable or missing damaged bytes. */
+export async function readBytes(
+  log: UnifiedLog,
+  segment: LogSegment,
+  from: number,
+  to: number,
+): Promise<Buffer> {
+  const bytes = Buffer.alloc(to - from);
+  if (await tryRead(segment, bytes, from)) return bytes;
+  const damages = segment.damage;
+  const borders = damages.flatMap(({ position, endPosition }) => [position, endPosition]);
+  for (let at = from; at < to; ) {
+    const end = Math.min(to, at - (at % BLOCK_BYTES) + BLOCK_BYTES, ...borders.filter(border => border > at));
+    const isRead = await tryRead(segment, bytes.subarray(at - from, end - from), at);
+    if (!isRead && !damages.some(({ position, endPosition }) => position <= at && at < endPosition))
+      throw furtherDamage(log, segment, at);
+    at = end;
+  }
+  return bytes;
+}
+
+async function tryRead(segment: LogSegment, target: Buffer, position: number): Promise<boolean> {
+  const file = segment.log.pin();
+  try {
+    return (await DiskBytes.readUpToAsync(file, target, target.length, position)) === target.length;
+  } catch (error) {
+    if (!isDiskError(error)) throw error;
+    return false;
+  } finally {
+    segment.log.unpin();
+  }
+}
+
+/** The refusal for bad bytes that no check has found yet. */
+export function furtherDamage(log: UnifiedLog, segment: LogSegment, position: number): RepairRefusedError {
+  log.damage.suspect(segment, position, 'repair');
+  return new RepairRefusedError(`${segment.log.path} cannot be read at position ${position} either`);
+}

@@ -1,0 +1,282 @@
+import { countWhile } from '../../../common/base/collections/count-while.ts';
+import { logHealing } from '../../../common/base/healing.ts';
+import { add64, INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
+import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import { firstOffsetOf, storedBatchAt } from '../../../common/record/stored-batch.ts';
+import { sleep } from '../../../common/runtime/waits.ts';
+import { checkerOf } from '../damage/log-checker.ts';
+import { appendCopied, copyRestNow } from '../../log/directories/log-copying.ts';
+import type { ReplacementLogs } from '../../log/directories/replacement-logs.ts';
+import { type Removals, removalsOf } from '../../log/state/removal-history.ts';
+import type { Damage, LogSegment } from '../../log/segment/log-segment.ts';
+import { checkedSteps, type ReadSteps, runInTurns } from '../../log/segment/read-steps.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
+import { type CheckedBatches, CheckedCopy, isWholeFrom, leading } from './checked-copy.ts';
+import { type Copy, NoCopyError, RepairRefusedError } from './copy-source.ts';
+import { compactedEnd, hasRecords, type RepairAttempt, startOf, THIS_BROKER } from './repair-attempt.ts';
+
+const CHUNK_BYTES = 1024 * 1024;
+const RETRY_MS = 20;
+/** A source that does not report its compaction may have removed anything, or nothing. */
+const UNKNOWN: Removals = { endOffset: INT64_MAX, cleanOffset: 0, count: 0 };
+
+/** Consecutive batches of the copy that come from one source, which has removed no tombstone or marker meanwhile. */
+interface Run {
+  readonly source: CheckedCopy;
+  readonly removals: Removals;
+  readonly startOffset: Offset;
+  /** The sources of all earlier batches were compacted up to this offset. */
+  readonly cleanBefore: Offset;
+}
+
+/**
+ * Repairs a compacted log by a new copy, which replaces the log when it is whole. Any source may continue the copy,
+ * also the log itself, by the rule for a follower that changes its leader (R14): the source must not have removed a
+ * tombstone or marker that an earlier batch of the copy needs. So a copy from a single source is always safe.
+ */
+export async function resyncLog(
+  attempt: RepairAttempt,
+  replacements: ReplacementLogs,
+  adopt: (log: UnifiedLog) => void,
+): Promise<void> {
+  const { log, copies } = attempt;
+  const damages = log.damage.all.filter(damage => hasRecords(log, damage));
+  if (damages.length === 0 || log.localLogStartOffset > log.logStartOffset) return;
+  for (const damage of damages) {
+    if (await attempt.read(copies, startOf(log, damage), damage, read => read.batches)) continue;
+    const first = new RepairRefusedError(`offset ${startOf(log, damage)} must be repaired first`);
+    for (const other of damages)
+      if (other !== damage && !other.isUnsynced && copies.length > 0)
+        attempt.refusalsOf(other).set(THIS_BROKER, first);
+    return;
+  }
+  const own = new CheckedCopy(
+    log,
+    { name: THIS_BROKER, read: offset => readOwn(log, offset) },
+    attempt.pause,
+  );
+  for (const first of [own, ...copies]) {
+    attempt.check(replacements.of(log) === undefined);
+    if (replacements.roomBeside(log) < log.sizeInBytes)
+      throw new RepairRefusedError(`the repair needs ${log.sizeInBytes} free bytes in ${log.logDirectory}`);
+    const copy = replacements.create(log, log.logStartOffset);
+    try {
+      if (await new LogResync(attempt, replacements, own, damages.at(-1)!).run(first, adopt)) return;
+    } catch (error) {
+      // A file that has gone with the copy is no failure of the disk.
+      attempt.check(replacements.of(log) === copy);
+      throw error;
+    } finally {
+      if (replacements.of(log) === copy) replacements.discard(log);
+    }
+  }
+  const reason = 'no source is whole, and parts of several could bring back deleted keys';
+  const refusals = attempt.refusalsOf(damages.at(-1)!).set(THIS_BROKER, new NoCopyError(reason));
+  for (const { endOffset } of damages) attempt.refusals.set(endOffset, refusals);
+}
+
+async function readOwn(log: UnifiedLog, offset: Offset): Promise<Copy> {
+  const removals = removalsOf(log.local);
+  if (log.damage.overlapping(offset, add64(offset, 1)).length > 0)
+    throw new NoCopyError(`its copy of offset ${offset} is corrupt`);
+  const { slices } = log.read(offset, CHUNK_BYTES, 'logEnd', true);
+  return { records: Buffer.concat(await Promise.all(slices.map(slice => slice.load()))), removals };
+}
+
+/** The next sound batches of `segment` from `offset` on, also behind corruption. */
+function* soundFrom(segment: LogSegment, offset: Offset): ReadSteps<RecordBatch[]> {
+  const batches: RecordBatch[] = [];
+  let bytes = 0;
+  yield* segment.readSteps({
+    from: { position: yield* segment.indexes.floorSteps(offset), offset: segment.baseOffset },
+    passes: () => true,
+    take(batch) {
+      if (firstOffsetOf(batch) < offset) return true;
+      batches.push(storedBatchAt(Buffer.from(batch.bytes), 0)!);
+      bytes += batch.sizeInBytes;
+      return bytes < CHUNK_BYTES;
+    },
+  });
+  return batches;
+}
+
+/** Fills one replacement of a log, and swaps it in. */
+export class LogResync {
+  private readonly attempt: RepairAttempt;
+  private readonly replacements: ReplacementLogs;
+  private readonly own: CheckedCopy;
+  /** The last corrupt range. All refusals are noted for it. */
+  private readonly damage: Damage;
+  private readonly copy: UnifiedLog;
+  private readonly sources = new Set<string>();
+  /** The segments of the log with valid batches that the copy lacks. */
+  private readonly dropped = new Set<LogSegment>();
+  private last: Run | undefined;
+  /** The sources of all batches were compacted up to this offset. */
+  private cleanOffset: Offset = INT64_MAX;
+  /** The copy may lack tombstones and markers below this offset. */
+  private removedEnd: Offset = 0;
+
+  constructor(attempt: RepairAttempt, replacements: ReplacementLogs, own: CheckedCopy, damage: Damage) {
+    this.attempt = attempt;
+    this.replacements = replacements;
+    this.own = own;
+    this.damage = damage;
+    this.copy = replacements.of(attempt.log)!;
+  }
+
+  /** Resolves with `false` if no source can continue a copy that begins with `first`. */
+  async run(first: CheckedCopy, adopt: (log: UnifiedLog) => void): Promise<boolean> {
+    const { attempt, replacements, copy } = this;
+    const { log } = attempt;
+    if (!(await this.catchUp(first))) return false;
+    while (!(await replacements.prepare(log))) await this.wait();
+    const files = new Map<Damage, string | undefined>();
+    for (const damage of log.damage.all) files.set(damage, await attempt.setAside(damage));
+    const swap = async (): Promise<boolean> => {
+      this.check();
+      log.local.finishAppends();
+      // The last records are copied without the rule, so the log must have removed none among them.
+      const isSafe = copy.logEndOffset >= min64(log.local.removals.endOffset, log.logEndOffset);
+      if (!isSafe || copy.local.isDiskSlow || !copyRestNow(log, copy)) return false;
+      if (copy.local.removals.endOffset < log.local.removals.endOffset) return false;
+      copy.local.removals.count = log.local.removals.count + 1;
+      const repaired = replacements.promote(log, { isRepair: true });
+      adopt(repaired);
+      for (const [damage, file] of files) attempt.report(repaired, damage, this.sources, file);
+      checkerOf(log).refresh();
+      return true;
+    };
+    for (; await this.catchUp(first); await this.wait()) {
+      await this.setAsideDropped();
+      const endOffset = max64(log.local.removals.endOffset, this.removedEnd);
+      if (copy.local.removals.endOffset < endOffset)
+        await copy.local.removals.store(endOffset, min64(log.local.removals.cleanOffset, this.cleanOffset));
+      if (await new Promise(resolve => log.local.whenNotSyncing(() => resolve(swap())))) return true;
+    }
+    return false;
+  }
+
+  private async setAsideDropped(): Promise<void> {
+    const { environment, log } = this.attempt;
+    for (const segment of this.dropped) {
+      const whole = {
+        segment,
+        position: 0,
+        endPosition: segment.writtenBytes,
+        firstOffset: segment.baseOffset,
+      };
+      const fields = { ...log.topicPartition, setAside: await this.attempt.setAside(whole) };
+      const message = 'the source of a repair has compacted or lost batches of a segment, which is set aside';
+      logHealing(environment, 'repair', { type: 'topic', name: fields.topic }, message, fields);
+    }
+    this.dropped.clear();
+  }
+
+  private check(): void {
+    this.attempt.check(this.replacements.of(this.attempt.log) === this.copy);
+  }
+
+  private async wait(): Promise<void> {
+    await sleep(this.attempt.environment.runtime.timers, RETRY_MS);
+    this.check();
+  }
+
+  /** Copies up to the present end of the log. Resolves with whether the sources have allowed that. */
+  private async catchUp(first: CheckedCopy): Promise<boolean> {
+    const { attempt, own, copy } = this;
+    const { log } = attempt;
+    for (const end = log.logEndOffset; copy.logEndOffset < end; ) {
+      const offset = copy.logEndOffset;
+      const order = [this.prefersOwn(first) ? own : (this.last?.source ?? first), own, ...attempt.copies];
+      const read = await attempt.read(order, offset, this.damage, (each, from) => this.admit(each, from));
+      this.check();
+      attempt.check(log.logStartOffset <= offset);
+      if (read === undefined) return false;
+      const batches = read.copy === own ? read.batches : await this.withOwn(read);
+      if (copy.isShortOfSpace) throw new RepairRefusedError('the disk is full');
+      // Retention and compaction go by segments, so the copy keeps their borders.
+      const { baseOffset } = log.segments.floor(batches[0]!.baseOffset) ?? copy.segments.active;
+      if (baseOffset >= offset && copy.segments.active.stagedBytes > 0) copy.roll();
+      await appendCopied(
+        log,
+        copy,
+        batches.map(batch => batch.bytes),
+      );
+    }
+    return true;
+  }
+
+  /**
+   * Adds the log's own valid batches that a source lacks, since a lost segment looks like a gap of compaction. Below the
+   * source's removals such a batch could bring back a deleted key, so its segment is set aside instead.
+   */
+  private async withOwn({ batches, removals = UNKNOWN }: CheckedBatches): Promise<RecordBatch[]> {
+    const { log } = this.attempt;
+    let end = batches.at(-1)!.nextOffset;
+    const kept: RecordBatch[] = [];
+    for (let offset = this.copy.logEndOffset; offset < end; ) {
+      const segment = log.segments.floor(offset)!;
+      const own = await runInTurns(checkedSteps(soundFrom(segment, offset), () => this.check()));
+      this.check();
+      offset = own.at(-1)?.nextOffset ?? log.segments.endOf(segment, end);
+      for (const batch of own) {
+        const next =
+          batches[countWhile(batches.length, slot => batches[slot]!.nextOffset <= firstOffsetOf(batch))];
+        if (next === undefined || firstOffsetOf(next) < batch.nextOffset || batch.count === 0) continue;
+        if (batch.baseOffset >= removals.endOffset) kept.push(batch);
+        else this.dropped.add(segment);
+      }
+      if (kept.length === 0) continue;
+      end = offset;
+      this.cleanOffset = min64(this.cleanOffset, removalsOf(log.local).cleanOffset);
+    }
+    return [...kept, ...batches.filter(each => each.nextOffset <= end)].sort((a, b) =>
+      a.baseOffset < b.baseOffset ? -1 : 1,
+    );
+  }
+
+  /** The log's own valid batches come first, unless a change of the source could make the copy wrong or stuck. */
+  private prefersOwn(first: CheckedCopy): boolean {
+    const { logEndOffset: offset, producerState } = this.copy;
+    if (first !== this.own && offset < this.damage.endOffset) return false;
+    // Apache Kafka does not record its removals, so they may be anywhere in the compacted part.
+    const end = compactedEnd(this.attempt.log);
+    return offset >= end || (this.cleanOffset >= end && producerState.firstUndecidedOffset === undefined);
+  }
+
+  /** Returns the batches that may continue the copy, and notes their source. Throws `NoCopyError` if there are none. */
+  private admit(
+    { batches, removals = UNKNOWN }: CheckedBatches,
+    source: CheckedCopy,
+  ): readonly RecordBatch[] {
+    const { last, copy } = this;
+    const { segments, logEndOffset } = this.attempt.log;
+    const offset = copy.logEndOffset;
+    const isSame =
+      last?.source === source &&
+      last.removals.count === removals.count &&
+      last.removals.endOffset === removals.endOffset;
+    const run = isSame ? last : { source, removals, startOffset: offset, cleanBefore: this.cleanOffset };
+    const border = segments.higher(batches[0]!.baseOffset)?.baseOffset ?? logEndOffset;
+    const admitted = leading(batches, (batch, from = offset) => {
+      if (batch.baseOffset >= border || batch.nextOffset > logEndOffset) return false;
+      if (isWholeFrom(from, batch) || from >= removals.endOffset) return true;
+      const removedEnd = min64(removals.endOffset, batch.nextOffset);
+      if (!this.mayLack(run, removedEnd)) return false;
+      this.removedEnd = max64(this.removedEnd, removedEnd);
+      return true;
+    });
+    if (admitted.length === 0) throw new NoCopyError(`it is compacted otherwise at offset ${offset}`);
+    this.last = run;
+    this.cleanOffset = min64(this.cleanOffset, removals.cleanOffset);
+    if (source !== this.own) this.sources.add(source.name);
+    return admitted;
+  }
+
+  /** Whether no batch before `run` needs a tombstone or marker below `removedEnd`. */
+  private mayLack({ startOffset, cleanBefore }: Run, removedEnd: Offset): boolean {
+    const openFrom = this.copy.producerState.firstUndecidedOffset ?? startOffset;
+    return cleanBefore === INT64_MAX || (cleanBefore >= removedEnd && openFrom >= startOffset);
+  }
+}

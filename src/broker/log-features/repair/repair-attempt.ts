@@ -1,0 +1,149 @@
+import { logHealing } from '../../../common/base/healing.ts';
+import { add64, max64, type Offset } from '../../../common/base/int64.ts';
+import type { LogFields, Logger } from '../../../common/base/logger.ts';
+import { type ByteRange, setAsideRange } from '../../log/recovery/set-aside-tail.ts';
+import type { LogEnvironment } from '../../log/state/log-environment.ts';
+import type { Damage } from '../../log/segment/log-segment.ts';
+import { checkedSteps, runInTurns } from '../../log/segment/read-steps.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
+import { type CheckedBatches, CheckedCopy } from './checked-copy.ts';
+import { type CopySource, NoCopyError, RepairRefusedError } from './copy-source.ts';
+
+/** Why a range was not repaired, by the name of the source, or {@link THIS_BROKER}. */
+export type Refusals = Map<string, Error>;
+
+export const THIS_BROKER = 'this broker';
+
+/** One attempt to repair the corrupt ranges of a log. It ends when anything else truncates or closes the log. */
+export class RepairAttempt {
+  readonly environment: LogEnvironment;
+  readonly log: UnifiedLog;
+  readonly copies: readonly CheckedCopy[];
+  /** By the end offset of the range, which a partial repair does not change. */
+  readonly refusals = new Map<Offset, Refusals>();
+  /** The expected `life` of the log. */
+  life: number;
+  /** An unsynced range has waited long enough for unavailable sources. */
+  isOverdue = false;
+  private readonly logger: Logger;
+  private readonly isWanted: () => boolean;
+
+  constructor(
+    environment: LogEnvironment,
+    log: UnifiedLog,
+    sources: readonly CopySource[],
+    isWanted: () => boolean,
+  ) {
+    this.environment = environment;
+    this.logger = environment.logger.child('repair');
+    this.log = log;
+    this.life = log.life;
+    this.isWanted = isWanted;
+    this.copies = sources.map(source => new CheckedCopy(log, source, this.pause));
+  }
+
+  get isOver(): boolean {
+    const { log } = this;
+    return log.life !== this.life || log.life < 0 || log.isOffline || !this.isWanted();
+  }
+
+  /** A held replica may use the disk's reserve, because it cannot even delete records until it is repaired. */
+  get lacksRoom(): boolean {
+    const { log } = this;
+    return log.damage.unsyncedFrom === undefined ? log.isShortOfSpace : log.local.hasNoRoom;
+  }
+
+  /** Throws if the attempt {@link isOver}, or unless `isUnchanged`. */
+  check(isUnchanged = true): void {
+    if (this.isOver || !isUnchanged) throw new RepairRefusedError('the log has changed meanwhile');
+  }
+
+  /** Gives the event loop a turn if it needs one. Rejects if the attempt {@link isOver}. */
+  readonly pause = async (): Promise<void> => {
+    await this.environment.runtime.turns.background.pause();
+    this.check();
+  };
+
+  refusalsOf({ endOffset }: Damage): Refusals {
+    if (!this.refusals.has(endOffset)) this.refusals.set(endOffset, new Map());
+    return this.refusals.get(endOffset)!;
+  }
+
+  /** Whether no better responses are to be waited for than those that were noted for `damage`. */
+  isFinal({ endOffset }: Damage): boolean {
+    const refusals = this.refusals.get(endOffset);
+    return this.isOverdue || this.copies.every(({ name }) => refusals?.get(name) instanceof NoCopyError);
+  }
+
+  /**
+   * Reads at `offset` from the first of `copies` whose batches `select` takes; it throws `RepairRefusedError` to refuse
+   * them. Resolves with `undefined` if there is none, and the reasons are then noted for `damage`.
+   */
+  async read(
+    copies: readonly CheckedCopy[],
+    offset: Offset,
+    damage: Damage,
+    select: (read: CheckedBatches, copy: CheckedCopy) => CheckedBatches['batches'],
+    isLastResort = false,
+  ): Promise<(CheckedBatches & { readonly copy: CheckedCopy }) | undefined> {
+    for (const copy of new Set(copies)) {
+      try {
+        const read = await copy.read(offset, isLastResort);
+        if (read.batches[0]!.baseOffset < offset && offset > this.log.logStartOffset)
+          throw new NoCopyError(`it has another history: no batch begins at offset ${offset}`);
+        return { ...read, batches: select(read, copy), copy };
+      } catch (error) {
+        if (this.isOver || !(error instanceof RepairRefusedError)) throw error;
+        this.refusalsOf(damage).set(copy.name, error);
+      }
+    }
+    if (isLastResort || !damage.isUnsynced || !this.isFinal(damage)) return undefined;
+    return this.read(copies, offset, damage, select, true);
+  }
+
+  /** Writes the bytes of `damage` to a file. Resolves with its path, unless they are all zero. */
+  async setAside(damage: ByteRange): Promise<string | undefined> {
+    const { disk } = this.environment;
+    const { directory } = this.log;
+    const check = (): void => this.check(!damage.segment.deleted);
+    check();
+    const path = await runInTurns(checkedSteps(setAsideRange(disk, directory, damage), check), 0);
+    if (path !== undefined) await disk.syncDirectory(directory);
+    return path;
+  }
+
+  /** Logs the healing act for a range. `log` has taken its records from `sources`, and has `file` with its bytes. */
+  report(log: UnifiedLog, range: Damage, sources: ReadonlySet<string>, file: string | undefined): void {
+    const isCopied = hasRecords(log, range);
+    const message = isCopied
+      ? 'damaged records were repaired from a verified copy'
+      : 'damaged bytes without needed records were removed';
+    const outputs = { logger: this.logger, healing: this.environment.healing };
+    logHealing(outputs, 'repair', { type: 'topic', name: log.topicPartition.topic }, message, {
+      ...(isCopied ? { ...offsetsOf(log, range), source: [...sources].join(', ') } : log.topicPartition),
+      ...(file !== undefined && { setAside: file }),
+    });
+  }
+}
+
+/** The first offset of `damage` that the log still serves. */
+export function startOf(log: UnifiedLog, damage: Damage): Offset {
+  return max64(damage.firstOffset, log.logStartOffset);
+}
+
+export function hasRecords(log: UnifiedLog, damage: Damage): boolean {
+  return startOf(log, damage) < damage.endOffset;
+}
+
+export function offsetsOf(log: UnifiedLog, damage: Damage): LogFields {
+  return {
+    ...log.topicPartition,
+    firstOffset: startOf(log, damage),
+    lastOffset: add64(damage.endOffset, -1),
+  };
+}
+
+/** As far as the log knows, compaction has removed none of its records from this offset on, here or at a leader. */
+export function compactedEnd({ local: { cleanerCheckpoint, removals } }: UnifiedLog): Offset {
+  return max64(cleanerCheckpoint ?? 0, max64(removals.endOffset, removals.cleanOffset));
+}

@@ -1,0 +1,106 @@
+import { min64 } from '../../../common/base/int64.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { TransactionAudit } from '../../log/audit/transaction-audit.ts';
+import { outcomeOf } from '../../log/audit/transaction-steps.ts';
+import type { LogSegment } from '../../log/segment/log-segment.ts';
+import { runInTurns } from '../../log/segment/read-steps.ts';
+import type { AbortedTxn } from '../../log/segment/transaction-index.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
+import { logChangedError, snapshotAt } from './boundary-snapshots.ts';
+
+/**
+ * Checks the batches and the transaction index of a closed segment, and prepares its indexes. A bad copy in the tier
+ * would let the other replicas delete their sound ones. Rejects with CORRUPT_MESSAGE or with a `DiskError`. The
+ * outcome means nothing if `isGone` is true afterwards.
+ */
+export async function checkBeforeCopy(
+  log: UnifiedLog,
+  segment: LogSegment,
+  isGone: () => boolean,
+): Promise<void> {
+  const { indexes } = segment;
+  refuseDamage(log, segment);
+  let hasAborts = false;
+  const steps = segment.readSteps({
+    endOffset: log.segments.endOf(segment, log.stagedEndOffset),
+    take(batch) {
+      hasAborts ||= batch.isControlBatch && outcomeOf(batch) === 'abort';
+      return !log.damage.doubtsEpochOf(batch, segment);
+    },
+  });
+  const { position } = await runInTurns(steps, 0);
+  if (isGone()) return;
+  refuseDamage(log, segment, position < segment.writtenBytes ? position : undefined);
+  // The tier's retention goes by the highest timestamp.
+  indexes.proveMaxTimestamp();
+  await runInTurns(indexes.prepareSteps(), 0);
+  if (isGone()) return;
+  const isAudited = hasAborts || !indexes.transactions.isEmpty;
+  if (isAudited) await auditIndex(log, segment);
+  if (isGone()) return;
+  refuseDamage(log, segment);
+  refuseHiddenTransactions(log, segment);
+  // The copy rebuilds a lost index itself.
+  if (isAudited && indexes.needsAudit && !indexes.transactions.isLost)
+    throw new KafkaError(
+      Errors.CORRUPT_MESSAGE,
+      `${indexes.transactions.file.path} is wrong, or cannot be checked while the partition has damage, so its ` +
+        'segment is not copied: let another replica lead the partition, or see odradek why healing',
+    );
+}
+
+/** Only the batches from an entry's first offset on can show that this offset is too low. */
+async function auditIndex(log: UnifiedLog, segment: LogSegment): Promise<void> {
+  const { segments, damage } = log;
+  const { transactions } = segment.indexes;
+  if (damage.all.length > 0) return;
+  let from = segment.baseOffset;
+  const lower = ({ firstOffset }: AbortedTxn): void => {
+    from = min64(from, firstOffset);
+  };
+  transactions.forgetPages();
+  await runInTurns(
+    transactions.use(() => transactions.visit(0, transactions.entries, lower)),
+    0,
+  );
+  const audited = [...segments.overlapping(from, segment.baseOffset), segment];
+  if (audited[0] !== segments.first) await snapshotAt(log, audited[0]!.baseOffset);
+  const audit = new TransactionAudit(log.local);
+  for (const each of audited) {
+    const isRead = await audit.read(each, 'upload');
+    if (each.deleted) throw logChangedError();
+    if (isRead) continue;
+    // Its bad batch is only suspected so far, and this refuses the copy.
+    each.indexes.needsAudit = true;
+    return;
+  }
+}
+
+/** `position` is that of a bad batch which the log may not know yet. */
+function refuseDamage(
+  { damage }: UnifiedLog,
+  segment: LogSegment,
+  position = segment.damage[0]?.position,
+): void {
+  if (position === undefined) return;
+  damage.suspect(segment, position, 'upload');
+  throw new KafkaError(
+    Errors.CORRUPT_MESSAGE,
+    `${segment.log.path} is damaged at position ${position}, so it is not copied: let another replica lead the ` +
+      'partition. If there is none, see docs/operators/TIERED-STORAGE.md',
+  );
+}
+
+/** Behind skipped bytes, the transaction indexes and producer snapshots may be wrong. */
+function refuseHiddenTransactions({ damage }: UnifiedLog, { baseOffset }: LogSegment): void {
+  const hiding = [...damage.all, ...damage.suspected].find(
+    ({ segment }) =>
+      segment.baseOffset <= baseOffset && !segment.deleted && damage.hasMisledTransactions(segment),
+  );
+  if (hiding === undefined) return;
+  throw new KafkaError(
+    Errors.CORRUPT_MESSAGE,
+    `damage in ${hiding.segment.log.path} may hide a part of a transaction, so no later segment is copied until ` +
+      'it is repaired: see odradek why healing',
+  );
+}

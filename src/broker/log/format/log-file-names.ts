@@ -1,0 +1,139 @@
+import type { Int64 } from '../../../common/base/int64.ts';
+import type { TopicPartition } from './topic-partition.ts';
+
+export const LOG_SUFFIX = '.log';
+export const OFFSET_INDEX_SUFFIX = '.index';
+export const TIME_INDEX_SUFFIX = '.timeindex';
+export const TRANSACTION_INDEX_SUFFIX = '.txnindex';
+export const PRODUCER_SNAPSHOT_SUFFIX = '.snapshot';
+/** A deleted segment. Its files are removed after `file.delete.delay.ms`, so that running reads can finish. */
+export const DELETED_SUFFIX = '.deleted';
+/** A segment that the cleaner is still writing. Removed at start. */
+export const CLEANED_SUFFIX = '.cleaned';
+/** A complete segment of the cleaner that is about to replace the old segments. The next start finishes that. */
+export const SWAP_SUFFIX = '.swap';
+
+/**
+ * An empty file whose name says how long a rolled segment is, until the segment is fsynced. Because of the last suffix,
+ * a broker that does not know such files removes them at its start, before it can change the segment.
+ */
+const ROLL_MARK_SUFFIX = `.rolled${DELETED_SUFFIX}`;
+
+/** See `LogManifest`. Because of its suffix, other programs remove it at startup, so it never outlives their changes. */
+export const MANIFEST = `.manifest${DELETED_SUFFIX}`;
+export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint';
+export const REMOVAL_CHECKPOINT = 'removal-checkpoint';
+export const PARTITION_METADATA = 'partition.metadata';
+export const RECOVERY_POINT_CHECKPOINT = 'recovery-point-offset-checkpoint';
+export const LOG_START_OFFSET_CHECKPOINT = 'log-start-offset-checkpoint';
+export const HIGH_WATERMARK_CHECKPOINT = 'replication-offset-checkpoint';
+export const CLEANER_OFFSET_CHECKPOINT = 'cleaner-offset-checkpoint';
+export const LOSS_EPOCH_CHECKPOINT = 'loss-epoch-checkpoint';
+export const SCRUB_CHECKPOINT = 'scrub-checkpoint';
+export const CLEAN_SHUTDOWN_FILE = '.kafka_cleanshutdown';
+export const LOCK_FILE = '.lock';
+
+/** The longest file name, in bytes, that common file systems allow. */
+const NAME_MAX = 255;
+
+/** The base offset as 20 digits: the beginning of the names of segment files and producer snapshots. */
+export function offsetPrefix(offset: Int64): string {
+  return String(offset).padStart(20, '0');
+}
+
+/** The offset in the name of a segment file or producer snapshot; `undefined` for any other name. */
+export function offsetFromFileName(name: string): Int64 | undefined {
+  const digits = /^(\d{20})\./.exec(name)?.[1];
+  if (digits === undefined) return undefined;
+  const value = BigInt(digits);
+  if (value >= 1n << 63n) return undefined;
+  return value <= 9007199254740991n ? Number(value) : value;
+}
+
+/** The name of the roll mark for the segment at `baseOffset`, whose .log has `bytes`. */
+export function rollMarkName(baseOffset: Int64, bytes: number): string {
+  return `${offsetPrefix(baseOffset)}.${bytes}${ROLL_MARK_SUFFIX}`;
+}
+
+/** The size in the name of a roll mark; `undefined` for any other name. */
+export function bytesFromRollMarkName(name: string): number | undefined {
+  const [, bytes, suffix] = /^\d{20}\.(\d+)(.*)$/.exec(name) ?? [];
+  return suffix === ROLL_MARK_SUFFIX ? Number(bytes) : undefined;
+}
+
+export function logDirectoryName({ topic, partition }: TopicPartition): string {
+  return `${topic}-${partition}`;
+}
+
+/**
+ * The name for the directory of a deleted partition: `topic-partition.<32 hex digits>-delete`. The topic is shortened
+ * if the name would be too long.
+ */
+export function deleteDirectoryName(topicPartition: TopicPartition, uniqueId: string): string {
+  return markedDirectoryName(topicPartition, uniqueId, 'delete');
+}
+
+/**
+ * The name for the directory of a stray partition, which is kept for inspection. As {@link deleteDirectoryName}, with
+ * `-stray`.
+ */
+export function strayDirectoryName(topicPartition: TopicPartition, uniqueId: string): string {
+  return markedDirectoryName(topicPartition, uniqueId, 'stray');
+}
+
+/**
+ * The name for the directory of a future log: `topic-partition.<32 hex digits>-future`. `undefined` if it would be too
+ * long; it cannot be shortened, because the next start needs the whole topic name.
+ */
+export function futureDirectoryName(
+  { topic, partition }: TopicPartition,
+  uniqueId: string,
+): string | undefined {
+  const name = `${topic}-${partition}.${uniqueId}-future`;
+  return name.length > NAME_MAX ? undefined : name;
+}
+
+/**
+ * The name for the directory of a log while a new copy takes its place. `undefined` if it would be too long, as for
+ * {@link futureDirectoryName}.
+ */
+export function replacedDirectoryName({ topic, partition }: TopicPartition): string | undefined {
+  const name = `${topic}-${partition}.replaced-stray`;
+  return name.length > NAME_MAX ? undefined : name;
+}
+
+function markedDirectoryName(
+  { topic, partition }: TopicPartition,
+  uniqueId: string,
+  mark: 'delete' | 'stray',
+): string {
+  const suffix = `-${partition}.${uniqueId}-${mark}`;
+  return topic.slice(0, NAME_MAX - suffix.length) + suffix;
+}
+
+export type LogDirectoryKind = 'current' | 'delete' | 'future' | 'stray';
+
+export interface LogDirectory {
+  readonly topicPartition: TopicPartition;
+  readonly kind: LogDirectoryKind;
+}
+
+/** Parses the name of a partition directory; returns `undefined` for any other name. */
+export function parseLogDirectoryName(name: string): LogDirectory | undefined {
+  let base = name;
+  let kind: LogDirectoryKind = 'current';
+  const marked = /^(.+)\.[0-9a-zA-Z]+-(delete|future|stray)$/.exec(name);
+  if (marked !== null) {
+    base = marked[1]!;
+    kind = marked[2] as LogDirectoryKind;
+  }
+  const dash = base.lastIndexOf('-');
+  const digits = base.slice(dash + 1);
+  if (dash <= 0 || !/^\d{1,10}$/.test(digits) || Number(digits) > 0x7fff_ffff) return undefined;
+  return { topicPartition: { topic: base.slice(0, dash), partition: Number(digits) }, kind };
+}
+
+/** Whether `path` is `root`, or lies in the directory `root`. */
+export function isAtOrBelow(path: string, root: string): boolean {
+  return (path.length === root.length || path[root.length] === '/') && path.startsWith(root);
+}

@@ -1,0 +1,442 @@
+import type { LoadOptions } from './load-options.ts';
+import { LogRecovery } from './log-recovery.ts';
+import { crc32c } from '../../../common/base/bytes/crc32c.ts';
+import { add64, INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import { CorruptCheckpointError } from '../disk/checkpoint-file.ts';
+import { type EpochEntry, LeaderEpochFileCache } from '../state/leader-epoch-file-cache.ts';
+import type { LogEnvironment } from '../state/log-environment.ts';
+import {
+  bytesFromRollMarkName,
+  CLEANED_SUFFIX,
+  DELETED_SUFFIX,
+  LEADER_EPOCH_CHECKPOINT,
+  LOG_SUFFIX,
+  MANIFEST,
+  OFFSET_INDEX_SUFFIX,
+  offsetFromFileName,
+  PARTITION_METADATA,
+  PRODUCER_SNAPSHOT_SUFFIX,
+  REMOVAL_CHECKPOINT,
+  SWAP_SUFFIX,
+  TIME_INDEX_SUFFIX,
+  TRANSACTION_INDEX_SUFFIX,
+} from '../format/log-file-names.ts';
+import { replaySteps } from '../producers/log-replay.ts';
+import type { LogFacts } from '../state/log-manifest.ts';
+import type { DamageFinder } from '../segment/damaged-range.ts';
+import { reportDeletion } from '../segment/deletion-report.ts';
+import { LogFile } from '../segment/log-file.ts';
+import { LogSegment, NEW_SEGMENT_FILES, type SegmentFiles } from '../segment/log-segment.ts';
+import { LogSegments, openSegment } from '../segment/log-segments.ts';
+import { PartitionMetadataFile } from '../format/partition-metadata-file.ts';
+import { ProducerStateManager } from '../producers/producer-state-manager.ts';
+import { type ReadSteps, runInTurns, runNow, type WaitStep } from '../segment/read-steps.ts';
+import type { LoadedState } from '../state/log-state.ts';
+
+/** The state of a log, as loaded from disk or newly created. */
+export interface LoadedLog extends LoadedState {
+  readonly hasRemovalCheckpoint: boolean;
+  /** `stored` is the CRC-32C of the manifest. */
+  readonly facts: Omit<LogFacts, 'segments'> & { readonly stored: number | undefined };
+  /** The segments that show signs of corruption, and must be checked. */
+  readonly suspects: ReadonlyMap<LogSegment, DamageFinder>;
+}
+
+/**
+ * Opens the log in a partition's directory.
+ *
+ * 1. Files of interrupted operations are removed (`.deleted`, `.cleaned`) or completed (`.swap`).
+ * 2. After an unclean shutdown, the segments from the recovery point on are recovered: all batches are checked,
+ *    and indexes, leader epochs and producer snapshots are rebuilt (S4, S5). STORAGE.md has the rules of recovery.
+ * 3. The log end offset is read from the last segment, and the leader epochs are truncated to it. The producer state is
+ *    loaded from the latest snapshot and the batches after it (S7, S11).
+ */
+export function loadLog(environment: LogEnvironment, options: LoadOptions): LoadedLog {
+  return runNow(new LogLoader(environment, options).load());
+}
+
+/** As {@link loadLog}. Long reads run off the event loop, and then a promise is returned. */
+export function loadLogInTurns(
+  environment: LogEnvironment,
+  options: LoadOptions,
+): LoadedLog | Promise<LoadedLog> {
+  return runInTurns(new LogLoader(environment, options).load());
+}
+
+class LogLoader {
+  private readonly environment: LogEnvironment;
+  private readonly options: LoadOptions;
+  /** Yielded for each segment and each leftover file, since a log can have tens of thousands. */
+  private readonly pause: WaitStep;
+  private names: Set<string>;
+  private readonly segments = new LogSegments();
+  private readonly epochs: LeaderEpochFileCache;
+  private producers: ProducerStateManager | undefined;
+  private hasSwapped = false;
+  private epochsAreSuspect = false;
+  /** The entries of the file. */
+  private storedEpochs: readonly EpochEntry[] = [];
+  private readonly manifest: Buffer | undefined;
+  private readonly recovery: LogRecovery;
+  /** The recovery point, if a recovery has run. */
+  private recoveredFrom: Offset | undefined;
+  /** The end of the log, if its last segment has corruption. A scan could not find the end then. */
+  private endBehindDamage: Offset | undefined;
+
+  constructor(environment: LogEnvironment, options: LoadOptions) {
+    this.environment = environment;
+    this.options = options;
+    const { loads } = environment.runtime.turns;
+    const isOver = loads.begin();
+    this.pause = () => (isOver() ? loads.next() : undefined);
+    this.names = new Set(
+      options.isNew === true
+        ? []
+        : environment.disk.readDirectorySync(options.directory).map(entry => entry.name),
+    );
+    if (this.names.delete(MANIFEST)) this.manifest = environment.disk.readFileSync(this.pathOf(MANIFEST));
+    this.recovery = new LogRecovery(environment, options, this.segments, this.manifest);
+    const hasEpochs = this.names.has(LEADER_EPOCH_CHECKPOINT);
+    this.epochs = new LeaderEpochFileCache(
+      environment.disk,
+      `${options.directory}/${LEADER_EPOCH_CHECKPOINT}`,
+      hasEpochs,
+    );
+  }
+
+  *load(): ReadSteps<LoadedLog> {
+    const { options, epochs, recovery, manifest } = this;
+    const deleted = [...this.names].filter(name => name.endsWith(LOG_SUFFIX + DELETED_SUFFIX));
+    yield* this.removeLeftovers();
+    yield* this.findSegments();
+    yield* recovery.setAsideCovered(this.pause, this.hasSwapped);
+    yield* recovery.applyFacts();
+    this.findRollMarks();
+    try {
+      epochs.load();
+      this.storedEpochs = [...epochs.entries];
+    } catch (error) {
+      if (!(error instanceof CorruptCheckpointError)) throw error;
+      this.epochsAreSuspect = true;
+      this.warn('the leader epoch checkpoint is corrupt; rebuilding it from the batches', {
+        reason: error.message,
+      });
+    }
+    const producers = this.openProducerState();
+    const from = yield* recovery.startSteps();
+    if (from !== undefined) yield* this.recover(from);
+    let end = yield* this.readEnd();
+    if (end.nextOffset < options.logStartOffset) {
+      // All remaining records are below the log start offset: they were deleted before.
+      reportDeletion(this.environment.logger, options.directory, this.segments.all, {
+        reason: `they are below the log start offset ${options.logStartOffset} (from log-start-offset-checkpoint)`,
+      });
+      for (const segment of [...this.segments.all]) recovery.drop(segment);
+      end = { nextOffset: options.logStartOffset, lastEpoch: undefined };
+    }
+    const { nextOffset } = end;
+    recovery.reportLostEnd(nextOffset);
+    for (const segment of this.segments.all) if (!segment.needsSync) segment.removeRollMark();
+    if (this.segments.size === 0) this.addSegment(max64(options.logStartOffset, 0));
+    const logStartOffset = this.logStart();
+    yield* this.fitEpochs(logStartOffset, nextOffset, end.lastEpoch);
+    if (options.inheritsProducers === true) producers.settleAt(nextOffset);
+    yield* producers.loadSteps(logStartOffset, nextOffset);
+    yield* replaySteps(producers, this.segments, nextOffset);
+    producers.finishLoading();
+    const topicId = options.topicId ?? this.readTopicId();
+    const stored = new Set(this.storedEpochs.map(each => each.startOffset));
+    const learnedUpTo = this.epochsAreSuspect
+      ? nextOffset
+      : epochs.entries.findLast(each => !stored.has(each.startOffset))?.startOffset;
+    const isUnsynced = !options.hadCleanShutdown && options.recoveryPoint === 0 && nextOffset > 0;
+    return {
+      topicPartition: options.topicPartition,
+      topicId,
+      hasLostTopicId: topicId === undefined && isUnsynced && this.names.has(PARTITION_METADATA),
+      hasRemovalCheckpoint: this.names.has(REMOVAL_CHECKPOINT),
+      directory: options.directory,
+      isFuture: options.isFuture,
+      config: options.config,
+      segments: this.segments,
+      leaderEpochCache: epochs,
+      producerState: producers,
+      logStartOffset,
+      nextOffset,
+      recoveryPoint: min64(this.recoveredFrom ?? nextOffset, nextOffset),
+      facts: {
+        ...recovery.facts,
+        syncedOffset: max64(
+          recovery.facts?.syncedOffset ?? 0,
+          options.hadCleanShutdown ? nextOffset : min64(recovery.syncedOffset, nextOffset),
+        ),
+        keptStart: recovery.facts?.keptStart ?? recovery.startBeforeRemoval(deleted, this.storedEpochs),
+        learnedUpTo:
+          recovery.suspects.size > 0 || this.segments.all.some(each => each.damage.length > 0)
+            ? max64(learnedUpTo ?? 0, recovery.facts?.learnedUpTo ?? 0)
+            : undefined,
+        stored: manifest && crc32c(manifest),
+      },
+      suspects: recovery.suspects,
+    };
+  }
+
+  /** The start of a log with at least one segment. Where it is in doubt, it is too low: nothing is deleted for that. */
+  private logStart(): Offset {
+    const { logStartOffset, remoteStart } = this.options;
+    const { baseOffset } = this.segments.first!;
+    if (remoteStart === undefined) return max64(logStartOffset, baseOffset);
+    return remoteStart === 'given'
+      ? logStartOffset
+      : min64(this.storedEpochs[0]?.startOffset ?? 0, baseOffset);
+  }
+
+  private nowMs(): number {
+    return this.environment.runtime.clock.wallMs();
+  }
+
+  private warn(message: string, fields: Record<string, unknown>): void {
+    this.environment.logger.warn(message, { directory: this.options.directory, ...fields });
+  }
+
+  private pathOf(name: string): string {
+    return `${this.options.directory}/${name}`;
+  }
+
+  private removeFile(name: string): void {
+    this.environment.disk.removeFileSync(this.pathOf(name));
+    this.names.delete(name);
+  }
+
+  /** Removes or completes files that an interrupted rename, compaction or deletion left behind. */
+  private *removeLeftovers(): ReadSteps<void> {
+    let firstCleaned: Offset | undefined;
+    const cleaned: string[] = [];
+    const swaps: string[] = [];
+    for (const name of [...this.names]) {
+      if (name.endsWith(CLEANED_SUFFIX)) {
+        const offset = offsetFromFileName(name);
+        if (offset !== undefined)
+          firstCleaned = firstCleaned === undefined ? offset : min64(firstCleaned, offset);
+        cleaned.push(name);
+      } else if (name.endsWith(DELETED_SUFFIX) || name.endsWith('.tmp')) {
+        yield this.pause;
+        if (bytesFromRollMarkName(name) === undefined) this.removeFile(name);
+      } else if (name.endsWith(SWAP_SUFFIX)) {
+        swaps.push(name);
+      }
+    }
+    const valid: string[] = [];
+    for (const name of swaps) {
+      const offset = offsetFromFileName(name);
+      // Not all `.cleaned` files had been renamed to `.swap` yet, so the old segments are still complete.
+      if (offset === undefined || (firstCleaned !== undefined && offset >= firstCleaned))
+        this.removeFile(name);
+      else valid.push(name);
+    }
+    // Remove these last: without them, a start after an interruption would take the `.swap` files for complete.
+    for (const name of cleaned) this.removeFile(name);
+    yield* this.finishSwap(valid);
+  }
+
+  private *finishSwap(swaps: readonly string[]): ReadSteps<void> {
+    let from: Offset | undefined;
+    let to: Offset = 0;
+    for (const name of swaps) {
+      if (!name.endsWith(LOG_SUFFIX + SWAP_SUFFIX)) continue;
+      const baseOffset = offsetFromFileName(name)!;
+      from = from === undefined ? baseOffset : min64(from, baseOffset);
+      to = max64(to, yield* this.endOfSwap(name, baseOffset));
+    }
+    if (from !== undefined) {
+      this.hasSwapped = true;
+      for (const name of [...this.names]) {
+        const offset = offsetFromFileName(name);
+        const isSegmentFile = /\.(log|index|timeindex|txnindex)$/.test(name);
+        if (isSegmentFile && offset !== undefined && offset >= from && offset < to) this.removeFile(name);
+      }
+    }
+    for (const name of swaps) {
+      const target = name.slice(0, -SWAP_SUFFIX.length);
+      this.environment.disk.renameSync(this.pathOf(name), this.pathOf(target));
+      this.names.delete(name);
+      this.names.add(target);
+    }
+  }
+
+  /** The lowest possible end: nothing confirms the offset of the last batch. Rule 3 judges any further overlap. */
+  private *endOfSwap(name: string, baseOffset: Offset): ReadSteps<Offset> {
+    const segment = new LogSegment(
+      this.environment,
+      this.options.directory,
+      baseOffset,
+      {
+        ...NEW_SEGMENT_FILES,
+        hasLog: true,
+        logBytes: this.environment.disk.statSync(this.pathOf(name))?.size ?? 0,
+      },
+      this.nowMs(),
+      0,
+    );
+    segment.log.relocate(this.pathOf(name));
+    let end = add64(baseOffset, 1);
+    yield* segment.readSteps({
+      take(batch, _, expected) {
+        end = add64(expected, batch.lastOffsetDelta + 1);
+        return true;
+      },
+    });
+    segment.closeFiles();
+    return end;
+  }
+
+  private *findSegments(): ReadSteps<void> {
+    const { disk } = this.environment;
+    for (const name of [...this.names]) {
+      const offset = offsetFromFileName(name);
+      if (offset === undefined) continue;
+      const prefix = name.slice(0, 20);
+      if (name === prefix + LOG_SUFFIX) {
+        yield this.pause;
+        const stat = disk.statSync(this.pathOf(name));
+        const files = {
+          hasLog: true,
+          logBytes: stat?.size ?? 0,
+          hasOffsetIndex: this.names.has(prefix + OFFSET_INDEX_SUFFIX),
+          hasTimeIndex: this.names.has(prefix + TIME_INDEX_SUFFIX),
+          hasTransactionIndex: this.names.has(prefix + TRANSACTION_INDEX_SUFFIX),
+        };
+        this.addSegment(offset, files, Math.min(stat?.modifiedMs ?? Infinity, this.nowMs()));
+      } else if (/\.(index|timeindex|txnindex)$/.test(name) && !this.names.has(prefix + LOG_SUFFIX)) {
+        this.warn('an index without a log file is removed', { name });
+        this.removeFile(name);
+      }
+    }
+    const listed = new Map(this.recovery.facts?.segments.map(each => [each.baseOffset, each]));
+    for (const { baseOffset, indexes, writtenBytes } of this.segments.all) {
+      const facts = listed.get(baseOffset);
+      indexes.expect(facts?.bytes === writtenBytes ? facts : undefined);
+    }
+  }
+
+  private findRollMarks(): void {
+    for (const name of [...this.names]) {
+      const bytes = bytesFromRollMarkName(name);
+      if (bytes === undefined) continue;
+      const baseOffset = offsetFromFileName(name);
+      const segment = this.segments.all.find(each => each.baseOffset === baseOffset);
+      if (segment === undefined || segment.rollMark !== undefined) this.removeFile(name);
+      else segment.rollMark = { bytes, file: new LogFile(this.environment.disk, this.pathOf(name), true) };
+    }
+  }
+
+  private addSegment(baseOffset: Offset, files?: SegmentFiles, createdMs?: number): void {
+    const { directory, config } = this.options;
+    this.segments.add(openSegment(this.environment, directory, config, baseOffset, files, createdMs));
+  }
+
+  private openProducerState(): ProducerStateManager {
+    const { environment, options } = this;
+    const snapshots: Offset[] = [];
+    for (const name of this.names) {
+      const offset = name.endsWith(PRODUCER_SNAPSHOT_SUFFIX) ? offsetFromFileName(name) : undefined;
+      if (offset !== undefined) snapshots.push(offset);
+    }
+    this.producers = new ProducerStateManager(environment, options.directory, snapshots);
+    this.producers.onHighWatermarkUpdated(options.highWatermark ?? 0);
+    if (this.segments.size > 0) {
+      const bases = new Set(this.segments.all.map(segment => segment.baseOffset));
+      this.producers.removeStraySnapshots(bases, this.segments.active.baseOffset);
+    }
+    return this.producers;
+  }
+
+  /** Recovers the segments that contain `recoveryPoint` or follow it. */
+  private *recover(recoveryPoint: Offset): ReadSteps<void> {
+    const { segments, recovery } = this;
+    const producers = this.producers!;
+    const unflushed = segments.overlapping(max64(recoveryPoint, this.options.logStartOffset), INT64_MAX);
+    const first = unflushed[0];
+    this.recoveredFrom = min64(recoveryPoint, this.recoveredFrom ?? recoveryPoint);
+    if (first === undefined) return;
+    yield* producers.loadSteps(this.logStart(), first.baseOffset);
+    yield* replaySteps(producers, segments, first.baseOffset);
+    const end = yield* recovery.recover(
+      unflushed,
+      producers,
+      recovery.epochLearner(this.epochs, this.storedEpochs),
+    );
+    this.endBehindDamage = segments.active.damage.length > 0 ? end : undefined;
+  }
+
+  private *readEnd(): ReadSteps<{ nextOffset: Offset; lastEpoch: number | undefined }> {
+    if (this.segments.size === 0)
+      return { nextOffset: max64(this.options.logStartOffset, 0), lastEpoch: undefined };
+    const { hadCleanShutdown, recoveryPoint } = this.options;
+    // A clean stop leaves the recovery point at the log end offset.
+    const knownEnd =
+      hadCleanShutdown && this.recoveredFrom === undefined
+        ? (this.recovery.recordedEnd ?? recoveryPoint)
+        : undefined;
+    for (let retry = false; ; retry = true) {
+      if (this.endBehindDamage !== undefined)
+        return { nextOffset: this.endBehindDamage, lastEpoch: undefined };
+      const { active } = this.segments;
+      const { nextOffset, end, lastEpoch, isOutOfOrder } = yield* active.nextOffsetSteps(undefined, knownEnd);
+      if ((end.outcome === 'end' && !isOutOfOrder) || retry)
+        return { nextOffset, lastEpoch: lastEpoch ?? (yield* this.lastEpochBehindActive()) };
+      if (knownEnd !== undefined && (yield* this.recovery.keepsDamageBefore(knownEnd)))
+        return { nextOffset: knownEnd, lastEpoch: undefined };
+      this.warn(
+        'the last segment ends with an incomplete batch, although the shutdown was clean; recovering it',
+        {
+          position: end.position,
+        },
+      );
+      yield* this.recover(this.segments.active.baseOffset);
+    }
+  }
+
+  /** Reads the leader epoch of the last batch from earlier segments, if the last segment is empty. */
+  private *lastEpochBehindActive(): ReadSteps<number | undefined> {
+    const { all } = this.segments;
+    for (let slot = all.length - 2; slot >= 0; slot--) {
+      if (all[slot]!.writtenBytes > 0) return (yield* all[slot]!.nextOffsetSteps()).lastEpoch;
+    }
+    return undefined;
+  }
+
+  /**
+   * Truncates the leader epochs to the range of the log. Rebuilds them from the batches if they lack the epoch of the
+   * last one. The epochs of the remote part stay if the first batch confirms them.
+   */
+  private *fitEpochs(logStartOffset: Offset, nextOffset: Offset, lastEpoch = -1): ReadSteps<void> {
+    const { epochs } = this;
+    epochs.truncateFromEnd(nextOffset);
+    const { all, first } = this.segments;
+    const firstBase = first!.baseOffset;
+    const { earliest, latestEpoch = -1 } = epochs;
+    // Lost batches at the end may have had later epochs.
+    const isEndLost = all.at(-2)?.hasLostEnd && all.at(-1)!.writtenBytes === 0;
+    const isEndWrong = lastEpoch !== -1 && (isEndLost ? latestEpoch < lastEpoch : latestEpoch !== lastEpoch);
+    // Without the file, a recovery learns only the epochs of its segments, and a corrupt end shows none.
+    const isPartial =
+      earliest === undefined ? all.some(each => each.damage.length > 0) : earliest.startOffset > firstBase;
+    this.epochsAreSuspect ||= isEndWrong || (this.storedEpochs.length === 0 && isPartial);
+    if (this.epochsAreSuspect) {
+      const remote =
+        logStartOffset < firstBase ? epochs.entries.filter(each => each.startOffset < firstBase) : [];
+      const storedEpoch = epochs.epochForOffset(firstBase);
+      epochs.clear();
+      yield* this.recovery.learnEpochs(this.recovery.epochLearner(epochs, this.storedEpochs), nextOffset);
+      if (epochs.earliest?.epoch === storedEpoch) epochs.prepend(remote);
+    }
+    epochs.truncateFromStart(logStartOffset);
+  }
+
+  private readTopicId(): Uuid | undefined {
+    if (!this.names.has(PARTITION_METADATA)) return undefined;
+    return PartitionMetadataFile.parse(this.environment.disk.readFileSync(this.pathOf(PARTITION_METADATA)));
+  }
+}

@@ -1,0 +1,142 @@
+import { logHealing } from '../../../common/base/healing.ts';
+import type { Offset } from '../../../common/base/int64.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { MAGIC_POSITION, MAGIC_V2, RecordBatch } from '../../../common/record/record-batch.ts';
+import type { Disk } from '../../../common/runtime/runtime.ts';
+import { isNoRoom } from '../disk/log-dir-space.ts';
+import type { LogEnvironment } from '../state/log-environment.ts';
+import { framedBatch } from '../segment/batch-scanner.ts';
+import { FileWindow, WINDOW_BYTES } from '../segment/file-window.ts';
+import type { Damage } from '../segment/log-segment.ts';
+import type { ReadSteps } from '../segment/read-steps.ts';
+import type { LogState } from '../state/log-state.ts';
+
+/** The part of a file that a disk reads, or fails to read, as a whole. */
+export const BLOCK_BYTES = 4096;
+/** The search for a valid batch gives up when it has checked this many bytes of false ones. */
+const SEARCH_BYTES_MAX = 32 * 1024 * 1024;
+
+export type ByteRange = Pick<Damage, 'segment' | 'position' | 'endPosition' | 'firstOffset'>;
+
+/** A free path for bytes from `offset` on. Apache Kafka ignores such files, and no broker removes them. */
+export function setAsidePath(disk: Disk, directory: string, offset: Offset): string {
+  for (let count = 1; ; count++) {
+    const path = `${directory}/set-aside-${offset}-${count}.bytes`;
+    if (disk.statSync(path) === undefined) return path;
+  }
+}
+
+/**
+ * Copies the end of a log that is about to be truncated at `from`, and logs that. `renameLater` sets the later segments
+ * aside without a copy. Throws `DiskError`, and KAFKA_STORAGE_ERROR if the disk has no room for a valid batch.
+ */
+export function* setAsideFrom(
+  { disk, logger, healing }: LogEnvironment,
+  { segments, directory, topicPartition }: Pick<LogState, 'segments' | 'directory' | 'topicPartition'>,
+  from: Pick<Damage, 'segment' | 'position' | 'firstOffset' | 'evidence'>,
+  renameLater?: () => string[],
+): ReadSteps<void> {
+  const copied = renameLater ? [from.segment] : segments.all.slice(segments.all.indexOf(from.segment));
+  const ranges = copied.map(segment => ({
+    ...(segment === from.segment ? from : { segment, position: 0, firstOffset: segment.baseOffset }),
+    endPosition: segment.writtenBytes,
+  }));
+  const setAside: string[] = [];
+  // Each attempt that cannot succeed would fill the disk for the other partitions.
+  const bytes = ranges.reduce((sum, each) => sum + each.endPosition - each.position, 0);
+  let hasRoom = bytes <= disk.spaceSync(directory.slice(0, directory.lastIndexOf('/'))).usableBytes;
+  try {
+    for (const range of hasRoom ? ranges : []) {
+      const path = yield* setAsideRange(disk, directory, range);
+      if (path !== undefined) setAside.push(path);
+    }
+  } catch (error) {
+    if (!isNoRoom(error)) throw error;
+    for (const path of setAside.splice(0)) disk.removeFileSync(path);
+    hasRoom = false;
+  }
+  for (const range of hasRoom ? [] : ranges) {
+    if (yield* mayHaveValidBatch(range))
+      throw new KafkaError(
+        Errors.KAFKA_STORAGE_ERROR,
+        `${directory} needs ${bytes} free bytes to set valid batches aside`,
+      );
+  }
+  if (setAside.push(...(renameLater?.() ?? [])) === 0) return;
+  yield () => disk.syncDirectory(directory);
+  logHealing(
+    { logger, healing },
+    'repair',
+    { type: 'topic', name: topicPartition.topic },
+    'the end of a log was incomplete, and is truncated: its bytes are set aside, and you may delete them',
+    { ...topicPartition, firstOffset: String(from.firstOffset), evidence: from.evidence, setAside },
+  );
+}
+
+/**
+ * Copies a range of a .log to an fsynced file, whose name still needs a sync of `directory`. Returns its path, or
+ * `undefined` if there are only zeros. Unreadable blocks become zeros. Throws `DiskError`.
+ */
+export function* setAsideRange(
+  disk: Disk,
+  directory: string,
+  range: ByteRange,
+): ReadSteps<string | undefined> {
+  const { segment, position: from, endPosition: end } = range;
+  if (from >= end) return undefined;
+  const path = setAsidePath(disk, directory, range.firstOffset);
+  const zeros = Buffer.alloc(Math.min(WINDOW_BYTES, end - from));
+  const window = new FileWindow(segment.log.pin(), { to: end, readBytes: 0, passesBadBlocks: true });
+  let copy: ReturnType<Disk['openSync']> | undefined;
+  try {
+    for (let at = from; at < end; at += WINDOW_BYTES) {
+      const bytes = yield* readableBytes(window, at);
+      if (copy === undefined && bytes.equals(zeros.subarray(0, bytes.length))) continue;
+      copy ??= disk.openSync(path, 'write');
+      yield async () => void (await copy!.write([bytes], at - from));
+    }
+    yield () => copy?.sync();
+    return copy && path;
+  } catch (error) {
+    if (isNoRoom(error)) disk.removeFileSync(path);
+    throw error;
+  } finally {
+    copy?.closeSync();
+    window.release();
+    segment.log.unpin();
+  }
+}
+
+/** Whether a batch with a valid checksum may lie anywhere in the range. */
+export function* mayHaveValidBatch({ segment, position, endPosition: to }: ByteRange): ReadSteps<boolean> {
+  if (position >= to) return false;
+  const window = new FileWindow(segment.log.pin(), { to, readBytes: 0, passesBadBlocks: true });
+  let checkedBytes = 0;
+  try {
+    for (let start = position; start + MAGIC_POSITION < to; start += WINDOW_BYTES) {
+      const magics = Buffer.from(yield* readableBytes(window, start + MAGIC_POSITION));
+      for (let at = 0; at >= 0; at = magics.indexOf(MAGIC_V2, at + 1)) {
+        const batch = yield* framedBatch(window, start + at);
+        if (!(batch instanceof RecordBatch)) continue;
+        checkedBytes += batch.sizeInBytes;
+        if (checkedBytes > SEARCH_BYTES_MAX || batch.isValid()) return true;
+      }
+    }
+    return false;
+  } finally {
+    window.release();
+    segment.log.unpin();
+  }
+}
+
+/** Up to {@link WINDOW_BYTES} from the position `from`, with zeros for each unreadable block. */
+function* readableBytes(window: FileWindow, from: number): ReadSteps<Buffer> {
+  const whole = yield* window.bytes(from, WINDOW_BYTES);
+  if (whole !== undefined) return whole;
+  const bytes = Buffer.alloc(Math.min(WINDOW_BYTES, window.to - from));
+  for (let at = 0, length = 0; at < bytes.length; at += length) {
+    length = BLOCK_BYTES - ((from + at) % BLOCK_BYTES);
+    (yield* window.bytes(from + at, length))?.copy(bytes, at);
+  }
+  return bytes;
+}

@@ -1,0 +1,185 @@
+import { crc32c } from '../../../common/base/bytes/crc32c.ts';
+import { max64, min64, type Offset, sub64 } from '../../../common/base/int64.ts';
+import { unlessFull } from '../disk/log-dir-space.ts';
+import { ReplacedFile } from '../disk/replaced-file.ts';
+import { MANIFEST } from '../format/log-file-names.ts';
+import type { DamageFinder } from '../segment/damaged-range.ts';
+import type { LogSegment } from '../segment/log-segment.ts';
+import type { IndexFacts } from '../segment/segment-indexes.ts';
+import type { LogDamage } from './log-damage.ts';
+import type { LogState } from './log-state.ts';
+
+type ManifestOwner = LogState & { untilStored(write: () => Promise<boolean>): Promise<void> };
+
+export interface SegmentFacts extends IndexFacts {
+  readonly baseOffset: Offset;
+  /** The size of the .log, if all of it was synced. */
+  readonly bytes?: number | undefined;
+  /** Set if the segment has corruption, or waits for a check. */
+  readonly foundBy?: DamageFinder | undefined;
+  /** See {@link LogSegment.undecidedOffset}. */
+  readonly undecidedOffset?: Offset | undefined;
+  /** See {@link LogSegment.hasLostEnd}. */
+  readonly hasLostEnd?: boolean | undefined;
+}
+
+export interface LogFacts {
+  /** All records below this offset were synced. If the last segment has `bytes`, it ends here. */
+  readonly syncedOffset: Offset;
+  /** Each append waits for an fsync, so the records below the high watermark were synced too. */
+  readonly syncsAppends?: boolean | undefined;
+  /** The log has copied a gap from its leader. */
+  readonly hasGaps?: boolean | undefined;
+  /** See {@link LogDamage.unsyncedFrom}. */
+  readonly unsyncedFrom?: Offset | undefined;
+  /** See {@link LogManifest.keptStart}. */
+  readonly keptStart?: Offset | undefined;
+  /** Up to this offset, a startup has read the starts of leader epochs from a log with corruption. */
+  readonly learnedUpTo?: Offset | undefined;
+  readonly segments: readonly SegmentFacts[];
+}
+
+/** The file has the CRC-32C of the JSON on its first line. An offset beyond 53 bits is a string. */
+function formatFacts(facts: LogFacts): Buffer {
+  const json = JSON.stringify(facts, (_, value) => (typeof value === 'bigint' ? `${value}` : value));
+  return Buffer.from(`${crc32c(Buffer.from(json))}\n${json}`);
+}
+
+/** Returns `undefined` if the checksum is wrong. */
+export function parseFacts(content: Buffer): LogFacts | undefined {
+  const [checksum, json] = content.toString().split('\n');
+  if (!json || checksum !== `${crc32c(Buffer.from(json))}`) return undefined;
+  return JSON.parse(json, (_, value) =>
+    typeof value === 'string' && /^\d+$/.test(value) ? BigInt(value) : value,
+  );
+}
+
+/**
+ * Records the facts about one log that Kafka's files do not show, in the partition's directory. A log without the file
+ * is opened as Kafka would open it. The metadata log has none.
+ */
+export class LogManifest {
+  /**
+   * The log start offset from before an operator removed the oldest segments by hand. Followers are told this one, so
+   * that they keep their copies. It ends when retention or DeleteRecords passes the removed records.
+   */
+  keptStart: Offset | undefined;
+  private readonly log: ManifestOwner;
+  private file: ReplacedFile | undefined;
+  private lowering: Promise<void> | undefined;
+  private syncedOffset: Offset;
+  private syncsAppends: boolean;
+  private readonly learnedUpTo: Offset | undefined;
+  hasGaps: boolean;
+  /** The checksum of the content of the file. */
+  private stored: number | undefined;
+
+  /** `facts` are the loaded ones, and `stored` is the CRC-32C of their file. */
+  constructor(
+    log: ManifestOwner,
+    facts: Omit<LogFacts, 'segments'> & { readonly stored: number | undefined },
+  ) {
+    this.log = log;
+    this.syncedOffset = facts.syncedOffset;
+    this.syncsAppends = facts.syncsAppends === true;
+    this.hasGaps = facts.hasGaps === true;
+    this.keptStart = facts.keptStart;
+    this.learnedUpTo = facts.learnedUpTo;
+    this.stored = facts.stored;
+  }
+
+  /** Whether the leader epoch that seems to end at `endOffset` may end below `offset`, inside a corrupt range. */
+  mayHideEpochStart(endOffset: Offset, offset: Offset): boolean {
+    if (endOffset > (this.learnedUpTo ?? 0)) return false;
+    return this.log.damage
+      .overlapping(sub64(endOffset, 1), endOffset)
+      .some(each => each.firstOffset < offset);
+  }
+
+  onGapCopied(): void {
+    if (this.hasGaps) return;
+    this.hasGaps = true;
+    void this.write();
+  }
+
+  onAppended(syncsAppends: boolean): void {
+    if (syncsAppends === this.syncsAppends) return;
+    this.syncsAppends = syncsAppends;
+    void this.write();
+  }
+
+  /** Call it before a truncation. New records must not be written at `offset` until the result has resolved. */
+  truncateTo(offset: Offset): Promise<void> | undefined {
+    if (this.syncedOffset <= offset) return this.lowering;
+    this.syncedOffset = offset;
+    this.log.lowerRecoveryPoint(offset);
+    if (this.stored !== undefined || this.file !== undefined)
+      this.lowering = this.log.untilStored(() => this.write());
+    return this.lowering;
+  }
+
+  /** Resolves with whether the current facts are on disk. They are not if the disk is full or has failed. */
+  async write(): Promise<boolean> {
+    const { log } = this;
+    const isDirectoryGone = (): boolean => log.isClosed || log.dir.isOffline;
+    this.file ??= new ReplacedFile(log.environment.disk, `${log.directory}/${MANIFEST}`);
+    try {
+      await this.file.replace(() => {
+        const content = isDirectoryGone() ? undefined : this.changedContent();
+        const onReplaced = (): void => {
+          this.stored = crc32c(content!);
+        };
+        return content && { content, onReplaced, isDirectoryGone };
+      });
+      return !log.dir.isOffline;
+    } catch (error) {
+      if (!log.isClosed) log.dir.roomError(error);
+      return false;
+    }
+  }
+
+  /** Writes any last change on the event loop, in the turn in which the synced log is closed. Throws `DiskError`. */
+  writeAtClose(): void {
+    const { log } = this;
+    const { environment, damage } = log;
+    this.syncedOffset = log.logEndOffset;
+    const content = this.changedContent();
+    if (content === undefined) return;
+    const write = (): void => environment.disk.replaceFileSync(`${log.directory}/${MANIFEST}`, content);
+    // After a clean stop, only the manifest shows that an unknown range was not synced.
+    if (damage.unsyncedFrom === undefined) unlessFull(write);
+    else write();
+  }
+
+  private changedContent(): Buffer | undefined {
+    const { log, keptStart, stored, syncsAppends, hasGaps, learnedUpTo } = this;
+    const { environment, damage } = log;
+    if (environment.damage === undefined || (log.stagedEndOffset === 0 && stored === undefined))
+      return undefined;
+    const syncedOffset = min64(max64(this.syncedOffset, log.recoveryPoint), log.stagedEndOffset);
+    this.syncedOffset = syncedOffset;
+    const segments = log.segments.all.map((segment, slot, all) =>
+      this.factsOf(segment, (all[slot + 1]?.baseOffset ?? log.stagedEndOffset) <= syncedOffset),
+    );
+    const { unsyncedFrom } = damage;
+    const content = formatFacts({
+      syncedOffset,
+      syncsAppends,
+      hasGaps,
+      unsyncedFrom,
+      keptStart,
+      learnedUpTo,
+      segments,
+    });
+    return crc32c(content) === stored ? undefined : content;
+  }
+
+  private factsOf(segment: LogSegment, isSynced: boolean): SegmentFacts {
+    const foundBy = this.log.damage.finderOf(segment);
+    return {
+      baseOffset: segment.baseOffset,
+      ...(isSynced && { bytes: segment.writtenBytes, ...segment.indexes.facts }),
+      ...(foundBy && { foundBy, undecidedOffset: segment.undecidedOffset, hasLostEnd: segment.hasLostEnd }),
+    };
+  }
+}
