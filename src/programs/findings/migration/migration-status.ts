@@ -34,6 +34,8 @@ export function migrationStatus(survey: ClusterSurvey, question: StatusQuestion)
     next === null
       ? [...survey.gaps, ...unsettled(survey), ...unidentified(nodes)]
       : [...obstaclesToStop(survey, next), ...unlisted(nodes, next)];
+  if (question.node === undefined && nodes.some(each => each.id === next && each.controller !== null))
+    obstacles.push(...silentVoters(nodes));
   const deciding = (['unknown', 'wait', 'pause'] as const).find(
     kind => obstacles.some(each => each.kind === kind) && !(kind === 'pause' && question.allowPause),
   );
@@ -59,6 +61,18 @@ function unidentified(nodes: readonly SurveyedNode[]): Obstacle[] {
         `controller ${id} runs, but its listener${address === null ? '' : ` at ${address}`} does not tell which ` +
         'program. Give the settings for that listener with --controller-config, or choose a node with --node';
       return { kind: 'unknown', reason, names: [] };
+    });
+}
+
+/** A starting controller of Apache Kafka fetches before it serves its listener, and cannot vote until then. */
+function silentVoters(nodes: readonly SurveyedNode[]): Obstacle[] {
+  const separate = nodes.filter(({ broker }) => broker === null);
+  if (separate.every(({ software }) => software === null)) return [];
+  return separate
+    .filter(({ software, controller }) => software === null && controller === 'follower')
+    .map(({ id }): Obstacle => {
+      const reason = `controller ${id} does not respond yet. If it cannot be reached from here, choose a node with --node`;
+      return { kind: 'wait', reason, names: [] };
     });
 }
 

@@ -135,3 +135,10 @@ test('a voter is current only if it has fetched well after the first look, and h
   expect(currentVoters(before, quorum(4, ...voters))).toEqual([1, 2]);
   expect(currentVoters(before, quorum(5, ...voters))).toEqual([1]);
 });
+
+test('no controller is stopped while another one fetches, but does not respond yet', () => {
+  const nodes = [APACHE, OURS, null].map((software, slot) => node(slot + 1, { software, broker: null }));
+  const survey = { nodes, partitions: [] };
+  expect(ask(survey)).toEqual(['wait', 1, expect.stringContaining('controller 3 does not respond')]);
+  expect(ask(survey, { node: 1 })).toEqual(['stop', 1]);
+});
