@@ -61,7 +61,11 @@ function allowedSegments(log: LocalLog, holds: LogHolds): Map<LogSegment, Retent
     const reason = isOfTheFuture
       ? 'Records have timestamps in the future. Set retention.bytes, or remove them with kafka-delete-records.sh.'
       : 'A segment is corrupt or incomplete, so its age is unknown. It expires with the next one. See odradek why healing.';
-    const upTo = log.segments.endOf(segment, log.stagedEndOffset);
+    let upTo = log.segments.endOf(segment, log.stagedEndOffset);
+    // Such a segment keeps all later ones too, from the time when it would have expired by its last write.
+    if (isOfTheFuture)
+      upTo =
+        nowMs - segment.lastWrittenMs > log.config.retentionMs ? log.stagedEndOffset : segment.baseOffset;
     holds.note({ deletion: 'retention', reason, from: segment.baseOffset, upTo });
     if (isOfTheFuture) {
       logger.warn(

@@ -524,12 +524,15 @@ export type Question =
   | { question: 'lso'; topic: string; partition: number }
   | { question: 'config'; key: string; topic?: string }
   | { question: 'throttled'; client?: string }
+  | { question: 'disk'; broker?: number }
   | { question: 'tier'; topic?: string }
   | { question: 'healing'; topic?: string };
 
 export interface Explanation {
   answers: string[];
   advice: string[];
+  /** Only the question `disk` has tables. */
+  tables?: { title: string; head: string[]; rows: (string | number)[][] }[];
   /** The healing that needs an operator. Only the questions `healing` and `topic` tell it. */
   blocked: { message: string; advice: string | null; broker: number | null }[];
   /** The newest 200 entries of the brokers' journals, the oldest first. */

@@ -109,6 +109,7 @@ export const question = variants<Question>('question', {
   lso: object<Asking<'lso'>>({ question: oneOf('lso'), topic: topicName, partition }),
   config: object<Asking<'config'>>({ question: oneOf('config'), key: text, topic: optional(topicName) }),
   throttled: object<Asking<'throttled'>>({ question: oneOf('throttled'), client: optional(text) }),
+  disk: object<Asking<'disk'>>({ question: oneOf('disk'), broker: optional(integer(0)) }),
   tier: object<Asking<'tier'>>({ question: oneOf('tier'), topic: optional(topicName) }),
   healing: object<Asking<'healing'>>({ question: oneOf('healing'), topic: optional(topicName) }),
 });

@@ -1,10 +1,11 @@
-import { diff64 } from '../../../common/base/int64.ts';
+import { diff64, max64 } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogRegistry } from './log-registry.ts';
 import type { TopicPartition } from '../format/topic-partition.ts';
+import { type HeldRecords, WHOLE_LOG } from '../state/holds.ts';
 import type { UnifiedLog } from '../unified-log.ts';
 
 export interface LogDirDescription {
@@ -27,6 +28,8 @@ export interface LogDescription {
    */
   readonly offsetLag: number;
   readonly isFuture: boolean;
+  /** Left out unless it was asked for, and while it is unknown whether records are held. */
+  readonly holds?: readonly (HeldRecords & { readonly bytes: number })[];
 }
 
 /** Describes one log directory for DescribeLogDirs. */
@@ -55,9 +58,21 @@ export function describeLogDir(
   return { logDir: path, directoryId, errorCode, totalBytes: -1, usableBytes: -1, logs: [] };
 }
 
-export function describeLog(log: UnifiedLog, registry: LogRegistry): LogDescription {
+export function describeLog(log: UnifiedLog, registry: LogRegistry, withHolds = false): LogDescription {
   const { topicPartition, isFuture, sizeInBytes } = log;
   const end = isFuture ? (registry.get(topicPartition)?.logEndOffset ?? 0) : log.highWatermark;
   const offsetLag = Math.max(0, diff64(end, log.logEndOffset));
-  return { topicPartition, sizeInBytes, offsetLag, isFuture };
+  const description = { topicPartition, sizeInBytes, offsetLag, isFuture };
+  if (!withHolds || log.life < 0 || log.isOffline) return description;
+  const sized = log.holds.held.map(held => ({ ...held, bytes: heldBytes(log, held) }));
+  const holds = sized.filter(({ bytes }) => bytes !== 0);
+  return holds.length > 0 || log.holds.isChecked ? { ...description, holds } : description;
+}
+
+/** The size of the local segments that wait; -1 for tombstones, which are an unknown part of their segments. */
+function heldBytes(log: UnifiedLog, { deletion, from, upTo }: HeldRecords): number {
+  if (deletion === 'tombstones') return -1;
+  if (deletion === 'retention' && from === WHOLE_LOG && !log.config.cleanupPolicy.has('delete')) return 0;
+  const first = deletion === 'compaction' ? max64(from, log.local.cleanerCheckpoint ?? 0) : from;
+  return log.segments.overlapping(first, upTo).reduce((sum, { writtenBytes }) => sum + writtenBytes, 0);
 }

@@ -550,11 +550,14 @@ export class LogManager {
   }
 
   /** Describes the log directories with the logs of `partitions`, or with all their logs. */
-  async describeLogDirs(partitions?: Iterable<TopicPartition>): Promise<LogDirDescription[]> {
+  async describeLogDirs(
+    partitions?: Iterable<TopicPartition>,
+    withHolds = false,
+  ): Promise<LogDirDescription[]> {
     const { directories, registry } = this;
     const { answers } = this.runtime.turns;
     const logs = new Map(directories.all.map(({ path }) => [path, [] as LogDescription[]]));
-    const add = (log: UnifiedLog) => logs.get(log.logDirectory)?.push(describeLog(log, registry));
+    const add = (log: UnifiedLog) => logs.get(log.logDirectory)?.push(describeLog(log, registry, withHolds));
     if (partitions === undefined) await answers.each(registry.all(), add);
     else await answers.each(partitions, partition => registry.ofPartition(partition).forEach(add));
     return directories.all.map(directory =>

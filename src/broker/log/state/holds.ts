@@ -41,7 +41,7 @@ export interface HeldRecords {
 export const OWN_HOLDS: readonly Hold<{ highWatermark: Offset; lastStableOffset: Offset }>[] = [
   {
     stops: ['retention', 'localCopies', 'compaction'],
-    reason: 'The records are not committed: too few replicas have them. See odradek why topic.',
+    reason: 'The records are not committed: too few replicas have them. See odradek why isr.',
     from: log => log.highWatermark,
   },
   {
@@ -51,26 +51,39 @@ export const OWN_HOLDS: readonly Hold<{ highWatermark: Offset; lastStableOffset:
   },
 ];
 
+/** A new configuration or a truncation changes which records of a log are due. */
+type LogVersion = { readonly config: object; readonly life: number };
+
 /** Applies a broker's list of holds to one log, and remembers which of them have kept records. */
-export class LogHolds<Log = unknown> {
+export class LogHolds<Log extends LogVersion = LogVersion> {
   private readonly log: Log;
   private readonly holds: readonly Hold<Log>[];
-  private latest: Map<Deletion, HeldRecords> | undefined;
+  private latest: Map<Deletion, () => HeldRecords | undefined> | undefined;
+  private version: (LogVersion & { hadRetention?: true }) | undefined;
 
   constructor(log: Log, holds: readonly Hold<Log>[]) {
     this.log = log;
     this.holds = holds;
   }
 
+  /** The holds are asked again, so that one that has ended since the last attempt is left out. */
   get held(): HeldRecords[] {
-    return [...(this.latest?.values() ?? [])];
+    this.currentVersion();
+    return [...(this.latest?.values() ?? [])].flatMap(recheck => recheck() ?? []);
+  }
+
+  /** Whether retention was attempted since the log was opened, reconfigured or truncated. */
+  get isChecked(): boolean {
+    return this.currentVersion().hadRetention === true;
   }
 
   /** The offset below which `deletion` may go ahead now, if the records below `upTo` are due. */
   allowedUpTo(deletion: Deletion, upTo: Offset): Offset {
+    const version = this.currentVersion();
+    if (deletion === 'retention') version.hadRetention = true;
     const held = this.lowest(deletion, upTo);
     if (held === undefined) this.latest?.delete(deletion);
-    else this.note(held);
+    else this.note(held, () => this.lowest(deletion, upTo));
     return held?.from ?? upTo;
   }
 
@@ -80,13 +93,23 @@ export class LogHolds<Log = unknown> {
   }
 
   /** Adds to {@link held}, until the next attempt of the same deletion. */
-  note(held: HeldRecords): void {
+  note(held: HeldRecords, recheck = (): HeldRecords | undefined => held): void {
     this.latest ??= new Map();
-    this.latest.set(held.deletion, held);
+    this.latest.set(held.deletion, recheck);
   }
 
   onCleaning(upTo: Offset): void {
     for (const hold of this.holds) hold.onCleaning?.(this.log, upTo);
+  }
+
+  /** Forgets the attempts on an earlier version of the log. */
+  private currentVersion() {
+    const { config, life } = this.log;
+    if (this.version?.config !== config || this.version.life !== life) {
+      this.version = { config, life };
+      this.latest = undefined;
+    }
+    return this.version;
   }
 
   private lowest(deletion: Deletion, upTo: Offset): HeldRecords | undefined {

@@ -15,21 +15,23 @@ export const describeLogDirs = defineHandler({
   request: DescribeLogDirsRequest,
   response: DescribeLogDirsResponse,
   authorize: ['Describe Cluster'],
-  async handle(_context, { topics }, broker) {
+  async handle(_context, { topics, withHolds }, broker) {
     await broker.replicaManager.whenApplied();
     const directories = await broker.logManager.describeLogDirs(
       topics === null ? undefined : distinct(topics),
+      withHolds,
     );
+    const reasons: string[] = [];
     const cordoned = broker.metadata().cluster.broker(broker.nodeId)?.cordonedDirectories ?? [];
     const results = directories.map(directory => ({
       errorCode: directory.errorCode,
       logDir: directory.logDir,
-      topics: directory.errorCode === Errors.NONE ? topicsOf(directory) : [],
+      topics: directory.errorCode === Errors.NONE ? topicsOf(directory, reasons) : [],
       totalBytes: directory.totalBytes,
       usableBytes: directory.usableBytes,
       isCordoned: directory.directoryId !== undefined && cordoned.includes(directory.directoryId),
     }));
-    return { errorCode: Errors.NONE, results };
+    return { errorCode: Errors.NONE, results, holdReasons: withHolds ? reasons : null };
   },
   // Versions before 3 have no error code, so a refused request gets an answer without directories.
   failure: (_request, errorCode) => ({ errorCode, results: [] }),
@@ -40,14 +42,19 @@ function* distinct(topics: NonNullable<DescribeLogDirsRequest['topics']>) {
     for (const partition of new Set(partitions)) yield { topic, partition };
 }
 
-function topicsOf(directory: LogDirDescription) {
+/** Adds the reasons of the holds to `reasons`, each once. */
+function topicsOf(directory: LogDirDescription, reasons: string[]) {
+  const indexOf = (text: string) => (reasons.includes(text) ? reasons.indexOf(text) : reasons.push(text) - 1);
   return [...groupBy(directory.logs, log => log.topicPartition.topic)].map(([name, logs]) => ({
     name,
-    partitions: logs.map(({ topicPartition, sizeInBytes, offsetLag, isFuture }) => ({
+    partitions: logs.map(({ topicPartition, sizeInBytes, offsetLag, isFuture, holds }) => ({
       partitionIndex: topicPartition.partition,
       partitionSize: sizeInBytes,
       offsetLag,
       isFutureKey: isFuture,
+      holds:
+        holds?.map(({ deletion, reason, bytes }) => ({ deletion, reasonIndex: indexOf(reason), bytes })) ??
+        null,
     })),
   }));
 }

@@ -14,9 +14,20 @@ export const DescribeLogDirsRequest = message(
       '0+',
       { nullable: '0+' },
     ),
+    /** Odradek's own field: the answer also tells which records are held back from their deletion. */
+    withHolds: f('bool', '2+', { tag: 30_000, tagged: '2+', ignorable: true }),
   },
 );
 export type DescribeLogDirsRequest = Infer<typeof DescribeLogDirsRequest>;
+
+const Hold = struct('DescribeLogDirsHold', {
+  /** The kind of deletion that is held back, such as `retention`. */
+  deletion: f('string', '2+'),
+  /** An index into `holdReasons`. */
+  reasonIndex: f('int32', '2+'),
+  /** The size of the segments that wait; -1 if the size is unknown. */
+  bytes: f('int64', '2+'),
+});
 
 export const DescribeLogDirsResponse = message(
   'DescribeLogDirsResponse',
@@ -40,6 +51,14 @@ export const DescribeLogDirsResponse = message(
                       partitionSize: f('int64', '0+'),
                       offsetLag: f('int64', '0+'),
                       isFutureKey: f('bool', '0+'),
+                      /** Odradek's own field, for `withHolds`; null if the log has not been checked yet. */
+                      holds: f(array(Hold), '2+', {
+                        tag: 30_000,
+                        tagged: '2+',
+                        nullable: '2+',
+                        default: null,
+                        ignorable: true,
+                      }),
                     }),
                   ),
                   '0+',
@@ -55,6 +74,14 @@ export const DescribeLogDirsResponse = message(
       ),
       '0+',
     ),
+    /** Odradek's own field, for `withHolds`; null if the broker does not report holds. */
+    holdReasons: f(array('string'), '2+', {
+      tag: 30_000,
+      tagged: '2+',
+      nullable: '2+',
+      default: null,
+      ignorable: true,
+    }),
   },
 );
 export type DescribeLogDirsResponse = Infer<typeof DescribeLogDirsResponse>;

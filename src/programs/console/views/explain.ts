@@ -4,6 +4,7 @@ import { mayLag } from '../../findings/record-lag.ts';
 import { historyOf, missingJournals } from '../../findings/why/causes.ts';
 import type { Explanation as Finding } from '../../findings/why/explanation.ts';
 import { whyConfig } from '../../findings/why/why-config.ts';
+import { whyDisk } from '../../findings/why/why-disk.ts';
 import { whyGroup } from '../../findings/why/why-group.ts';
 import { healingText, whyHealing } from '../../findings/why/why-healing.ts';
 import { whyLag, withoutLag } from '../../findings/why/why-lag.ts';
@@ -20,11 +21,12 @@ const WATCH_MS = 2_000;
 const LINES_MAX = 200;
 
 export async function explain(session: UserSession, question: Question): Promise<Explanation> {
-  const { answers, advice, open = [], history } = await find(session, question);
+  const { answers, advice, tables, open = [], history } = await find(session, question);
   const more = answers.length > LINES_MAX ? [`And ${answers.length - LINES_MAX} more.`] : [];
   return {
     answers: [...answers.slice(0, LINES_MAX), ...more],
     advice: advice.slice(0, LINES_MAX),
+    ...(tables && { tables: [...tables] }),
     blocked: open
       .filter(({ state }) => state === 'blocked')
       .slice(0, LINES_MAX)
@@ -60,6 +62,8 @@ async function find(session: UserSession, asked: Question): Promise<Finding> {
       return await whyConfig(client, asked.key, asked.topic, suggest);
     case 'throttled':
       return await whyThrottled(client, asked.client, suggest);
+    case 'disk':
+      return await whyDisk(client, asked.broker, suggest);
     case 'tier':
       return await whyTier(client, asked.topic, suggest);
     case 'healing':

@@ -17,12 +17,22 @@ export interface ToldHealing {
   readonly advice: string | null;
 }
 
+/** Figures for people to read. */
+export interface ToldTable {
+  readonly title: string;
+  readonly head: string[];
+  readonly rows: (string | number)[][];
+}
+
 /** The result of a command of `odradek why`. */
 export interface Explanation {
   /** The reasons, the most important one first. */
   readonly answers: readonly string[];
   /** The steps that the user can take. */
   readonly advice: readonly string[];
+  readonly tables?: readonly ToldTable[];
+  /** The contents of the tables for programs, as further fields of `--json`. */
+  readonly figures?: Readonly<Record<string, unknown>>;
   /** The open healing; left out by the commands that do not ask for it. */
   readonly open?: readonly ToldHealing[];
   /** The entries of the brokers' journals; left out if the cluster's state explains everything. */

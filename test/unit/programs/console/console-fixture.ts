@@ -87,6 +87,7 @@ export const SAMPLES: { readonly [Name in keyof Routes]: readonly Routes[Name]['
     { question: 'throttled' },
     { question: 'tier', topic },
     { question: 'tier' },
+    { question: 'disk' },
   ],
   'POST /api/create-topic': [{ topic: 'intruder' }],
   'POST /api/produce': [{ topic, records: [{ value: 'intruder' }] }],

@@ -8,6 +8,7 @@ import type { View } from '../ui/html.ts';
 import { badge, card } from '../ui/parts.ts';
 import { empty } from '../ui/states.ts';
 import { type Column, table } from '../ui/table.ts';
+import { whyButton } from '../ui/why.ts';
 import { brokerState, diskSpace } from './cluster-view.ts';
 
 const DISK_COLUMNS: readonly Column<Disk>[] = [
@@ -33,7 +34,7 @@ export function BrokerView({ broker }: { broker: number }): View {
   ];
   return [
     heading({ title: `Broker ${broker}`, parent: ['Cluster', link('/')], facts }),
-    found && card('Disks', disks(found)),
+    found && card('Disks', disks(found), whyButton({ question: 'disk', broker }, 'Why not emptier?')),
     configTable(config),
   ];
 }

@@ -8,6 +8,7 @@ import { localTime } from './format.ts';
 import { html, type View } from './html.ts';
 import { button, card, firstFew, iconButton, notice, prose } from './parts.ts';
 import { loaded } from './states.ts';
+import { type Column, table } from './table.ts';
 
 /** The time between two questions of a card. A question costs the cluster more than a list does. */
 const ASK_MS = 15_000;
@@ -26,6 +27,8 @@ function wording(asked: Question): string {
       return `What holds back readers of ${asked.topic}-${asked.partition}?`;
     case 'config':
       return `Why does ${asked.key} have this value?`;
+    case 'disk':
+      return 'Why is the disk not getting emptier?';
     case 'tier':
       return 'How is the remote tier doing?';
     case 'healing':
@@ -73,17 +76,32 @@ export function whyCard(question: Question, answer: Answer<Explanation>): View {
   return card(wording(question), loaded(answer, show));
 }
 
-function explained({ answers, advice, causes, notes }: Explanation, isJournalOpen: boolean): View {
+function explained(
+  { answers, advice, tables = [], causes, notes }: Explanation,
+  isJournalOpen: boolean,
+): View {
   const entries = causes.toReversed().map(({ time, broker, subject, message, details }) => {
     const facts = [`node ${broker}`, subject, ...details.map(([name, value]) => `${name}: ${value}`)];
     const line = [localTime(time).slice(0, 19), ...facts].join(' · ');
     return html`<li><p>${message}</p><small class="muted">${line}</small></li>`;
+  });
+  const figures = tables.map(({ title, head, rows }) => {
+    const columns = head.map(
+      (name, at): Column<(string | number)[]> => ({
+        title: name,
+        ...(name === 'topic' && { kind: 'text' }),
+        wide: at > 3 || name.includes('.'),
+        cell: row => row[at],
+      }),
+    );
+    return html`<div class="why-table"><h3>${title}</h3>${table(title, columns, rows)}</div>`;
   });
   const journal = html`<details open=${isJournalOpen}>
     <summary>The brokers' journals, newest first</summary><ul class="journal stack">${entries}</ul>
   </details>`;
   return html`${firstFew(answers.map(prose), some => html`<div class="stack tight">${some}</div>`)}
     ${advice.length > 0 && notice('info', advice.map(prose))}
+    ${figures}
     ${causes.length > 0 && journal}
     ${notes.length > 0 && html`<div class="muted">${notes.map(prose)}</div>`}`;
 }

@@ -4,17 +4,21 @@ import type { Explanation } from '../../../findings/why/explanation.ts';
 import { heading, printJson, printLines, printTable } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 
-/** Prints the answers, the advice and a table of the brokers' history, or all of them as JSON. */
+/** Prints the answers, their tables, the advice and a table of the brokers' history, or all of them as JSON. */
 export function printExplanation(
   context: ToolContext,
   isJson: boolean,
-  { answers, advice, open, history }: Explanation,
+  { answers, advice, tables = [], figures, open, history }: Explanation,
 ): void {
   if (isJson) {
-    printJson(context, { answers, advice, open, ...history });
+    printJson(context, { answers, advice, ...figures, open, ...history });
     return;
   }
   for (const answer of answers) context.print(answer);
+  for (const { title, head, rows } of tables) {
+    printLines(context, ['', heading(context, title)]);
+    printTable(context, head, rows);
+  }
   if (advice.length > 0) {
     printLines(context, ['', heading(context, 'What to do')]);
     for (const each of advice) context.print(`- ${each}`);

@@ -8,6 +8,7 @@ import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import type { Explanation } from '../../../findings/why/explanation.ts';
 import { printExplanation } from './print-explanation.ts';
 import { whyConfig } from '../../../findings/why/why-config.ts';
+import { whyDisk } from '../../../findings/why/why-disk.ts';
 import { whyGroup } from '../../../findings/why/why-group.ts';
 import { whyHealing } from '../../../findings/why/why-healing.ts';
 import { whyLag } from '../../../findings/why/why-lag.ts';
@@ -127,6 +128,19 @@ const healing = command({
   run: (context, args) => explain(context, args, client => whyHealing(client, args.topic)),
 });
 
+const disk = command({
+  usage: 'disk [broker]',
+  summary: 'why a disk is not getting emptier: which records are held back from deletion, and what ends that',
+  positionals: { broker: { type: 'string', describe: 'Id; all brokers if left out' } },
+  options: READ_OPTIONS,
+  run(context, args) {
+    if (!/^\d+$/.test(args.broker ?? '0'))
+      throw new ToolError(`${args.broker}: it must be the id of a broker`);
+    const broker = args.broker === undefined ? undefined : Number(args.broker);
+    return explain(context, args, (client, suggest) => whyDisk(client, broker, suggest));
+  },
+});
+
 export const WHY_COMMANDS: readonly Command[] = [
   group,
   lag,
@@ -137,4 +151,5 @@ export const WHY_COMMANDS: readonly Command[] = [
   config,
   tier,
   healing,
+  disk,
 ];

@@ -20,7 +20,8 @@ async function filled(config: Partial<LogConfig> = {}, timestamps = [1, 1, 1, 1]
     await manager.cleanupLog(log);
     return [log.logStartOffset, log.segments.first!.baseOffset];
   };
-  return { manager, log, hold, afterRetention };
+  const reported = async () => (await manager.describeLogDirs(undefined, true))[0]!.logs[0]!.holds;
+  return { runtime, reported, manager, log, hold, afterRetention };
 }
 
 describe('the holds of a log', () => {
@@ -79,5 +80,64 @@ describe('the holds of a log', () => {
     expect(await afterRetention()).toEqual([2, 1]);
     log.updateConfig({ ...log.config, retentionMs: 1_000 });
     expect(await afterRetention()).toEqual([4, 4]);
+  });
+});
+
+describe('the report of the holds', () => {
+  test('has the size of the held segments, only on request, and ends with the hold', async () => {
+    const { manager, log, hold, afterRetention, reported } = await filled();
+    hold('retention', 1);
+    expect(await reported()).toBeUndefined();
+    await afterRetention();
+    expect(await reported()).toMatchObject([{ reason: 'from 1', bytes: log.sizeInBytes }]);
+    expect((await manager.describeLogDirs())[0]!.logs[0]).not.toHaveProperty('holds');
+    manager.holds.pop();
+    expect(await reported()).toEqual([]);
+  });
+
+  test.each(['compaction', 'localCopies', 'tombstones'] as const)(
+    'forgets %s with a new configuration',
+    async deletion => {
+      const { log, hold, afterRetention, reported } = await filled({ retentionMs: -1 });
+      hold(deletion, 0);
+      log.holds.allowedUpTo(deletion, 4);
+      await afterRetention();
+      expect(await reported()).toMatchObject([{ bytes: deletion === 'tombstones' ? -1 : log.sizeInBytes }]);
+      log.updateConfig({ ...log.config });
+      expect(await reported()).toBeUndefined();
+      await afterRetention();
+      expect(await reported()).toEqual([]);
+    },
+  );
+
+  test('is unknown after a truncation', async () => {
+    const { runtime, log, afterRetention, reported } = await filled();
+    log.updateHighWatermark(1);
+    await afterRetention();
+    expect(await reported()).toHaveLength(1);
+    log.truncateTo(2);
+    await runtime.settle();
+    expect(await reported()).toBeUndefined();
+  });
+
+  test('leaves out segments that are compacted already, and that retention would not delete', async () => {
+    const { log, hold, afterRetention, reported } = await filled({ cleanupPolicy: new Set(['compact']) });
+    hold('compaction', WHOLE_LOG);
+    hold('retention', WHOLE_LOG);
+    cleanableRange(log, NOW_MS);
+    await afterRetention();
+    log.local.cleanerCheckpoint = 3;
+    expect(await reported()).toMatchObject([{ deletion: 'compaction', bytes: log.sizeInBytes / 4 }]);
+    log.local.cleanerCheckpoint = 4;
+    expect(await reported()).toEqual([]);
+  });
+
+  test('counts all segments behind a timestamp of the future, once they were written long enough ago', async () => {
+    const { runtime, log, afterRetention, reported } = await filled({}, [NOW_MS * 2, 1, 1, 1]);
+    await afterRetention();
+    expect(await reported()).toEqual([]);
+    await runtime.advance(2_000);
+    await afterRetention();
+    expect(await reported()).toMatchObject([{ bytes: log.sizeInBytes }]);
   });
 });

@@ -68,17 +68,22 @@ describe('DescribeLogDirs', () => {
       {
         name: 't',
         partitions: [
-          { partitionIndex: 0, partitionSize: 5, offsetLag: 0, isFutureKey: false },
-          { partitionIndex: 1, partitionSize: 6, offsetLag: 0, isFutureKey: false },
+          { partitionIndex: 0, partitionSize: 5, offsetLag: 0, isFutureKey: false, holds: null },
+          { partitionIndex: 1, partitionSize: 6, offsetLag: 0, isFutureKey: false, holds: null },
         ],
       },
       {
         name: '__proto__',
-        partitions: [{ partitionIndex: 0, partitionSize: 7, offsetLag: 0, isFutureKey: false }],
+        partitions: [{ partitionIndex: 0, partitionSize: 7, offsetLag: 0, isFutureKey: false, holds: null }],
       },
     ]);
     expect(results[0]!.totalBytes).toBe(version >= 4 ? 2 ** 50 : -1);
     expect(results[1]!.topics).toEqual([]);
+  });
+
+  test('the reasons of holds are sent only on request', async () => {
+    expect((await request(5, { topics: null })).holdReasons).toBeNull();
+    expect((await request(5, { topics: null, withHolds: true })).holdReasons).toEqual([]);
   });
 
   test('only the partitions asked for are listed, in every directory', async () => {

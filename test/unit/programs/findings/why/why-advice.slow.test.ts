@@ -91,6 +91,85 @@ async function leaveOpen(topic: string, transaction: ProducerTransaction): Promi
 const committedIn = async (topic: string): Promise<string> =>
   (await odradek(`consume ${topic} --committed -n 1`)).stdout;
 
+describe('why disk', () => {
+  const properties = {
+    'log.retention.check.interval.ms': 50,
+    'log.initial.task.delay.ms': 0,
+    'log.cleaner.backoff.ms': 50,
+    'log.segment.delete.delay.ms': 0,
+  };
+  const answers = async (own: Cluster) => (await why('disk', own)).answers.join('\n');
+
+  /** Writes four segments of 600 kB with one key. */
+  async function fill(own: Cluster, configs: string, transactionalId?: string): Promise<void> {
+    expect((await odradek(`topic create orders -p 1 -c segment.bytes=1048576 ${configs}`, own)).stderr).toBe(
+      '',
+    );
+    const writer = new ClusterClient(new NodeRuntime(), silentLogger, own.brokers);
+    onTestFinished(() => writer.close());
+    const options = transactionalId
+      ? { transaction: new ProducerTransaction(writer, transactionalId, 'orders') }
+      : {};
+    const producer = new RecordProducer(writer, 'orders', options);
+    const timestamp = writer.runtime.clock.wallMs();
+    for (let count = 0; count < 4; count++)
+      await producer.send([{ timestamp, key: Buffer.from('k'), value: Buffer.alloc(600_000), partition: 0 }]);
+  }
+
+  async function expectFreed(own: Cluster): Promise<void> {
+    const size = async () =>
+      JSON.parse((await odradek('log-dir replicas orders --json', own)).stdout)[0].size;
+    await expect.poll(size).toBeLessThan(700_000);
+    await expect.poll(() => answers(own)).toMatch(/^Nothing is held.*active segment.*-stray/s);
+  }
+
+  test('a paused retention is resumed', async () => {
+    const own = await ownCluster({ brokers: 3, properties });
+    await odradek('config set broker all backup.retention.paused=true', own);
+    await fill(own, '-r 3 -c retention.ms=1');
+    await expect
+      .poll(() => answers(own))
+      .toMatch(/retention for up to 7.2 MB in 3 replicas. Retention is paused/);
+    expect((await odradek('why disk 2', own)).stdout).toMatch(
+      /1 +orders +1 +2.4 MB +2 .*orders +2.4 MB +delete +1 +-1/s,
+    );
+    await follow((await why('disk', own)).advice[0]);
+    await expectFreed(own);
+    await own.brokers[2]!.kill();
+    await expect
+      .poll(() => answers(own))
+      .toMatch(/^The holds of broker 3 are unknown.*\nNo hold was found in the other/);
+  });
+
+  test('a delay is shown, and shortened', async () => {
+    const own = await ownCluster({ properties });
+    await fill(own, '-c retention.bytes=1 -c delivery.delay.ms=3600000');
+    await expect
+      .poll(() => answers(own))
+      .toMatch(/retention for up to 5.4 MB in 3 replicas.*delivery.delay.ms/);
+    expect(await follow((await why('disk', own)).advice[0])).toContain('3600000');
+    await odradek('config set topic orders delivery.delay.ms=1', own);
+    await expectFreed(own);
+  });
+
+  test('an open transaction is found, and terminated', async () => {
+    const own = await ownCluster({ properties });
+    await fill(own, '-c cleanup.policy=compact', 'billing');
+    await expect.poll(() => answers(own)).toMatch(/compaction for up to 5.4 MB in 3 replicas. A transaction/);
+    const lso = await follow((await why('disk', own)).advice[0]);
+    await follow(lso.trim().split('\n').at(-1));
+    await expectFreed(own);
+  });
+
+  test('holds are unknown before the first check, and a wrong broker is refused', async () => {
+    const own = await ownCluster({ properties: { 'log.initial.task.delay.ms': 3_600_000 } });
+    await fill(own, '-c retention.ms=1');
+    expect(await answers(own)).toMatch(/^The holds of broker 1 are unknown for 1 replica /);
+    expect((await odradek('why disk 9', own)).stderr).toContain('there is no broker 9');
+    expect((await odradek('why disk x', own)).stderr).toContain('it must be the id of a broker');
+  });
+});
+
 describe('why lso', () => {
   test.each([
     ['plain', 'billing'],
