@@ -1,4 +1,4 @@
 import fc from 'fast-check';
+import { SEED } from './seed.ts';
 
-// The same cases in every run; `SEED=n npm test` draws others.
-fc.configureGlobal({ seed: Number(process.env['SEED'] ?? 7) });
+fc.configureGlobal({ seed: SEED });

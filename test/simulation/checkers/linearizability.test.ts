@@ -86,7 +86,7 @@ describe('the search for an order', () => {
         const verdict = checkLinearizable(history, register);
         expect(verdict).toBe(tryAllOrders(history, 0) ? 'linearizable' : 'notLinearizable');
       }),
-      { seed: 20_26, numRuns: 400 },
+      { numRuns: 400 },
     );
   });
 });

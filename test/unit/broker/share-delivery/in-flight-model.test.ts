@@ -12,6 +12,7 @@ import {
   RecordState,
   type StateBatch,
 } from '../../../../src/broker/share-delivery/record-state.ts';
+import { seeds } from '../../../support/seed.ts';
 
 /* The records in flight, compared with a model that has an entry for each offset and looks at all of them each time. */
 
@@ -433,7 +434,7 @@ it.each([
   { ordersKeys: false, hasDeadLetters: true, backoff: new Backoff(20, 70) },
   { ordersKeys: true, hasDeadLetters: false, backoff: new Backoff(20, 70) },
 ])('are as in a model: %j', ({ ordersKeys, hasDeadLetters, backoff }) => {
-  for (let seed = 1; seed <= (backoff === undefined ? SEEDS : BACKOFF_SEEDS); seed++) {
+  for (const seed of seeds(backoff === undefined ? SEEDS : BACKOFF_SEEDS)) {
     const below = choices(seed);
     const world = new World(ordersKeys, hasDeadLetters, backoff);
     const names: string[] = [];

@@ -8,6 +8,7 @@ import { OffsetFetchRequest } from '../../../../src/common/protocol/messages/09-
 import type { Input, Message } from '../../../../src/common/protocol/schema.ts';
 import { ALL_MESSAGES } from './all-messages.ts';
 import { interpretEncode, type Pick, randomValue } from './interpreter.ts';
+import { seeds } from '../../../support/seed.ts';
 
 function picker(seed: number): Pick {
   let state = seed | 1;
@@ -28,7 +29,7 @@ describe('a compiled codec', () => {
     '%s writes and reads what the interpreter does, at every version',
     (_, message) => {
       for (let version = message.minVersion; version <= message.maxVersion; version++) {
-        for (let seed = 1; seed <= 12; seed++) {
+        for (const seed of seeds(12)) {
           const value = randomValue(message, version, picker(seed * 7919 + version));
           const bytes = encode(message, version, value as Input<typeof message>);
           expect(

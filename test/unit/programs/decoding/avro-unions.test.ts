@@ -4,6 +4,7 @@ import { parseAvroSchema } from '../../../../src/common/schemas/avro-schema.ts';
 import { parseJsonInput } from '../../../../src/common/schemas/json-input.ts';
 import { avroBytes } from '../../../../src/programs/decoding/avro-bytes.ts';
 import { avroJson } from '../../../../src/programs/decoding/avro-json.ts';
+import { SEED } from '../../../support/seed.ts';
 
 const logical = (type: string, logicalType: string, more = {}) => ({ type, logicalType, ...more });
 const record = (name: string, ...names: string[]) => ({
@@ -49,7 +50,7 @@ const SAMPLES: [unknown, string[]][] = [
 const typeOf = (schema: unknown) => parseAvroSchema(JSON.stringify(schema), new Map());
 
 test('each value of a union is written back as it was shown, and bytes stay bytes', () => {
-  let seed = 1;
+  let seed = SEED + 1;
   const below = (count: number): number => {
     seed = (seed * 48_271) % 2_147_483_647;
     return seed % count;

@@ -4,6 +4,7 @@ import {
   type StateBatch,
 } from '../../../../../src/broker/coordinator/share-state/state-batches.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { SEED } from '../../../../support/seed.ts';
 
 const OFFSETS = 30;
 
@@ -54,7 +55,7 @@ test('offsets above 2^53 stay exact', () => {
 });
 
 test('any batches give each record the state that it has in the simple way, in as few batches as can be', () => {
-  const { random } = new ManualRuntime({ seed: 932 });
+  const { random } = new ManualRuntime({ seed: SEED });
   for (let round = 0; round < 500; round++) {
     const batches = Array.from({ length: random.below(8) }, () => {
       const firstOffset = random.below(OFFSETS);

@@ -6,6 +6,7 @@ import {
 } from '../../../../../src/common/security/oauth/oauth-bearer.ts';
 import type { TokenValidator } from '../../../../../src/common/security/oauth/token-claims.ts';
 import { SaslError } from '../../../../../src/common/security/sasl/sasl-mechanism.ts';
+import { SEED } from '../../../../support/seed.ts';
 
 const VALIDATOR: TokenValidator = {
   async validate(token) {
@@ -85,7 +86,7 @@ describe('the first message', () => {
 
   test('that was damaged anywhere is understood as before or refused, and never anything else', () => {
     const good = message('n,a=alice,|auth=Bearer good|trace=a||');
-    let seed = 7;
+    let seed = SEED;
     const below = (bound: number): number => {
       seed = (Math.imul(seed, 1103515245) + 12345) & 0x7fff_ffff;
       return (seed >> 8) % bound;
