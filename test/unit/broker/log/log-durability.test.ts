@@ -13,6 +13,7 @@ import {
   readAll,
   TP,
 } from './log-fixture.ts';
+import { seeds } from '../../../support/seed.ts';
 
 const failing = (operation: string, code: string, writtenBytes?: number) => (done: string, path: string) =>
   done === operation && path.endsWith('.log')
@@ -79,7 +80,7 @@ describe('durability', () => {
 
   it('finds records by time when the power fails some time after a clean stop', async () => {
     // Each time another part of what was not synced is left.
-    for (let seed = 0; seed < 40; seed++) {
+    for (const seed of seeds(40)) {
       const config = { durability: 'fsync', indexIntervalBytes: 100 } as const;
       const opened = await openLog(config);
       const { runtime } = opened;
@@ -103,6 +104,35 @@ describe('durability', () => {
       again.updateHighWatermark(again.logEndOffset);
       expect(await again.fetchOffsetByTimestamp(NOW_MS + 1_000)).toMatchObject({ offset: 3 });
     }
+  });
+
+  it('acknowledges the retry of a single record only when the original is on disk', async () => {
+    const { log, runtime } = await openLog({ durability: 'fsync' });
+    const send = () => log.appendAsLeader(batchOf({ producerId: 7, producerEpoch: 0, baseSequence: 0 }), 0);
+    const answers: unknown[] = [];
+    runtime.disk.hangs = path => path.endsWith('.log');
+    send();
+    send().onWritten(error => answers.push(error ?? 'written'));
+    await runtime.settle();
+    expect(answers).toEqual([]);
+    runtime.disk.release();
+    await runtime.settle();
+    expect([answers, log.logEndOffset]).toEqual([['written'], 1]);
+  });
+
+  it('writes nothing after a truncation until the lower recovery point is on disk', async () => {
+    const first = await openLog();
+    for (let i = 0; i < 4; i++) first.log.appendAsLeader(batchOf(), 0);
+    await closeManager(first);
+    const { log, runtime } = await openLog({}, first.runtime);
+    runtime.disk.hangs = path => path.includes('recovery-point-offset-checkpoint');
+    log.truncateTo(2);
+    log.appendAsLeader(batchOf(), 1);
+    await runtime.settle();
+    expect(log.logEndOffset).toBe(2);
+    runtime.disk.release();
+    await runtime.settle();
+    expect(log.logEndOffset).toBe(3);
   });
 
   it('does not mind that the log is removed while a flush syncs it', async () => {

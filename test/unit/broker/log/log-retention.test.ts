@@ -41,6 +41,24 @@ describe('retention', () => {
     expect(warnings().length).toBe(1);
   });
 
+  it('keeps a segment in which only the last record is held', async () => {
+    const { log, manager, runtime } = await logOf(
+      { retentionMs: 1000, segmentBytes: 600 },
+      Array(5).fill(NOW_MS),
+    );
+    manager.holds.push({ stops: ['retention'], reason: 'a test', from: () => 3 });
+    await runtime.pass(CHECK_MS);
+    expect(log.segments.all.map(({ baseOffset }) => baseOffset)).toEqual([2, 4]);
+  });
+
+  it('does not move the log start offset over records that are not committed', async () => {
+    const { log, runtime } = await logOf({}, [NOW_MS]);
+    log.appendAsLeader(batchOf(), 0);
+    await runtime.settle();
+    expect(() => log.maybeIncrementLogStartOffset(2, 'DeleteRecords')).toThrow('above the high watermark');
+    expect([log.logStartOffset, log.highWatermark, log.logEndOffset]).toEqual([0, 1, 2]);
+  });
+
   it('counts from the last write where records have no timestamp, over restarts', async () => {
     const config = { retentionMs: 10_000, segmentBytes: 10_000 };
     const opened = await logOf(config, [-1]);

@@ -13,6 +13,7 @@ import {
   openLog,
   readAll,
 } from './log-fixture.ts';
+import { seeds } from '../../../support/seed.ts';
 
 const COMPACTED: Partial<LogConfig> = { cleanupPolicy: new Set(['compact']) };
 
@@ -145,7 +146,7 @@ describe('a file that is created when it is first needed', () => {
 
 describe('a damaged transaction index', () => {
   it('is whole after a power failure that follows its rebuild', async () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (const seed of seeds(20)) {
       const first = await openLog();
       abort(first.log);
       first.log.roll();
@@ -218,6 +219,16 @@ describe('a compacted log has no hole (S4)', () => {
     },
   );
 
+  it('where the power fails as soon as a synchronous truncation has returned', async () => {
+    const opened = await openLog(COMPACTED, new ManualRuntime(), { writeMode: 'synchronous' });
+    append(opened.log, 4);
+    opened.log.roll();
+    append(opened.log, 1);
+    await flush(opened);
+    opened.log.truncateTo(2);
+    expect(await offsetsOf((await afterCrash(opened, 'lose', COMPACTED)).log)).toEqual([0, 1]);
+  });
+
   it('and keeps the gaps that it has copied from its leader', async () => {
     const opened = await openLog(COMPACTED);
     const offsets = [0, 5, 9, 2 ** 32];
@@ -241,7 +252,7 @@ describe('a compacted log has no hole (S4)', () => {
 
   it('and keeps what it has acknowledged, whichever of its roll marks outlive a power failure', async () => {
     const config: Partial<LogConfig> = { ...COMPACTED, durability: 'fsync' };
-    for (let seed = 1; seed <= 20; seed++) {
+    for (const seed of seeds(20)) {
       const opened = await openLog(config);
       const { log, runtime } = opened;
       append(log, 4);

@@ -36,6 +36,7 @@ interface Setup {
   readonly producers?: readonly LastOfProducer[];
   readonly aborted?: readonly AbortedTxn[];
   readonly nowMs?: number;
+  readonly removalLimit?: Offset;
   readonly deleteRetentionMs?: number;
 }
 
@@ -52,6 +53,7 @@ function filterOf(setup: Setup = {}): BatchFilter {
     transactions: new CleanedTransactions(withAborted(NO_TRANSACTIONS, setup.aborted ?? [])),
     lastBatches,
     nowMs: setup.nowMs ?? NOW_MS,
+    removalLimit: setup.removalLimit,
     deleteRetentionMs: setup.deleteRetentionMs ?? DELETE_RETENTION_MS,
   });
 }
@@ -256,5 +258,14 @@ describe('transactions in a compacted log', () => {
     expect(transactions.onDataBatch(data(30))).toBe(true);
     expect(transactions.onControlBatch(markerWith(ControlRecordType.ABORT, 40))).toBe(false);
     expect(transactions.retained).toEqual([ABORTED, second]);
+  });
+});
+
+describe('an expired tombstone', () => {
+  it('stays while it is the next record that a follower will fetch', () => {
+    const tombstone = new RecordBatch(filterOf().filter(batchWith(['a']), false)!);
+    const filtered = (removalLimit: Offset) =>
+      filterOf({ nowMs: HORIZON_MS, removalLimit }).filter(tombstone, false);
+    expect([filtered(10), filtered(11)]).toEqual([tombstone.bytes, undefined]);
   });
 });

@@ -520,3 +520,23 @@ describe('readers of a log that is compacted', () => {
       expect(await readKeyed(log, offset, 300)).toEqual(after.filter(each => each.offset >= offset));
   });
 });
+
+describe('a superseded record', () => {
+  it('stays until the record that replaces it is on disk', async () => {
+    const opened = await openCompacted();
+    const { log, runtime } = opened;
+    appendKeyed(opened, [['a', 'old']]);
+    log.roll();
+    await runtime.settle();
+    appendKeyed(opened, [['a', 'new']]);
+    const unsynced = log.segments.active.log.path;
+    runtime.disk.hangs = path => path === unsynced;
+    log.roll();
+    const isKept = () => runtime.disk.contentOf(log.segments.first!.log.path).includes('old');
+    await runtime.pass(2_000);
+    expect(isKept()).toBe(true);
+    runtime.disk.release();
+    await runtime.pass(2_000);
+    expect(isKept()).toBe(false);
+  });
+});

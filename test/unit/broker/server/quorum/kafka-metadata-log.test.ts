@@ -196,6 +196,20 @@ describe('KafkaMetadataLog', () => {
     await again.close();
   });
 
+  it('cuts its tail at a batch whose epoch goes back, which no checksum shows', async () => {
+    const log = open();
+    append(log, 2, 'a');
+    append(log, 2, 'b');
+    await log.close();
+    const path = join(partition, '00000000000000000000.log');
+    const bytes = readFileSync(path);
+    [...batchesOf(bytes)][1]!.setPartitionLeaderEpoch(0);
+    writeFileSync(path, bytes);
+    const again = open();
+    expect([again.endOffset, again.lastFetchedEpoch]).toEqual([1, 2]);
+    await again.close();
+  });
+
   it('knows where epochs end', async () => {
     const log = open();
     log.initializeLeaderEpoch(2);
