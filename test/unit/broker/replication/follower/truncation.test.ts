@@ -52,3 +52,58 @@ describe('a follower whose truncation waits for a replay', () => {
     ]);
   });
 });
+
+describe('a follower without leader epochs', () => {
+  /** Broker 1 has written offset 1 alone, with this ISR. Now broker 2 leads, and cannot be reached yet. */
+  async function deposed(isr: number[]): Promise<TestCluster> {
+    const cluster = new TestCluster([1, 2]);
+    await cluster.start({ replicas: [1, 2] });
+    const former = cluster.broker(1);
+    former.append(batch());
+    await cluster.run(600);
+    cluster.isLinked = () => false;
+    await cluster.elect(1, isr);
+    former.append(batch());
+    await cluster.run(600);
+    expect([former.log.logEndOffset, cluster.broker(2).log.logEndOffset]).toEqual([2, 1]);
+    former.log.local.leaderEpochCache.clear();
+    await cluster.elect(2, [2]);
+    return cluster;
+  }
+
+  it('drops its uncommitted records before it fetches (R1)', async () => {
+    const cluster = await deposed([1, 2]);
+    cluster.broker(2).append(batch(1, 99));
+    cluster.isLinked = () => true;
+    await cluster.run(2000);
+    expect(cluster.contentOf(1)).toEqual(cluster.contentOf(2));
+  });
+
+  it('truncates to the end of a leader with a shorter log, after an unclean election', async () => {
+    const cluster = await deposed([1]);
+    expect(cluster.broker(1).ends).toEqual([2, 2]);
+    cluster.isLinked = () => true;
+    await cluster.run(2000);
+    expect(cluster.broker(1).ends).toEqual([1, 1]);
+  });
+});
+
+describe('a follower whose last epoch the leader has never had', () => {
+  it('drops the records of that epoch, also if both logs have the same length (R1)', async () => {
+    const cluster = new TestCluster([1, 2]);
+    await cluster.start({ replicas: [1, 2] });
+    cluster.broker(1).append(batch());
+    await cluster.run(600);
+    cluster.isLinked = () => false;
+    for (const id of [1, 2]) {
+      await cluster.elect(id);
+      cluster.broker(id).append(batch(1, id));
+      await cluster.run(600);
+    }
+    await cluster.elect(1);
+    expect(cluster.contentOf(2)).not.toEqual(cluster.contentOf(1));
+    cluster.isLinked = () => true;
+    await cluster.run(2000);
+    expect(cluster.contentOf(2)).toEqual(cluster.contentOf(1));
+  });
+});

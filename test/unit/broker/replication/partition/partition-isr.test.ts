@@ -26,8 +26,8 @@ interface Proposed {
 }
 
 /** Broker 1 leads brokers 2 and 3, in leader epoch 4 and partition epoch 10. */
-async function leader(isr: readonly number[]) {
-  const { log, runtime } = await openLog();
+async function leader(isr: readonly number[], minInsyncReplicas = 1) {
+  const { log, runtime } = await openLog({ minInsyncReplicas });
   const proposed: Proposed[] = [];
   const alterPartitions = new AlterPartitionManager(runtime.timers, silentLogger, {
     brokerId: 1,
@@ -70,7 +70,7 @@ async function leader(isr: readonly number[]) {
         PersistentMap.empty(),
       ),
     localBrokerEpoch: () => BROKER_EPOCH,
-    resyncWaitMs: () => 0,
+    resyncWaitMs: () => LAG_MAX_MS,
     replicaLagTimeMaxMs: () => LAG_MAX_MS,
     advice: () => advice.current,
     onBroken() {},
@@ -212,6 +212,25 @@ describe('the ISR of a partition', () => {
     expect(proposed).toMatchObject([{ isr: [1, 2] }]);
   });
 
+  it('ignores metadata that is older than the answer of the controller', async () => {
+    const { partition, proposed, fetch, known, log } = await leader([1]);
+    await fetch(2, 0);
+    await proposed[0]!.answer({ isr: [1, 2], partitionEpoch: 11 });
+    partition.makeLeader(known, log);
+    expect(partition.partitionState).toMatchObject({ isr: [1, 2], partitionEpoch: 11 });
+  });
+
+  it.each([{ isr: [1, 2], partitionEpoch: 11 }, Errors.INELIGIBLE_REPLICA])(
+    'ignores the answer %j if newer metadata has overtaken it',
+    async answer => {
+      const { partition, proposed, fetch, known, log } = await leader([1]);
+      await fetch(2, 0);
+      partition.makeLeader({ ...known, isr: [1, 2, 3], partitionEpoch: 12 }, log);
+      await proposed[0]!.answer(answer);
+      expect(partition.partitionState).toMatchObject({ isr: [1, 2, 3], partitionEpoch: 12 });
+    },
+  );
+
   it('takes no answer to a leader that has been deposed', async () => {
     const { partition, proposed, fetch, known, log } = await leader([1]);
     await fetch(2, 0);
@@ -281,5 +300,77 @@ describe('a follower on a sick broker', () => {
     partition.maybeShrinkIsr();
     await runtime.settle();
     expect(proposed).toMatchObject([{ isr: [1, 3] }]);
+  });
+});
+
+describe('the high watermark of a leader', () => {
+  it('waits for a proposed follower however long it lags, since the controller may have added it (R3)', async () => {
+    const { fetch, append, log, runtime } = await leader([1]);
+    await fetch(2, 0);
+    await runtime.pass(LAG_MAX_MS + 1);
+    await append();
+    expect(log.highWatermark).toBe(0);
+    await fetch(2, 1);
+    expect(log.highWatermark).toBe(1);
+  });
+
+  it('waits for a follower that has caught up and is not proposed yet', async () => {
+    const { partition, fetch, append, log } = await leader([1]);
+    await fetch(2, 0);
+    await fetch(3, 0);
+    await append();
+    await fetch(2, 1);
+    expect([partition.partitionState.maximalIsr, log.highWatermark]).toEqual([[1, 2], 0]);
+    await fetch(3, 1);
+    expect(log.highWatermark).toBe(1);
+  });
+
+  it('stays while the partition waits for a repair', async () => {
+    const { partition, append, known, log } = await leader([1, 2]);
+    await append();
+    partition.isHeld = true;
+    partition.makeLeader({ ...known, isr: [1], leaderEpoch: 5, partitionEpoch: 11 }, log);
+    expect(log.highWatermark).toBe(0);
+    partition.release(log);
+    expect(log.highWatermark).toBe(1);
+  });
+});
+
+describe('a wait for an offset that is already committed', () => {
+  const codeOfWait = (partition: Partition, leaderEpoch: number) =>
+    new Promise(resolve =>
+      partition.awaitHighWatermark(1, leaderEpoch, error => resolve(error?.code ?? Errors.NONE)),
+    );
+
+  it('fails if another broker has led since the append (R4)', async () => {
+    const { partition, append, known, log } = await leader([1, 2]);
+    await append();
+    partition.makeFollower({ ...known, leader: 2, leaderEpoch: 5, partitionEpoch: 11 }, log);
+    partition.makeLeader({ ...known, isr: [1], leaderEpoch: 6, partitionEpoch: 12 }, log);
+    expect(await codeOfWait(partition, 6)).toBe(Errors.NONE);
+    expect(await codeOfWait(partition, 4)).toBe(Errors.NOT_LEADER_OR_FOLLOWER);
+  });
+
+  it('fails if the ISR has fallen below min.insync.replicas', async () => {
+    const { partition, append, fetch, known, log } = await leader([1, 2], 2);
+    await append();
+    await fetch(2, 1);
+    expect(await codeOfWait(partition, 4)).toBe(Errors.NONE);
+    partition.makeLeader({ ...known, isr: [1], partitionEpoch: 11 }, log);
+    expect(await codeOfWait(partition, 4)).toBe(Errors.NOT_ENOUGH_REPLICAS_AFTER_APPEND);
+  });
+});
+
+describe('the cleaner of a leader', () => {
+  it('may remove no tombstone while a follower is below earlier removals', async () => {
+    const { partition, append, fetch, log } = await leader([1, 2]);
+    await append();
+    await append();
+    await fetch(2, 2);
+    log.local.removals.onRemoved(2);
+    await fetch(3, 1);
+    expect(partition.removalLimit(log)).toBe(0);
+    await fetch(3, 2);
+    expect(partition.removalLimit(log)).toBe(2);
   });
 });

@@ -37,3 +37,25 @@ describe('a replica as its leader sees it', () => {
     expect(replica.isFetching(1_000, LAG_MAX_MS)).toBe(false);
   });
 });
+
+describe('a follower whose session goes on fetching other partitions', () => {
+  it.each([
+    [10, true],
+    [9, false],
+  ])('is caught up after an append at 10, if its log ends at %i: %s', (fetchOffset, isCaughtUp) => {
+    const replica = new Replica(2);
+    const source = { lastFetchMs: 0 };
+    replica.update({
+      fetchOffset,
+      logStartOffset: 0,
+      brokerEpoch: 1,
+      currentLeaderEpoch: 0,
+      nowMs: 0,
+      leaderEndOffset: 10,
+      source,
+    });
+    source.lastFetchMs = 60_000;
+    replica.onLeaderAppend(10);
+    expect(replica.isCaughtUp(11, 60_000, 30_000)).toBe(isCaughtUp);
+  });
+});
