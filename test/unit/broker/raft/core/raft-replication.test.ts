@@ -11,6 +11,7 @@ import type {
 } from '../../../../../src/broker/raft/core/raft-message.ts';
 import { DEFAULT_TIMEOUTS, type RaftEvent, type Ready } from '../../../../../src/broker/raft/core/ready.ts';
 import { VoterSet } from '../../../../../src/broker/raft/voter-set.ts';
+import { directoryId } from '../support/raft-simulation.ts';
 
 const key = (id: number) => ({ id, directoryId: ZERO_UUID });
 
@@ -68,6 +69,16 @@ class Alone {
     });
   }
 
+  /** The first voter that was asked grants its vote, unless it answers with an error. */
+  answerVote(error: number = Errors.NONE): void {
+    const { to: from, correlationId, epoch } = this.asks!;
+    const common = { from, to: 1, correlationId, error, leaderId: undefined, epoch };
+    this.step({
+      type: 'receive',
+      message: { type: 'voteResponse', ...common, voteGranted: error === Errors.NONE },
+    });
+  }
+
   flush(): Ready {
     const { endOffset, truncations } = this.core.log;
     return this.step({ type: 'flushed', endOffset, truncations });
@@ -107,6 +118,7 @@ describe('a follower', () => {
     [{ epoch: 3, offset: 8 }, 8],
     [{ epoch: 2, offset: 9 }, 6],
     [{ epoch: 1, offset: 4 }, 4],
+    [{ epoch: 1, offset: 8 }, 6],
   ])('cuts its log where the leader has %o of an epoch', (divergingEpoch, truncateTo) => {
     const replica = follower();
     const ready = replica.answer({ divergingEpoch });
@@ -125,6 +137,22 @@ describe('a follower', () => {
     for (let asked = 0; asked < 200 && replica.core.stateName === 'follower'; asked++) replica.answer(fields);
     // As long as from a leader that is silent.
     expect([replica.core.stateName, replica.now]).toEqual(['prospective', DEFAULT_TIMEOUTS.fetchTimeoutMs]);
+  });
+
+  it('does not count an fsync from before a truncation for the records that took the same offsets', () => {
+    const replica = follower();
+    const { endOffset, truncations } = replica.core.log;
+    replica.answer({ divergingEpoch: { epoch: 3, offset: 8 } });
+    replica.answer({ entries: [entry(8, 3, 2)] });
+    expect(replica.step({ type: 'flushed', endOffset, truncations }).messages).toEqual([]);
+    expect(replica.flush().messages).toMatchObject([{ type: 'fetch', fetchOffset: 10 }]);
+  });
+
+  it('fetches no snapshot that ends below its high watermark, whatever its epoch', () => {
+    const replica = new Alone([1, 2, 3], 2, { epochs: [{ epoch: 1, startOffset: 0 }] });
+    replica.answer({ highWatermark: 8 });
+    replica.answer({ snapshotId: { epoch: 3, offset: 7 } });
+    expect(replica.asks).toMatchObject({ type: 'fetch', fetchOffset: 10 });
   });
 
   it('fetches a snapshot piece by piece, and goes on behind it', () => {
@@ -164,6 +192,19 @@ describe('a follower', () => {
     replica.answer({ ...piece, position: 0 });
     expect(replica.answer({ ...piece, ...wrong }).snapshotChunk).toBeUndefined();
     expect(replica.asks).toMatchObject({ type: 'fetch', fetchOffset: 10 });
+  });
+});
+
+describe('a voter that answers UNSUPPORTED_VERSION', () => {
+  it('counts for a pre-vote, but not for the election', () => {
+    const replica = follower();
+    replica.now = DEFAULT_TIMEOUTS.fetchTimeoutMs;
+    replica.step({ type: 'tick' });
+    for (const preVote of [true, false]) {
+      expect(replica.asks).toMatchObject({ type: 'vote', preVote });
+      replica.answerVote(Errors.UNSUPPORTED_VERSION);
+      expect(replica.core.stateName).toBe('candidate');
+    }
   });
 });
 
@@ -211,7 +252,66 @@ describe('a leader', () => {
       { fetchOffset: 7, lastFetchedEpoch: 2 },
       { error: 0, divergingEpoch: { epoch: 1, offset: 6 } },
     ],
+    [
+      'with an epoch that it has not, below the end of the epoch before',
+      { fetchOffset: 5, lastFetchedEpoch: 2 },
+      { error: 0, divergingEpoch: { epoch: 1, offset: 6 } },
+    ],
   ])('answers a fetch %s', (_, request, answer) => {
     expect(answerTo(request)).toEqual(answer);
+  });
+});
+
+describe('a new leader of two voters with directory ids', () => {
+  /** Replica 1 leads epoch 4, which begins at offset 10. Its high watermark is still 5. */
+  function elected() {
+    const second = { ...VoterSet.ofIds([2]).get(2)!, directoryId: directoryId(2) };
+    const voters = VoterSet.ofIds([1]).with(second);
+    const replica = new Alone([1, 2], 2, { voterSets: [{ offset: 0, voters, kraftVersion: 1 }] });
+    replica.answer({ highWatermark: 5 });
+    replica.now = DEFAULT_TIMEOUTS.fetchTimeoutMs;
+    replica.step({ type: 'tick' });
+    replica.answerVote();
+    replica.answerVote();
+    replica.flush();
+    const fetch = (fetchOffset: number, directoryId = second.directoryId): void => {
+      const request = { from: 2, to: 1, correlationId: 7, epoch: 4, replica: { id: 2, directoryId } };
+      const place = {
+        fetchOffset,
+        lastFetchedEpoch: fetchOffset > 10 ? 4 : 3,
+        highWatermark: 5,
+        maxWaitMs: 0,
+      };
+      replica.step({ type: 'receive', message: { type: 'fetch', ...request, ...place } });
+    };
+    return { replica, core: replica.core, fetch };
+  }
+
+  it('changes no voter before it has committed a record of its epoch (M9)', () => {
+    const { replica, fetch } = elected();
+    const remove = () => replica.step({ type: 'removeVoter', voter: key(2) }).refused;
+    expect(remove()).toBe(Errors.REQUEST_TIMED_OUT);
+    fetch(11);
+    expect(remove()).toBeUndefined();
+  });
+
+  it('commits nothing for a voter that has fetched before and now has another disk (M12)', () => {
+    const { core, fetch } = elected();
+    fetch(10);
+    fetch(11, directoryId(9));
+    expect(core.highWatermark).toBe(5);
+    fetch(11);
+    expect(core.highWatermark).toBe(11);
+  });
+
+  it('resigns when its own removal is committed, and not one record earlier', () => {
+    const { replica, core, fetch } = elected();
+    fetch(11);
+    replica.step({ type: 'append', epoch: 4, batches: [{ recordCount: 1, payload: Buffer.alloc(1) }] });
+    replica.step({ type: 'removeVoter', voter: key(1) });
+    fetch(12);
+    expect([core.highWatermark, core.isLeader]).toEqual([12, true]);
+    fetch(13);
+    expect([core.highWatermark, core.isLeader]).toEqual([13, false]);
   });
 });

@@ -19,7 +19,7 @@ import { encodeControlBatch, encodeDataBatch } from '../../../../../src/broker/r
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 import { encodeSnapshot } from '../../../../../src/broker/raft/storage/snapshot-file.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { MemoryLog } from '../support/memory-log.ts';
+import { MemoryLog, NO_ROOM } from '../support/memory-log.ts';
 import { directoryId } from '../support/raft-simulation.ts';
 
 class MemoryStore implements QuorumStateStore {
@@ -292,6 +292,19 @@ describe('RaftDriver of a sole voter', () => {
 });
 
 describe('RaftDriver among three voters', () => {
+  const vote: RaftMessage = {
+    type: 'vote',
+    from: 2,
+    to: 1,
+    correlationId: 1,
+    epoch: 4,
+    candidate: { id: 2, directoryId: ZERO_UUID },
+    voter: { id: 1, directoryId: ZERO_UUID },
+    lastEpoch: 0,
+    lastOffset: 0,
+    preVote: false,
+  };
+
   it('writes down its vote before it sends it', async () => {
     const calls: string[] = [];
     const transport: RaftTransport = { send: message => calls.push(`send ${message.type}`) };
@@ -301,18 +314,6 @@ describe('RaftDriver among three voters', () => {
     harness.store.write = election => {
       calls.push(`vote for ${election.votedKey?.id} written`);
       write(election);
-    };
-    const vote: RaftMessage = {
-      type: 'vote',
-      from: 2,
-      to: 1,
-      correlationId: 1,
-      epoch: 4,
-      candidate: { id: 2, directoryId: ZERO_UUID },
-      voter: { id: 1, directoryId: ZERO_UUID },
-      lastEpoch: 0,
-      lastOffset: 0,
-      preVote: false,
     };
     harness.driver.receive(vote, undefined);
     expect(calls).toEqual(['vote for 2 written', 'send voteResponse']);
@@ -498,6 +499,58 @@ describe('RaftDriver among three voters', () => {
       expect(harness.fatal).toEqual([]);
     },
   );
+
+  it('grants no vote that its full disk cannot store, also if it is asked again (M2)', async () => {
+    const { harness, sent } = await following();
+    harness.store.failure = NO_ROOM;
+    harness.driver.receive(vote, undefined);
+    harness.driver.receive(vote, undefined);
+    expect(sent.filter(({ type }) => type === 'voteResponse')).toMatchObject([
+      { voteGranted: false },
+      { voteGranted: false },
+    ]);
+    expect(harness.fatal).toEqual([]);
+  });
+
+  it('repeats an fsync during which its disk became full, before it names itself in a fetch', async () => {
+    const { harness, sent, claim, answer } = await following();
+    const { log, store, clock } = harness;
+    log.manual = true;
+    answer({}, good);
+    store.failure = NO_ROOM;
+    claim(2, 2);
+    log.finishFlush();
+    await harness.settle();
+    store.failure = undefined;
+    clock.advance(1_300);
+    await harness.settle();
+    const from = sent.length;
+    answer({ epoch: 2 });
+    expect(sent.slice(from)).toEqual([]);
+    log.finishFlush();
+    await harness.settle();
+    expect(sent.slice(from)).toMatchObject([{ type: 'fetch', fetchOffset: 2, replica: { id: 1 } }]);
+  });
+
+  it('tells the leader of an earlier epoch that it is fenced', async () => {
+    const { last, claim } = await following();
+    claim(3, 2);
+    claim(2, 1);
+    expect(last('beginQuorumEpochResponse')).toMatchObject({
+      error: Errors.FENCED_LEADER_EPOCH,
+      leaderId: 3,
+      epoch: 2,
+    });
+  });
+
+  it('keeps its stored vote when the leader of that epoch resigns (M2)', async () => {
+    const { harness, claim } = await following();
+    harness.driver.receive(vote, undefined);
+    claim(2, 4);
+    const request = { from: 2, to: 1, correlationId: 2, epoch: 4, leaderId: 2, preferredCandidates: [] };
+    harness.driver.receive({ type: 'endQuorumEpoch', ...request }, undefined);
+    expect(harness.store.election).toMatchObject({ epoch: 4, votedKey: { id: 2 } });
+  });
 
   it('does not believe that a second node leads in the epoch of its leader', async () => {
     const { harness, last, claim, answer } = await following();

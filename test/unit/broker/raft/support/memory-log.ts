@@ -13,7 +13,7 @@ interface MemorySnapshot {
   readonly bytes: Buffer;
 }
 
-const NO_ROOM = new Error('ENOSPC');
+export const NO_ROOM = new Error('ENOSPC');
 
 /** A log in memory that notes what is done to it, and whose fsync ends when the test says so. */
 export class MemoryLog implements ReplicatedLog {
