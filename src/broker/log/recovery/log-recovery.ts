@@ -365,11 +365,12 @@ export class LogRecovery {
       };
       const endOffset = this.segments.endOf(segment, nextOffset);
       if (!this.isMetadata) yield* walkSegment(segment, { endOffset, take: () => true, keeps });
-      const holes = segment.damage.filter(({ kind }) => !isFramed(kind));
+      const holes = segment.damage.filter(({ kind }) => !isFramed(kind) || kind === 'offset');
       for (let slot = 0; slot <= holes.length; slot++) {
         const [from, to] = [holes[slot - 1]?.endPosition ?? 0, holes[slot]?.position ?? writtenBytes];
         yield* segment.scanSteps(from, to, (batch, position) => {
-          learner.take(batch, position);
+          if (batch.baseOffset >= segment.baseOffset && batch.baseOffset < endOffset)
+            learner.take(batch, position);
           return true;
         });
       }

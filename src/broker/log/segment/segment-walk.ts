@@ -124,11 +124,12 @@ export function* confirmedEnd(
     segments.overlapping(next.baseOffset, end.nextOffset).every(each => each.writtenBytes === 0);
   // The batch before the last one may already reach the next segment.
   yield* segment.scanSteps(0, segment.writtenBytes, (batch, _, successor) => {
-    isConfirmed ||= successor !== undefined && batch.nextOffset >= next.baseOffset;
+    isConfirmed ||=
+      successor !== undefined && batch.baseOffset < successor && batch.nextOffset >= next.baseOffset;
     return !isConfirmed;
   });
   yield* other.scanSteps(0, other.writtenBytes, batch => {
-    if (batch.nextOffset <= own.baseOffset) return true;
+    if (batch.baseOffset < own.baseOffset && batch.nextOffset <= own.baseOffset) return true;
     const isSame = batch.crc === own.crc || batch.count > own.count || own.hasDeleteHorizon;
     if (batch.baseOffset < end.nextOffset)
       isConfirmed = isSame && batch.baseOffset === own.baseOffset && batch.nextOffset === end.nextOffset;

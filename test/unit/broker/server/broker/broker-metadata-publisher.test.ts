@@ -38,7 +38,7 @@ let logs: {
   topicPartition: { topic: string; partition: number };
   topicId: string | undefined;
   isFuture: boolean;
-  hasLostTopicId?: boolean;
+  local: { hasLostTopicId?: boolean };
 }[];
 
 function configRecord(type: number, resourceName: string, name: string, value: string): MetadataRecord {
@@ -136,7 +136,7 @@ describe('BrokerMetadataPublisher', () => {
       topicPartition: { topic: 'orders', partition: index },
       topicId: undefined,
       isFuture: false,
-      hasLostTopicId,
+      local: { hasLostTopicId },
     }));
     publish(topic('orders', ORDERS_ID), partition(ORDERS_ID, 0), partition(ORDERS_ID, 1));
     expect(calls.filter(call => call.startsWith('stray'))).toEqual(['stray orders-0 true']);
@@ -241,6 +241,7 @@ describe('BrokerMetadataPublisher', () => {
       topicPartition: { topic: name, partition: id },
       topicId,
       isFuture,
+      local: {},
     });
     logs = [
       log('orders', 0, ORDERS_ID),

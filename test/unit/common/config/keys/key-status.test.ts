@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { modernGroupConfigOf } from '../../../../../src/broker/coordinator/group/modern/modern-group-config.ts';
+import { shareDeliveryConfig } from '../../../../../src/broker/share-delivery/delivery-config.ts';
 import { BROKER_KEYS, brokerKeyFallbacks } from '../../../../../src/common/config/keys/broker-keys.ts';
 import { STORE_KEYS } from '../../../../../src/common/config/keys/store-keys.ts';
 import { TOPIC_KEYS } from '../../../../../src/common/config/keys/topic-keys.ts';
@@ -38,6 +40,12 @@ function usedKeys(): Set<string> {
   for (const { inherits } of TOPIC_KEYS.values()) {
     if (inherits !== undefined) for (const { key } of brokerKeyFallbacks(inherits.name)) quoted.add(key);
   }
+  // These functions put the names of their keys together.
+  const recording = { int: (key: string) => quoted.add(key).size };
+  for (const type of ['consumer', 'share', 'streams'] as const) modernGroupConfigOf(recording as never, type);
+  const bounded = ['record.lock.duration.ms', 'delivery.count.limit', 'partition.max.record.locks'];
+  for (const own of [[], bounded])
+    shareDeliveryConfig(recording, new Map(own.map(key => [`share.${key}`, '1'])), false);
   return quoted;
 }
 
