@@ -11,7 +11,8 @@ import { RECENT_MS } from './copy/copy-plan.ts';
 import { Leaderships } from './rounds/leaderships.ts';
 import { durationText } from '../../common/base/text/time-text.ts';
 import { isStoreReadOnly } from './store-read-only.ts';
-import { SweepLoop } from './sweep/sweep-loop.ts';
+import { BackupSweeper } from './sweep/backup-sweeper.ts';
+import { SweepTimer } from './sweep/sweep-timer.ts';
 
 /** The pause while the broker waits for `__remote_log_metadata`, or for the take-over. */
 const WAIT_MS = 1_000;
@@ -28,7 +29,7 @@ interface Work {
   readonly name: string;
   readonly rounds: BackupRounds;
   readonly inspector: BackupInspector;
-  readonly sweeps: SweepLoop;
+  readonly sweeps: SweepTimer;
 }
 
 /** Backs up the metadata, and the partitions that this broker leads: starts the rounds, and keeps the status. */
@@ -204,11 +205,12 @@ export class BackupWriter {
       mayWrite: () => this.work === work && !isStoreReadOnly(options.metadata()),
     };
     const rounds = new BackupRounds(context, this.leaderships);
+    const sweeper = new BackupSweeper(context);
     const work: Work = {
       name,
       rounds,
       inspector: new BackupInspector(context, rounds),
-      sweeps: new SweepLoop(context),
+      sweeps: new SweepTimer(context, async () => (context.mayWrite() ? await sweeper.run() : undefined)),
     };
     this.work = work;
     work.inspector.start();

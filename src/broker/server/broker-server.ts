@@ -25,10 +25,8 @@ import { BrokerMetadataPublisher } from './broker/broker-metadata-publisher.ts';
 import type { BrokerServices } from './broker-services.ts';
 import type { BrokerToControllerChannel } from './broker/broker-to-controller-channel.ts';
 import { createTopicsOnDemand } from './controller-requests.ts';
-import type { ControllerServer } from './controller-server.ts';
+import type { ControllerServer, RoleOptions } from './controller-server.ts';
 import { BrokerMetrics } from './metrics/broker-metrics.ts';
-import type { NodeMetrics } from './metrics/node-metrics.ts';
-import type { RequestMetrics } from './metrics/request-metrics.ts';
 import { logDescriptorsMax, openLogFilesMax } from './network/descriptor-limit.ts';
 import { clientFields, noteChanges } from './broker/administrative-causes.ts';
 import { ForwardingManager } from './broker/forwarding-manager.ts';
@@ -40,9 +38,8 @@ import { connectionRateLimits, listenerLimits } from './network/listener-limits.
 import { supportedFeatures } from './quorum/node-endpoints.ts';
 import { BrokerListeners } from './broker/broker-listeners.ts';
 import { BrokerConfigCheck } from './broker/broker-config-check.ts';
-import { type RequestInterceptor, RequestRouter } from './network/request-router.ts';
+import { RequestRouter } from './network/request-router.ts';
 import { RequestFence } from './request-fence.ts';
-import type { RuntimeLoggerManager } from './runtime-logger-manager.ts';
 import { QuotaManagers } from './quotas/quota-managers.ts';
 import type { NodeIdentity } from './node-identity.ts';
 import type { SharedServer } from './shared-server.ts';
@@ -86,15 +83,8 @@ const TELEMETRY_APIS: ReadonlySet<number> = new Set([
 ]);
 const ALTER_PARTITION = { request: AlterPartitionRequest, response: AlterPartitionResponse };
 
-export interface BrokerServerOptions {
-  readonly loggers: RuntimeLoggerManager;
-  readonly causes: CauseJournal;
-  readonly interceptRequest: RequestInterceptor | undefined;
+export interface BrokerServerOptions extends RoleOptions {
   readonly tls: TlsStores;
-  /** Undefined if metrics are disabled. */
-  readonly metrics: NodeMetrics | undefined;
-  /** Undefined if requests are not measured. */
-  readonly requests: RequestMetrics | undefined;
   /** Called after a failure that the node cannot recover from. */
   readonly onFatal: (error: Error) => void;
 }
@@ -388,13 +378,7 @@ export class BrokerServer {
     }, this.limitedLogger);
     const quotas = new QuotaManagers(runtime.clock, logger, staticConfig, connectionRateLimits(staticConfig));
     const isStoreClaimed = async () => (await tier.running?.isStoreClaimed()) === true;
-    const configCheck = new BrokerConfigCheck(
-      nodeId,
-      this.options.tls,
-      dynamicConfig,
-      metadata,
-      isStoreClaimed,
-    );
+    const configCheck = new BrokerConfigCheck(this.context, this.options.tls, isStoreClaimed);
     return {
       ...core,
       runtime,

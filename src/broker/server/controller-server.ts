@@ -35,11 +35,11 @@ import { SocketServer } from './network/socket-server.ts';
 const STOP_GRACE_MS = 2_000;
 const LOG_PERIOD_MS = 10_000;
 
-export interface ControllerServerOptions {
+/** The parts of a node that its controller and its broker both get. */
+export interface RoleOptions {
   readonly loggers: RuntimeLoggerManager;
   readonly causes: CauseJournal;
   readonly interceptRequest: RequestInterceptor | undefined;
-  readonly policies: Policies | undefined;
   /** Undefined if metrics are disabled. */
   readonly metrics: NodeMetrics | undefined;
   /** Undefined if requests are not measured. */
@@ -64,7 +64,8 @@ export class ControllerServer {
   private readonly logger: Logger;
   private channel: BrokerToControllerChannel | undefined;
   private caughtUp: () => void = () => {};
-  private readonly whenPublished = new Promise<void>(resolve => {
+  /** Resolves when this node has read all committed metadata. */
+  readonly whenCaughtUp = new Promise<void>(resolve => {
     this.caughtUp = resolve;
   });
 
@@ -73,7 +74,8 @@ export class ControllerServer {
     config: KafkaConfig,
     logger: Logger,
     shared: SharedServer,
-    { loggers, causes, interceptRequest, policies, metrics, requests }: ControllerServerOptions,
+    { loggers, causes, interceptRequest, metrics, requests }: RoleOptions,
+    policies: Policies | undefined,
   ) {
     const { identity, loader, network, raft } = shared;
     const { nodeId, clusterId } = identity;
@@ -230,11 +232,6 @@ export class ControllerServer {
       this.controller,
     );
     this.socketServer.serve();
-  }
-
-  /** Resolves when this node has read all committed metadata. */
-  whenCaughtUp(): Promise<void> {
-    return this.whenPublished;
   }
 
   /** Closes the listeners. Call it after the node has left the quorum. */

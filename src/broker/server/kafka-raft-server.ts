@@ -19,7 +19,7 @@ import { quorumMetrics } from './metrics/quorum-metrics.ts';
 import { RequestMetrics, type RequestSpans } from './metrics/request-metrics.ts';
 import type { RequestInterceptor } from './network/request-router.ts';
 import { RuntimeLoggerManager } from './runtime-logger-manager.ts';
-import { loadIdentity, type NodeIdentity } from './node-identity.ts';
+import { loadIdentity } from './node-identity.ts';
 import { SharedServer } from './shared-server.ts';
 import { StartupWatch } from './startup-watch.ts';
 import type { SecurityModules } from './modules/security-modules.ts';
@@ -183,9 +183,9 @@ export class KafkaRaftServer {
   }
 
   private async startParts(): Promise<void> {
-    const { runtime, config, logger, loggers, options, metrics, requests } = this;
+    const { runtime, config, logger, loggers, causes, options, tls, metrics, requests } = this;
+    const ofRoles = { loggers, causes, interceptRequest: options.interceptRequest, metrics, requests };
     const identity = loadIdentity(runtime, logger, config);
-    const { tls } = this;
     await tls.load(config);
     await checkKerberos(runtime, logger, config);
     if (this.isStopping()) return;
@@ -193,29 +193,32 @@ export class KafkaRaftServer {
     if (this.isStopping()) return;
     if (config.processRoles.has('broker')) {
       this.brokerServer = new BrokerServer(runtime, config, logger, identity, {
-        loggers,
-        causes: this.causes,
-        interceptRequest: options.interceptRequest,
+        ...ofRoles,
         tls,
-        metrics,
-        requests,
         onFatal: error => this.fail(error),
       });
       this.brokerServer.lockDirectories();
     }
-    const shared = this.openShared(identity);
+    const shared = new SharedServer(runtime, logger, config, identity, {
+      healing: causes.healing,
+      directoriesLocked: this.brokerServer === undefined ? [] : config.logDirs,
+      tls,
+      modules: options.securityModules,
+      onFatal: error => this.fail(error),
+    });
+    this.shared = shared;
     metrics?.registry.add(
       quorumMetrics(runtime.clock, shared.raft, shared.network.traffic, () => shared.loader.image()),
     );
     if (config.processRoles.has('controller')) {
-      this.controllerServer = new ControllerServer(runtime, config, logger, shared, {
-        loggers,
-        causes: this.causes,
-        interceptRequest: options.interceptRequest,
-        policies: options.policies,
-        metrics,
-        requests,
-      });
+      this.controllerServer = new ControllerServer(
+        runtime,
+        config,
+        logger,
+        shared,
+        ofRoles,
+        options.policies,
+      );
     }
     const { brokerServer, controllerServer } = this;
     await controllerServer?.listen();
@@ -228,7 +231,7 @@ export class KafkaRaftServer {
       onFatal: error => this.rejectStart(error),
     });
     this.watch.start();
-    await Promise.all([controllerServer?.whenCaughtUp(), brokerServer?.start(shared, controllerServer)]);
+    await Promise.all([controllerServer?.whenCaughtUp, brokerServer?.start(shared, controllerServer)]);
   }
 
   /**
@@ -257,20 +260,6 @@ export class KafkaRaftServer {
     if (this.phase === 'stopping') return ['the node stops'];
     if (this.phase !== 'started') return [this.brokerServer?.waitsFor ?? 'the node starts'];
     return this.brokerServer?.readinessProblems() ?? [];
-  }
-
-  private openShared(identity: NodeIdentity): SharedServer {
-    const { runtime, config, logger } = this;
-    const locked = this.brokerServer === undefined ? [] : config.logDirs;
-    const shared = new SharedServer(runtime, logger, config, identity, {
-      healing: this.causes.healing,
-      directoriesLocked: locked,
-      tls: this.tls,
-      modules: this.options.securityModules,
-      onFatal: error => this.fail(error),
-    });
-    this.shared = shared;
-    return shared;
   }
 
   private isStopping(): boolean {

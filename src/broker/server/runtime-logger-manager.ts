@@ -1,4 +1,3 @@
-import type { Logger } from '../../common/base/logger.ts';
 import {
   LOGGER_LEVELS,
   type LoggerLevel,
@@ -20,12 +19,10 @@ type AlteredResource = IncrementalAlterConfigsRequest['resources'][number];
 export class RuntimeLoggerManager {
   private readonly nodeId: number;
   private readonly logging: LoggingController;
-  private readonly logger: Logger;
 
   constructor(nodeId: number, logging: LoggingController) {
     this.nodeId = nodeId;
     this.logging = logging;
-    this.logger = logging.root;
   }
 
   /** Returns the levels of all loggers. Throws INVALID_REQUEST if `resourceName` is not the id of this node. */
@@ -57,7 +54,7 @@ export class RuntimeLoggerManager {
       if (configOperation === ConfigOperation.SET) this.logging.setLevel(name, value as LoggerLevel);
       else this.logging.unsetLevel(name);
       const to = this.logging.effectiveLevel(name);
-      this.logger.warn('a logger has another level now', { name, from, to });
+      this.logging.root.warn('a logger has another level now', { name, from, to });
     }
   }
 

@@ -1,3 +1,4 @@
+import { groupBy } from '../../common/base/collections/lists.ts';
 import type { Logger } from '../../common/base/logger.ts';
 import { NetworkClient } from '../../common/client/connection/network-client.ts';
 import { SaslLogin } from '../../common/client/connection/sasl-login.ts';
@@ -164,14 +165,16 @@ export function quorumText(
   if (controllers.length === 0) {
     return 'no quorum: neither the log nor the configuration names a controller; this node has to be added to a quorum';
   }
-  const strange = (each: ProbedController): boolean =>
-    each.clusterId !== undefined && each.clusterId !== '' && each.clusterId !== clusterId;
   const problems = controllers.flatMap(each => {
     if (each.problem !== undefined) return [`cannot reach ${nameOf(each)} (${each.problem})`];
-    return strange(each) ? [`${nameOf(each)} is of another cluster, ${each.clusterId}`] : [];
+    return isOfOtherCluster(each, clusterId)
+      ? [`${nameOf(each)} is of another cluster, ${each.clusterId}`]
+      : [];
   });
   const isBootstrap = controllers.every(({ id }) => id === undefined);
-  const reachable = controllers.filter(each => each.problem === undefined && !strange(each)).length;
+  const reachable = controllers.filter(
+    each => each.problem === undefined && !isOfOtherCluster(each, clusterId),
+  ).length;
   const needed = Math.floor(controllers.length / 2) + 1;
   const count = isBootstrap
     ? `${reachable} of ${controllers.length} bootstrap servers reachable`
@@ -188,16 +191,15 @@ export function otherCluster(
   controllers: readonly ProbedController[],
   clusterId: string,
 ): string | undefined {
-  const counts = new Map<string, ProbedController[]>();
-  for (const controller of controllers) {
-    const other = controller.clusterId;
-    if (other === undefined || other === '' || other === clusterId) continue;
-    counts.set(other, [...(counts.get(other) ?? []), controller]);
-  }
+  const strangers = controllers.filter(each => isOfOtherCluster(each, clusterId));
   const majority = Math.floor(controllers.length / 2) + 1;
-  for (const [other, members] of counts) {
+  for (const [other, members] of groupBy(strangers, each => each.clusterId)) {
     if (members.length < majority) continue;
     return `${members.map(nameOf).join(' and ')} ${members.length === 1 ? 'is' : 'are'} of cluster ${other}`;
   }
   return undefined;
+}
+
+function isOfOtherCluster({ clusterId }: ProbedController, own: string): boolean {
+  return clusterId !== undefined && clusterId !== '' && clusterId !== own;
 }

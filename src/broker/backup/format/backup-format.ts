@@ -2,7 +2,6 @@ import { ByteReader, MalformedError } from '../../../common/base/bytes/byte-read
 import { ByteWriter } from '../../../common/base/bytes/byte-writer.ts';
 import { crc32c } from '../../../common/base/bytes/crc32c.ts';
 import type { Offset } from '../../../common/base/int64.ts';
-import type { Uuid } from '../../../common/base/uuid.ts';
 import { codecOf } from '../../../common/protocol/codec.ts';
 import { array, f, type Infer, message, struct } from '../../../common/protocol/schema.ts';
 
@@ -110,14 +109,10 @@ export interface Manifest extends ManifestHead {
   readonly entries: readonly PartitionEntry[];
 }
 
+type EntryId = Pick<PartitionEntry, 'topicId' | 'partition'>;
+
 /** The key of a partition in maps. */
-export function entryKey({
-  topicId,
-  partition,
-}: {
-  readonly topicId: Uuid;
-  readonly partition: number;
-}): string {
+export function entryKey({ topicId, partition }: EntryId): string {
   return `${topicId}:${partition}`;
 }
 
@@ -125,10 +120,7 @@ export function entryKey({
  * The entry of a partition whose first copy has failed. A restore would take a partition without any entry for a new
  * and empty one. Every real entry has a higher leader epoch, and replaces this one.
  */
-export function failedEntry({
-  topicId,
-  partition,
-}: Pick<PartitionEntry, 'topicId' | 'partition'>): PartitionEntry {
+export function failedEntry({ topicId, partition }: EntryId): PartitionEntry {
   const empty = { logStartOffset: 0, baseOffset: 0, endOffset: 0, epochs: [], pieces: [] };
   return {
     topicId,

@@ -60,12 +60,7 @@ export class AutoTopicCreator {
   private fail(topic: string, reason: string): void {
     this.failures.delete(topic);
     // Clients choose the names, so the number of entries is limited. Remove the oldest one.
-    if (this.failures.size >= FAILURES_MAX) {
-      for (const oldest of this.failures.keys()) {
-        this.failures.delete(oldest);
-        break;
-      }
-    }
+    if (this.failures.size >= FAILURES_MAX) this.failures.delete(this.failures.keys().next().value!);
     this.failures.set(topic, reason);
     this.logger.warn(
       `auto-creation ${isInternalTopic(topic) ? topic : ''}`,

@@ -12,9 +12,10 @@ import {
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { ApiKeys } from '../../../common/protocol/api-keys.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
 import type { AlterConfigsRequest } from '../../../common/protocol/messages/33-alter-configs.ts';
 import type { IncrementalAlterConfigsRequest } from '../../../common/protocol/messages/44-incremental-alter-configs.ts';
+import type { BrokerContext } from '../broker-context.ts';
 import type { TlsStores } from '../network/tls-stores.ts';
 import type { ResourceCheck } from './forwarding-manager.ts';
 
@@ -38,10 +39,8 @@ export class BrokerConfigCheck {
   private readonly rules: ConfigurationControlManager;
 
   constructor(
-    nodeId: number,
+    { nodeId, dynamicConfig: config, metadata }: BrokerContext,
     tls: TlsStores,
-    config: DynamicBrokerConfig,
-    metadata: () => MetadataImage,
     isStoreClaimed: () => Promise<boolean>,
   ) {
     this.isStoreClaimed = isStoreClaimed;
@@ -106,10 +105,7 @@ export class BrokerConfigCheck {
     if (problem !== undefined) {
       // The error message may quote the content that a config reference resolves to.
       const referring = [...values].find(([name, value]) => hasReference(value) && problem.startsWith(name));
-      throw new KafkaError(
-        Errors.INVALID_REQUEST,
-        referring ? `${referring[0]}: ${BAD_REFERENCED_VALUE}` : problem,
-      );
+      throw invalidRequest(referring ? `${referring[0]}: ${BAD_REFERENCED_VALUE}` : problem);
     }
     await this.tls.check(after);
   }

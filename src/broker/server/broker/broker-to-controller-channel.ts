@@ -113,7 +113,7 @@ export class BrokerToControllerChannel {
         });
         try {
           const answer = await (isTimedByController ? this.within(leftMs, attempt) : attempt);
-          if (topLevelErrorCode(answer) !== Errors.NOT_CONTROLLER) return answer;
+          if (!('errorCode' in answer) || answer.errorCode !== Errors.NOT_CONTROLLER) return answer;
           problem = `node ${id} is not the active controller`;
         } catch (error) {
           if (!(error instanceof KafkaError) || !RETRIABLE.has(error.code)) throw error;
@@ -147,7 +147,7 @@ export class BrokerToControllerChannel {
     this.closed = true;
     this.unsubscribe();
     this.client.close();
-    this.wake();
+    this.pauses.wakeAll();
   }
 
   /**
@@ -183,19 +183,11 @@ export class BrokerToControllerChannel {
         if (!this.closed && this.isElsewhere(asked)) this.client.disconnect(asked);
       });
     }
-    this.wake();
+    this.pauses.wakeAll();
   }
 
   private isElsewhere({ host, port }: HostAndPort): boolean {
     const endpoint = this.quorum.leaderEndpoint();
     return endpoint !== undefined && (endpoint.host !== host || endpoint.port !== port);
   }
-
-  private wake(): void {
-    this.pauses.wakeAll();
-  }
-}
-
-function topLevelErrorCode(answer: object): unknown {
-  return 'errorCode' in answer ? answer.errorCode : undefined;
 }

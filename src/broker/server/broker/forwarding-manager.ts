@@ -53,24 +53,11 @@ export class ForwardingManager {
    * connection is lost. Rejects with `KafkaError`: errors of the local controller's handler, or REQUEST_TIMED_OUT if no
    * controller has answered within the request's own timeout.
    */
-  forward(context: RequestContext, request: unknown, handler: Handler<ControllerServices>): Promise<unknown> {
-    return this.pass(context, request, handler, () => context.frame);
-  }
-
-  /** As {@link forward}, for a `request` that is only a part of the client's request. */
-  forwardPart(
+  async forward(
     context: RequestContext,
     request: unknown,
     handler: Handler<ControllerServices>,
-  ): Promise<unknown> {
-    return this.pass(context, request, handler, () => encodeRequest(handler, context, request));
-  }
-
-  private async pass(
-    context: RequestContext,
-    request: unknown,
-    handler: Handler<ControllerServices>,
-    frame: () => Buffer,
+    frame = () => context.frame,
   ): Promise<unknown> {
     const check = this.options.checkOf?.(handler.apiKey, request);
     const answer = await (check === undefined
@@ -78,6 +65,15 @@ export class ForwardingManager {
       : this.sendChecked(context, request as { resources: readonly ResourceName[] }, handler, check));
     this.options.onAnswer?.(context, handler.name, request, answer);
     return answer;
+  }
+
+  /** As {@link forward}, for a `request` that is only a part of the client's request. */
+  forwardPart(
+    context: RequestContext,
+    part: unknown,
+    handler: Handler<ControllerServices>,
+  ): Promise<unknown> {
+    return this.forward(context, part, handler, () => encodeRequest(handler, context, part));
   }
 
   /** Sends the resources that pass `check`, and adds the refusals of the others to the answer. */

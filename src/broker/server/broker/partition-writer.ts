@@ -22,10 +22,6 @@ const ALL_REPLICAS = -1;
 /** How long a coordinator's load waits at damage that it may skip. */
 const DAMAGE_PATIENCE_MS = 15_000;
 
-interface Registration {
-  readonly unregister: () => void;
-}
-
 /** Gives coordinators access to the partitions of their internal topics, through the replica manager of this broker. */
 export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader {
   private readonly replicaManager: ReplicaManager;
@@ -33,7 +29,8 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
   private readonly confirmer: LeadershipConfirmer | undefined;
   /** `healing.coordinator.skip.enable` */
   private readonly skipsDamage: () => boolean;
-  private readonly listeners = new Map<string, Map<PartitionListener, Registration>>();
+  /** The function that removes each listener from its replica, by partition. */
+  private readonly listeners = new Map<string, Map<PartitionListener, () => void>>();
 
   /**
    * Without a `transactionVerifier` all appends that need a verification fail. Without a `confirmer` all confirmations
@@ -60,15 +57,15 @@ export class ReplicaPartitionWriter implements PartitionWriter, PartitionReader 
     };
     replica.addHighWatermarkListener(onHighWatermark);
     const key = topicPartitionKey(partition);
-    const listeners = this.listeners.get(key) ?? new Map<PartitionListener, Registration>();
-    listeners.set(listener, { unregister: () => replica.removeHighWatermarkListener(onHighWatermark) });
+    const listeners = this.listeners.get(key) ?? new Map<PartitionListener, () => void>();
+    listeners.set(listener, () => replica.removeHighWatermarkListener(onHighWatermark));
     this.listeners.set(key, listeners);
   }
 
   deregisterListener(partition: CoordinatorPartition, listener: PartitionListener): void {
     const key = topicPartitionKey(partition);
     const listeners = this.listeners.get(key);
-    listeners?.get(listener)?.unregister();
+    listeners?.get(listener)?.();
     listeners?.delete(listener);
     if (listeners?.size === 0) this.listeners.delete(key);
   }

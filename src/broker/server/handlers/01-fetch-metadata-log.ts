@@ -12,7 +12,5 @@ export const fetchMetadataLog = defineControllerHandler({
   response: FetchResponse,
   minVersion: FETCH_MIN_VERSION,
   authorize: ['ClusterAction Cluster'],
-  handle(context, request, { raft }) {
-    return raft.handleFetch(request, context);
-  },
+  handle: (context, request, { raft }) => raft.handleFetch(request, context),
 });

@@ -87,17 +87,8 @@ export const fetchHandler = defineHandler({
   },
   failure(request, errorCode, _message, context) {
     if (context.apiVersion >= 7) return { errorCode };
-    return {
-      responses: request.topics.map(({ topic, partitions }) => ({
-        topic,
-        partitions: partitions.map(({ partition }) => ({
-          partitionIndex: partition,
-          errorCode: knownErrorCode(errorCode, context.apiVersion, FIRST_VERSION_OF_STORAGE_ERROR),
-          highWatermark: -1,
-          records: null,
-        })),
-      })),
-    };
+    const code = knownErrorCode(errorCode, context.apiVersion, FIRST_VERSION_OF_STORAGE_ERROR);
+    return failedPartitions(request.topics, code, null);
   },
 });
 
@@ -110,15 +101,23 @@ type MayRead = ((topic: string) => boolean) | undefined;
  */
 function refusedFollower({ sessionEpoch, topics }: FetchRequest): FetchAnswer {
   if (sessionEpoch > INITIAL_EPOCH) return { errorCode: Errors.FETCH_SESSION_ID_NOT_FOUND };
+  return failedPartitions(topics, Errors.TOPIC_AUTHORIZATION_FAILED, []);
+}
+
+function failedPartitions(
+  topics: FetchRequest['topics'],
+  errorCode: number,
+  records: [] | null,
+): FetchAnswer {
   return {
     responses: topics.map(({ topic, topicId, partitions }) => ({
       topic,
       topicId,
       partitions: partitions.map(({ partition }) => ({
         partitionIndex: partition,
-        errorCode: Errors.TOPIC_AUTHORIZATION_FAILED,
+        errorCode,
         highWatermark: -1,
-        records: [],
+        records,
       })),
     })),
   };
@@ -164,24 +163,16 @@ function openSession(context: RequestContext, request: FetchRequest, broker: Bro
   const { topics } = broker.metadata();
   const partitions: RequestedPartition[] = [];
   for (const { topic, topicId, partitions: wanted } of request.topics) {
-    for (const {
-      partition,
-      currentLeaderEpoch,
-      fetchOffset,
-      lastFetchedEpoch,
-      logStartOffset,
-      partitionMaxBytes,
-    } of wanted) {
-      const maxBytes = partitionMaxBytes;
+    for (const each of wanted) {
       partitions.push({
         topic,
         topicId,
-        partition,
-        currentLeaderEpoch,
-        fetchOffset,
-        lastFetchedEpoch,
-        logStartOffset,
-        maxBytes,
+        partition: each.partition,
+        currentLeaderEpoch: each.currentLeaderEpoch,
+        fetchOffset: each.fetchOffset,
+        lastFetchedEpoch: each.lastFetchedEpoch,
+        logStartOffset: each.logStartOffset,
+        maxBytes: each.partitionMaxBytes,
       });
     }
   }
@@ -329,16 +320,12 @@ async function convertAll(
       answers[index] = { ...answer, records: [step.value] };
       replicaManager.traffic.fetchConversions++;
     } catch (error) {
-      answers[index] = unreadable(answer.wanted, answer.result, error);
+      const errorCode = error instanceof MalformedError ? Errors.CORRUPT_MESSAGE : errorCodeOf(error);
+      answers[index] = { ...answer, errorCode, records: [] };
     }
   }
   memory.responses.release(heldBytes);
   return answers;
-}
-
-function unreadable(wanted: FetchPartition, result: FetchPartitionResult, error: unknown): PartitionAnswer {
-  const errorCode = error instanceof MalformedError ? Errors.CORRUPT_MESSAGE : errorCodeOf(error);
-  return { wanted, result, errorCode, records: [] };
 }
 
 function responseOf(

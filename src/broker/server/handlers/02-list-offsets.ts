@@ -13,6 +13,7 @@ import { CONSUMER } from '../../replication/fetch/fetch-params.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
 import { isOfChannel } from '../broker/channel-purposes.ts';
 import type { BrokerServices } from '../broker-services.ts';
+import { repeatedIn } from './allowed-topics.ts';
 import { defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { awaitRemoteLookup } from './02-list-offsets-in-tier.ts';
@@ -60,14 +61,11 @@ export const listOffsetsHandler = defineHandler({
   authorize: ['Describe Topic'],
   async handle(context, request, broker, rights) {
     const mayDescribe = rights.filter('Describe Topic');
-    const seen = new Set<string>();
-    const duplicates = new Set<string>();
-    for (const { name, partitions } of request.topics) {
-      for (const { partitionIndex } of partitions) {
-        const key = `${name}-${partitionIndex}`;
-        (seen.has(key) ? duplicates : seen).add(key);
-      }
-    }
+    const duplicates = repeatedIn(
+      request.topics.flatMap(({ name, partitions }) =>
+        partitions.map(each => `${name}-${each.partitionIndex}`),
+      ),
+    );
     const topics: { name: string; partitions: ListedPartition[] }[] = [];
     const running: Promise<void>[] = [];
     const isOver = broker.runtime.turns.answers.begin();

@@ -3,7 +3,7 @@ import type { ClusterImage } from '../../metadata/image/cluster-image.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { isInternalTopic, topicNameProblem } from '../../metadata/topic-name.ts';
 import type { TopicImage } from '../../metadata/image/topics-image.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, invalidRequest } from '../../../common/protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
 import type { BrokerServices } from '../broker-services.ts';
@@ -11,7 +11,7 @@ import { defineHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import { encodeList, entryMessageOf } from './encoded-lists.ts';
 import { endpointForClient, PartitionDescriber } from './partition-metadata.ts';
-import type { Rights } from './rights.ts';
+import { type Rights, clusterOperations } from './rights.ts';
 
 type MetadataRights = Rights<'Describe Topic' | 'Create Topic' | 'Create Cluster' | 'Describe Cluster'>;
 type TopicResponse = NonNullable<Input<typeof MetadataResponse>['topics']>[number];
@@ -73,10 +73,7 @@ function checkTopics({ topics }: MetadataRequest, apiVersion: number): void {
   if (topics === null || apiVersion >= 12) return;
   for (const { name, topicId } of topics) {
     if (name === null || topicId !== ZERO_UUID) {
-      throw new KafkaError(
-        Errors.INVALID_REQUEST,
-        `version ${apiVersion} names topics, by id they come with version 12`,
-      );
+      throw invalidRequest(`version ${apiVersion} names topics, by id they come with version 12`);
     }
   }
 }
@@ -151,10 +148,6 @@ function* topicsOf(
     if (isValid) created.push(name);
   }
   if (mayCreate && created.length > 0) broker.autoCreateTopics(created, context);
-}
-
-function clusterOperations(rights: MetadataRights): number {
-  return rights.allows('Describe Cluster') ? rights.operationsOn('Cluster') : 0;
 }
 
 function withOperations(

@@ -42,13 +42,11 @@ export const offsetFetch = defineHandler({
     const fetches = groupsOf(request, apiVersion).map(group =>
       fetchGroup(group, request.requireStable, apiVersion, broker, rights),
     );
-    return Promise.all(fetches).then(groups =>
-      apiVersion >= GROUPS_MIN_VERSION ? { groups } : singleAnswer(groups[0]!, request, apiVersion),
-    );
+    return Promise.all(fetches).then(groups => answerOf(groups, request, apiVersion));
   },
   failure(request, errorCode, _message, { apiVersion }): Answer {
     const groups = groupsOf(request, apiVersion).map(({ groupId }) => ({ groupId, errorCode }));
-    return apiVersion >= GROUPS_MIN_VERSION ? { groups } : singleAnswer(groups[0]!, request, apiVersion);
+    return answerOf(groups, request, apiVersion);
   },
 });
 
@@ -119,12 +117,10 @@ async function fetchSome(
   };
 }
 
-/** The answer for versions before v8, which ask for one group. */
-function singleAnswer(
-  group: OffsetFetchGroupAnswer,
-  request: OffsetFetchRequest,
-  apiVersion: number,
-): Answer {
+/** Versions before v8 ask for one group, whose fields are at the top of the answer. */
+function answerOf(groups: OffsetFetchGroupAnswer[], request: OffsetFetchRequest, apiVersion: number): Answer {
+  if (apiVersion >= GROUPS_MIN_VERSION) return { groups };
+  const group = groups[0]!;
   const errorCode = group.errorCode ?? Errors.NONE;
   if (errorCode === Errors.NONE)
     return { topics: (group.topics ?? []).map(({ name, partitions }) => ({ name, partitions })) };

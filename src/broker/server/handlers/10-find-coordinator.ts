@@ -1,7 +1,7 @@
 import { isSharePartitionKey } from '../../coordinator/share-state/share-state-apis.ts';
 import { NO_LEADER } from '../../metadata/image/partition-registration.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
-import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, errorName, invalidRequest } from '../../../common/protocol/errors.ts';
 import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
@@ -36,7 +36,7 @@ export const findCoordinator = defineHandler({
     const { apiVersion } = context;
     const { keyType } = request;
     if (keyType < CoordinatorType.GROUP || keyType > CoordinatorType.SHARE) {
-      throw new KafkaError(Errors.INVALID_REQUEST, `${keyType} is not a type of coordinator`);
+      throw invalidRequest(`${keyType} is not a type of coordinator`);
     }
     if (apiVersion < BATCH_MIN_VERSION) {
       const found = find(context, keyType, request.key, broker, rights);

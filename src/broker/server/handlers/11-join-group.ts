@@ -1,4 +1,5 @@
 import { JoinGroupRequest, JoinGroupResponse } from '../../../common/protocol/messages/11-join-group.ts';
+import { memberClientOf } from './group-protocols.ts';
 import { defineHandler } from './handler.ts';
 
 /** The first version with a rebalance timeout. */
@@ -17,15 +18,15 @@ export const joinGroup = defineHandler({
   request: JoinGroupRequest,
   response: JoinGroupResponse,
   authorize: ['Read Group'],
-  handle({ apiVersion, clientId, clientAddress }, request, broker, rights) {
+  handle(context, request, broker, rights) {
     rights.require('Read Group', request.groupId);
-    const member = { apiVersion, clientId: clientId ?? '', clientHost: `/${clientAddress}` };
+    const { apiVersion } = context;
     const { sessionTimeoutMs } = request;
     const wanted =
       apiVersion < REBALANCE_TIMEOUT_MIN_VERSION
         ? { ...request, rebalanceTimeoutMs: sessionTimeoutMs }
         : request;
-    return broker.groupCoordinator.joinGroup(member, wanted).then(answer => ({
+    return broker.groupCoordinator.joinGroup(memberClientOf(context), wanted).then(answer => ({
       ...answer,
       protocolName: answer.protocolName ?? (apiVersion < NULL_PROTOCOL_NAME_MIN_VERSION ? '' : null),
     }));

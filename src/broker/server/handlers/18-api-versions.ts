@@ -1,6 +1,6 @@
 import { SOFTWARE_NAME } from '../../../common/client/connection/client-connection.ts';
 import { ApiKeys } from '../../../common/protocol/api-keys.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
 import {
   ApiVersionsRequest,
   ApiVersionsResponse,
@@ -33,17 +33,14 @@ export const apiVersions = defineNodeHandler({
     if (apiVersion >= 3) {
       const { clientSoftwareName, clientSoftwareVersion } = request;
       if (!NAME_PATTERN.test(clientSoftwareName) || !NAME_PATTERN.test(clientSoftwareVersion)) {
-        throw new KafkaError(
-          Errors.INVALID_REQUEST,
-          'the name or version of the client software is not well formed',
-        );
+        throw invalidRequest('the name or version of the client software is not well formed');
       }
       context.identify?.({ name: clientSoftwareName, version: clientSoftwareVersion });
     }
     const { clusterId, nodeId } = request;
     const namesNode = nodeId !== -1;
     if ((clusterId !== null) !== namesNode) {
-      throw new KafkaError(Errors.INVALID_REQUEST, 'a cluster id needs a node id beside it, and the reverse');
+      throw invalidRequest('a cluster id needs a node id beside it, and the reverse');
     }
     // Only brokers check the cluster id and node id, as in Apache Kafka.
     const isCompared = namesNode && listenerKind === 'broker';
@@ -70,18 +67,14 @@ export const apiVersions = defineNodeHandler({
     if (isOwnClient)
       supportedFeatures.push({ name: OWN_NODE_FEATURE, minVersion: 0, maxVersion: STAMPS_LEVEL });
     const { features, highestOffset } = node.metadata();
-    const finalizedFeatures = [];
-    for (const [name, level] of features.finalizedVersions.entries()) {
-      finalizedFeatures.push({ name, minVersionLevel: level, maxVersionLevel: level });
-    }
+    const levels = [...features.finalizedVersions.entries()];
     const kraftLevel = node.kraftVersion();
-    if (kraftLevel > 0) {
-      finalizedFeatures.push({
-        name: FeatureName.KRAFT_VERSION,
-        minVersionLevel: kraftLevel,
-        maxVersionLevel: kraftLevel,
-      });
-    }
+    if (kraftLevel > 0) levels.push([FeatureName.KRAFT_VERSION, kraftLevel]);
+    const finalizedFeatures = levels.map(([name, level]) => ({
+      name,
+      minVersionLevel: level,
+      maxVersionLevel: level,
+    }));
     return { apiKeys, supportedFeatures, finalizedFeatures, finalizedFeaturesEpoch: highestOffset };
   },
 });
@@ -101,6 +94,6 @@ function advertised(
     .filter(
       ({ apiKey }) => (knowsOwnApis || apiKey < OWN_APIS_FROM) && (knowsNewestApi || apiKey !== NEWEST_API),
     )
-    .filter(({ refusal }) => refusal === undefined || refusal.isAdvertised)
+    .filter(({ refusal }) => refusal === undefined)
     .map(({ apiKey, minVersion, maxVersion }) => ({ apiKey, minVersion, maxVersion })));
 }

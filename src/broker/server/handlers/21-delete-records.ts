@@ -23,29 +23,22 @@ export const deleteRecords = defineHandler({
     return new Promise(resolve => {
       broker.replicaManager.deleteRecords(entries, timeoutMs, results => {
         let next = 0;
-        resolve({
-          topics: Array.from(offsets, ([name, partitions]) => ({
-            name,
-            partitions: Array.from(partitions.keys(), partitionIndex => ({
-              partitionIndex,
-              ...(mayDelete?.(name) === false ? FORBIDDEN : results[next++]!),
-            })),
-          })),
-        });
+        resolve(answerOf(offsets, topic => (mayDelete?.(topic) === false ? FORBIDDEN : results[next++]!)));
       });
     });
   },
-  failure: ({ topics }, errorCode) => ({
-    topics: Array.from(offsetsOf(topics), ([name, partitions]) => ({
-      name,
-      partitions: Array.from(partitions.keys(), partitionIndex => ({
-        partitionIndex,
-        lowWatermark: -1,
-        errorCode,
-      })),
-    })),
-  }),
+  failure: ({ topics }, errorCode) => answerOf(offsetsOf(topics), () => ({ lowWatermark: -1, errorCode })),
 });
+
+/** Calls `resultOf` for each partition, in their order. */
+function answerOf<Result>(offsets: ReturnType<typeof offsetsOf>, resultOf: (topic: string) => Result) {
+  return {
+    topics: Array.from(offsets, ([name, partitions]) => ({
+      name,
+      partitions: Array.from(partitions.keys(), partitionIndex => ({ partitionIndex, ...resultOf(name) })),
+    })),
+  };
+}
 
 /** Offsets by topic and partition. If a partition is named twice, the last entry counts. */
 function offsetsOf(topics: DeleteRecordsRequest['topics']): Map<string, Map<number, Offset>> {

@@ -1,4 +1,4 @@
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { invalidRequest } from '../../../common/protocol/errors.ts';
 import {
   InitProducerIdRequest,
   InitProducerIdResponse,
@@ -28,10 +28,7 @@ export const initProducerIdHandler = defineHandler({
       rights.require('IdempotentWrite Cluster');
     }
     if ((request.producerId === -1) !== (request.producerEpoch === -1)) {
-      throw new KafkaError(
-        Errors.INVALID_REQUEST,
-        'a producer id and its epoch come together, or neither does',
-      );
+      throw invalidRequest('a producer id and its epoch come together, or neither does');
     }
     const answer = await broker.transactionCoordinator.initProducerId(request);
     return {

@@ -1,7 +1,7 @@
 import type { Cause } from '../../../common/base/cause-journal.ts';
 import type { SubjectType } from '../../../common/base/logger.ts';
 import { VERSION } from '../../../common/base/version.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, invalidRequest } from '../../../common/protocol/errors.ts';
 import {
   DescribeCausesRequest,
   DescribeCausesResponse,
@@ -40,10 +40,7 @@ export const describeCauses = defineHandler({
   handle(_context, { subjectType, subjectName }, { causes, runtime }, rights) {
     const type = TYPES.get(subjectType);
     if (type === undefined) {
-      throw new KafkaError(
-        Errors.INVALID_REQUEST,
-        `there are causes of ${[...TYPES.keys()].join(', ')} only`,
-      );
+      throw invalidRequest(`there are causes of ${[...TYPES.keys()].join(', ')} only`);
     }
     const { subject, settings } = RIGHTS[type];
     const isOfCluster = subject.endsWith(' Cluster');

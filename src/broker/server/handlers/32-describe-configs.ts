@@ -9,7 +9,7 @@ import {
 } from '../../controller/configs/config-describer.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import { topicNameProblem } from '../../metadata/topic-name.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
@@ -71,7 +71,6 @@ export const describeConfigs = defineNodeHandler({
 function describeResource(node: NodeServices, type: number, name: string): DescribedConfig[] {
   const { topics, configs } = node.metadata();
   const { config } = node;
-  const invalid = (text: string): KafkaError => new KafkaError(Errors.INVALID_REQUEST, text);
   switch (type) {
     case ConfigResourceType.TOPIC: {
       const problem = topicNameProblem(name);
@@ -84,16 +83,18 @@ function describeResource(node: NodeServices, type: number, name: string): Descr
     case ConfigResourceType.BROKER:
       if (name === '') return describeDefaultBrokerConfigs(configs.defaultBroker());
       if (name === String(node.nodeId)) return describeBrokerConfigs(config);
-      throw invalid(`this is broker ${node.nodeId}: it knows its own configuration, not that of '${name}'`);
+      throw invalidRequest(
+        `this is broker ${node.nodeId}: it knows its own configuration, not that of '${name}'`,
+      );
     case ConfigResourceType.BROKER_LOGGER:
       return node.loggers.describe(name);
     case ConfigResourceType.CLIENT_METRICS:
-      if (name === '') throw invalid('a subscription to client metrics must have a name');
+      if (name === '') throw invalidRequest('a subscription to client metrics must have a name');
       return describeClientMetricsConfigs(configs.values(type, name));
     case ConfigResourceType.GROUP:
-      if (name === '') throw invalid('groups have no common configuration: name a group');
+      if (name === '') throw invalidRequest('groups have no common configuration: name a group');
       return describeGroupConfigs(config, configs.values(type, name));
     default:
-      throw invalid(`there is no configuration of resource type ${type}`);
+      throw invalidRequest(`there is no configuration of resource type ${type}`);
   }
 }

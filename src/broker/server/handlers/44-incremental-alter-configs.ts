@@ -1,12 +1,13 @@
 import type { ResourceResult } from '../../controller/configs/configuration-control-manager.ts';
-import { configResourceKey, ConfigResourceType } from '../../metadata/config-resource.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { ConfigResourceType } from '../../metadata/config-resource.ts';
+import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from '../../../common/protocol/messages/44-incremental-alter-configs.ts';
 import type { BrokerServices } from '../broker-services.ts';
-import { failedResources } from './failed-resources.ts';
+import { repeatedIn } from './allowed-topics.ts';
+import { failedResources, type RequestedResource, resourceKeyOf } from './failed-resources.ts';
 import { changesOf } from '../broker/administrative-changes.ts';
 import { alterableResources } from './config-resource-rights.ts';
 import { defineControllerHandler, forwarded } from './handler.ts';
@@ -70,16 +71,8 @@ export const incrementalAlterConfigsOfBroker: Handler<BrokerServices> = {
   },
 };
 
-interface ConfigResourceName {
-  readonly resourceType: number;
-  readonly resourceName: string;
-}
-
-const isLogger = ({ resourceType }: ConfigResourceName): boolean =>
+const isLogger = ({ resourceType }: RequestedResource): boolean =>
   resourceType === ConfigResourceType.BROKER_LOGGER;
-
-const keyOf = ({ resourceType, resourceName }: ConfigResourceName): string =>
-  configResourceKey(resourceType, resourceName);
 
 /**
  * Changes the loggers that `request` names, unless `checkLoggers` throws, then passes the other resources to
@@ -94,16 +87,13 @@ async function alterLoggersFirst(
 ): Promise<readonly ResourceResult[]> {
   const altered = request.resources.filter(isLogger);
   if (altered.length === 0) return alterRest(request);
-  const counts = new Map<string, number>();
-  for (const { resourceName } of altered) counts.set(resourceName, (counts.get(resourceName) ?? 0) + 1);
+  const repeated = repeatedIn(altered.map(({ resourceName }) => resourceName));
   const results = new Map<string, ResourceResult>();
   for (const resource of altered) {
     const { resourceType, resourceName } = resource;
     let [errorCode, errorMessage]: [number, string | null] = [Errors.NONE, null];
     try {
-      if (counts.get(resourceName) !== 1) {
-        throw new KafkaError(Errors.INVALID_REQUEST, 'a resource may be in a request only once');
-      }
+      if (repeated.has(resourceName)) throw invalidRequest('a resource may be in a request only once');
       checkLoggers();
       loggers.alter(resource, request.validateOnly);
     } catch (error) {
@@ -111,16 +101,17 @@ async function alterLoggersFirst(
       errorCode = error.code;
       errorMessage = error.message;
     }
-    results.set(keyOf(resource), { resourceType, resourceName, errorCode, errorMessage });
+    results.set(resourceKeyOf(resource), { resourceType, resourceName, errorCode, errorMessage });
   }
   const rest = request.resources.filter(resource => !isLogger(resource));
   if (rest.length > 0) {
     // The order of the answers differs from that of Apache Kafka's controller.
-    for (const result of await alterRest({ ...request, resources: rest })) results.set(keyOf(result), result);
+    for (const result of await alterRest({ ...request, resources: rest }))
+      results.set(resourceKeyOf(result), result);
   }
   return request.resources.map(
     resource =>
-      results.get(keyOf(resource)) ??
+      results.get(resourceKeyOf(resource)) ??
       failedResources([resource], Errors.UNKNOWN_SERVER_ERROR, 'the controller did not answer for it')[0]!,
   );
 }

@@ -8,7 +8,5 @@ export const vote = defineControllerHandler({
   request: VoteRequest,
   response: VoteResponse,
   authorize: ['ClusterAction Cluster'],
-  handle(context, request, { raft }) {
-    return raft.handleVote(request, context);
-  },
+  handle: (context, request, { raft }) => raft.handleVote(request, context),
 });

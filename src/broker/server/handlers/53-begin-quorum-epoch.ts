@@ -12,7 +12,5 @@ export const beginQuorumEpoch = defineControllerHandler({
   request: BeginQuorumEpochRequest,
   response: BeginQuorumEpochResponse,
   authorize: ['ClusterAction Cluster'],
-  handle(context, request, { raft }) {
-    return raft.handleBeginQuorumEpoch(request, context);
-  },
+  handle: (context, request, { raft }) => raft.handleBeginQuorumEpoch(request, context),
 });

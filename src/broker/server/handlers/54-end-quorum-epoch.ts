@@ -12,7 +12,5 @@ export const endQuorumEpoch = defineControllerHandler({
   request: EndQuorumEpochRequest,
   response: EndQuorumEpochResponse,
   authorize: ['ClusterAction Cluster'],
-  handle(context, request, { raft }) {
-    return raft.handleEndQuorumEpoch(request, context);
-  },
+  handle: (context, request, { raft }) => raft.handleEndQuorumEpoch(request, context),
 });

@@ -11,7 +11,5 @@ export const describeQuorum = defineControllerHandler({
   request: DescribeQuorumRequest,
   response: DescribeQuorumResponse,
   authorize: ['Describe Cluster'],
-  handle({ apiVersion }, request, { membership }) {
-    return membership.describeQuorum(request, apiVersion);
-  },
+  handle: ({ apiVersion }, request, { membership }) => membership.describeQuorum(request, apiVersion),
 });

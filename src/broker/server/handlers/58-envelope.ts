@@ -1,7 +1,7 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { addressText } from '../../../common/base/text/ip-address.ts';
 import { notController } from '../../controller/writer/controller-log-writer.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
 import { EnvelopeRequest, EnvelopeResponse } from '../../../common/protocol/messages/58-envelope.ts';
 import type { ControllerServices } from '../controller-services.ts';
 import { defineControllerHandler } from './handler.ts';
@@ -39,7 +39,7 @@ export function envelopeHandler(forwardable: HandlerTable<ControllerServices>): 
       const principal = principalOf(requestPrincipal);
       const clientAddress = clientAddressOf(clientHostAddress);
       const handler = embeddedHandler(requestData, forwardable);
-      const { body, ...header } = decodeEmbedded(handler, requestData);
+      const { body, ...header } = readEmbedded(() => decodeRequest(handler, requestData));
       const embedded: RequestContext = {
         ...header,
         apiKey: handler.apiKey,
@@ -69,15 +69,10 @@ function embeddedHandler(
   requestData: Buffer,
   forwardable: HandlerTable<ControllerServices>,
 ): Handler<ControllerServices> {
-  let apiKey: number;
-  try {
-    apiKey = apiKeyOf(requestData);
-  } catch (error) {
-    throw unreadable(error);
-  }
+  const apiKey = readEmbedded(() => apiKeyOf(requestData));
   const handler = forwardable.find(apiKey);
   if (handler === undefined) {
-    throw new KafkaError(Errors.INVALID_REQUEST, `API key ${apiKey} is not one that brokers pass on`);
+    throw invalidRequest(`API key ${apiKey} is not one that brokers pass on`);
   }
   const apiVersion = apiVersionOf(requestData);
   if (!isServedVersion(handler, apiVersion)) {
@@ -89,18 +84,14 @@ function embeddedHandler(
   return handler;
 }
 
-function decodeEmbedded(handler: Handler<ControllerServices>, requestData: Buffer) {
+/** Throws UNSUPPORTED_VERSION, as in Apache Kafka: INVALID_REQUEST is for faults of the envelope itself. */
+function readEmbedded<T>(read: () => T): T {
   try {
-    return decodeRequest(handler, requestData);
+    return read();
   } catch (error) {
-    throw unreadable(error);
+    if (!(error instanceof UnanswerableRequestError)) throw error;
+    throw new KafkaError(Errors.UNSUPPORTED_VERSION, `the request in the envelope: ${error.message}`);
   }
-}
-
-/** UNSUPPORTED_VERSION, as in Apache Kafka: INVALID_REQUEST is for faults of the envelope itself. */
-function unreadable(error: unknown): unknown {
-  if (!(error instanceof UnanswerableRequestError)) return error;
-  return new KafkaError(Errors.UNSUPPORTED_VERSION, `the request in the envelope: ${error.message}`);
 }
 
 function principalOf(bytes: Buffer | null): ForwardedPrincipal {
@@ -118,7 +109,7 @@ function principalOf(bytes: Buffer | null): ForwardedPrincipal {
 function clientAddressOf(bytes: Buffer): string {
   const address = addressText(bytes);
   if (address === undefined) {
-    throw new KafkaError(Errors.INVALID_REQUEST, `an address of ${bytes.length} bytes is none`);
+    throw invalidRequest(`an address of ${bytes.length} bytes is none`);
   }
   return address;
 }

@@ -11,7 +11,5 @@ export const fetchSnapshot = defineControllerHandler({
   request: FetchSnapshotRequest,
   response: FetchSnapshotResponse,
   authorize: ['ClusterAction Cluster'],
-  handle(context, request, { raft }) {
-    return raft.handleFetchSnapshot(request, context);
-  },
+  handle: (context, request, { raft }) => raft.handleFetchSnapshot(request, context),
 });

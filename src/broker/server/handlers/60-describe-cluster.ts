@@ -10,6 +10,7 @@ import { defineNodeHandler } from './handler.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import type { NodeServices } from '../node-services.ts';
 import { endpointForClient } from './partition-metadata.ts';
+import { clusterOperations } from './rights.ts';
 
 const EndpointType = { BROKER: 1, CONTROLLER: 2 } as const;
 
@@ -65,11 +66,7 @@ export const describeCluster = defineNodeHandler({
       controllerId: brokers.some(node => node.brokerId === wantedController) ? wantedController : -1,
       brokers,
       ...(request.includeClusterAuthorizedOperations
-        ? {
-            clusterAuthorizedOperations: rights.allows('Describe Cluster')
-              ? rights.operationsOn('Cluster')
-              : 0,
-          }
+        ? { clusterAuthorizedOperations: clusterOperations(rights) }
         : {}),
     };
   },
@@ -102,13 +99,8 @@ function controllersOf({ cluster }: MetadataImage, listenerName: string) {
   for (const controller of cluster.controllers.values()) {
     const endpoint = controller.listeners.get(listenerName);
     if (endpoint === undefined) continue;
-    nodes.push({
-      brokerId: controller.id,
-      host: endpoint.host,
-      port: endpoint.port,
-      rack: null,
-      isFenced: false,
-    });
+    const { host, port } = endpoint;
+    nodes.push({ brokerId: controller.id, host, port, rack: null, isFenced: false });
   }
   return nodes.sort((a, b) => a.brokerId - b.brokerId);
 }

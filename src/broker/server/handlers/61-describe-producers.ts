@@ -27,13 +27,19 @@ export const describeProducers = defineHandler({
   authorize: ['Read Topic'],
   async handle({ principal, apiVersion }, { topics }, broker, rights) {
     const mayRead = rights.filter('Read Topic');
+    // As in Apache Kafka, only the errors of topics have a message.
+    const refusalOf = (topic: string): { code: number; message: string } | undefined => {
+      const problem = topicNameProblem(topic);
+      if (problem !== undefined) return { code: Errors.INVALID_TOPIC_EXCEPTION, message: problem };
+      if (mayRead?.(topic) === false) return authorizationError('Read Topic', principal);
+      if (broker.metadata().topics.topic(topic) !== undefined) return undefined;
+      return { code: Errors.UNKNOWN_TOPIC_OR_PARTITION, message: `there is no topic '${topic}'` };
+    };
     const described: TopicResponse[] = [];
     for (const [name, indexes] of partitionsOf(topics)) {
-      const refused = refuseTopic(name, indexes, broker, topic =>
-        mayRead?.(topic) === false ? authorizationError('Read Topic', principal) : undefined,
-      );
-      const partitions = refused ?? [];
-      if (refused === undefined)
+      const refusal = refusalOf(name);
+      const partitions = refusal === undefined ? [] : refusals(indexes, refusal.code, refusal.message);
+      if (refusal === undefined)
         for (const index of indexes) partitions.push(await describe(name, index, broker, apiVersion));
       described.push({ name, partitions });
     }
@@ -56,22 +62,6 @@ function partitionsOf(topics: DescribeProducersRequest['topics']): Map<string, S
     for (const index of partitionIndexes) indexes.add(index);
   }
   return partitions;
-}
-
-function refuseTopic(
-  topic: string,
-  indexes: Iterable<number>,
-  broker: BrokerServices,
-  refusalOf: (topic: string) => KafkaError | undefined,
-): PartitionResponse[] | undefined {
-  const problem = topicNameProblem(topic);
-  if (problem !== undefined) return refusals(indexes, Errors.INVALID_TOPIC_EXCEPTION, problem);
-  const refusal = refusalOf(topic);
-  if (refusal !== undefined) return refusals(indexes, refusal.code, refusal.message);
-  // As in Apache Kafka, only the errors of topics have a message.
-  if (broker.metadata().topics.topic(topic) === undefined)
-    return refusals(indexes, Errors.UNKNOWN_TOPIC_OR_PARTITION, `there is no topic '${topic}'`);
-  return undefined;
 }
 
 function refusals(indexes: Iterable<number>, errorCode: number, errorMessage: string): PartitionResponse[] {

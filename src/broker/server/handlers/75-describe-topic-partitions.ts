@@ -2,7 +2,7 @@ import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { isInternalTopic, topicNameProblem } from '../../metadata/topic-name.ts';
 import type { TopicImage } from '../../metadata/image/topics-image.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, invalidRequest } from '../../../common/protocol/errors.ts';
 import {
   DescribeTopicPartitionsRequest,
   DescribeTopicPartitionsResponse,
@@ -25,17 +25,14 @@ export const describeTopicPartitions = defineHandler({
   handle({ listenerName }, request, broker, rights) {
     const { cursor } = request;
     if (cursor !== null && cursor.partitionIndex < 0) {
-      throw new KafkaError(Errors.INVALID_REQUEST, `the cursor is at partition ${cursor.partitionIndex}`);
+      throw invalidRequest(`the cursor is at partition ${cursor.partitionIndex}`);
     }
     const image = broker.metadata();
     const all = request.topics.length === 0;
     const wanted = all ? image.topics.byName.keys() : new Set(request.topics.map(topic => topic.name));
     let names = [...wanted].sort();
     if (cursor !== null && !all && !names.includes(cursor.topicName)) {
-      throw new KafkaError(
-        Errors.INVALID_REQUEST,
-        'the cursor is at a topic that the request does not ask for',
-      );
+      throw invalidRequest('the cursor is at a topic that the request does not ask for');
     }
     if (cursor !== null) names = names.filter(name => name >= cursor.topicName);
 

@@ -5,7 +5,7 @@ import {
 } from '../../../common/protocol/messages/77-share-group-describe.ts';
 import { describeAuthorizedGroups, memberMessageOf, topicsRefused } from './group-descriptions.ts';
 import { defineHandler } from './handler.ts';
-import { requireShareGroups } from './share-groups.ts';
+import { requireGroupProtocol } from './group-protocols.ts';
 
 const MEMBER = memberMessageOf(ShareGroupDescribeResponse);
 
@@ -15,7 +15,7 @@ export const shareGroupDescribe = defineHandler({
   response: ShareGroupDescribeResponse,
   authorize: ['Describe Group', 'Describe Topic'],
   handle({ apiVersion }, request, broker, rights) {
-    requireShareGroups(broker);
+    requireGroupProtocol('share', broker);
     return describeAuthorizedGroups<DescribedShareGroup>(broker.runtime, apiVersion, request, rights, {
       member: MEMBER,
       confirm: groupIds => broker.groupCoordinator.confirm(groupIds),

@@ -1,4 +1,4 @@
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
 import { ShareFetchRequest, ShareFetchResponse } from '../../../common/protocol/messages/78-share-fetch.ts';
 import { within } from '../../../common/runtime/waits.ts';
 import type { ShareFetchParams, ShareFetchResult } from '../../share-delivery/share-fetch.ts';
@@ -86,8 +86,7 @@ function hasAcknowledgements({ topics }: ShareFetchRequest): boolean {
 
 function checkRenewal({ maxBytes, minBytes, maxRecords, maxWaitMs }: ShareFetchRequest): void {
   if (maxBytes === 0 && minBytes === 0 && maxRecords === 0 && maxWaitMs === 0) return;
-  throw new KafkaError(
-    Errors.INVALID_REQUEST,
+  throw invalidRequest(
     'with isRenewAck nothing is fetched: maxBytes, minBytes, maxRecords and maxWaitMs must be 0',
   );
 }

@@ -9,7 +9,5 @@ export const addRaftVoter = defineControllerHandler({
   request: AddRaftVoterRequest,
   response: AddRaftVoterResponse,
   authorize: ['Alter Cluster'],
-  handle(_context, request, { membership }) {
-    return membership.addRaftVoter(request);
-  },
+  handle: (_context, request, { membership }) => membership.addRaftVoter(request),
 });

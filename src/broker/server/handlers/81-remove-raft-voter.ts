@@ -9,7 +9,5 @@ export const removeRaftVoter = defineControllerHandler({
   request: RemoveRaftVoterRequest,
   response: RemoveRaftVoterResponse,
   authorize: ['Alter Cluster'],
-  handle(_context, request, { membership }) {
-    return membership.removeRaftVoter(request);
-  },
+  handle: (_context, request, { membership }) => membership.removeRaftVoter(request),
 });

@@ -9,7 +9,5 @@ export const updateRaftVoter = defineControllerHandler({
   request: UpdateRaftVoterRequest,
   response: UpdateRaftVoterResponse,
   authorize: ['ClusterAction Cluster'],
-  handle(_context, request, { membership }) {
-    return membership.updateRaftVoter(request);
-  },
+  handle: (_context, request, { membership }) => membership.updateRaftVoter(request),
 });

@@ -11,7 +11,7 @@ import {
 import type { BrokerServices } from '../broker-services.ts';
 import { ownRequestContext, type RequestContext } from '../network/request-context.ts';
 import { createTopics } from './19-create-topics.ts';
-import { requireGroupProtocol } from './group-protocols.ts';
+import { requireGroupProtocol, memberClientOf, requireDescribable } from './group-protocols.ts';
 import { defineHandler } from './handler.ts';
 import type { Rights } from './rights.ts';
 
@@ -32,8 +32,7 @@ export const streamsGroupHeartbeat = defineHandler({
     requireGroupProtocol('streams', broker);
     rights.require('Read Group', request.groupId);
     if (request.topology !== null) checkTopics(request.topology, rights);
-    const { apiVersion, clientId, clientAddress } = context;
-    const member = { apiVersion, clientId: clientId ?? '', clientHost: `/${clientAddress}` };
+    const member = memberClientOf(context);
     const { answer, topicsToCreate } = await broker.groupCoordinator.streamsGroupHeartbeat(member, request);
     if (topicsToCreate.length === 0) return answer;
     return withDetail(answer, createMissing(context, topicsToCreate, broker, rights));
@@ -67,12 +66,7 @@ function checkTopics(
       `Topic names ${invalid.join(',')} are not valid topic names.`,
     );
   }
-  const mayDescribe = rights.filter('Describe Topic');
-  if (mayDescribe !== undefined && ![...names].every(mayDescribe))
-    throw new KafkaError(
-      Errors.TOPIC_AUTHORIZATION_FAILED,
-      'The topology has topics that the client is not authorized to describe.',
-    );
+  requireDescribable('topology', [...names], rights.filter('Describe Topic'));
 }
 
 /** Starts creating the topics in the background. Returns the reason why that fails, if known, for the member's log. */

@@ -7,7 +7,7 @@ import {
 import type { BrokerServices } from '../broker-services.ts';
 import { defineHandler } from './handler.ts';
 import type { Rights } from './rights.ts';
-import { requireShareGroups } from './share-groups.ts';
+import { requireGroupProtocol } from './group-protocols.ts';
 
 /** DescribeShareGroupOffsets, v0 and v1: the start offsets of share groups (KIP-932). v1 adds the lag. */
 export const describeShareGroupOffsets = defineHandler({
@@ -15,7 +15,7 @@ export const describeShareGroupOffsets = defineHandler({
   response: DescribeShareGroupOffsetsResponse,
   authorize: ['Describe Group', 'Describe Topic'],
   async handle(_context, request, broker, rights) {
-    requireShareGroups(broker);
+    requireGroupProtocol('share', broker);
     return { groups: await Promise.all(request.groups.map(group => describe(group, broker, rights))) };
   },
   failure: (request, errorCode, errorMessage) => ({

@@ -4,7 +4,7 @@ import {
   AlterShareGroupOffsetsResponse,
 } from '../../../common/protocol/messages/91-alter-share-group-offsets.ts';
 import { defineHandler } from './handler.ts';
-import { requireShareGroups } from './share-groups.ts';
+import { requireGroupProtocol } from './group-protocols.ts';
 
 /** AlterShareGroupOffsets, v0: sets the start offsets of an empty share group (KIP-932). */
 export const alterShareGroupOffsets = defineHandler({
@@ -12,7 +12,7 @@ export const alterShareGroupOffsets = defineHandler({
   response: AlterShareGroupOffsetsResponse,
   authorize: ['Read Group', 'Read Topic'],
   async handle(_context, request, broker, rights) {
-    requireShareGroups(broker);
+    requireGroupProtocol('share', broker);
     rights.require('Read Group', request.groupId);
     const mayRead = rights.filter('Read Topic');
     const topics = request.topics.filter(({ topicName }) => mayRead?.(topicName) !== false);

@@ -4,7 +4,7 @@ import {
   DeleteShareGroupOffsetsResponse,
 } from '../../../common/protocol/messages/92-delete-share-group-offsets.ts';
 import { defineHandler } from './handler.ts';
-import { requireShareGroups } from './share-groups.ts';
+import { requireGroupProtocol } from './group-protocols.ts';
 
 /** DeleteShareGroupOffsets, v0: deletes an empty share group's offsets for topics (KIP-932). */
 export const deleteShareGroupOffsets = defineHandler({
@@ -12,7 +12,7 @@ export const deleteShareGroupOffsets = defineHandler({
   response: DeleteShareGroupOffsetsResponse,
   authorize: ['Delete Group', 'Read Topic'],
   async handle(_context, request, broker, rights) {
-    requireShareGroups(broker);
+    requireGroupProtocol('share', broker);
     rights.require('Delete Group', request.groupId);
     const mayRead = rights.filter('Read Topic');
     const topics = request.topics.filter(({ topicName }) => mayRead?.(topicName) !== false);

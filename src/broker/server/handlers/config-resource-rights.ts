@@ -1,7 +1,7 @@
-import { configResourceKey, ConfigResourceType } from '../../metadata/config-resource.ts';
+import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import { repeatedIn } from './allowed-topics.ts';
-import { failedResources } from './failed-resources.ts';
+import { failedResources, type RequestedResource, resourceKeyOf } from './failed-resources.ts';
 import type { Rights } from './rights.ts';
 
 const ACL_RESOURCE_TYPES: ReadonlyMap<number, 'Cluster' | 'Topic' | 'Group'> = new Map([
@@ -17,11 +17,6 @@ export function aclResourceTypeOf(configResourceType: number): 'Cluster' | 'Topi
   return ACL_RESOURCE_TYPES.get(configResourceType);
 }
 
-interface RequestedResource {
-  readonly resourceType: number;
-  readonly resourceName: string;
-}
-
 /**
  * Splits the resources of a request into alterable and refused resources. A resource that is named twice counts as
  * allowed: the controller refuses it as a duplicate, as in Kafka.
@@ -30,12 +25,11 @@ export function alterableResources<T extends RequestedResource>(
   resources: readonly T[],
   rights: Rights<'AlterConfigs Cluster' | 'AlterConfigs Topic' | 'AlterConfigs Group'>,
 ): { allowed: T[]; refusals: ReturnType<typeof failedResources> } {
-  const keyOf = ({ resourceType, resourceName }: T): string => configResourceKey(resourceType, resourceName);
-  const repeated = repeatedIn(resources.map(keyOf));
+  const repeated = repeatedIn(resources.map(resourceKeyOf));
   const refusals: ReturnType<typeof failedResources> = [];
   const allowed = resources.filter(resource => {
     const type = aclResourceTypeOf(resource.resourceType);
-    if (type === undefined || repeated.has(keyOf(resource))) return true;
+    if (type === undefined || repeated.has(resourceKeyOf(resource))) return true;
     try {
       rights.require(`AlterConfigs ${type}`, resource.resourceName);
       return true;

@@ -1,4 +1,3 @@
-import { errorName } from '../../../common/protocol/errors.ts';
 import { MESSAGES } from '../../../common/protocol/messages/index.ts';
 import { lastStableVersion } from './handler.ts';
 import type { ServedApi } from '../network/served-api.ts';
@@ -23,7 +22,7 @@ export function protocolDocument(
       String(apiKey),
       name,
       versions(request.minVersion, lastStableVersion(request)),
-      servedVersions(handler),
+      isServed(handler) ? versions(handler.minVersion, handler.maxVersion) : 'not yet',
       request.listeners.join(', '),
       servedOn(onBrokers.get(apiKey), onControllers.get(apiKey)),
       (handler?.authorize ?? []).join(', '),
@@ -36,8 +35,7 @@ export function protocolDocument(
     `${served.length} of ${MESSAGES.length} APIs are served.`,
     '',
     'ApiVersions advertises an API in the versions that are served. An API that is *not yet* served is not advertised, and',
-    'answers UNSUPPORTED_VERSION at every version. Where *Served* has the name of an error, the API is advertised and',
-    'answers that error, as in Apache Kafka without these groups. *Defined* are the versions of Kafka 4.4 and those',
+    'answers UNSUPPORTED_VERSION at every version. *Defined* are the versions of Kafka 4.4 and those',
     'that Kafka 4.0 dropped; a version that may still change is left out.',
     '*Listeners* are the kinds of listeners that may serve the API; *Served on* are those that do so here. An API that',
     'is *forwarded* is passed on by a broker to the active controller. *Rights* are all that some version of a request',
@@ -65,11 +63,6 @@ export function protocolDocument(
 
 function isServed(api: ServedApi | undefined): api is ServedApi {
   return api !== undefined && api.refusal === undefined;
-}
-
-function servedVersions(api: ServedApi | undefined): string {
-  if (api?.refusal?.isAdvertised) return errorName(api.refusal.errorCode);
-  return isServed(api) ? versions(api.minVersion, api.maxVersion) : 'not yet';
 }
 
 function servedOn(broker: ServedApi | undefined, controller: ServedApi | undefined): string {

@@ -101,3 +101,8 @@ export function authorizationError(access: Access, principal: string): KafkaErro
   const type = access.slice(access.indexOf(' ') + 1) as ResourceType;
   return new KafkaError(AUTHORIZATION_ERRORS[type], `${principal} is not authorized: this needs ${access}`);
 }
+
+/** The field `clusterAuthorizedOperations`: empty for a client that may not describe the cluster. */
+export function clusterOperations(rights: Rights<'Describe Cluster'>): number {
+  return rights.allows('Describe Cluster') ? rights.operationsOn('Cluster') : 0;
+}

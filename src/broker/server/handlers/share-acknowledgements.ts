@@ -1,13 +1,13 @@
 import { groupBy } from '../../../common/base/collections/lists.ts';
 import type { Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
 import { AcknowledgeType } from '../../share-delivery/record-state.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { endpointForClient, leaderIdAndEpoch } from './partition-metadata.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import type { Rights } from './rights.ts';
-import { requireShareGroups, validMemberId } from './share-groups.ts';
+import { requireGroupProtocol, validMemberId } from './group-protocols.ts';
 
 /** The first version with the type RENEW. */
 const FIRST_VERSION_OF_RENEWAL = 2;
@@ -38,12 +38,12 @@ export interface AcknowledgeResult {
  * UNSUPPORTED_VERSION if the cluster has no share groups, GROUP_AUTHORIZATION_FAILED and INVALID_REQUEST.
  */
 export function shareMember(
-  broker: Pick<BrokerServices, 'metadata'>,
+  broker: BrokerServices,
   { groupId, memberId }: { readonly groupId: string | null; readonly memberId: string | null },
   rights: Rights<'Read Group' | 'Read Topic'>,
 ): { groupId: string; memberId: string } {
-  requireShareGroups(broker);
-  if (groupId === null) throw new KafkaError(Errors.INVALID_REQUEST, 'the request names no group');
+  requireGroupProtocol('share', broker);
+  if (groupId === null) throw invalidRequest('the request names no group');
   rights.require('Read Group', groupId);
   return { groupId, memberId: validMemberId(memberId) };
 }
@@ -81,18 +81,17 @@ export function acknowledgeAll(
 
 /** Throws INVALID_REQUEST for batches that are out of order, and for types that do not fit. */
 function checkBatches(batches: readonly AcknowledgementBatch[], typeMax: number, isRenewal: boolean): void {
-  const refuse = (message: string) => new KafkaError(Errors.INVALID_REQUEST, message);
   let previous: Offset = -1;
   for (const { firstOffset, lastOffset, acknowledgeTypes: types } of batches) {
     if (firstOffset > lastOffset || firstOffset < previous)
-      throw refuse('acknowledged offsets are out of order');
-    if (types.length === 0) throw refuse('an acknowledgement has no type');
+      throw invalidRequest('acknowledged offsets are out of order');
+    if (types.length === 0) throw invalidRequest('an acknowledgement has no type');
     if (types.length > 1 && BigInt(lastOffset) - BigInt(firstOffset) !== BigInt(types.length - 1)) {
-      throw refuse('there must be one acknowledge type for all offsets or one for each');
+      throw invalidRequest('there must be one acknowledge type for all offsets or one for each');
     }
-    if (types.some(type => type < 0 || type > typeMax)) throw refuse('unknown acknowledge type');
+    if (types.some(type => type < 0 || type > typeMax)) throw invalidRequest('unknown acknowledge type');
     if (!isRenewal && types.includes(AcknowledgeType.RENEW)) {
-      throw refuse('records can be renewed only with isRenewAck');
+      throw invalidRequest('records can be renewed only with isRenewAck');
     }
     previous = lastOffset;
   }

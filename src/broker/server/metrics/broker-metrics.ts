@@ -73,7 +73,7 @@ export class BrokerMetrics {
     if (this.isServing && registration?.inControlledShutdown === true)
       state = BrokerState.PENDING_CONTROLLED_SHUTDOWN;
     const help = 'The state of the broker: 1 starting, 3 running, 6 shutting down.';
-    page.single('kafka_server_kafkaserver_brokerstate', 'gauge', help, state);
+    page.gauge('kafka_server_kafkaserver_brokerstate', help, state);
     page.open('kafka_broker_info', 'gauge', 'The id of this broker, and its address for other brokers.');
     const endpoint = registration?.listeners.get(config.interBrokerListenerName);
     if (endpoint !== undefined)

@@ -80,18 +80,12 @@ function* writeOpenConnections(page: MetricPage, servers: readonly SocketServer[
     yield;
   }
   const channel = 'kafka_network_requestchannel';
-  page.single(
-    `${channel}_requestqueuesize`,
-    'gauge',
-    'Connections whose next request cannot start yet.',
-    requests,
-  );
-  page.single(`${channel}_responsequeuesize`, 'gauge', 'Answers that wait for an earlier one.', answers);
+  page.gauge(`${channel}_requestqueuesize`, 'Connections whose next request cannot start yet.', requests);
+  page.gauge(`${channel}_responsequeuesize`, 'Answers that wait for an earlier one.', answers);
   const queued = servers.flatMap(({ queuedBytes }) => queuedBytes ?? []);
   if (queued.length > 0) {
-    page.single(
+    page.gauge(
       'kafka_network_socketserver_memorypoolused',
-      'gauge',
       'Bytes of requests that count against queued.max.request.bytes.',
       queued.reduce((sum, bytes) => sum + bytes),
     );

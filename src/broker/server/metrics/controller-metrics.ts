@@ -31,7 +31,7 @@ export function controllerMetrics(
       counted = { topics, offline, imbalanced };
     }
     const gauge = (name: string, help: string, value: number | bigint): void =>
-      page.single(`kafka_controller_kafkacontroller_${name}`, 'gauge', help, value);
+      page.gauge(`kafka_controller_kafkacontroller_${name}`, help, value);
     const fenced = [...cluster.brokers.values()].filter(broker => broker.fenced).length;
     const isActive = controller.isActive() ? 1 : 0;
     gauge('activecontrollercount', '1 on the active controller: the sum over all must be 1.', isActive);
@@ -63,9 +63,8 @@ export function controllerMetrics(
       'Time that an operation of the controller ran, ms.',
     );
     writeQuantiles(page, activity.processingTimes, clock.monotonicMs());
-    page.single(
+    page.counter(
       'kafka_controller_controllerstats_uncleanleaderelections_total',
-      'counter',
       'Elections by this controller of a leader that may lack records.',
       activity.uncleanElections,
     );

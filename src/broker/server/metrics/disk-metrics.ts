@@ -1,4 +1,4 @@
-import { type MetricPage, metricLabels } from '../../../common/base/metrics/metric-page.ts';
+import { metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import type { MetricSource } from '../../../common/base/metrics/metrics-registry.ts';
 import type { LogManager } from '../../log/directories/log-manager.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
@@ -65,11 +65,7 @@ export function diskMetrics({ clock }: Runtime, logManager: LogManager): MetricS
       'Seconds until its disk is full if it fills as in the last hour; +Inf if it does not fill.',
       row => row.secondsToFull,
     );
-    writeOffline(page, logManager);
+    const help = 'Log directories whose disk has failed.';
+    page.gauge('kafka_log_logmanager_offlinelogdirectorycount', help, logManager.offlineLogDirCount);
   };
-}
-
-function writeOffline(page: MetricPage, logManager: LogManager): void {
-  const help = 'Log directories whose disk has failed.';
-  page.single('kafka_log_logmanager_offlinelogdirectorycount', 'gauge', help, logManager.offlineLogDirCount);
 }

@@ -13,10 +13,9 @@ export function fetchMetrics(clock: Clock, replicaManager: ReplicaManager): Metr
   return function* write(page) {
     const { fetchSessions, fetchers } = replicaManager;
     const cache = 'kafka_server_fetchsessioncache';
-    page.single(`${cache}_numincrementalfetchsessions`, 'gauge', 'Fetch sessions.', fetchSessions.size);
-    page.single(
+    page.gauge(`${cache}_numincrementalfetchsessions`, 'Fetch sessions.', fetchSessions.size);
+    page.counter(
       `${cache}_incrementalfetchsessionevictions_total`,
-      'counter',
       'Fetch sessions that were ended to make room for another.',
       fetchSessions.evictions,
     );
@@ -27,12 +26,12 @@ export function fetchMetrics(clock: Clock, replicaManager: ReplicaManager): Metr
       if (rate === undefined) rates.set(fetcher, new RecentRate(nowMs, fetcher.fetchCount));
       else known.push(rate.of(fetcher.fetchCount, nowMs));
     }
-    page.open(
+    page.gauge(
       'kafka_server_replicafetchermanager_minfetchrate',
-      'gauge',
       'Requests of the slowest fetcher, a second.',
+      known.length === 0 ? 0 : Math.min(...known),
+      FETCHER_LABELS,
     );
-    page.add(known.length === 0 ? 0 : Math.min(...known), FETCHER_LABELS);
     yield* writeLags(page, replicaManager);
   };
 }
@@ -53,6 +52,10 @@ function* writeLags(page: MetricPage, { fetchers }: ReplicaManager): Iterable<vo
     }
     yield;
   }
-  page.open('kafka_server_replicafetchermanager_maxlag', 'gauge', 'The largest of these lags.');
-  page.add(longest, FETCHER_LABELS);
+  page.gauge(
+    'kafka_server_replicafetchermanager_maxlag',
+    'The largest of these lags.',
+    longest,
+    FETCHER_LABELS,
+  );
 }

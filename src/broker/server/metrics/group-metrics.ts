@@ -53,11 +53,11 @@ export function groupMetrics(coordinator: GroupCoordinator, groupLag: GroupLag):
       yield;
     }
     const manager = 'kafka_coordinator_group_groupmetadatamanager';
-    page.single(`${manager}_numgroups`, 'gauge', 'Groups of this broker.', groups);
-    page.single(`${manager}_numoffsets`, 'gauge', 'Partitions for which they have committed.', offsetCount);
+    page.gauge(`${manager}_numgroups`, 'Groups of this broker.', groups);
+    page.gauge(`${manager}_numoffsets`, 'Partitions for which they have committed.', offsetCount);
     for (const state of CLASSIC_STATES) {
       const name = `${manager}_numgroups${state.toLowerCase()}`;
-      page.single(name, 'gauge', `Groups in the state ${state}.`, states.get(state) ?? 0);
+      page.gauge(name, `Groups in the state ${state}.`, states.get(state) ?? 0);
     }
     yield;
     page.open('kafka_consumergroup_current_offset', 'gauge', 'What a group has committed.');

@@ -5,7 +5,7 @@ import type { MemoryBudget } from '../../../common/runtime/memory-budget.ts';
 /** The limit and the use of each part of a broker's memory. */
 export function memoryMetrics({ totalBytes, parts }: MemoryBudget): MetricSource {
   return function* write(page) {
-    page.single('odradek_memory_total_bytes', 'gauge', 'The memory that the budgets divide.', totalBytes);
+    page.gauge('odradek_memory_total_bytes', 'The memory that the budgets divide.', totalBytes);
     page.open('odradek_memory_limit_bytes', 'gauge', 'The limit of a memory budget.');
     for (const part of parts) page.add(part.limitBytes, metricLabels({ budget: part.name }));
     page.open('odradek_memory_used_bytes', 'gauge', 'The memory that counts against a budget.');

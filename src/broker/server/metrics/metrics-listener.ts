@@ -1,4 +1,4 @@
-import type { LimitedLogger, Logger } from '../../../common/base/logger.ts';
+import { type Logger, LimitedLogger } from '../../../common/base/logger.ts';
 import { MetricPage } from '../../../common/base/metrics/metric-page.ts';
 import type { MetricsRegistry } from '../../../common/base/metrics/metrics-registry.ts';
 import type { HostAndPort } from '../../../common/config/listeners.ts';
@@ -12,6 +12,7 @@ import type {
 import { METRIC_ALIASES } from './metric-aliases.ts';
 import { listeningHost } from '../network/listening-host.ts';
 
+const LOG_PERIOD_MS = 60_000;
 const PART_CHARACTERS = 64 * 1024;
 /** The most pages that are written at the same time. */
 const PAGES_MAX = 4;
@@ -48,13 +49,12 @@ export class MetricsListener {
   constructor(
     runtime: Runtime,
     logger: Logger,
-    limitedLogger: LimitedLogger,
     registry: MetricsRegistry,
     problems: () => readonly string[],
   ) {
     this.runtime = runtime;
     this.logger = logger;
-    this.limitedLogger = limitedLogger;
+    this.limitedLogger = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), LOG_PERIOD_MS);
     this.registry = registry;
     this.problems = problems;
   }

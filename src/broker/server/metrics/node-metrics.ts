@@ -1,4 +1,4 @@
-import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
+import type { Logger } from '../../../common/base/logger.ts';
 import { MetricsRegistry } from '../../../common/base/metrics/metrics-registry.ts';
 import type { HostAndPort } from '../../../common/config/listeners.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
@@ -10,12 +10,9 @@ import { MetricsListener } from './metrics-listener.ts';
 import { processMetrics } from './process-metrics.ts';
 import type { RequestMetrics } from './request-metrics.ts';
 
-const LOG_PERIOD_MS = 60_000;
-
 /** The metrics that broker and controller of one process share, and the listener that publishes them. */
 export class NodeMetrics {
   readonly registry = new MetricsRegistry();
-  readonly requests: RequestMetrics;
   private readonly listener: MetricsListener;
   private readonly address: HostAndPort;
   private readonly socketServers: SocketServer[] = [];
@@ -32,12 +29,9 @@ export class NodeMetrics {
     problems: () => readonly string[],
   ) {
     this.address = address;
-    this.requests = requests;
-    const metricsLogger = logger.child('metrics');
-    const limited = new LimitedLogger(metricsLogger, () => runtime.clock.monotonicMs(), LOG_PERIOD_MS);
-    this.listener = new MetricsListener(runtime, metricsLogger, limited, this.registry, problems);
+    this.listener = new MetricsListener(runtime, logger.child('metrics'), this.registry, problems);
     this.registry.add(processMetrics(runtime));
-    this.registry.add(page => this.requests.write(page));
+    this.registry.add(page => requests.write(page));
     this.registry.add(connectionMetrics(runtime.clock, this.socketServers, tls));
     this.registry.add(page => this.authorizer?.writeMetrics(page) ?? []);
   }

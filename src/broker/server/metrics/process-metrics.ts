@@ -13,45 +13,34 @@ const IO_FILE = '/proc/self/io';
 export function processMetrics({ process, disk }: Runtime): MetricSource {
   let before = process?.eventLoop();
   return function* write(page) {
-    page.open('odradek_build_info', 'gauge', 'The version that this node runs.');
-    page.add(1, metricLabels({ version: VERSION }));
+    page.gauge(
+      'odradek_build_info',
+      'The version that this node runs.',
+      1,
+      metricLabels({ version: VERSION }),
+    );
     if (process === undefined || before === undefined) return;
     const { residentBytes, heapUsedBytes, externalBytes } = process.memory();
-    page.single(
-      'process_cpu_seconds_total',
-      'counter',
-      'CPU time of the process, seconds.',
-      process.cpuSeconds(),
-    );
-    page.single(
-      'process_start_time_seconds',
-      'gauge',
-      'When the process has started.',
-      process.startedMs / 1_000,
-    );
-    page.single('process_resident_memory_bytes', 'gauge', 'Resident memory.', residentBytes);
-    page.single('nodejs_heap_size_used_bytes', 'gauge', 'Memory of JavaScript objects.', heapUsedBytes);
-    page.single('nodejs_external_memory_bytes', 'gauge', 'Memory of buffers.', externalBytes);
+    page.counter('process_cpu_seconds_total', 'CPU time of the process, seconds.', process.cpuSeconds());
+    page.gauge('process_start_time_seconds', 'When the process has started.', process.startedMs / 1_000);
+    page.gauge('process_resident_memory_bytes', 'Resident memory.', residentBytes);
+    page.gauge('nodejs_heap_size_used_bytes', 'Memory of JavaScript objects.', heapUsedBytes);
+    page.gauge('nodejs_external_memory_bytes', 'Memory of buffers.', externalBytes);
     yield;
     if (disk.statSync(OPEN_FILES_DIRECTORY) !== undefined) {
       const openFiles = disk.readDirectorySync(OPEN_FILES_DIRECTORY).length;
-      page.single('process_open_fds', 'gauge', 'Open files and sockets.', openFiles);
+      page.gauge('process_open_fds', 'Open files and sockets.', openFiles);
     }
     const limit = descriptorLimit(disk);
-    if (limit !== undefined) page.single('process_max_fds', 'gauge', 'The most files and sockets.', limit);
+    if (limit !== undefined) page.gauge('process_max_fds', 'The most files and sockets.', limit);
     yield;
     for (const [, way, bytes] of readIoCounts(disk).matchAll(/^(read|write)_bytes: (\d+)$/gm)) {
       const help = `Bytes that the process has ${way === 'read' ? 'read from' : 'written to'} disks.`;
-      page.single(`kafka_server_kafkaserver_linux_disk_${way}_bytes`, 'counter', help, Number(bytes));
+      page.counter(`kafka_server_kafkaserver_linux_disk_${way}_bytes`, help, Number(bytes));
     }
     const { meanMs, p99Ms, maxMs } = process.timerDelays();
     const delay = (suffix: string, help: string, ms: number): void =>
-      page.single(
-        `nodejs_eventloop_lag_${suffix}seconds`,
-        'gauge',
-        `${help} since the last page.`,
-        ms / 1_000,
-      );
+      page.gauge(`nodejs_eventloop_lag_${suffix}seconds`, `${help} since the last page.`, ms / 1_000);
     delay('mean_', 'The mean delay of the event loop', meanMs);
     delay('p99_', 'The delay of the event loop that 1 percent of its turns exceed', p99Ms);
     delay('max_', 'The longest delay of the event loop', maxMs);
@@ -63,13 +52,8 @@ export function processMetrics({ process, disk }: Runtime): MetricSource {
     // One event loop does the work of Apache Kafka's two thread pools.
     const help =
       'The part of the time for which the event loop had nothing to do, 0 to 1, since the last page.';
-    page.single(
-      'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent',
-      'gauge',
-      help,
-      idleShare,
-    );
-    page.single('kafka_network_socketserver_networkprocessoravgidle_percent', 'gauge', help, idleShare);
+    page.gauge('kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent', help, idleShare);
+    page.gauge('kafka_network_socketserver_networkprocessoravgidle_percent', help, idleShare);
   };
 }
 

@@ -28,7 +28,7 @@ export function quorumMetrics(
     const { state, leaderId = -1, votedId = -1, epoch, highWatermark = -1 } = raft.status();
     const { appendedRecords, fetchedRecords, commitTimes, electionTimes } = raft.activity;
     const gauge = (name: string, help: string, value: number | bigint): void =>
-      page.single(`kafka_server_raft_metrics_${name}`, 'gauge', help, value);
+      page.gauge(`kafka_server_raft_metrics_${name}`, help, value);
     gauge('current_leader', 'The id of the active controller; -1 if none is known.', leaderId);
     gauge(
       'current_vote',
@@ -57,16 +57,18 @@ export function quorumMetrics(
       gauge(`${name}_max`, `The longest time ${what}, ms.`, max);
     }
     const stateHelp = 'What this node is in the quorum.';
-    page.open('kafka_server_raft_metrics_current_state_info', 'gauge', stateHelp);
-    page.add(1, metricLabels({ state }));
-    page.open('kafka_server_raftmetrics_current_state', 'gauge', stateHelp);
-    page.add(1, metricLabels({ current_state: raft.isVoter ? state : 'observer' }));
+    page.gauge('kafka_server_raft_metrics_current_state_info', stateHelp, 1, metricLabels({ state }));
+    page.gauge(
+      'kafka_server_raftmetrics_current_state',
+      stateHelp,
+      1,
+      metricLabels({ current_state: raft.isVoter ? state : 'observer' }),
+    );
     yield;
     for (const [field, name, help] of CHANNEL_COUNTS)
-      page.single(`kafka_server_raftchannelmetrics_${name}_total`, 'counter', help, traffic[field]);
-    page.single(
+      page.counter(`kafka_server_raftchannelmetrics_${name}_total`, help, traffic[field]);
+    page.gauge(
       'kafka_server_broker_metadata_metrics_last_applied_record_offset',
-      'gauge',
       'The offset of the last metadata record that this node acts on.',
       metadata().provenance.lastContainedOffset,
     );

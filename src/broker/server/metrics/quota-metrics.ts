@@ -58,7 +58,7 @@ export function quotaMetrics(quotas: QuotaManagers): MetricSource {
     page.open('odradek_quota_throttled_total', 'counter', 'Requests for which a client was held back.');
     for (const [index, { throttleCount }] of shown.entries()) page.add(throttleCount, labels[index]);
     const count = throttled.length;
-    page.single('odradek_quota_throttled_clients', 'gauge', 'Clients that are held back now.', count);
+    page.gauge('odradek_quota_throttled_clients', 'Clients that are held back now.', count);
     for (const [key, prefix, rateName] of BY_RESOURCE) {
       yield;
       const clients = shown

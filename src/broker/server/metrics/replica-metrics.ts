@@ -26,10 +26,11 @@ const BROKER_TRAFFIC: readonly TrafficField[] = [
   ['replicationBytesOut', 'replicationbytesout', 'Bytes that followers have fetched.'],
 ];
 
-type PartitionGauge<Value = number | bigint | boolean> = [
+/** A partition without a value has no sample. */
+type PartitionGauge = [
   name: string,
   help: string,
-  value: (partition: Partition) => Value,
+  value: (partition: Partition) => Offset | boolean | undefined,
 ];
 
 /** Gauges of each local replica. The partition state gauges are 0 on followers, as in Apache Kafka. */
@@ -71,16 +72,16 @@ const REPLICA_GAUGES: readonly PartitionGauge[] = [
 ];
 
 /** Gauges that only the leader of a partition has, with the names of the exporters that ask a cluster for them. */
-const LEADER_GAUGES: readonly PartitionGauge<Offset | undefined>[] = [
+const LEADER_GAUGES: readonly PartitionGauge[] = [
   [
     'kafka_topic_partition_current_offset',
     'The high watermark of a partition, without the records that a delay holds back.',
-    ({ log }) => log?.knownVisibleEnd,
+    ({ isLeader, log }) => (isLeader ? log?.knownVisibleEnd : undefined),
   ],
   [
     'kafka_topic_partition_oldest_offset',
     'The first offset of a partition.',
-    ({ log }) => log?.logStartOffset ?? 0,
+    ({ isLeader, log }) => (isLeader ? (log?.logStartOffset ?? 0) : undefined),
   ],
 ];
 
@@ -101,18 +102,11 @@ export function replicaMetrics(replicaManager: ReplicaManager): MetricSource {
       yield;
     }
     yield* writeSummary(page, replicaManager, partitions);
-    for (const [name, help, value] of REPLICA_GAUGES) {
+    for (const [name, help, value] of [...REPLICA_GAUGES, ...LEADER_GAUGES]) {
       page.open(name, 'gauge', help);
       for (let index = 0; index < partitions.length; index++) {
-        page.add(value(partitions[index]!), labels[index]);
-        yield;
-      }
-    }
-    for (const [name, help, value] of LEADER_GAUGES) {
-      page.open(name, 'gauge', help);
-      for (let index = 0; index < partitions.length; index++) {
-        const offset = partitions[index]!.isLeader ? value(partitions[index]!) : undefined;
-        if (offset !== undefined) page.add(offset, labels[index]);
+        const sample = value(partitions[index]!);
+        if (sample !== undefined) page.add(sample, labels[index]);
         yield;
       }
     }
@@ -134,7 +128,7 @@ function* writeTraffic(page: MetricPage, replicaManager: ReplicaManager): Iterab
     }
   }
   for (const [field, name, help] of BROKER_TRAFFIC) {
-    page.single(`kafka_server_brokertopicmetrics_${name}_total`, 'counter', help, traffic[field]);
+    page.counter(`kafka_server_brokertopicmetrics_${name}_total`, help, traffic[field]);
   }
 }
 
@@ -152,7 +146,7 @@ function* writeSummary(
     return counted;
   }
   const gauge = (name: string, help: string, value: number): void =>
-    page.single(`kafka_server_replicamanager_${name}`, 'gauge', help, value);
+    page.gauge(`kafka_server_replicamanager_${name}`, help, value);
   gauge('partitioncount', 'Replicas on this broker.', partitions.length);
   gauge('leadercount', 'Partitions that this broker leads.', yield* count(({ isLeader }) => isLeader));
   gauge(
@@ -185,7 +179,7 @@ function* writeSummary(
   );
   const { expands, shrinks, failures } = replicaManager.isrChanges;
   const counter = (name: string, help: string, value: number): void =>
-    page.single(`kafka_server_replicamanager_${name}_total`, 'counter', help, value);
+    page.counter(`kafka_server_replicamanager_${name}_total`, help, value);
   counter('isrexpands', 'Followers that joined the ISR of a partition led here.', expands);
   counter('isrshrinks', 'Changes of an ISR led here that dropped followers.', shrinks);
   counter('failedisrupdates', 'Changes of an ISR that the controller did not take.', failures);

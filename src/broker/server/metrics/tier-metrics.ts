@@ -53,61 +53,58 @@ export function tierMetrics(broker: BrokerServices): MetricSource {
     const { tier } = broker;
     if (tier === undefined) return;
     for (const [name, help, value] of COUNTERS)
-      page.single(`${TOPIC_METRICS}${name}_total`, 'counter', help, value(tier));
+      page.counter(`${TOPIC_METRICS}${name}_total`, help, value(tier));
     writeHealth(page, tier);
     yield* writeTopics(page, tier, broker.replicaManager);
   };
 }
 
 function writeHealth(page: MetricPage, tier: BrokerTier): void {
-  const gauge = (name: string, help: string, value: number | boolean): void =>
-    page.single(name, 'gauge', help, value);
   const { backup, readerStats, unknownTopics } = tier;
-  gauge(
+  page.gauge(
     'odradek_tier_store_failing',
     'Whether the check of the store fails.',
     tier.storeProblem !== undefined,
   );
-  gauge(
+  page.gauge(
     'odradek_tier_catalog_late',
     'Whether __remote_log_metadata is not read to its end.',
     tier.catalog.problem !== undefined,
   );
-  gauge(
+  page.gauge(
     'odradek_tier_read_only',
     'Whether a restored cluster has not taken the store over.',
     tier.isReadOnly,
   );
-  gauge(
+  page.gauge(
     'odradek_tier_fenced',
     'Whether the store names another owner, or its owner is damaged.',
     tier.ownership.problem !== undefined,
   );
-  gauge('odradek_tier_cache_bytes', 'Remote records and indexes in memory.', readerStats.cacheBytes);
-  gauge('odradek_tier_running_reads', 'Reads that wait for the store.', readerStats.running);
-  gauge(
+  page.gauge('odradek_tier_cache_bytes', 'Remote records and indexes in memory.', readerStats.cacheBytes);
+  page.gauge('odradek_tier_running_reads', 'Reads that wait for the store.', readerStats.running);
+  page.gauge(
     'odradek_tier_unknown_topics_bytes',
     'Bytes in the tier of topic ids that the cluster does not know. They are kept.',
     unknownTopics.reduce((sum, { remoteBytes }) => sum + remoteBytes, 0),
   );
-  page.single(
+  page.counter(
     'odradek_tier_copy_throttled_seconds_total',
-    'counter',
     'Time for which uploads have waited for the quota.',
     tier.totals.copyThrottledMs / 1000,
   );
   if (backup.state !== 'on') return;
-  gauge(
+  page.gauge(
     'odradek_backup_age_seconds',
     "The time that a restore would lose of this broker's partitions.",
     backup.ageMs / 1000,
   );
-  gauge(
+  page.gauge(
     'odradek_backup_size_bytes',
     'Bytes of records in the newest backup of this broker.',
     backup.sizeInBytes,
   );
-  gauge(
+  page.gauge(
     'odradek_backup_kept_states',
     'States that the backup keeps for the operator, because the cluster has lost their records.',
     backup.keptStates,
@@ -132,9 +129,8 @@ function* writeTopics(page: MetricPage, tier: BrokerTier, replicaManager: Replic
     }
     yield;
   }
-  page.single(
+  page.gauge(
     'odradek_tier_failing_partitions',
-    'gauge',
     'Partitions whose copying or deleting does not go on.',
     failing,
   );

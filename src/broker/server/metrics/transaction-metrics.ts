@@ -21,21 +21,11 @@ export function transactionMetrics(clock: Clock, coordinator: TransactionCoordin
     yield;
     const { mean, max } = coordinator.loadTimes.recent(clock.monotonicMs());
     const load = 'kafka_server_transaction_coordinator_metrics_partition_load_time';
-    page.single(
-      `${load}_avg`,
-      'gauge',
-      'The mean time to load a partition of __transaction_state, ms.',
-      mean,
-    );
-    page.single(
-      `${load}_max`,
-      'gauge',
-      'The longest time to load a partition of __transaction_state, ms.',
-      max,
-    );
-    page.single('odradek_transactions_open', 'gauge', 'Open transactions coordinated here.', open.length);
+    page.gauge(`${load}_avg`, 'The mean time to load a partition of __transaction_state, ms.', mean);
+    page.gauge(`${load}_max`, 'The longest time to load a partition of __transaction_state, ms.', max);
+    page.gauge('odradek_transactions_open', 'Open transactions coordinated here.', open.length);
     const longest = open[0]?.seconds ?? 0;
-    page.single('odradek_transaction_open_seconds_max', 'gauge', 'The age of the oldest of them.', longest);
+    page.gauge('odradek_transaction_open_seconds_max', 'The age of the oldest of them.', longest);
     page.open('odradek_transaction_open_seconds', 'gauge', `The age of the ${NAMED_MAX} oldest of them.`);
     for (const { transactionalId, seconds } of open.slice(0, NAMED_MAX)) {
       page.add(seconds, metricLabels({ transactional_id: transactionalId }));

@@ -2,7 +2,7 @@ import type { MemoryReference } from '../../../common/base/bytes/counted-memory.
 import type { LimitedLogger } from '../../../common/base/logger.ts';
 import type { HostAndPort } from '../../../common/config/listeners.ts';
 import { ApiKeys } from '../../../common/protocol/api-keys.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
 import type { LoopShare } from '../../../common/runtime/turn-budget.ts';
 import type { AuthorizingNode, Handler } from './served-api.ts';
@@ -168,7 +168,7 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
     const { principal, clientAddress, clientId } = context;
     const fields = { api, principal, clientAddress, clientId, reason };
     this.logger.warn(`too many entries ${api}`, 'a request with too many entries is refused', fields);
-    return new KafkaError(Errors.INVALID_REQUEST, reason);
+    return invalidRequest(reason);
   }
 
   /** Starts the work that must end before the request is dispatched, if any: see `HandlerDefinition.prepare`. */

@@ -7,8 +7,6 @@ import type { Access } from '../access.ts';
 export interface Refusal {
   readonly errorCode: number;
   readonly message: string;
-  /** Whether ApiVersions lists the API all the same, because Apache Kafka does. */
-  readonly isAdvertised: boolean;
 }
 
 /** A served API, as ApiVersions and `docs/reference/PROTOCOL.md` describe it. */
@@ -44,7 +42,7 @@ export interface AuthorizingNode {
 }
 
 /**
- * A registered API. ApiVersions lists it, except for some with a {@link Refusal}. `Services` are the services of the
+ * A registered API. ApiVersions lists it, unless it has a {@link Refusal}. `Services` are the services of the
  * broker, of the controller, or the services that every node has.
  */
 export interface Handler<Services> extends ServedApi {

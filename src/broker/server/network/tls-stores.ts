@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { Logger } from '../../../common/base/logger.ts';
 import { isSensitiveBrokerKey } from '../../../common/config/keys/broker-keys.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
 import type { Runtime, Timer, TlsSettings } from '../../../common/runtime/runtime.ts';
 import { subjectName } from '../../../common/security/tls/distinguished-name.ts';
 import {
@@ -148,7 +148,7 @@ export class TlsStores {
             ? error.message
             : `the listener ${name} cannot use these values. The reason may quote the reference in ${key}, and is not ` +
               'shown: set that key without a reference to see it';
-        throw new KafkaError(Errors.INVALID_REQUEST, message);
+        throw invalidRequest(message);
       }
     }
   }
@@ -349,7 +349,7 @@ function refuseOtherNames(
   if (before === undefined || after === undefined) return;
   const refuse = (difference: string, key: string): never => {
     const message = `the certificate of ${after.origin} ${difference}; with ${key}=true it may`;
-    throw new KafkaError(Errors.INVALID_REQUEST, message);
+    throw invalidRequest(message);
   };
   if (after.subject !== before.subject && values.get('ssl.allow.dn.changes') !== 'true') {
     refuse(`is for ${after.subject}, and the one before for ${before.subject}`, 'ssl.allow.dn.changes');

@@ -75,48 +75,30 @@ export class KafkaMetadataLog implements ReplicatedLog {
   private readonly log: UnifiedLog;
   private readonly snapshots: SnapshotFiles;
   private readonly space: LogDirSpace;
-  private readonly dirFailure: () => Error | undefined;
-
-  private constructor(parts: {
-    runtime: Runtime;
-    logger: Logger;
-    options: KafkaMetadataLogOptions;
-    disk: DirectoryLanes;
-    log: UnifiedLog;
-    space: LogDirSpace;
-    dirFailure: () => Error | undefined;
-  }) {
-    this.runtime = parts.runtime;
-    this.logger = parts.logger;
-    this.options = parts.options;
-    this.disk = parts.disk;
-    this.log = parts.log;
-    this.space = parts.space;
-    this.dirFailure = parts.dirFailure;
-    this.directory = parts.log.directory;
-    this.snapshots = new SnapshotFiles(this.runtime.disk, this.directory);
-    this.setDamagedSnapshotsAside();
-    this.startAtSnapshot();
-    this.checkCompleteness();
-  }
+  private dirFailure: Error | undefined;
 
   /**
    * Opens or creates the log. Always reads all segments, and truncates the log after the last valid batch. Throws
    * KAFKA_STORAGE_ERROR with instructions if a voter has lost metadata.
    */
-  static open(runtime: Runtime, parentLogger: Logger, options: KafkaMetadataLogOptions): KafkaMetadataLog {
-    const logger = parentLogger.child('metadata-log');
+  static open(runtime: Runtime, logger: Logger, options: KafkaMetadataLogOptions): KafkaMetadataLog {
+    return new KafkaMetadataLog(runtime, logger.child('metadata-log'), options);
+  }
+
+  private constructor(runtime: Runtime, logger: Logger, options: KafkaMetadataLogOptions) {
+    this.runtime = runtime;
+    this.logger = logger;
+    this.options = options;
     const disk = new DirectoryLanes(runtime, [options.metadataLogDir], { maxOpenFiles: MAX_OPEN_FILES });
     const directory = `${options.metadataLogDir}/${METADATA_DIRECTORY}`;
     const exists = disk.statSync(directory) !== undefined;
     if (!exists) disk.makeDirectorySync(directory);
-    let failure: Error | undefined;
     const onFailure = (error: Error): void => {
-      failure = error;
+      this.dirFailure = error;
     };
     // The metadata log may use the last byte. The driver logs a full disk.
-    const space = new LogDirSpace(runtime.disk, silentLogger, options.metadataLogDir, () => 0);
-    const dir = new LogDirectoryState(options.metadataLogDir, onFailure, disk.laneOf(directory), space);
+    this.space = new LogDirSpace(runtime.disk, silentLogger, options.metadataLogDir, () => 0);
+    const dir = new LogDirectoryState(options.metadataLogDir, onFailure, disk.laneOf(directory), this.space);
     const environment: UnifiedLogEnvironment = {
       holds: OWN_HOLDS,
       runtime,
@@ -140,9 +122,14 @@ export class KafkaMetadataLog implements ReplicatedLog {
       logStartOffset: 0,
       isNew: !exists,
     });
-    const log = new UnifiedLog(environment, dir, loaded);
-    log.assignTopicId(METADATA_TOPIC_ID);
-    return new KafkaMetadataLog({ runtime, logger, options, disk, log, space, dirFailure: () => failure });
+    this.disk = disk;
+    this.log = new UnifiedLog(environment, dir, loaded);
+    this.log.assignTopicId(METADATA_TOPIC_ID);
+    this.directory = this.log.directory;
+    this.snapshots = new SnapshotFiles(runtime.disk, this.directory);
+    this.setDamagedSnapshotsAside();
+    this.startAtSnapshot();
+    this.checkCompleteness();
   }
 
   get startOffset(): Offset {
@@ -216,7 +203,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
   }
 
   isOutOfRoom(error: unknown): boolean {
-    if (this.dirFailure() !== undefined) return false;
+    if (this.dirFailure !== undefined) return false;
     return isNoRoom(error) || (this.space.isLow && errorCodeOf(error) === Errors.KAFKA_STORAGE_ERROR);
   }
 
@@ -228,8 +215,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
   }
 
   private throwIfFailed(): void {
-    const failure = this.dirFailure();
-    if (failure !== undefined) throw failure;
+    if (this.dirFailure !== undefined) throw this.dirFailure;
   }
 
   async flush(): Promise<void> {
@@ -346,7 +332,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
   }
 
   async close(): Promise<void> {
-    const hadFailed = this.dirFailure() !== undefined;
+    const hadFailed = this.dirFailure !== undefined;
     await this.log.close().finally(() => this.disk.close());
     // Closing a file may have reported a lost write.
     if (!hadFailed) this.throwIfFailed();

@@ -178,12 +178,7 @@ export class QuorumMembers implements QuorumAccess {
     for (const { nodeId, host, port } of nodes) {
       if (nodeId < 0 || host === '' || port === 0) continue;
       this.learned.delete(nodeId);
-      if (this.learned.size >= LEARNED_MAX) {
-        for (const oldest of this.learned.keys()) {
-          this.learned.delete(oldest);
-          break;
-        }
-      }
+      if (this.learned.size >= LEARNED_MAX) this.learned.delete(this.learned.keys().next().value!);
       this.learned.set(nodeId, { host, port });
       if (nodeId !== leaderId || epoch < (this.leaderAt?.epoch ?? 0)) continue;
       const { leaderAt } = this;

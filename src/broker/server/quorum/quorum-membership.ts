@@ -1,11 +1,11 @@
 import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
 import { type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import { SOFTWARE } from '../../../common/client/connection/client-connection.ts';
-import type { NetworkClient } from '../../../common/client/connection/network-client.ts';
+import type { NetworkClient, Api } from '../../../common/client/connection/network-client.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { FeatureName } from '../../metadata/features.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
-import { errorName, Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { errorName, Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
 import {
   ApiVersionsRequest,
   ApiVersionsResponse,
@@ -26,7 +26,7 @@ import {
   UpdateRaftVoterRequest,
   UpdateRaftVoterResponse,
 } from '../../../common/protocol/messages/82-update-raft-voter.ts';
-import type { Input } from '../../../common/protocol/schema.ts';
+import type { Input, Message } from '../../../common/protocol/schema.ts';
 import type { RaftDriver } from '../../raft/driver/raft-driver.ts';
 import type { ReplicaStatus } from '../../raft/core/ready.ts';
 import { type VoterEndpoint, type VoterNode, VoterSet, voterNode } from '../../raft/voter-set.ts';
@@ -162,8 +162,7 @@ export class QuorumMembership {
 
   private async reportOwnVoter(epoch: number): Promise<void> {
     const { ownVoter, clusterId } = this.members;
-    const { errorCode } = await this.client.send(
-      this.leader(),
+    const { errorCode } = await this.askLeader(
       { request: UpdateRaftVoterRequest, response: UpdateRaftVoterResponse },
       {
         clusterId,
@@ -176,15 +175,13 @@ export class QuorumMembership {
           maxSupportedVersion: ownVoter.maxKRaftVersion,
         },
       },
-      { timeoutMs: this.requestTimeoutMs },
     );
     throwIfRefused(errorCode, null);
     this.reportedEpoch = epoch;
   }
 
   private async join({ id, directoryId, endpoints }: VoterNode): Promise<void> {
-    const { errorCode, errorMessage } = await this.client.send(
-      this.leader(),
+    const { errorCode, errorMessage } = await this.askLeader(
       { request: AddRaftVoterRequest, response: AddRaftVoterResponse },
       version => ({
         clusterId: this.members.clusterId,
@@ -194,27 +191,27 @@ export class QuorumMembership {
         listeners: endpoints,
         ...(version >= 1 ? { ackWhenCommitted: false } : {}),
       }),
-      { timeoutMs: this.requestTimeoutMs },
     );
     if (errorCode !== Errors.DUPLICATE_VOTER) throwIfRefused(errorCode, errorMessage);
   }
 
   private async leave({ id, directoryId }: VoterNode): Promise<void> {
-    const { errorCode, errorMessage } = await this.client.send(
-      this.leader(),
+    const { errorCode, errorMessage } = await this.askLeader(
       { request: RemoveRaftVoterRequest, response: RemoveRaftVoterResponse },
       { clusterId: this.members.clusterId, voterId: id, voterDirectoryId: directoryId },
-      { timeoutMs: this.requestTimeoutMs },
     );
     if (errorCode !== Errors.VOTER_NOT_FOUND) throwIfRefused(errorCode, errorMessage);
   }
 
-  private leader(): ControllerEndpoint {
+  private askLeader<Req extends Message, Res extends Message>(
+    api: Api<Req, Res>,
+    body: Input<Req> | ((version: number) => Input<Req>),
+  ) {
     const leader = this.members.leaderEndpoint();
     if (leader === undefined) {
       throw new KafkaError(Errors.NETWORK_EXCEPTION, 'the address of the leader is not known');
     }
-    return leader;
+    return this.client.send(leader, api, body, { timeoutMs: this.requestTimeoutMs });
   }
 
   // Requests of other nodes.
@@ -222,10 +219,8 @@ export class QuorumMembership {
   describeQuorum(request: DescribeQuorumRequest, apiVersion: number): Input<typeof DescribeQuorumResponse> {
     const driver = this.leadingDriver();
     const status = driver.status();
-    const { wallMs, monotonicMs } = {
-      wallMs: this.runtime.clock.wallMs(),
-      monotonicMs: this.runtime.clock.monotonicMs(),
-    };
+    const wallMs = this.runtime.clock.wallMs();
+    const monotonicMs = this.runtime.clock.monotonicMs();
     const toWall = (ms: number): number => (ms < 0 ? -1 : Math.round(wallMs - (monotonicMs - ms)));
     const stateOf = (replica: ReplicaStatus) => ({
       replicaId: replica.id,
@@ -272,8 +267,7 @@ export class QuorumMembership {
     const begunMs = this.runtime.clock.monotonicMs();
     const [min, max] = await this.kraftVersionsOf(endpoint, timeoutMs);
     if (driver.kraftVersion < min || driver.kraftVersion > max) {
-      throw new KafkaError(
-        Errors.INVALID_REQUEST,
+      throw invalidRequest(
         `node ${voterId} supports kraft.version ${min} to ${max}, the quorum is at ${driver.kraftVersion}`,
       );
     }
@@ -293,7 +287,7 @@ export class QuorumMembership {
       throw new KafkaError(Errors.VOTER_NOT_FOUND, `no voter has id ${id} and directory id ${directoryId}`);
     }
     if (driver.voters.size === 1) {
-      throw new KafkaError(Errors.INVALID_REQUEST, `node ${id} is the only voter: add another one first`);
+      throw invalidRequest(`node ${id} is the only voter: add another one first`);
     }
     await driver.removeVoter(
       { id, directoryId },
@@ -398,15 +392,11 @@ export class QuorumMembership {
    */
   private checkVoter(id: number, directoryId: Uuid, listeners: readonly VoterEndpoint[]): VoterEndpoint {
     if (id < 0 || directoryId === ZERO_UUID) {
-      throw new KafkaError(
-        Errors.INVALID_REQUEST,
-        'a voter has a node id and the id of its metadata directory',
-      );
+      throw invalidRequest('a voter has a node id and the id of its metadata directory');
     }
     const endpoint = this.members.listenerOf(listeners);
     if (endpoint === undefined || endpoint.host === '' || endpoint.port === 0) {
-      throw new KafkaError(
-        Errors.INVALID_REQUEST,
+      throw invalidRequest(
         `node ${id} names no address for the listener ${this.members.listenerName}, which the voters use`,
       );
     }

@@ -18,7 +18,7 @@ import type {
 } from '../../../common/protocol/messages/59-fetch-snapshot.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
 import type { RaftRequest, RaftResponse } from '../../raft/core/raft-message.ts';
-import type { ReplicaKey, VoterEndpoint } from '../../raft/voter-set.ts';
+import type { ReplicaKey } from '../../raft/voter-set.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import type { QuorumMembers } from './quorum-members.ts';
 import { inMetadataTopic, type NodeEndpoint, snapshotIdFields } from './raft-network-messages.ts';
@@ -37,6 +37,8 @@ type Incoming = RaftRequest extends infer R
     ? Omit<R, 'to' | 'correlationId'>
     : never
   : never;
+
+type ReplyTo<Request extends Incoming> = Reply<Extract<RaftResponse, { type: `${Request['type']}Response` }>>;
 
 const METADATA_TOPIC = InternalTopic.CLUSTER_METADATA;
 /** The longest time for which a Fetch is held, independent of its own `maxWaitMs`. */
@@ -81,19 +83,19 @@ export class QuorumRequests {
   }
 
   /** Passes a request to the core. Resolves with its answer, and rejects if there will be none. */
-  private ask<Response extends RaftResponse>(
-    request: Incoming,
-    context: RequestContext | undefined,
-  ): Promise<Reply<Response>> {
+  private ask<Request extends Incoming>(
+    context: RequestContext,
+    request: Request,
+  ): Promise<ReplyTo<Request>> {
     return new Promise((resolve, reject) => {
       const driver = this.members.started();
       if (!driver.isRunning || this.closed) throw stopping();
       const correlationId = this.nextIncoming++;
       this.pending.set(correlationId, reply => {
         if (reply === undefined) reject(stopping());
-        else resolve(reply as Reply<Response>);
+        else resolve(reply as ReplyTo<Request>);
       });
-      context?.onClose(() => this.pending.delete(correlationId));
+      context.onClose(() => this.pending.delete(correlationId));
       driver.receive({ ...request, to: this.members.self.id, correlationId } as RaftRequest, undefined);
     });
   }
@@ -124,19 +126,16 @@ export class QuorumRequests {
     );
     if (partition.replicaId < 0 || partition.replicaEpoch < 0)
       throw invalidRequest('no candidate has such an id or epoch');
-    const { message } = await this.ask<Extract<RaftResponse, { type: 'voteResponse' }>>(
-      {
-        type: 'vote',
-        from: partition.replicaId,
-        epoch: partition.replicaEpoch,
-        candidate: { id: partition.replicaId, directoryId: partition.replicaDirectoryId },
-        voter: this.addressee(request.voterId, partition.voterDirectoryId),
-        lastEpoch: partition.lastOffsetEpoch,
-        lastOffset: partition.lastOffset,
-        preVote: partition.preVote,
-      },
-      context,
-    );
+    const { message } = await this.ask(context, {
+      type: 'vote',
+      from: partition.replicaId,
+      epoch: partition.replicaEpoch,
+      candidate: { id: partition.replicaId, directoryId: partition.replicaDirectoryId },
+      voter: this.addressee(request.voterId, partition.voterDirectoryId),
+      lastEpoch: partition.lastOffsetEpoch,
+      lastOffset: partition.lastOffset,
+      preVote: partition.preVote,
+    });
     const { voteGranted } = message;
     return {
       topics: inMetadataTopic({ partitionIndex: 0, ...leaderFields(message), voteGranted }),
@@ -149,7 +148,8 @@ export class QuorumRequests {
     context: RequestContext,
   ): Answer<typeof BeginQuorumEpochResponse> {
     const { leaderId, leaderEpoch: epoch, voterDirectoryId } = this.quorumEpochOf(request);
-    this.learnLeader(leaderId, epoch, request.leaderEndpoints);
+    const endpoint = this.members.listenerOf(request.leaderEndpoints);
+    if (endpoint !== undefined) this.members.learn(leaderId, epoch, [{ nodeId: leaderId, ...endpoint }]);
     const voter = this.addressee(request.voterId, voterDirectoryId);
     return this.tellQuorumEpoch(
       { type: 'beginQuorumEpoch', from: leaderId, epoch, leaderId, voter },
@@ -197,17 +197,11 @@ export class QuorumRequests {
     request: Extract<Incoming, { type: 'beginQuorumEpoch' | 'endQuorumEpoch' }>,
     context: RequestContext,
   ) {
-    const { message } = await this.ask<RaftResponse>(request, context);
+    const { message } = await this.ask(context, request);
     return {
       topics: inMetadataTopic({ partitionIndex: 0, ...leaderFields(message) }),
       ...this.nodeEndpoints(message.leaderId, context, VOTE_ENDPOINTS_VERSION),
     };
-  }
-
-  private learnLeader(leaderId: number, epoch: number, endpoints: readonly VoterEndpoint[]): void {
-    const endpoint = this.members.listenerOf(endpoints);
-    if (endpoint === undefined) return;
-    this.members.learn(leaderId, epoch, [{ nodeId: leaderId, host: endpoint.host, port: endpoint.port }]);
   }
 
   async handleFetch(request: FetchRequest, context: RequestContext): Answer<typeof FetchResponse> {
@@ -225,20 +219,17 @@ export class QuorumRequests {
     }
     const id = apiVersion < 15 ? request.replicaId : request.replicaState.replicaId;
     this.checkReplica(id, replicaDirectoryId, context);
-    const { message, records } = await this.ask<Extract<RaftResponse, { type: 'fetchResponse' }>>(
-      {
-        type: 'fetch',
-        from: id,
-        epoch: currentLeaderEpoch,
-        replica: { id, directoryId: replicaDirectoryId },
-        fetchOffset,
-        lastFetchedEpoch,
-        highWatermark,
-        maxWaitMs: Math.min(request.maxWaitMs, MAX_WAIT_MS),
-        maxBytes: Math.max(0, request.maxBytes),
-      },
-      context,
-    );
+    const { message, records } = await this.ask(context, {
+      type: 'fetch',
+      from: id,
+      epoch: currentLeaderEpoch,
+      replica: { id, directoryId: replicaDirectoryId },
+      fetchOffset,
+      lastFetchedEpoch,
+      highWatermark,
+      maxWaitMs: Math.min(request.maxWaitMs, MAX_WAIT_MS),
+      maxBytes: Math.max(0, request.maxBytes),
+    });
     const { divergingEpoch, snapshotId } = message;
     return {
       responses: inMetadataTopic({
@@ -270,18 +261,15 @@ export class QuorumRequests {
     const { currentLeaderEpoch, snapshotId, position, replicaDirectoryId } = partition;
     if (typeof position !== 'number' || position < 0) throw invalidRequest('no snapshot has such a position');
     this.checkReplica(request.replicaId, replicaDirectoryId, context);
-    const { message } = await this.ask<Extract<RaftResponse, { type: 'fetchSnapshotResponse' }>>(
-      {
-        type: 'fetchSnapshot',
-        from: request.replicaId,
-        epoch: currentLeaderEpoch,
-        replica: { id: request.replicaId, directoryId: replicaDirectoryId },
-        snapshotId: { offset: snapshotId.endOffset, epoch: snapshotId.epoch },
-        position,
-        maxBytes: Math.max(0, request.maxBytes),
-      },
-      context,
-    );
+    const { message } = await this.ask(context, {
+      type: 'fetchSnapshot',
+      from: request.replicaId,
+      epoch: currentLeaderEpoch,
+      replica: { id: request.replicaId, directoryId: replicaDirectoryId },
+      snapshotId: { offset: snapshotId.endOffset, epoch: snapshotId.epoch },
+      position,
+      maxBytes: Math.max(0, request.maxBytes),
+    });
     const { size = 0, bytes = NO_RECORDS } = message;
     const outside = message.error === Errors.NONE && position >= size;
     return {

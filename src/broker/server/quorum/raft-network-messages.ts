@@ -40,7 +40,7 @@ export interface Sender {
 /** A received response: the message for the Raft core, and the endpoints in it. */
 export interface Received {
   readonly message: raft.RaftResponse;
-  readonly records: Buffer | undefined;
+  readonly records?: Buffer | undefined;
   /** The endpoints of nodes that the peer has sent. */
   readonly endpoints: readonly NodeEndpoint[];
 }
@@ -147,7 +147,6 @@ function voteExchange(
       const { voteGranted } = partition;
       return {
         message: { type: 'voteResponse', ...common(request, partition, partition), voteGranted },
-        records: undefined,
         endpoints: nodeEndpoints,
       };
     },
@@ -203,16 +202,11 @@ function endExchange(
 function quorumEpochReceived(
   request: raft.BeginQuorumEpochRequest | raft.EndQuorumEpochRequest,
   type: 'beginQuorumEpochResponse' | 'endQuorumEpochResponse',
-  {
-    errorCode,
-    topics,
-    nodeEndpoints,
-  }: Infer<typeof BeginQuorumEpochResponse | typeof EndQuorumEpochResponse>,
+  { errorCode, topics, nodeEndpoints }: BeginQuorumEpochResponse | EndQuorumEpochResponse,
 ): Received {
   const partition = onlyPartition(errorCode, topics);
   return {
     message: { type, ...common(request, partition, partition) },
-    records: undefined,
     endpoints: nodeEndpoints,
   };
 }
@@ -300,7 +294,6 @@ function fetchSnapshotExchange(
           size: Number(size),
           bytes: unalignedRecords,
         },
-        records: undefined,
         endpoints: nodeEndpoints,
       };
     },

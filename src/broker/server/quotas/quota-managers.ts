@@ -85,9 +85,4 @@ export class QuotaManagers implements MetadataPublisher {
     for (const manager of this.managers.values()) yield* manager.usages();
     yield* this.connections.usages();
   }
-
-  /** The limits whose clients are being throttled. */
-  *throttled(): Iterable<QuotaUsage> {
-    for (const usage of this.usages()) if (usage.throttledForMs > 0) yield usage;
-  }
 }

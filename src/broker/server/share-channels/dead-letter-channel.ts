@@ -69,10 +69,7 @@ export class DeadLetterChannel implements DeadLetterTopics {
       { topics, timeoutMs },
       { timeoutMs },
     );
-    const { errorCode, errorMessage } = answer.topics[0] ?? {
-      errorCode: Errors.UNKNOWN_SERVER_ERROR,
-      errorMessage: null,
-    };
+    const { errorCode = Errors.UNKNOWN_SERVER_ERROR, errorMessage } = answer.topics[0] ?? {};
     if (errorCode === Errors.NONE || errorCode === Errors.TOPIC_ALREADY_EXISTS) return;
     throw new KafkaError(errorCode, errorMessage ?? undefined);
   }

@@ -4,7 +4,7 @@ import type { MetricPage } from '../../../common/base/metrics/metric-page.ts';
 import { decompress } from '../../../common/compression/codecs.ts';
 import { CompressionType } from '../../../common/compression/compression-type.ts';
 import type { ConfigurationsImage } from '../../metadata/image/configurations-image.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, KafkaError, invalidRequest } from '../../../common/protocol/errors.ts';
 import type { GetTelemetrySubscriptionsResponse } from '../../../common/protocol/messages/71-get-telemetry-subscriptions.ts';
 import type { PushTelemetryRequest } from '../../../common/protocol/messages/72-push-telemetry.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
@@ -111,7 +111,7 @@ export class ClientTelemetry {
   push(request: PushTelemetryRequest, context: RequestContext): void {
     const { clientInstanceId, metrics, compressionType } = request;
     if (RESERVED_IDS.has(clientInstanceId)) {
-      throw new KafkaError(Errors.INVALID_REQUEST, 'the client instance id is none that a client may have');
+      throw invalidRequest('the client instance id is none that a client may have');
     }
     const client = this.clientOf(clientInstanceId, context);
     try {
@@ -133,7 +133,7 @@ export class ClientTelemetry {
   private validatePush(client: ClientInstance, request: PushTelemetryRequest): void {
     const { subscription, lastGetMs, lastPushMs } = client;
     if (client.isTerminating) {
-      throw new KafkaError(Errors.INVALID_REQUEST, 'the client has said before that it pushes no more');
+      throw invalidRequest('the client has said before that it pushes no more');
     }
     const nowMs = this.runtime.clock.monotonicMs();
     // A client spreads its first push over the interval.
@@ -234,15 +234,10 @@ export class ClientTelemetry {
   *write(page: MetricPage): Iterable<void> {
     const { pushes, throttled, unreadable } = this.counts;
     const prefix = 'odradek_client_telemetry';
-    page.single(
-      `${prefix}_clients`,
-      'gauge',
-      'Clients that push metrics, or ask whether to.',
-      this.clients.size,
-    );
-    page.single(`${prefix}_pushes_total`, 'counter', 'Pushes that were taken.', pushes);
-    page.single(`${prefix}_throttled_total`, 'counter', 'Requests that came too early.', throttled);
-    page.single(`${prefix}_unreadable_total`, 'counter', 'Pushes that are no OTLP.', unreadable);
+    page.gauge(`${prefix}_clients`, 'Clients that push metrics, or ask whether to.', this.clients.size);
+    page.counter(`${prefix}_pushes_total`, 'Pushes that were taken.', pushes);
+    page.counter(`${prefix}_throttled_total`, 'Requests that came too early.', throttled);
+    page.counter(`${prefix}_unreadable_total`, 'Pushes that are no OTLP.', unreadable);
     yield* this.pushed.write(page);
   }
 }

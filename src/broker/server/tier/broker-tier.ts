@@ -1,5 +1,7 @@
+import { join } from 'node:path';
 import { backupCopy } from '../../backup/backup-copy.ts';
 import { BackupFolder, backupName, backupRootOf } from '../../backup/format/backup-folder.ts';
+import { hasBackupKey } from '../../backup/format/backup-key.ts';
 import { SegmentKeeper } from '../../backup/segments/segment-keeper.ts';
 import { SegmentOrigins } from '../../backup/segments/segment-origins.ts';
 import type { BackupStatus } from '../../backup/backup-status.ts';
@@ -13,7 +15,8 @@ import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/loader/metadata-publisher.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import type { TopicCatalog } from '../../tiered/catalog/topic-catalog.ts';
+import { CATALOG_SNAPSHOT_FILE } from '../../tiered/catalog/catalog-snapshot.ts';
+import { TopicCatalog } from '../../tiered/catalog/topic-catalog.ts';
 import { openSegmentStore } from '../../tiered/layout/open-segment-store.ts';
 import type { SegmentStore } from '../../tiered/layout/segment-store.ts';
 import type { Lineage } from '../../tiered/lineage.ts';
@@ -21,15 +24,14 @@ import { RemoteLogManager } from '../../tiered/manager/remote-log-manager.ts';
 import { StoreWatch } from '../../tiered/manager/store-watch.ts';
 import type { PartitionTierStatus, TierTotals, UnknownTopic } from '../../tiered/manager/tier-status.ts';
 import { OwnerRecords } from '../../tiered/owner/owner-records.ts';
-import type { StoreOwnership } from '../../tiered/owner/store-ownership.ts';
+import { StoreOwnership } from '../../tiered/owner/store-ownership.ts';
 import { RemoteReader } from '../../tiered/read/remote-reader.ts';
 import { tierCopy } from '../../tiered/read/tier-copy.ts';
 import type { Permit } from '../../tiered/store/read-only-guard.ts';
 import { checkFolderOf } from '../../tiered/store/store-check.ts';
 import type { BrokerServices } from '../broker-services.ts';
 import { type BrokerBackup, createBackup } from './backup-of-broker.ts';
-import { createSegmentCatalog } from './catalog-of-broker.ts';
-import { createOwnership } from './ownership-of-broker.ts';
+import { BrokerCatalogChannel } from './broker-catalog-channel.ts';
 import type { BrokerTier } from './tier-services.ts';
 
 export interface RunningTierOptions {
@@ -63,15 +65,25 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
     tierConfig: TierConfig,
     { hasSession, incarnationId }: RunningTierOptions,
   ) {
-    const { runtime, logManager } = services;
+    const { runtime, logManager, clusterId, nodeId: brokerId } = services;
+    const { keyPrefix } = tierConfig;
+    const root = backupRootOf(tierConfig);
+    const metadata = () => services.metadata();
     const logger = services.logger.child('tier');
     const config = () => services.config;
     const isReadOnly = () => this.isReadOnly || this.ownership.isFenced;
     const directory = services.config.metadataLogDir;
-    const catalog = createSegmentCatalog(services);
+    const catalog = new TopicCatalog(runtime, services.logger.child('tier-catalog'), {
+      brokerId,
+      channel: new BrokerCatalogChannel(services),
+      snapshotPath: join(directory, CATALOG_SNAPSHOT_FILE),
+      timeoutMs: config().int('request.timeout.ms'),
+      // The backup needs the catalog also in a cluster without tiered topics.
+      isAlwaysNeeded: hasBackupKey(config()),
+    });
     // The check of the store and the records of the owner hold no data, and need no permit.
     const permit: Permit = async (change, key) => {
-      if (!key.startsWith(checkFolderOf(tierConfig.keyPrefix))) await this.ownership.permit(change);
+      if (!key.startsWith(checkFolderOf(keyPrefix))) await this.ownership.permit(change);
     };
     const broker = { catalog, directory };
     const store = openSegmentStore(runtime, tierConfig, {
@@ -79,41 +91,47 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
       permit,
       broker,
     });
-    const records = new OwnerRecords(store.objects, tierConfig.keyPrefix);
-    this.ownership = createOwnership(services, { records, catalog, incarnationId, hasSession });
+    const shared = { runtime, logger, config, store, isReadOnly, clusterId, brokerId };
+    this.ownership = new StoreOwnership({
+      ...shared,
+      records: new OwnerRecords(store.objects, keyPrefix),
+      incarnationId,
+      hasSession,
+      directory,
+      isReadOnly: () => this.isReadOnly,
+      catalogId: () => metadata().topics.topic(InternalTopic.REMOTE_LOG_METADATA)?.id,
+      incarnationOf: id => metadata().cluster.broker(id)?.incarnationId,
+      *topicIds() {
+        for (const { id } of metadata().topics.topics()) yield id;
+        for (const { topicId } of catalog.partitions()) yield topicId;
+      },
+    });
     this.incarnationId = incarnationId;
     this.services = services;
     this.store = store;
     this.catalog = catalog;
     this.reader = new RemoteReader(runtime, logger, { store, config });
-    const shared = { runtime, logger, config, store, isReadOnly, brokerId: services.nodeId };
-    this.storeWatch = new StoreWatch({
-      ...shared,
-      clusterId: services.clusterId,
-      keyPrefix: tierConfig.keyPrefix,
-    });
+    this.storeWatch = new StoreWatch({ ...shared, keyPrefix });
     this.keeper = new SegmentKeeper({
       ...shared,
       config: services.config,
-      clusterId: services.clusterId,
       catalog,
-      keyPrefix: tierConfig.keyPrefix,
-      root: backupRootOf(tierConfig),
-      metadata: () => services.metadata(),
+      keyPrefix,
+      root,
+      metadata,
     });
     const origins = new SegmentOrigins({
       clock: runtime.clock,
       objects: store.objects,
-      keyPrefix: tierConfig.keyPrefix,
-      root: backupRootOf(tierConfig),
-      clusterId: services.clusterId,
-      metadata: () => services.metadata(),
+      keyPrefix,
+      root,
+      clusterId,
+      metadata,
       pause: runtime.turns.background.pause,
     });
     this.manager = new RemoteLogManager({
       ...shared,
       store: this.keeper.store,
-      clusterId: services.clusterId,
       directory,
       catalog,
       reader: this.reader,
@@ -123,7 +141,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
       trustsCopies: () => this.ownership.trustsCopies,
       cleanUp: log => logManager.cleanupTieredLog(log),
     });
-    this.backupRoot = backupRootOf(tierConfig);
+    this.backupRoot = root;
     this.backupWriter = createBackup(services, this, tierConfig, hasSession);
   }
 

@@ -60,9 +60,15 @@ export class MetricPage {
     if (this.alias !== undefined) this.aliasTexts.push(this.alias + suffix, labels, end);
   }
 
-  /** Writes a family that has one sample without labels. */
-  single(name: string, type: MetricType, help: string, value: number | bigint | boolean): void {
-    this.open(name, type, help);
+  /** Writes a gauge that has one sample. */
+  gauge(name: string, help: string, value: number | bigint | boolean, labels = ''): void {
+    this.open(name, 'gauge', help);
+    this.add(value, labels);
+  }
+
+  /** Writes a counter that has one sample without labels. */
+  counter(name: string, help: string, value: number | bigint): void {
+    this.open(name, 'counter', help);
     this.add(value);
   }
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Errors, errorName } from '../../../../../src/common/protocol/errors.ts';
+import { errorName } from '../../../../../src/common/protocol/errors.ts';
 import {
   ApiVersionsRequest,
   ApiVersionsResponse,
@@ -55,7 +55,7 @@ describe('an API that is not served', () => {
     expect(answered.toSorted((a, b) => a - b)).toEqual(expected.map(({ apiKey }) => apiKey));
   });
 
-  test.each(KINDS)('is advertised on a %s listener only where Apache Kafka refuses it too', async kind => {
+  test.each(KINDS)('is not advertised on a %s listener', async kind => {
     const messages = [ApiVersionsRequest, ApiVersionsResponse] as const;
     const { apiKeys } = await askOnce(portOf(kind), messages, 5, {
       clientSoftwareName: 'test',
@@ -64,7 +64,7 @@ describe('an API that is not served', () => {
     const advertised = new Set(apiKeys.map(({ apiKey }) => apiKey));
     for (const { apiKey, name, refusal } of handlersOf(kind)) {
       if (refusal === undefined) continue;
-      expect(advertised.has(apiKey), name).toBe(refusal.errorCode !== Errors.UNSUPPORTED_VERSION);
+      expect(advertised.has(apiKey), name).toBe(false);
     }
   });
 });

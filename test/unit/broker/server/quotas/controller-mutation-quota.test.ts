@@ -96,7 +96,7 @@ describe('the quota of changes to partitions', () => {
   it('says who is held back', async () => {
     await create(7, { a: 2 * BURST });
     await create(7, { b: 1 });
-    expect([...services.quotas!.throttled()]).toMatchObject([
+    expect([...services.quotas!.usages()].filter(usage => usage.throttledForMs > 0)).toMatchObject([
       {
         quota: 'controller_mutation_rate',
         user: 'ANONYMOUS',

@@ -97,7 +97,7 @@ describe('quotas on a broker', () => {
     const other = await RawClient.connect(broker.port);
     expect((await produce(other, 'other'))!.throttleTimeMs).toBe(0);
     expect(isAnswered).toBe(false);
-    const throttled = [...broker.services.quotas.throttled()];
+    const throttled = [...broker.services.quotas.usages()].filter(usage => usage.throttledForMs > 0);
     expect(throttled).toMatchObject([{ quota: 'producer_byte_rate', clientId: 'p', bound: 10 }]);
     const lines = logger.entries.filter(({ message }) => message === 'a client is held back by its quota');
     expect(lines).toMatchObject([{ name: 'quotas', fields: { quota: 'producer_byte_rate', clientId: 'p' } }]);

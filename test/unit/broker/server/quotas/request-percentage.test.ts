@@ -109,7 +109,7 @@ describe('the quota of request time', () => {
     expect(await beat()).toEqual([0, 0]);
     // 200 ms of 10.1 s are 1.98 percent: (1.98 - 1) / 1 * 10.1 s, but no more than a sample.
     expect(await beat()).toEqual([1_000, 1_000]);
-    expect([...quotas.throttled()]).toMatchObject([
+    expect([...quotas.usages()].filter(usage => usage.throttledForMs > 0)).toMatchObject([
       { quota: 'request_percentage', clientId: 'test', bound: 1 },
     ]);
     limit(2.5);

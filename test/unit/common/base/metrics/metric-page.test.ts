@@ -7,7 +7,7 @@ test('a family has its type and its samples', () => {
   page.open('requests_total', 'counter', 'Requests.');
   page.add(3, metricLabels({ api: 'Fetch' }));
   page.add(2n ** 60n, metricLabels({ api: 'Produce', version: 13 }));
-  page.single('seconds_to_full', 'gauge', 'Seconds.', Number.POSITIVE_INFINITY);
+  page.gauge('seconds_to_full', 'Seconds.', Number.POSITIVE_INFINITY);
   expect(page.take()).toBe(
     [
       '# HELP requests_total Requests.',
@@ -39,12 +39,12 @@ test('a source that fails does not keep the others from the page', () => {
   const errors: unknown[] = [];
   const broken = new Error('broken');
   registry.add(function* (page) {
-    page.single('before', 'gauge', 'Before.', 1);
+    page.gauge('before', 'Before.', 1);
     yield;
     throw broken;
   });
   const remove = registry.add(function* (page) {
-    page.single('behind', 'gauge', 'Behind.', true);
+    page.gauge('behind', 'Behind.', true);
     yield;
   });
   const written = (): string => {
