@@ -82,7 +82,9 @@ describe('a follower without leader epochs', () => {
   it('truncates to the end of a leader with a shorter log, after an unclean election', async () => {
     const cluster = await deposed([1]);
     expect(cluster.broker(1).ends).toEqual([2, 2]);
-    cluster.isLinked = () => true;
+    // A follower that did not truncate would ask again forever, and no time would pass.
+    let requests = 0;
+    cluster.isLinked = () => requests++ < 100;
     await cluster.run(2000);
     expect(cluster.broker(1).ends).toEqual([1, 1]);
   });
