@@ -12,6 +12,7 @@ import { RecordBatchBuilder, type RecordBatchOptions } from '../../src/common/re
 import { crc32c } from '../../src/common/base/bytes/crc32c.ts';
 import type { RawClient } from '../unit/broker/server/raw-client.ts';
 import { HostileHarness } from './hostile-harness.ts';
+import { SEED } from '../support/seed.ts';
 
 /** Record batches that lie, and those that blow up. */
 
@@ -221,7 +222,7 @@ describe('batches that are not what they say', () => {
   });
 
   test('random changes under a right CRC never make an unexpected error', async () => {
-    let state = 99;
+    let state = SEED;
     const next = (bound: number): number => {
       state = (Math.imul(state, 1103515245) + 12345) >>> 0;
       return (state >>> 8) % bound;

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { FetchRequest, FetchResponse } from '../../src/common/protocol/messages/01-fetch.ts';
 import { MetadataRequest } from '../../src/common/protocol/messages/03-metadata.ts';
 import { ProduceRequest, ProduceResponse } from '../../src/common/protocol/messages/00-produce.ts';
@@ -26,8 +26,8 @@ afterAll(async () => {
   await harness?.close();
 });
 
-function open(): Promise<Socket> {
-  const socket = connect({ port: harness.broker.port, host: '127.0.0.1' });
+function open({ broker } = harness): Promise<Socket> {
+  const socket = connect({ port: broker.port, host: '127.0.0.1' });
   socket.on('error', () => {});
   return once(socket, 'connect').then(() => socket);
 }
@@ -72,12 +72,12 @@ describe('connections', () => {
   });
 
   test('a peer that has sent its end is let go', async () => {
-    const socket = await open();
+    // The shared broker would soon close the connection as idle.
+    const patient = await HostileHarness.start({ 'connections.max.idle.ms': '3600000' });
+    onTestFinished(() => patient.close());
+    const socket = await open(patient);
     socket.end();
-    await Promise.race([
-      once(socket, 'close'),
-      pause(3000).then(() => Promise.reject(new Error('still open'))),
-    ]);
+    await expect.poll(() => socket.closed).toBe(true);
   });
 
   test('a peer that resets in the middle of everything harms nobody', async () => {

@@ -8,6 +8,7 @@ import { brokerHandlers } from '../../src/broker/server/handlers/index.ts';
 import { framed, requestFrame } from '../unit/broker/server/fake-network.ts';
 import type { RawClient } from '../unit/broker/server/raw-client.ts';
 import { HostileHarness, securedListeners, type Way, WAYS } from './hostile-harness.ts';
+import { SEED } from '../support/seed.ts';
 
 /** Frames, headers and bodies that are not what they say, on each kind of listener. */
 
@@ -201,7 +202,7 @@ describe.each(WAYS)('%s', way => {
     });
 
     test('noise of many connections closes these and no other', async () => {
-      let state = 12345;
+      let state = SEED;
       const next = (bound: number): number => {
         state = (Math.imul(state, 1103515245) + 12345) >>> 0;
         return (state >>> 8) % bound;

@@ -44,8 +44,12 @@ function act(simulation: RaftSimulation, decision: number, dynamic: boolean, wip
   else if (kind < 124) {
     if (wipes) simulation.wipe(id);
   } else if (dynamic && leaderId !== undefined) {
-    if (kind < 126) simulation.removeVoter(leaderId, id);
-    else simulation.addVoter(leaderId, id);
+    // A leader refuses nearly every change unless the messages in flight are delivered first.
+    if (kind < 127) simulation.settle(() => true, 0);
+    const { voters } = simulation.node(leaderId).core!;
+    const outsider = ids.find(each => voters.get(each) === undefined);
+    if (outsider === undefined || kind === 124) simulation.removeVoter(leaderId, id);
+    else simulation.addVoter(leaderId, outsider);
   }
 }
 
@@ -58,6 +62,7 @@ function run({ nodes, dynamic, seed, decisions }: Case, options: Options = {}): 
 
 /** The invariant that a mutant breaks in one of `runs` cases, or `undefined` if nothing is noticed. */
 function killedBy(options: Options, runs: number, only: Partial<Case> = {}): string | undefined {
+  // The seed is fixed, because other cases may miss a mutant by chance.
   for (const sample of fc.sample(cases(500), { numRuns: runs, seed: 7 })) {
     try {
       run({ ...sample, ...only }, options);
@@ -78,7 +83,7 @@ describe('a quorum of pure cores under faults', () => {
       fc.property(cases(400), sample => {
         for (const [what, count] of run(sample).reached) reached.set(what, (reached.get(what) ?? 0) + count);
       }),
-      { numRuns: 200, seed: 20260101 },
+      { numRuns: 600 },
     );
   });
 
@@ -113,7 +118,7 @@ describe('a quorum of pure cores under faults', () => {
           return false;
         }, 20_000);
       }),
-      { numRuns: 40, seed: 20260102 },
+      { numRuns: 40 },
     );
   });
 });

@@ -4,6 +4,7 @@ import { MemoryLogger } from '../../../../src/common/base/logger.ts';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
 import type { PartitionAppendResult } from '../../../../src/broker/replication/append/delayed-produce.ts';
 import { batch, TestCluster } from './replication-fixture.ts';
+import { seeds } from '../../../support/seed.ts';
 
 const BROKERS = [1, 2, 3];
 const SEEDS = 60;
@@ -252,7 +253,7 @@ class Chaos {
 describe('replication under random faults', () => {
   it('loses nothing that was acknowledged, and converges to equal logs (R1, R3, R4, R8, R11)', async () => {
     let acknowledged = 0;
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of seeds(SEEDS)) {
       const chaos = new Chaos(seed);
       try {
         await chaos.run();

@@ -19,6 +19,7 @@ import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
 import { loadLog } from '../../../../../src/broker/log/recovery/log-loader.ts';
 import { LogManager } from '../../../../../src/broker/log/directories/log-manager.ts';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
+import { seeds } from '../../../../support/seed.ts';
 
 const SEGMENT = `${DIRECTORY}/00000000000000000000.log`;
 
@@ -336,7 +337,7 @@ describe('recovery', () => {
   });
 
   it('keeps what was fsynced through a power failure, as a prefix with its producers (S4, S7)', async () => {
-    for (let seed = 1; seed <= 60; seed++) {
+    for (const seed of seeds(60)) {
       let state = seed;
       const random = () => {
         state = (state * 48271) % 0x7fff_ffff;
