@@ -62,14 +62,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     this.lastFlushTimeMs = environment.runtime.clock.monotonicMs();
     this.tail = environment.tailCache.forLog();
     this.queue = new AppendQueue(this, environment.writer);
-    this.reader = new LogReader(
-      environment,
-      dir,
-      this.segments,
-      this.tail,
-      () => this.endOffset,
-      this.damage,
-    );
+    this.reader = new LogReader(this, this.tail);
     this.manifest = new LogManifest(this, loaded.facts);
     this.removals = new RemovalHistory(this);
     if (loaded.hasRemovalCheckpoint) this.removals.load();
@@ -238,7 +231,10 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     try {
       this.rewindCount++;
       const first = failed.find(append => append.segment !== undefined);
-      if (first !== undefined) this.dropStaged(first.segment!, first.firstOffset);
+      if (first !== undefined) {
+        this.dropSegmentsAbove(first.segment!.baseOffset);
+        first.segment!.dropStaged(first.firstOffset);
+      }
       this.stagedEnd = writtenEnd;
       this.reader.forgetPlaces();
       this.forgetFrom(writtenEnd);
@@ -278,15 +274,6 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     this.producerState.takeOver(state);
     this.updateFirstUnstableOffset();
     this.listener?.onHighWatermarkUpdated?.();
-  }
-
-  /** Drops the staged batches from `offset` on. `segment` is the segment of the first one. */
-  private dropStaged(segment: LogSegment, offset: Offset): void {
-    for (const later of [...this.segments.all].reverse()) {
-      if (later.baseOffset <= segment.baseOffset) break;
-      this.dropSegment(later);
-    }
-    segment.dropStaged(offset);
   }
 
   /** Fails all pending appends, because the log directory is offline. */
@@ -362,10 +349,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
   truncateTo(cut: SegmentCutPoint): void {
     const { offset } = cut;
     this.beginRewind(offset);
-    for (const segment of [...this.segments.all].reverse()) {
-      if (segment.baseOffset <= offset) break;
-      this.dropSegment(segment);
-    }
+    this.dropSegmentsAbove(offset);
     // Removed segments must not come back behind the cut: in a compacted log nothing would show the hole.
     if (this.truncatesNow) this.syncNamesNow();
     this.segments.active.truncateTo(cut, this.truncatesNow);
@@ -430,7 +414,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
   /** Removes all batches. The log continues at `offset`; on disk it does so when it has {@link settled}. */
   truncateFullyAndStartAt(offset: Offset): void {
     this.beginRewind(min64(offset, this.segments.first!.baseOffset));
-    for (const segment of [...this.segments.all].reverse()) this.dropSegment(segment);
+    this.dropSegmentsAbove(-1);
     this.addSegment(offset);
     this.rewindTo(offset);
     const { rewindCount } = this;
@@ -476,10 +460,13 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     this.lowerRecoveryPoint(offset);
   }
 
-  private dropSegment(segment: LogSegment): void {
-    this.segments.remove(segment);
-    segment.removeFiles();
-    this.names.onChanged();
+  /** Removes the segments that begin above `offset`, the last one first. */
+  private dropSegmentsAbove(offset: Offset): void {
+    for (const segment of this.segments.all.filter(each => each.baseOffset > offset).reverse()) {
+      this.segments.remove(segment);
+      segment.removeFiles();
+      this.names.onChanged();
+    }
   }
 
   /**
@@ -529,16 +516,10 @@ export class LocalLog extends LogState implements AppendQueueOwner {
   replaceSegments(old: readonly LogSegment[], baseOffset: Offset, files: SegmentFiles): void {
     const { environment, currentDirectory, config } = this;
     const { disk } = environment;
-    const cleaned = openSegment(
-      environment,
-      currentDirectory,
-      config,
-      baseOffset,
-      files,
-      old.at(-1)!.createdMs,
-    );
-    cleaned.recordsWrittenMs = old.at(-1)!.lastWrittenMs;
-    const paths = cleaned.existingPaths;
+    const last = old.at(-1)!;
+    const cleaned = openSegment(environment, currentDirectory, config, baseOffset, files, last.createdMs);
+    cleaned.recordsWrittenMs = last.lastWrittenMs;
+    const paths = cleaned.files.filter(file => file.exists).map(file => file.path);
     for (const path of paths) disk.renameSync(path + CLEANED_SUFFIX, path + SWAP_SUFFIX);
     this.deleteSegmentFiles(old);
     for (const path of paths) disk.renameSync(path + SWAP_SUFFIX, path);

@@ -8,7 +8,6 @@ import { storedBatch } from '../../common/record/stored-batch.ts';
 import type { LocalLog } from './local-log.ts';
 import type { LogCutter } from './log-cutter.ts';
 import type { LogAppendInfo } from './append/log-append-info.ts';
-import type { LogEnvironment } from './state/log-environment.ts';
 import { updateProducerState } from './producers/log-replay.ts';
 import type { LogRoller } from './log-roller.ts';
 import { MAX_RELATIVE_OFFSET } from './segment/log-segment.ts';
@@ -16,7 +15,6 @@ import { validateAndAssignOffsets } from './append/log-validator.ts';
 import type { AppendOrigin } from './producers/append-origin.ts';
 import { type AppendedRecords, PendingAppend } from './append/pending-append.ts';
 import type { BatchMetadata } from './producers/producer-state-entry.ts';
-import type { ProducerStateManager } from './producers/producer-state-manager.ts';
 import { startOfBatchAround, runsOf, validateReplicated } from './append/replicated-records.ts';
 import type { VerificationGuard } from './producers/verification-guard.ts';
 
@@ -38,18 +36,14 @@ export interface AppendOptions {
  * epochs and indexes, and stages the bytes for {@link AppendQueue}.
  */
 export class LogAppender {
-  private readonly environment: LogEnvironment;
   private readonly cutter: LogCutter;
   private readonly local: LocalLog;
   private readonly roller: LogRoller;
-  private readonly producerState: ProducerStateManager;
 
   constructor(local: LocalLog, roller: LogRoller, cutter: LogCutter) {
-    this.environment = local.environment;
     this.cutter = cutter;
     this.local = local;
     this.roller = roller;
-    this.producerState = local.producerState;
   }
 
   /** See `UnifiedLog.appendAsLeader`. */
@@ -58,7 +52,7 @@ export class LogAppender {
     local.checkOnline();
     local.dir.space?.checkNotFull();
     const origin = options.origin ?? 'client';
-    const nowMs = this.environment.runtime.clock.wallMs();
+    const nowMs = local.environment.runtime.clock.wallMs();
     const valid = validateAndAssignOffsets(records, {
       origin,
       firstOffset: local.stagedEndOffset,
@@ -78,7 +72,7 @@ export class LogAppender {
     const first = new RecordBatch(valid.records, 0);
     if (first.producerId !== NO_PRODUCER_ID) {
       if (origin === 'client') {
-        const duplicate = this.producerState.findDuplicate(first);
+        const duplicate = local.producerState.findDuplicate(first);
         if (duplicate !== undefined) return this.duplicateOf(duplicate, leaderEpoch, valid.recordCount);
       }
       this.validateProducers(valid.records, origin, options);
@@ -98,9 +92,9 @@ export class LogAppender {
       stagedEndOffset === logStartOffset ? startOfBatchAround(records, logStartOffset) : undefined;
     const whole = validateReplicated(records, around ?? stagedEndOffset);
     if (around !== undefined) this.cutter.truncateFullyAndStartAt(around, logStartOffset);
-    const nowMs = this.environment.runtime.clock.wallMs();
+    const nowMs = local.environment.runtime.clock.wallMs();
     if (leaderHighWatermark === undefined || stagedEndOffset < leaderHighWatermark)
-      this.producerState.onCatchingUp(stagedEndOffset);
+      local.producerState.onCatchingUp(stagedEndOffset);
     let pending: LogAppendInfo | undefined;
     for (const run of runsOf(whole, local.config.segmentBytes)) {
       // One fetch can return batches of several leader epochs.
@@ -119,12 +113,13 @@ export class LogAppender {
   }
 
   private validateProducers(records: Buffer, origin: AppendOrigin, options: AppendOptions): void {
+    const { local } = this;
     for (let at = 0; at < records.length; ) {
       const batch = new RecordBatch(records, at);
-      if (batch.isTransactional && origin !== 'raftLeader' && this.environment.verifiesTransactions()) {
-        this.producerState.checkVerified(batch, options.verificationGuard);
+      if (batch.isTransactional && origin !== 'raftLeader' && local.environment.verifiesTransactions()) {
+        local.producerState.checkVerified(batch, options.verificationGuard);
       }
-      this.producerState.validate(batch, origin, options.transactionVersion);
+      local.producerState.validate(batch, origin, options.transactionVersion);
       at = batch.end;
     }
   }
@@ -135,9 +130,9 @@ export class LogAppender {
     nowMs: number,
     freshFrom: Offset | undefined,
   ): LogAppendInfo {
-    const { local, producerState } = this;
+    const { local } = this;
     const { records, firstOffset, lastOffset, maxTimestamp } = append;
-    const { stagedEndOffset } = local;
+    const { stagedEndOffset, producerState } = local;
     invariant(firstOffset >= stagedEndOffset, 'S1', () => `offset ${firstOffset} below ${stagedEndOffset}`);
     this.local.assignEpochStartOffset(leaderEpoch, firstOffset);
     if (local.shouldRoll(records.length, lastOffset, maxTimestamp, nowMs)) {

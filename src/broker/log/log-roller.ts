@@ -18,20 +18,11 @@ export class LogRoller {
     this.local = local;
   }
 
-  /** See {@link UnifiedLog.roll}. If the disk is full, the current segment stays active. */
-  roll(baseOffset: Offset = this.local.stagedEndOffset): void {
-    this.rollTo(baseOffset, true);
-  }
-
   /**
-   * As {@link roll}, if all segments are about to be deleted to make room on a full disk. Creates only an empty file;
-   * the caller takes the producer snapshot later.
+   * See {@link UnifiedLog.roll}. If the disk is full, the current segment stays active. Without `withSnapshot` it
+   * creates only an empty file, so that retention can make room; the caller takes the producer snapshot later.
    */
-  rollWithoutSnapshot(): void {
-    this.rollTo(this.local.stagedEndOffset, false);
-  }
-
-  private rollTo(baseOffset: Offset, withSnapshot: boolean): void {
+  roll(baseOffset: Offset = this.local.stagedEndOffset, { withSnapshot = true } = {}): void {
     const { local } = this;
     const { producerState } = local;
     local.checkOnline();
@@ -57,8 +48,7 @@ export class LogRoller {
   /** Writes the snapshot of the new active segment. If the log is cut meanwhile, a replay takes its place. */
   private async takeSnapshotInTurns(): Promise<void> {
     const { local } = this;
-    const { producerState } = local;
-    const { life } = local;
+    const { producerState, life } = local;
     const { active } = local.segments;
     const entries = [...producerState.activeProducers.values()];
     this.isSnapshotPending = true;

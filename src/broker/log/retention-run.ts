@@ -38,7 +38,7 @@ export function applyRetention(log: LocalLog, holds: LogHolds, cutter: LogCutter
   const last = deletable.length === log.segments.size ? deletable.pop() : undefined;
   cutter.deleteSegments(deletable);
   if (last === undefined) return deletable.length;
-  roller.rollWithoutSnapshot();
+  roller.roll(log.stagedEndOffset, { withSnapshot: false });
   cutter.deleteSegments([last]);
   try {
     log.dir.onDiskWithRoom(() => log.producerState.takeSnapshot());

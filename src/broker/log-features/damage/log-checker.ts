@@ -1,9 +1,9 @@
 import { invariant } from '../../../common/base/assert.ts';
 import { Backoff } from '../../../common/base/backoff.ts';
-import { logHealing } from '../../../common/base/healing.ts';
-import { type LeaderEpoch, type Offset, sub64 } from '../../../common/base/int64.ts';
+import type { LeaderEpoch, Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { DiskError } from '../../../common/runtime/runtime.ts';
+import { offsetFields, reportHealing } from '../../log/segment/deletion-report.ts';
 import type { LogEnvironment } from '../../log/state/log-environment.ts';
 import { type DamagedRange, type DamageFinder, isSameRange } from '../../log/segment/damaged-range.ts';
 import type { Damage, LogSegment } from '../../log/segment/log-segment.ts';
@@ -90,10 +90,10 @@ export class LogChecker implements DamageChecker {
 
   /** EIO makes the segment a suspect if the disk still reads other files. Other errors take the directory offline. */
   async onReadError(error: unknown, segment: LogSegment, position: number): Promise<unknown> {
-    const { environment, log } = this;
+    const { log } = this;
     if ((error as DiskError).code !== 'EIO') return log.local.dir.storageError(error);
     try {
-      await probeDisk(environment, log);
+      await probeDisk(log.local);
     } catch {
       return log.local.dir.storageError(error);
     }
@@ -131,7 +131,7 @@ export class LogChecker implements DamageChecker {
     pace?: CheckPace,
     audit?: TransactionAudit,
   ): Promise<Damage[] | undefined> {
-    const inspection = new SegmentInspection(this.watch, this.log, segment);
+    const inspection = new SegmentInspection(this.watch, this.log.local, segment);
     await audit?.begin(segment);
     const onAuditError = (error: unknown): void => {
       if (!inspection.isOutdated && !(this.log.local.dir.storageError(error) instanceof KafkaError))
@@ -139,7 +139,7 @@ export class LogChecker implements DamageChecker {
     };
     let place: CheckPlace = { position: 0, offset: segment.baseOffset };
     do {
-      const slice = await this.checkSlice(inspection, segment, place, place.position + SLICE_BYTES, foundBy);
+      const slice = await this.checkSlice(inspection, place, place.position + SLICE_BYTES, foundBy);
       if (slice === undefined || (await pace?.(slice.next.position - place.position)) === false)
         return undefined;
       if (!inspection.isOutdated) await audit?.take(slice.steps).catch(onAuditError);
@@ -151,11 +151,11 @@ export class LogChecker implements DamageChecker {
 
   private async checkSlice(
     inspection: SegmentInspection,
-    segment: LogSegment,
     from: CheckPlace,
     until: number,
     foundBy: DamageFinder,
   ): Promise<Judgement | undefined> {
+    const { segment } = inspection;
     const judgement = await inspection.judge(from, until);
     if (judgement?.next.position === inspection.end) this.log.cutter.forgetRemovedSegments();
     if (judgement === undefined || inspection.isOutdated) return undefined;
@@ -218,31 +218,18 @@ export class LogChecker implements DamageChecker {
     }
   }
 
-  private report({
-    segment,
-    position,
-    endPosition,
-    firstOffset,
-    endOffset,
-    kind,
-    evidence,
-    foundBy,
-  }: Damage): void {
-    const { topic, partition } = this.log.topicPartition;
+  private report(damage: Damage): void {
+    const { segment, position, endPosition, firstOffset, endOffset, kind, evidence, foundBy } = damage;
     const hasRecords = firstOffset < endOffset;
-    const offsets = hasRecords && {
-      firstOffset: String(firstOffset),
-      lastOffset: String(sub64(endOffset, 1)),
-    };
+    const offsets = hasRecords && offsetFields(firstOffset, endOffset);
     const place = { path: segment.log.path, position, bytes: endPosition - position };
-    logHealing(
+    reportHealing(
       this.environment,
       'damage',
-      { type: 'topic', name: topic },
       hasRecords
         ? 'records are damaged on this disk: they are not served from here, and nothing is cut'
         : 'a segment has stray bytes, or has lost its name: no record is affected',
-      { topic, partition, ...offsets, kind, evidence, foundBy, ...place },
+      { ...this.log.topicPartition, ...offsets, kind, evidence, foundBy, ...place },
       hasRecords ? 'error' : 'warn',
     );
   }
@@ -295,14 +282,8 @@ export class LogChecker implements DamageChecker {
     for (const damage of this.damage.all) {
       const { segment, position, endPosition, firstOffset, foundBy } = damage;
       if (!segment.damage.includes(damage)) continue;
-      const from = { position, offset: firstOffset };
-      await this.checkSlice(
-        new SegmentInspection(this.watch, this.log, segment),
-        segment,
-        from,
-        endPosition,
-        foundBy,
-      );
+      const inspection = new SegmentInspection(this.watch, this.log.local, segment);
+      await this.checkSlice(inspection, { position, offset: firstOffset }, endPosition, foundBy);
     }
   }
 }

@@ -2,11 +2,10 @@ import { invariant } from '../../../common/base/assert.ts';
 import type { Offset } from '../../../common/base/int64.ts';
 import type { DiskError, DiskFile } from '../../../common/runtime/runtime.ts';
 import { isDiskError } from '../../log/disk/log-directory-state.ts';
-import type { LogEnvironment } from '../../log/state/log-environment.ts';
 import { PARTITION_METADATA } from '../../log/format/log-file-names.ts';
 import { type DamagedRange, isSameRange, lostEnd } from '../../log/segment/damaged-range.ts';
 import type { LogSegment } from '../../log/segment/log-segment.ts';
-import type { UnifiedLog } from '../../log/unified-log.ts';
+import type { LogState } from '../../log/state/log-state.ts';
 import type { DamageWatch } from './damage-watch.ts';
 import { type CheckPlace, type Judgement, judgeSteps } from './segment-check.ts';
 
@@ -22,29 +21,23 @@ const WRITE_POLL_MS = 10;
 export class SegmentInspection {
   readonly end: number;
   readonly endOffset: Offset;
-  private readonly environment: LogEnvironment;
+  readonly segment: LogSegment;
   private readonly watch: DamageWatch;
-  private readonly log: UnifiedLog;
-  private readonly segment: LogSegment;
-  private readonly life: number;
-  private readonly truncations: number;
+  private readonly log: LogState;
+  private readonly hasChanged: () => boolean;
 
-  constructor(watch: DamageWatch, log: UnifiedLog, segment: LogSegment) {
-    this.environment = log.local.environment;
+  constructor(watch: DamageWatch, log: LogState, segment: LogSegment) {
     this.watch = watch;
     this.log = log;
     this.segment = segment;
     // Only the staged end is known both as a position and as an offset.
     this.end = segment.stagedBytes;
     this.endOffset = log.segments.endOf(segment, log.stagedEndOffset);
-    this.life = log.life;
-    this.truncations = segment.truncations;
+    this.hasChanged = log.watchSegment(segment);
   }
 
   get isOutdated(): boolean {
-    const { log, segment } = this;
-    if (this.watch.isStopped || log.isOffline || log.life < 0 || log.life !== this.life) return true;
-    return segment.truncations !== this.truncations || log.segments.floor(segment.baseOffset) !== segment;
+    return this.watch.isStopped || this.hasChanged();
   }
 
   /**
@@ -60,9 +53,9 @@ export class SegmentInspection {
       if (this.isOutdated) return undefined;
       if (!isDiskError(error)) throw error;
       // A check must not stop a broker because of a file that no client needs, such as one that was removed by hand.
-      if ((error as DiskError).code === 'EIO') this.log.local.dir.storageError(error);
-      else
-        this.environment.logger.error('a segment cannot be checked', { path: this.segment.log.path, error });
+      const { dir, environment } = this.log;
+      if ((error as DiskError).code === 'EIO') dir.storageError(error);
+      else environment.logger.error('a segment cannot be checked', { path: this.segment.log.path, error });
       return undefined;
     }
   }
@@ -75,7 +68,7 @@ export class SegmentInspection {
     const { path, isOpen, diskState } = segment.log;
     if (end === 0 || !isOpen || diskState.defers) return undefined;
     try {
-      if (this.environment.disk.statSync(path) !== undefined) return undefined;
+      if (this.log.environment.disk.statSync(path) !== undefined) return undefined;
     } catch {
       return undefined;
     }
@@ -92,11 +85,11 @@ export class SegmentInspection {
       const judgement = await this.judgeOnce(from, until);
       if (judgement === undefined) return undefined;
       const { ranges } = judgement;
-      if (ranges.some(({ kind }) => kind === 'unreadable')) await probeDisk(this.environment, this.log);
+      if (ranges.some(({ kind }) => kind === 'unreadable')) await probeDisk(this.log);
       if (ranges.length === 0 && earlier !== undefined) {
         const { position, evidence } = earlier.ranges[0]!;
         const message = 'a read from the disk was wrong, and the next read of the same bytes was right';
-        this.environment.logger.warn(message, { path: this.segment.log.path, position, evidence });
+        this.log.environment.logger.warn(message, { path: this.segment.log.path, position, evidence });
       }
       const before = earlier?.ranges ?? [];
       const agrees =
@@ -114,8 +107,8 @@ export class SegmentInspection {
     // An empty segment may have no file, and must not get one.
     if (end === 0) return { ranges: [], next: from, hasOddEpochs: false, steps: [] };
     const logFile = this.segment.log;
-    const epochAt = (offset: Offset) => log.local.leaderEpochCache.epochForOffset(offset);
-    const isOnlyCopy = !this.environment.damage!.hasCopies(log.topicPartition);
+    const epochAt = (offset: Offset) => log.leaderEpochCache.epochForOffset(offset);
+    const isOnlyCopy = !this.log.environment.damage!.hasCopies(log.topicPartition);
     const steps = judgeSteps({ file: logFile.pin(), end, endOffset, epochAt, isOnlyCopy }, from, until);
     try {
       let step = steps.next();
@@ -123,7 +116,7 @@ export class SegmentInspection {
         invariant(typeof step.value !== 'function', 'inspection', 'a check uses no index');
         const { file, target, length, position } = step.value;
         const result = await readFromDisk(file, target, length, position).catch((error: Error) => error);
-        await this.environment.runtime.turns.background.pause();
+        await this.log.environment.runtime.turns.background.pause();
         if (this.isOutdated) return undefined;
         step = typeof result === 'number' ? steps.next(result) : steps.throw(result);
       }
@@ -145,8 +138,8 @@ async function readFromDisk(
 }
 
 /** Tells a bad block from a failed disk: rejects with a `DiskError` if another file of the log is unreadable too. */
-export async function probeDisk({ disk }: LogEnvironment, log: UnifiedLog): Promise<void> {
-  const file = await disk.open(`${log.directory}/${PARTITION_METADATA}`, 'read');
+export async function probeDisk(log: LogState): Promise<void> {
+  const file = await log.environment.disk.open(`${log.directory}/${PARTITION_METADATA}`, 'read');
   try {
     await readFromDisk(file, Buffer.alloc(1), 1, 0);
   } finally {

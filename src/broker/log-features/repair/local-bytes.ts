@@ -1,6 +1,5 @@
-import { BLOCK_BYTES } from '../../log/recovery/set-aside-tail.ts';
 import { isDiskError } from '../../log/disk/log-directory-state.ts';
-import { DiskBytes } from '../../log/segment/disk-bytes.ts';
+import { BLOCK_BYTES } from '../../log/segment/batch-reader.ts';
 import type { LogSegment } from '../../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { RepairRefusedError } from './copy-source.ts';
@@ -27,15 +26,13 @@ export async function readBytes(
 }
 
 async function tryRead(segment: LogSegment, target: Buffer, position: number): Promise<boolean> {
-  const file = segment.log.pin();
-  try {
-    return (await DiskBytes.readUpToAsync(file, target, target.length, position)) === target.length;
-  } catch (error) {
-    if (!isDiskError(error)) throw error;
-    return false;
-  } finally {
-    segment.log.unpin();
-  }
+  return segment.log.read(target, position).then(
+    count => count === target.length,
+    error => {
+      if (!isDiskError(error)) throw error;
+      return false;
+    },
+  );
 }
 
 /** The refusal for bad bytes that no check has found yet. */

@@ -134,10 +134,10 @@ export class LogRepairer {
   }
 
   private async attempt(log: UnifiedLog): Promise<void> {
-    const { environment, options, nowMs: startMs } = this;
+    const { options, nowMs: startMs } = this;
     const before = this.failures.get(log);
     const sources = options.isEnabled() ? options.sourcesOf(log) : [];
-    const attempt = new RepairAttempt(environment, log, sources, () => this.isWanted(log));
+    const attempt = new RepairAttempt(log, sources, () => this.isWanted(log));
     if (isHeld(log)) {
       const leader = options.leaderOf(log);
       if (leader === undefined || !this.ledSinceMs.has(log)) this.ledSinceMs.set(log, this.nowMs);

@@ -1,9 +1,9 @@
 import { countWhile } from '../../../common/base/collections/count-while.ts';
-import { logHealing } from '../../../common/base/healing.ts';
 import { add64, INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { firstOffsetOf, storedBatchAt } from '../../../common/record/stored-batch.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
+import { reportHealing } from '../../log/segment/deletion-report.ts';
 import { checkerOf } from '../damage/log-checker.ts';
 import { appendCopied, copyRestNow } from '../../log/directories/log-copying.ts';
 import type { ReplacementLogs } from '../../log/directories/replacement-logs.ts';
@@ -101,7 +101,7 @@ function* soundFrom(segment: LogSegment, offset: Offset): ReadSteps<RecordBatch[
 }
 
 /** Fills one replacement of a log, and swaps it in. */
-export class LogResync {
+class LogResync {
   private readonly attempt: RepairAttempt;
   private readonly replacements: ReplacementLogs;
   private readonly own: CheckedCopy;
@@ -160,15 +160,11 @@ export class LogResync {
   private async setAsideDropped(): Promise<void> {
     const { environment, log } = this.attempt;
     for (const segment of this.dropped) {
-      const whole = {
-        segment,
-        position: 0,
-        endPosition: segment.writtenBytes,
-        firstOffset: segment.baseOffset,
-      };
+      const { writtenBytes: endPosition, baseOffset: firstOffset } = segment;
+      const whole = { segment, position: 0, endPosition, firstOffset };
       const fields = { ...log.topicPartition, setAside: await this.attempt.setAside(whole) };
       const message = 'the source of a repair has compacted or lost batches of a segment, which is set aside';
-      logHealing(environment, 'repair', { type: 'topic', name: fields.topic }, message, fields);
+      reportHealing(environment, 'repair', message, fields);
     }
     this.dropped.clear();
   }

@@ -1,7 +1,8 @@
-import { logHealing } from '../../../common/base/healing.ts';
 import { add64, max64, type Offset } from '../../../common/base/int64.ts';
-import type { LogFields, Logger } from '../../../common/base/logger.ts';
+import type { LogFields } from '../../../common/base/logger.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import { type ByteRange, setAsideRange } from '../../log/recovery/set-aside-tail.ts';
+import { reportHealing } from '../../log/segment/deletion-report.ts';
 import type { LogEnvironment } from '../../log/state/log-environment.ts';
 import type { Damage } from '../../log/segment/log-segment.ts';
 import { checkedSteps, runInTurns } from '../../log/segment/read-steps.ts';
@@ -25,17 +26,10 @@ export class RepairAttempt {
   life: number;
   /** An unsynced range has waited long enough for unavailable sources. */
   isOverdue = false;
-  private readonly logger: Logger;
   private readonly isWanted: () => boolean;
 
-  constructor(
-    environment: LogEnvironment,
-    log: UnifiedLog,
-    sources: readonly CopySource[],
-    isWanted: () => boolean,
-  ) {
-    this.environment = environment;
-    this.logger = environment.logger.child('repair');
+  constructor(log: UnifiedLog, sources: readonly CopySource[], isWanted: () => boolean) {
+    this.environment = log.local.environment;
     this.log = log;
     this.life = log.life;
     this.isWanted = isWanted;
@@ -43,8 +37,7 @@ export class RepairAttempt {
   }
 
   get isOver(): boolean {
-    const { log } = this;
-    return log.life !== this.life || log.life < 0 || log.isOffline || !this.isWanted();
+    return this.log.local.hasChangedSince(this.life) || !this.isWanted();
   }
 
   /** A held replica may use the disk's reserve, because it cannot even delete records until it is repaired. */
@@ -118,8 +111,8 @@ export class RepairAttempt {
     const message = isCopied
       ? 'damaged records were repaired from a verified copy'
       : 'damaged bytes without needed records were removed';
-    const outputs = { logger: this.logger, healing: this.environment.healing };
-    logHealing(outputs, 'repair', { type: 'topic', name: log.topicPartition.topic }, message, {
+    const { logger, healing } = this.environment;
+    reportHealing({ logger: logger.child('repair'), healing }, 'repair', message, {
       ...(isCopied ? { ...offsetsOf(log, range), source: [...sources].join(', ') } : log.topicPartition),
       ...(file !== undefined && { setAside: file }),
     });
@@ -135,7 +128,7 @@ export function hasRecords(log: UnifiedLog, damage: Damage): boolean {
   return startOf(log, damage) < damage.endOffset;
 }
 
-export function offsetsOf(log: UnifiedLog, damage: Damage): LogFields {
+export function offsetsOf(log: UnifiedLog, damage: Damage): TopicPartition & LogFields {
   return {
     ...log.topicPartition,
     firstOffset: startOf(log, damage),

@@ -88,7 +88,7 @@ export class SegmentRepair {
     const isFromStart = patches.some(({ damage }) => damage.foundBy === 'start');
     // The transaction index may have been lost or rebuilt without the missing batches.
     const wasMissing = patches.some(({ damage, sources }) => damage.kind === 'missing' && sources.size > 0);
-    const rebuild = new TransactionRebuild(attempt, patches, file, this.check);
+    const rebuild = new TransactionRebuild(log, patches, file, this.check);
     if (isFromStart || wasMissing || isFull) await rebuild.run(isFromStart && !isFull);
     const files: (string | undefined)[] = [];
     for (const { damage } of patches) files.push(await attempt.setAside(damage));

@@ -1,7 +1,6 @@
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
-import type { LogEnvironment } from '../../log/state/log-environment.ts';
 import { updateProducerState } from '../../log/producers/log-replay.ts';
 import type { ProducerStateManager } from '../../log/producers/producer-state-manager.ts';
 import { readBatches } from '../../log/segment/batch-reader.ts';
@@ -13,7 +12,6 @@ import type { UnifiedLog } from '../../log/unified-log.ts';
 import { RepairRefusedError } from './copy-source.ts';
 import { furtherDamage } from './local-bytes.ts';
 import type { Patch } from './patch.ts';
-import type { RepairAttempt } from './repair-attempt.ts';
 
 /** The end of the log is replayed on the event loop once it is this short, so that no append comes in between. */
 const REPLAY_NOW_BYTES = 1024 * 1024;
@@ -25,7 +23,6 @@ const STAGED_RETRY_MS = 5;
  * the segment is replaced: the damage, which is the only sign of their fault, outlasts a crash until then.
  */
 export class TransactionRebuild {
-  private readonly environment: LogEnvironment;
   private readonly log: UnifiedLog;
   private readonly patches: readonly Patch[];
   /** The file that has the patches. */
@@ -39,13 +36,7 @@ export class TransactionRebuild {
   /** The position up to which that segment is replayed. */
   private position = 0;
 
-  constructor(
-    { environment, log }: RepairAttempt,
-    patches: readonly Patch[],
-    file: DiskFile,
-    check: () => void,
-  ) {
-    this.environment = environment;
+  constructor(log: UnifiedLog, patches: readonly Patch[], file: DiskFile, check: () => void) {
     this.log = log;
     this.patches = patches;
     this.file = file;
@@ -54,7 +45,7 @@ export class TransactionRebuild {
 
   /** Without `isWhole` only the segment's own index is rebuilt. Rejects with `RepairRefusedError` or a `DiskError`. */
   async run(isWhole: boolean): Promise<void> {
-    const { environment, log } = this;
+    const { log } = this;
     const { baseOffset } = this.patches[0]!.damage.segment;
     const segments = [...log.segments.all];
     const steps = log.producerState.scratchSteps(log.logStartOffset, baseOffset);
@@ -67,7 +58,7 @@ export class TransactionRebuild {
       if (next === undefined || (isAffected && !isWhole)) break;
       segment = next;
     }
-    await environment.disk.syncDirectory(log.directory);
+    await log.local.environment.disk.syncDirectory(log.directory);
   }
 
   private async replay(segment: LogSegment, isWhole: boolean): Promise<void> {
@@ -125,13 +116,14 @@ export class TransactionRebuild {
     isAffected: boolean,
     isWhole: boolean,
   ): Promise<LogSegment | undefined> {
-    const { environment, log, state } = this;
+    const { log, state } = this;
     this.checkSegment(segment);
     while (
       segment.stagedBytes > segment.writtenBytes ||
       segment.writtenBytes - this.position > REPLAY_NOW_BYTES
     ) {
-      if (this.position === segment.writtenBytes) await sleep(environment.runtime.timers, STAGED_RETRY_MS);
+      if (this.position === segment.writtenBytes)
+        await sleep(log.local.environment.runtime.timers, STAGED_RETRY_MS);
       await this.replayUpTo(segment, segment.writtenBytes);
     }
     runNow(this.stepsUpTo(segment, segment.writtenBytes));

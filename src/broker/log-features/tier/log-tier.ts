@@ -177,11 +177,9 @@ export class LogTier implements RemotePart {
   }
 
   private async deleteCopiedNow(): Promise<number> {
-    const { log } = this;
-    const { environment } = log.local;
-    const { local, cutter } = this.log;
-    const { life } = log;
-    const { remote } = this;
+    const { log, remote } = this;
+    const { local, cutter, life } = log;
+    const { environment } = local;
     if (remote === undefined || !log.config.remoteStorageEnable) return 0;
     this.completeEpochs();
     const excess = () => beyondLocalRetention(log, remote, environment.runtime.clock.wallMs());
@@ -256,9 +254,8 @@ export class LogTier implements RemotePart {
    */
   startAfter(state: RemoteState, logStartOffset: Offset, isWanted: () => boolean): Promise<void> {
     const { log } = this;
-    const { environment } = log.local;
-    const { local, cutter } = this.log;
-    const { leaderEpochCache, producerState } = local;
+    const { local, cutter } = log;
+    const { environment, leaderEpochCache, producerState } = local;
     const { nextOffset } = state;
     return this.onDisk(async () => {
       const snapshot = checkedSnapshot(state.producerSnapshot, nextOffset);

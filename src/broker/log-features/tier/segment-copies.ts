@@ -2,7 +2,7 @@ import { max64, type Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { epochsBetween, formatEpochs } from '../../log/state/leader-epoch-file-cache.ts';
 import { withTransactionIndex } from '../../log/read/aborted-transactions.ts';
-import { DiskBytes } from '../../log/segment/disk-bytes.ts';
+import { readUpToAsync } from '../../log/segment/disk-bytes.ts';
 import type { LogSegment } from '../../log/segment/log-segment.ts';
 import { type ReadSteps, runInTurns } from '../../log/segment/read-steps.ts';
 import type { ClosedSegment, SegmentCopy, SegmentIndexFiles } from './segment-copy.ts';
@@ -80,7 +80,7 @@ function holdOpen(log: UnifiedLog, segment: LogSegment): Pick<SegmentCopy, 'read
       // The second pin keeps the file open if `close` is called during the read.
       segment.log.pin();
       try {
-        count = await DiskBytes.readUpToAsync(file, target, target.length, position);
+        count = await readUpToAsync(file, target, target.length, position);
       } catch (error) {
         if (log.life === life) throw log.local.dir.storageError(error);
       } finally {

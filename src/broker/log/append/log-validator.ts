@@ -1,6 +1,6 @@
 import { readInt8 } from '../../../common/base/bytes/big-endian.ts';
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
-import { add64, diff64, max64, type Timestamp } from '../../../common/base/int64.ts';
+import { diff64, max64, type Timestamp } from '../../../common/base/int64.ts';
 import { compress, withDecompressed } from '../../../common/compression/codecs.ts';
 import { CompressionType, isCompressionType } from '../../../common/compression/compression-type.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
@@ -109,7 +109,7 @@ function batchAt(records: Buffer, position: number): RecordBatch | undefined {
 export function validateAndAssignOffsets(records: Buffer, context: ValidationContext): ValidationResult {
   const append = new ValidatedAppend(context);
   try {
-    if (records.length < HEADER_SIZE_UP_TO_MAGIC) return append.result(records.subarray(0, 0), false, 0);
+    if (records.length < HEADER_SIZE_UP_TO_MAGIC) return append.result(records.subarray(0, 0), false);
     const magic = readInt8(records, MAGIC_POSITION);
     return magic === MAGIC_V2 ? validateBatches(records, append) : validateMessageSet(records, append);
   } catch (error) {
@@ -120,12 +120,12 @@ export function validateAndAssignOffsets(records: Buffer, context: ValidationCon
 function validateBatches(records: Buffer, append: ValidatedAppend): ValidationResult {
   const { context } = append;
   const first = RecordBatch.at(records, 0);
-  if (first === undefined) return append.result(records.subarray(0, 0), false, 0);
+  if (first === undefined) return append.result(records.subarray(0, 0), false);
   const firstEnd = first.end;
   if (firstEnd === records.length) {
     checkBatch(first, context);
     const rewritten = validateBatch(first, append);
-    return append.result(rewritten ?? records, rewritten !== undefined, 0);
+    return append.result(rewritten ?? records, rewritten !== undefined);
   }
 
   // Check the headers of all batches before changing the first one, and before checking the number of batches.
@@ -145,7 +145,7 @@ function validateBatches(records: Buffer, append: ValidatedAppend): ValidationRe
     if (changed !== undefined) rewritten = true;
     parts.push(changed ?? batch.bytes);
   }
-  return append.result(rewritten ? Buffer.concat(parts) : records.subarray(0, end), rewritten, 0);
+  return append.result(rewritten ? Buffer.concat(parts) : records.subarray(0, end), rewritten);
 }
 
 /** Checks the header and the checksum of a batch. */
@@ -247,7 +247,7 @@ function validateRecords(
   const look = lookAtRecords(batch, new RecordCursor(plainRecords), append);
   if (!look.sequential) {
     const replacement = renumbered(batch, plainRecords, append, target);
-    append.add(batch.count, add64(append.nextOffset, batch.count - 1), storedMaxTimestamp(look, append));
+    append.add(batch.count, storedMaxTimestamp(look, append));
     return replacement;
   }
   if (target === batch.compressionType && isCommon) return accept(batch, look, append, target);
@@ -275,7 +275,7 @@ function accept(
     batch.setPartitionLeaderEpoch(append.context.leaderEpoch);
     batch.setMaxTimestamp(append.topicTimestampType, maxTimestamp);
   }
-  append.add(count, add64(append.nextOffset, count - 1), maxTimestamp);
+  append.add(count, maxTimestamp);
   return replacement;
 }
 

@@ -1,5 +1,5 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
-import { add64, type Timestamp } from '../../../common/base/int64.ts';
+import type { Timestamp } from '../../../common/base/int64.ts';
 import { CompressionType } from '../../../common/compression/compression-type.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { LegacyMessage, legacyRecords, messagesOf } from '../../../common/record/message-set.ts';
@@ -14,7 +14,7 @@ import type { ValidatedAppend, ValidationResult } from './validated-append.ts';
 export function validateMessageSet(records: Buffer, append: ValidatedAppend): ValidationResult {
   const { context, topicTimestampType } = append;
   const first = LegacyMessage.at(records, 0);
-  if (first === undefined) return append.result(records.subarray(0, 0), false, 0);
+  if (first === undefined) return append.result(records.subarray(0, 0), false);
   const source = checkMessages(records, first, context.config.maxMessageBytes);
   const builder = new RecordBatchBuilder(
     batchOptions(append, targetCompression(context.config, source, false)),
@@ -39,8 +39,8 @@ export function validateMessageSet(records: Buffer, append: ValidatedAppend): Va
   const { count } = builder;
   const batch = built(builder, append);
   const logAppendTime = topicTimestampType === TimestampType.LOG_APPEND_TIME;
-  append.add(count, add64(append.nextOffset, count - 1), logAppendTime ? context.nowMs : maxTimestamp);
-  return append.result(batch, true, count);
+  append.add(count, logAppendTime ? context.nowMs : maxTimestamp);
+  return append.result(batch, true);
 }
 
 /** Checks sizes and checksums, and that a compressed message is the only one. Returns its compression type, or NONE. */

@@ -31,15 +31,11 @@ export interface ValidationContext {
 }
 
 export interface ValidationResult extends AppendedRecords {
-  /** The last offset of the batch that has `maxTimestamp`, as needed for the time index; -1 without a timestamp. */
-  readonly offsetOfMaxTimestamp: Offset;
   /**
    * Whether the records were rewritten into a new buffer: with another compression type, from an old format, or with
    * corrected offset deltas.
    */
   readonly rewritten: boolean;
-  /** The number of records that were converted from an old message format. */
-  readonly convertedRecordCount: number;
 }
 
 const DECOMPRESSED_BYTES_MIN = 16 * 1024 * 1024;
@@ -52,7 +48,6 @@ export class ValidatedAppend {
   nextOffset: Offset;
   recordCount = 0;
   maxTimestamp: Timestamp = NO_TIMESTAMP;
-  offsetOfMaxTimestamp: Offset = -1;
 
   constructor(context: ValidationContext) {
     this.context = context;
@@ -81,16 +76,13 @@ export class ValidatedAppend {
   }
 
   /** Adds the result of one batch, whose offsets are assigned. */
-  add(count: number, lastOffset: Offset, maxTimestamp: Timestamp): void {
+  add(count: number, maxTimestamp: Timestamp): void {
     this.recordCount += count;
-    this.nextOffset = add64(lastOffset, 1);
-    if (maxTimestamp > this.maxTimestamp) {
-      this.maxTimestamp = maxTimestamp;
-      this.offsetOfMaxTimestamp = lastOffset;
-    }
+    this.nextOffset = add64(this.nextOffset, count);
+    if (maxTimestamp > this.maxTimestamp) this.maxTimestamp = maxTimestamp;
   }
 
-  result(records: Buffer, rewritten: boolean, convertedRecordCount: number): ValidationResult {
+  result(records: Buffer, rewritten: boolean): ValidationResult {
     const { firstOffset, nowMs } = this.context;
     return {
       records,
@@ -98,10 +90,8 @@ export class ValidatedAppend {
       lastOffset: sub64(this.nextOffset, 1),
       recordCount: this.recordCount,
       maxTimestamp: this.maxTimestamp,
-      offsetOfMaxTimestamp: this.offsetOfMaxTimestamp,
       logAppendTime: this.topicTimestampType === TimestampType.LOG_APPEND_TIME ? nowMs : NO_TIMESTAMP,
       rewritten,
-      convertedRecordCount,
     };
   }
 }

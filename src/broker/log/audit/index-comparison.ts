@@ -1,6 +1,6 @@
 import type { Offset, ProducerId } from '../../../common/base/int64.ts';
 import type { Disk, DiskError } from '../../../common/runtime/runtime.ts';
-import { DiskBytes } from '../segment/disk-bytes.ts';
+import { readUpToAsync } from '../segment/disk-bytes.ts';
 import { CorruptIndexError } from '../segment/index-file.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { type ReadSteps, runInTurns } from '../segment/read-steps.ts';
@@ -93,9 +93,7 @@ export class IndexComparison {
     let length = -1;
     try {
       const file = await this.disk.open(index.file.path, 'read');
-      length = await DiskBytes.readUpToAsync(file, content, content.length, position).finally(() =>
-        file.closeSync(),
-      );
+      length = await readUpToAsync(file, content, content.length, position).finally(() => file.closeSync());
     } catch (error) {
       if (!['ENOENT', 'EIO'].includes((error as DiskError).code ?? '')) throw error;
     }

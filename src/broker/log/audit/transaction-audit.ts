@@ -1,10 +1,10 @@
-import { type HealingAct, logHealing } from '../../../common/base/healing.ts';
+import type { HealingAct } from '../../../common/base/healing.ts';
 import { add64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { unlessFull } from '../disk/log-dir-space.ts';
-import type { LogEnvironment } from '../state/log-environment.ts';
 import type { ReadEnd } from '../segment/batch-reader.ts';
 import type { DamageFinder } from '../segment/damaged-range.ts';
+import { reportHealing } from '../segment/deletion-report.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { runInTurns } from '../segment/read-steps.ts';
 import type { TransactionIndex } from '../segment/transaction-index.ts';
@@ -29,7 +29,6 @@ const reported = new WeakSet<LogSegment>();
 export class TransactionAudit {
   /** A wrong index was left as it is, because repairs are switched off. */
   hasLeftWrongIndex = false;
-  private readonly environment: LogEnvironment;
   private readonly log: LogState;
   /** The first offsets of the open transactions, oldest first. */
   private readonly open = new Map<ProducerId, Offset>();
@@ -41,7 +40,6 @@ export class TransactionAudit {
   private hasGaps = false;
 
   constructor(log: LogState) {
-    this.environment = log.environment;
     this.log = log;
   }
 
@@ -55,25 +53,15 @@ export class TransactionAudit {
     pace?: (bytes: number) => Promise<void>,
   ): Promise<boolean> {
     const { log } = this;
-    const { life } = log;
-    const { writtenBytes: to, truncations } = segment;
-    const isOutdated = (): boolean =>
-      life < 0 ||
-      log.life !== life ||
-      log.isOffline ||
-      segment.truncations !== truncations ||
-      log.segments.floor(segment.baseOffset) !== segment;
+    const to = segment.writtenBytes;
+    const isOutdated = log.watchSegment(segment);
     const steps: TransactionStep[] = [];
     const take = (batch: RecordBatch, _: number, expected: Offset): boolean => {
       noteSteps(steps, batch, expected);
       return !log.damage.doubtsEpochOf(batch, segment);
     };
-    const read = {
-      to,
-      endOffset: log.segments.endOf(segment, log.stagedEndOffset),
-      passesBadBlocks: true,
-      take,
-    };
+    const endOffset = log.segments.endOf(segment, log.stagedEndOffset);
+    const read = { to, endOffset, passesBadBlocks: true, take };
     let from: ReadEnd = { position: 0, offset: segment.baseOffset };
     try {
       await this.begin(segment);
@@ -88,7 +76,7 @@ export class TransactionAudit {
         }
         await this.take(steps.splice(0));
         await pace?.(from.position - start);
-        await this.environment.runtime.turns.background.pause();
+        await log.environment.runtime.turns.background.pause();
       }
       await this.finish(segment, from.offset, isOutdated);
     } catch (error) {
@@ -106,7 +94,7 @@ export class TransactionAudit {
     this.hasGaps = false;
     this.comparison =
       follows || (await this.startAt(segment))
-        ? new IndexComparison(this.environment.disk, segment)
+        ? new IndexComparison(log.environment.disk, segment)
         : undefined;
   }
 
@@ -175,7 +163,7 @@ export class TransactionAudit {
       marker < log.segments.endOf(segment, log.stagedEndOffset) && (this.hasGaps || marker >= end);
     await comparison.finish(end, mayBeRight, corrected => {
       if (isOver()) return;
-      const isLeftWrong = corrected !== undefined && this.environment.damage?.mayRepair() === false;
+      const isLeftWrong = corrected !== undefined && log.environment.damage?.mayRepair() === false;
       if (isLeftWrong) this.leave(segment);
       else if (corrected !== undefined) this.replace(segment, corrected);
       segment.indexes.needsAudit = isLeftWrong;
@@ -202,8 +190,7 @@ export class TransactionAudit {
   }
 
   private report(act: HealingAct, { indexes }: LogSegment, message: string): void {
-    const { topic, partition } = this.log.topicPartition;
-    const evidence = { topic, partition, path: indexes.transactions.file.path };
-    logHealing(this.environment, act, { type: 'topic', name: topic }, message, evidence);
+    const { environment, topicPartition } = this.log;
+    reportHealing(environment, act, message, { ...topicPartition, path: indexes.transactions.file.path });
   }
 }

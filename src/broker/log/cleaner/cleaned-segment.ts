@@ -1,6 +1,5 @@
 import { invariant } from '../../../common/base/assert.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
-import type { LogFile } from '../segment/log-file.ts';
 import { IndexMemory } from '../segment/index-memory.ts';
 import { CLEANED_SUFFIX } from '../format/log-file-names.ts';
 import { LogSegment, NEW_SEGMENT_FILES } from '../segment/log-segment.ts';
@@ -27,16 +26,12 @@ export class CleanedSegment {
     this.target = target;
     this.buffer = Buffer.allocUnsafeSlow(bufferBytes);
     this.segment = new LogSegment(environment, directory, baseOffset, files, 0, 0);
-    for (const file of this.files) {
+    for (const file of this.segment.files) {
       file.relocate(file.path + CLEANED_SUFFIX);
       if (isNew) disk.removeFileSync(file.path);
     }
     const bytes = this.segment.log.open().sizeSync();
     invariant(bytes === logBytes, 'cleaned segment', () => `${this.segment.log.path} holds ${bytes} bytes`);
-  }
-
-  private get files(): LogFile[] {
-    return [this.segment.log, ...this.segment.indexes.files];
   }
 
   /** Appends whole batches. The bytes are copied. */
@@ -80,7 +75,7 @@ export class CleanedSegment {
 
   /** fsyncs all files, because they will replace files that were synced. */
   sync(): void {
-    for (const file of this.files) if (file.exists) file.open().syncSync();
+    for (const file of this.segment.files) if (file.exists) file.open().syncSync();
   }
 
   close(): void {

@@ -19,7 +19,7 @@ import {
 /** The logs that a {@link LogCleaner} works on. */
 export interface CleanedLogs {
   /** The current logs of all partitions, without future logs. */
-  readonly all: Iterable<UnifiedLog>;
+  all(): Iterable<UnifiedLog>;
   /** Whether the log is still in use. Brings its configuration up to date. */
   isInUse(log: UnifiedLog): boolean;
   /** Applies the retention. Never rejects. */
@@ -114,7 +114,7 @@ export class LogCleaner {
     let dirtiest: UnifiedLog | undefined;
     let highestRatio = -1;
     const isOver = turns.background.begin();
-    for (const log of [...this.logs.all]) {
+    for (const log of [...this.logs.all()]) {
       if (!allowsCompaction(log.config) || !this.isCandidate(log)) continue;
       if (isOver()) await turns.background.next();
       if (!this.isWanted(log)) continue;
@@ -165,11 +165,8 @@ export class LogCleaner {
     const { environment, throttle } = this;
     const config = this.config();
     log.holds.onCleaning(range.firstUncleanableOffset);
-    const cleaning = new LogCleaning(
-      { environment, config, throttle, memory, isWanted: wanted => this.isWanted(wanted) },
-      log,
-      range,
-    );
+    const tools = { config, throttle, memory, isWanted: () => this.isWanted(log) };
+    const cleaning = new LogCleaning(tools, log, range);
     const startMs = environment.runtime.clock.monotonicMs();
     const finished = Promise.resolve(isNoted)
       .then(isWritten => {

@@ -1,7 +1,6 @@
 import { add64, diff64, max64, type Offset, sub64 } from '../../../common/base/int64.ts';
 import { TransactionAudit } from '../audit/transaction-audit.ts';
 import { CLEANED_SUFFIX } from '../format/log-file-names.ts';
-import type { LogEnvironment } from '../state/log-environment.ts';
 import { withTransactionIndex } from '../read/aborted-transactions.ts';
 import { LogSegment, NEW_SEGMENT_FILES } from '../segment/log-segment.ts';
 import { type ReadSteps, runInTurns } from '../segment/read-steps.ts';
@@ -43,18 +42,12 @@ type Tables = Pick<CopyStep, 'map' | 'lastBatches'>;
 
 /** The log was truncated, deleted or closed during the cleaning, or the disk is full. It can be tried again. */
 export class CleaningAbortedError extends Error {
-  constructor(reason: string) {
-    super(reason);
-    this.name = 'CleaningAbortedError';
-  }
+  override readonly name = 'CleaningAbortedError';
 }
 
 /** The log has invalid data, or needs more memory than configured. Trying again would not help. */
 export class UncleanableLogError extends Error {
-  constructor(reason: string) {
-    super(reason);
-    this.name = 'UncleanableLogError';
-  }
+  override readonly name = 'UncleanableLogError';
 }
 
 /**
@@ -73,12 +66,11 @@ export class MapMemory {
 
 /** The parts of the {@link LogCleaner} that a cleaning uses. */
 export interface CleaningTools {
-  readonly environment: LogEnvironment;
   readonly config: CleanerConfig;
   readonly throttle: CleanerThrottle;
   readonly memory: MapMemory;
   /** Whether the log must still be compacted. */
-  isWanted(log: UnifiedLog): boolean;
+  isWanted(): boolean;
 }
 
 export interface CleaningSummary {
@@ -152,7 +144,7 @@ export class LogCleaning {
 
   private check(): void {
     const { log } = this;
-    if (log.isOffline || log.life !== this.life || !this.tools.isWanted(log))
+    if (log.isOffline || log.life !== this.life || !this.tools.isWanted())
       throw new CleaningAbortedError('the log was changed or closed while it was compacted');
     if (log.holds.isStopped('compaction')) throw new CleaningAbortedError('a hold has stopped compaction');
     const { config } = log;
@@ -166,7 +158,7 @@ export class LogCleaning {
 
   /** Runs one step in a worker, then waits if the rate limit requires it. */
   private async step(input: CleanerStep): Promise<Exclude<CleanerStepResult, { kind: 'failed' }>> {
-    const { runtime } = this.tools.environment;
+    const { runtime } = this.log.local.environment;
     const changes = this.log.local.changesDone();
     if (changes !== undefined) await changes.then(() => this.check());
     const startMs = runtime.clock.monotonicMs();
@@ -192,11 +184,10 @@ export class LogCleaning {
   /** With a wrong index, aborted records would replace committed ones. A marker may lie in any later segment. */
   private async auditTransactions(): Promise<void> {
     const { log } = this;
-    const { environment, throttle } = this.tools;
     const dirty = log.segments.overlapping(this.range.firstDirtyOffset, log.logEndOffset);
     const audit = new TransactionAudit(log.local);
     const pace = async (bytes: number): Promise<void> => {
-      await throttle.pass(bytes, environment.runtime.clock.monotonicMs());
+      await this.tools.throttle.pass(bytes, log.local.environment.runtime.clock.monotonicMs());
       this.check();
     };
     for (const segment of dirty.slice(0, dirty.findLastIndex(({ indexes }) => indexes.needsAudit) + 1)) {
@@ -208,14 +199,14 @@ export class LogCleaning {
   }
 
   private newMap(): OffsetMapState {
-    const { memory, config, environment } = this.tools;
+    const { memory, config } = this.tools;
     const { firstDirtyOffset, firstUncleanableOffset } = this.range;
     const { dedupeBufferSize, dedupeBufferLoadFactor: loadFactor, threads } = config;
     const bytes = Math.min(Math.floor(dedupeBufferSize / Math.max(1, threads)), MAP_BYTES_MAX);
     // There are at most as many keys as offsets.
     const keysMax = diff64(firstUncleanableOffset, firstDirtyOffset);
     const slots = Math.min(Math.floor(bytes / OFFSET_MAP_ENTRY_BYTES), Math.ceil(keysMax / loadFactor) + 2);
-    const secret = environment.runtime.random.bytes(8);
+    const secret = this.log.local.environment.runtime.random.bytes(8);
     return {
       memory: memory.take(slots * OFFSET_MAP_ENTRY_BYTES),
       slots,
@@ -264,7 +255,7 @@ export class LogCleaning {
   private async lastBatches({ secret }: OffsetMapState): Promise<OffsetMapState> {
     const producers = [...this.log.producerState.activeProducers.values()];
     const batches = LastBatches.withRoomFor(producers.length, secret);
-    await this.tools.environment.runtime.turns.background.each(
+    await this.log.local.environment.runtime.turns.background.each(
       producers,
       ({ producerId, producerEpoch, lastBatch }) =>
         batches.add({ producerId, producerEpoch, lastOffset: lastBatch?.lastOffset }),
@@ -357,7 +348,7 @@ export class LogCleaning {
   private async copy(segment: LogSegment, tables: Tables, before: StepTarget): Promise<StepTarget> {
     const { log } = this;
     const endOffset = this.range.firstUncleanableOffset;
-    const nowMs = this.tools.environment.runtime.clock.wallMs();
+    const nowMs = this.log.local.environment.runtime.clock.wallMs();
     const { deleteRetentionMs } = log.config;
     let target = before;
     for (let source = await this.sourceOf(segment); source.position < source.end; ) {
@@ -394,11 +385,11 @@ export class LogCleaning {
   /** Removes the `.cleaned` files of an incomplete group, unless the whole directory is gone. */
   private removeCleaned({ baseOffset }: StepTarget): void {
     const { log } = this;
-    const { environment } = this.tools;
+    const { environment } = log.local;
     if (log.isOffline || log.life === -1) return;
     try {
       const segment = new LogSegment(environment, log.directory, baseOffset, NEW_SEGMENT_FILES, 0, 0);
-      for (const path of segment.paths) environment.disk.removeFileSync(path + CLEANED_SUFFIX);
+      for (const { path } of segment.files) environment.disk.removeFileSync(path + CLEANED_SUFFIX);
     } catch (error) {
       throw log.local.dir.storageError(error);
     }

@@ -3,7 +3,7 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { deleteDirectoryName, futureDirectoryName, logDirectoryName } from '../format/log-file-names.ts';
-import { createCopy, reopenCopy, takeOver } from './log-copying.ts';
+import { createCopy, reopenCopy, takeOver, type RemoveReplaced, uniqueId } from './log-copying.ts';
 import type { LogRegistry } from './log-registry.ts';
 import type { TopicPartition } from '../format/topic-partition.ts';
 import type { UnifiedLog, UnifiedLogEnvironment } from '../unified-log.ts';
@@ -26,17 +26,13 @@ export class FutureLogs {
   private readonly environment: UnifiedLogEnvironment;
   private readonly directories: LogDirectories;
   private readonly registry: LogRegistry;
-  private readonly removeLater: (path: string, log: UnifiedLog, directory: LogDirectory) => void;
+  private readonly removeLater: RemoveReplaced;
 
-  /**
-   * `removeLater` is given a replaced log and the new path of its directory. It removes both after
-   * `file.delete.delay.ms`.
-   */
   constructor(
     environment: UnifiedLogEnvironment,
     directories: LogDirectories,
     registry: LogRegistry,
-    removeLater: (path: string, log: UnifiedLog, directory: LogDirectory) => void,
+    removeLater: RemoveReplaced,
   ) {
     this.environment = environment;
     this.directories = directories;
@@ -75,11 +71,7 @@ export class FutureLogs {
   }
 
   private nameFor(topicPartition: TopicPartition): string | undefined {
-    return futureDirectoryName(topicPartition, this.uniqueId());
-  }
-
-  private uniqueId(): string {
-    return this.environment.runtime.random.bytes(16).toString('hex');
+    return futureDirectoryName(topicPartition, uniqueId(this.environment));
   }
 
   /** Creates an empty future log for `current` in `logDir`. Throws KAFKA_STORAGE_ERROR. */
@@ -137,7 +129,7 @@ export class FutureLogs {
   }
 
   private setAside(log: UnifiedLog, directory: LogDirectory): void {
-    const path = `${directory.path}/${deleteDirectoryName(log.topicPartition, this.uniqueId())}`;
+    const path = `${directory.path}/${deleteDirectoryName(log.topicPartition, uniqueId(this.environment))}`;
     try {
       log.local.moveAside(path);
     } catch (error) {
@@ -145,7 +137,7 @@ export class FutureLogs {
       if (!(error instanceof KafkaError)) throw error;
       return;
     }
-    this.removeLater(path, log, directory);
+    this.removeLater(log, directory, 'the replica has moved to another log directory');
     void this.directories.writeCheckpoints(directory);
   }
 }

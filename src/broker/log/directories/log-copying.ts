@@ -5,8 +5,17 @@ import { logDirectoryName } from '../format/log-file-names.ts';
 import { loadLog } from '../recovery/log-loader.ts';
 import { UnifiedLog, type UnifiedLogEnvironment } from '../unified-log.ts';
 import { writeTopicId } from '../format/partition-metadata-file.ts';
+import type { LogDirectory } from './log-directory.ts';
 
 const CHUNK_BYTES = 1024 * 1024;
+
+/** Logs why a closed log goes, and removes it and its renamed directory after `file.delete.delay.ms`. */
+export type RemoveReplaced = (log: UnifiedLog, directory: LogDirectory, reason: string) => void;
+
+/** The random part of the name of a future, deleted or stray directory. */
+export function uniqueId({ runtime }: UnifiedLogEnvironment): string {
+  return runtime.random.bytes(16).toString('hex');
+}
 
 /** Creates an empty log in the new `directory`, which will replace the given one. Throws KAFKA_STORAGE_ERROR. */
 export function createCopy(

@@ -13,44 +13,51 @@ export type CheckpointKind =
   | 'writeHighWatermarks'
   | 'writeCleanerOffsets';
 
+export interface LogDirectoriesOptions {
+  /** The absolute paths of `log.dirs`. */
+  readonly logDirs: readonly string[];
+  /** Log directories whose disk has already failed, with the error. They are offline from the start. */
+  readonly unreadable?: ReadonlyMap<string, Error>;
+  /** Returns the current log.dirs.min.free.bytes. Default: 0, no limit. */
+  readonly minFreeBytes?: () => number;
+  /** Returns the current cordoned.log.dirs, as paths of {@link logDirs}. Default: none. */
+  readonly cordonedLogDirs?: () => readonly string[];
+  /**
+   * Called when a log directory fails. `remaining` is the number of working log directories; at 0 the broker must stop.
+   */
+  readonly onLogDirFailure?: (logDir: string, error: Error, remaining: number) => void;
+}
+
 /**
  * The `log.dirs` of a broker: locks them, writes their checkpoints, places new replicas, and handles a failed one (S8).
  */
 export class LogDirectories {
   readonly all: readonly LogDirectory[];
-  /** Whether the log directory at `path` gets no new partitions (`cordoned.log.dirs`). */
-  isCordoned: (path: string) => boolean = () => false;
   private readonly disk: DirectoryLanes;
   private readonly registry: LogRegistry;
   private readonly logger: Logger;
-  private readonly onFailure: ((logDir: string, error: Error, remaining: number) => void) | undefined;
+  private readonly options: LogDirectoriesOptions;
 
-  /**
-   * `minFreeBytes` returns the current `log.dirs.min.free.bytes`. `onFailure` is given the number of working
-   * directories. Checkpoints are made in the time of `share`.
-   */
+  /** Checkpoints are made in the time of `share`. */
   constructor(
     disk: DirectoryLanes,
     logger: Logger,
-    paths: readonly string[],
     registry: LogRegistry,
     share: LoopShare,
-    minFreeBytes: () => number,
-    onFailure?: (logDir: string, error: Error, remaining: number) => void,
+    options: LogDirectoriesOptions,
   ) {
     this.disk = disk;
     this.registry = registry;
     this.logger = logger;
-    this.onFailure = onFailure;
-    this.all = paths.map(
+    this.options = options;
+    this.all = options.logDirs.map(
       path =>
         new LogDirectory(
           disk,
           logger,
           path,
-          minFreeBytes,
+          options.minFreeBytes ?? (() => 0),
           error => this.onFailed(path, error),
-          disk.laneOf(path),
           visit => registry.eachCheckpointed(path, share, visit),
         ),
     );
@@ -62,6 +69,11 @@ export class LogDirectories {
 
   get hasOffline(): boolean {
     return this.all.some(directory => directory.state.isOffline);
+  }
+
+  /** Whether the log directory at `path` gets no new partitions. */
+  isCordoned(path: string): boolean {
+    return this.options.cordonedLogDirs?.().includes(path) ?? false;
   }
 
   find(path: string): LogDirectory | undefined {
@@ -88,17 +100,17 @@ export class LogDirectories {
   private onFailed(path: string, error: Error): void {
     this.logger.error('a log directory is offline', { logDir: path, error });
     for (const log of this.registry.allIn(path)) log.local.markOffline();
-    this.onFailure?.(path, error, this.online.length);
+    this.options.onLogDirFailure?.(path, error, this.online.length);
   }
 
   /**
    * Creates missing log directories and locks all of them, except `unreadable` ones, which go offline. Throws
    * `LockedError` if another process holds a lock, and then releases all others (S12).
    */
-  lock(unreadable: ReadonlyMap<string, Error> = new Map()): void {
+  lock(): void {
     try {
       for (const directory of this.all) {
-        const failure = unreadable.get(directory.path);
+        const failure = this.options.unreadable?.get(directory.path);
         if (failure !== undefined) directory.state.fail(failure);
         if (directory.state.isOffline) continue;
         try {

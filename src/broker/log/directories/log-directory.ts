@@ -1,9 +1,9 @@
 import { parseInt64, type BrokerEpoch, type Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { Disk, DiskLock } from '../../../common/runtime/runtime.ts';
+import type { DirectoryLanes } from '../disk/directory-lanes.ts';
 import { LogDirectoryState } from '../disk/log-directory-state.ts';
 import { CorruptCheckpointError, OffsetCheckpointFile, type AddOffset } from '../disk/checkpoint-file.ts';
-import type { DirectoryLane } from '../disk/directory-lane.ts';
 import { LogDirSpace } from '../disk/log-dir-space.ts';
 import {
   CLEAN_SHUTDOWN_FILE,
@@ -63,12 +63,11 @@ export class LogDirectory {
   private hasUnrecoveredLog = false;
 
   constructor(
-    disk: Disk,
+    disk: DirectoryLanes,
     logger: Logger,
     path: string,
     minFreeBytes: () => number,
     onFailure: (error: Error) => void,
-    lane: DirectoryLane,
     eachLog: EachLog,
   ) {
     this.eachLog = eachLog;
@@ -76,7 +75,7 @@ export class LogDirectory {
     this.logger = logger;
     this.path = path;
     this.space = new LogDirSpace(disk, logger, path, minFreeBytes);
-    this.state = new LogDirectoryState(path, onFailure, lane, this.space);
+    this.state = new LogDirectoryState(path, onFailure, disk.laneOf(path), this.space);
     this.recoveryPoints = new OffsetCheckpointFile(disk, `${path}/${RECOVERY_POINT_CHECKPOINT}`);
     this.logStartOffsets = new OffsetCheckpointFile(disk, `${path}/${LOG_START_OFFSET_CHECKPOINT}`);
     this.highWatermarks = new OffsetCheckpointFile(disk, `${path}/${HIGH_WATERMARK_CHECKPOINT}`);

@@ -13,13 +13,14 @@ import { DELETION_SEGMENTS_MAX } from '../retention-run.ts';
 import { IndexMemory } from '../segment/index-memory.ts';
 import { type Hold, OWN_HOLDS, WHOLE_LOG } from '../state/holds.ts';
 import { FutureLogs } from './future-logs.ts';
+import { type RemoveReplaced, uniqueId } from './log-copying.ts';
 import {
   describeLog,
   describeLogDir,
   type LogDescription,
   type LogDirDescription,
 } from './log-dir-description.ts';
-import { type CheckpointKind, LogDirectories } from './log-directories.ts';
+import { type CheckpointKind, LogDirectories, type LogDirectoriesOptions } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { loadLogDirectory } from './log-directory-loader.ts';
 import { deleteDirectoryName, logDirectoryName, strayDirectoryName } from '../format/log-file-names.ts';
@@ -39,9 +40,7 @@ import type { HealingRecorder } from '../../../common/base/healing.ts';
 
 export type { LogDirDescription } from './log-dir-description.ts';
 
-export interface LogManagerOptions extends DescriptorLimits {
-  /** The absolute paths of `log.dirs`. */
-  readonly logDirs: readonly string[];
+export interface LogManagerOptions extends DescriptorLimits, LogDirectoriesOptions {
   /** The configuration of topics that have none of their own. */
   readonly defaultConfig: LogConfig;
   /**
@@ -50,8 +49,6 @@ export interface LogManagerOptions extends DescriptorLimits {
   readonly configOf?: (topic: string) => LogConfig;
   /** The `directory.id` of each log directory, from its meta.properties. */
   readonly directoryIds?: ReadonlyMap<string, Uuid>;
-  /** Log directories whose disk has already failed, with the error. They are offline from the start. */
-  readonly unreadable?: ReadonlyMap<string, Error>;
   readonly writeMode?: WriteMode;
   /**
    * Memory for the most recently appended records of all logs. The default of 2 MiB (1 MiB per log) is enough for
@@ -69,14 +66,10 @@ export interface LogManagerOptions extends DescriptorLimits {
   readonly flushOffsetCheckpointMs?: number;
   /** log.flush.start.offset.checkpoint.interval.ms */
   readonly flushStartOffsetCheckpointMs?: number;
-  /** fsync before the log end offsets are used: replicas and clients take them as a guarantee of durability. */
+  /** replica.high.watermark.checkpoint.interval.ms */
   readonly highWatermarkCheckpointMs?: number;
   /** log.retention.check.interval.ms */
   readonly retentionCheckMs?: number;
-  /** Returns the current log.dirs.min.free.bytes. Default: 0, no limit. */
-  readonly minFreeBytes?: () => number;
-  /** Returns the current cordoned.log.dirs, as paths of {@link logDirs}. Default: none. */
-  readonly cordonedLogDirs?: () => readonly string[];
   /** Returns the current producer.id.expiration.ms. */
   readonly producerIdExpirationMs?: () => number;
   /** Returns the current transaction.partition.verification.enable. Default: false. */
@@ -93,10 +86,6 @@ export interface LogManagerOptions extends DescriptorLimits {
   readonly isOnlyReplica?: (partition: TopicPartition) => boolean;
   /** See `RepairPolicy.hasCopies`. Default: false. */
   readonly hasCopies?: (partition: TopicPartition) => boolean;
-  /**
-   * Called when a log directory fails. `remaining` is the number of working log directories; at 0 the broker must stop.
-   */
-  readonly onLogDirFailure?: (logDir: string, error: Error, remaining: number) => void;
   readonly healing?: HealingRecorder | undefined;
 }
 
@@ -182,15 +171,7 @@ export class LogManager {
     };
     runtime.memory.indexes.usedBytes = () => this.environment.indexMemory.bytes;
     runtime.memory.tailCache.usedBytes = () => this.environment.tailCache.bytes;
-    this.directories = new LogDirectories(
-      disk,
-      logger,
-      options.logDirs,
-      this.registry,
-      runtime.turns.answers,
-      options.minFreeBytes ?? (() => 0),
-      options.onLogDirFailure,
-    );
+    this.directories = new LogDirectories(disk, logger, this.registry, runtime.turns.answers, options);
     const limited = new LimitedLogger(logger, () => runtime.clock.monotonicMs(), SLOW_LOG_PERIOD_MS);
     for (const logDir of options.logDirs) {
       disk.laneOf(logDir).onSlowForLong = () => {
@@ -199,23 +180,15 @@ export class LogManager {
         });
       };
     }
-    this.directories.isCordoned = path => options.cordonedLogDirs?.().includes(path) ?? false;
     this.scheduler = new Scheduler(runtime.timers);
-    this.futures = new FutureLogs(
-      this.environment,
-      this.directories,
-      this.registry,
-      (path, log, directory) => {
-        this.reportRemoval(log, 'the replica has moved to another log directory');
-        this.removeLater(path, log.config.fileDeleteDelayMs, directory, () => log.local.closeFiles());
-      },
-    );
+    const removeLater: RemoveReplaced = (log, directory, reason) => {
+      this.reportRemoval(log, reason);
+      this.removeLater(log.directory, log.config.fileDeleteDelayMs, directory, () => log.local.closeFiles());
+    };
+    this.futures = new FutureLogs(this.environment, this.directories, this.registry, removeLater);
     this.replacements = new ReplacementLogs(this.environment, this.directories, this.registry, {
       isCleaning: log => this.cleaner?.isCleaning(log) === true,
-      removeLater: (path, log, directory) => {
-        this.reportRemoval(log, 'a new copy from the leader replaces the log');
-        this.removeLater(path, log.config.fileDeleteDelayMs, directory, () => log.local.closeFiles());
-      },
+      removeLater,
     });
     this.cleaner = options.cleanerConfig && this.createCleaner(options.cleanerConfig);
     this.holds.push(...(this.cleaner?.holds ?? []));
@@ -234,11 +207,8 @@ export class LogManager {
   }
 
   private createCleaner(config: () => CleanerConfig): LogCleaner {
-    const { registry } = this;
     const logs = {
-      get all() {
-        return registry.current;
-      },
+      all: () => this.allLogs,
       isInUse: (log: UnifiedLog) => this.isInUse(log),
       cleanUp: (log: UnifiedLog) => this.cleanupLog(log),
       writeCheckpoint: (logDir: string) => this.checkpointOf('writeCleanerOffsets', logDir),
@@ -257,7 +227,7 @@ export class LogManager {
    * metadata log in one of them is opened first. Throws `LockedError` (S12).
    */
   lockDirectories(): void {
-    this.directories.lock(this.options.unreadable);
+    this.directories.lock();
   }
 
   /** Loads all logs, recovers them if necessary, and starts the periodic tasks that delete no records. */
@@ -347,10 +317,6 @@ export class LogManager {
     return this.registry.current;
   }
 
-  get logCount(): number {
-    return this.registry.size;
-  }
-
   getLog(topicPartition: TopicPartition, isFuture = false): UnifiedLog | undefined {
     return this.registry.get(topicPartition, isFuture);
   }
@@ -378,7 +344,7 @@ export class LogManager {
     const { disk } = this.environment;
     const path = `${directory.path}/${logDirectoryName(topicPartition)}`;
     try {
-      const isNew = !this.directories.hasDirectory(path);
+      const isNew = !this.disk.hasDirectory(path);
       if (isNew) {
         disk.makeDirectorySync(path);
         directory.state.names.onChanged();
@@ -409,9 +375,7 @@ export class LogManager {
       return log;
     } catch (error) {
       // If the disk is full, only this replica fails, and the log directory stays online.
-      return directory.state.onDiskWithRoom(() => {
-        throw error;
-      });
+      throw directory.state.roomError(error);
     }
   }
 
@@ -443,11 +407,8 @@ export class LogManager {
     const directory = this.directories.find(log.logDirectory);
     if (directory === undefined || directory.state.isOffline) return;
     directory.partitions--;
-    const uniqueId = this.runtime.random.bytes(16).toString('hex');
-    const name = stray
-      ? strayDirectoryName(topicPartition, uniqueId)
-      : deleteDirectoryName(topicPartition, uniqueId);
-    const path = `${directory.path}/${name}`;
+    const nameOf = stray ? strayDirectoryName : deleteDirectoryName;
+    const path = `${directory.path}/${nameOf(topicPartition, uniqueId(this.environment))}`;
     if (!stray)
       this.reportRemoval(
         log,
@@ -470,14 +431,9 @@ export class LogManager {
     reportDeletion(this.logger, log.directory, log.segments.all, { reason, setting });
   }
 
-  private removeLater(
-    path: string,
-    delayMs: number,
-    directory: LogDirectory,
-    before: () => void = () => {},
-  ): void {
+  private removeLater(path: string, delayMs: number, directory: LogDirectory, before?: () => void): void {
     this.scheduler.after(delayMs, () => {
-      before();
+      before?.();
       // One at a time: the timers of a large topic end together, and appends need the same threads.
       directory.removals = directory.removals
         .then(() => (this.stopped || directory.state.isOffline ? undefined : this.disk.removeTree(path)))
@@ -580,15 +536,10 @@ export class LogManager {
       return REMOVAL_CHECK_MS;
     });
     scheduler.every(options.flushSchedulerIntervalMs, () => void this.flushDirtyLogs());
-    scheduler.every(options.flushOffsetCheckpointMs ?? 60_000, () => {
-      void directories.checkpoint('writeRecoveryPoints');
-    });
-    scheduler.every(options.flushStartOffsetCheckpointMs ?? 60_000, () => {
-      void directories.checkpoint('writeLogStartOffsets');
-    });
-    scheduler.every(options.highWatermarkCheckpointMs ?? 5_000, () => {
-      void directories.checkpoint('writeHighWatermarks');
-    });
+    const checkpoint = (kind: CheckpointKind) => () => void directories.checkpoint(kind);
+    scheduler.every(options.flushOffsetCheckpointMs ?? 60_000, checkpoint('writeRecoveryPoints'));
+    scheduler.every(options.flushStartOffsetCheckpointMs ?? 60_000, checkpoint('writeLogStartOffsets'));
+    scheduler.every(options.highWatermarkCheckpointMs ?? 5_000, checkpoint('writeHighWatermarks'));
     const { producerIdExpirationCheckMs = 600_000 } = options;
     scheduler.repeat(producerIdExpirationCheckMs, async () => {
       const nowMs = this.runtime.clock.wallMs();

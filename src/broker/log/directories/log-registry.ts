@@ -20,10 +20,6 @@ export class LogRegistry {
     return this.futureLogs.values();
   }
 
-  get size(): number {
-    return this.currentLogs.size;
-  }
-
   get(topicPartition: TopicPartition, isFuture = false): UnifiedLog | undefined {
     return this.logsOf(isFuture).get(topicPartitionKey(topicPartition));
   }
@@ -78,10 +74,6 @@ export class LogRegistry {
     return [...this.currentLogs.values()].filter(log => log.logDirectory === logDir);
   }
 
-  futureIn(logDir: string): UnifiedLog[] {
-    return [...this.futureLogs.values()].filter(log => log.logDirectory === logDir);
-  }
-
   /** The logs that have entries in the checkpoints of a log directory. */
   checkpointedIn(logDir: string): UnifiedLog[] {
     return [...this.currentIn(logDir), ...this.duplicateLogs.filter(log => log.logDirectory === logDir)];
@@ -102,6 +94,6 @@ export class LogRegistry {
   }
 
   allIn(logDir: string): UnifiedLog[] {
-    return [...this.checkpointedIn(logDir), ...this.futureIn(logDir)];
+    return [...this.checkpointedIn(logDir), ...[...this.future].filter(log => log.logDirectory === logDir)];
   }
 }

@@ -27,10 +27,7 @@ export interface MetaProperties {
 
 /** A log directory cannot be used by this node. The message names the file. */
 export class MetaPropertiesError extends Error {
-  constructor(message: string) {
-    super(message);
-    this.name = 'MetaPropertiesError';
-  }
+  override readonly name = 'MetaPropertiesError';
 }
 
 /** Returns `undefined` if the directory is not formatted. Throws {@link MetaPropertiesError} if the file is invalid. */

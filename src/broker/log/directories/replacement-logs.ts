@@ -9,7 +9,7 @@ import {
   strayDirectoryName,
 } from '../format/log-file-names.ts';
 import type { UnifiedLog, UnifiedLogEnvironment } from '../unified-log.ts';
-import { createCopy, reopenCopy, takeOver } from './log-copying.ts';
+import { createCopy, reopenCopy, takeOver, type RemoveReplaced, uniqueId } from './log-copying.ts';
 import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogRegistry } from './log-registry.ts';
@@ -17,8 +17,7 @@ import type { LogRegistry } from './log-registry.ts';
 /** The parts of the log manager that {@link ReplacementLogs} uses. */
 export interface ReplacementOwner {
   isCleaning(log: UnifiedLog): boolean;
-  /** Removes a closed log, whose directory is `path` now, after `file.delete.delay.ms`. */
-  removeLater(path: string, log: UnifiedLog, directory: LogDirectory): void;
+  readonly removeLater: RemoveReplaced;
 }
 
 /**
@@ -84,9 +83,18 @@ export class ReplacementLogs {
     const { state, path: logDir } = this.directoryOf(current);
     // Writes that are under way cannot create files in a directory that has another name.
     const path = `${logDir}/${deleteDirectoryName(log.topicPartition, uniqueId(this.environment))}`;
-    if (state.isOffline) log.local.markOffline();
-    else if (hasSucceeded(() => log.local.retireTo(path)))
-      this.environment.disk.removeTree(path).catch((error: Error) => state.fail(error));
+    if (state.isOffline) {
+      log.local.markOffline();
+      return;
+    }
+    try {
+      log.local.retireTo(path);
+    } catch (error) {
+      // The log directory has just gone offline.
+      if (error instanceof KafkaError) return;
+      throw error;
+    }
+    this.environment.disk.removeTree(path).catch((error: Error) => state.fail(error));
   }
 
   /**
@@ -150,7 +158,7 @@ export class ReplacementLogs {
     else log.updateHighWatermark(max64(copy.highWatermark, current.highWatermark));
     this.replacements.delete(current);
     this.registry.set(log);
-    this.owner.removeLater(deleted, current, directory);
+    this.owner.removeLater(current, directory, 'a new copy from the leader replaces the log');
     void this.directories.writeCheckpoints(directory);
     return log;
   }
@@ -180,19 +188,4 @@ function moveSetAside({ disk }: UnifiedLogEnvironment, from: string, to: string)
   const files = disk.readDirectorySync(from).filter(({ name }) => name.endsWith('.bytes'));
   for (const { name } of files) disk.renameSync(`${from}/${name}`, `${to}/${name}`);
   if (files.length > 0) disk.syncDirectorySync(to);
-}
-
-function uniqueId({ runtime }: UnifiedLogEnvironment): string {
-  return runtime.random.bytes(16).toString('hex');
-}
-
-/** Runs a change that takes the log directory offline if it fails. */
-function hasSucceeded(change: () => void): boolean {
-  try {
-    change();
-    return true;
-  } catch (error) {
-    if (!(error instanceof KafkaError)) throw error;
-    return false;
-  }
 }

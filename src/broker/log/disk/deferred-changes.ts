@@ -105,9 +105,7 @@ export class DeferredChanges {
     const name = this.nameOf(path);
     if (name !== '' && !this.queues.has(name)) return undefined;
     const queues = name === '' ? [...this.queues.values()] : [this.queues.get(name)!];
-    return Promise.all(queues.map(queue => queue.last)).then(() => {
-      if (this.failure !== undefined) throw this.failure;
-    });
+    return Promise.all(queues.map(queue => queue.last)).then(() => this.throwIfFailed());
   }
 
   private pendingFor(path: string): DeferredChange[] {

@@ -14,10 +14,7 @@ const READ_BYTES = 128 * 1024;
 
 /** A producer snapshot has a wrong checksum or version. The file is removed, and an older snapshot is used. */
 export class CorruptSnapshotError extends Error {
-  constructor(reason: string) {
-    super(reason);
-    this.name = 'CorruptSnapshotError';
-  }
+  override readonly name = 'CorruptSnapshotError';
 }
 
 /**

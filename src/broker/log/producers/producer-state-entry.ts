@@ -1,4 +1,4 @@
-import { diff64, type Offset, type ProducerId, sub64, type Timestamp } from '../../../common/base/int64.ts';
+import { type Offset, type ProducerId, sub64, type Timestamp } from '../../../common/base/int64.ts';
 import { decrementSequence, NO_PRODUCER_EPOCH, NO_SEQUENCE } from '../../../common/record/record.ts';
 
 /** The number of batches to remember for each producer: the most requests that a producer may have in flight. */
@@ -145,14 +145,4 @@ export class ProducerStateEntry {
       ? lastBatch
       : undefined;
   }
-}
-
-/** Creates the metadata of a batch from its last sequence, first offset and last offset. */
-export function batchMetadata(
-  lastSequence: number,
-  firstOffset: Offset,
-  lastOffset: Offset,
-  timestamp: Timestamp,
-): BatchMetadata {
-  return { lastSequence, lastOffset, offsetDelta: diff64(lastOffset, firstOffset), timestamp };
 }

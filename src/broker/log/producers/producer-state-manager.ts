@@ -9,7 +9,7 @@ import type { Clock, Disk, DiskFile } from '../../../common/runtime/runtime.ts';
 import type { AppendOrigin } from './append-origin.ts';
 import { offsetPrefix, PRODUCER_SNAPSHOT_SUFFIX } from '../format/log-file-names.ts';
 import { CorruptSnapshotError, ProducerSnapshotFile } from './producer-snapshot-file.ts';
-import { type BatchMetadata, batchMetadata, ProducerStateEntry } from './producer-state-entry.ts';
+import { type BatchMetadata, ProducerStateEntry } from './producer-state-entry.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
 import type { ProducerBudget } from './producer-budget.ts';
 import { ProducerTable } from './producer-table.ts';
@@ -84,11 +84,7 @@ export class ProducerStateManager {
 
   hasOngoingTransaction(producerId: ProducerId, producerEpoch: number): boolean {
     const entry = this.producers.get(producerId);
-    return (
-      entry !== undefined &&
-      entry.currentTxnFirstOffset !== undefined &&
-      entry.producerEpoch === producerEpoch
-    );
+    return entry?.currentTxnFirstOffset !== undefined && entry.producerEpoch === producerEpoch;
   }
 
   /** Returns the earlier batch that `batch` repeats, if it is among the producer's last five. */
@@ -149,12 +145,10 @@ export class ProducerStateManager {
     if (batch.isTransactional) this.endVerification(batch);
     if (this.isReplaying) this.boundReplay();
     if (batch.isControlBatch) return this.updateWithMarker(batch);
-    const { baseOffset, lastOffset, producerEpoch } = batch;
+    const { baseOffset, lastOffset, lastSequence, producerEpoch, maxTimestamp: timestamp } = batch;
     const entry = this.copyOfEntry(producerId);
-    entry.addBatch(
-      producerEpoch,
-      batchMetadata(batch.lastSequence, baseOffset, lastOffset, batch.maxTimestamp),
-    );
+    const offsetDelta = diff64(lastOffset, baseOffset);
+    entry.addBatch(producerEpoch, { lastSequence, lastOffset, offsetDelta, timestamp });
     this.store(entry, lastOffset);
     if (batch.isTransactional && entry.currentTxnFirstOffset === undefined) {
       entry.currentTxnFirstOffset = baseOffset;

@@ -1,6 +1,6 @@
 import type { ProducerId } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { NO_PRODUCER_EPOCH, NO_SEQUENCE } from '../../../common/record/record.ts';
+import { NO_PRODUCER_EPOCH } from '../../../common/record/record.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { ProducerStateEntry } from './producer-state-entry.ts';
 
@@ -25,7 +25,7 @@ export function validateSequence(batch: RecordBatch, entry: ProducerStateEntry):
       `sequence ${baseSequence} begins epoch ${producerEpoch} of producer ${batch.producerId}, which has to begin at 0`,
     );
   }
-  const last = entry.isEmpty ? NO_SEQUENCE : entry.lastSequence;
+  const last = entry.lastSequence;
   if (baseSequence === last + 1 || (baseSequence === 0 && last === 0x7fff_ffff)) return;
   throw new KafkaError(
     Errors.OUT_OF_ORDER_SEQUENCE_NUMBER,

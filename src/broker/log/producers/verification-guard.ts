@@ -20,8 +20,12 @@ export class VerificationStateEntry {
   readonly timestampMs: number;
   /** Whether the producer gets a new epoch with each transaction (transaction version 2). */
   readonly supportsEpochBump: boolean;
-  private epoch: number;
-  private lowest: number;
+  producerEpoch: number;
+  /**
+   * The lowest sequence number that waits for verification in this epoch. If the verification of its batch fails and
+   * the batch is sent again, later batches must not be appended before it, or it would be out of order forever.
+   */
+  lowestSequence: number;
 
   constructor(
     producerId: ProducerId,
@@ -33,28 +37,17 @@ export class VerificationStateEntry {
     this.guard = new VerificationGuard(producerId);
     this.timestampMs = timestampMs;
     this.supportsEpochBump = supportsEpochBump;
-    this.epoch = producerEpoch;
-    this.lowest = sequence;
-  }
-
-  get producerEpoch(): number {
-    return this.epoch;
-  }
-
-  /**
-   * The lowest sequence number that waits for verification in this epoch. If the verification of its batch fails and
-   * the batch is sent again, later batches must not be appended before it, or it would be out of order forever.
-   */
-  get lowestSequence(): number {
-    return this.lowest;
+    this.producerEpoch = producerEpoch;
+    this.lowestSequence = sequence;
   }
 
   /** Records that another batch of the producer waits for verification. */
   note(sequence: number, producerEpoch: number): void {
-    if (producerEpoch === this.epoch && sequence < this.lowest) this.lowest = sequence;
-    if (producerEpoch > this.epoch) {
-      this.epoch = producerEpoch;
-      this.lowest = sequence;
+    if (producerEpoch === this.producerEpoch && sequence < this.lowestSequence)
+      this.lowestSequence = sequence;
+    if (producerEpoch > this.producerEpoch) {
+      this.producerEpoch = producerEpoch;
+      this.lowestSequence = sequence;
     }
   }
 }

@@ -60,7 +60,7 @@ export function* withTransactionIndex<T>(
 
 function changeOf(log: LogState, segments: readonly LogSegment[]): () => boolean {
   const { life } = log;
-  return () => life < 0 || log.life !== life || log.isOffline || segments.some(({ deleted }) => deleted);
+  return () => log.hasChangedSince(life) || segments.some(({ deleted }) => deleted);
 }
 
 function sharedRebuild(log: LogState, segment: LogSegment): Promise<void> {

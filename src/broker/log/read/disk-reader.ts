@@ -12,14 +12,12 @@ import {
 } from '../../../common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
-import { type LogDirectoryState, isDiskError } from '../disk/log-directory-state.ts';
-import type { LogEnvironment } from '../state/log-environment.ts';
+import { isDiskError } from '../disk/log-directory-state.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
-import type { LogSegments } from '../segment/log-segments.ts';
-import type { LogDamage } from '../state/log-damage.ts';
+import type { LogState } from '../state/log-state.ts';
 import type { FetchIsolation } from '../state/read-limit.ts';
 import { findCachedRun, RUN_BYTES_MIN, type Run } from '../segment/cached-run.ts';
-import { damageIn, type ReadContext, readSegment, SegmentRange, SHORTER_FILE } from './segment-range.ts';
+import { damageIn, readSegment, SegmentRange, SHORTER_FILE } from './segment-range.ts';
 
 const EMPTY = Buffer.alloc(0);
 /** The number of positions that are remembered for readers that continue where a read ended. */
@@ -54,25 +52,11 @@ interface DiskRead extends ReadLimits {
  * reports a bad batch to the log's {@link LogDamage}. A read ends in front of damage, and fails if it starts there.
  */
 export class DiskReader {
-  private readonly environment: LogEnvironment;
-  private readonly directory: LogDirectoryState;
-  private readonly segments: LogSegments;
-  private readonly logEndOffset: () => Offset;
-  private readonly context: ReadContext;
+  private readonly log: LogState;
   private readonly hints = new Map<Offset, ReadHint>();
 
-  constructor(
-    environment: LogEnvironment,
-    directory: LogDirectoryState,
-    segments: LogSegments,
-    logEndOffset: () => Offset,
-    damage: LogDamage,
-  ) {
-    this.context = { logger: environment.logger, directory, damage };
-    this.logEndOffset = logEndOffset;
-    this.environment = environment;
-    this.directory = directory;
-    this.segments = segments;
+  constructor(log: LogState) {
+    this.log = log;
   }
 
   /** The position where an earlier read ended at `offset`; `undefined` if it is not known or no batch follows there. */
@@ -111,7 +95,7 @@ export class DiskReader {
     position: number,
     { startOffset, maxBytes, maxOffset, isolation }: ReadLimits,
   ): { readonly range: FileRange; readonly nextOffset: Offset } | undefined {
-    const { environment, directory } = this;
+    const { environment, dir } = this.log;
     // Followers read beyond the high watermark. A truncation can cut there, and would then end their connection.
     if (isolation === 'logEnd') return undefined;
     const isHinted = this.isHinted(segment, position, startOffset);
@@ -119,12 +103,12 @@ export class DiskReader {
     if (end - position < RUN_BYTES_MIN || environment.verifyChecksumsOnRead) return undefined;
     // A log with synchronous writes truncates its files at once, whatever a socket holds.
     if (environment.writer.mode === 'synchronous') return undefined;
-    if (segment.deleted || directory.isOffline) return undefined;
+    if (segment.deleted || dir.isOffline) return undefined;
     const nowMs = environment.runtime.clock.monotonicMs();
     // This byte is in nearly every run. Asking for it first spares the headers of a run that must be loaded anyway.
     if (!segment.recentChecks.covers(position + RUN_BYTES_MIN - 1, position + RUN_BYTES_MIN, nowMs))
       return undefined;
-    const isSound = (batch: RecordBatch): boolean => !this.context.damage.doubtsEpochOf(batch, segment);
+    const isSound = (batch: RecordBatch): boolean => !this.log.damage.doubtsEpochOf(batch, segment);
     const expected = isHinted ? startOffset : segment.baseOffset;
     let run: Run | undefined;
     try {
@@ -145,7 +129,7 @@ export class DiskReader {
       return undefined;
     this.setHint(segment, run.position + run.length, run.nextOffset);
     return {
-      range: new SegmentRange(this.context, segment, run.position, run.length),
+      range: new SegmentRange(this.log, segment, run.position, run.length),
       nextOffset: run.nextOffset,
     };
   }
@@ -164,7 +148,7 @@ export class DiskReader {
       if (records !== undefined) return records;
       // After a compaction the next segment is not the one that followed when the read was planned.
       if (segment.replaced) return EMPTY;
-      const next = this.segments.higher(segment.baseOffset);
+      const next = this.log.segments.higher(segment.baseOffset);
       if (next === undefined) return EMPTY;
       segment = next;
       position = 0;
@@ -197,9 +181,9 @@ export class DiskReader {
       const { truncations } = segment;
       const memory = memoryPool.take(size);
       read.buffers.push(memory);
-      const bytes = await readSegment(this.context, segment, position, memory.bytes);
+      const bytes = await readSegment(this.log, segment, position, memory.bytes);
       if (segment.truncations !== truncations) return EMPTY;
-      const nowMs = this.environment.runtime.clock.monotonicMs();
+      const nowMs = this.log.environment.runtime.clock.monotonicMs();
       // Readers up to the log end check checksums themselves. One that has refused a batch asks for it first next time.
       const checksAll =
         read.isolation !== 'logEnd' || !segment.recentChecks.covers(position, position + size, nowMs);
@@ -216,7 +200,7 @@ export class DiskReader {
           at = batch.end;
           if (at > stepEnd) {
             stepEnd = at + CHECK_STEP_BYTES;
-            const { answers } = this.environment.runtime.turns;
+            const { answers } = this.log.environment.runtime.turns;
             if (answers.isOver) await answers.next();
             if (segment.truncations !== truncations) return EMPTY;
           }
@@ -258,9 +242,9 @@ export class DiskReader {
         if (!isMoved)
           return last ? this.finish(segment, position, bytes, from, last.end, order.expected) : EMPTY;
         if (final.position > from) return this.finish(segment, position, bytes, from, final.position, lowest);
-        throw this.corrupt(segment, position + from, `offset ${final.baseOffset} is out of order`);
+        throw damageIn(this.log, segment, position + from, `offset ${final.baseOffset} is out of order`);
       }
-      if (bytes.length < size) throw this.corrupt(segment, position, SHORTER_FILE);
+      if (bytes.length < size) throw damageIn(this.log, segment, position, SHORTER_FILE);
       const more = this.sizeOfBatchAt(segment, bytes, at, position, order.expected);
       if (more === undefined) {
         this.checkPassed(skipped, segment);
@@ -286,7 +270,7 @@ export class DiskReader {
     skipped: RecordBatch | undefined,
   ): undefined {
     if (!(error instanceof MalformedError)) throw error;
-    if (!this.isAtNextSegment(segment, expected)) throw this.corrupt(segment, position, error.message);
+    if (!this.isAtNextSegment(segment, expected)) throw damageIn(this.log, segment, position, error.message);
     this.logDamagedEnd(segment, position, expected);
     this.checkPassed(skipped, segment);
     return undefined;
@@ -298,9 +282,9 @@ export class DiskReader {
     if (damage !== undefined) return damage.firstOffset;
     let header = batch.buffer.subarray(batch.end);
     if (header.length < LOG_OVERHEAD && position + batch.end + LOG_OVERHEAD <= segment.writtenBytes)
-      header = await readSegment(this.context, segment, position + batch.end, Buffer.alloc(LOG_OVERHEAD));
+      header = await readSegment(this.log, segment, position + batch.end, Buffer.alloc(LOG_OVERHEAD));
     return header.length < LOG_OVERHEAD
-      ? this.segments.endOf(segment, this.logEndOffset())
+      ? this.log.segments.endOf(segment, this.log.logEndOffset)
       : new RecordBatch(header).baseOffset;
   }
 
@@ -324,27 +308,27 @@ export class DiskReader {
       if (size <= left) return size;
     }
     if (!this.isAtNextSegment(segment, expected))
-      throw this.corrupt(segment, position + at, 'a batch goes on past the end');
+      throw damageIn(this.log, segment, position + at, 'a batch goes on past the end');
     this.logDamagedEnd(segment, position + at, expected);
     return undefined;
   }
 
   /** Whether the segment after `segment` starts at or below `offset`, so that no record is missing in between. */
   private isAtNextSegment(segment: LogSegment, offset: Offset): boolean {
-    const next = this.segments.higher(segment.baseOffset);
+    const next = this.log.segments.higher(segment.baseOffset);
     return next !== undefined && offset >= next.baseOffset;
   }
 
   private logDamagedEnd(segment: LogSegment, position: number, nextOffset: Offset): void {
-    this.context.damage.suspect(segment, position, 'read');
-    this.environment.logger.error(
+    this.log.damage.suspect(segment, position, 'read');
+    this.log.environment.logger.error(
       'a segment ends with an incomplete batch: the read continues in the next segment',
       {
         path: segment.log.path,
         position,
         bytes: segment.writtenBytes - position,
         nextOffset,
-        nextSegment: this.segments.higher(segment.baseOffset)?.baseOffset,
+        nextSegment: this.log.segments.higher(segment.baseOffset)?.baseOffset,
       },
     );
   }
@@ -379,15 +363,15 @@ export class DiskReader {
     isWhole: boolean,
   ): void {
     const at = position + batch.position;
-    if ((isWhole || this.environment.verifyChecksumsOnRead) && !batch.isValid()) {
-      throw this.corrupt(segment, at, `the batch at offset ${batch.baseOffset} has a wrong checksum`);
-    }
-    if (!order.admit(batch)) throw this.corrupt(segment, at, `offset ${batch.baseOffset} is out of order`);
+    if ((isWhole || this.log.environment.verifyChecksumsOnRead) && !batch.isValid())
+      throw this.wrongChecksum(batch, segment, at);
+    if (!order.admit(batch))
+      throw damageIn(this.log, segment, at, `offset ${batch.baseOffset} is out of order`);
   }
 
   /** Throws an error that clients retry, because only the check of the segment can tell whether `batch` is at fault. */
   private checkEpoch(batch: RecordBatch, segment: LogSegment, position: number): void {
-    const { damage } = this.context;
+    const { damage } = this.log;
     if (!damage.doubtsEpochOf(batch, segment)) return;
     damage.suspect(segment, position + batch.position, 'read');
     throw new KafkaError(
@@ -403,15 +387,11 @@ export class DiskReader {
    */
   private checkPassed(batch: RecordBatch | undefined, segment: LogSegment): void {
     if (batch === undefined || batch.isValid()) return;
-    throw this.corrupt(
-      segment,
-      batch.position,
-      `the batch at offset ${batch.baseOffset} has a wrong checksum`,
-    );
+    throw this.wrongChecksum(batch, segment, batch.position);
   }
 
-  private corrupt(segment: LogSegment, position: number, reason: string): KafkaError {
-    return damageIn(this.context, segment, position, reason);
+  private wrongChecksum({ baseOffset }: RecordBatch, segment: LogSegment, position: number): KafkaError {
+    return damageIn(this.log, segment, position, `the batch at offset ${baseOffset} has a wrong checksum`);
   }
 }
 

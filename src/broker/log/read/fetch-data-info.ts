@@ -28,16 +28,13 @@ export interface FetchSlice {
 
 /** Batches in memory. The slice has its own reference to that memory. */
 export class LoadedSlice implements FetchSlice {
+  readonly isLoaded = true;
   readonly sizeInBytes: number;
   private readonly records: MemoryReference;
 
   constructor(records: Buffer) {
     this.sizeInBytes = records.length;
     this.records = new MemoryReference(records);
-  }
-
-  get isLoaded(): boolean {
-    return true;
   }
 
   load(): Buffer {

@@ -3,13 +3,10 @@ import { min64, type Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
-import type { LogDirectoryState } from '../disk/log-directory-state.ts';
-import type { LogEnvironment } from '../state/log-environment.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
-import type { LogSegments } from '../segment/log-segments.ts';
 import { type ReadSteps, runIfQuick, runInTurns } from '../segment/read-steps.ts';
 import { SegmentGoneError } from '../segment/segment-indexes.ts';
-import type { LogDamage } from '../state/log-damage.ts';
+import type { LogState } from '../state/log-state.ts';
 import { cutAt, skipBelow } from './batch-cuts.ts';
 import { DiskReader, type ReadLimits } from './disk-reader.ts';
 import {
@@ -36,25 +33,16 @@ interface ColdRead {
 
 /** Plans the reads of one log: from the tail cache if it holds the start offset, else one read from disk. */
 export class LogReader {
-  private readonly directory: LogDirectoryState;
-  private readonly segments: LogSegments;
+  private readonly log: LogState;
   private readonly tail: TailCacheOfLog;
   private readonly disk: DiskReader;
   /** The number of calls of {@link forgetPlaces}. */
   private changes = 0;
 
-  constructor(
-    environment: LogEnvironment,
-    directory: LogDirectoryState,
-    segments: LogSegments,
-    tail: TailCacheOfLog,
-    logEndOffset: () => Offset,
-    damage: LogDamage,
-  ) {
-    this.directory = directory;
-    this.segments = segments;
+  constructor(log: LogState, tail: TailCacheOfLog) {
+    this.log = log;
     this.tail = tail;
-    this.disk = new DiskReader(environment, directory, segments, logEndOffset, damage);
+    this.disk = new DiskReader(log);
   }
 
   /** Forgets where earlier reads ended. To be called when the log was changed other than by an append. */
@@ -112,7 +100,7 @@ export class LogReader {
 
   private planCold(limits: ReadLimits, search: AbortedSearch | undefined): FetchDataInfo {
     const { startOffset, maxBytes } = limits;
-    const { segments } = this;
+    const { segments } = this.log;
     const hinted = this.disk.hintFor(startOffset);
     let segment = hinted?.segment ?? segments.floor(startOffset);
     if (segment === undefined)
@@ -146,7 +134,7 @@ export class LogReader {
     try {
       return runIfQuick(steps);
     } catch (error) {
-      if (this.directory.storageError(error) instanceof KafkaError) return undefined;
+      if (this.log.dir.storageError(error) instanceof KafkaError) return undefined;
       throw error;
     }
   }
@@ -175,7 +163,7 @@ export class LogReader {
     } catch (error) {
       records?.release();
       if (error instanceof SegmentGoneError) return noRecords();
-      throw this.directory.storageError(error);
+      throw this.log.dir.storageError(error);
     }
     records.release();
     return noRecords();
@@ -199,23 +187,16 @@ function fill(aborted: AbortedTransaction[], found: readonly AbortedTransaction[
 
 /** Batches that are still on disk. */
 class ColdSlice implements FetchSlice {
+  readonly isLoaded = false;
   readonly sizeInBytes: number;
   readonly leaveInFile: FetchSlice['leaveInFile'];
   private readonly read: () => Promise<MemoryReference>;
   private loaded: MemoryReference | undefined;
 
-  constructor(
-    sizeInBytes: number,
-    read: () => Promise<MemoryReference>,
-    leaveInFile?: FetchSlice['leaveInFile'],
-  ) {
+  constructor(sizeInBytes: number, read: ColdSlice['read'], leaveInFile: FetchSlice['leaveInFile']) {
     this.sizeInBytes = sizeInBytes;
     this.leaveInFile = leaveInFile;
     this.read = read;
-  }
-
-  get isLoaded(): boolean {
-    return false;
   }
 
   async load(): Promise<Buffer> {

@@ -1,31 +1,21 @@
-import type { Logger } from '../../../common/base/logger.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { FileRange } from '../../../common/runtime/runtime.ts';
-import { type LogDirectoryState, isDiskError } from '../disk/log-directory-state.ts';
-import { DiskBytes } from '../segment/disk-bytes.ts';
+import { isDiskError } from '../disk/log-directory-state.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
-import type { LogDamage } from '../state/log-damage.ts';
+import type { LogState } from '../state/log-state.ts';
 
 export const SHORTER_FILE = 'the file is shorter than it was';
 
-/** The parts of a log that its reads from disk use. */
-export interface ReadContext {
-  readonly logger: Logger;
-  readonly directory: LogDirectoryState;
-  readonly damage: LogDamage;
-}
-
 /** Logs the damage, has the segment checked, and returns the error for the reader. */
-export function damageIn(
-  { logger, damage }: ReadContext,
-  segment: LogSegment,
-  position: number,
-  reason: string,
-): KafkaError {
-  damage.suspect(segment, position, 'read');
+export function damageIn(log: LogState, segment: LogSegment, position: number, reason: string): KafkaError {
+  log.damage.suspect(segment, position, 'read');
   if (segment.deleted && reason === SHORTER_FILE)
     return new KafkaError(Errors.OFFSET_OUT_OF_RANGE, 'the segment was removed');
-  logger.error('a segment contains damaged data', { path: segment.log.path, position, reason });
+  log.environment.logger.error('a segment contains damaged data', {
+    path: segment.log.path,
+    position,
+    reason,
+  });
   return new KafkaError(Errors.CORRUPT_MESSAGE, `a batch on disk is damaged: ${reason}`);
 }
 
@@ -34,25 +24,19 @@ export function damageIn(
  * Rejects with KAFKA_STORAGE_ERROR, or with OFFSET_OUT_OF_RANGE if the segment was deleted meanwhile.
  */
 export async function readSegment(
-  { directory, damage }: ReadContext,
+  { dir, damage }: LogState,
   segment: LogSegment,
   position: number,
   target: Buffer,
 ): Promise<Buffer> {
-  if (directory.isOffline) throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${directory.path} is offline`);
-  const size = target.length;
+  if (dir.isOffline) throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${dir.path} is offline`);
   try {
-    const handle = segment.log.pin();
-    try {
-      const count = await DiskBytes.readUpToAsync(handle, target, size, position);
-      return count === size ? target : target.subarray(0, count);
-    } finally {
-      segment.log.unpin();
-    }
+    const count = await segment.log.read(target, position);
+    return count === target.length ? target : target.subarray(0, count);
   } catch (error) {
     if (segment.deleted)
       throw new KafkaError(Errors.OFFSET_OUT_OF_RANGE, 'the segment was deleted while it was read');
-    throw (await damage.checker?.onReadError(error, segment, position)) ?? directory.storageError(error);
+    throw (await damage.checker?.onReadError(error, segment, position)) ?? dir.storageError(error);
   }
 }
 
@@ -62,14 +46,14 @@ export async function readSegment(
  */
 export class SegmentRange implements FileRange {
   readonly length: number;
-  private readonly context: ReadContext;
+  private readonly log: LogState;
   private readonly segment: LogSegment;
   private readonly position: number;
   private readonly truncations: number;
 
-  constructor(context: ReadContext, segment: LogSegment, position: number, length: number) {
+  constructor(log: LogState, segment: LogSegment, position: number, length: number) {
     this.length = length;
-    this.context = context;
+    this.log = log;
     this.segment = segment;
     this.position = position;
     this.truncations = segment.truncations;
@@ -77,7 +61,7 @@ export class SegmentRange implements FileRange {
   }
 
   send(socket: number, offset: number): number {
-    if (!this.isReadable || this.context.directory.isOffline) return 0;
+    if (!this.isReadable || this.log.dir.isOffline) return 0;
     try {
       return this.segment.log.open().sendCached?.(socket, this.position + offset, this.length - offset) ?? 0;
     } catch (error) {
@@ -88,17 +72,17 @@ export class SegmentRange implements FileRange {
   }
 
   async read(target: Buffer, offset: number): Promise<void> {
-    const { context, segment } = this;
+    const { log, segment } = this;
     if (this.isReadable) {
-      const { length } = await readSegment(context, segment, this.position + offset, target);
+      const { length } = await readSegment(log, segment, this.position + offset, target);
       if (segment.truncations === this.truncations) {
         if (length === target.length) return;
-        throw damageIn(context, segment, this.position + offset, SHORTER_FILE);
+        throw damageIn(log, segment, this.position + offset, SHORTER_FILE);
       }
     }
     const message =
       'a segment was cut or deleted while its records were sent: the consumer has to fetch again';
-    context.logger.info(message, { path: segment.log.path });
+    log.environment.logger.info(message, { path: segment.log.path });
     throw new Error(message);
   }
 

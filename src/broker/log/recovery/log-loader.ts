@@ -1,3 +1,4 @@
+import type { LoadedFacts } from '../state/log-manifest.ts';
 import type { LoadOptions } from './load-options.ts';
 import { LogRecovery } from './log-recovery.ts';
 import { crc32c } from '../../../common/base/bytes/crc32c.ts';
@@ -23,11 +24,10 @@ import {
   TRANSACTION_INDEX_SUFFIX,
 } from '../format/log-file-names.ts';
 import { replaySteps } from '../producers/log-replay.ts';
-import type { LogFacts } from '../state/log-manifest.ts';
 import type { DamageFinder } from '../segment/damaged-range.ts';
 import { reportDeletion } from '../segment/deletion-report.ts';
 import { LogFile } from '../segment/log-file.ts';
-import { LogSegment, NEW_SEGMENT_FILES, type SegmentFiles } from '../segment/log-segment.ts';
+import { LogSegment, NEW_SEGMENT_FILES, type SegmentFiles, type SegmentEnd } from '../segment/log-segment.ts';
 import { LogSegments, openSegment } from '../segment/log-segments.ts';
 import { PartitionMetadataFile } from '../format/partition-metadata-file.ts';
 import { ProducerStateManager } from '../producers/producer-state-manager.ts';
@@ -37,8 +37,7 @@ import type { LoadedState } from '../state/log-state.ts';
 /** The state of a log, as loaded from disk or newly created. */
 export interface LoadedLog extends LoadedState {
   readonly hasRemovalCheckpoint: boolean;
-  /** `stored` is the CRC-32C of the manifest. */
-  readonly facts: Omit<LogFacts, 'segments'> & { readonly stored: number | undefined };
+  readonly facts: LoadedFacts;
   /** The segments that show signs of corruption, and must be checked. */
   readonly suspects: ReadonlyMap<LogSegment, DamageFinder>;
 }
@@ -72,7 +71,6 @@ class LogLoader {
   private names: Set<string>;
   private readonly segments = new LogSegments();
   private readonly epochs: LeaderEpochFileCache;
-  private producers: ProducerStateManager | undefined;
   private hasSwapped = false;
   private epochsAreSuspect = false;
   /** The entries of the file. */
@@ -98,11 +96,7 @@ class LogLoader {
     if (this.names.delete(MANIFEST)) this.manifest = environment.disk.readFileSync(this.pathOf(MANIFEST));
     this.recovery = new LogRecovery(environment, options, this.segments, this.manifest);
     const hasEpochs = this.names.has(LEADER_EPOCH_CHECKPOINT);
-    this.epochs = new LeaderEpochFileCache(
-      environment.disk,
-      `${options.directory}/${LEADER_EPOCH_CHECKPOINT}`,
-      hasEpochs,
-    );
+    this.epochs = new LeaderEpochFileCache(environment.disk, this.pathOf(LEADER_EPOCH_CHECKPOINT), hasEpochs);
   }
 
   *load(): ReadSteps<LoadedLog> {
@@ -125,8 +119,8 @@ class LogLoader {
     }
     const producers = this.openProducerState();
     const from = yield* recovery.startSteps();
-    if (from !== undefined) yield* this.recover(from);
-    let end = yield* this.readEnd();
+    if (from !== undefined) yield* this.recover(producers, from);
+    let end = yield* this.readEnd(producers);
     if (end.nextOffset < options.logStartOffset) {
       // All remaining records are below the log start offset: they were deleted before.
       reportDeletion(this.environment.logger, options.directory, this.segments.all, {
@@ -192,10 +186,6 @@ class LogLoader {
       : min64(this.storedEpochs[0]?.startOffset ?? 0, baseOffset);
   }
 
-  private nowMs(): number {
-    return this.environment.runtime.clock.wallMs();
-  }
-
   private warn(message: string, fields: Record<string, unknown>): void {
     this.environment.logger.warn(message, { directory: this.options.directory, ...fields });
   }
@@ -217,8 +207,7 @@ class LogLoader {
     for (const name of [...this.names]) {
       if (name.endsWith(CLEANED_SUFFIX)) {
         const offset = offsetFromFileName(name);
-        if (offset !== undefined)
-          firstCleaned = firstCleaned === undefined ? offset : min64(firstCleaned, offset);
+        if (offset !== undefined) firstCleaned = min64(firstCleaned ?? offset, offset);
         cleaned.push(name);
       } else if (name.endsWith(DELETED_SUFFIX) || name.endsWith('.tmp')) {
         yield this.pause;
@@ -267,18 +256,10 @@ class LogLoader {
 
   /** The lowest possible end: nothing confirms the offset of the last batch. Rule 3 judges any further overlap. */
   private *endOfSwap(name: string, baseOffset: Offset): ReadSteps<Offset> {
-    const segment = new LogSegment(
-      this.environment,
-      this.options.directory,
-      baseOffset,
-      {
-        ...NEW_SEGMENT_FILES,
-        hasLog: true,
-        logBytes: this.environment.disk.statSync(this.pathOf(name))?.size ?? 0,
-      },
-      this.nowMs(),
-      0,
-    );
+    const { environment, options } = this;
+    const logBytes = environment.disk.statSync(this.pathOf(name))?.size ?? 0;
+    const files = { ...NEW_SEGMENT_FILES, hasLog: true, logBytes };
+    const segment = new LogSegment(environment, options.directory, baseOffset, files, 0, 0);
     segment.log.relocate(this.pathOf(name));
     let end = add64(baseOffset, 1);
     yield* segment.readSteps({
@@ -292,7 +273,7 @@ class LogLoader {
   }
 
   private *findSegments(): ReadSteps<void> {
-    const { disk } = this.environment;
+    const { disk, runtime } = this.environment;
     for (const name of [...this.names]) {
       const offset = offsetFromFileName(name);
       if (offset === undefined) continue;
@@ -307,7 +288,7 @@ class LogLoader {
           hasTimeIndex: this.names.has(prefix + TIME_INDEX_SUFFIX),
           hasTransactionIndex: this.names.has(prefix + TRANSACTION_INDEX_SUFFIX),
         };
-        this.addSegment(offset, files, Math.min(stat?.modifiedMs ?? Infinity, this.nowMs()));
+        this.addSegment(offset, files, Math.min(stat?.modifiedMs ?? Infinity, runtime.clock.wallMs()));
       } else if (/\.(index|timeindex|txnindex)$/.test(name) && !this.names.has(prefix + LOG_SUFFIX)) {
         this.warn('an index without a log file is removed', { name });
         this.removeFile(name);
@@ -337,40 +318,31 @@ class LogLoader {
   }
 
   private openProducerState(): ProducerStateManager {
-    const { environment, options } = this;
-    const snapshots: Offset[] = [];
-    for (const name of this.names) {
-      const offset = name.endsWith(PRODUCER_SNAPSHOT_SUFFIX) ? offsetFromFileName(name) : undefined;
-      if (offset !== undefined) snapshots.push(offset);
-    }
-    this.producers = new ProducerStateManager(environment, options.directory, snapshots);
-    this.producers.onHighWatermarkUpdated(options.highWatermark ?? 0);
-    if (this.segments.size > 0) {
-      const bases = new Set(this.segments.all.map(segment => segment.baseOffset));
-      this.producers.removeStraySnapshots(bases, this.segments.active.baseOffset);
-    }
-    return this.producers;
+    const { environment, options, segments } = this;
+    const names = [...this.names].filter(name => name.endsWith(PRODUCER_SNAPSHOT_SUFFIX));
+    const snapshots = names.flatMap(name => offsetFromFileName(name) ?? []);
+    const producers = new ProducerStateManager(environment, options.directory, snapshots);
+    producers.onHighWatermarkUpdated(options.highWatermark ?? 0);
+    const bases = new Set(segments.all.map(segment => segment.baseOffset));
+    if (segments.size > 0) producers.removeStraySnapshots(bases, segments.active.baseOffset);
+    return producers;
   }
 
   /** Recovers the segments that contain `recoveryPoint` or follow it. */
-  private *recover(recoveryPoint: Offset): ReadSteps<void> {
+  private *recover(producers: ProducerStateManager, recoveryPoint: Offset): ReadSteps<void> {
     const { segments, recovery } = this;
-    const producers = this.producers!;
     const unflushed = segments.overlapping(max64(recoveryPoint, this.options.logStartOffset), INT64_MAX);
     const first = unflushed[0];
     this.recoveredFrom = min64(recoveryPoint, this.recoveredFrom ?? recoveryPoint);
     if (first === undefined) return;
     yield* producers.loadSteps(this.logStart(), first.baseOffset);
     yield* replaySteps(producers, segments, first.baseOffset);
-    const end = yield* recovery.recover(
-      unflushed,
-      producers,
-      recovery.epochLearner(this.epochs, this.storedEpochs),
-    );
+    const learner = recovery.epochLearner(this.epochs, this.storedEpochs);
+    const end = yield* recovery.recover(unflushed, producers, learner);
     this.endBehindDamage = segments.active.damage.length > 0 ? end : undefined;
   }
 
-  private *readEnd(): ReadSteps<{ nextOffset: Offset; lastEpoch: number | undefined }> {
+  private *readEnd(producers: ProducerStateManager): ReadSteps<Pick<SegmentEnd, 'nextOffset' | 'lastEpoch'>> {
     if (this.segments.size === 0)
       return { nextOffset: max64(this.options.logStartOffset, 0), lastEpoch: undefined };
     const { hadCleanShutdown, recoveryPoint } = this.options;
@@ -394,17 +366,14 @@ class LogLoader {
           position: end.position,
         },
       );
-      yield* this.recover(this.segments.active.baseOffset);
+      yield* this.recover(producers, this.segments.active.baseOffset);
     }
   }
 
   /** Reads the leader epoch of the last batch from earlier segments, if the last segment is empty. */
   private *lastEpochBehindActive(): ReadSteps<number | undefined> {
-    const { all } = this.segments;
-    for (let slot = all.length - 2; slot >= 0; slot--) {
-      if (all[slot]!.writtenBytes > 0) return (yield* all[slot]!.nextOffsetSteps()).lastEpoch;
-    }
-    return undefined;
+    const last = this.segments.all.slice(0, -1).findLast(each => each.writtenBytes > 0);
+    return last && (yield* last.nextOffsetSteps()).lastEpoch;
   }
 
   /**

@@ -1,6 +1,5 @@
 import type { LoadOptions } from './load-options.ts';
-import { logHealing } from '../../../common/base/healing.ts';
-import { INT64_MAX, max64, min64, type Offset, sub64 } from '../../../common/base/int64.ts';
+import { INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { setAsideFrom, setAsidePath, setAsideRange } from './set-aside-tail.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
@@ -12,7 +11,7 @@ import { updateProducerState } from '../producers/log-replay.ts';
 import { type LogFacts, parseFacts } from '../state/log-manifest.ts';
 import { confirmedEnd, judgeSegment, type SegmentWalk, walkSegment } from '../segment/segment-walk.ts';
 import { type DamagedRange, type DamageFinder, isFramed, lostEnd } from '../segment/damaged-range.ts';
-import { reportRemovedStart } from '../segment/deletion-report.ts';
+import { reportRemovedStart, offsetFields, reportHealing } from '../segment/deletion-report.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { type LogSegments, openSegment } from '../segment/log-segments.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
@@ -102,13 +101,9 @@ export class LogRecovery {
         paths.push(...this.setAside(isOutdated && this.recordedEnd !== undefined ? [segment] : covered));
     }
     if (paths.length === 0) return;
-    const { topicPartition } = options;
     const message =
       'segments overlapped another one, and are set aside: keep them until you know that no record is missing';
-    logHealing(environment, 'repair', { type: 'topic', name: topicPartition.topic }, message, {
-      ...topicPartition,
-      setAside: paths,
-    });
+    reportHealing(environment, 'repair', message, { ...options.topicPartition, setAside: paths });
   }
 
   /** Rule 4: see `LogManifest.keptStart`. If a crash has interrupted retention, the log was meant to start later. */
@@ -389,13 +384,8 @@ export class LogRecovery {
     foundBy: DamageFinder,
     isUnsynced = false,
   ): void {
-    const damage = {
-      ...range,
-      segment,
-      foundBy,
-      foundMs: this.environment.runtime.clock.wallMs(),
-      isUnsynced,
-    };
+    const foundMs = this.environment.runtime.clock.wallMs();
+    const damage = { ...range, segment, foundBy, foundMs, isUnsynced };
     segment.damage = [...segment.damage, damage].sort((a, b) => a.position - b.position);
   }
 
@@ -445,6 +435,5 @@ export function reportLoss(
   to: Offset,
 ): void {
   if (from >= to || isFuture) return;
-  const evidence = { ...topicPartition, firstOffset: String(from), lastOffset: String(sub64(to, 1)) };
-  logHealing(environment, 'damage', { type: 'topic', name: topicPartition.topic }, message, evidence);
+  reportHealing(environment, 'damage', message, { ...topicPartition, ...offsetFields(from, to) });
 }

@@ -1,9 +1,10 @@
-import { logHealing } from '../../../common/base/healing.ts';
 import type { Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { MAGIC_POSITION, MAGIC_V2, RecordBatch } from '../../../common/record/record-batch.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
+import { BLOCK_BYTES } from '../segment/batch-reader.ts';
+import { reportHealing } from '../segment/deletion-report.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
 import { framedBatch } from '../segment/batch-scanner.ts';
 import { FileWindow, WINDOW_BYTES } from '../segment/file-window.ts';
@@ -11,8 +12,6 @@ import type { Damage } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
 import type { LogState } from '../state/log-state.ts';
 
-/** The part of a file that a disk reads, or fails to read, as a whole. */
-export const BLOCK_BYTES = 4096;
 /** The search for a valid batch gives up when it has checked this many bytes of false ones. */
 const SEARCH_BYTES_MAX = 32 * 1024 * 1024;
 
@@ -64,10 +63,9 @@ export function* setAsideFrom(
   }
   if (setAside.push(...(renameLater?.() ?? [])) === 0) return;
   yield () => disk.syncDirectory(directory);
-  logHealing(
+  reportHealing(
     { logger, healing },
     'repair',
-    { type: 'topic', name: topicPartition.topic },
     'the end of a log was incomplete, and is truncated: its bytes are set aside, and you may delete them',
     { ...topicPartition, firstOffset: String(from.firstOffset), evidence: from.evidence, setAside },
   );

@@ -22,7 +22,8 @@ import type { ReadSteps } from './read-steps.ts';
 
 /** A larger batch is read only if a header follows it, because a damaged length can claim the whole segment. */
 const LARGE_BATCH_BYTES = 16 * 1024 * 1024;
-const BLOCK_BYTES = 4096;
+/** The part of a file that a disk reads, or fails to read, as a whole. */
+export const BLOCK_BYTES = 4096;
 /** A power failure can leave gigabytes of these. */
 const ZEROS = Buffer.alloc(BLOCK_BYTES + HEADER_SIZE_UP_TO_MAGIC);
 /** Unreadable blocks are tried one by one up to this number. Then the steps grow, because each try can take seconds. */

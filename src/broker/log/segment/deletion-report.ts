@@ -1,7 +1,7 @@
-import { type HealingOutputs, logHealing } from '../../../common/base/healing.ts';
+import { type HealingOutputs, logHealing, type HealingAct } from '../../../common/base/healing.ts';
 import { type Offset, sub64 } from '../../../common/base/int64.ts';
 import type { TopicPartition } from '../format/topic-partition.ts';
-import type { Logger } from '../../../common/base/logger.ts';
+import type { Logger, LogFields, LogLevel } from '../../../common/base/logger.ts';
 import type { LogSegment } from './log-segment.ts';
 
 /** Why segments are deleted. */
@@ -37,11 +37,23 @@ export function reportRemovedStart(
   from: Offset,
   to: Offset,
 ): void {
-  logHealing(
-    outputs,
-    'repair',
-    { type: 'topic', name: partition.topic },
-    'the oldest segments were removed by hand: this replica starts later, and other replicas keep their records',
-    { ...partition, firstOffset: String(from), lastOffset: String(sub64(to, 1)) },
-  );
+  const message =
+    'the oldest segments were removed by hand: this replica starts later, and other replicas keep their records';
+  reportHealing(outputs, 'repair', message, { ...partition, ...offsetFields(from, to) });
+}
+
+/** As `logHealing`, for the topic of the partition in `evidence`. */
+export function reportHealing(
+  outputs: HealingOutputs,
+  act: HealingAct,
+  message: string,
+  evidence: TopicPartition & LogFields,
+  level?: LogLevel,
+): void {
+  logHealing(outputs, act, { type: 'topic', name: evidence.topic }, message, evidence, level);
+}
+
+/** The offsets [`from`, `to`) as evidence. */
+export function offsetFields(from: Offset, to: Offset): LogFields {
+  return { firstOffset: String(from), lastOffset: String(sub64(to, 1)) };
 }

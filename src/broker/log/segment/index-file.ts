@@ -365,12 +365,7 @@ export abstract class IndexFile<Entry> {
   async sync(): Promise<void> {
     if (!this.unsynced) return;
     this.unsynced = false;
-    const handle = this.file.pin();
-    try {
-      await handle.sync();
-    } finally {
-      this.file.unpin();
-    }
+    await this.file.sync();
   }
 
   syncSync(): void {

@@ -7,6 +7,7 @@ import type { DiskState } from '../disk/disk-state.ts';
 import type { FileOwner } from '../disk/file-in-lane.ts';
 import { lostFile } from '../disk/lost-file.ts';
 import { DELETED_SUFFIX } from '../format/log-file-names.ts';
+import { readUpToAsync } from './disk-bytes.ts';
 import type { ReadSteps } from './read-steps.ts';
 
 /** A file of a log. It is opened when it is used, and closed when the `DescriptorCache` needs its place. */
@@ -107,6 +108,20 @@ export class LogFile implements FileOwner {
     const file = this.pin();
     try {
       return yield { file, target, length: target.length, position };
+    } finally {
+      this.unpin();
+    }
+  }
+
+  /** As {@link readSteps}, off the event loop. If the file cannot be opened, it throws at once. */
+  read(target: Buffer, position: number): Promise<number> {
+    return readUpToAsync(this.pin(), target, target.length, position).finally(() => this.unpin());
+  }
+
+  async sync(): Promise<void> {
+    const file = this.pin();
+    try {
+      await file.sync();
     } finally {
       this.unpin();
     }

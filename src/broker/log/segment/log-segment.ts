@@ -466,7 +466,7 @@ export class LogSegment {
 
   // Files.
 
-  private get files(): LogFile[] {
+  get files(): LogFile[] {
     return [this.log, ...this.indexes.files, ...(this.rollMark === undefined ? [] : [this.rollMark.file])];
   }
 
@@ -499,16 +499,6 @@ export class LogSegment {
     rollMark?.file.remove();
     this.rollMark = undefined;
     return rollMark !== undefined;
-  }
-
-  /** The paths of all files that the segment can have. */
-  get paths(): string[] {
-    return this.files.map(file => file.path);
-  }
-
-  /** The paths of the files that exist. */
-  get existingPaths(): string[] {
-    return this.files.filter(file => file.exists).map(file => file.path);
   }
 
   get needsSync(): boolean {
@@ -558,12 +548,7 @@ export class LogSegment {
 
   /** fsyncs the .log, whose first `bytes` were written before the call. */
   async syncLog(bytes: number): Promise<void> {
-    const handle = this.log.pin();
-    try {
-      await handle.sync();
-    } finally {
-      this.log.unpin();
-    }
+    await this.log.sync();
     this.syncedBytes = Math.max(this.syncedBytes, Math.min(bytes, this.writtenBytes));
   }
 

@@ -1,3 +1,4 @@
+import { countWhile } from '../../../common/base/collections/count-while.ts';
 import type { Offset } from '../../../common/base/int64.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
@@ -26,11 +27,7 @@ export function openSegment(
 
 /** The segments of one log, ordered by base offset. */
 export class LogSegments {
-  private list: LogSegment[];
-
-  constructor(segments: readonly LogSegment[] = []) {
-    this.list = [...segments].sort((a, b) => (a.baseOffset < b.baseOffset ? -1 : 1));
-  }
+  private readonly list: LogSegment[] = [];
 
   get all(): readonly LogSegment[] {
     return this.list;
@@ -90,13 +87,6 @@ export class LogSegments {
     const { list } = this;
     const last = list.length - 1;
     if (last < 0 || list[last]!.baseOffset <= offset) return last;
-    let low = 0;
-    let high = last;
-    while (low <= high) {
-      const middle = (low + high) >>> 1;
-      if (list[middle]!.baseOffset <= offset) low = middle + 1;
-      else high = middle - 1;
-    }
-    return high;
+    return countWhile(last, slot => list[slot]!.baseOffset <= offset) - 1;
   }
 }

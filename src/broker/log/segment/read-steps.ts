@@ -1,6 +1,6 @@
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
 import { FileInLane } from '../disk/file-in-lane.ts';
-import { DiskBytes } from './disk-bytes.ts';
+import { readUpTo, readUpToAsync } from './disk-bytes.ts';
 
 /** One read of a file: `length` bytes at `position` into the start of `target`. */
 export interface ReadStep {
@@ -112,7 +112,7 @@ async function runAside<T>(steps: ReadSteps<T>, first: ReadStep | WaitStep): Pro
     let count = 0;
     try {
       if (typeof value === 'function') await value();
-      else count = await DiskBytes.readUpToAsync(value.file, value.target, value.length, value.position);
+      else count = await readUpToAsync(value.file, value.target, value.length, value.position);
     } catch (error) {
       step = steps.throw(error);
       continue;
@@ -123,7 +123,7 @@ async function runAside<T>(steps: ReadSteps<T>, first: ReadStep | WaitStep): Pro
 }
 
 function readNow({ file, target, length, position }: ReadStep): number {
-  return DiskBytes.readUpTo(file, target, length, position);
+  return readUpTo(file, target, length, position);
 }
 
 function resume<T>(steps: ReadSteps<T>, read: () => number): IteratorResult<ReadStep | WaitStep, T> {

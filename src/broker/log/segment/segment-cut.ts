@@ -3,7 +3,6 @@ import type { Disk, DiskFile, Runtime } from '../../../common/runtime/runtime.ts
 import { sleep } from '../../../common/runtime/waits.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import { DELETED_SUFFIX } from '../format/log-file-names.ts';
-import { DiskBytes } from './disk-bytes.ts';
 import type { LogSegment } from './log-segment.ts';
 
 /** After a crash, a start removes an unfinished copy because of its last suffix. So does Apache Kafka. */
@@ -124,9 +123,7 @@ export class SegmentCut {
     for (let position = 0; position < size; position += chunk.length) {
       if (this.isOver) return;
       const length = Math.min(chunk.length, size - position);
-      const count = await DiskBytes.readUpToAsync(log.pin(), chunk, length, position).finally(() =>
-        log.unpin(),
-      );
+      const count = await log.read(chunk.subarray(0, length), position);
       if (count < length)
         throw Object.assign(new Error(`EIO: ${log.path} is shorter than it was`), { code: 'EIO' });
       await copy.write([chunk.subarray(0, length)], position);

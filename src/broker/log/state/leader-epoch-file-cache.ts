@@ -92,14 +92,8 @@ export class LeaderEpochFileCache {
     const { latest } = this;
     if (latest !== undefined && latest.epoch === epoch && latest.startOffset <= startOffset) return;
     this.changed = true;
-    let length = this.epochs.length;
-    while (
-      length > 0 &&
-      (this.epochs[length - 1]!.epoch >= epoch || this.epochs[length - 1]!.startOffset >= startOffset)
-    ) {
-      length--;
-    }
-    this.epochs.length = length;
+    this.epochs.length =
+      this.epochs.findLastIndex(each => each.epoch < epoch && each.startOffset < startOffset) + 1;
     this.epochs.push({ epoch, startOffset });
   }
 
@@ -152,8 +146,7 @@ export class LeaderEpochFileCache {
 
   /** Removes the epochs that start at `endOffset` or above, after the log was truncated there. */
   truncateFromEnd(endOffset: Offset): void {
-    let length = this.epochs.length;
-    while (length > 0 && this.epochs[length - 1]!.startOffset >= endOffset) length--;
+    const length = this.epochs.findLastIndex(each => each.startOffset < endOffset) + 1;
     if (length === this.epochs.length) return;
     this.epochs.length = length;
     this.changed = true;
@@ -284,12 +277,8 @@ export function withChecksum(entries: readonly EpochEntry[]): Buffer {
 
 /** Reads the content of a `leader-epoch-checkpoint`. Throws {@link CorruptCheckpointError}, which names it `name`. */
 export function parseEpochs(content: Buffer, name: string): EpochEntry[] {
-  return entriesOf(CheckpointFile.parse(content, name), name);
-}
-
-function entriesOf(lines: readonly string[], name: string): EpochEntry[] {
   const read: EpochEntry[] = [];
-  for (const line of lines) {
+  for (const line of CheckpointFile.parse(content, name)) {
     const [epochText, offsetText, ...rest] = line.trim().split(/\s+/);
     const startOffset = offsetText === undefined ? undefined : parseInt64(offsetText);
     const last = read.at(-1);

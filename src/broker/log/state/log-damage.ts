@@ -60,11 +60,6 @@ export class LogDamage {
     return this.all.find(each => each.isUnsynced && each.endOffset > this.log.logStartOffset)?.firstOffset;
   }
 
-  /** Whether damage has records that a client may ask for. */
-  get affectsRecords(): boolean {
-    return this.overlapping(this.log.logStartOffset, this.log.stagedEndOffset).length > 0;
-  }
-
   /** The damage that has offsets in [`from`, `to`). */
   overlapping(from: Offset, to: Offset): Damage[] {
     return this.all.filter(

@@ -6,7 +6,6 @@ import { MANIFEST } from '../format/log-file-names.ts';
 import type { DamageFinder } from '../segment/damaged-range.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import type { IndexFacts } from '../segment/segment-indexes.ts';
-import type { LogDamage } from './log-damage.ts';
 import type { LogState } from './log-state.ts';
 
 type ManifestOwner = LogState & { untilStored(write: () => Promise<boolean>): Promise<void> };
@@ -38,6 +37,9 @@ export interface LogFacts {
   readonly learnedUpTo?: Offset | undefined;
   readonly segments: readonly SegmentFacts[];
 }
+
+/** `stored` is the CRC-32C of the file. */
+export type LoadedFacts = Omit<LogFacts, 'segments'> & { readonly stored: number | undefined };
 
 /** The file has the CRC-32C of the JSON on its first line. An offset beyond 53 bits is a string. */
 function formatFacts(facts: LogFacts): Buffer {
@@ -74,11 +76,7 @@ export class LogManifest {
   /** The checksum of the content of the file. */
   private stored: number | undefined;
 
-  /** `facts` are the loaded ones, and `stored` is the CRC-32C of their file. */
-  constructor(
-    log: ManifestOwner,
-    facts: Omit<LogFacts, 'segments'> & { readonly stored: number | undefined },
-  ) {
+  constructor(log: ManifestOwner, facts: LoadedFacts) {
     this.log = log;
     this.syncedOffset = facts.syncedOffset;
     this.syncsAppends = facts.syncsAppends === true;

@@ -4,6 +4,7 @@ import type { Uuid } from '../../../common/base/uuid.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { LogDirectoryState } from '../disk/log-directory-state.ts';
+import type { LogSegment } from '../segment/log-segment.ts';
 import type { LeaderEpochFileCache } from './leader-epoch-file-cache.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
@@ -130,6 +131,18 @@ export class LogState {
     return this.closed ? -1 : this.rewindCount;
   }
 
+  /** Whether the log is closed or offline, or has another {@link life} than the given one. */
+  hasChangedSince(life: number): boolean {
+    return this.closed || this.rewindCount !== life || this.isOffline;
+  }
+
+  /** Returns a test for whether the bytes that `segment` has now may no longer be those of the log. */
+  watchSegment(segment: LogSegment): () => boolean {
+    const { life } = this;
+    const { truncations } = segment;
+    return () => this.life !== life || segment.truncations !== truncations || !this.damage.isInLog(segment);
+  }
+
   /** Whether the log is or was compacted, as far as this broker knows. */
   get mayBeCompacted(): boolean {
     return allowsGaps(this.config) || this.cleanerCheckpoint !== undefined;
@@ -155,10 +168,8 @@ export class LogState {
 
   /** Records that `epoch` starts at `startOffset`. For a new leader that is its log end offset. */
   assignEpochStartOffset(epoch: LeaderEpoch, startOffset: Offset): void {
-    if (epoch < 0) return;
-    const { latest } = this.leaderEpochCache;
-    if (latest !== undefined && latest.epoch === epoch) return;
-    this.leaderEpochCache.assign(epoch, startOffset);
+    if (epoch >= 0 && epoch !== this.leaderEpochCache.latestEpoch)
+      this.leaderEpochCache.assign(epoch, startOffset);
   }
 
   /** Adds to {@link lossEpochs}. It reaches the disk with the next checkpoint of the high watermarks. */

@@ -1,6 +1,6 @@
 import { compare64, max64, type Offset, parseInt64 } from '../../../common/base/int64.ts';
 import { DELETED_SUFFIX } from '../../log/format/log-file-names.ts';
-import { DiskBytes } from '../../log/segment/disk-bytes.ts';
+import { readUpTo } from '../../log/segment/disk-bytes.ts';
 import type { OffsetAndEpoch } from '../../raft/raft-client.ts';
 import type { RawSnapshotReader, RawSnapshotWriter } from '../../raft/storage/replicated-log.ts';
 import { snapshotProblem } from '../../raft/storage/snapshot-file.ts';
@@ -160,7 +160,7 @@ class FileSnapshotWriter implements RawSnapshotWriter {
   }
 
   read(position: number, length: number): Buffer {
-    return readUpTo(this.file, position, Math.min(length, this.size - position));
+    return bytesAt(this.file, position, Math.min(length, this.size - position));
   }
 
   async freeze(): Promise<void> {
@@ -202,7 +202,7 @@ class FileSnapshotReader implements RawSnapshotReader {
   }
 
   read(position: number, length: number): Buffer {
-    return readUpTo(this.file, position, Math.min(length, this.sizeInBytes - position));
+    return bytesAt(this.file, position, Math.min(length, this.sizeInBytes - position));
   }
 
   close(): void {
@@ -211,7 +211,7 @@ class FileSnapshotReader implements RawSnapshotReader {
 }
 
 /** Reads `length` bytes, or fewer at the end of the file. */
-function readUpTo(file: DiskFile, position: number, length: number): Buffer {
+function bytesAt(file: DiskFile, position: number, length: number): Buffer {
   const bytes = Buffer.alloc(Math.max(0, length));
-  return bytes.subarray(0, DiskBytes.readUpTo(file, bytes, bytes.length, position));
+  return bytes.subarray(0, readUpTo(file, bytes, bytes.length, position));
 }

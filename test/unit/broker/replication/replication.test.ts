@@ -448,7 +448,7 @@ describe('a change of the leader', () => {
     await cluster.publish();
     await cluster.clock.pass(500);
     expect(cluster.broker(2).partition()).toBeUndefined();
-    expect(cluster.broker(2).logManager.logCount).toBe(0);
+    expect([...cluster.broker(2).logManager.allLogs]).toHaveLength(0);
     cluster.expectSameLogs(1, 3);
     expect(cluster.partitions[0]!.isr).toEqual([1, 3]);
   });

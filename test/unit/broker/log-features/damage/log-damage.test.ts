@@ -130,11 +130,11 @@ describe('a reader', () => {
       await expect(offsetsFrom(log, 10)).rejects.toThrow();
       await pass(runtime, 200);
       expect(rangesOf(log)).toEqual([`${kind} 10..12`]);
-      expect([changes, [...manager.damage.logs].length, log.damage.affectsRecords]).toEqual([
-        ['found by read'],
-        1,
-        true,
-      ]);
+      expect([
+        changes,
+        [...manager.damage.logs].length,
+        log.damage.overlapping(log.logStartOffset, log.logEndOffset).length > 0,
+      ]).toEqual([['found by read'], 1, true]);
       expect(await offsetsFrom(log, 2)).toEqual([2, 4, 6, 8]);
       await expect(offsetsFrom(log, 11)).rejects.toMatchObject(CORRUPT);
       expect(await offsetsFrom(log, 12)).toEqual([12, 14]);
@@ -252,6 +252,9 @@ describe('an entry', () => {
   test('below the log start affects no record', async () => {
     const { log } = await damaged();
     log.maybeIncrementLogStartOffset(12, 'test');
-    expect([log.damage.all.length, log.damage.affectsRecords]).toEqual([1, false]);
+    expect([
+      log.damage.all.length,
+      log.damage.overlapping(log.logStartOffset, log.logEndOffset).length > 0,
+    ]).toEqual([1, false]);
   });
 });

@@ -52,7 +52,8 @@ describe.each(['running', 'stop', 'kill'] as const)('a broker (%s) that loses', 
     if (state === 'running') change(own);
     await expect(readAll(own.log)).rejects.toThrow();
     await own.pass(200);
-    expect([rangesOf(own.log), own.log.damage.affectsRecords]).toEqual([[`missing ${first}..${end}`], true]);
+    expect(rangesOf(own.log)).toEqual([`missing ${first}..${end}`]);
+    expect(own.log.damage.overlapping(own.log.logStartOffset, own.log.logEndOffset)).toHaveLength(1);
     expect(own.acts('damage')).toMatchObject([{ firstOffset: `${first}`, lastOffset: `${end - 1}` }]);
     await own.pass(3_000);
     expect(rangesOf(own.log)).toHaveLength(1);

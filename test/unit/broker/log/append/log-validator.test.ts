@@ -302,10 +302,8 @@ describe('an append', () => {
       lastOffset: FIRST_OFFSET + 2,
       recordCount: 3,
       maxTimestamp: NOW + 2,
-      offsetOfMaxTimestamp: FIRST_OFFSET + 2,
       logAppendTime: -1,
       rewritten: false,
-      convertedRecordCount: 0,
     });
     expect(new RecordBatch(batch)).toMatchObject({ baseOffset: FIRST_OFFSET, partitionLeaderEpoch: 7, crc });
   });
@@ -331,7 +329,6 @@ describe('an append', () => {
     expect(result).toMatchObject({
       recordCount: 7,
       lastOffset: FIRST_OFFSET + 6,
-      offsetOfMaxTimestamp: FIRST_OFFSET + 2,
     });
     expect([...batchesOf(result.records)].every(batch => batch.isValid())).toBe(true);
   });
@@ -417,7 +414,7 @@ describe('an append', () => {
           const set = buildMessageSet(inputs, { magic, compression }).bytes;
           const result = validateAndAssignOffsets(set, contextWith());
           const batch = new RecordBatch(result.records);
-          expect([batch.isValid(), batch.compressionType, result.convertedRecordCount]).toEqual([
+          expect([batch.isValid(), batch.compressionType, result.recordCount]).toEqual([
             true,
             compression,
             records.length,

@@ -123,7 +123,7 @@ describe('LogManager', () => {
     expect(runtime.disk.openHandles).toBe(0);
     runtime.disk.counts.clear();
     const again = await openManager(runtime, LOG_CONFIG, options);
-    expect(again.logCount).toBe(300);
+    expect([...again.allLogs]).toHaveLength(300);
     expect(sum() / 300).toBeLessThan(11);
     expect(runtime.disk.maxOpenHandles).toBeLessThanOrEqual(60);
   });
@@ -223,7 +223,7 @@ describe('LogManager', () => {
     runtime.disk.makeDirectorySync('/data/__cluster_metadata-0');
     const logger = new MemoryLogger();
     const manager = await openManager(runtime, LOG_CONFIG, {}, logger);
-    expect(manager.logCount).toBe(0);
+    expect([...manager.allLogs]).toHaveLength(0);
     expect(logger.messages('warn').length).toBe(3);
     await runtime.pass(60_000);
     const directories = runtime.disk.readDirectorySync('/data').filter(entry => entry.isDirectory);
@@ -240,7 +240,7 @@ describe('LogManager', () => {
     const manager = await openManager(runtime);
     await expect(openManager(runtime)).rejects.toBeInstanceOf(LockedError);
     await closeManager({ runtime, manager });
-    expect((await openManager(runtime)).logCount).toBe(0);
+    expect([...(await openManager(runtime)).allLogs]).toHaveLength(0);
   });
 
   describe('that finds one partition in two log directories', () => {

@@ -29,7 +29,7 @@ async function straysAfterKill(kind: 'deleted' | 'moved', edit = (text: string) 
     next.disk.replaceFileSync(path, Buffer.from(path === FILE ? edit(text) : text));
   }
   await Promise.all([next.start(), cluster.run(200)]);
-  expect(next.logManager.logCount).toBe(10);
+  expect([...next.logManager.allLogs]).toHaveLength(10);
   for (const log of [...next.logManager.allLogs])
     next.logManager.asyncDelete(log.topicPartition, { stray: true });
   return next.disk.readDirectorySync('/data').filter(({ name }) => name.endsWith('-stray')).length;
