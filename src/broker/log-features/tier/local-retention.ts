@@ -57,6 +57,11 @@ export function beyondLocalRetention(log: UnifiedLog, remote: RemoteLog, nowMs: 
     if (isTooMuch && segment !== active) setting = `local.retention.bytes=${limitBytes}`;
     excessBytes -= segment.writtenBytes;
     due = all[slot + 1]?.baseOffset ?? log.stagedEndOffset;
+    const from = max64(segment.baseOffset, log.logStartOffset);
+    if (segment === active || from >= due || remote.isCopied(from, due)) continue;
+    // All later segments are held with this one. Finding their ages would cost a call to the disk for each.
+    due = active.baseOffset;
+    break;
   }
   const allowed = log.holds.allowedUpTo('localCopies', due);
   // All segments are asked for, so that one check of the store serves them.

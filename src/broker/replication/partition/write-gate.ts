@@ -1,5 +1,5 @@
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import type { RefusedBatches } from '../../log/producers/refused-batches.ts';
+import type { RefusedBatches } from './refused-batches.ts';
 import { topicPartitionKey } from '../../log/format/topic-partition.ts';
 import type { AppendOptions, UnifiedLog } from '../../log/unified-log.ts';
 import { mayUseReserve } from '../../metadata/topic-name.ts';

@@ -9,7 +9,7 @@ import type { Outcome, Peer, RequestRouter, RoutedContext, RoutedRequest } from 
 import { UnanswerableRequestError } from './request-codec.ts';
 import { SaslAuthenticator } from './sasl-authenticator.ts';
 import type { SaslListener } from './sasl-listener.ts';
-import { RefusedBatches } from '../../log/producers/refused-batches.ts';
+import { RefusedBatches } from '../../replication/partition/refused-batches.ts';
 import { ResponseSender } from './response-sender.ts';
 
 /** The settings and services that all connections of one endpoint share. */

@@ -1,5 +1,5 @@
 import type { HostAndPort } from '../../../common/config/listeners.ts';
-import type { RefusedBatches } from '../../log/producers/refused-batches.ts';
+import type { RefusedBatches } from '../../replication/partition/refused-batches.ts';
 
 /** The kind of an endpoint: `broker` for clients and brokers, `controller` for the metadata quorum. */
 export type ListenerKind = 'broker' | 'controller';

@@ -21,7 +21,7 @@ import {
   isServedVersion,
   UnanswerableRequestError,
 } from './request-codec.ts';
-import type { RefusedBatches } from '../../log/producers/refused-batches.ts';
+import type { RefusedBatches } from '../../replication/partition/refused-batches.ts';
 import { JoinedAnswer, partsOf } from './request-parts.ts';
 
 /** The properties of a connection that handlers and authorization need. */

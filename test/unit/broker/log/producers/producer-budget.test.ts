@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ProducerStateEntry } from '../../../../../src/broker/log/producers/producer-state-entry.ts';
 import { ProducerSnapshotFile } from '../../../../../src/broker/log/producers/producer-snapshot-file.ts';
-import { RefusedBatches } from '../../../../../src/broker/log/producers/refused-batches.ts';
+import { RefusedBatches } from '../../../../../src/broker/replication/partition/refused-batches.ts';
 import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';

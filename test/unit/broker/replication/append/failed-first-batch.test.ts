@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { RefusedBatches } from '../../../../../src/broker/log/producers/refused-batches.ts';
+import { RefusedBatches } from '../../../../../src/broker/replication/partition/refused-batches.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { batch, TestCluster, TOPIC } from '../replication-fixture.ts';
 

@@ -7,7 +7,7 @@ import {
   RecordBatch,
 } from '../../../common/record/record-batch.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
-import type { TopicPartition } from '../format/topic-partition.ts';
+import type { TopicPartition } from '../../log/format/topic-partition.ts';
 
 /** How long a partition waits for the sequence of a refused first batch. It is far above the timeouts of clients. */
 const AWAITED_MS = 900_000;
