@@ -157,7 +157,7 @@ describe('values that are stored for a topic', () => {
     await retentionHasRun(node);
     await until('the cleaner has run', () => (logOf(node, 'compacted').local.cleanerCheckpoint ?? 0) > 0);
     await sleep(50);
-    expect(logOf(node, 'orders')).toMatchObject({ logStartOffset: 0, cleanerCheckpoint: undefined });
+    expect(logOf(node, 'orders').local).toMatchObject({ logStartOffset: 0, cleanerCheckpoint: undefined });
     expect(complaintsOf(node).join('\n')).toMatch(/neither expired nor compacted.*"topic":"orders".*forever/);
     expect(await metricsOf(node)).toContain('odradek_log_cleanup_suspended{topic="orders"} 1');
     const { stdout } = await odradek(node, 'why', 'config', 'cleanup.policy', '--topic', 'orders');
