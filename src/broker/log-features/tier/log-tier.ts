@@ -1,5 +1,6 @@
 import { invariant } from '../../../common/base/assert.ts';
 import { min64, type Offset, type Timestamp } from '../../../common/base/int64.ts';
+import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
 import { type EpochEntry, epochsBetween } from '../../log/state/leader-epoch-file-cache.ts';
 import type { ProducerStateManager } from '../../log/producers/producer-state-manager.ts';
 import { runInTurns } from '../../log/segment/read-steps.ts';
@@ -117,12 +118,21 @@ export class LogTier implements RemotePart {
       return isolation === 'logEnd' || edge.offset < committedEnd ? edge : undefined;
     }
     const bound = local.upperBound(isolation);
-    let found = await queries.fetchOffsetByTimestamp(
-      target,
-      local.readLimit === undefined ? 'logEnd' : isolation,
-    );
+    let found: TimestampAndOffset | undefined;
+    let corruption: unknown;
+    try {
+      found = await queries.fetchOffsetByTimestamp(
+        target,
+        local.readLimit === undefined ? 'logEnd' : isolation,
+      );
+    } catch (error) {
+      if (target < 0 || errorCodeOf(error) !== Errors.CORRUPT_MESSAGE) throw error;
+      corruption = error;
+    }
     if (log.logStartOffset < log.localLogStartOffset)
       found = await bestOfBoth(this.readableRemote(), target, found);
+    // A record in the tier precedes all local ones.
+    if (found === undefined && corruption !== undefined) throw corruption;
     return found !== undefined && found.offset < bound ? found : undefined;
   }
 

@@ -71,14 +71,20 @@ function* firstFrom(log: LogState, target: Timestamp): ReadSteps<TimestampAndOff
     if (found === undefined) continue;
     if (doubted !== undefined && found.offset === segment.baseOffset)
       yield* searchSegment(log, doubted, target, log.logStartOffset);
-    // No index may have the times of lost records.
-    const lost = log.damage.overlapping(log.logStartOffset, found.offset).at(-1);
-    if (found.offset === log.logStartOffset || lost?.kind !== 'missing' || lost.endOffset !== found.offset)
-      return found;
-    const offsets = `${lost.firstOffset} to ${sub64(lost.endOffset, 1)}`;
-    throw new KafkaError(Errors.CORRUPT_MESSAGE, `the offsets ${offsets} are lost on this disk`);
+    refuseLossBefore(log, found.offset);
+    return found;
   }
-  return doubted && (yield* searchSegment(log, doubted, target, log.logStartOffset));
+  const found = doubted && (yield* searchSegment(log, doubted, target, log.logStartOffset));
+  refuseLossBefore(log, found?.offset ?? log.logEndOffset);
+  return found;
+}
+
+/** Throws CORRUPT_MESSAGE if the records just below `offset` are lost, since no index may have their times. */
+function refuseLossBefore(log: LogState, offset: Offset): void {
+  const lost = log.damage.overlapping(log.logStartOffset, offset).at(-1);
+  if (offset === log.logStartOffset || lost?.kind !== 'missing' || lost.endOffset !== offset) return;
+  const offsets = `${lost.firstOffset} to ${sub64(lost.endOffset, 1)}`;
+  throw new KafkaError(Errors.CORRUPT_MESSAGE, `the offsets ${offsets} are lost on this disk`);
 }
 
 export function* maxTimestampOf(segment: LogSegment): ReadSteps<TimestampOffset> {
@@ -144,6 +150,7 @@ function* offsetOfMaxTimestamp(
   log: LogState,
   below: Offset | undefined,
 ): ReadSteps<TimestampAndOffset | undefined> {
+  refuseLossBefore(log, below ?? log.logEndOffset);
   let segment: LogSegment | undefined;
   let highest: TimestampOffset = { timestamp: -1, offset: -1 };
   for (const candidate of [...log.segments.all]) {

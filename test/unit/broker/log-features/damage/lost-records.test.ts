@@ -412,6 +412,13 @@ test('a look-up by time does not skip lost records', async () => {
   expect(() => own.log.fetchOffsetByTimestamp(0)).toThrow(/offsets 0 to 9/);
 });
 
+test.each([NOW_MS * 2, -3])('a look-up of %d does not ignore lost records at the end', async target => {
+  const before = await filled();
+  before.log.roll();
+  const own = await before.restart('stop', () => cut(before, 30, 0));
+  await expect(async () => own.log.fetchOffsetByTimestamp(target)).rejects.toThrow(/offsets 30 to 39/);
+});
+
 test('a recovery of the whole log keeps the records behind a lost first segment', async () => {
   const before = await filled();
   const first = await before.restart('stop', () => remove(before, /000\./));

@@ -443,3 +443,12 @@ describe('a log that starts after a remote segment', () => {
     expect(log.logEndOffset).toBe(8);
   });
 });
+
+it('local corruption fails a look-up by time only if the tier has no earlier record', async () => {
+  const { log, runtime } = await tiered({}, segment => ({ timestamp: NOW_MS + 1_000 * segment }));
+  runtime.disk.damage(log.segments.active.log.path, 70, Buffer.from('wrong'));
+  expect(await log.fetchOffsetByTimestamp(NOW_MS + 1_000)).toMatchObject({ offset: 2 });
+  await expect(log.fetchOffsetByTimestamp(NOW_MS + 3_000)).rejects.toMatchObject({
+    code: Errors.CORRUPT_MESSAGE,
+  });
+});
