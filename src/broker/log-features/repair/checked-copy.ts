@@ -14,6 +14,7 @@ export interface CheckedBatches extends Copy {
 
 /** A source that sends corrupt bytes this often in a row has them on its disk. */
 const READS_MAX = 6;
+export const OTHER_HISTORY = 'it has another history';
 
 /**
  * Reads a {@link CopySource} for one attempt to repair `log`. It returns only batches with the right framing, checksum
@@ -55,7 +56,7 @@ export class CheckedCopy {
     if (batches.length > 0) return { ...copy, batches };
     const { baseOffset, partitionLeaderEpoch: epoch } = first;
     throw new NoCopyError(
-      `it has another history: offset ${baseOffset} has leader epoch ${epoch}, not ${this.epochAt(baseOffset)}`,
+      `${OTHER_HISTORY}: offset ${baseOffset} has leader epoch ${epoch}, not ${this.epochAt(baseOffset)}`,
     );
   }
 
@@ -94,7 +95,7 @@ export class CheckedCopy {
       });
       const [batch] = common?.batches ?? [];
       if (batch !== undefined && !this.fits(batch))
-        throw new NoCopyError(`it has another history at offset ${batch.baseOffset}`);
+        throw new NoCopyError(`${OTHER_HISTORY} at offset ${batch.baseOffset}`);
     }
     const startOffset = max64(first.baseOffset, offset);
     if (log.local.leaderEpochCache.correct({ epoch, startOffset, endOffset: first.nextOffset }))

@@ -10,6 +10,7 @@ import { isNoRoom } from '../../log/disk/log-dir-space.ts';
 import type { LogEnvironment } from '../../log/state/log-environment.ts';
 import type { LogSegment, Damage } from '../../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
+import { OTHER_HISTORY } from './checked-copy.ts';
 import { type CopySource, NoCopyError, RepairRefusedError } from './copy-source.ts';
 import { resyncLog } from './log-resync.ts';
 import {
@@ -244,7 +245,11 @@ export class LogRepairer {
       );
     if (!hasNoCopy(refusals))
       return 'A copy may still exist, so do not give these records up. Remove the causes that the reasons name.';
-    const lost = `No source has a copy that fits. ${replace} Otherwise`;
+    const rebuild =
+      damage.kind === 'epoch' || reasonsOf(refusals).some(each => each.includes(OTHER_HISTORY))
+        ? ' If leader-epoch-checkpoint may be an old copy, first remove it while the broker is stopped: it is rebuilt.'
+        : '';
+    const lost = `No source has a copy that fits.${rebuild} ${replace} Otherwise`;
     if (this.options.isOfCoordinator?.(log))
       return `${lost} a coordinator that waits for these records goes on with healing.coordinator.skip.enable=true: see HEALING.md.`;
     const { endOffset } = damage;

@@ -1,5 +1,6 @@
 import { min64 } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { TransactionAudit } from '../../log/audit/transaction-audit.ts';
 import { outcomeOf } from '../../log/audit/transaction-steps.ts';
 import type { LogSegment } from '../../log/segment/log-segment.ts';
@@ -21,16 +22,24 @@ export async function checkBeforeCopy(
   const { indexes } = segment;
   refuseDamage(log, segment);
   let hasAborts = false;
+  let fitsEpochs = true;
   const steps = segment.readSteps({
     endOffset: log.segments.endOf(segment, log.stagedEndOffset),
     take(batch) {
       hasAborts ||= batch.isControlBatch && outcomeOf(batch) === 'abort';
+      fitsEpochs &&= hasRecordedEpoch(log, batch);
       return !log.damage.doubtsEpochOf(batch, segment);
     },
   });
   const { position } = await runInTurns(steps, 0);
   if (isGone()) return;
   refuseDamage(log, segment, position < segment.writtenBytes ? position : undefined);
+  if (!fitsEpochs)
+    throw new KafkaError(
+      Errors.CORRUPT_MESSAGE,
+      `${segment.log.path} is not copied, because its batches contradict ${log.local.leaderEpochCache.path}: ` +
+        'remove that file while the broker is stopped, and it is rebuilt',
+    );
   // The tier's retention goes by the highest timestamp.
   indexes.proveMaxTimestamp();
   await runInTurns(indexes.prepareSteps(), 0);
@@ -47,6 +56,12 @@ export async function checkBeforeCopy(
       `${indexes.transactions.file.path} is wrong, or cannot be checked while the partition has damage, so its ` +
         'segment is not copied: let another replica lead the partition, or see odradek why healing',
     );
+}
+
+/** A copy keeps the recorded epochs for good, and its readers compare them with each batch. Old formats have -1. */
+function hasRecordedEpoch({ damage }: UnifiedLog, batch: RecordBatch): boolean {
+  const epoch = batch.partitionLeaderEpoch;
+  return epoch === -1 || (epoch >= 0 && epoch === (damage.epochAt(batch.baseOffset) ?? epoch));
 }
 
 /** Only the batches from an entry's first offset on can show that this offset is too low. */

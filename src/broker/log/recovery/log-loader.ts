@@ -340,6 +340,13 @@ class LogLoader {
     const learner = recovery.epochLearner(this.epochs, this.storedEpochs);
     const end = yield* recovery.recover(unflushed, producers, learner);
     this.endBehindDamage = segments.active.damage.length > 0 ? end : undefined;
+    const storedEpoch = this.storedEpochs.at(-1)?.epoch ?? -1;
+    if ((this.epochs.latestEpoch ?? -1) <= storedEpoch) return;
+    // Only an old copy of the file lacks the epoch of a synced batch. That epoch may begin in any earlier segment.
+    const syncedEpoch =
+      (yield* this.lastEpochBefore(first)) ??
+      (first.baseOffset < recoveryPoint ? this.epochs.epochForOffset(first.baseOffset) : undefined);
+    this.epochsAreSuspect ||= (syncedEpoch ?? -1) > storedEpoch;
   }
 
   private *readEnd(producers: ProducerStateManager): ReadSteps<Pick<SegmentEnd, 'nextOffset' | 'lastEpoch'>> {
@@ -357,7 +364,7 @@ class LogLoader {
       const { active } = this.segments;
       const { nextOffset, end, lastEpoch, isOutOfOrder } = yield* active.nextOffsetSteps(undefined, knownEnd);
       if ((end.outcome === 'end' && !isOutOfOrder) || retry)
-        return { nextOffset, lastEpoch: lastEpoch ?? (yield* this.lastEpochBehindActive()) };
+        return { nextOffset, lastEpoch: lastEpoch ?? (yield* this.lastEpochBefore(active)) };
       if (knownEnd !== undefined && (yield* this.recovery.keepsDamageBefore(knownEnd)))
         return { nextOffset: knownEnd, lastEpoch: undefined };
       this.warn(
@@ -370,9 +377,9 @@ class LogLoader {
     }
   }
 
-  /** Reads the leader epoch of the last batch from earlier segments, if the last segment is empty. */
-  private *lastEpochBehindActive(): ReadSteps<number | undefined> {
-    const last = this.segments.all.slice(0, -1).findLast(each => each.writtenBytes > 0);
+  /** Reads the leader epoch of the last batch before a segment. */
+  private *lastEpochBefore({ baseOffset }: LogSegment): ReadSteps<number | undefined> {
+    const last = this.segments.all.findLast(each => each.baseOffset < baseOffset && each.writtenBytes > 0);
     return last && (yield* last.nextOffsetSteps()).lastEpoch;
   }
 
@@ -396,7 +403,7 @@ class LogLoader {
     if (this.epochsAreSuspect) {
       const remote =
         logStartOffset < firstBase ? epochs.entries.filter(each => each.startOffset < firstBase) : [];
-      const storedEpoch = epochs.epochForOffset(firstBase);
+      const storedEpoch = this.storedEpochs.findLast(each => each.startOffset <= firstBase)?.epoch;
       epochs.clear();
       yield* this.recovery.learnEpochs(this.recovery.epochLearner(epochs, this.storedEpochs), nextOffset);
       if (epochs.earliest?.epoch === storedEpoch) epochs.prepend(remote);

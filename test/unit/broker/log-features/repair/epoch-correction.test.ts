@@ -3,10 +3,12 @@ import { CorruptCheckpointError } from '../../../../../src/broker/log/disk/check
 import {
   formatEpochs,
   LeaderEpochFileCache,
+  withChecksum,
 } from '../../../../../src/broker/log/state/leader-epoch-file-cache.ts';
 import type { CopySource } from '../../../../../src/broker/log-features/repair/copy-source.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
-import { rangesOf } from '../damage/damage-fixture.ts';
+import { openCopy } from '../../../../../src/broker/log-features/tier/segment-copies.ts';
+import { finished, rangesOf } from '../damage/damage-fixture.ts';
 import { batchOf, DIRECTORY, readAll } from '../../log/log-fixture.ts';
 import { Replica, uncheckedSource } from './repair-fixture.ts';
 
@@ -229,4 +231,35 @@ test('a recovery without a leader-epoch-checkpoint also learns the epochs below 
   await before.runtime.pass(60_000);
   const own = await before.restart('kill', () => before.runtime.disk.removeFileSync(FILE));
   expect(own.log.epochEntries).toEqual(EPOCHS);
+});
+
+test.each([SIZE, 5 * SIZE])(
+  'a recovery rebuilds an old leader-epoch-checkpoint, with segments of %i bytes',
+  async bytes => {
+    const before = await (await filled(bytes)).restart('stop');
+    const own = await before.restart(
+      'kill',
+      () => before.runtime.disk.setContent(FILE, withChecksum(EPOCHS.slice(0, 2))),
+      undefined,
+      { hasCopies: () => false },
+    );
+    expect(own.log.epochEntries).toEqual(EPOCHS);
+  },
+);
+
+test.each(['4 13', '4 16', '4 06'])(
+  'a segment is not copied to the tier with the wrong entry %s',
+  async wrong => {
+    const own = await withEntry('4 12', wrong);
+    await own.scrub();
+    await expect(finished(own.runtime, openCopy(own.log, wrong === '4 06' ? 0 : 10))).rejects.toThrow(
+      'remove that file',
+    );
+  },
+);
+
+test('the advice for a batch that contradicts the leader-epoch-checkpoint names that file', async () => {
+  const own = await withEntry('6 24', '5 24');
+  await own.repairFrom();
+  expect(own.open[0]!.advice).toContain('leader-epoch-checkpoint');
 });
