@@ -1,5 +1,5 @@
 import { countWhile } from '../../common/base/collections/count-while.ts';
-import { add64, max64, min64, type Offset } from '../../common/base/int64.ts';
+import { add64, compare64, max64, min64, type Offset } from '../../common/base/int64.ts';
 import type { EpochEntry } from '../log/state/leader-epoch-file-cache.ts';
 import type { LastCopied } from '../log-features/tier/remote-log.ts';
 import { type RemoteSegment, SegmentState } from './remote-segment.ts';
@@ -33,6 +33,19 @@ export function isInLineage(segment: RemoteSegment, { epochs, logEndOffset }: Re
 /** The epoch of the record at `offset`; `undefined` below the first entry. */
 export function epochAt(epochs: readonly EpochEntry[], offset: Offset): number | undefined {
   return epochs[countWhile(epochs.length, slot => epochs[slot]!.startOffset <= offset) - 1]?.epoch;
+}
+
+/** The history that `entries` give in any order. Where they disagree, the later leader has replaced the records. */
+export function mergeEpochs(entries: readonly EpochEntry[]): EpochEntry[] {
+  const merged: EpochEntry[] = [];
+  for (const entry of entries.toSorted(
+    (a, b) => a.epoch - b.epoch || compare64(a.startOffset, b.startOffset),
+  )) {
+    if (merged.at(-1)?.epoch === entry.epoch) continue;
+    merged.length = merged.findLastIndex(each => each.startOffset < entry.startOffset) + 1;
+    merged.push(entry);
+  }
+  return merged;
 }
 
 /** Leaves out the epochs in which no record was written. `endOffset` is exclusive. */

@@ -4,6 +4,7 @@ import { OffsetOrder } from '../../../common/record/offset-order.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { firstOffsetOf, isLegacyMagic, storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import { isConsistent } from '../../log/segment/batch-scanner.ts';
+import type { Damage } from '../../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { AbsentError, type Copy, type CopySource, NoCopyError, RepairRefusedError } from './copy-source.ts';
 
@@ -66,7 +67,8 @@ export class CheckedCopy {
    * overrule a batch with a valid checksum.
    *
    * `isLastResort`: no source has met these rules, and the log would be truncated here. A source that ends in the range
-   * may still have acknowledged records, so it only has to continue this log.
+   * may still have acknowledged records, so it only has to continue this log. The same holds for an only replica
+   * that has lost the epochs of the range.
    */
   private async confirmEpoch(
     offset: Offset,
@@ -76,7 +78,9 @@ export class CheckedCopy {
   ): Promise<void> {
     const { log } = this;
     const [damage] = log.damage.overlapping(offset, add64(offset, 1));
-    if (damage === undefined || damage.endOffset >= log.logEndOffset) return;
+    if (damage === undefined) return;
+    const hasLostEpochs = isCommitted && log.local.manifest.hasLostEpochsOf(damage);
+    if (damage.endOffset >= log.logEndOffset && !hasLostEpochs) return;
     const epoch = first.partitionLeaderEpoch;
     if (epoch === -1 && this.fits(first)) return;
     // Unreadable bytes can only have hidden the start of an epoch, so a copy cannot lower the recorded one there.
@@ -87,12 +91,14 @@ export class CheckedCopy {
     const isTrusted = isCommitted && damage.kind !== 'epoch';
     if (this.fits(first) ? isTrusted || epoch === highest : epoch < lowest || epoch > highest) return;
     if (epoch !== highest || damage.kind === 'epoch') {
-      const common = await this.readSound(knownFrom).catch(error => {
-        // The source does have `offset`.
-        if (!isLastResort && error instanceof AbsentError) throw new NoCopyError(error.message);
-        if (!isLastResort || !(error instanceof NoCopyError)) throw error;
-        return offset > log.logStartOffset ? this.readSound(add64(offset, -1)) : undefined;
-      });
+      const common = hasLostEpochs
+        ? await this.readNeighbour(damage, offset)
+        : await this.readSound(knownFrom).catch(error => {
+            // The source does have `offset`.
+            if (!isLastResort && error instanceof AbsentError) throw new NoCopyError(error.message);
+            if (!isLastResort || !(error instanceof NoCopyError)) throw error;
+            return offset > log.logStartOffset ? this.readSound(add64(offset, -1)) : undefined;
+          });
       const [batch] = common?.batches ?? [];
       if (batch !== undefined && !this.fits(batch))
         throw new NoCopyError(`${OTHER_HISTORY} at offset ${batch.baseOffset}`);
@@ -100,6 +106,24 @@ export class CheckedCopy {
     const startOffset = max64(first.baseOffset, offset);
     if (log.local.leaderEpochCache.correct({ epoch, startOffset, endOffset: first.nextOffset }))
       await log.local.persistEpochs();
+  }
+
+  /** The source's batch behind `damage`, or else the one before `offset`; `undefined` if it has neither. */
+  private async readNeighbour(
+    { kind, endOffset }: Damage,
+    offset: Offset,
+  ): Promise<CheckedBatches | undefined> {
+    const { manifest, leaderEpochCache } = this.log.local;
+    // Behind a lost end, the offsets of unsynced records are used again.
+    const behind = kind === 'missing' && endOffset === manifest.learnedUpTo ? [] : [endOffset];
+    for (const at of [...behind, add64(offset, -1)]) {
+      try {
+        if (leaderEpochCache.epochForOffset(at) !== undefined) return await this.readSound(at);
+      } catch (error) {
+        if (!(error instanceof AbsentError)) throw error;
+      }
+    }
+    return undefined;
   }
 
   private epochAt(offset: Offset): LeaderEpoch {

@@ -399,7 +399,8 @@ class LogLoader {
     // Without the file, a recovery learns only the epochs of its segments, and a corrupt end shows none.
     const isPartial =
       earliest === undefined ? all.some(each => each.damage.length > 0) : earliest.startOffset > firstBase;
-    this.epochsAreSuspect ||= isEndWrong || (this.storedEpochs.length === 0 && isPartial);
+    this.epochsAreSuspect ||=
+      isEndWrong || (this.storedEpochs.length === 0 && (isPartial || isEndLost === true));
     if (this.epochsAreSuspect) {
       const remote =
         logStartOffset < firstBase ? epochs.entries.filter(each => each.startOffset < firstBase) : [];

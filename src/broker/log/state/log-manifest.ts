@@ -4,7 +4,7 @@ import { unlessFull } from '../disk/log-dir-space.ts';
 import { ReplacedFile } from '../disk/replaced-file.ts';
 import { MANIFEST } from '../format/log-file-names.ts';
 import type { DamageFinder } from '../segment/damaged-range.ts';
-import type { LogSegment } from '../segment/log-segment.ts';
+import type { Damage, LogSegment } from '../segment/log-segment.ts';
 import type { IndexFacts } from '../segment/segment-indexes.ts';
 import type { LogState } from './log-state.ts';
 
@@ -71,7 +71,7 @@ export class LogManifest {
   private lowering: Promise<void> | undefined;
   private syncedOffset: Offset;
   private syncsAppends: boolean;
-  private readonly learnedUpTo: Offset | undefined;
+  readonly learnedUpTo: Offset | undefined;
   hasGaps: boolean;
   /** The checksum of the content of the file. */
   private stored: number | undefined;
@@ -92,6 +92,13 @@ export class LogManifest {
     return this.log.damage
       .overlapping(sub64(endOffset, 1), endOffset)
       .some(each => each.firstOffset < offset);
+  }
+
+  /** Whether only the tier or the backup can tell which leader epochs begin in a range. */
+  hasLostEpochsOf({ endOffset, kind, isUnsynced }: Damage): boolean {
+    const { environment, topicPartition } = this.log;
+    if (endOffset > (this.learnedUpTo ?? 0) || kind === 'epoch' || isUnsynced) return false;
+    return environment.damage?.isOnlyReplica(topicPartition) === true;
   }
 
   onGapCopied(): void {

@@ -192,7 +192,7 @@ export class RunningTier implements BrokerTier, MetadataPublisher {
   copiesOf(log: UnifiedLog): CopySource[] {
     const { runtime, clusterId } = this.services;
     const { topicId } = log;
-    const lineage = this.lineageOf(log);
+    const lineage = this.manager.remoteOf(log)?.repairLineage;
     const copies = log.isTiered ? [tierCopy(this.reader, lineage)] : [];
     const catalog = this.services.metadata().topics.topic(InternalTopic.REMOTE_LOG_METADATA);
     // The backup in a store that this cluster does not own may be of another cluster with the same name.

@@ -40,6 +40,28 @@ export class HistoryRepair {
     return context.runtime.clock.monotonicMs() - term.lastingGap!.examinedMs >= surveyMs(context);
   }
 
+  /** Reports the segments of earlier leaders that are not part of a leader's log. Those below its disk make a gap. */
+  reportLostLineage({ log, remote, name, isLeader, isCurrent, leaderEpoch }: ReplicaTerm): void {
+    const { catalog, logger } = this.context;
+    // The repair of a corrupt range may bring their epochs back.
+    if (!isLeader || !isCurrent || log.damage.all.length > 0) return;
+    const history = { epochs: log.epochEntries, logEndOffset: log.logEndOffset };
+    const lost = (catalog.of(remote.partition)?.segments ?? []).filter(
+      each =>
+        each.state === SegmentState.COPY_FINISHED &&
+        each.endOffset >= log.localLogStartOffset &&
+        (each.epochs.at(-1)?.epoch ?? -1) < leaderEpoch &&
+        !isInLineage(each, history),
+    );
+    if (lost.length === 0) return;
+    const message =
+      'the tier has records that the log has lost with its files or in an unclean election: they are not served, ' +
+      'and are deleted by retention.ms, or when the log start passes them';
+    const offsets = { firstOffset: lost[0]!.startOffset, lastOffset: lost.at(-1)!.endOffset };
+    const fields = { partition: name, segments: lost.length, ...offsets };
+    logCause(logger, { type: 'topic', name: remote.partition.topic }, message, fields, 'warn');
+  }
+
   async step(term: ReplicaTerm): Promise<boolean> {
     if (!this.hasWork(term)) return false;
     const { log, remote } = term;

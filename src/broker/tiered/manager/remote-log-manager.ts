@@ -105,6 +105,7 @@ export class RemoteLogManager {
       if (term.isCaughtUp) return false;
       await catalog.catchUp(term.remote.partition);
       term.isCaughtUp = true;
+      this.repair.reportLostLineage(term);
       return true;
     };
     this.queues = {

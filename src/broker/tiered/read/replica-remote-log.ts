@@ -23,7 +23,7 @@ import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
 import type { PartitionSegments, SegmentCatalog } from '../catalog/segment-catalog.ts';
-import { epochAt, Lineage, type ReplicaHistory } from '../lineage.ts';
+import { epochAt, Lineage, mergeEpochs, type ReplicaHistory } from '../lineage.ts';
 import { type RemoteSegment, SegmentState, type TopicIdPartition } from '../remote-segment.ts';
 import { type EvidenceSource, SegmentEvidence } from '../segment-evidence.ts';
 import { StoreError } from '../store/object-store.ts';
@@ -103,6 +103,22 @@ export class ReplicaRemoteLog implements RemoteLog {
     if (sound?.of === lineage && sound.lost === lost) return sound.lineage;
     this.sound = { of: lineage, lost, lineage: this.withoutLost(lineage.segments, this.known!) };
     return this.sound.lineage;
+  }
+
+  /** {@link soundLineage}, with the epochs of the remote segments where the replica has lost its own. */
+  get repairLineage(): Lineage | undefined {
+    const { damage, local, epochEntries, logEndOffset } = this.log;
+    const ranges = damage.all.filter(each => local.manifest.hasLostEpochsOf(each));
+    const segments = this.catalog.of(this.partition)?.segments;
+    if (segments === undefined || ranges.length === 0) return this.soundLineage;
+    const isHidden = ({ epoch, startOffset }: EpochEntry): boolean => {
+      const end = ranges.find(
+        each => each.firstOffset <= startOffset && startOffset < each.endOffset,
+      )?.endOffset;
+      return end !== undefined && (end >= logEndOffset || epoch <= (damage.epochAt(end) ?? epoch));
+    };
+    const epochs = mergeEpochs([...epochEntries, ...segments.flatMap(each => each.epochs.filter(isHidden))]);
+    return this.withoutLost(segments, { epochs, logEndOffset });
   }
 
   /** The finished segments that the store is known to lack, by start offset. */

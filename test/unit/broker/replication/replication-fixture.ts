@@ -151,6 +151,7 @@ export class TestBroker {
       minFreeBytes: () => cluster.minFreeBytes,
       ...(!cluster.hasTailCache && { tailCacheBytes: 0 }),
       ...(cleanerConfig && { cleanerConfig: () => cleanerConfig(id) }),
+      ...cluster.repairPolicy,
       hasTier: cluster.remoteOf !== undefined,
       remoteOf: log => cluster.remoteOf?.(log),
       verifiesTransactions: () => cluster.transactionVerifier !== undefined,
@@ -253,6 +254,7 @@ export class TestBroker {
 
 /** Brokers that replicate one topic in one process, with the controller played by the test. */
 export class TestCluster {
+  repairPolicy: { isOnlyReplica?: () => boolean; hasCopies?: () => boolean } = {};
   readonly clock: ManualRuntime;
   readonly brokers = new Map<number, TestBroker>();
   readonly logger: Logger;

@@ -263,3 +263,42 @@ test('the advice for a batch that contradicts the leader-epoch-checkpoint names 
   await own.repairFrom();
   expect(own.open[0]!.advice).toContain('leader-epoch-checkpoint');
 });
+
+describe.each(['stop', 'kill'] as const)(
+  'an only replica that has lost its newest segments, after a %s,',
+  stop => {
+    async function without(files: RegExp): Promise<Replica> {
+      const before = await (await filled()).restart('stop');
+      const remove = () => {
+        for (const path of before.filesLike(files)) before.runtime.disk.removeFileSync(path);
+      };
+      const own = await before.restart(stop, remove, undefined, { isOnlyReplica: () => true });
+      own.append([], 11);
+      return own;
+    }
+
+    test.each([/0[23]0\.|leader-epoch/, /0\.|leader-epoch/])(
+      'learns their epochs from a copy, without %s',
+      async files => {
+        const [own, other] = await Promise.all([without(files), filled()]);
+        await own.repairFrom(uncheckedSource(other.bytes));
+        expect([rangesOf(own.log), own.log.epochEntries.slice(0, -1), own.bytes]).toEqual([
+          [],
+          EPOCHS,
+          other.bytes,
+        ]);
+      },
+    );
+
+    test.each([
+      ['that does not continue its log', /0[23]0\.|leader-epoch/, 9],
+      ['that contradicts its leader-epoch-checkpoint', /0[23]0\./, 10],
+    ])('refuses a copy %s', async (_, files, from) => {
+      const [own, { bytes }] = await Promise.all([without(files), filled()]);
+      for (let slot = from; slot < 20; slot++)
+        new RecordBatch(bytes, slot * SIZE).setPartitionLeaderEpoch(10);
+      await own.repairFrom(uncheckedSource(bytes));
+      expect(rangesOf(own.log)).toEqual(['missing 20..40']);
+    });
+  },
+);

@@ -135,3 +135,45 @@ describe('a leader whose log starts below the first remote segment', () => {
     expect(await cluster.consume(1)).toEqual(texts(20, 45));
   });
 });
+
+describe('an only replica', () => {
+  /** The tier has three segments, each of another leader epoch. */
+  async function without(files: RegExp): Promise<TieredCluster> {
+    const cluster = await TieredCluster.open([1], { retentionMs: 20_000 });
+    cluster.repairPolicy = { isOnlyReplica: () => true, hasCopies: () => true };
+    for (let i = 0; i < 3; i++) {
+      await cluster.writeSegments(1);
+      await cluster.elect(1);
+    }
+    await cluster.rounds(3);
+    const { log, disk } = cluster.broker(1);
+    await log.flush();
+    await log.local.manifest.write();
+    const paths = disk.paths().filter(path => files.test(path));
+    await restartAfter(cluster, 1, Object.fromEntries(paths.map(path => [path, undefined])));
+    await cluster.rounds(3);
+    return cluster;
+  }
+
+  test('that has lost its newest segments with their epochs finds them in the tier for its repair', async () => {
+    const cluster = await without(/0[123]0\.|leader-epoch/);
+    const remote = cluster.managers.get(1)!.remoteOf(cluster.broker(1).log)!;
+    expect([remote.lineage!.chain.length, remote.repairLineage!.chain.length]).toEqual([1, 3]);
+  });
+
+  test('that has lost all its files reports its remote segments, and keeps them for retention.ms', async () => {
+    const cluster = await without(/t-0\/./);
+    const keys = cluster.bucket.keys();
+    await cluster.run(5_000);
+    await cluster.write(1, 35, { mark: 'new' });
+    cluster.broker(1).log.roll();
+    await cluster.run(12_000);
+    expect(cluster.finished.toSorted()).toEqual(['0-34', '0-9', '10-19', '20-29']);
+    expect(cluster.bucket.keys()).toEqual(expect.arrayContaining(keys));
+    await cluster.run(4_000);
+    expect(cluster.finished).toEqual(['0-34']);
+    expect(cluster.lines.messages('warn')).toEqual([
+      expect.stringContaining('the tier has records that the log has lost'),
+    ]);
+  });
+});
