@@ -7,6 +7,7 @@ import { Sleepers } from '../../../common/runtime/waits.ts';
 import type { DamageWatch } from '../damage/damage-watch.ts';
 import type { ReplacementLogs } from '../../log/directories/replacement-logs.ts';
 import { isNoRoom } from '../../log/disk/log-dir-space.ts';
+import { isFoundByLoading } from '../../log/state/log-damage.ts';
 import type { LogEnvironment } from '../../log/state/log-environment.ts';
 import type { LogSegment, Damage } from '../../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
@@ -296,6 +297,6 @@ function reasonsOf(refusals: Refusals): string[] {
 /** `undecidedOffset` is the offset at which `read_committed` stops before a range that may hide a marker. */
 function evidenceOf(log: UnifiedLog, damage: Damage) {
   const { undecidedOffset = Infinity } = damage.segment;
-  const isUndecided = damage.foundBy === 'start' && undecidedOffset < damage.firstOffset;
+  const isUndecided = isFoundByLoading(damage.foundBy) && undecidedOffset < damage.firstOffset;
   return { ...offsetsOf(log, damage), ...(isUndecided && { undecidedOffset }) };
 }

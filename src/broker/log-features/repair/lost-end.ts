@@ -7,6 +7,7 @@ import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { CheckedCopy } from './checked-copy.ts';
 import { AbsentError } from './copy-source.ts';
 import { hasRecords, type RepairAttempt, startOf } from './repair-attempt.ts';
+import type { TransactionRebuild } from './transaction-rebuild.ts';
 
 /** Takes the lost end off `segment`. If it reaches beyond `offset`, returns a new, empty segment with that rest. */
 export function moveLostEnd(log: UnifiedLog, segment: LogSegment, offset: Offset): LogSegment | undefined {
@@ -28,6 +29,7 @@ export function moveLostEnd(log: UnifiedLog, segment: LogSegment, offset: Offset
 export async function acceptLoss(
   attempt: RepairAttempt,
   segment: LogSegment,
+  rebuild: TransactionRebuild,
 ): Promise<LogSegment | undefined> {
   const { environment, log, copies } = attempt;
   const lost = segment.damage.at(-1);
@@ -37,6 +39,8 @@ export async function acceptLoss(
   const start = startOf(log, lost);
   for (const copy of copies) endOffset = await absentUpTo(copy, start, endOffset);
   if (endOffset <= start) return undefined;
+  // A snapshot behind the lost end of the log may have ended transactions whose outcome is now unknown.
+  if (lost.foundBy === 'start' && segment.undecidedOffset !== undefined) await rebuild.run(segment, true);
   attempt.check(!segment.deleted && segment.damage.at(-1) === lost);
   reportLoss(environment, log, NO_COPY, start, endOffset);
   return moveLostEnd(log, segment, endOffset);

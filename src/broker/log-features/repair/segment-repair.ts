@@ -60,7 +60,8 @@ export class SegmentRepair {
         patches.push(patch);
         shift = shiftBehind(patch);
       }
-      return patches.length > 0 ? await this.apply(file, shift) : await acceptLoss(attempt, segment);
+      if (patches.length > 0) return await this.apply(file, shift);
+      return await acceptLoss(attempt, segment, new TransactionRebuild(log, patches, file, this.check));
     } catch (error) {
       // A file that has gone with its segment is no failure of the disk.
       attempt.check(!segment.deleted || attempt.life !== life);
@@ -86,10 +87,9 @@ export class SegmentRepair {
     await file.sync();
     const { isFull, endOffset } = patches.at(-1)!;
     const isFromStart = patches.some(({ damage }) => damage.foundBy === 'start');
-    // The transaction index may have been lost or rebuilt without the missing batches.
-    const wasMissing = patches.some(({ damage, sources }) => damage.kind === 'missing' && sources.size > 0);
     const rebuild = new TransactionRebuild(log, patches, file, this.check);
-    if (isFromStart || wasMissing || isFull) await rebuild.run(isFromStart && !isFull);
+    if (isFromStart || isFull || patches.some(mayAddBatches))
+      await rebuild.run(segment, isFromStart && !isFull);
     const files: (string | undefined)[] = [];
     for (const { damage } of patches) files.push(await attempt.setAside(damage));
     this.check();
@@ -174,6 +174,16 @@ export class SegmentRepair {
         attempt.refusalsOf(damage).set(THIS_BROKER, new RepairRefusedError(DAMAGED_AGAIN));
     }
   }
+}
+
+/**
+ * Whether `patch` may have batches that the segment's transaction index does not know. A corrupt end of a file also
+ * stands for the lost segments behind it. Other patches need no replay, which further damage could prevent.
+ */
+function mayAddBatches({ damage, borders, endPosition }: Patch): boolean {
+  const bytes = borders.at(-1)! - borders[0]!;
+  const mayBeLostEnd = damage.foundBy === 'load' && damage.endPosition === damage.segment.writtenBytes;
+  return bytes > (damage.kind === 'missing' || mayBeLostEnd ? 0 : endPosition - damage.position);
 }
 
 /** How much later the bytes behind `patch` lie in the new file than in the old one. */

@@ -44,9 +44,8 @@ export class TransactionRebuild {
   }
 
   /** Without `isWhole` only the segment's own index is rebuilt. Rejects with `RepairRefusedError` or a `DiskError`. */
-  async run(isWhole: boolean): Promise<void> {
+  async run({ baseOffset }: LogSegment, isWhole: boolean): Promise<void> {
     const { log } = this;
-    const { baseOffset } = this.patches[0]!.damage.segment;
     const segments = [...log.segments.all];
     const steps = log.producerState.scratchSteps(log.logStartOffset, baseOffset);
     this.state = await runInTurns(checkedSteps(steps, this.check));
@@ -71,9 +70,9 @@ export class TransactionRebuild {
       if (patch !== undefined) await this.replayPatch(patch);
       // A range at the end of the replay changes nothing in it.
       const isLast = !isWhole && patch !== undefined && damage.endPosition === segment.writtenBytes;
-      const isLeft = !isLast && (patch?.endOffset ?? damage.firstOffset) < damage.endOffset;
+      const isLeft = (patch?.endOffset ?? damage.firstOffset) < damage.endOffset;
       // The state may already have this batch. A replay without it would take it away.
-      if (isLeft && damage.foundBy !== 'start' && damage.endOffset > this.state.mapEndOffset)
+      if (isLeft && !isLast && damage.foundBy !== 'start' && damage.endOffset > this.state.mapEndOffset)
         throw new RepairRefusedError(`the damage at offset ${damage.firstOffset} must be repaired first`);
       if (isLeft) segment.noteUndecided(this.state.firstUndecidedOffset);
     }

@@ -28,7 +28,7 @@ export function updateProducerState(
 
 /**
  * Updates a scratch state, or that of a log that is being opened, with all batches from its end offset up to
- * `endOffset`. A segment ends at that offset, or is about to be truncated there, at `cutPosition`.
+ * `endOffset`. A segment ends at that offset, or has it at `cutPosition`.
  */
 export function* replaySteps(
   state: ProducerStateManager,
@@ -40,13 +40,13 @@ export function* replaySteps(
   if (from >= endOffset) return;
   const last = segments.floor(endOffset);
   for (const segment of segments.overlapping(from, endOffset)) {
-    if (segment.writtenBytes === 0) continue;
+    if (segment.writtenBytes === 0 && !segment.hasLostEnd) continue;
     // The state is built without the corrupt batches, so it must be built again after a repair.
     segment.damage = segment.damage.map(each =>
-      each.endOffset > from ? { ...each, foundBy: 'start' } : each,
+      each.endOffset > from && each.firstOffset < endOffset ? { ...each, foundBy: 'start' } : each,
     );
     yield* walkSegment(segment, {
-      from: yield* segment.indexes.floorSteps(from),
+      from: segment.writtenBytes === 0 ? 0 : yield* segment.indexes.floorSteps(from),
       to: Math.min(segment.writtenBytes, segment === last ? cutPosition : Infinity),
       endOffset: min64(endOffset, segments.endOf(segment, endOffset)),
       take(batch) {

@@ -139,6 +139,7 @@ class LogLoader {
     yield* producers.loadSteps(logStartOffset, nextOffset);
     yield* replaySteps(producers, this.segments, nextOffset);
     producers.finishLoading();
+    yield* recovery.noteUndecided(producers, logStartOffset);
     const topicId = options.topicId ?? this.readTopicId();
     const stored = new Set(this.storedEpochs.map(each => each.startOffset));
     const learnedUpTo = this.epochsAreSuspect

@@ -7,7 +7,7 @@ import { EpochLearner } from './epoch-learner.ts';
 import type { EpochEntry, LeaderEpochFileCache } from '../state/leader-epoch-file-cache.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
 import { offsetFromFileName } from '../format/log-file-names.ts';
-import { updateProducerState } from '../producers/log-replay.ts';
+import { replaySteps, updateProducerState } from '../producers/log-replay.ts';
 import { type LogFacts, parseFacts } from '../state/log-manifest.ts';
 import { confirmedEnd, judgeSegment, type SegmentWalk, walkSegment } from '../segment/segment-walk.ts';
 import { type DamagedRange, type DamageFinder, isFramed, lostEnd } from '../segment/damaged-range.ts';
@@ -29,6 +29,8 @@ export class LogRecovery {
   private readonly environment: LogEnvironment;
   private readonly options: LoadOptions;
   private readonly segments: LogSegments;
+  /** The closed segments that may lack batches at their end, each with the finder of its damage. */
+  private readonly shortened = new Map<LogSegment, DamageFinder>();
   private hasTruncated = false;
 
   constructor(environment: LogEnvironment, options: LoadOptions, segments: LogSegments, manifest?: Buffer) {
@@ -122,9 +124,9 @@ export class LogRecovery {
 
   /** Rule 5: finds the closed segments that are shorter than recorded, or gone. Also restores the suspects. */
   *applyFacts(): ReadSteps<void> {
-    const { segments, mayBeCompacted } = this;
+    const { segments, mayBeCompacted, shortened } = this;
     const earlier = this.options.suspects?.map(each => ({ ...each, hasLostEnd: !mayBeCompacted }));
-    const shortened = new Set(yield* this.restoreEnd());
+    for (const segment of yield* this.restoreEnd()) shortened.set(segment, 'start');
     const listed = this.facts?.segments ?? earlier ?? [];
     for (const { baseOffset, bytes = 0, foundBy, undecidedOffset, hasLostEnd } of listed) {
       const segment = segments.floor(baseOffset);
@@ -135,12 +137,13 @@ export class LogRecovery {
       // Compaction may have changed the files since the manifest was written.
       const isShorter =
         bytes > (segment.baseOffset === baseOffset ? segment.writtenBytes : 0) && !mayBeCompacted;
-      if (isShorter || hasLostEnd) shortened.add(segment);
+      const finder = foundBy === 'start' ? foundBy : (shortened.get(segment) ?? 'load');
+      if (isShorter || hasLostEnd) shortened.set(segment, finder);
       // A repair continues a lost end in a new segment, which is empty until the manifest has it.
       const next = hasLostEnd ? segments.higher(baseOffset) : undefined;
-      if (next?.writtenBytes === 0) shortened.add(next);
+      if (next?.writtenBytes === 0) shortened.set(next, finder);
     }
-    for (const segment of shortened) {
+    for (const [segment, finder] of shortened) {
       const end = segments.higher(segment.baseOffset)?.baseOffset ?? 0;
       if (end <= this.options.logStartOffset) continue;
       let { ranges, next } = yield* judgeSegment(segment, end);
@@ -157,9 +160,9 @@ export class LogRecovery {
         ranges = ranges.slice(0, -1);
         next = { position: rest.position, offset: rest.firstOffset };
       }
-      for (const range of ranges) this.register(segment, range, 'load');
+      for (const range of ranges) this.register(segment, range, finder);
       if (next.offset >= end || ranges.at(-1)?.endPosition === next.position) continue;
-      if (this.hasCopies) this.register(segment, lostEnd(next, end), 'load');
+      if (this.hasCopies) this.register(segment, lostEnd(next, end), finder);
       else reportLoss(this.environment, this.options, NO_COPY, next.offset, end);
     }
   }
@@ -186,6 +189,17 @@ export class LogRecovery {
       environment.disk.syncDirectorySync(options.directory);
     }
     return [segments.all.at(-2)!];
+  }
+
+  /** Rule 12, for lost batches. A later snapshot does not show the transactions whose aborts were lost with them. */
+  *noteUndecided(producers: ProducerStateManager, logStartOffset: Offset): ReadSteps<void> {
+    for (const segment of this.shortened.keys()) {
+      const lost = segment.damage.at(-1);
+      if (segment.deleted || lost?.endPosition !== segment.writtenBytes) continue;
+      const state = yield* producers.scratchSteps(logStartOffset, segment.baseOffset);
+      yield* replaySteps(state, this.segments, lost.firstOffset, lost.position);
+      segment.noteUndecided(state.firstUndecidedOffset);
+    }
   }
 
   /** Takes an incomplete batch off the end of a shortened segment. Returns `false` if the disk has no room for it. */

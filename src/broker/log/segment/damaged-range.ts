@@ -55,7 +55,7 @@ export function isSameRange(one: DamagedRange, other: DamagedRange): boolean {
 
 /**
  * The readers that find damage. `load` and `start` are the loading of a log. `start` also says that the producer state
- * was built without the damaged batches.
+ * must be rebuilt: it was built without the damaged batches, or they were the end of the log.
  */
 export const DAMAGE_FINDERS = [
   'scrub',

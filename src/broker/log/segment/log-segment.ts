@@ -112,8 +112,8 @@ export class LogSegment {
   /** The producer state was built from bad bytes of this segment, or without the batches that they were. */
   hasMisledReplay = false;
   /**
-   * The first offset of the oldest transaction that was open at bad bytes of this segment. They may have held its
-   * marker, so the producer state and the transaction indexes may give it the outcome of the producer's next one.
+   * The first offset of the oldest transaction that was open at bad or lost bytes of this segment. They may have
+   * held its marker, so the producer state and the transaction indexes may give it a wrong outcome.
    */
   undecidedOffset: Offset | undefined;
   readonly recentChecks = new RecentChecks();

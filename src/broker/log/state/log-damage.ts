@@ -76,9 +76,9 @@ export class LogDamage {
     if (this.announced.length === 0 && (this.suspects?.size ?? 0) === 0) return end;
     const { segments, stagedEndOffset } = this.log;
     const suspected = this.suspected
-      .filter(({ segment, foundBy }) => foundBy === 'start' && this.isInLog(segment))
+      .filter(({ segment, foundBy }) => isFoundByLoading(foundBy) && this.isInLog(segment))
       .map(({ segment }) => ({ segment, endOffset: segments.endOf(segment, stagedEndOffset) }));
-    const known = this.all.filter(({ foundBy }) => foundBy === 'start');
+    const known = this.all.filter(({ foundBy }) => isFoundByLoading(foundBy));
     let decided = end;
     for (const [slot, { segment, endOffset }] of [...known, ...suspected].entries()) {
       const { undecidedOffset } = segment;
@@ -103,10 +103,10 @@ export class LogDamage {
     return [...segment.damage, this.suspects?.get(segment)].some(each => each?.foundBy === 'start');
   }
 
-  /** The finder of the corruption or suspicion in `segment`; `start` if that is one of them. */
+  /** The finder of the last corruption or the suspicion in `segment`; `start` if that is one of them. */
   finderOf(segment: LogSegment): DamageFinder | undefined {
     if (this.hasMisledTransactions(segment)) return 'start';
-    return (segment.damage[0] ?? this.suspects?.get(segment))?.foundBy;
+    return (segment.damage.at(-1) ?? this.suspects?.get(segment))?.foundBy;
   }
 
   /** The segments that wait for a check, with their finders. */
@@ -157,6 +157,11 @@ export class LogDamage {
     const { log } = this;
     return log.life >= 0 && !log.isOffline && log.segments.floor(segment.baseOffset) === segment;
   }
+}
+
+/** Only such damage leaves transactions undecided. Any other has its aborts in the transaction index. */
+export function isFoundByLoading(foundBy: DamageFinder): boolean {
+  return foundBy === 'start' || foundBy === 'load';
 }
 
 /** Whether a batch has another leader epoch than the log has recorded for all of its offsets. */
