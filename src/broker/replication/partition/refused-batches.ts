@@ -88,7 +88,9 @@ export class RefusedBatches {
     try {
       admit();
     } catch (error) {
-      this.note(key, { sequence, asFirst: { topicId, atMs } });
+      // A client does not send an invalid batch again. Some go on with the next sequence.
+      if (!(error instanceof KafkaError) || isRetriable(error.code))
+        this.note(key, { sequence, asFirst: { topicId, atMs } });
       throw error;
     }
   }

@@ -123,6 +123,12 @@ test('a broker with old metadata does not believe the former leader of _schemas'
   expect((await send([framed(2)])).errorCode).toBe(NOT_ENOUGH_REPLICAS);
 });
 
+test('a producer whose first batch is invalid may go on with the next sequence', async () => {
+  await start([1]);
+  expect((await send([framed(1, BAD_ORDER)], inSequence(0))).errorCode).toBe(INVALID_RECORD);
+  expect(await send([framed(1)], inSequence(1))).toMatchObject({ errorCode: NONE, baseOffset: 1 });
+});
+
 test('an idempotent and a transactional producer go on after a bad batch, and followers copy all', async () => {
   await start([1]);
   const values = [framed(1), framed(1, BAD_ORDER), framed(1)];
