@@ -1,10 +1,13 @@
-import { type Offset, type ProducerId, sub64, type Timestamp } from '../../../common/base/int64.ts';
+import { diff64, type Offset, type ProducerId, sub64, type Timestamp } from '../../../common/base/int64.ts';
 import { decrementSequence, NO_PRODUCER_EPOCH, NO_SEQUENCE } from '../../../common/record/record.ts';
 
 /** The number of batches to remember for each producer: the most requests that a producer may have in flight. */
 const BATCHES_TO_RETAIN = 5;
+/** The most batches of former leaders to remember besides, and for how long: the default `delivery.timeout.ms`. */
+const INHERITED_MAX = 3 * BATCHES_TO_RETAIN;
+const INHERITED_MS = 120_000;
 /** The heap of an entry with one batch and its slot in a map, and of each further batch, as measured with V8. */
-const ENTRY_BYTES = 236;
+const ENTRY_BYTES = 252;
 const BATCH_BYTES = 124;
 
 /** The sequence and offset of one batch of a producer. */
@@ -20,6 +23,13 @@ const NO_BATCHES: readonly BatchMetadata[] = [];
 
 export function firstOffsetOf(batch: BatchMetadata): Offset {
   return sub64(batch.lastOffset, batch.offsetDelta);
+}
+
+/** Whether the batches from `first` to `last` are too old for a retry, or their sequences could soon be used again. */
+function isLongBefore(first: BatchMetadata, last: BatchMetadata, now: BatchMetadata): boolean {
+  return (
+    diff64(now.timestamp, last.timestamp) > INHERITED_MS || diff64(now.lastOffset, first.lastOffset) > 2 ** 30
+  );
 }
 
 function hasSequences(batch: BatchMetadata, first: number, last: number): boolean {
@@ -41,6 +51,13 @@ export class ProducerStateEntry {
   lastBatch: BatchMetadata | undefined;
   /** The batches before {@link lastBatch}, oldest first. Copies of the entry share the array, so it never changes. */
   private earlier = NO_BATCHES;
+  /**
+   * The last batches of former leaders, oldest first. Java's limit of five requests holds for each connection, so it
+   * may send many batches to a new leader before it retries these.
+   */
+  private inherited = NO_BATCHES;
+  /** The leader epoch of {@link lastBatch}; -1 if it is not known. */
+  private leaderEpoch = -1;
 
   constructor(
     producerId: ProducerId,
@@ -74,7 +91,7 @@ export class ProducerStateEntry {
   }
 
   get heapBytes(): number {
-    return ENTRY_BYTES + this.earlier.length * BATCH_BYTES;
+    return ENTRY_BYTES + (this.earlier.length + this.inherited.length) * BATCH_BYTES;
   }
 
   copy(): ProducerStateEntry {
@@ -87,12 +104,19 @@ export class ProducerStateEntry {
     );
     copy.lastBatch = this.lastBatch;
     copy.earlier = this.earlier;
+    copy.inherited = this.inherited;
+    copy.leaderEpoch = this.leaderEpoch;
     return copy;
   }
 
-  addBatch(producerEpoch: number, batch: BatchMetadata): void {
+  addBatch(producerEpoch: number, batch: BatchMetadata, leaderEpoch = -1): void {
     if (producerEpoch !== this.producerEpoch) this.beginEpoch(producerEpoch);
-    const { earlier, lastBatch } = this;
+    const { earlier, lastBatch, inherited } = this;
+    if (leaderEpoch !== this.leaderEpoch && this.leaderEpoch !== -1 && lastBatch !== undefined)
+      this.inherited = [...new Set([...inherited, ...this.batches])].slice(-INHERITED_MAX);
+    else if (inherited.length > 0 && isLongBefore(inherited[0]!, inherited.at(-1)!, batch))
+      this.inherited = NO_BATCHES;
+    this.leaderEpoch = leaderEpoch;
     if (lastBatch !== undefined) {
       // An array that grows by `push` would reserve room for 17 items.
       const kept = Math.min(earlier.length, BATCHES_TO_RETAIN - 2);
@@ -108,6 +132,7 @@ export class ProducerStateEntry {
   private beginEpoch(producerEpoch: number): void {
     this.lastBatch = undefined;
     this.earlier = NO_BATCHES;
+    this.inherited = NO_BATCHES;
     this.producerEpoch = producerEpoch;
   }
 
@@ -139,10 +164,9 @@ export class ProducerStateEntry {
     lastSequence: number,
   ): BatchMetadata | undefined {
     if (producerEpoch !== this.producerEpoch) return undefined;
-    for (const batch of this.earlier) if (hasSequences(batch, firstSequence, lastSequence)) return batch;
-    const { lastBatch } = this;
-    return lastBatch !== undefined && hasSequences(lastBatch, firstSequence, lastSequence)
-      ? lastBatch
-      : undefined;
+    if (firstSequence === this.lastSequence + 1) return undefined;
+    return [...this.inherited, ...this.batches].findLast(each =>
+      hasSequences(each, firstSequence, lastSequence),
+    );
   }
 }

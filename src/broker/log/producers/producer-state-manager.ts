@@ -87,7 +87,7 @@ export class ProducerStateManager {
     return entry?.currentTxnFirstOffset !== undefined && entry.producerEpoch === producerEpoch;
   }
 
-  /** Returns the earlier batch that `batch` repeats, if it is among the producer's last five. */
+  /** Returns the earlier batch that `batch` repeats, if it is still remembered. */
   findDuplicate(batch: RecordBatch): BatchMetadata | undefined {
     const entry = this.producers.get(batch.producerId);
     return entry?.findDuplicate(batch.producerEpoch, batch.baseSequence, batch.lastSequence);
@@ -148,7 +148,11 @@ export class ProducerStateManager {
     const { baseOffset, lastOffset, lastSequence, producerEpoch, maxTimestamp: timestamp } = batch;
     const entry = this.copyOfEntry(producerId);
     const offsetDelta = diff64(lastOffset, baseOffset);
-    entry.addBatch(producerEpoch, { lastSequence, lastOffset, offsetDelta, timestamp });
+    entry.addBatch(
+      producerEpoch,
+      { lastSequence, lastOffset, offsetDelta, timestamp },
+      batch.partitionLeaderEpoch,
+    );
     this.store(entry, lastOffset);
     if (batch.isTransactional && entry.currentTxnFirstOffset === undefined) {
       entry.currentTxnFirstOffset = baseOffset;

@@ -115,9 +115,10 @@ describe('the budget of producer state', () => {
     await closeManager(opened);
     expect(counted()).toBe(0);
     const { log } = await openLog({}, runtime);
-    expect([...log.producerState.activeProducers.values()]).toEqual([
-      ...opened.log.producerState.activeProducers.values(),
-    ]);
+    expect([...log.producerState.activeProducers.values()]).toEqual(
+      // A snapshot has no leader epochs.
+      [...opened.log.producerState.activeProducers.values()].map(each => ({ ...each, leaderEpoch: -1 })),
+    );
     log.appendAsLeader(batchFrom(0, { baseSequence: 1 }), 0);
     expect(counted()).toBeGreaterThan(COUNT);
     for (const offset of [COUNT, 10]) {

@@ -92,3 +92,19 @@ it('a gap in the sequences that a change of the leader has caused closes the con
   await second.send(1);
   expect(second.events).toEqual([Errors.OUT_OF_ORDER_SEQUENCE_NUMBER, Errors.NONE]);
 });
+
+it('a batch that a former leader has stored is recognized behind more than five later ones', async () => {
+  const cluster = new TestCluster([1, 2]);
+  await cluster.start({ replicas: [1, 2] });
+  const { events, send } = connect(cluster);
+  for (let sequence = 0; sequence < 18; sequence++) {
+    await send(sequence);
+    if (sequence !== 5 && sequence !== 11) continue;
+    await cluster.elect(2);
+    await cluster.elect(1);
+    await cluster.run(2_000);
+  }
+  for (const sequence of [1, 5, 7, 11, 12]) await send(sequence);
+  expect(events).toEqual([...Array(22).fill(Errors.NONE), Errors.OUT_OF_ORDER_SEQUENCE_NUMBER]);
+  expect(cluster.broker(1).log.logEndOffset).toBe(18);
+});
