@@ -114,7 +114,10 @@ export async function readCommitted(log: UnifiedLog, maxBytes = 700): Promise<St
   let next = log.logStartOffset;
   for (let empty = 0; next < log.lastStableOffset && empty < 3; empty++) {
     const info = log.read(next, maxBytes, 'txnCommitted', true);
+    const segments = [...log.segments.all];
     const bytes = await bytesOf(info);
+    // A read during which the cleaner replaces a segment is empty, and the consumer repeats it.
+    if (segments.some(each => each.deleted)) empty = -1;
     const waiting = [...info.abortedTransactions!].sort((a, b) => (a.firstOffset < b.firstOffset ? -1 : 1));
     const aborted = new Set<ProducerId>();
     for (const batch of batchesOf(bytes)) {
