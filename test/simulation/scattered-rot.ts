@@ -2,7 +2,6 @@ import { ByteReader, MalformedError } from '../../src/common/base/bytes/byte-rea
 import { codecOf } from '../../src/common/protocol/codec.ts';
 import { FetchRequest, FetchResponse } from '../../src/common/protocol/messages/01-fetch.ts';
 import { batchesOf, PARTITION_LEADER_EPOCH_POSITION } from '../../src/common/record/record-batch.ts';
-import { isCompacted } from './checkers/compaction.ts';
 import { RETAINED_TOPIC } from './checkers/kept-records.ts';
 import { batchesIn } from './disk-batches.ts';
 import type { SimConnection, SimSocket } from './sim-connection.ts';
@@ -23,6 +22,7 @@ interface Flip {
   readonly name: string;
   readonly bytes: Buffer;
   readonly baseOffset: number;
+  readonly isOfCompacted: boolean;
 }
 
 /**
@@ -97,7 +97,7 @@ export class ScatteredRot {
     if (replicas.length < 3 || replicas.some(({ log }) => log.topicId !== replicas[0]!.log.topicId)) return;
     const committed = Math.min(...replicas.map(({ log }) => Number(log.highWatermark)));
     // Replicas that are compacted differently cannot always be joined, so one stays whole.
-    const isOfCompacted = isCompacted({ name });
+    const isOfCompacted = replicas.some(({ log }) => log.config.cleanupPolicy.has('compact'));
     const spared = isOfCompacted ? random.pick(replicas) : undefined;
     const victims = replicas.filter(each => each !== spared && random.chance(0.8));
     const wanted = random.below(Math.max(1, committed));
@@ -122,7 +122,7 @@ export class ScatteredRot {
       if (bytes.equals(batch.bytes)) continue;
       world.damage(node, path, batch.position + at, bytes.subarray(at));
       if (log.isTiered) world.sometimes('a tiered log was corrupted');
-      this.flips.push({ node, name, bytes, baseOffset });
+      this.flips.push({ node, name, bytes, baseOffset, isOfCompacted });
     }
     if (this.flips.filter(each => each.name === name).length >= 3)
       world.sometimes('three replicas were damaged');
@@ -167,7 +167,7 @@ export class ScatteredRot {
           message: `${name} of ${node.process.name} has a copy that arrived damaged`,
         });
       world.note(`${name} of ${node.process.name} is whole again`);
-      world.sometimes(isCompacted({ name }) ? 'a compacted log lost its damage' : 'a log lost its damage');
+      world.sometimes(gone.isOfCompacted ? 'a compacted log lost its damage' : 'a log lost its damage');
       node.isRotten = this.flips.some(each => each.node === node);
     }
   }
