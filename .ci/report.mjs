@@ -4,6 +4,8 @@ import { stripVTControlCharacters } from 'node:util';
 const SLOWEST_FILES = 10;
 /** How many lines of a failed step the report repeats. */
 const FAILURE_LINES = 60;
+/** How many failed tests the summary names. A service may keep only the end of a log. */
+const NAMED_FAILURES = 6;
 
 /**
  * Counts the tests of a step from vitest's summary lines, such as "Tests  2 failed | 35 passed | 1 skipped (38)". A skipped
@@ -38,11 +40,18 @@ export function report(results, seed, runSeconds) {
     ...slowest.slice(0, SLOWEST_FILES).map(({ name, seconds }) => `${seconds} s  ${name}`),
     ...failedSteps.flatMap(({ name, output }) => [`\n=== what failed in ${name}`, ...failureLines(output)]),
     '\n=== summary',
+    ...failedSteps.flatMap(failedTests).slice(0, NAMED_FAILURES),
     ...results.map(summaryLine),
     `seed ${seed}, ${runSeconds} s`,
     ...(failedSteps.length === 0 ? [] : [`To run the failed steps again with the same cases: ${again}`]),
     `${total('passed')} passed, ${total('failed')} failed\n`,
   ].join('\n');
+}
+
+/** Each failed test with the first line of its error. */
+function failedTests({ output }) {
+  const failures = stripVTControlCharacters(output).matchAll(/^ FAIL +(.*)(?=\n(?: FAIL .*\n)*(.*))/gm);
+  return Array.from(failures, ([, name, error]) => `${name.slice(0, 180)}\n  ${error.slice(0, 160)}`);
 }
 
 function summaryLine({ name, passed, failed, skipped, seconds }) {
