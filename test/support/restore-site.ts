@@ -74,7 +74,11 @@ export class RestoreSite {
   }
 
   format(path: string): void {
-    formatNodes(this.context, readNodes(this.context, [path]), {});
+    formatNodes(
+      this.context,
+      readNodes(this.context, [path]),
+      path.endsWith('.properties') ? {} : { directory: join(this.root, path) },
+    );
   }
 
   /** Starts the nodes of a file or a directory. */

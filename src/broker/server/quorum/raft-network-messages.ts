@@ -1,4 +1,4 @@
-import { METADATA_TOPIC_ID, type Uuid } from '../../../common/base/uuid.ts';
+import { METADATA_TOPIC_ID, type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import type { Api } from '../../../common/client/connection/network-client.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
@@ -123,6 +123,8 @@ function voteExchange(
   return {
     api: { request: VoteRequest, response: VoteResponse },
     body(version) {
+      if (version === 0 && request.voter.directoryId !== ZERO_UUID)
+        throw new KafkaError(Errors.INVALID_VOTER_KEY, 'Vote version 0 cannot name a dynamic voter');
       if (request.preVote && version < PRE_VOTE_MIN_VERSION) {
         throw new KafkaError(Errors.UNSUPPORTED_VERSION, `Vote version ${version} has no pre-votes`);
       }

@@ -1,6 +1,6 @@
 import { Backoff } from '../../../common/base/backoff.ts';
 import { LimitedLogger, type Logger } from '../../../common/base/logger.ts';
-import type { Uuid } from '../../../common/base/uuid.ts';
+import { type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
 import { ClientTraffic } from '../../../common/client/connection/client-connection.ts';
 import { ConnectionRefusedError, NetworkClient } from '../../../common/client/connection/network-client.ts';
 import { SaslLogin } from '../../../common/client/connection/sasl-login.ts';
@@ -17,6 +17,7 @@ import { QuorumMembers } from './quorum-members.ts';
 import { QuorumMembership } from './quorum-membership.ts';
 import { QuorumRequests } from './quorum-requests.ts';
 import { exchangeOf, type Received, RefusedError } from './raft-network-messages.ts';
+import { isSameAddress, VoterSearch } from './voter-search.ts';
 
 /**
  * The space in a Fetch response for its first batch, which is returned whole even if it is larger than requested. Kafka
@@ -58,6 +59,7 @@ export class RaftNetwork implements RaftTransport {
     readFirstBatch: () => this.members.driver?.readFirstBatch(),
     fetch: (request, to) => this.exchange(request, to),
   });
+  private readonly search: VoterSearch;
   private closed = false;
 
   constructor(
@@ -84,6 +86,7 @@ export class RaftNetwork implements RaftTransport {
     this.client = new NetworkClient(runtime, log, options);
     this.fetchClient = new NetworkClient(runtime, log, options);
     this.members = new QuorumMembers(config, ids);
+    this.search = new VoterSearch(config.quorumBootstrapServers);
     this.requests = new QuorumRequests(this.members, this.logger);
     this.membership = new QuorumMembership(runtime, log, config, this.members, this.client);
   }
@@ -120,22 +123,35 @@ export class RaftNetwork implements RaftTransport {
   }
 
   private sendRequest(request: RaftRequest): void {
-    const { members } = this;
-    const to = members.endpointOf(request.to);
+    const { members, search } = this;
+    if (request.type === 'beginQuorumEpoch') search.end();
+    const maySearch = request.type === 'vote' && request.voter.directoryId !== ZERO_UUID;
+    const to = (maySearch ? search.addressOf(request.to) : undefined) ?? members.endpointOf(request.to);
     if (to === undefined || this.closed) {
       this.failed(request, new KafkaError(Errors.NETWORK_EXCEPTION, 'its address is not known'), undefined);
       return;
     }
-    const own = members.ownEndpoint;
-    if (own !== undefined && own.host === to.host && own.port === to.port) {
+    const miss = (isOtherNode: boolean): void => {
+      if (maySearch) search.miss(request.to, to, isOtherNode);
+    };
+    if (isSameAddress(to, members.ownEndpoint)) {
       // The address in `controller.quorum.bootstrap.servers` is that of this node.
+      miss(true);
       this.failed(request, undefined, to);
       return;
     }
     this.exchange(request, to)
       .then(response => (request.type === 'fetch' ? this.history.admit(request, response, to) : response))
-      .then(response => this.received(request, response))
-      .catch((error: unknown) => this.failed(request, error, to));
+      .then(response => {
+        const { error } = response.message;
+        if (error === Errors.INVALID_VOTER_KEY) miss(true);
+        else if (request.type === 'fetch' && error === Errors.NONE) search.end();
+        this.received(request, response);
+      })
+      .catch((error: unknown) => {
+        if (!lacksPreVotes(error)) miss(false);
+        this.failed(request, error, to);
+      });
   }
 
   private exchange(request: RaftRequest, to: HostAndPort): Promise<Received> {
@@ -162,8 +178,8 @@ export class RaftNetwork implements RaftTransport {
     if (this.closed) return;
     const { from, correlationId, epoch } = request;
     this.history.distrust(request.to);
-    if (request.type === 'vote' && error instanceof KafkaError && error.code === Errors.UNSUPPORTED_VERSION) {
-      const answer = { error: error.code, leaderId: undefined, epoch, voteGranted: false };
+    if (request.type === 'vote' && lacksPreVotes(error)) {
+      const answer = { error: Errors.UNSUPPORTED_VERSION, leaderId: undefined, epoch, voteGranted: false };
       this.members.driver?.receive(
         { type: 'voteResponse', from: request.to, to: from, correlationId, ...answer },
         undefined,
@@ -213,4 +229,8 @@ export class RaftNetwork implements RaftTransport {
       { ...where, request: request.type, reason },
     );
   }
+}
+
+function lacksPreVotes(error: unknown): boolean {
+  return error instanceof KafkaError && error.code === Errors.UNSUPPORTED_VERSION;
 }
