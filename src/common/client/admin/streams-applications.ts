@@ -50,28 +50,31 @@ export async function internalTopics(
     .filter(({ type }) => type.toLowerCase() !== 'share')
     .map(group => group.id);
   const users = new Map<string, string>();
+  const readers = new Map<string, string>();
   for (const other of groupIds.filter(fits)) {
-    const offsets = [...(await committedOffsets(client, other)).values()];
-    const used = [
-      ...offsets.map(({ topic }) => topic),
-      ...topologyTopics(await findStreamsGroup(client, other)),
-    ];
+    const used = topologyTopics(await findStreamsGroup(client, other));
+    // An application commits no offsets for its own changelogs, so such offsets show only a reader.
+    for (const { topic } of (await committedOffsets(client, other)).values())
+      if (topic.endsWith('-changelog')) readers.set(topic, other);
+      else used.push(topic);
     for (const topic of used) if (topic.startsWith(`${other}-`)) users.set(topic, other);
   }
   const namedIds = topics.flatMap(topic => BEFORE_GENERATED_NAME.exec(topic)?.[1] ?? []);
   const longerIds = [...groupIds, ...namedIds].filter(other => other.startsWith(`${id}-`));
   const group = await findStreamsGroup(client, id);
   const ownTopics = topologyTopics(group);
-  // An application commits no offsets for its own changelogs.
-  const read = [...(await committedOffsets(client, id)).values()].map(({ topic }) => topic);
-  const inputs = new Set([
-    ...(group?.inputTopics ?? []),
-    ...read.filter(topic => topic.endsWith('-changelog')),
-  ]);
+  for (const { topic } of (await committedOffsets(client, id)).values())
+    if (topic.endsWith('-changelog')) readers.set(topic, id);
   return names.map((name): InternalTopic => {
-    if (inputs.has(name)) return { name, verdict: 'foreign', reason: 'it is an input topic' };
+    if (group?.inputTopics.has(name)) return { name, verdict: 'foreign', reason: 'it is an input topic' };
     if (users.has(name)) return { name, verdict: 'foreign', reason: `group '${users.get(name)}' uses it` };
     if (ownTopics.includes(name)) return { name, verdict: 'own' };
+    if (readers.has(name))
+      return {
+        name,
+        verdict: 'doubtful',
+        reason: `it may be an input topic of group '${readers.get(name)}'`,
+      };
     const longer = longerIds.find(other => hasInternalName(other, name));
     if (longer !== undefined)
       return { name, verdict: 'doubtful', reason: `it may belong to application '${longer}'` };

@@ -146,11 +146,16 @@ async function topicsToDelete(
     ({ name }) => !ofUser.includes(name),
   );
   if (!options.has('internal-topics')) {
-    for (const { name, verdict, reason } of found) {
-      const advice = verdict === 'doubtful' ? ' To delete it, name it in --internal-topics.' : '';
-      if (verdict !== 'own') context.complain(`WARN Topic ${name} is kept: ${reason}.${advice}`);
-    }
-    return found.filter(({ verdict }) => verdict === 'own').map(({ name }) => name);
+    for (const { name, verdict, reason } of found)
+      if (verdict !== 'own') context.complain(`WARN Topic ${name} is kept: ${reason}.`);
+    const own = found.filter(({ verdict }) => verdict === 'own').map(({ name }) => name);
+    const doubtful = found.filter(({ verdict }) => verdict === 'doubtful').map(({ name }) => name);
+    if (doubtful.length === 0) return own;
+    throw new ToolError(
+      `Nothing was changed, because it is not known whether ${javaList(doubtful)} belong to this application. If it ` +
+        'keeps a topic of its own, it counts its input twice. Run the command again with ' +
+        `--internal-topics=${own.join(',')} and add to that list each of these topics that is the application's.`,
+    );
   }
   const named = listOf(options, 'internal-topics');
   for (const name of named) {
@@ -162,6 +167,9 @@ async function topicsToDelete(
         '--dry-run without that option lists the internal topics.',
     );
   }
+  for (const { name, verdict } of found)
+    if (verdict === 'own' && !named.includes(name))
+      context.complain(`WARN Topic ${name} is kept, so the application keeps that part of its state.`);
   return named;
 }
 

@@ -17,6 +17,8 @@ afterAll(() => cluster?.close());
 const run = (line: string) => runTool([...line.split(' '), '--bootstrap-server', cluster.bootstrapServers]);
 const reset = (line: string) => run(`kafka-streams-application-reset --application-id ${line}`);
 
+const adviceIn = (stderr: string) => /--internal-topics=\S*/.exec(stderr)![0];
+
 async function create(...topics: string[]): Promise<void> {
   for (const topic of topics) expect((await run(`topic create ${topic} -p 1`)).exitCode).toBe(0);
 }
@@ -51,10 +53,29 @@ test('keeps the topics of applications with a longer id, and input topics', asyn
   await commit('shop-eu', 'in');
   await commit('shop', 'shop-imported-changelog');
   const { exitCode, stderr } = await reset('shop');
-  expect([exitCode, await topicsOf('shop')]).toEqual([0, kept]);
+  expect([exitCode, (await topicsOf('shop')).length]).toEqual([1, kept.length + 2]);
+  expect((await reset(`shop ${adviceIn(stderr)}`)).exitCode).toBe(0);
+  expect(await topicsOf('shop')).toEqual(kept);
   expect(stderr).toContain("shop-eu-carts-changelog is kept: it may belong to application 'shop-eu'");
   await reset('shop --internal-topics shop-us-carts-changelog');
   expect(await topicsOf('shop-us-c')).toEqual([]);
+});
+
+test.each([
+  ['a group has a longer id', 'a', 'a-word', 'in'],
+  ['another group reads the changelog', 'b', 'b-word', 'b-word-counts-changelog'],
+  ['somebody has read the changelog in its group', 'c', 'c', 'c-word-counts-changelog'],
+])('does not rewind the input while it keeps a changelog: %s', async (_, id, group, topic) => {
+  await create(`${id}-word-counts-changelog`);
+  await commit(id, 'in');
+  await commit(group, topic);
+  const { exitCode, stderr } = await reset(`${id} --input-topics in`);
+  expect(exitCode).toBe(1);
+  expect((await reset(`${id} --input-topics in --shift-by -1 ${adviceIn(stderr)}`)).stdout).toContain(
+    'Offset: 2',
+  );
+  await reset(`${id} --input-topics in ${adviceIn(stderr)}${id}-word-counts-changelog`);
+  expect(await topicsOf(`${id}-`)).toEqual([]);
 });
 
 test('never deletes a topic that an application with a shorter id uses, and then changes nothing', async () => {
@@ -69,14 +90,15 @@ test('never deletes a topic that an application with a shorter id uses, and then
 });
 
 test('refuses an active streams group; --force removes its members, but not in a dry run', async () => {
-  await create('pay-unknown-changelog');
   await joinStreams('pay', 'pay-sums-changelog');
   expect((await reset('pay --force --dry-run')).stdout).toContain('internal topics [pay-sums-changelog]');
   expect(await reset('pay')).toMatchObject({
     exitCode: 1,
     stderr: expect.stringContaining('is still active'),
   });
-  expect(await topicsOf('pay')).toHaveLength(2);
-  expect((await reset('pay --force --input-topics in')).exitCode).toBe(0);
+  expect(await topicsOf('pay')).toHaveLength(1);
+  await create('pay-unknown-changelog');
+  const { stderr } = await reset('pay --force --input-topics in');
+  expect((await reset(`pay --force --input-topics in ${adviceIn(stderr)}`)).exitCode).toBe(0);
   expect(await topicsOf('pay')).toEqual(['pay-unknown-changelog']);
 });
