@@ -9,7 +9,12 @@ import { type ServerCommand, ServerProcess } from '../support/server-process.ts'
 const VERSION = '4.3.0';
 const HEALTH_MS = 1_000;
 const REQUEST_MS = 15_000;
-const FLAGS = ['-Xmx384M', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Djava.awt.headless=true'];
+export const CONNECT_FLAGS = [
+  '-Xmx384M',
+  '-XX:+UseSerialGC',
+  '-XX:TieredStopAtLevel=1',
+  '-Djava.awt.headless=true',
+];
 
 /** A worker is taken for dead this long after its last heartbeat, and its tasks go to others. */
 export const WORKER_SESSION_MS = 6_000;
@@ -60,15 +65,12 @@ export class ConnectWorker extends ServerProcess {
     const lines = Object.entries(propertiesOf(options, this.url)).map(([key, value]) => `${key}=${value}\n`);
     writeFileSync(file, lines.join(''));
     const main = 'org.apache.kafka.connect.cli.ConnectDistributed';
-    this.args = [...FLAGS, ...quietLogging(), '-cp', `${libraries}/*`, main, file];
+    this.args = [...CONNECT_FLAGS, ...quietLogging(), '-cp', `${libraries}/*`, main, file];
   }
 
   static async create(options: WorkerOptions): Promise<ConnectWorker> {
     mkdirSync(options.workDirectory, { recursive: true });
-    const pom = join(projectRoot, 'test/support/apache-kafka-connect/pom.xml');
-    const folder = join(toolsDirectory, 'apache-kafka-connect', VERSION);
-    const libraries = await fetchWithMaven(pom, 'connect.version', VERSION, folder);
-    return new ConnectWorker(options, libraries, await freePort());
+    return new ConnectWorker(options, await fetchConnect(), await freePort());
   }
 
   /** Asks the worker's REST API. Rejects if it does not answer or answers with an error. */
@@ -100,6 +102,17 @@ export class ConnectWorker extends ServerProcess {
     await sleep(200);
     return false;
   }
+}
+
+/** Fetches Kafka Connect and its connectors. Returns the folder of their jars. */
+export function fetchConnect(): Promise<string> {
+  const pom = join(projectRoot, 'test/support/apache-kafka-connect/pom.xml');
+  return fetchWithMaven(
+    pom,
+    'connect.version',
+    VERSION,
+    join(toolsDirectory, 'apache-kafka-connect', VERSION),
+  );
 }
 
 function propertiesOf(options: WorkerOptions, url: string): Record<string, string> {

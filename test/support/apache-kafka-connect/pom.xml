@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!--
-  Fetches a worker of Kafka Connect with the file connectors:
+  Fetches a worker of Kafka Connect with the file connectors and MirrorMaker 2:
   mvn -f test/support/apache-kafka-connect/pom.xml -Dconnect.version=4.3.0 -DoutputDirectory=DIR dependency:copy-dependencies
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0"
@@ -30,6 +30,11 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>connect-file</artifactId>
+      <version>${connect.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>connect-mirror</artifactId>
       <version>${connect.version}</version>
     </dependency>
     <!-- The distribution carries it beside the jars; without it a worker that fails says nothing. -->

@@ -10,6 +10,7 @@ import { durationText } from '../../../common/base/text/time-text.ts';
 import { checkAdvertised, clusterIdAt } from './advertised-checks.ts';
 import { type Examination, examine } from './endpoint-checks.ts';
 import type { Finding } from './finding.ts';
+import { checkMirroring } from './mirror-checks.ts';
 
 /** A larger clock difference makes logs hard to compare, and upsets the validity of tokens and certificates. */
 const CLOCK_DIFFERENCE_MS = 5_000;
@@ -60,7 +61,7 @@ export async function examineCluster(
       if (answer !== undefined)
         clocks.push(checkClock(id, address, answer, (beforeMs + runtime.clock.wallMs()) / 2));
     }
-    return [...findings, compareVersions(reached), ...clocks];
+    return [...findings, compareVersions(reached), ...clocks, ...(await checkMirroring(client))];
   } finally {
     client.close();
   }

@@ -1,6 +1,15 @@
 /** The result of one check. */
 export interface Finding {
-  readonly check: 'name' | 'reachable' | 'tls' | 'protocol' | 'login' | 'advertised' | 'versions' | 'clock';
+  readonly check:
+    | 'name'
+    | 'reachable'
+    | 'tls'
+    | 'protocol'
+    | 'login'
+    | 'advertised'
+    | 'versions'
+    | 'clock'
+    | 'mirroring';
   /** The subject of the check, usually `host:port`. */
   readonly target: string;
   readonly result: 'ok' | 'warning' | 'failed';
