@@ -4,7 +4,7 @@ export interface BackupStatus {
   readonly state: 'on' | 'no-key' | 'read-only';
   /**
    * The time since the newest complete backup of this broker read its logs, in ms: a restore would lose that much.
-   * Before the first complete backup it is the time since the broker's start.
+   * It is infinite while a partition is not known to have any backup.
    */
   readonly ageMs: number;
   /** The bytes of records that the newest backup holds for the partitions of this broker. */

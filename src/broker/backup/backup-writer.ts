@@ -43,9 +43,8 @@ export class BackupWriter {
   private running: { readonly sinceMs: number; readonly ended: Promise<void> } | undefined;
   private timer: Timer | undefined;
   private state: 'new' | 'started' | 'stopping' | 'closed' = 'new';
-  /** The times below are on the monotonic clock. */
+  /** On the monotonic clock. */
   private writableSinceMs: number;
-  private completeAtMs: number;
   private sizeInBytes = 0;
   private roundProblem: string | undefined = NOT_YET;
   private isProblemLogged = false;
@@ -58,14 +57,13 @@ export class BackupWriter {
     this.intervalMs = options.config.int('backup.interval.ms');
     this.leaderships = new Leaderships(runtime.clock, options);
     this.writableSinceMs = runtime.clock.monotonicMs();
-    this.completeAtMs = this.writableSinceMs;
   }
 
   get status(): BackupStatus {
     const kept = this.work?.rounds.lostRecords.warnings ?? [];
     return {
       state: isStoreReadOnly(this.options.metadata()) ? 'read-only' : 'on',
-      ageMs: Math.round(this.runtime.clock.monotonicMs() - this.completeAtMs),
+      ageMs: Math.round(this.runtime.clock.monotonicMs() - (this.work?.rounds.completeAtMs ?? -Infinity)),
       sizeInBytes: this.sizeInBytes,
       problem:
         this.slowRound() ?? this.roundProblem ?? this.work?.rounds.damage ?? this.work?.inspector.problem,
@@ -140,10 +138,9 @@ export class BackupWriter {
 
   private async runRound({ rounds }: Work): Promise<void> {
     try {
-      const { capturedAtMs, sizeInBytes, gap } = await rounds.run();
+      const { sizeInBytes, gap } = await rounds.run();
       this.hasFailed = false;
       this.sizeInBytes = sizeInBytes;
-      if (gap === undefined) this.completeAtMs = capturedAtMs;
       this.report(gap?.problem, gap?.isUsual);
     } catch (error) {
       this.hasFailed = true;

@@ -13,7 +13,7 @@ export class PointNeeds {
   readonly entries = new Map<string, PartitionEntry>();
   /** The hidden entries that wait for their pin. See entry-losses.ts. */
   readonly unpinned: readonly PartitionEntry[];
-  private readonly state: BackupState;
+  readonly state: BackupState;
   private readonly uncoveredTopics: ReadonlySet<Uuid>;
   private readonly segmentIds = new Map<PartitionEntry, ReadonlySet<Uuid>>();
 

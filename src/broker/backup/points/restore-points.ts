@@ -1,14 +1,30 @@
 import type { Uuid } from '../../../common/base/uuid.ts';
-import type { BackupFolder } from '../format/backup-folder.ts';
+import type { BackupFolder, BackupState } from '../format/backup-folder.ts';
 import { realEntry } from '../format/backup-format.ts';
 import { BackupHistory, DamagedPointError } from './backup-history.ts';
 import { newestPoint } from './newest-point.ts';
-import { type Ceiling, PINS, type Pin, type Point, startOfRun } from '../format/point-format.ts';
+import {
+  type Ceiling,
+  PINS,
+  type Pin,
+  type Point,
+  type PointContent,
+  startOfRun,
+} from '../format/point-format.ts';
 import { type KeptPoint, keptPoints } from './point-keeping.ts';
 import type { PointNeeds } from './point-needs.ts';
 
+export interface TopicCoverage {
+  /** The number of topics with a partition that nobody had backed up. */
+  readonly uncoveredTopics: number;
+  /** The number of topics in `backup.exclude.topics`. */
+  readonly excludedTopics: number;
+  /** Whether the numbers come from the point's own metadata. Otherwise more topics may lack records. */
+  readonly isCoverageKnown: boolean;
+}
+
 /** A state of a backup that a restore can choose. */
-export interface RestorePoint {
+export interface RestorePoint extends TopicCoverage {
   /** The time for `--until`. */
   readonly timeMs: number;
   readonly kind: KeptPoint['kind'] | 'newest' | 'pinned';
@@ -16,8 +32,6 @@ export interface RestorePoint {
   readonly leftMs: number | undefined;
   /** The time of the oldest backup of a partition in it. */
   readonly oldestMs: number;
-  /** The number of topics with a partition that nobody had backed up. */
-  readonly uncoveredTopics: number;
   readonly pin: { readonly label: string; readonly reason: string } | undefined;
   /** Why the point is not whole; `undefined` if the store has all that it needs. */
   readonly problem: string | undefined;
@@ -67,18 +81,28 @@ export async function pinState(
 
 /**
  * Lists the restore points of a backup, and checks that the store has their objects. `storedSegments` returns the ids
- * of the remote segments in the store. It is called only if a point names any.
+ * of the remote segments in the store. It is called only if a point names any. `coverageOf` reads the metadata.
  */
 export async function listRestorePoints(
   folder: BackupFolder,
   storedSegments: () => Promise<ReadonlySet<Uuid>>,
+  coverageOf?: (state: BackupState) => Promise<TopicCoverage | undefined>,
 ): Promise<PointList> {
   const history = await BackupHistory.read(folder);
   const { points, pins, survey, lastContent } = history;
-  const present = new Set(survey.objects.map(({ name }) => name));
+  const sizes = new Map(survey.objects.map(({ name, sizeInBytes }) => [name, sizeInBytes]));
+  const recorded = (content: PointContent | undefined): TopicCoverage => ({
+    uncoveredTopics: content?.uncoveredTopics.length ?? 0,
+    excludedTopics: 0,
+    isCoverageKnown: false,
+  });
   const lackOf = async (needs: PointNeeds): Promise<string | undefined> => {
-    const object = [...needs.objects()].find(name => !present.has(name));
+    const object = [...needs.objects()].find(name => !sizes.has(name));
     if (object !== undefined) return `${folder.placeOf(folder.objectKey(object))} is missing`;
+    for (const { pieces } of needs.entries.values()) {
+      const cut = pieces.find(each => each.position + each.sizeInBytes > sizes.get(each.object)!);
+      if (cut !== undefined) return `${folder.placeOf(folder.objectKey(cut.object))} is truncated`;
+    }
     const ids = [...needs.entries.values()].flatMap(({ segmentIds }) => segmentIds ?? []);
     const stored = ids.length > 0 ? await storedSegments() : undefined;
     const id = ids.find(each => !stored!.has(each));
@@ -86,15 +110,16 @@ export async function listRestorePoints(
   };
   const factsOf = async (timeMs: number, needs: PointNeeds) => {
     const times = [...needs.entries.values()].flatMap(entry => realEntry(entry)?.capturedMs ?? []);
-    return { timeMs, oldestMs: times.reduce((a, b) => Math.min(a, b), timeMs), problem: await lackOf(needs) };
+    const oldestMs = times.reduce((a, b) => Math.min(a, b), timeMs);
+    return { timeMs, oldestMs, problem: await lackOf(needs), ...(await coverageOf?.(needs.state)) };
   };
   const describe = async (point: Point | Pin) => {
     const { timeMs } = point;
-    const uncoveredTopics = history.contentOf(point)?.uncoveredTopics.length ?? 0;
-    const broken = (problem: string) => ({ timeMs, oldestMs: timeMs, uncoveredTopics, problem });
+    const coverage = recorded(history.contentOf(point));
+    const broken = (problem: string) => ({ timeMs, oldestMs: timeMs, ...coverage, problem });
     if (history.isBroken(point)) return broken('one of its manifests is missing');
     try {
-      return { ...(await factsOf(timeMs, await history.needsOf(point))), uncoveredTopics };
+      return { ...coverage, ...(await factsOf(timeMs, await history.needsOf(point))) };
     } catch (error) {
       if (!(error instanceof DamagedPointError)) throw error;
       return broken(error.damage);
@@ -104,12 +129,9 @@ export async function listRestorePoints(
   const listed: RestorePoint[] = [];
   const newestMs = Math.max(0, ...survey.manifests.map(({ capturedMs }) => capturedMs));
   if (survey.manifests.length > 0) {
-    const needs = history.newestNeeds;
-    const facts = await factsOf(newestMs, needs);
-    const covered = new Set([...needs.entries.values()].flatMap(entry => realEntry(entry)?.topicId ?? []));
-    const uncoveredTopics = lastContent?.uncoveredTopics.filter(id => !covered.has(id)).length ?? 0;
+    const facts = { ...recorded(lastContent), ...(await factsOf(newestMs, history.newestNeeds)) };
     const problem = survey.damaged[0] ?? facts.problem;
-    listed.push({ ...facts, kind: 'newest', leftMs: undefined, pin: undefined, uncoveredTopics, problem });
+    listed.push({ ...facts, kind: 'newest', leftMs: undefined, pin: undefined, problem });
   }
   for (const pin of pins) {
     const about = { label: pin.label, reason: history.contentOf(pin)?.reason ?? '' };

@@ -7,6 +7,7 @@ import {
   encodeManifest,
   entryKey,
   type PartitionEntry,
+  realEntry,
   removeNamed,
   SEALED,
   sizeOfPieces,
@@ -28,8 +29,6 @@ const SURVEYS_AT_ONCE = 3;
 
 /** The outcome of a round that has written its manifest. */
 export interface RoundResult {
-  /** When the round read the high watermarks, on the monotonic clock. */
-  readonly capturedAtMs: number;
   readonly sizeInBytes: number;
   /** `undefined` if the round is complete. */
   readonly gap: Gap | undefined;
@@ -43,6 +42,8 @@ export class BackupRounds {
   readonly uploads: Uploads;
   /** A sentence while the last manifest needs objects that the store has lost, and that this broker can replace. */
   damage: string | undefined;
+  /** The store has the partitions of this broker up to this time, on the monotonic clock. */
+  completeAtMs = -Infinity;
   readonly lostRecords: LostRecords;
   private readonly context: BackupContext;
   private readonly leaderships: Leaderships;
@@ -109,6 +110,7 @@ export class BackupRounds {
     const missing = await lostObjects(survey, [...own, ...piecesOf(entries)], pause);
     if (number < this.surveyed.number) return survey;
     if (this.round === undefined) this.resume(survey);
+    this.dateFrom(survey, led);
     this.surveyed = {
       number,
       entries,
@@ -214,7 +216,8 @@ export class BackupRounds {
       (sum, each) => sum + sizeOfPieces(entries.get(entryKey(each))?.pieces ?? []),
       0,
     );
-    return { capturedAtMs, sizeInBytes, gap: gaps.find(({ isUsual }) => !isUsual) ?? gaps[0] };
+    if (gaps.length === 0) this.completeAtMs = capturedAtMs;
+    return { sizeInBytes, gap: gaps.find(({ isUsual }) => !isUsual) ?? gaps[0] };
   }
 
   private async storeMetadata(
@@ -268,6 +271,24 @@ export class BackupRounds {
     this.round = own.reduce((highest, { round }) => Math.max(highest, round), 0);
     const manifest = survey.manifests.find(({ object }) => object.brokerId === brokerId);
     this.entries = new Map(manifest?.entries.map(entry => [entryKey(entry), entry]));
+    this.completeAtMs = this.monotonicOf(Math.max(...survey.manifests.map(({ capturedMs }) => capturedMs)));
+  }
+
+  /** A partition that this process has not backed up yet is as old as its entry in the store. */
+  private dateFrom(survey: BackupSurvey, led: readonly LedPartition[]): void {
+    const known = this.metadata?.image.topics;
+    for (const each of led) {
+      const isCopied = this.entries.get(entryKey(each))?.leaderEpoch === each.leaderEpoch;
+      const isYoung = known?.topicById(each.topicId)?.partitions[each.partition] === undefined;
+      if (known !== undefined && (isCopied || isYoung)) continue;
+      const capturedMs = realEntry(survey.entries.get(entryKey(each)))?.capturedMs ?? -Infinity;
+      this.completeAtMs = Math.min(this.completeAtMs, this.monotonicOf(capturedMs));
+    }
+  }
+
+  private monotonicOf(wallMs: number): number {
+    const { clock } = this.context.runtime;
+    return clock.monotonicMs() - Math.max(0, clock.wallMs() - wallMs);
   }
 }
 

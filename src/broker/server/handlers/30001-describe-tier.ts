@@ -2,6 +2,7 @@ import { whyNoTier } from '../../../common/config/tier/tier-config.ts';
 import {
   DescribeTierRequest,
   DescribeTierResponse,
+  NO_BACKUP_AGE_MS,
 } from '../../../common/protocol/messages/30001-describe-tier.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
 import { tierOf } from '../../log-features/tier/log-tier.ts';
@@ -54,7 +55,7 @@ export const describeTier = defineHandler({
       ...(seesCluster ? { ownerChain: tier.ownership.chain ?? null, incarnationId: tier.incarnationId } : {}),
       ...(backup.state === 'on'
         ? {
-            backupAgeMs: Math.round(backup.ageMs),
+            backupAgeMs: Math.min(backup.ageMs, NO_BACKUP_AGE_MS),
             backupProblem: shown(backup.problem),
             backupWarnings: backup.warnings.map(each => shown(each)!),
           }

@@ -10,7 +10,13 @@ import type {
 } from '../../../common/runtime/runtime.ts';
 import { DiskLane } from './disk-lane.ts';
 import { sortedByKey } from './key-order.ts';
-import { type ObjectSource, type ObjectStore, type StoredObject, StoreError } from './object-store.ts';
+import {
+  type ObjectSource,
+  type ObjectStore,
+  STORE_FULL,
+  type StoredObject,
+  StoreError,
+} from './object-store.ts';
 
 /** The folder, beside the objects, in which files are written before they get their names. */
 const UPLOADS = '.uploads';
@@ -320,7 +326,8 @@ export class DirectoryStore implements ObjectStore {
       if (error instanceof StoreError) throw error;
       const { code = '', message } = error as DiskError;
       const failure = ['EACCES', 'EPERM', 'EROFS'].includes(code) ? 'denied' : 'unavailable';
-      throw new StoreError(failure, `Cannot ${verb} ${join(this.name, key)}: ${message}`);
+      const reason = ['ENOSPC', 'EDQUOT'].includes(code) ? `${code}: ${STORE_FULL}` : message;
+      throw new StoreError(failure, `Cannot ${verb} ${join(this.name, key)}: ${reason}`);
     }
   }
 }

@@ -1,6 +1,9 @@
 /** Why an operation of a store has failed. */
 export type StoreFailure = 'not-found' | 'no-bucket' | 'credentials' | 'denied' | 'damaged' | 'unavailable';
 
+export const STORE_FULL =
+  'the store is full. Give it more space, or delete a large topic. With a backup, then run odradek cluster purge-topic';
+
 /** The message names the operation, the object and the store, and never a secret. */
 export class StoreError extends Error {
   readonly failure: StoreFailure;

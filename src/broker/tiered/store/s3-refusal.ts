@@ -1,7 +1,7 @@
 import { durationText, parseTime } from '../../../common/base/text/time-text.ts';
 import type { NamedProxy } from '../../../common/config/http-proxies.ts';
 import type { HttpAnswer } from '../../../common/runtime/runtime.ts';
-import type { StoreFailure } from './object-store.ts';
+import { STORE_FULL, type StoreFailure } from './object-store.ts';
 import { textOf } from './xml-text.ts';
 
 /** The meaning of an answer of S3 that is no success. */
@@ -35,6 +35,8 @@ const CREDENTIAL_CODES: ReadonlyMap<string, string> = new Map([
   ['TokenRefreshRequired', 'the session token has expired'],
   ['InvalidToken', 'the session token is not valid'],
 ]);
+/** Servers send these with the status 400, 403 or 507. */
+const FULL_CODE = /Quota(Limit)?Exceeded|StorageFull|Insufficient(Capacity|Storage)/;
 const PASSING_CODES = [
   'RequestTimeout',
   'BadDigest',
@@ -61,6 +63,7 @@ export function refusalOf({ status, headers, body }: HttpAnswer, context: Refusa
   if (code === 'NoSuchBucket')
     return refusal('no-bucket', `there is no bucket ${context.bucket}. Create it, or correct its name`);
   if (status === 416) return refusal('damaged', 'the object is shorter than it was stored');
+  if (status === 507 || (status !== 429 && FULL_CODE.test(code))) return refusal('unavailable', STORE_FULL);
   if ((status >= 500 && status !== 501) || status === 408 || status === 429 || PASSING_CODES.includes(code)) {
     return refusal('unavailable', 'the store has failed or is overloaded', true);
   }

@@ -14,6 +14,9 @@ export const DescribeTierRequest = message(
 );
 export type DescribeTierRequest = Infer<typeof DescribeTierRequest>;
 
+/** The `backupAgeMs` of a broker that knows no complete backup. */
+export const NO_BACKUP_AGE_MS = Number.MAX_SAFE_INTEGER;
+
 /** A sentence for the operator; null if there is nothing to say. */
 const SENTENCE = f('string', '0+', { nullable: '0+', default: null });
 

@@ -6,7 +6,10 @@ import { describeTopics, listTopics } from '../../../common/client/admin/topics.
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
 import { Errors, errorName } from '../../../common/protocol/errors.ts';
-import type { DescribeTierResponse } from '../../../common/protocol/messages/30001-describe-tier.ts';
+import {
+  type DescribeTierResponse,
+  NO_BACKUP_AGE_MS,
+} from '../../../common/protocol/messages/30001-describe-tier.ts';
 import { someOf } from '../some-of.ts';
 import type { Suggest } from '../suggest.ts';
 import { distinct, type Explanation } from './explanation.ts';
@@ -133,7 +136,11 @@ function* reasonsOfBroker({ state, error }: BrokerTierReport, suggest: Suggest):
   for (const answer of state.backupWarnings) yield { answer };
   if (state.backupAgeMs > BACKUP_AGE_MAX_MS || state.backupProblem !== null) {
     const why = state.backupProblem === null ? '' : `: ${state.backupProblem}`;
-    yield { answer: `a restore would lose the last ${durationText(Number(state.backupAgeMs))}${why}` };
+    const loss =
+      state.backupAgeMs < NO_BACKUP_AGE_MS
+        ? `a restore would lose the last ${durationText(Number(state.backupAgeMs))}`
+        : 'a restore may lose whole partitions';
+    yield { answer: loss + why };
   }
 }
 
@@ -243,6 +250,7 @@ function backupSummary(tiers: readonly DescribeTierResponse[]): string {
   if (ages.length === 0) return 'No backup is made (docs/operators/BACKUP.md).';
   const lacking =
     ages.length < tiers.length ? `, and ${tiers.length - ages.length} of the brokers make none` : '';
+  if (Math.max(...ages) >= NO_BACKUP_AGE_MS) return `No complete backup is known${lacking}.`;
   return `The backup is ${durationText(Math.max(...ages))} old${lacking}.`;
 }
 

@@ -131,7 +131,7 @@ export class SweptCluster {
     const metadataObject = `${brokerId}-1-9`;
     for (const name of [...names, metadataObject])
       if (name.startsWith(`${brokerId}-${round}-`))
-        await store.put(this.folder.objectKey(name), Buffer.alloc(1));
+        await store.put(this.folder.objectKey(name), Buffer.alloc(100));
     const pieces = names.map((object, slot) => piece(slot, slot + 1, { object }));
     const segmentIds = this.catalog.of(ORDERS)!.segments.map(({ id }) => id);
     const entries = this.records.includes(TOPIC_RECORD)

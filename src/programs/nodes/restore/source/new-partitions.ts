@@ -1,10 +1,10 @@
-import type { BackupSurvey } from '../../../../broker/backup/format/backup-folder.ts';
+import type { BackupState } from '../../../../broker/backup/format/backup-folder.ts';
 import { entryKey } from '../../../../broker/backup/format/backup-format.ts';
 import { RECENT_MS } from '../../../../broker/backup/copy/copy-plan.ts';
 import type { MetadataImage } from '../../../../broker/metadata/image/metadata-image.ts';
 import { InternalTopic } from '../../../../broker/metadata/topic-name.ts';
 
-type StoredManifest = BackupSurvey['manifests'][number];
+type StoredManifest = BackupState['manifests'][number];
 
 /**
  * Finds the partitions of `image` that have no entry because they are too new, and a time until which each had no
@@ -12,7 +12,7 @@ type StoredManifest = BackupSurvey['manifests'][number];
  * has metadata without the partition. A missing entry alone proves nothing: an earlier leader may have had no backup.
  */
 export async function findNewPartitions(
-  { manifests, entries }: BackupSurvey,
+  { manifests, entries }: BackupState,
   { image, capturedMs: imageMs }: { readonly image: MetadataImage; readonly capturedMs: number },
   imageOf: (manifest: StoredManifest) => Promise<MetadataImage | undefined>,
 ): Promise<Map<string, number>> {

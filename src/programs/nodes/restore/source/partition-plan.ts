@@ -33,6 +33,7 @@ import { epochAt, Lineage } from '../../../../broker/tiered/lineage.ts';
 import type { RemoteSegment, TopicIdPartition } from '../../../../broker/tiered/remote-segment.ts';
 import { lastEpochOf, OwnSegments } from './own-segments.ts';
 import type { RestoreSource } from './restore-source.ts';
+import { coverageOf } from './coverage.ts';
 
 /** The log of one partition after the restore. */
 export interface PartitionPlan extends RestoredRange {
@@ -89,9 +90,8 @@ export async function planPartition(
   registration: PartitionRegistration,
 ): Promise<PartitionPlan> {
   const key = entryKey(partition);
-  const stored = source.survey.entries.get(key);
-  const entry = realEntry(stored);
-  const capturedMs = stored?.capturedMs ?? source.emptyUntil.get(key) ?? 0;
+  const entry = realEntry(source.survey.entries.get(key));
+  const { capturedMs, coverage } = coverageOf(source, key);
   const all = await listSegments(source, partition, entry);
   const judge = new OwnSegments(source, entry, registration);
   const ofEntry = await judge.ofEntry(all);
@@ -132,7 +132,7 @@ export async function planPartition(
     name: topicPartitionKey(partition),
     replicationFactor: registration.replicas.length - registration.removingReplicas.length,
     leaderEpoch: epochs.reduce((a, b) => Math.max(a, b)) + SKIPPED_LEADER_EPOCHS,
-    coverage: entry?.isLeftOut ? 'left-out' : capturedMs > 0 ? 'covered' : 'not-covered',
+    coverage,
     capturedMs,
     isTransactional: entry?.isTransactional ?? false,
     logStartOffset,

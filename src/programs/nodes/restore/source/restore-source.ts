@@ -1,4 +1,5 @@
 import {
+  type BackupState,
   type BackupSurvey,
   BackupFolder,
   backupRootOf,
@@ -102,13 +103,8 @@ export async function readSource(
   store: BackupStore,
   { from, untilMs, skipsDamaged }: SourceChoice,
 ): Promise<RestoreSource> {
-  const { runtime, segments, root, node } = store;
-  const key = backupKeyOf(runtime.disk, node.config);
-  if (key === undefined) {
-    throw new ToolError(
-      `${node.path} has no backup.key.file: give the key with which the backup was written`,
-    );
-  }
+  const { segments, root, node } = store;
+  const key = keyOf(store);
   const backups = await listBackups(segments.objects, root);
   const name = chooseBackup(backups, from, `${segments.objects.name}/${root}`);
   const folder = new BackupFolder(segments.objects, root, name);
@@ -119,10 +115,7 @@ export async function readSource(
       survey.damaged.join('\n') || `the backup ${name} goes back only to ${formatTime(first)}`,
     );
   }
-  const damaged = new Set(survey.damaged);
-  const metadata = await readImage(folder, survey, key, damaged, skipsDamaged);
-  const imageOf = ({ metadataObject }: Manifest): Promise<MetadataImage | undefined> =>
-    decrypt(folder, metadataObject, key).then(result => (result instanceof Error ? undefined : result));
+  const metadata = await readMetadata(folder, survey, key, skipsDamaged);
   const { keyPrefix } = tierConfigOf(node.config)!;
   const deleted = await deletedSegments(folder, keyPrefix, untilMs);
   const everDeleted = untilMs === undefined ? [] : await deletedSegments(folder, keyPrefix, undefined);
@@ -137,17 +130,35 @@ export async function readSource(
     folder,
     backups: [...backups.keys()].sort(),
     survey: untilMs === undefined ? survey : withLaterCopies(survey, await folder.survey()),
-    image: metadata.image,
+    ...metadata,
     newestMs: Math.max(...survey.manifests.map(({ capturedMs }) => capturedMs)),
     isEarlier: untilMs !== undefined,
-    damaged,
-    lost: metadata.lost,
     deleted,
     deletedLater: new Set([...everDeleted].filter(id => !deleted.has(id))),
     relatives,
     keptStates: await listKeptStates(folder),
-    emptyUntil: await findNewPartitions(survey, metadata, imageOf),
   };
+}
+
+export function keyOf({ runtime, node }: BackupStore): BackupKey {
+  const key = backupKeyOf(runtime.disk, node.config);
+  if (key !== undefined) return key;
+  throw new ToolError(`${node.path} has no backup.key.file: give the key with which the backup was written`);
+}
+
+/** Reads the metadata of one state of a backup. Throws {@link ToolError}. */
+export async function readMetadata(
+  folder: BackupFolder,
+  state: BackupState,
+  key: BackupKey,
+  skipsDamaged: boolean,
+): Promise<Pick<RestoreSource, 'image' | 'lost' | 'damaged' | 'emptyUntil'>> {
+  const damaged = new Set(state.damaged);
+  const metadata = await readImage(folder, state, key, damaged, skipsDamaged);
+  const imageOf = ({ metadataObject }: Manifest): Promise<MetadataImage | undefined> =>
+    decrypt(folder, metadataObject, key).then(result => (result instanceof Error ? undefined : result));
+  const emptyUntil = await findNewPartitions(state, metadata, imageOf);
+  return { image: metadata.image, lost: metadata.lost, damaged, emptyUntil };
 }
 
 function chooseBackup(backups: ReadonlyMap<string, number>, from: string | undefined, place: string): string {
@@ -177,7 +188,7 @@ export function choicesOf(backups: ReadonlyMap<string, number>): string {
 /** Takes the newest metadata that can be read. Each broker has stored its own copy, with its own key. */
 async function readImage(
   folder: BackupFolder,
-  { manifests }: BackupSurvey,
+  { manifests }: BackupState,
   key: BackupKey,
   damaged: Set<string>,
   skipsDamaged: boolean,
@@ -227,7 +238,11 @@ async function readImage(
 }
 
 /** Returns the error if the object is damaged or missing, or has another key. */
-async function decrypt(folder: BackupFolder, name: string, key: BackupKey): Promise<MetadataImage | Error> {
+export async function decrypt(
+  folder: BackupFolder,
+  name: string,
+  key: BackupKey,
+): Promise<MetadataImage | Error> {
   try {
     return key.decrypt(await folder.store.get(folder.objectKey(name), OBJECT_MAX_BYTES));
   } catch (error) {

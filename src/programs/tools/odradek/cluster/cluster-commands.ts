@@ -176,6 +176,26 @@ const points = command({
   run: async (context, args) => (await import('./points.ts')).points(context, args),
 });
 
+const purgeTopic = command({
+  usage: 'purge-topic <topic> <configs..>',
+  summary: 'free a full store: remove the records of a deleted topic from all restore points',
+  positionals: {
+    topic: { type: 'string', demandOption: true, describe: 'The name of the deleted topic' },
+    configs: {
+      type: 'string',
+      array: true,
+      demandOption: true,
+      describe: 'The configuration file of a broker, which names the store and the key',
+    },
+  },
+  options: {
+    ...ADMIN_OPTIONS,
+    override: OVERRIDE_OPTION,
+    execute: { type: 'boolean', default: false, describe: 'Remove the records. This cannot be undone' },
+  },
+  run: async (context, args) => (await import('./purge-topic.ts')).purgeTopic(context, args),
+});
+
 const resumeRetention = command({
   usage: 'resume-retention',
   summary: 'let records and group offsets of a restored cluster expire again',
@@ -189,6 +209,7 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
   rebalanceCommand,
   decommissionCommand,
   points,
+  purgeTopic,
   restore,
   takeOver,
   resumeRetention,

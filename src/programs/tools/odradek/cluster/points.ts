@@ -1,16 +1,28 @@
-import { BackupFolder, listBackups } from '../../../../broker/backup/format/backup-folder.ts';
+import {
+  BackupFolder,
+  type BackupState,
+  listBackups,
+} from '../../../../broker/backup/format/backup-folder.ts';
 import {
   isPinLabel,
   listRestorePoints,
   type PointList,
   pinState,
+  type TopicCoverage,
 } from '../../../../broker/backup/points/restore-points.ts';
 import { durationText, formatTime } from '../../../../common/base/text/time-text.ts';
 import type { Uuid } from '../../../../common/base/uuid.ts';
 import { tierConfigOf } from '../../../../common/config/tier/tier-config.ts';
 import { readNodes } from '../../../nodes/configuration-files.ts';
-import { type BackupStore, withBackupStore } from '../../../nodes/restore/source/restore-source.ts';
+import { countTopics } from '../../../nodes/restore/source/coverage.ts';
+import {
+  type BackupStore,
+  keyOf,
+  readMetadata,
+  withBackupStore,
+} from '../../../nodes/restore/source/restore-source.ts';
 import { openSegmentStore } from '../../../../broker/tiered/layout/open-segment-store.ts';
+import { StoreError } from '../../../../broker/tiered/store/object-store.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { untilMsOf } from './until-option.ts';
@@ -25,7 +37,7 @@ export interface PointsArguments {
   readonly json: boolean;
 }
 
-/** `odradek cluster points`. It needs the store, and neither the key nor a running cluster. */
+/** `odradek cluster points`. It needs no running cluster, and the key only to tell which topics a point has. */
 export async function points(context: ToolContext, args: PointsArguments): Promise<number> {
   if (args.pin !== undefined && args.release !== undefined)
     throw new ToolError('give either --pin or --release');
@@ -63,13 +75,35 @@ async function list(context: ToolContext, store: BackupStore, names: readonly st
     const stored = await objects.list(tierConfigOf(store.node.config)!.keyPrefix);
     return new Set(stored.flatMap(({ key }) => /\d-([\w-]{22})\.log$/.exec(key)?.[1] ?? []));
   };
+  const unreadable = new Set<string>();
+  const coverageOf = async (
+    folder: BackupFolder,
+    survey: BackupState,
+  ): Promise<TopicCoverage | undefined> => {
+    try {
+      const state = { survey, ...(await readMetadata(folder, survey, keyOf(store), false)) };
+      const [uncoveredTopics, excludedTopics] = [
+        countTopics(state, 'not-covered'),
+        countTopics(state, 'left-out'),
+      ];
+      return { uncoveredTopics, excludedTopics, isCoverageKnown: true };
+    } catch (error) {
+      if (error instanceof StoreError) throw error;
+      if (!unreadable.has(folder.name))
+        context.complain(`The topics of a point are unknown: ${(error as Error).message}`);
+      unreadable.add(folder.name);
+      return undefined;
+    }
+  };
   const backups: ReturnType<typeof asJson>[] = [];
   for (const name of names) {
     // The segments are listed after the manifests that name them.
     let ids: Promise<Set<Uuid>> | undefined;
+    const folder = new BackupFolder(objects, store.root, name);
     const found = await listRestorePoints(
-      new BackupFolder(objects, store.root, name),
+      folder,
       () => (ids ??= listSegmentIds()),
+      state => coverageOf(folder, state),
     );
     backups.push(asJson(name, found));
     if (!isJson) printBackup(context, name, found, name === names[0]);
@@ -82,18 +116,31 @@ function asJson(name: string, { points, everyTimeFromMs }: PointList) {
   return {
     name,
     everyTimeFrom: everyTimeFromMs === undefined ? null : formatTime(everyTimeFromMs),
-    points: whole.map(({ timeMs, kind, oldestMs, leftMs, uncoveredTopics, pin }) => ({
-      until: formatTime(timeMs),
-      kind,
-      oldestPartition: formatTime(oldestMs),
-      staysForMs: leftMs ?? null,
-      uncoveredTopics,
-      pin: pin ?? null,
-    })),
+    points: whole.map(
+      ({ timeMs, kind, oldestMs, leftMs, uncoveredTopics, excludedTopics, isCoverageKnown, pin }) => ({
+        until: formatTime(timeMs),
+        kind,
+        oldestPartition: formatTime(oldestMs),
+        staysForMs: leftMs ?? null,
+        uncoveredTopics,
+        excludedTopics,
+        isCoverageKnown,
+        pin: pin ?? null,
+      }),
+    ),
     broken: points.flatMap(({ timeMs, kind, pin, problem }) =>
       problem === undefined ? [] : [{ until: formatTime(timeMs), kind, pin: pin ?? null, problem }],
     ),
   };
+}
+
+function coverageText({ uncoveredTopics, excludedTopics, isCoverageKnown }: TopicCoverage): string {
+  if (!isCoverageKnown) return 'unknown';
+  const lacking = [
+    uncoveredTopics > 0 ? `${uncoveredTopics} not covered` : [],
+    excludedTopics > 0 ? `${excludedTopics} excluded` : [],
+  ];
+  return lacking.flat().join(', ') || 'all';
 }
 
 function printBackup(
@@ -104,12 +151,12 @@ function printBackup(
 ) {
   context.print(`${isFirst ? '' : '\n'}Backup ${name}`);
   const whole = points.filter(({ problem }) => problem === undefined);
-  const rows = whole.map(({ timeMs, kind, oldestMs, leftMs, uncoveredTopics, pin }) => [
+  const rows = whole.map(({ timeMs, kind, oldestMs, leftMs, pin, ...coverage }) => [
     formatTime(timeMs),
     pin === undefined ? kind : `pinned as ${pin.label}`,
     leftMs === undefined ? '-' : durationText(leftMs),
     durationText(timeMs - oldestMs),
-    uncoveredTopics === 0 ? 'all' : `${uncoveredTopics} not covered`,
+    coverageText(coverage),
   ]);
   printTable(context, ['UNTIL', 'KIND', 'STAYS FOR', 'SPREAD', 'TOPICS'], rows);
   if (everyTimeFromMs !== undefined)

@@ -23,6 +23,7 @@ describe('a complete backup', () => {
     const { writer } = site.start(1, [(await site.replica()).lead(0).write(['a'])]);
     await site.pass(10);
     expect(writer.status.problem).toBe('the broker has not completed a backup since its start');
+    expect(writer.status.ageMs).toBe(Infinity);
     await site.pass(60);
     expect(writer.status.problem).toMatch(/^the backup has been running for .* uploaded 0 bytes$/);
     release();
@@ -30,12 +31,29 @@ describe('a complete backup', () => {
     expect(writer.status.problem).toBeUndefined();
   });
 
+  test.each([
+    ['a restart', 1],
+    ['a change of the leader', 2],
+  ])('keeps its age over %s', async (_, brokerId) => {
+    const replica = (await site.replica()).lead(0).write(['a']);
+    const first = site.start(1, [replica]);
+    await site.pass(5);
+    first.writer.close();
+    site.start(3, []);
+    await site.pass(300);
+    site.store.hold(({ operation }) => operation === 'put');
+    const { writer } = site.start(brokerId, [replica.lead(1).write(['b'])]);
+    await site.pass(10);
+    expect(writer.status.ageMs).toBeGreaterThan(300_000);
+    expect(writer.status.ageMs).toBeLessThan(320_000);
+  });
+
   test('is not claimed while a led partition has no open log', async () => {
     site.setMetadata(ledBy(1));
     const { writer } = site.start(1, []);
     await site.pass(100);
     expect(writer.status).toMatchObject({
-      ageMs: 100_000,
+      ageMs: Infinity,
       problem: 'orders-0 is not covered: its log is not open',
     });
   });
@@ -51,7 +69,7 @@ describe('a complete backup', () => {
     const { writer } = site.start(1, [replica]);
     await site.pass(100);
     expect(writer.status).toMatchObject({
-      ageMs: 100_000,
+      ageMs: Infinity,
       problem: expect.stringMatching(/^orders-0 is not covered/),
     });
   });

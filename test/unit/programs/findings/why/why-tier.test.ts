@@ -59,6 +59,7 @@ test.each<[Partial<DescribeTierResponse>, RegExp]>([
   [{ readProblem: 'x.log is damaged' }, /x\.log is damaged/],
   [{ isReadOnly: true, backupAgeMs: -1 }, /was restored.*No backup is made.*odradek cluster take-over/s],
   [{ ownerProblem: 'b has it' }, /fenced off the store.*b has it.*odradek cluster take-over/s],
+  [{ backupAgeMs: Number.MAX_SAFE_INTEGER }, /may lose whole partitions.*No complete backup is known/s],
   [{ backupAgeMs: 600_000 }, /a restore would lose the last 10 min\./],
   [{ noTierReason: 'it is off' }, /no tiered storage: it is off/],
   [{ partitions: [{ ...PARTITION, isLoaded: false }] }, /does not know the remote segments yet/],

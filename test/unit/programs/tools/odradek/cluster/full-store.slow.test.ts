@@ -1,0 +1,110 @@
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { RecordProducer } from '../../../../../../src/common/client/producer/record-producer.ts';
+import { atBroker, snippetWith } from '../../../../../support/document-snippets.ts';
+import { MockS3, s3Error } from '../../../../../support/mock-s3.ts';
+import { BACKUP_KEY, RestoreSite, readCommitted } from '../../../../../support/restore-site.ts';
+import { useStaticQuorum } from '../../../../../tiered/static-quorum.ts';
+
+const SLOWLY = { interval: 300 };
+const FULL = s3Error(403, 'QuotaExceeded');
+let site: RestoreSite;
+let s3: MockS3;
+let address: string;
+
+beforeEach(async () => {
+  site = new RestoreSite();
+  s3 = await MockS3.start();
+});
+
+afterEach(async () => {
+  await site.close();
+  s3.close();
+});
+
+const run = (line: string) => site.run(atBroker(line, address));
+const ask = (line: string) => run(`odradek ${line} -b localhost:9092`);
+const whyTier = async () => (await ask('why tier')).stdout.replace(/\s+/g, ' ');
+const usedBytes = () => [...s3.objects.values()].reduce((sum, { bytes }) => sum + bytes.length, 0);
+
+async function start(path: string, files: string[], ...more: string[]): Promise<void> {
+  const store = Object.entries(s3.properties).map(entry => entry.join('='));
+  address = await site.configure(files, 'data', [...store, `backup.key=${BACKUP_KEY}`, ...more]);
+  for (const file of files) useStaticQuorum(join(site.root, file));
+  site.format(path);
+  await site.start(path);
+}
+
+async function untilBackedUp(): Promise<void> {
+  const nowMs = Date.now();
+  const isNew = (key: string) => key.includes('/manifests/') && Number(key.split('-').at(-1)) > nowMs;
+  await expect.poll(() => [...s3.objects.keys()].some(isNew)).toBe(true);
+}
+
+test.each([false, true])(
+  'the manual frees a full store from a deleted topic (tiered: %s)',
+  async isTiered => {
+    await start('server.properties', ['server.properties']);
+    await ask(`topic create clicks -p 1 -c remote.storage.enable=${isTiered} -c segment.bytes=1048576`);
+    await ask('topic create orders -p 1');
+    await ask('produce orders a');
+    const producer = new RecordProducer(site.connect(address), 'clicks');
+    for (let count = 0; count < 8; count++) {
+      await producer.send([{ key: null, value: randomBytes(600_000), timestamp: Date.now() }]);
+      await untilBackedUp();
+    }
+    const segments = () => [...s3.objects.keys()].filter(key => key.endsWith('.rsm-manifest'));
+    await expect.poll(segments).toHaveLength(isTiered ? 7 : 0);
+    await run('odradek cluster points server.properties --pin audit');
+    const quota = usedBytes() - 100_000;
+    s3.fault = ({ operation }) => (operation === 'PutObject' && usedBytes() > quota ? FULL : undefined);
+    await ask('produce orders b');
+    await expect.poll(whyTier, SLOWLY).toMatch(/the store is full.*cluster purge-topic/);
+
+    const [deletion, purge] = snippetWith('cluster purge-topic clicks').split('\n') as [string, string];
+    expect((await run(purge)).stderr).toContain('the topic clicks exists');
+    expect(await run(deletion)).toMatchObject({ exitCode: 0 });
+    await ask('topic create clicks -p 1');
+    await ask('produce clicks new');
+    const [release] = /--from=.* --release audit/.exec((await run(purge)).stderr)!;
+    await run(`odradek cluster points server.properties ${release}`);
+    expect((await run(purge.replace('--execute', ''))).stdout).toContain('would remove');
+    expect(usedBytes()).toBeGreaterThan(quota);
+    const before = new Date().toISOString();
+    expect(await run(purge)).toMatchObject({ exitCode: 0 });
+    expect(segments()).toEqual([]);
+    await untilBackedUp();
+
+    await site.stop();
+    const restore = 'odradek cluster restore server.properties';
+    expect(
+      await run(`${restore} --override log.dirs=earlier --until ${before} --skip-damaged`),
+    ).toMatchObject({ exitCode: 0 });
+    const store = Object.entries(s3.properties).map(entry => entry.join('='));
+    address = await site.configure(['server.properties'], 'restored', [...store, `backup.key=${BACKUP_KEY}`]);
+    expect(await run(restore)).toMatchObject({ exitCode: 0 });
+    await site.start('server.properties');
+    const values = async (topic: string) =>
+      (await readCommitted(site.connect(address), topic)).map(({ value }) => `${value}`);
+    expect([await values('orders'), await values('clicks')]).toEqual([['a', 'b'], ['new']]);
+    expect((await run(purge)).stderr).toContain('does not confirm that this cluster owns the store');
+  },
+);
+
+test('no report claims a backup while one broker has not finished its first', async () => {
+  s3.fault = ({ operation, key }) =>
+    operation === 'PutObject' && key.includes('/manifests/2-') ? FULL : undefined;
+  await start('nodes', ['nodes/1.properties', 'nodes/2.properties'], 'backup.exclude.topics=cache');
+  await ask('topic create orders -p 2 -r 1');
+  await ask('topic create cache -p 2 -r 1');
+  await untilBackedUp();
+  await run('odradek cluster points nodes --pin early');
+  const points = async (more = '') => (await run(`odradek cluster points nodes ${more}`)).stdout;
+  expect(await points()).toMatch(/newest .* 2 not covered/);
+  await expect.poll(whyTier, SLOWLY).toContain('No complete backup is known');
+  s3.fault = () => undefined;
+  await expect.poll(points, SLOWLY).toMatch(/newest .* {2}1 excluded\n/);
+  expect(await points()).toMatch(/pinned as early .* 2 not covered/);
+  expect(await points(`--override backup.key=${'x'.repeat(32)}`)).toMatch(/newest .* unknown\n/);
+});
