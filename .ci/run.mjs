@@ -4,7 +4,9 @@
  * only if nothing failed. docs/contributors/CONTRIBUTING.md says when to run what.
  */
 import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
 import { root, StepCommands } from './command.mjs';
+import { Progress } from './progress.mjs';
 import { countTests, report } from './report.mjs';
 import { select, stagesOf, UsageError } from './selection.mjs';
 import { STEPS } from './steps.mjs';
@@ -14,7 +16,7 @@ function usage() {
     STEPS.filter(step => step.isGate === isGate).map(({ name, summary }) => `  ${name.padEnd(18)}${summary}`);
   return [
     '.ci/run               the gate',
-    '.ci/run all           the gate and the full checks, with a fresh seed',
+    '.ci/run all           the gate and the full checks, with a fresh seed; resumes an earlier run on this commit',
     '.ci/run changed REV   the steps that concern the files changed since a revision',
     '.ci/run STEP...       the named steps',
     'SEED=N before any of them draws the cases of that seed.',
@@ -26,10 +28,18 @@ function usage() {
   ].join('\n');
 }
 
+const ROOT_NOTICE =
+  'These checks need root: they install Debian packages with apt-get, and mount file systems.\n' +
+  '`npm run verify` runs the linter, the type check, the Node tests and the simulator as an ordinary user.\n';
+
+const git = (...args) =>
+  execFileSync('git', args, { cwd: root, encoding: 'utf8', stdio: 'pipe' }).split('\0');
+
+const cleanCommit = () =>
+  git('status', '--porcelain')[0] === '' ? git('rev-parse', 'HEAD')[0].trim() : undefined;
+
 /** The files that differ from a revision, committed or not, and the files that git does not know yet. */
 function changedSince(revision) {
-  const git = (...args) =>
-    execFileSync('git', args, { cwd: root, encoding: 'utf8', stdio: 'pipe' }).split('\0');
   try {
     const changed = git('diff', '-z', '--name-only', '--no-renames', '--end-of-options', revision, '--');
     return [...changed, ...git('ls-files', '-z', '--others', '--exclude-standard')].filter(
@@ -80,14 +90,28 @@ async function main(args) {
     process.stdout.write(usage());
     return 0;
   }
-  const { steps, seed } = select(STEPS, args, { seed: process.env.SEED, changedSince });
+  const selected = select(STEPS, args, { seed: process.env.SEED, changedSince });
+  const wanted = { seed: selected.seed, isChosen: process.env.SEED !== undefined };
+  const progress =
+    args[0] === 'all'
+      ? new Progress(join(root, '.tools', 'passed-steps.json'), cleanCommit, wanted)
+      : undefined;
+  const { seed, passed: results = [] } = progress ?? selected;
+  const steps = selected.steps.filter(step => !results.some(({ name }) => name === step.name));
+  process.stdout.write(ROOT_NOTICE);
+  if (results.length > 0)
+    process.stdout.write(`passed earlier on this commit: ${results.map(({ name }) => name).join(' ')}\n`);
   process.stdout.write(
     `seed ${seed}; steps: ${steps.map(({ name }) => name).join(' ') || 'none, no file has changed'}\n`,
   );
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(130));
   const startedAt = Date.now();
-  const results = [];
-  for (const stage of stagesOf(steps)) results.push(...(await runStage(stage, seed)));
+  for (const stage of stagesOf(steps)) {
+    for (const result of await runStage(stage, seed)) {
+      results.push(result);
+      progress?.note(result);
+    }
+  }
   process.stdout.write(report(results, seed, secondsSince(startedAt)));
   return results.every(({ failed }) => failed === 0) ? 0 : 1;
 }

@@ -245,7 +245,7 @@ const FULL = [
   },
   {
     name: 'upgrade',
-    summary: 'a cluster of each of the first two releases, upgraded under traffic',
+    summary: 'a cluster of each of the first two releases and of the latest one, upgraded under traffic',
     limitMinutes: 10,
     concerns: [...CORE, ...DRIVERS, 'test/released/rolling-upgrade'],
     ...checks({ paths: ['test/released/rolling-upgrade'] }),
