@@ -67,6 +67,7 @@ async function lintC(run) {
     ...flags,
     ...nodeHeaders,
     ...filesIn('test', '.c'),
+    'config/codecs/addon.c',
     'config/codecs/crc32c.c',
     'config/codecs/xxhash32.c',
   ]);

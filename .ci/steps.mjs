@@ -60,7 +60,7 @@ const FULL_BACKUP_SEEDS = 60;
 const GATE = [
   {
     name: 'install',
-    summary: 'the packages, the build and the compiled codecs; every run begins with it',
+    summary: 'the packages, the build and the addon for this machine; every run begins with it',
     limitMinutes: 10,
     run: async run => {
       await run(process.execPath, ['bin/ensure-built.mjs', '--dev']);
@@ -136,7 +136,7 @@ const FULL = [
   },
   {
     name: 'installs',
-    summary: 'the executable, Yarn 1, a git URL without scripts, fake timers, Bun and Deno',
+    summary: 'all addons, the executable, Yarn 1, a git URL without scripts, fake timers, Bun and Deno',
     limitMinutes: 20,
     concerns: [...PROGRAMS, ...common('runtime'), 'bin/', 'config/', ...tests('released')],
     ...checks({
@@ -318,7 +318,7 @@ const FULL = [
   },
   {
     name: 'no-compiler',
-    summary: 'npm ci and the codecs on a machine without a compiler',
+    summary: 'npm ci and the portable codecs on a machine without a compiler',
     limitMinutes: 10,
     concerns: [...common('compression'), 'bin/', 'config/codecs/'],
     run: installWithoutCompiler,
@@ -402,7 +402,7 @@ async function installWithoutCompiler(run) {
     }
     const options = { cwd: folder, env: { PATH: bin } };
     await run('npm', ['ci', '--no-audit', '--no-fund'], options);
-    await run('npx', [...VITEST, 'test/unit/common/compression/'], options);
+    await run('npx', [...VITEST, 'test/unit/common/compression/', 'crc32c', 'test/hostile/batches'], options);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

@@ -1,36 +1,74 @@
 /*
- * Joins the modules of the `odradek` command in dist/ into a few files, dist/bundle/, for load-program.mjs to run. Node
- * resolves, reads and compiles each module by itself: a node that starts from 600 modules needs twice the CPU time. If
- * there is no bundler for this machine, the command runs from its modules. Worker threads and programs that import the
- * package always do.
+ * Joins the modules in dist/ into a few files, dist/bundle/, from which the `odradek` command, `createCluster` and the
+ * worker threads run. Node resolves, reads and compiles each module by itself: a node that starts from 600 modules
+ * needs twice the CPU time. If there is no bundler for this machine, the modules run, and go into the package.
  *
  * Also builds the console's page from its sources: dist/programs/console/page/app.js and the files beside it.
  */
 import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative, sep } from 'node:path';
+import { basename, dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const dist = join(root, 'dist');
 const entry = join(dist, 'programs', 'tools', 'odradek.js');
 const program = join(dist, 'bundle');
+const library = join(dist, 'cluster', 'create-cluster.js');
+const unpacked = join(dist, '.npmignore');
 
-/** Keeps the URL of each module, by which it finds workers and packages, although its code is in another file. */
-const originalUrls = {
-  name: 'original-urls',
+/** The parts of dist/ that go into the package. The other modules stay for the tests. */
+const PACKED = [
+  'bundle/*.cjs',
+  'cluster/*js',
+  'cluster/*.d.mts',
+  'commonjs/**',
+  'programs/console/page/*',
+  'programs/tools/odradek.js',
+];
+
+/** A module names itself like this if worker threads import it. */
+const TASK_MODULE = 'module: import.meta.url';
+const WORKER = 'node-executor-worker';
+
+const pathFrom = (folder, path) => relative(folder, path).replaceAll(sep, '/');
+const taskName = path => pathFrom(dist, path).replaceAll('/', '-').replace(/\.js$/, '');
+
+/** The modules that are loaded from outside, by their names in the bundle. */
+function entries() {
+  const modules = readdirSync(dist, { recursive: true })
+    .filter(name => name.endsWith('.js'))
+    .sort()
+    .map(name => join(dist, name));
+  const tasks = modules.filter(path => readFileSync(path, 'latin1').includes(TASK_MODULE));
+  return {
+    odradek: entry,
+    'create-cluster': library,
+    [WORKER]: modules.find(path => basename(path) === `${WORKER}.js`),
+    ...Object.fromEntries(tasks.map(path => [taskName(path), path])),
+  };
+}
+
+/** Points workers to the bundle. Otherwise keeps the URL of each module, by which it finds packages and files. */
+const moduleUrls = {
+  name: 'module-urls',
   /** @type {(code: string, id: string) => string | null} */
   transform(code, id) {
     if (!code.includes('import.meta.url')) return null;
-    const path = relative(program, id).replaceAll(sep, '/');
-    return code.replaceAll('import.meta.url', `new URL(${JSON.stringify(path)}, import.meta.url).href`);
+    const urlOf = path => `new URL(${JSON.stringify(path)}, import.meta.url).href`;
+    return code
+      .replace(`./${WORKER}.js`, pathFrom(dirname(id), join(program, `${WORKER}.cjs`)))
+      .replaceAll(/(module: )?import\.meta\.url/g, found =>
+        found === TASK_MODULE ? `module: ${urlOf(`${taskName(id)}.cjs`)}` : urlOf(pathFrom(program, id)),
+      );
   },
 };
 
-/** Routes dynamic imports through the loader, because code from the V8 cache cannot call `import()`. */
+/** Under load-program.mjs, routes dynamic imports through it, because code from the V8 cache cannot call `import()`. */
 const importsOfLoader = {
   name: 'imports-of-loader',
   /** @type {(code: string) => string} */
-  renderChunk: code => code.replaceAll(/\bimport\(/g, 'importModule('),
+  renderChunk: code =>
+    code.replaceAll(/\bimport\(/g, '(typeof importModule === "function" ? importModule : id => import(id))('),
 };
 
 async function loadBundler() {
@@ -45,16 +83,18 @@ async function loadBundler() {
 
 async function bundleProgram(bundler) {
   const bundle = await bundler.rolldown({
-    input: entry,
+    input: entries(),
+    preserveEntrySignatures: 'allow-extension',
     platform: 'node',
     // Packages are loaded from node_modules.
     external: id => !/^([./]|[A-Za-z]:)/.test(id),
-    plugins: [originalUrls, importsOfLoader],
+    plugins: [moduleUrls, importsOfLoader],
   });
   // Without the comments a file is all Latin-1: V8 stores it with one byte for each character instead of two.
   await bundle.write({
     dir: program,
     format: 'cjs',
+    strict: true,
     entryFileNames: '[name].cjs',
     chunkFileNames: '[name].cjs',
     comments: false,
@@ -67,6 +107,8 @@ import { loadProgram } from '../../../bin/load-program.mjs';
 loadProgram(fileURLToPath(new URL('../../bundle', import.meta.url)), 'odradek.cjs', process.argv[2]);
 `,
   );
+  writeFileSync(library, "export { createCluster } from '../bundle/create-cluster.cjs';\n");
+  writeFileSync(unpacked, ['*.*', ...PACKED.map(pattern => `!/${pattern}`), ''].join('\n'));
 }
 
 async function bundlePage(bundler) {
@@ -98,6 +140,7 @@ function licensesOf(modulePaths) {
   return notices.join(`\n${'-'.repeat(80)}\n`);
 }
 
-rmSync(program, { recursive: true, force: true });
+for (const path of [program, unpacked]) rmSync(path, { recursive: true, force: true });
+writeFileSync(library.replace(/js$/, 'd.mts'), "export * from '../commonjs/cluster/create-cluster.js';\n");
 const bundler = await loadBundler();
 if (bundler !== undefined) await Promise.all([bundleProgram(bundler), bundlePage(bundler)]);

@@ -1,61 +1,171 @@
 /*
- * `npm run codecs` compiles the addons of config/codecs/, which make lz4, zstd and checksums faster. They are not
- * dependencies of the package, because that takes a minute. Does nothing if all load and were built from today's
- * sources. Fails if one does not load afterwards.
+ * `npm run codecs` compiles the addon of config/codecs/ for this machine, into config/codecs/build/. With `--all` it
+ * compiles it for every platform of a release. It does nothing for an addon that was built from today's sources.
+ *
+ * The compiler is zig, from PyPI. For this machine alone, `CC` can name another one, with flags; `cc` is used if zig cannot
+ * be installed. The compiler, the libraries' sources and all results are cached in .tools/codecs/.
  */
-import { spawnSync } from 'node:child_process';
+import { execFile, execFileSync, execSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import * as fs from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 
-const folder = fileURLToPath(new URL('../config/codecs', import.meta.url));
+const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const folder = join(root, 'config', 'codecs');
+const build = join(folder, 'build');
 
-const ADDONS = {
-  lz4: 'lz4',
-  'zstd-napi': 'zstd-napi/binding',
-  crc32c: './build/Release/crc32c.node',
-  xxhash32: './build/Release/xxhash32.node',
+const ZIG = 'ziglang==0.17.1';
+/** The Linux addons also load with musl: they need only functions of the C library that both have. */
+const ZIG_TARGETS = {
+  'linux-x64': 'x86_64-linux-gnu.2.17',
+  'linux-arm64': 'aarch64-linux-gnu.2.17',
+  'win32-x64': 'x86_64-windows-gnu',
+  'darwin-arm64': 'aarch64-macos.11.0',
+  'darwin-x64': 'x86_64-macos.10.15',
+  'win32-arm64': 'aarch64-windows-gnu',
 };
+const HOST = `${process.platform}-${process.arch}`;
 
-/** With them zstd checks the end of each stream of literals, which saves the slower check in zstd-literals.ts. */
-const CPPFLAGS = '-DHUF_DISABLE_FAST_DECODE -DHUF_FORCE_DECOMPRESS_X1';
+const LZ4 = 'lz4/deps/lz4/lib';
+const ZSTD = 'zstd-napi/deps/zstd/lib';
+const FLAGS = [
+  ...['-O2', '-g0', '-fPIC', '-ffunction-sections', '-DNDEBUG', '-DZSTD_DISABLE_ASM', '-DZSTD_TRACE=0'],
+  // Node has a zstd of its own, whose functions must not replace these.
+  '-fvisibility=hidden',
+  ...['LZ4LIB_VISIBILITY', 'ZSTDLIB_VISIBLE', 'ZSTDERRORLIB_VISIBLE'].map(name => `-D${name}=`),
+  // With these, zstd checks the end of each stream of literals. The validation of batches depends on that.
+  ...['-DHUF_DISABLE_FAST_DECODE', '-DHUF_FORCE_DECOMPRESS_X1'],
+  // The decoder for matches that are many megabytes back only makes the addon larger.
+  '-DZSTD_FORCE_DECOMPRESS_SEQUENCES_SHORT',
+];
+const linkFlags = target =>
+  target.startsWith('darwin')
+    ? ['-shared', '-s', '-Wl,-dead_strip', '-undefined', 'dynamic_lookup']
+    : ['-shared', '-s', '-Wl,--gc-sections'];
 
-/** Holds the digest of what the addons were built from. */
-const stamp = join(folder, 'node_modules', '.built');
-const sources = ['package-lock.json', 'binding.gyp', 'crc32c.c', 'xxhash32.c'];
-const digest = sources
-  .reduce(
-    (hash, name) => hash.update(readFileSync(join(folder, name))),
-    createHash('sha256').update(CPPFLAGS),
-  )
-  .digest('hex');
+const stdio = ['ignore', 2, 2];
+const say = line => process.stderr.write(`odradek: ${line}\n`);
+const read = path => fs.readFileSync(path, 'utf8');
+const digestOf = inputs => createHash('sha256').update(JSON.stringify(inputs)).digest('hex').slice(0, 16);
+const filesIn = (directory, pattern) =>
+  fs
+    .readdirSync(directory)
+    .filter(name => pattern.test(name))
+    .sort()
+    .map(name => join(directory, name));
 
-/** Asks a new process, because this one would remember a failure. */
-function missing() {
-  return Object.keys(ADDONS).filter(
-    name =>
-      spawnSync(process.execPath, ['--eval', `require('${ADDONS[name]}')`], { cwd: folder }).status !== 0,
+const pins = read(join(folder, 'package-lock.json'));
+const cache = join(root, '.tools', 'codecs');
+
+/** The folder that `fill` makes from `inputs`. It gets its name only when it is complete. */
+async function cached(name, inputs, fill) {
+  const path = join(cache, `${name}-${digestOf(inputs)}`);
+  if (fs.existsSync(path)) return path;
+  fs.mkdirSync(cache, { recursive: true });
+  const unfinished = fs.mkdtempSync(`${path}.`);
+  try {
+    await fill(unfinished);
+    fs.chmodSync(unfinished, 0o755);
+    if (!fs.existsSync(path)) fs.renameSync(unfinished, path);
+  } finally {
+    fs.rmSync(unfinished, { recursive: true, force: true });
+  }
+  return path;
+}
+
+/** Returns the folder with the pinned packages. */
+async function fetchSources() {
+  const packages = await cached('sources', pins, cwd => {
+    for (const name of ['package.json', 'package-lock.json'])
+      fs.copyFileSync(join(folder, name), join(cwd, name));
+    execSync('npm ci --prefix . --global=false --ignore-scripts --no-fund --no-audit', { cwd, stdio });
+  });
+  return join(packages, 'node_modules');
+}
+
+async function fetchZig() {
+  const python = process.platform === 'win32' ? 'python' : 'python3';
+  const pip =
+    '-m pip install --quiet --no-compile --disable-pip-version-check --only-binary :all: --target'.split(' ');
+  return join(
+    await cached('zig', [ZIG, HOST], path => execFileSync(python, [...pip, path, ZIG], { stdio })),
+    'ziglang/zig',
   );
 }
 
-if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== digest || missing().length > 0) {
-  process.stderr.write('odradek: installing the compiled codecs, which can take a minute\n');
-  const flags = ['--global=false', '--include=optional', '--ignore-scripts=false', '--no-fund', '--no-audit'];
-  const npm = process.platform === 'win32' ? 'npm.cmd' : 'npm';
-  // Compile zstd-napi on all cores. By default it downloads its binary from outside the registry.
-  const env = { JOBS: 'max', ...process.env, npm_config_build_from_source: 'zstd-napi' };
-  env.CPPFLAGS = `${env.CPPFLAGS ?? ''} ${CPPFLAGS}`;
-  const { status } = spawnSync(npm, ['ci', '--prefix', folder, ...flags], {
-    cwd: folder,
-    env,
-    stdio: ['ignore', 2, 2],
+/** The command of a compiler, and its name in the keys of the cache. */
+async function compilerFor(target, isRelease) {
+  if (isRelease || (!process.env.CC && target in ZIG_TARGETS)) {
+    try {
+      return {
+        name: [ZIG, ZIG_TARGETS[target]],
+        command: [await fetchZig(), 'cc', '-target', ZIG_TARGETS[target]],
+      };
+    } catch (error) {
+      if (isRelease) throw error;
+      say('pip cannot install zig, so the compiler is cc');
+    }
+  }
+  const command = (process.env.CC || 'cc').trim().split(/ +/);
+  return { name: command, command };
+}
+
+/** Returns the path of the addon in the cache. */
+async function compile(target, digest, source, { name, command: [program, ...args] }) {
+  const env = {
+    ...process.env,
+    ZIG_GLOBAL_CACHE_DIR: join(cache, 'zig'),
+    ZIG_LOCAL_CACHE_DIR: join(cache, 'zig'),
+  };
+  const cc = (cwd, ...rest) => promisify(execFile)(program, [...args, ...FLAGS, ...rest], { cwd, env });
+  const libraries = await cached(`libraries-${target}`, [name, FLAGS, pins], cwd => {
+    say(`compiling lz4 and zstd for ${target}, which can take a minute`);
+    const zstd = ['common', 'compress', 'decompress'].flatMap(part =>
+      filesIn(source(`${ZSTD}/${part}`), /\.c$/),
+    );
+    const queue = [...filesIn(source(LZ4), /^lz4(hc)?\.c$/), ...zstd].entries();
+    const work = async () => {
+      for (const [index, file] of queue) await cc(cwd, '-c', file, '-o', `${index}.o`);
+    };
+    return Promise.all(Array.from({ length: availableParallelism() }, work));
   });
-  const failed = missing();
-  if (failed.length > 0) {
-    process.stderr.write(`odradek: could not install ${failed.join(' and ')}. Brokers work without, with more CPU time.
-Install Python 3, make and a C++ compiler, and run this again as the owner of ${folder}.\n`);
-    process.exitCode = 1;
-  } else if (status === 0) writeFileSync(stamp, digest);
-  else process.exitCode = 1;
+  const linked = await cached(`addon-${target}`, [name, digest], cwd => {
+    const headers = [LZ4, ZSTD, 'node-api-headers/include'].map(path => `-I${source(path)}`);
+    const files = [...filesIn(folder, /\.c$/), ...filesIn(libraries, /\.o$/)];
+    return cc(cwd, ...headers, ...linkFlags(target), ...files, '-o', 'addon.node');
+  });
+  return join(linked, 'addon.node');
+}
+
+/** Asks a new process, because this one would remember a failure. */
+const loads = path => spawnSync(process.execPath, ['--eval', 'require(process.argv[1])', path]).status === 0;
+
+async function install(target, isRelease) {
+  const [path, stamp] = ['node', 'digest'].map(extension => join(build, `${target}.${extension}`));
+  const digest = digestOf([FLAGS, linkFlags(target), pins, filesIn(folder, /\.[ch]$/).map(read)]);
+  if (!isRelease && fs.existsSync(stamp) && read(stamp) === digest && loads(path)) return;
+  const packages = await fetchSources();
+  const source = name => join(packages, name);
+  const compiled = await compile(target, digest, source, await compilerFor(target, isRelease));
+  if (target === HOST && !loads(compiled)) throw new Error(`${compiled} does not load`);
+  fs.mkdirSync(build, { recursive: true });
+  const licenses = [`${LZ4}/LICENSE`, `${ZSTD}/../LICENSE`, 'node-api-headers/LICENSE'];
+  fs.writeFileSync(join(build, 'licenses.txt'), licenses.map(name => read(source(name))).join('\n\n'));
+  // A running broker has mapped the old file, and would crash if that were overwritten.
+  fs.copyFileSync(compiled, `${path}.${process.pid}`);
+  fs.renameSync(`${path}.${process.pid}`, path);
+  fs.writeFileSync(stamp, digest);
+}
+
+const isRelease = process.argv.includes('--all');
+try {
+  for (const target of isRelease ? Object.keys(ZIG_TARGETS) : [HOST]) await install(target, isRelease);
+} catch (error) {
+  say(`could not build the native codecs: ${error.message}
+Brokers work without them, but need more CPU time for compressed batches.
+Install Python 3 with pip${isRelease ? '' : ', or a C compiler'}, and run this again as the owner of ${root}.`);
+  process.exitCode = 1;
 }

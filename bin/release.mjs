@@ -1,7 +1,8 @@
 /*
- * `npm run release [-- DIRECTORY]` writes the files of a release to release/: the package's tarball, one executable for
- * Linux on this machine's processor, and SHA256SUMS. The executable is Node, from npm, with executable-main.cjs, the
- * package and the dependencies of package-lock.json in it.
+ * `npm run release [-- [--host] DIRECTORY]` writes the files of a release to release/: the package's tarball, one
+ * executable for Linux on this machine's processor, and SHA256SUMS. The tarball has the addon for every platform; `--host`
+ * builds only that of this machine. The executable is Node, from npm, with executable-main.cjs, the package and the
+ * dependencies of package-lock.json in it.
  */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -17,6 +18,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { ensureBuilt } from './ensure-built.mjs';
 
@@ -29,6 +31,7 @@ const NODE_FLAGS = ['--initial-old-space-size=128', '--max-semi-space-size=8'];
 
 /** The parts of the package that run, and the files that no program reads. */
 const RUNS = /^(package\.json|LICENSE|bin\/load-program\.mjs|dist\/.*)$/;
+const ADDON = [`linux-${process.arch}.node`, 'licenses.txt'].map(name => `config/codecs/build/${name}`);
 const UNREAD = /\.([cm]?ts|map|h|hh|cc|c)$|(^|\/)(readme|changelog)\.md$/i;
 
 const readJson = path => JSON.parse(readFileSync(join(root, path), 'utf8'));
@@ -71,7 +74,7 @@ function dependencyFiles() {
 
 function buildExecutable(path, version, packed) {
   const node = fetchNode();
-  const files = [...packed.filter(name => RUNS.test(name)), ...dependencyFiles()]
+  const files = [...packed.filter(name => RUNS.test(name)), ...ADDON, ...dependencyFiles()]
     .filter(name => !UNREAD.test(name))
     .sort()
     .map(name => [name, readFileSync(join(root, name))]);
@@ -104,8 +107,10 @@ if (process.platform !== 'linux') {
   process.stderr.write("odradek: a release is made on Linux. 'npm pack' makes the tarball alone.\n");
   process.exit(1);
 }
+const { values, positionals } = parseArgs({ options: { host: { type: 'boolean' } }, allowPositionals: true });
 ensureBuilt();
-const output = resolve(process.argv[2] ?? join(root, 'release'));
+run(process.execPath, ['bin/install-codecs.mjs', ...(values.host ? [] : ['--all'])]);
+const output = resolve(positionals[0] ?? join(root, 'release'));
 mkdirSync(output, { recursive: true });
 const { version } = readJson('package.json');
 const { tarball, packed } = pack(output);

@@ -1,15 +1,6 @@
-/*
- * CRC-32C for x86-64. The processor's instruction takes three cycles, but can start in every cycle. So three neighbouring
- * parts are checked at once, and their checksums are joined. On other processors the addon exports nothing.
- */
-#include <node_api.h>
-
-#if defined(__x86_64__) && defined(__GNUC__)
-#include <immintrin.h>
-#include <stdint.h>
+/* CRC-32C with the instructions of x86-64 and of 64-bit ARM. */
+#include "checksums.h"
 #include <string.h>
-
-#define FAST __attribute__((target("sse4.2,pclmul")))
 
 static inline uint64_t load64(const uint8_t *bytes) {
   uint64_t word;
@@ -17,16 +8,29 @@ static inline uint64_t load64(const uint8_t *bytes) {
   return word;
 }
 
-/* The size of a part, in words of 8 bytes. */
-#define PART_WORDS_MAX 256
-#define PART_WORDS_MIN 4
+#if defined(__x86_64__)
+#include <cpuid.h>
+#include <immintrin.h>
 
-/* Entry n is x^(64n - 33) modulo the polynomial. Each thread that loads the addon has its own table. */
-typedef uint32_t Powers[2 * PART_WORDS_MAX + 1];
+#if __clang_major__ >= 14
+#define FAST __attribute__((target("sse4.2,pclmul,crc32")))
+#else
+#define FAST __attribute__((target("sse4.2,pclmul")))
+#endif
+
+#define PART_WORDS_MIN 4
 
 FAST static void fill_powers(Powers powers) {
   powers[1] = 1;
   for (int n = 2; n <= 2 * PART_WORDS_MAX; n++) powers[n] = (uint32_t)_mm_crc32_u64(powers[n - 1], 0);
+}
+
+bool prepare_crc32c(Powers powers) {
+  unsigned a, b, c, d;
+  __cpuid(1, a, b, c, d);
+  if (!(c & bit_SSE4_2) || !(c & bit_PCLMUL)) return false;
+  fill_powers(powers);
+  return true;
 }
 
 /* The value of `crc` after as many zero words as `power` stands for. */
@@ -35,8 +39,12 @@ FAST static inline uint64_t after_zeros(uint64_t crc, uint32_t power) {
   return _mm_crc32_u64(0, (uint64_t)_mm_cvtsi128_si64(product));
 }
 
-FAST static uint32_t crc32c(const Powers powers, const uint8_t *bytes, size_t size) {
-  uint64_t crc = UINT32_MAX;
+/*
+ * The instruction takes three cycles, but can start in every cycle. So three neighbouring parts are checked at once, and
+ * their checksums are joined.
+ */
+FAST uint32_t crc32c(const Powers powers, uint32_t before, const uint8_t *bytes, size_t size) {
+  uint64_t crc = ~before;
   while (size >= 24 * PART_WORDS_MIN) {
     size_t words = size / 24 < PART_WORDS_MAX ? size / 24 : PART_WORDS_MAX;
     size_t part = 8 * words;
@@ -55,40 +63,35 @@ FAST static uint32_t crc32c(const Powers powers, const uint8_t *bytes, size_t si
   return ~(uint32_t)crc;
 }
 
-/* Takes (bytes, start, end), and cuts the range to the bytes. */
-static napi_value checksum(napi_env env, napi_callback_info call) {
-  napi_value arguments[3], result = NULL;
-  size_t count = 3, size;
-  void *powers, *data;
-  int64_t start, end;
-  if (napi_get_cb_info(env, call, &count, arguments, NULL, &powers) != napi_ok ||
-      napi_get_buffer_info(env, arguments[0], &data, &size) != napi_ok ||
-      napi_get_value_int64(env, arguments[1], &start) != napi_ok ||
-      napi_get_value_int64(env, arguments[2], &end) != napi_ok) {
-    napi_throw_type_error(env, NULL, "crc32c takes bytes, a start and an end");
-    return NULL;
-  }
-  if (start < 0) start = 0;
-  if (end > (int64_t)size) end = (int64_t)size;
-  uint32_t crc = start < end ? crc32c(powers, (const uint8_t *)data + start, (size_t)(end - start)) : 0;
-  napi_create_uint32(env, crc, &result);
-  return result;
+#elif defined(__AARCH64EL__) && (defined(__linux__) || defined(__APPLE__) || defined(_WIN32))
+#ifdef __linux__
+#include <sys/auxv.h>
+#define HAS_CRC (getauxval(AT_HWCAP) & 1 << 7)
+#else
+/* macOS and Windows require the instructions. */
+#define HAS_CRC true
+#endif
+
+bool prepare_crc32c(Powers powers) {
+  (void)powers;
+  return HAS_CRC;
 }
 
-NAPI_MODULE_INIT() {
-  static _Thread_local Powers powers;
-  if (!__builtin_cpu_supports("sse4.2") || !__builtin_cpu_supports("pclmul")) return exports;
-  fill_powers(powers);
-  const napi_property_descriptor function = {.utf8name = "crc32c", .method = checksum, .data = powers};
-  napi_define_properties(env, exports, 1, &function);
-  return exports;
+uint32_t crc32c(const Powers powers, uint32_t before, const uint8_t *bytes, size_t size) {
+  (void)powers;
+  uint32_t crc = ~before;
+#pragma GCC unroll 8
+  for (; size >= 8; bytes += 8, size -= 8)
+    __asm__(".arch_extension crc\ncrc32cx %w0, %w0, %x1" : "+r"(crc) : "r"(load64(bytes)));
+  for (; size > 0; bytes++, size--)
+    __asm__(".arch_extension crc\ncrc32cb %w0, %w0, %w1" : "+r"(crc) : "r"((uint32_t)*bytes));
+  return ~crc;
 }
 
 #else
 
-NAPI_MODULE_INIT() {
-  (void)env;
-  return exports;
-}
+bool prepare_crc32c(Powers powers) { return false; }
+
+uint32_t crc32c(const Powers powers, uint32_t before, const uint8_t *bytes, size_t size) { __builtin_trap(); }
 
 #endif

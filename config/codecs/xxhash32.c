@@ -1,12 +1,5 @@
-/*
- * XXH32 with seed 0 for x86-64. Each word needs two multiplications, and the scalar multiplier is what limits the usual
- * code. Here the vector unit does the first one, for a block of words. On other processors the addon exports nothing.
- */
-#include <node_api.h>
-
-#if defined(__x86_64__) && defined(__GNUC__)
-#include <immintrin.h>
-#include <stdint.h>
+/* XXH32 with seed 0: the checksum inside LZ4 frames. */
+#include "checksums.h"
 #include <string.h>
 
 #define PRIME_1 0x9e3779b1u
@@ -23,7 +16,7 @@
 static inline uint32_t load32(const uint8_t *bytes) {
   uint32_t word;
   memcpy(&word, bytes, sizeof word);
-  return word;
+  return __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__ ? __builtin_bswap32(word) : word;
 }
 
 static inline uint32_t rotated(uint32_t word, int bits) { return word << bits | word >> (32 - bits); }
@@ -35,8 +28,27 @@ static inline uint32_t mixed(uint32_t lane, uint32_t product) {
   return lane;
 }
 
-__attribute__((target("avx2"))) static uint32_t hash_of_stripes(const uint8_t *bytes, size_t size) {
-  uint32_t lanes[LANES] = {PRIME_1 + PRIME_2, PRIME_2, 0, -PRIME_1};
+#ifdef __x86_64__
+#include <cpuid.h>
+#include <immintrin.h>
+
+bool has_avx2(void) {
+  unsigned a, b, c, d;
+  if (!__get_cpuid_count(7, 0, &a, &b, &c, &d) || !(b & bit_AVX2)) return false;
+  __cpuid(1, a, b, c, d);
+  if (!(c & bit_OSXSAVE)) return false;
+  /* The operating system must save the vector registers: bits 1 and 2 of XCR0. */
+  __asm__ volatile("xgetbv" : "=a"(a), "=d"(d) : "c"(0));
+  return (a & 6) == 6;
+}
+
+/*
+ * Each word needs two multiplications, and the scalar multiplier is what limits the usual code. Here the vector unit does
+ * the first one, for a block of words. Returns the number of bytes that it has mixed into `state`.
+ */
+__attribute__((target("avx2"))) static size_t mix_blocks(uint32_t state[LANES], const uint8_t *start, size_t size) {
+  const uint8_t *bytes = start;
+  uint32_t lanes[LANES] = {state[0], state[1], state[2], state[3]};
   uint32_t products[BLOCK_WORDS];
   for (; size >= sizeof products; bytes += sizeof products, size -= sizeof products) {
     for (size_t n = 0; n < sizeof products / sizeof(__m256i); n++) {
@@ -48,47 +60,31 @@ __attribute__((target("avx2"))) static uint32_t hash_of_stripes(const uint8_t *b
 #pragma GCC unroll 32
     for (size_t n = 0; n < BLOCK_WORDS; n++) lanes[n % LANES] = mixed(lanes[n % LANES], products[n]);
   }
-  for (; size > 0; bytes += STRIPE_BYTES, size -= STRIPE_BYTES)
-    for (size_t n = 0; n < LANES; n++) lanes[n] = mixed(lanes[n], load32(bytes + 4 * n) * PRIME_2);
+  for (size_t n = 0; n < LANES; n++) state[n] = lanes[n];
+  return (size_t)(bytes - start);
+}
+
+#else
+
+bool has_avx2(void) { return false; }
+
+#define mix_blocks(state, start, size) 0
+
+#endif
+
+static uint32_t hash_of_stripes(bool with_avx2, const uint8_t *bytes, size_t size) {
+  uint32_t lanes[LANES] = {PRIME_1 + PRIME_2, PRIME_2, 0, -PRIME_1};
+  for (size_t at = with_avx2 ? mix_blocks(lanes, bytes, size) : 0; at < size; at += STRIPE_BYTES)
+    for (size_t n = 0; n < LANES; n++) lanes[n] = mixed(lanes[n], load32(bytes + at + 4 * n) * PRIME_2);
   return rotated(lanes[0], 1) + rotated(lanes[1], 7) + rotated(lanes[2], 12) + rotated(lanes[3], 18);
 }
 
-static uint32_t xxhash32(const uint8_t *bytes, size_t size) {
+uint32_t xxhash32(bool with_avx2, const uint8_t *bytes, size_t size) {
   size_t at = size - size % STRIPE_BYTES;
-  uint32_t hash = (at == 0 ? PRIME_5 : hash_of_stripes(bytes, at)) + (uint32_t)size;
+  uint32_t hash = (at == 0 ? PRIME_5 : hash_of_stripes(with_avx2, bytes, at)) + (uint32_t)size;
   for (; at + 4 <= size; at += 4) hash = rotated(hash + load32(bytes + at) * PRIME_3, 17) * PRIME_4;
   for (; at < size; at++) hash = rotated(hash + bytes[at] * PRIME_5, 11) * PRIME_1;
   hash = (hash ^ hash >> 15) * PRIME_2;
   hash = (hash ^ hash >> 13) * PRIME_3;
   return hash ^ hash >> 16;
 }
-
-/* Takes (bytes). */
-static napi_value checksum(napi_env env, napi_callback_info call) {
-  napi_value bytes, result = NULL;
-  size_t count = 1, size;
-  void *data;
-  if (napi_get_cb_info(env, call, &count, &bytes, NULL, NULL) != napi_ok ||
-      napi_get_buffer_info(env, bytes, &data, &size) != napi_ok) {
-    napi_throw_type_error(env, NULL, "xxhash32 takes bytes");
-    return NULL;
-  }
-  napi_create_uint32(env, xxhash32(data, size), &result);
-  return result;
-}
-
-NAPI_MODULE_INIT() {
-  if (!__builtin_cpu_supports("avx2")) return exports;
-  const napi_property_descriptor function = {.utf8name = "xxhash32", .method = checksum};
-  napi_define_properties(env, exports, 1, &function);
-  return exports;
-}
-
-#else
-
-NAPI_MODULE_INIT() {
-  (void)env;
-  return exports;
-}
-
-#endif

@@ -17,12 +17,11 @@ WORKDIR /build
 COPY package.json package-lock.json tsconfig.json ./
 COPY bin bin
 COPY src src
-COPY config/codecs/package.json config/codecs/package-lock.json config/codecs/binding.gyp config/codecs/crc32c.c config/codecs/xxhash32.c config/codecs/
+COPY config/codecs/package.json config/codecs/package-lock.json config/codecs/
 # `npm ci` builds dist/ as well. Packages that only the build needs are left out of the image. The faster codecs
 # are optional: without a compiler, only zstd-napi is installed.
 RUN npm ci --no-audit --no-fund \
  && npm prune --omit=dev --no-audit --no-fund \
- && npm ci --prefix config/codecs --no-audit --no-fund \
  && rm -r src package-lock.json tsconfig.json
 
 FROM node:24-slim

@@ -48,6 +48,16 @@ test('the checksums cover the tarball and the executable', async () => {
   expect(stdout).toBe(`${TARBALL}: OK\n${EXECUTABLE}: OK\n`);
 });
 
+test('the tarball has the addon for each platform, and the code only once', async () => {
+  const files = (await runCommand('tar', ['-tzf', TARBALL], { cwd: release })).stdout.split('\n');
+  expect(files.filter(name => name.endsWith('.node')).sort()).toEqual(
+    ['darwin', 'linux', 'win32'].flatMap(system =>
+      ['arm64', 'x64'].map(processor => `package/config/codecs/build/${system}-${processor}.node`),
+    ),
+  );
+  expect(files.filter(name => /^package\/(src|dist\/(broker|common))\/|\.map$/.test(name))).toEqual([]);
+});
+
 test('Yarn 1 installs the tarball, and compiles no codec', { timeout: 600_000 }, async () => {
   const cwd = join(root, 'yarn');
   mkdirSync(cwd);
@@ -172,7 +182,7 @@ describe('the executable, without any program on the PATH,', () => {
     );
     expect(nodes).toHaveLength(3);
     const mapped = nodes.map(node => readFileSync(`/proc/${node}/maps`, 'utf8')).join('');
-    const addons = ['koffi', 'crc32', 'snappy', 'lz4-napi'];
+    const addons = ['koffi', 'snappy', `codecs/build/linux-${process.arch}`];
     expect(addons.filter(name => new RegExp(`/${name}[^/]*\\.node$`, 'm').test(mapped))).toEqual(addons);
 
     const { ino } = statSync(join(root, 'data/cluster/node-1/.lock'));

@@ -3,21 +3,17 @@ import { crc32 } from '../../src/common/base/bytes/crc32c.ts';
 import type { CheckingCodec } from '../../src/common/compression/codec.ts';
 import { CompressionType } from '../../src/common/compression/compression-type.ts';
 import { nativeGzip } from '../../src/common/compression/gzip.ts';
-import {
-  loadCompiledLz4Blocks,
-  loadPrebuiltLz4Blocks,
-  portableLz4Blocks,
-} from '../../src/common/compression/lz4-block.ts';
-import { lz4With } from '../../src/common/compression/lz4-frame.ts';
+import { portableLz4Blocks } from '../../src/common/compression/lz4-block.ts';
+import { nativeLz4, portableLz4 } from '../../src/common/compression/lz4-frame.ts';
 import { loadNativeSnappy, portableSnappy } from '../../src/common/compression/snappy.ts';
 import { xxhash32 } from '../../src/common/compression/xxhash32.ts';
-import { loadCompiledZstd, loadPortableZstd, nativeZstd } from '../../src/common/compression/zstd.ts';
+import { nativeZstd, portableZstd, preparePortableZstd } from '../../src/common/compression/zstd.ts';
 import { RECORD_BATCH_OVERHEAD } from '../../src/common/record/record-batch.ts';
 import { RecordBatchBuilder, writeBatchHeader } from '../../src/common/record/record-batch-builder.ts';
 
 /* Compressed bytes in forms that no usual client writes, built by hand. */
 
-const portableZstd = await loadPortableZstd();
+await preparePortableZstd();
 const present = (...codecs: (CheckingCodec | undefined)[]): CheckingCodec[] =>
   codecs.filter(codec => codec !== undefined);
 
@@ -25,15 +21,8 @@ const present = (...codecs: (CheckingCodec | undefined)[]): CheckingCodec[] =>
 export const IMPLEMENTATIONS: ReadonlyMap<CompressionType, readonly CheckingCodec[]> = new Map([
   [CompressionType.GZIP, [nativeGzip]],
   [CompressionType.SNAPPY, present(portableSnappy, loadNativeSnappy())],
-  [
-    CompressionType.LZ4,
-    present(
-      ...[portableLz4Blocks, loadPrebuiltLz4Blocks(), loadCompiledLz4Blocks()].map(
-        each => each && lz4With(each),
-      ),
-    ),
-  ],
-  [CompressionType.ZSTD, present(portableZstd, nativeZstd, loadCompiledZstd())],
+  [CompressionType.LZ4, present(portableLz4, nativeLz4)],
+  [CompressionType.ZSTD, present(portableZstd, nativeZstd)],
 ]);
 
 export const join = (...parts: Uint8Array[]): Buffer => Buffer.concat(parts);

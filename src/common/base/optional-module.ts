@@ -20,18 +20,8 @@ export function packageRoot(): string {
   return dirname(require.resolve('odradek/package.json'));
 }
 
-/** Like {@link optionalModule}, for a package that the user has installed, or `npm run codecs` in config/codecs/. */
-export function compiledCodec<T>(name: string): T | undefined {
-  return optionalFile<T>(`config/codecs/node_modules/${name}`) ?? optionalModule<T>(name);
-}
-
-/** Like {@link optionalModule}, for an addon of our own, which `npm run codecs` compiles. */
-export function compiledAddon<T>(name: string): T | undefined {
-  return optionalFile<T>(`config/codecs/build/Release/${name}.node`);
-}
-
 /** A module in the folder of this installation. A program that has bundled this code may have no such folder. */
-function optionalFile<T>(path: string): T | undefined {
+export function optionalFile<T>(path: string): T | undefined {
   try {
     return require(join(packageRoot(), path)) as T;
   } catch {

@@ -18,8 +18,6 @@ export interface CheckingCodec extends CodecImplementation {
    * librdkafka both read. Returns `undefined` for other input, which `decompress` may still read.
    */
   decompressCommon(input: Buffer, maxOutputBytes: number, scratch?: Buffer): Buffer | undefined;
-  /** For other input, after `decompress` has read it. Throws `MalformedError` for a fault that `decompress` lets pass. */
-  checkUncommon?(input: Buffer): void;
 }
 
 export function tooLarge(codec: string, maxOutputBytes: number): MalformedError {

@@ -2,11 +2,11 @@ import { MalformedError } from '../base/bytes/byte-reader.ts';
 import { type CheckingCodec, lazy } from './codec.ts';
 import { CompressionType } from './compression-type.ts';
 import { nativeGzip } from './gzip.ts';
-import { DEFAULT_LEVEL as LZ4_DEFAULT_LEVEL, loadCompiledLz4Blocks } from './lz4-block.ts';
-import { loadNativeLz4, portableLz4 } from './lz4-frame.ts';
+import { DEFAULT_LEVEL as LZ4_DEFAULT_LEVEL } from './lz4-block.ts';
+import { nativeLz4, portableLz4 } from './lz4-frame.ts';
 import { withScratch } from './scratch.ts';
 import { loadNativeSnappy, portableSnappy } from './snappy.ts';
-import { loadCompiledZstd, loadPortableZstd, nativeZstd } from './zstd.ts';
+import { nativeZstd, portableZstd, preparePortableZstd } from './zstd.ts';
 
 /** Messages of the format v0 compute the LZ4 frame header checksum differently. */
 const MAGIC_V0 = 0;
@@ -17,40 +17,39 @@ const NO_COMPRESSION: CheckingCodec = {
   decompressCommon: input => input,
 };
 
-// Native codecs are loaded with the first batch that needs them. Most brokers see one codec or none, and loading all
-// costs 7 MB of memory and 5 % of the startup time.
+// The package is loaded with the first batch that needs it, which saves memory and time at startup.
 const snappy = lazy(() => loadNativeSnappy() ?? portableSnappy);
-const lz4 = lazy(() => loadNativeLz4() ?? portableLz4);
-const zstd = lazy(() => loadCompiledZstd() ?? nativeZstd);
+const lz4 = nativeLz4 ?? portableLz4;
+const zstd = nativeZstd ?? portableZstd;
 
-/** Set by {@link prepareCodecs} if there is no native zstd: WebAssembly does not load synchronously. */
-const portableZstd: { codec?: CheckingCodec } = {};
-
-/**
- * Loads what cannot be loaded synchronously (zstd before Node 22.15, without `zstd-napi`). Await it once at start-up:
- * until then zstd fails in such a Node.
- */
+/** Loads the portable zstd compressor if it is needed. Await it once at startup. */
 export async function prepareCodecs(): Promise<void> {
-  if (nativeZstd === undefined && zstd() === undefined) portableZstd.codec ??= await loadPortableZstd();
+  if (zstd === portableZstd) await preparePortableZstd();
 }
 
-/** A package that `npm run codecs` installs. */
-export type CompiledCodec = 'lz4' | 'zstd-napi';
+/** The names of the codecs that run without native code in this process. */
+export function portableCodecs(): string[] {
+  return [
+    ...(snappy() === portableSnappy ? ['snappy'] : []),
+    ...(lz4 === portableLz4 ? ['lz4', 'zstd'] : []),
+  ];
+}
 
-const missed: { listener?: (name: CompiledCodec) => void } = {};
+/** A codec whose portable implementation is a disadvantage. */
+export type MissedCodec = 'lz4' | 'zstd';
+
+const missed: { listener?: (name: MissedCodec) => void } = {};
 
 /**
- * Calls `listener` when this thread first has a use for a compiled codec that is missing: an lz4 level has no effect, or
- * zstd runs in WebAssembly. Call it before any codec is used.
+ * Calls `listener` when this thread first has a use for a native codec that is missing: an lz4 level has no effect, or
+ * zstd is used. Call it before any codec is used.
  */
-export function onMissedCodec(listener: (name: CompiledCodec) => void): void {
+export function onMissedCodec(listener: (name: MissedCodec) => void): void {
   missed.listener = listener;
 }
 
-const noteLz4Level = lazy(() => {
-  if (loadCompiledLz4Blocks() === undefined) missed.listener?.('lz4');
-});
-const notePortableZstd = lazy(() => missed.listener?.('zstd-napi'));
+const noteLz4Level = lazy(() => nativeLz4 ?? missed.listener?.('lz4'));
+const noteZstd = lazy(() => nativeZstd ?? missed.listener?.('zstd'));
 
 function codec(type: CompressionType): CheckingCodec {
   switch (type) {
@@ -61,13 +60,10 @@ function codec(type: CompressionType): CheckingCodec {
     case CompressionType.SNAPPY:
       return snappy();
     case CompressionType.LZ4:
-      return lz4();
-    case CompressionType.ZSTD: {
-      const loaded = zstd() ?? portableZstd.codec;
-      if (loaded === undefined) throw new Error('zstd is not loaded: prepareCodecs() was not awaited');
-      if (loaded === portableZstd.codec) notePortableZstd();
-      return loaded;
-    }
+      return lz4;
+    case CompressionType.ZSTD:
+      noteZstd();
+      return zstd;
     default:
       // The three codec bits of a batch's attributes can hold ids that no codec has.
       throw new MalformedError(`there is no codec with id ${String(type satisfies never)}`);
@@ -80,7 +76,7 @@ function codec(type: CompressionType): CheckingCodec {
  */
 export function compress(type: CompressionType, input: Buffer, level?: number, magic = 2): Buffer {
   if (type === CompressionType.LZ4 && level !== undefined && level !== LZ4_DEFAULT_LEVEL) noteLz4Level();
-  if (type === CompressionType.LZ4 && magic === MAGIC_V0) return lz4().compress(input, level, 'with-magic');
+  if (type === CompressionType.LZ4 && magic === MAGIC_V0) return lz4.compress(input, level, 'with-magic');
   return codec(type).compress(input, level);
 }
 
@@ -91,7 +87,7 @@ export function compress(type: CompressionType, input: Buffer, level?: number, m
  */
 export function decompress(type: CompressionType, input: Buffer, maxOutputBytes: number, magic = 2): Buffer {
   if (type === CompressionType.LZ4 && magic === MAGIC_V0)
-    return lz4().decompress(input, maxOutputBytes, undefined, 'with-magic');
+    return lz4.decompress(input, maxOutputBytes, undefined, 'with-magic');
   return codec(type).decompress(input, maxOutputBytes);
 }
 
@@ -113,9 +109,7 @@ export function withDecompressed<T>(
       const output = codec(type).decompressCommon(input, maxOutputBytes, scratch);
       if (output !== undefined) return output;
       isCommon = false;
-      const uncommon = codec(type).decompress(input, maxOutputBytes, scratch);
-      codec(type).checkUncommon?.(input);
-      return uncommon;
+      return codec(type).decompress(input, maxOutputBytes, scratch);
     },
     output => use(output, isCommon),
   );

@@ -1,6 +1,7 @@
-import { compiledCodec, optionalModule } from '../base/optional-module.ts';
-import { corrupt } from './codec.ts';
-import { loadCompiledXxhash32, xxhash32 } from './xxhash32.ts';
+import { type Addon, addon } from '../base/addon.ts';
+import { lazy } from './codec.ts';
+import { COPY, copyMatch, failIf, integers, OVERRUN_BYTES, wasmModule } from './wasm.ts';
+import { xxhash32 } from './xxhash32.ts';
 
 /** LZ4 blocks: the format without frame, size or checksum. */
 export interface Lz4BlockCodec {
@@ -9,8 +10,8 @@ export interface Lz4BlockCodec {
   /** Writes the compressed block to `output` from `at` on and returns its size; 0 if it would not be smaller. */
   compress(block: Buffer, output: Buffer, at: number, level: number | undefined): number;
   /**
-   * Decompresses the block into `output` from `at` up to `end` (exclusive), and returns its size. Throws
-   * `MalformedError` if the block is corrupt or too large. `output` may be overwritten up to `end` in any case.
+   * Decompresses the block into `output` from `at` up to `end` (exclusive), and returns its size, or a negative
+   * number if the block is corrupt or too large. `output` may be overwritten up to `end` in any case.
    */
   decompress(block: Buffer, output: Buffer, at: number, end: number): number;
   /** XXH32 of `bytes`, unsigned: the checksum that a frame uses for blocks and for its content. */
@@ -54,25 +55,29 @@ function writeLiterals(
   let next = at + 1;
   output[at] = (Math.min(length, 15) << 4) | matchBits;
   if (length >= 15) next = writeLength(output, next, length - 15);
-  block.copy(output, next, from, to);
+  if (length > 32) block.copy(output, next, from, to);
+  else for (let index = 0; index < length; index++) output[next + index] = block[from + index]!;
   return next + length;
 }
+
+const positions = lazy(() => new Int32Array(1 << HASH_BITS));
 
 /** Greedy, with one hash table of positions; the search takes longer steps the longer it finds no match. */
 function compressPortable(block: Buffer, output: Buffer, at: number): number {
   const matchStartEnd = block.length - MATCH_START_LIMIT;
   const matchEnd = block.length - LAST_LITERALS;
-  const table = new Int32Array(1 << HASH_BITS).fill(-1);
+  const table = positions().fill(-1);
+  const words = new DataView(block.buffer, block.byteOffset, block.length);
   let literals = 0;
   let position = 0;
   let next = at;
   let misses = 1 << 6;
   while (position < matchStartEnd) {
-    const word = block.readInt32LE(position);
+    const word = words.getInt32(position, true);
     const slot = hash(word);
     const candidate = table[slot]!;
     table[slot] = position;
-    if (candidate < 0 || position - candidate > MAX_DISTANCE || block.readInt32LE(candidate) !== word) {
+    if (candidate < 0 || position - candidate > MAX_DISTANCE || words.getInt32(candidate, true) !== word) {
       position += misses++ >> 6;
       continue;
     }
@@ -81,8 +86,8 @@ function compressPortable(block: Buffer, output: Buffer, at: number): number {
     while (position + length < matchEnd && block[position + length] === block[candidate + length]) length++;
     const matchBits = Math.min(length - MIN_MATCH, 15);
     next = writeLiterals(block, literals, position, output, next, matchBits);
-    output.writeUInt16LE(position - candidate, next);
-    next += 2;
+    output[next++] = position - candidate;
+    output[next++] = (position - candidate) >> 8;
     if (matchBits === 15) next = writeLength(output, next, length - MIN_MATCH - 15);
     position += length;
     literals = position;
@@ -90,128 +95,70 @@ function compressPortable(block: Buffer, output: Buffer, at: number): number {
   return writeLiterals(block, literals, block.length, output, next, 0) - at;
 }
 
-function decompressPortable(block: Buffer, output: Buffer, at: number, end: number): number {
-  let position = 0;
-  let next = at;
-  while (position < block.length) {
-    const token = block[position++]!;
-    let length = token >>> 4;
-    if (length === 15) {
-      let byte: number | undefined;
-      do {
-        byte = block[position++];
-        if (byte === undefined) throw corrupt('lz4', 'a length is cut off');
-        length += byte;
-      } while (byte === 255);
-    }
-    if (length > block.length - position) throw corrupt('lz4', 'literals are cut off');
-    if (length > end - next) throw corrupt('lz4', 'a block holds more than its frame allows');
-    if (length > 32) {
-      block.copy(output, next, position, position + length);
-      next += length;
-      position += length;
-    } else {
-      for (let i = 0; i < length; i++) output[next++] = block[position++]!;
-    }
-    if (position === block.length) return next - at;
+/** The decoder's memory has the block at 0, and its output here. A frame limits both to 4 MiB. */
+const OUTPUT = 4 * 1024 * 1024 + 2 * OVERRUN_BYTES;
 
-    if (position + 2 > block.length) throw corrupt('lz4', 'a match is cut off');
-    const distance = block[position]! | (block[position + 1]! << 8);
-    position += 2;
-    if (distance === 0 || distance > next - at)
-      throw corrupt('lz4', 'a match reaches before the start of its block');
-    length = (token & 15) + MIN_MATCH;
-    if (length === 15 + MIN_MATCH) {
-      let byte: number | undefined;
-      do {
-        byte = block[position++];
-        if (byte === undefined) throw corrupt('lz4', 'a length is cut off');
-        length += byte;
-      } while (byte === 255);
-    }
-    if (length > end - next) throw corrupt('lz4', 'a block holds more than its frame allows');
-    if (distance >= length && length > 32) {
-      output.copyWithin(next, next - distance, next - distance + length);
-      next += length;
-    } else {
-      for (const stop = next + length; next < stop; next++) output[next] = output[next - distance]!;
-    }
-  }
-  throw corrupt('lz4', 'a block does not end in literals');
-}
+/** Four bits of the token; if they are all set, bytes are added up to the first that is not 255. */
+const readLength = (bits: string): string => `
+  (if (i32.eq (local.tee $length ${bits}) #15) (then
+    (loop $more
+      ${failIf('(i32.ge_u %at %size)')}
+      (local.set $byte (i32.load8_u %at))
+      (%at += #1)
+      (%length += %byte)
+      (br_if $more (i32.eq %byte #255)))))`;
+
+const DECODE = `
+(func (export "decode") ${integers('param', 'size end')} (result i32)
+  ${integers('local', 'at out token byte length distance from stop')}
+  (local.set $out #${OUTPUT})
+  (loop $sequence
+    (local.set $token (i32.load8_u %at))
+    (%at += #1)
+    ${readLength('(i32.shr_u %token #4)')}
+    (local.set $from %at)
+    (%at += %length)
+    ;; This also finds a token or a distance that was read past the end of the block.
+    ${failIf('(i32.gt_u %at %size)')}
+    ${failIf('(i32.gt_u (i32.add %out %length) %end)')}
+    ${COPY}
+    (if (i32.lt_u %at %size) (then
+      (local.set $distance (i32.load16_u %at))
+      (%at += #2)
+      ${readLength('(i32.and %token #15)')}
+      (%length += #${MIN_MATCH})
+      ${failIf('(i32.gt_u (i32.add %out %length) %end)')}
+      ${copyMatch(OUTPUT)}
+      (br $sequence))))
+  (i32.sub %out #${OUTPUT}))`;
+
+const decoder = lazy(() => {
+  const { decode, memory } = wasmModule<{ decode(size: number, end: number): number }>(2 * OUTPUT, DECODE)();
+  return { decode, memory: Buffer.from(memory.buffer) };
+});
 
 export const portableLz4Blocks: Lz4BlockCodec = {
   compress: compressPortable,
-  decompress: decompressPortable,
+  decompress(block, output, at, end) {
+    const { decode, memory } = decoder();
+    memory.set(block);
+    const size = decode(block.length, OUTPUT + end - at);
+    if (size > 0) memory.copy(output, at, OUTPUT, OUTPUT + size);
+    return size;
+  },
   checksum: xxhash32,
 };
 
-interface Lz4Bindings {
-  encodeBlock(input: Buffer, output: Buffer): number;
-  encodeBlockHC(input: Buffer, output: Buffer): number;
-  decodeBlock(input: Buffer, output: Buffer): number;
-  readonly utils: { blockChecksum(bytes: Buffer): number };
-}
+/** The library's default level for its thorough compressor. */
+const THOROUGH_LEVEL = 9;
 
-interface Lz4Napi {
-  compressSync(input: Buffer): Buffer;
-  uncompressSync(input: Buffer): Buffer;
-}
+const blocksOf = (native: Addon): Lz4BlockCodec => ({
+  checksFullBlocks: true,
+  compress: (block, output, at, level = DEFAULT_LEVEL) =>
+    native.lz4Compress(block, output.subarray(at), level === DEFAULT_LEVEL ? 0 : THOROUGH_LEVEL),
+  decompress: native.lz4Decompress,
+  checksum: native.xxhash32,
+});
 
-function fromBindings(bindings: Lz4Bindings): Lz4BlockCodec {
-  return {
-    checksFullBlocks: true,
-    compress(block, output, at, level) {
-      const target = output.subarray(at);
-      return level === undefined || level === DEFAULT_LEVEL
-        ? bindings.encodeBlock(block, target)
-        : bindings.encodeBlockHC(block, target);
-    },
-    decompress(block, output, at, end) {
-      const size = bindings.decodeBlock(block, output.subarray(at, end));
-      if (size < 0) throw corrupt('lz4', 'a block is corrupt or holds more than its frame allows');
-      return size;
-    },
-    checksum: loadCompiledXxhash32() ?? (bytes => bindings.utils.blockChecksum(bytes) >>> 0),
-  };
-}
-
-/** lz4-napi puts the uncompressed size (uint32, little endian) before its blocks, and has one level. */
-function fromNapi(napi: Lz4Napi): Lz4BlockCodec {
-  return {
-    compress(block, output, at) {
-      const compressed = napi.compressSync(block);
-      const size = compressed.length - 4;
-      if (size > output.length - at) return 0;
-      compressed.copy(output, at, 4);
-      return size;
-    },
-    decompress(block, output, at, end) {
-      const sized = Buffer.allocUnsafe(4 + block.length);
-      sized.writeUInt32LE(end - at, 0);
-      block.copy(sized, 4);
-      let plain: Buffer;
-      try {
-        plain = napi.uncompressSync(sized);
-      } catch (error) {
-        throw corrupt('lz4', error);
-      }
-      if (plain.length > end - at) throw corrupt('lz4', 'a block holds more than its frame allows');
-      plain.copy(output, at);
-      return plain.length;
-    },
-    checksum: loadCompiledXxhash32() ?? xxhash32,
-  };
-}
-
-/** Through `lz4`, which `npm run codecs` compiles; `undefined` if it is not installed. */
-export function loadCompiledLz4Blocks(): Lz4BlockCodec | undefined {
-  const bindings = compiledCodec<Lz4Bindings>('lz4');
-  return bindings === undefined ? undefined : fromBindings(bindings);
-}
-
-/** Through `lz4-napi`, which ships binaries for the usual platforms; `undefined` on the others. */
-export function loadPrebuiltLz4Blocks(): Lz4BlockCodec | undefined {
-  const napi = optionalModule<Lz4Napi>('lz4-napi');
-  return napi === undefined ? undefined : fromNapi(napi);
-}
+/** `undefined` without the addon. */
+export const nativeLz4Blocks: Lz4BlockCodec | undefined = addon && blocksOf(addon);

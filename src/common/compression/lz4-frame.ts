@@ -1,10 +1,5 @@
 import { type CheckingCodec, corrupt, OutputBuffer, tooLarge } from './codec.ts';
-import {
-  type Lz4BlockCodec,
-  loadCompiledLz4Blocks,
-  loadPrebuiltLz4Blocks,
-  portableLz4Blocks,
-} from './lz4-block.ts';
+import { type Lz4BlockCodec, nativeLz4Blocks, portableLz4Blocks } from './lz4-block.ts';
 import { endsProperly } from './lz4-block-end.ts';
 import { xxhash32 } from './xxhash32.ts';
 
@@ -202,14 +197,13 @@ function decompressBlock(
   const bytesMax = Math.min(blockBytesMax, block.length * 255);
   output.reserve(bytesMax, true);
   const end = Math.min(output.buffer.length, output.size + bytesMax);
-  try {
-    output.size += blocks.decompress(block, output.buffer, output.size, end);
-  } catch (error) {
-    throw end === maxOutputBytes && end < output.size + bytesMax ? tooLarge('lz4', maxOutputBytes) : error;
-  }
+  const size = blocks.decompress(block, output.buffer, output.size, end);
+  if (size >= 0) output.size += size;
+  else if (end === maxOutputBytes && end < output.size + bytesMax) throw tooLarge('lz4', maxOutputBytes);
+  else throw corrupt('lz4', 'a block is corrupt or holds more than its frame allows');
 }
 
-export function lz4With(blocks: Lz4BlockCodec): Lz4Codec {
+function lz4With(blocks: Lz4BlockCodec): Lz4Codec {
   return {
     compress: (input, level, checksum) => compressFrame(blocks, input, level, checksum),
     decompress: (input, maxOutputBytes, scratch, checksum) =>
@@ -223,8 +217,5 @@ export function lz4With(blocks: Lz4BlockCodec): Lz4Codec {
 
 export const portableLz4: Lz4Codec = lz4With(portableLz4Blocks);
 
-/** Prefers the compiled codec to the prebuilt one: it needs no copy (0.35 against 0.5 ms for 1 MiB on x86-64). */
-export function loadNativeLz4(): Lz4Codec | undefined {
-  const blocks = loadCompiledLz4Blocks() ?? loadPrebuiltLz4Blocks();
-  return blocks === undefined ? undefined : lz4With(blocks);
-}
+/** `undefined` without the addon. */
+export const nativeLz4: Lz4Codec | undefined = nativeLz4Blocks && lz4With(nativeLz4Blocks);

@@ -27,11 +27,19 @@ export function outputBound(type: CompressionType, input: Buffer): number {
   }
 }
 
+/** The tables of even the smallest block can take as long as this many bytes of output. */
+const ZSTD_PART_BYTES = 4096;
+const ZSTD_FEW_PARTS = 64;
+
 function zstdBound(input: Buffer): number {
   try {
     let bytes = 0;
-    for (const { contentSize, outputBytesMax } of zstdFrames(input)) bytes += contentSize ?? outputBytesMax;
-    return bytes;
+    let parts = 0;
+    for (const { contentSize, outputBytesMax, compressedBlocks } of zstdFrames(input)) {
+      bytes += contentSize ?? outputBytesMax;
+      parts += Math.max(1, compressedBlocks);
+    }
+    return Math.max(bytes, (parts - ZSTD_FEW_PARTS) * ZSTD_PART_BYTES);
   } catch (error) {
     if (error instanceof MalformedError) return 0;
     throw error;

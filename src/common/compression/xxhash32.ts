@@ -1,5 +1,3 @@
-import { compiledAddon } from '../base/optional-module.ts';
-
 const PRIME_1 = 0x9e3779b1 | 0;
 const PRIME_2 = 0x85ebca77 | 0;
 const PRIME_3 = 0xc2b2ae3d | 0;
@@ -48,9 +46,4 @@ export function xxhash32(bytes: Buffer, start = 0, end: number = bytes.length): 
   hash = Math.imul(hash ^ (hash >>> 15), PRIME_2);
   hash = Math.imul(hash ^ (hash >>> 13), PRIME_3);
   return (hash ^ (hash >>> 16)) >>> 0;
-}
-
-/** The addon of config/codecs/xxhash32.c, which takes no range; `undefined` if it is not built for this processor. */
-export function loadCompiledXxhash32(): ((bytes: Buffer) => number) | undefined {
-  return compiledAddon<{ xxhash32?: (bytes: Buffer) => number }>('xxhash32')?.xxhash32;
 }

@@ -2,7 +2,7 @@ import { corrupt } from './codec.ts';
 
 const MAGIC = 0xfd2fb528;
 const SKIPPABLE_MAGIC = 0x184d2a50;
-const BLOCK_BYTES_MAX = 128 * 1024;
+export const BLOCK_BYTES_MAX = 128 * 1024;
 const WINDOW_LOG_MAX = 27;
 /** Decoders before zstd 1.5.4 refuse a compressed block of fewer bytes, and one of {@link BLOCK_BYTES_MAX}. */
 const COMPRESSED_BYTES_MIN = 3;
@@ -21,10 +21,42 @@ export interface ZstdFrame {
   readonly windowBytes: number;
   /** The most bytes that one block may hold, compressed or decompressed. */
   readonly blockBytesMax: number;
-  /** The positions of the compressed blocks in the input, without their headers. */
-  readonly compressedBlocks: readonly { readonly start: number; readonly end: number }[];
+  /** The position of the first block's header. */
+  readonly blocksStart: number;
+  readonly compressedBlocks: number;
+  readonly hasChecksum: boolean;
   /** Whether the headers of the frame and its blocks are within the limits of the clients' decoders. */
   readonly hasCommonHeaders: boolean;
+}
+
+const BLOCK_TYPES = ['stored', 'repeated', 'compressed'] as const;
+
+export interface ZstdBlock {
+  readonly type: (typeof BLOCK_TYPES)[number];
+  /** The position behind the header. */
+  readonly start: number;
+  readonly end: number;
+  /** The bytes from `start` to `end`, or how often the one byte there is repeated. */
+  readonly size: number;
+  readonly isLast: boolean;
+}
+
+function blockAt(input: Buffer, position: number): ZstdBlock {
+  const start = position + 3;
+  if (start > input.length) throw corrupt('zstd', 'a block is cut off');
+  const header = input.readUIntLE(position, 3);
+  const type = BLOCK_TYPES[(header >>> 1) & 3];
+  const size = header >>> 3;
+  if (type === undefined || size > BLOCK_BYTES_MAX)
+    throw corrupt('zstd', 'a block has an unknown type or size');
+  return { type, start, end: start + (type === 'repeated' ? 1 : size), size, isLast: (header & 1) !== 0 };
+}
+
+export function* blocksOf(input: Buffer, frame: ZstdFrame): Generator<ZstdBlock> {
+  for (let block = blockAt(input, frame.blocksStart); ; block = blockAt(input, block.end)) {
+    yield block;
+    if (block.isLast) return;
+  }
 }
 
 /**
@@ -75,23 +107,21 @@ function readFrame(input: Buffer, start: number): ZstdFrame {
   if (singleSegment) windowBytes = contentSize!;
   const blockBytesMax = Math.min(BLOCK_BYTES_MAX, windowBytes);
 
-  const compressedBlocks: { start: number; end: number }[] = [];
+  const blocksStart = position;
+  let compressedBlocks = 0;
   let hasCommonHeaders = windowBytes <= 2 ** WINDOW_LOG_MAX;
   let outputBytesMax = 0;
   for (let last = false; !last; ) {
-    if (position + 3 > input.length) throw corrupt('zstd', 'a block is cut off');
-    const header = input.readUIntLE(position, 3);
-    position += 3;
-    last = (header & 1) !== 0;
-    const type = (header >>> 1) & 3;
-    const size = header >>> 3;
-    if (type === 3 || size > BLOCK_BYTES_MAX) throw corrupt('zstd', 'a block has an unknown type or size');
-    if (type === 2) compressedBlocks.push({ start: position, end: position + size });
-    if (size > blockBytesMax || (type === 2 && (size < COMPRESSED_BYTES_MIN || size === BLOCK_BYTES_MAX)))
+    const { type, size, end, isLast } = blockAt(input, position);
+    last = isLast;
+    if (type === 'compressed') compressedBlocks++;
+    if (
+      size > blockBytesMax ||
+      (type === 'compressed' && (size < COMPRESSED_BYTES_MIN || size === BLOCK_BYTES_MAX))
+    )
       hasCommonHeaders = false;
-    // a run of one byte is stored as that byte
-    position += type === 1 ? 1 : size;
-    outputBytesMax += type === 2 ? blockBytesMax : size;
+    position = end;
+    outputBytesMax += type === 'compressed' ? blockBytesMax : size;
   }
   if (hasChecksum) position += 4;
   if (position > input.length) throw corrupt('zstd', 'a block is cut off');
@@ -105,7 +135,9 @@ function readFrame(input: Buffer, start: number): ZstdFrame {
     outputBytesMax,
     windowBytes,
     blockBytesMax,
+    blocksStart,
     compressedBlocks,
+    hasChecksum,
     hasCommonHeaders,
   };
 }

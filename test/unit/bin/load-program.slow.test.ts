@@ -109,7 +109,11 @@ test('code from the cache imports modules as new code does', async () => {
   const files = join(projectRoot, 'dist/bundle');
   const sources = readdirSync(files).filter(name => name.endsWith('.cjs'));
   expect(sources).toContain('odradek.cjs');
-  expect(sources.filter(name => /\bimport\(/.test(readFileSync(join(files, name), 'utf8')))).toEqual([]);
+  expect(
+    sources.filter(name =>
+      /(?<!importModule : \(?id\)? => )\bimport\(/.test(readFileSync(join(files, name), 'utf8')),
+    ),
+  ).toEqual([]);
 });
 
 test('code of a file that has changed since is not used, even if its length is the same', async () => {

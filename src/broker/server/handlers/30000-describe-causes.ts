@@ -1,6 +1,7 @@
 import type { Cause } from '../../../common/base/cause-journal.ts';
 import type { SubjectType } from '../../../common/base/logger.ts';
 import { VERSION } from '../../../common/base/version.ts';
+import { portableCodecs } from '../../../common/compression/codecs.ts';
 import { Errors, invalidRequest } from '../../../common/protocol/errors.ts';
 import {
   DescribeCausesRequest,
@@ -60,6 +61,7 @@ export const describeCauses = defineHandler({
       errorCode: Errors.NONE,
       brokerTimestamp: runtime.clock.wallMs(),
       softwareVersion: VERSION,
+      codecs: portableCodecs().join(', ') || 'native',
       sinceTimestamp: causes.sinceMs,
       causes: names
         .flatMap(name => visibleCauses(name).map(cause => ({ subjectName: name, ...cause })))

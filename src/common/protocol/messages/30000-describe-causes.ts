@@ -43,6 +43,8 @@ export const DescribeCausesResponse = message(
     ),
     /** The version of Odradek that the broker runs; empty if it is too old to tell. */
     softwareVersion: f('string', '0+', { tag: 0, tagged: '0+', ignorable: true }),
+    /** `native`, or the codecs that run without native code, with commas between; empty if it is too old to tell. */
+    codecs: f('string', '0+', { tag: 1, tagged: '0+', ignorable: true }),
   },
 );
 export type DescribeCausesResponse = Infer<typeof DescribeCausesResponse>;

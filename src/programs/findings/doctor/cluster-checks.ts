@@ -49,7 +49,7 @@ export async function examineCluster(
   try {
     const origin = { client, security, from, clusterId: await clusterIdAt(client, from) };
     const reached: ReachedBroker[] = [];
-    const clocks: Finding[] = [];
+    const ofBrokers: Finding[] = [];
     for (const [id, address] of [...(await client.brokers())].sort(([a], [b]) => a - b)) {
       const known = examined.get(formatHostAndPort(address));
       const { findings: found, versions: apis } = await checkAdvertised(origin, id, address, known);
@@ -59,9 +59,10 @@ export async function examineCluster(
       const answer = await describeBroker(client, id, address);
       reached.push({ id, apis, version: answer?.softwareVersion ?? '' });
       if (answer !== undefined)
-        clocks.push(checkClock(id, address, answer, (beforeMs + runtime.clock.wallMs()) / 2));
+        ofBrokers.push(checkClock(id, address, answer, (beforeMs + runtime.clock.wallMs()) / 2));
+      if (answer?.codecs) ofBrokers.push(describeCodecs(address, answer.codecs));
     }
-    return [...findings, compareVersions(reached), ...clocks, ...(await checkMirroring(client))];
+    return [...findings, compareVersions(reached), ...ofBrokers, ...(await checkMirroring(client))];
   } finally {
     client.close();
   }
@@ -89,6 +90,13 @@ function compareVersions(brokers: readonly ReachedBroker[]): Finding {
     ),
     advice: 'Complete the upgrade: clients can use only what every broker serves.',
   };
+}
+
+/** Portable codecs are no problem for a client, so the result is always `ok`. */
+function describeCodecs(address: HostAndPort, codecs: string): Finding {
+  const detail =
+    codecs === 'native' ? codecs : `portable for ${codecs}; native codecs are faster (INSTALLING.md)`;
+  return { check: 'codecs', target: formatHostAndPort(address), result: 'ok', detail };
 }
 
 /** `ownMs`: the time of this machine when the broker answered. */

@@ -9,6 +9,7 @@ export interface Finding {
     | 'advertised'
     | 'versions'
     | 'clock'
+    | 'codecs'
     | 'mirroring';
   /** The subject of the check, usually `host:port`. */
   readonly target: string;

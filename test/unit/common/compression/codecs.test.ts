@@ -3,17 +3,12 @@ import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
 import type { CodecImplementation } from '../../../../src/common/compression/codec.ts';
-import { compress, decompress, prepareCodecs } from '../../../../src/common/compression/codecs.ts';
+import { compress, decompress } from '../../../../src/common/compression/codecs.ts';
 import { CompressionType, compressionTypeOf } from '../../../../src/common/compression/compression-type.ts';
 import { nativeGzip } from '../../../../src/common/compression/gzip.ts';
-import {
-  loadCompiledLz4Blocks,
-  loadPrebuiltLz4Blocks,
-  portableLz4Blocks,
-} from '../../../../src/common/compression/lz4-block.ts';
-import { lz4With } from '../../../../src/common/compression/lz4-frame.ts';
+import { nativeLz4, portableLz4 } from '../../../../src/common/compression/lz4-frame.ts';
 import { loadNativeSnappy, portableSnappy } from '../../../../src/common/compression/snappy.ts';
-import { loadCompiledZstd, loadPortableZstd, nativeZstd } from '../../../../src/common/compression/zstd.ts';
+import { nativeZstd, portableZstd, preparePortableZstd } from '../../../../src/common/compression/zstd.ts';
 import { portableGzip } from './portable-gzip.ts';
 
 const LIMIT = 4 * 1024 * 1024;
@@ -37,16 +32,12 @@ add('gzip', 'portable', portableGzip);
 add('gzip', 'native', nativeGzip);
 add('snappy', 'portable', portableSnappy);
 add('snappy', 'native', loadNativeSnappy());
-add('lz4', 'portable', lz4With(portableLz4Blocks));
-const prebuiltLz4 = loadPrebuiltLz4Blocks();
-add('lz4', 'prebuilt', prebuiltLz4 && lz4With(prebuiltLz4));
-const compiledLz4 = loadCompiledLz4Blocks();
-add('lz4', 'compiled', compiledLz4 && lz4With(compiledLz4));
-add('zstd', 'portable', await loadPortableZstd());
+add('lz4', 'portable', portableLz4);
+add('lz4', 'native', nativeLz4);
+add('zstd', 'portable', portableZstd);
 add('zstd', 'native', nativeZstd);
-add('zstd', 'compiled', loadCompiledZstd());
 
-beforeAll(prepareCodecs);
+beforeAll(preparePortableZstd);
 
 const CODECS = [...implementations.keys()];
 

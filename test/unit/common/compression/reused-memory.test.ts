@@ -3,34 +3,28 @@ import fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
 import type { CodecImplementation } from '../../../../src/common/compression/codec.ts';
-import { compress, prepareCodecs, withDecompressed } from '../../../../src/common/compression/codecs.ts';
+import { compress, withDecompressed } from '../../../../src/common/compression/codecs.ts';
 import { CompressionType } from '../../../../src/common/compression/compression-type.ts';
 import { nativeGzip } from '../../../../src/common/compression/gzip.ts';
-import {
-  loadCompiledLz4Blocks,
-  loadPrebuiltLz4Blocks,
-} from '../../../../src/common/compression/lz4-block.ts';
-import { lz4With, portableLz4 } from '../../../../src/common/compression/lz4-frame.ts';
+import { nativeLz4, portableLz4 } from '../../../../src/common/compression/lz4-frame.ts';
 import { ReusedInflater } from '../../../../src/common/compression/reused-inflater.ts';
 import { portableSnappy } from '../../../../src/common/compression/snappy.ts';
-import { loadCompiledZstd, loadPortableZstd } from '../../../../src/common/compression/zstd.ts';
+import { nativeZstd, portableZstd, preparePortableZstd } from '../../../../src/common/compression/zstd.ts';
 
 const LIMIT = 1024 * 1024;
 const SCRATCH_BYTES = 8192;
 
-beforeAll(prepareCodecs);
+beforeAll(preparePortableZstd);
 
-const portableZstd = await loadPortableZstd();
-const lz4s = [loadCompiledLz4Blocks(), loadPrebuiltLz4Blocks()].flatMap(blocks =>
-  blocks ? [lz4With(blocks)] : [],
-);
+const lz4s = nativeLz4 ? [nativeLz4] : [];
 
 /** Each codec that this machine has, and the implementation whose results in new memory it must match. */
 const PAIRS: [string, CodecImplementation, CodecImplementation][] = [
   ['gzip', nativeGzip, nativeGzip],
   ['snappy', portableSnappy, portableSnappy],
   ...[portableLz4, ...lz4s].map((each, index): (typeof PAIRS)[number] => [`lz4 ${index}`, each, each]),
-  ['zstd', loadCompiledZstd() ?? portableZstd, portableZstd],
+  ['zstd', portableZstd, portableZstd],
+  ['the fastest zstd', nativeZstd ?? portableZstd, portableZstd],
 ];
 
 /** The output as text, or `refused`. */
@@ -77,7 +71,7 @@ describe.each(PAIRS)('%s in reused memory', (_name, codec, reference) => {
   });
 });
 
-test('an lz4 match with the distance 0 does not show the earlier content of the memory', () => {
+test('an lz4 match with the distance 0 is refused, and so cannot show the earlier content of the memory', () => {
   const header = portableLz4.compress(Buffer.alloc(0)).subarray(0, 7);
   // Long literals behind the match make the native decoder take its fast loop, short ones its careful loop.
   for (const literals of [12, 14 + 200]) {
@@ -86,7 +80,7 @@ test('an lz4 match with the distance 0 does not show the earlier content of the 
       const block = Buffer.from([0x10 | length, 0x61, 0, 0, ...token, ...Buffer.alloc(literals, 'b')]);
       const frame = Buffer.concat([header, Buffer.from([block.length, 0, 0, 0]), block, Buffer.alloc(4)]);
       for (const codec of [portableLz4, ...lz4s]) {
-        expect(outcome(() => codec.decompress(frame, LIMIT, Buffer.alloc(LIMIT, '#')))).not.toContain('#');
+        expect(outcome(() => codec.decompress(frame, LIMIT, Buffer.alloc(LIMIT, '#')))).toBe('refused');
       }
     }
   }

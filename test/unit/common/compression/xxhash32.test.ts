@@ -1,12 +1,6 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { packageRoot } from '../../../../src/common/base/optional-module.ts';
-import {
-  loadCompiledLz4Blocks,
-  loadPrebuiltLz4Blocks,
-} from '../../../../src/common/compression/lz4-block.ts';
-import { loadCompiledXxhash32, xxhash32 } from '../../../../src/common/compression/xxhash32.ts';
+import { addon } from '../../../../src/common/base/addon.ts';
+import { xxhash32 } from '../../../../src/common/compression/xxhash32.ts';
 
 /** The buffer that the specification's own test vectors hash prefixes of. */
 function sanityBuffer(size: number): Buffer {
@@ -30,15 +24,11 @@ describe('xxhash32', () => {
     expect(xxhash32(sanityBuffer(222))).toBe(0x5bd11dbd);
   });
 
-  it('is the same in the codecs at each size and alignment, and compiled where it was built for x86-64', () => {
-    const isBuilt = existsSync(join(packageRoot(), 'config/codecs/build/Release/xxhash32.node'));
-    expect(loadCompiledXxhash32() !== undefined).toBe(isBuilt && process.arch === 'x64');
+  it('is the same in a view of each size and alignment, also in the addon', () => {
     const bytes = sanityBuffer(700);
-    for (const blocks of [loadCompiledLz4Blocks(), loadPrebuiltLz4Blocks()].filter(
-      each => each !== undefined,
-    ))
-      for (let end = 0; end <= bytes.length; end++)
-        expect(blocks.checksum(bytes.subarray(end % 33, end))).toBe(xxhash32(bytes, end % 33, end));
+    const fastest = addon?.xxhash32 ?? xxhash32;
+    for (let end = 0; end <= bytes.length; end++)
+      expect(fastest(bytes.subarray(end % 33, end))).toBe(xxhash32(bytes, end % 33, end));
   });
 
   it('hashes a range as it hashes a copy of it', () => {

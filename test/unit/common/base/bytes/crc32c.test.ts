@@ -1,35 +1,19 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { crc32 as zlibCrc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { ADDON_PATH, addon } from '../../../../../src/common/base/addon.ts';
 import {
-  type ChecksumImplementations,
-  compiledCrc32c,
+  continueCrc32c,
   crc32,
   crc32c,
-  crc32cImplementations,
-  crc32Implementations,
+  loadPortableCrc32c,
 } from '../../../../../src/common/base/bytes/crc32c.ts';
 import { packageRoot } from '../../../../../src/common/base/optional-module.ts';
 
 const CHECK = Buffer.from('123456789');
 
-function agree({ portable, native }: ChecksumImplementations, chosen: (bytes: Buffer) => number): void {
-  const bytes = fc.oneof(
-    fc.uint8Array({ maxLength: 100 }),
-    fc.uint8Array({ minLength: 250, maxLength: 2000, size: 'max' }),
-  );
-  fc.assert(
-    fc.property(bytes, fc.nat(9), (array, shift) => {
-      const view = Buffer.concat([Buffer.alloc(shift), array]).subarray(shift);
-      const expected = portable(view);
-      expect(chosen(view)).toBe(expected);
-      if (native !== undefined) expect(native(view)).toBe(expected);
-    }),
-    { numRuns: 200 },
-  );
-}
+const portable = loadPortableCrc32c();
 
 describe('crc32c', () => {
   it('gives the check value of the Castagnoli polynomial', () => {
@@ -38,20 +22,24 @@ describe('crc32c', () => {
     expect(crc32c(Buffer.alloc(0))).toBe(0);
   });
 
-  it('is the same in both implementations', () => agree(crc32cImplementations, crc32c));
-
-  it('is right at each size, up to two rounds of the compiled addon and a rest', () => {
-    const bytes = Buffer.from(fc.sample(fc.uint8Array({ minLength: 12_500, maxLength: 12_500 }), 1)[0]!);
-    const { native, portable } = crc32cImplementations;
-    for (let end = 7; end <= bytes.length; end++) {
-      if (crc32c(bytes, end % 8, end) !== (native ?? portable)(bytes.subarray(end % 8, end)))
-        expect.fail(`${end} bytes`);
+  it('continues an earlier checksum at every position, in both implementations', () => {
+    const bytes = Buffer.alloc(700, CHECK);
+    for (let at = 0; at <= bytes.length; at++) {
+      expect(continueCrc32c(crc32c(bytes, 0, at), bytes.subarray(at))).toBe(crc32c(bytes));
+      expect(portable(bytes, at, bytes.length, portable(bytes, 0, at, 0))).toBe(crc32c(bytes));
     }
   });
 
-  it('uses the compiled addon where it was built for x86-64', () => {
-    const isBuilt = existsSync(join(packageRoot(), 'config/codecs/build/Release/crc32c.node'));
-    expect(compiledCrc32c !== undefined).toBe(isBuilt && process.arch === 'x64');
+  it('is right at each size, up to two rounds of the compiled addon and a rest', () => {
+    const bytes = Buffer.from(fc.sample(fc.uint8Array({ minLength: 12_500, maxLength: 12_500 }), 1)[0]!);
+    for (let end = 7; end <= bytes.length; end++) {
+      if (crc32c(bytes, end % 8, end) !== portable(bytes, end % 8, end, 0)) expect.fail(`${end} bytes`);
+    }
+  });
+
+  it('uses the compiled addon where it was built for x86-64 or ARM', () => {
+    const isBuilt = existsSync(join(packageRoot(), ADDON_PATH));
+    expect(addon?.crc32c !== undefined).toBe(isBuilt && ['x64', 'arm64'].includes(process.arch));
   });
 
   it('looks at the given range only', () => {
@@ -65,8 +53,6 @@ describe('crc32c', () => {
 describe('crc32', () => {
   it('gives the check value of the IEEE polynomial', () => {
     expect(crc32(CHECK)).toBe(0xcbf43926);
-    expect(crc32(CHECK)).toBe(zlibCrc32(CHECK));
+    expect(crc32(Buffer.from('xx123456789y'), 2, 11)).toBe(0xcbf43926);
   });
-
-  it('is the same in both implementations', () => agree(crc32Implementations, crc32));
 });

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { addon } from '../../../../../src/common/base/addon.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import type { Runtime } from '../../../../../src/common/runtime/runtime.ts';
 import type { Finding } from '../../../../../src/programs/findings/doctor/finding.ts';
@@ -78,10 +79,11 @@ describe('odradek doctor', () => {
     const { ok, findings } = await doctor(broker.port);
     expect(ok).toBe(true);
     expect(findings.map(({ check }) => check)).toEqual([
-      ...['name', 'reachable', 'protocol', 'advertised', 'versions', 'clock'],
+      ...['name', 'reachable', 'protocol', 'advertised', 'versions', 'clock', 'codecs'],
     ]);
     const { stdout } = await runTool(['doctor', broker.bootstrap]);
     expect(stdout).toMatch(/^check +of +result +detail\n/);
+    expect(stdout).toMatch(addon ? /^codecs .* native$/m : /^codecs .* portable for lz4, zstd;/m);
     expect(stdout).toContain('A client with these settings can use the cluster.');
   });
 

@@ -5,26 +5,20 @@ import type { Installation } from '../../../../../../src/programs/tools/odradek/
 
 const { LZ4, ZSTD } = CompressionType;
 const INPUT = Buffer.from('abc');
-const machine = vi.hoisted(() => ({ hasLz4: false, asked: [] as string[] }));
+const machine = vi.hoisted(() => ({ hasAddon: false }));
 
-vi.mock('../../../../../../src/common/base/optional-module.ts', async original => ({
-  ...(await original<object>()),
-  compiledCodec(name: string) {
-    machine.asked.push(name);
-    return machine.hasLz4 && name === 'lz4' ? { encodeBlockHC: () => 0 } : undefined;
+vi.mock('../../../../../../src/common/base/addon.ts', () => ({
+  get addon() {
+    return machine.hasAddon ? { lz4Compress: () => 0 } : undefined;
   },
-}));
-vi.mock('../../../../../../src/common/compression/zstd.ts', async original => ({
-  ...(await original<object>()),
-  nativeZstd: undefined,
 }));
 
 beforeEach(() => {
   vi.resetModules();
-  Object.assign(machine, { hasLz4: false, asked: [] });
+  machine.hasAddon = false;
 });
 
-/** The codecs of a new process on a Node without zstd, and the warnings of that process. */
+/** The codecs of a new process, and the warnings of that process. */
 async function start(installation: Installation = 'package') {
   const { warnOfMissedCodecs } = await import(
     '../../../../../../src/programs/tools/odradek/server/missed-codecs.ts'
@@ -38,10 +32,9 @@ async function start(installation: Installation = 'package') {
 test.each([
   ['package', /: run npm run codecs --prefix ".+", and restart/],
   ['image', /build the image again/],
-  ['executable', /install the package instead/],
+  ['executable', /not mounted noexec/],
 ] as const)('the %s warns once of an lz4 level that has no effect', async (installation, advice) => {
   const { warnings, compress } = await start(installation);
-  expect(machine.asked).toEqual([]);
   for (const level of [undefined, 9]) compress(LZ4, INPUT, level);
   expect(warnings).toEqual([]);
   for (const level of [12, 12, 1]) compress(LZ4, INPUT, level);
@@ -49,8 +42,8 @@ test.each([
   expect(warnings[0]).toMatch(advice);
 });
 
-test('an lz4 level is no reason to warn if the compiled codec is there', async () => {
-  machine.hasLz4 = true;
+test('an lz4 level is no reason to warn if the addon is there', async () => {
+  machine.hasAddon = true;
   const { warnings, compress } = await start();
   compress(LZ4, INPUT, 12);
   expect(warnings).toEqual([]);
@@ -61,5 +54,5 @@ test('zstd in WebAssembly is named once, when it is first used', async () => {
   await prepareCodecs();
   expect(warnings).toEqual([]);
   decompress(ZSTD, compress(ZSTD, INPUT), INPUT.length);
-  expect(warnings).toEqual([expect.stringMatching(/^zstd takes twice the CPU time/)]);
+  expect(warnings).toEqual([expect.stringMatching(/^zstd takes more CPU time/)]);
 });

@@ -1,0 +1,23 @@
+import { optionalFile } from './optional-module.ts';
+
+/** The functions of config/codecs/addon.c. Ranges exclude their end, and are cut to the buffer. */
+export interface Addon {
+  /** Continues the checksum `before`. Absent if the processor has no instructions for it. */
+  readonly crc32c?: (bytes: Uint8Array, start: number, end: number, before: number) => number;
+  xxhash32(bytes: Uint8Array): number;
+  /** Returns the size of the block, or 0 if it does not fit. Level 0 selects the fast compressor. */
+  lz4Compress(input: Buffer, output: Buffer, level: number): number;
+  /** Returns the size of the output, or a negative number if the block is corrupt or does not fit. */
+  lz4Decompress(block: Buffer, output: Buffer, start: number, end: number): number;
+  /** Returns the size of the frame. Throws if it does not fit. */
+  zstdCompress(input: Buffer, output: Buffer, level: number): number;
+  /** Returns the size of the output. Throws if the frame is corrupt or does not fit. */
+  zstdDecompress(frame: Buffer, output: Buffer): number;
+  /** Like `zstdDecompress`, but also checks the size of each block, and returns -1 instead of throwing. */
+  zstdStream(frame: Buffer, output: Buffer): number;
+}
+
+export const ADDON_PATH = `config/codecs/build/${process.platform}-${process.arch}.node`;
+
+/** The native codecs and checksums, from a release or `npm run codecs`; `undefined` if they are missing or do not load. */
+export const addon = optionalFile<Addon>(ADDON_PATH);
