@@ -131,6 +131,8 @@ const WANTED_BACKUP = [
   'a restored cluster read remote segments',
   'a compacted log was restored',
   'a deleted topic was restored',
+  'a topic was restored into a running cluster',
+  'the restore of a topic was continued',
   'an offset of a group was restored',
   'a restore undid commits of version 1',
   'a restore undid commits of version 2',

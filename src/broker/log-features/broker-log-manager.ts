@@ -12,6 +12,7 @@ import { uncopiedHold } from './tier/local-retention.ts';
 import { LogTier, type TierEnvironment, tierOf } from './tier/log-tier.ts';
 import { RemoteReads } from './tier/remote-reads.ts';
 import type { UnifiedLog } from '../log/unified-log.ts';
+import { isRestoring, RESTORE_HOLDS, RESTORE_LIMIT } from './restore/restoring-log.ts';
 
 export interface BrokerLogManagerOptions extends LogManagerOptions {
   /** The remote part of a log; `undefined` until the tier is open. Until then nothing counts as copied. */
@@ -20,7 +21,7 @@ export interface BrokerLogManagerOptions extends LogManagerOptions {
   readonly scrubConfig?: () => ScrubConfig;
 }
 
-/** The one place where the checks for corruption, the delay and the tier join the logs of a broker. */
+/** The one place where the checks for corruption, the delay, the restore and the tier join the logs of a broker. */
 export class BrokerLogManager extends LogManager {
   readonly damage: DamageWatch;
   /** One for each log directory that was online at the start. */
@@ -32,7 +33,7 @@ export class BrokerLogManager extends LogManager {
     super(runtime, logger, options);
     this.damage = new DamageWatch(runtime.timers);
     this.scrubConfig = options.scrubConfig;
-    this.holds.push(DELAY_HOLD, ...DAMAGE_HOLDS);
+    this.holds.push(DELAY_HOLD, ...RESTORE_HOLDS, ...DAMAGE_HOLDS);
     if (!this.hasTier) return;
     this.tier = { reads: new RemoteReads(runtime), remoteOf: log => options.remoteOf?.(log) };
     this.holds.push(uncopiedHold(this.tier.remoteOf));
@@ -42,7 +43,10 @@ export class BrokerLogManager extends LogManager {
   protected override attach(log: UnifiedLog): void {
     log.damage.checker ??= new LogChecker(this.damage, log);
     log.remotePart ??= this.tier && new LogTier(this.tier, log);
-    attachDelay(log);
+    if (isRestoring(log)) {
+      log.local.readLimit?.stop();
+      log.local.readLimit = RESTORE_LIMIT;
+    } else attachDelay(log);
   }
 
   override async startup(): Promise<void> {

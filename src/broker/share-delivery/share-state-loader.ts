@@ -156,7 +156,7 @@ async function ask<Result extends SharePartitionResult>(
 }
 
 /** Returns `result`, or throws its error. */
-function succeeded<Result extends SharePartitionResult>(result: Result | undefined): Result {
+export function succeeded<Result extends SharePartitionResult>(result: Result | undefined): Result {
   const error = persisterError(result);
   if (error !== undefined) throw error;
   return result!;

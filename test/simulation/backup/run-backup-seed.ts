@@ -6,6 +6,8 @@ import { ClusterLife, switchOff } from './cluster-life.ts';
 import { runClusterCommand } from './operator-command.ts';
 import { type RestoredCluster, type RestoreOrder, tryRestore } from './restore-trial.ts';
 import { SeedFailure, Stage } from './stage.ts';
+import { runSize } from '../../../src/programs/nodes/restore/topic/batch-runs.ts';
+import { tryTopicRestore } from './topic-trial.ts';
 
 const TIMELINE_LINES = 50;
 
@@ -28,6 +30,8 @@ export async function runBackupSeed(
   process.on('unhandledRejection', onRejection);
   const usualSizes = { ...copySizes };
   Object.assign(copySizes, { objectBytes: options.objectBytes, sealedMinBytes: options.objectBytes / 2 });
+  const usualRunBytes = runSize.bytes;
+  runSize.bytes = options.objectBytes / 4;
   let violations: readonly Violation[] = [];
   try {
     await new Story(stage).play();
@@ -39,6 +43,7 @@ export async function runBackupSeed(
   } finally {
     process.off('unhandledRejection', onRejection);
     Object.assign(copySizes, usualSizes);
+    runSize.bytes = usualRunBytes;
   }
   const { topics, ...rest } = options;
   return {
@@ -93,6 +98,9 @@ class Story {
     await this.inspect({ of: original, nodesMax: random.pick([1, 1, 3]) });
     for (let count = ending === 'damage' ? 1 : 3; count > 0; count--)
       await this.inspect({ of: original, nodesMax: 1, untilMs: this.earlierTime(original) });
+    if (ending === 'damage') return;
+    const running = await tryRestore(stage, { of: original, nodesMax: 3, isHarmed: false });
+    if (running !== undefined) await tryTopicRestore(stage, original, running);
   }
 
   /** A restored cluster takes the store over and goes on. In the end the backups of both clusters are restored. */

@@ -63,7 +63,7 @@ export class Stage {
     return world;
   }
 
-  client(world: World, name: string): ClusterClient {
+  client(world: World, name: string, otherTopics: readonly string[] = []): ClusterClient {
     const options = {
       name,
       runtime: world.runtimeFor(name),
@@ -73,10 +73,7 @@ export class Stage {
       metadataMaxAgeMs: this.options.pace * 1_000,
       onProtocolError: (message: string) => world.violation({ invariant: 'protocol', message }),
     };
-    return new ClusterClient(
-      options,
-      this.options.topics.map(topic => topic.name),
-    );
+    return new ClusterClient(options, [...this.options.topics.map(topic => topic.name), ...otherTopics]);
   }
 
   note(line: string): void {

@@ -21,6 +21,7 @@ import { type LedPartition, PartitionCopier } from '../copy/partition-copier.ts'
 import { keepSettingsOf } from '../points/point-keeping.ts';
 import { UnpublishedPieces } from '../copy/unpublished-pieces.ts';
 import { Uploads } from './uploads.ts';
+import { RESTORE_MARK_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 
 const COPIES_AT_ONCE = 4;
 /** After this time a round goes on without the partitions that need a survey. */
@@ -279,7 +280,9 @@ export class BackupRounds {
     const known = this.metadata?.image.topics;
     for (const each of led) {
       const isCopied = this.entries.get(entryKey(each))?.leaderEpoch === each.leaderEpoch;
-      const isYoung = known?.topicById(each.topicId)?.partitions[each.partition] === undefined;
+      const isYoung =
+        known?.topicById(each.topicId)?.partitions[each.partition] === undefined ||
+        this.metadata?.image.configs.topic(each.log.topicPartition.topic).has(RESTORE_MARK_KEY);
       if (known !== undefined && (isCopied || isYoung)) continue;
       const capturedMs = realEntry(survey.entries.get(entryKey(each)))?.capturedMs ?? -Infinity;
       this.completeAtMs = Math.min(this.completeAtMs, this.monotonicOf(capturedMs));

@@ -6,6 +6,8 @@ import type { Clock } from '../../../common/runtime/runtime.ts';
 import type { BackupWriterOptions } from '../backup-context.ts';
 import { entryKey } from '../format/backup-format.ts';
 import type { LedPartition } from '../copy/partition-copier.ts';
+import { isRestoring } from '../../log-features/restore/restoring-log.ts';
+import { RESTORE_MARK_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 
 export interface Capture {
   readonly led: readonly LedPartition[];
@@ -88,8 +90,9 @@ export class Leaderships {
   withoutLog(captured: readonly LedPartition[]): string[] {
     const keys = new Set(captured.map(entryKey));
     const names: string[] = [];
-    for (const { name: topic, id: topicId, partitions } of this.broker.metadata().topics.topics()) {
-      if (topic === InternalTopic.REMOTE_LOG_METADATA) continue;
+    const { topics, configs } = this.broker.metadata();
+    for (const { name: topic, id: topicId, partitions } of topics.topics()) {
+      if (topic === InternalTopic.REMOTE_LOG_METADATA || configs.topic(topic).has(RESTORE_MARK_KEY)) continue;
       for (const [partition, { leader }] of partitions.entries()) {
         if (leader === this.broker.brokerId && !keys.has(entryKey({ topicId, partition })))
           names.push(logDirectoryName({ topic, partition }));
@@ -108,7 +111,8 @@ export class Leaderships {
     const led = new Map<Partition, Leadership>();
     for (const hosted of this.broker.partitions()) {
       const { log, leaderEpoch, topicPartition, leaderEpochStartOffset: epochStartOffset = -1 } = hosted;
-      if (hosted.isLeader && log !== undefined && topicPartition.topic !== InternalTopic.REMOTE_LOG_METADATA)
+      if (!hosted.isLeader || log === undefined || isRestoring(log)) continue;
+      if (topicPartition.topic !== InternalTopic.REMOTE_LOG_METADATA)
         led.set(hosted, { leaderEpoch, epochStartOffset, log, life: log.life });
     }
     return led;

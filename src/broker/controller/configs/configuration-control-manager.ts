@@ -3,7 +3,10 @@ import { hasReference } from '../../../common/config/properties/config-reference
 import {
   KEPT_BY_LEGACY_ALTER,
   LISTENER_SET_KEYS,
+  pausesRetention,
+  RESTORE_MARK_KEY,
   RESTORED_FROM_KEY,
+  RETENTION_PAUSED_KEY,
   TAKE_OVER_VALUE,
 } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
@@ -142,7 +145,12 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
       this.checkMinInsyncReplicas(image, resource, values, changed);
     } else {
       validateConfigs(resource, values, this.brokerConfig(image), old);
-      if (resource.type === ConfigResourceType.TOPIC) checkDelay(image, resource.name, values);
+      if (resource.type === ConfigResourceType.TOPIC) {
+        checkDelay(image, resource.name, values);
+        if (!isNewTopic || values.get(RESTORE_MARK_KEY)?.trim() === '')
+          checkRestoreMark(alterations, old, values);
+        checkRetentionPause(old, values);
+      }
     }
     // As in Kafka, creating a topic without configs does not invoke the alter-config policy.
     if (alterations.length > 0 || !isNewTopic) {
@@ -422,4 +430,29 @@ export function changedConfigs(records: readonly MetadataRecord[]): ReadonlyMap<
     topics.add(resourceType === ConfigResourceType.TOPIC ? resourceName : '');
   }
   return changed;
+}
+
+/** A topic gets the mark when it is created, and loses it only to the restore that has set it. */
+function checkRestoreMark(
+  alterations: readonly ConfigAlteration[],
+  old: ReadonlyMap<string, string>,
+  values: ReadonlyMap<string, string>,
+): void {
+  const mark = old.get(RESTORE_MARK_KEY);
+  if (values.get(RESTORE_MARK_KEY) === mark) return;
+  if (alterations.some(({ name, value }) => name === RESTORE_MARK_KEY && value === mark)) return;
+  throw new KafkaError(
+    Errors.INVALID_CONFIG,
+    `only 'odradek topic restore' changes ${RESTORE_MARK_KEY}, which keeps clients away from an incomplete topic. To ` +
+      'finish a restore, run that command again. To give it up, delete the topic',
+  );
+}
+
+function checkRetentionPause(old: ReadonlyMap<string, string>, values: ReadonlyMap<string, string>): void {
+  const [was, is] = [old, values].map(each => pausesRetention(each.get(RETENTION_PAUSED_KEY)));
+  if (was || !is || old.has(RESTORE_MARK_KEY)) return;
+  throw new KafkaError(
+    Errors.INVALID_CONFIG,
+    `only 'odradek topic restore' sets ${RETENTION_PAUSED_KEY} on a topic. To keep records longer, raise retention.ms`,
+  );
 }

@@ -23,7 +23,7 @@ const RETRY_MS = 1_000;
 export const DELAY_HOLD: Hold<UnifiedLog> = {
   stops: ['retention', 'localCopies', 'compaction'],
   reason: 'The records are not due yet. They stay until delivery.delay.ms has passed.',
-  from: log => log.local.readLimit?.offset,
+  from: ({ local }) => (local.readLimit instanceof LogDelay ? local.readLimit.offset : undefined),
 };
 
 /** Gives the log a {@link LogDelay} for as long as its topic has `delivery.delay.ms`. */

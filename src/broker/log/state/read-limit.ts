@@ -33,6 +33,8 @@ export interface ReadLimit {
   readonly isKnown: boolean;
   /** Throws OFFSET_NOT_AVAILABLE unless {@link isKnown}. */
   checkKnown(): void;
+  /** Throws a retriable error if the position of a consumer must not even be compared with the log. */
+  checkOpen?(): void;
   /** Resolves when {@link offset} is up to date. Rejects with OFFSET_NOT_AVAILABLE. */
   refresh(): Promise<void>;
   /** Notes batches that are staged now. The leader has only just appended those from `freshFrom` on, if it is given. */

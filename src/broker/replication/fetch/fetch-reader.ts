@@ -223,6 +223,7 @@ export class FetchReader {
     const log =
       clientRack === undefined ? partition.leaderLog(wanted.currentLeaderEpoch) : partition.anyLog();
     partition.checkLeaderEpoch(wanted.currentLeaderEpoch);
+    log.local.readLimit?.checkOpen?.();
     const preferredReadReplica = this.preferredReadReplica(partition, clientRack, wanted);
     if (preferredReadReplica >= 0) return { ...consumerResult(log, params, wanted), preferredReadReplica };
     // A follower without a later epoch may just be lagging, so its shorter log does not prove divergence.

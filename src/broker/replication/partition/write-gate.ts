@@ -3,6 +3,8 @@ import type { RefusedBatches } from './refused-batches.ts';
 import { topicPartitionKey } from '../../log/format/topic-partition.ts';
 import type { AppendOptions, UnifiedLog } from '../../log/unified-log.ts';
 import { mayUseReserve } from '../../metadata/topic-name.ts';
+import { BEING_RESTORED, isRestoring } from '../../log-features/restore/restoring-log.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 
 /** The options of an append that passes the gate. Here `admit` is only the verdict on the records' schemas. */
 export interface WriteOptions extends AppendOptions {
@@ -16,6 +18,7 @@ export interface WriteOptions extends AppendOptions {
  *
  * | refused                                  | error                                             |
  * |------------------------------------------|---------------------------------------------------|
+ * | the topic is being restored              | NOT_ENOUGH_REPLICAS                               |
  * | the log directory is short of space      | KAFKA_STORAGE_ERROR                               |
  * | the batch may overtake a refused one     | see {@link RefusedBatches}                        |
  * | no memory is left for a new producer     | NOT_ENOUGH_REPLICAS                               |
@@ -23,6 +26,8 @@ export interface WriteOptions extends AppendOptions {
  */
 export function passGate(log: UnifiedLog, options: WriteOptions): AppendOptions {
   const { origin = 'client', verificationGuard, refusedBatches } = options;
+  // Even a transaction marker would take the offset of a restored record.
+  if (isRestoring(log)) throw new KafkaError(Errors.NOT_ENOUGH_REPLICAS, BEING_RESTORED);
   // Coordinators write little, and groups depend on their writes.
   if (origin !== 'client') return options;
   // This precedes the check of the sequence, so that all batches in flight get the same retriable error.

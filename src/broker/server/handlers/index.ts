@@ -101,6 +101,7 @@ import { unregisterController } from './94-unregister-controller.ts';
 import { describeCauses } from './30000-describe-causes.ts';
 import { describeTier } from './30001-describe-tier.ts';
 import { describeHealing, describeHealingOfController } from './30002-describe-healing.ts';
+import { restorePartition } from './30003-restore-partition.ts';
 
 /** APIs that the active controller serves. Clients may send them to any broker, which forwards them unchanged. */
 const forwardable: readonly Handler<ControllerServices>[] = [
@@ -206,6 +207,7 @@ export const ownHandlers: readonly Handler<BrokerServices>[] = [
   describeCauses,
   describeTier,
   describeHealing,
+  restorePartition,
 ];
 
 /** Likewise for controller listeners. */

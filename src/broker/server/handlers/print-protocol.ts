@@ -49,6 +49,8 @@ export function protocolDocument(
     'It needs Describe on a topic for its sizes, and Describe on the cluster for the name and the errors of the store.',
     '`DescribeHealing`, with the key 30002, tells what a node is healing and has healed. It needs Describe on a topic or on the',
     'cluster. Controllers serve it too, to brokers (ClusterAction), which pass the answer on.',
+    '`RestorePartition`, with the key 30003, installs batches with their offsets in a topic that is being restored. It needs',
+    'Alter on the cluster and Write on the topic, and Read on a share group whose state it sets.',
     '',
     'The lists of one request have at most `socket.request.max.entries` entries in all, 100,000 by default. A request with',
     'more has no effect: its first 1,000 entries are answered INVALID_REQUEST, and the broker logs a warning. Requests that',

@@ -22,7 +22,7 @@ export class ReplicaShareLogs implements ShareLogs {
 
   open({ topic, partition: index }: ShareTopicPartition): ShareLog {
     const partition = this.replicaManager.partitionOrThrow({ topic, partition: index });
-    partition.leaderLog();
+    partition.leaderLog().local.readLimit?.checkOpen?.();
     return new ReplicaShareLog(partition);
   }
 }

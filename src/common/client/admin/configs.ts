@@ -1,4 +1,9 @@
-import { RESTORED_FROM_KEY, TAKE_OVER_VALUE } from '../../config/dynamic/dynamic-broker-keys.ts';
+import {
+  RESTORE_MARK_KEY,
+  RESTORED_FROM_KEY,
+  RETENTION_PAUSED_KEY,
+  TAKE_OVER_VALUE,
+} from '../../config/dynamic/dynamic-broker-keys.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
 import { Errors } from '../../protocol/errors.ts';
 import {
@@ -177,15 +182,52 @@ export function applySettings(client: ClusterClient, settings: readonly ConfigSe
 }
 
 /** The last step of a take-over. A broker refuses it unless the store names its cluster as the owner. */
-export async function endReadOnlyState(client: ClusterClient): Promise<void> {
+export function endReadOnlyState(client: ClusterClient): Promise<void> {
   const configs = [{ name: RESTORED_FROM_KEY, configOperation: DELETE, value: TAKE_OVER_VALUE }];
-  const { responses } = await client.ask(
-    'end the read-only state',
+  return alterOne(client, 'end the read-only state', {
+    resourceType: ConfigType.broker,
+    resourceName: '',
+    configs,
+  });
+}
+
+/** The marks of those of `topics` whose restore is not complete, by topic. */
+export async function restoreMarks(
+  client: ClusterClient,
+  topics: readonly string[],
+): Promise<Map<string, string>> {
+  const resources = topics.map(name => ({ type: ConfigType.topic, name }));
+  const settings = await ownSettings(client, resources, [RESTORE_MARK_KEY]);
+  return new Map(settings.map(({ name, value }) => [name, value ?? '']));
+}
+
+/** The last step of a topic's restore, which opens it to clients. The controller refuses it if the topic has another mark. */
+export function endTopicRestore(
+  client: ClusterClient,
+  topic: string,
+  mark: string,
+  pausesRetention: boolean,
+): Promise<void> {
+  const configs = [{ name: RESTORE_MARK_KEY, configOperation: DELETE, value: mark }];
+  if (pausesRetention) configs.push({ name: RETENTION_PAUSED_KEY, configOperation: SET, value: 'true' });
+  return alterOne(client, `open ${topic} to clients`, {
+    resourceType: ConfigType.topic,
+    resourceName: topic,
+    configs,
+  });
+}
+
+async function alterOne(
+  client: ClusterClient,
+  what: string,
+  resource: IncrementalAlterConfigsRequest['resources'][number],
+): Promise<void> {
+  await client.ask(
+    what,
     { request: IncrementalAlterConfigsRequest, response: IncrementalAlterConfigsResponse },
-    { resources: [{ resourceType: ConfigType.broker, resourceName: '', configs }], validateOnly: false },
-    () => undefined,
+    { resources: [resource], validateOnly: false },
+    ({ responses }) => responses[0],
   );
-  for (const response of responses) failOn('end the read-only state', response);
 }
 
 async function alterResources(

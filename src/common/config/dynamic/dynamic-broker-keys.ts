@@ -12,7 +12,10 @@ export const TAKE_OVER_VALUE = 'take-over';
 /** The cluster-wide key that names the same backup, and stays after the take-over. */
 export const REPLACES_KEY = 'backup.replaces';
 
-/** The cluster-wide key with which a restore pauses retention. */
+/** The key of a topic whose restore is not complete. Only a deletion that repeats its value removes it. */
+export const RESTORE_MARK_KEY = 'backup.restore.in.progress';
+
+/** The key with which a restore pauses retention, in the whole cluster or in one topic. */
 export const RETENTION_PAUSED_KEY = 'backup.retention.paused';
 
 /** Whether a value of `backup.retention.paused` is set and not `false`. */
@@ -30,6 +33,7 @@ export const FILL_KEY = 'healing.replacement.fill';
 export const KEPT_BY_LEGACY_ALTER: ReadonlySet<string> = new Set([
   RESTORED_FROM_KEY,
   REPLACES_KEY,
+  RESTORE_MARK_KEY,
   RETENTION_PAUSED_KEY,
   INCOMING_KEY,
   FILL_KEY,

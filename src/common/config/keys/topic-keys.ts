@@ -398,6 +398,24 @@ export const TOPIC_TABLE = {
       { check: between(0, DELAY_MAX_MS) },
     ),
   ),
+  restoreMark: own(
+    string(
+      'backup.restore.in.progress',
+      '',
+      'LOW',
+      "'odradek topic restore' keeps its restore point here, and removes the key when the topic is complete. Until " +
+        'then clients cannot read or write the topic, and it is not backed up.',
+    ),
+  ),
+  isRetentionPaused: own(
+    boolean(
+      'backup.retention.paused',
+      false,
+      'LOW',
+      "'odradek topic restore' sets this if the topic has records that are older than retention.ms. Delete the key " +
+        'to resume retention.',
+    ),
+  ),
   leaderReplicationThrottledReplicas: own(
     list(
       'leader.replication.throttled.replicas',
@@ -464,6 +482,8 @@ export const RECORD_CHECK_KEY_NAMES: ReadonlySet<string> = new Set(RECORD_CHECK_
 export const OWN_TOPIC_KEY_NAMES: ReadonlySet<string> = new Set([
   ...RECORD_CHECK_KEY_NAMES,
   TOPIC_TABLE.deliveryDelayMs.name,
+  TOPIC_TABLE.restoreMark.name,
+  TOPIC_TABLE.isRetentionPaused.name,
 ]);
 
 /** The keys of topics that have no field in `LogConfig`. */

@@ -142,7 +142,8 @@ function* metadataRecords(
     if (record.type !== 'ConfigRecord') continue;
     const { resourceType, resourceName, name } = record.data;
     const isOfOneBroker = resourceType === ConfigResourceType.BROKER && resourceName !== '';
-    if (!isOfOneBroker && !THROTTLE_KEYS.includes(name) && !settings.has(name)) yield record;
+    const isReplaced = resourceType === ConfigResourceType.BROKER && settings.has(name);
+    if (!isOfOneBroker && !THROTTLE_KEYS.includes(name) && !isReplaced) yield record;
   }
   for (const [name, value] of settings) {
     const resource = { resourceType: ConfigResourceType.BROKER, resourceName: '' };

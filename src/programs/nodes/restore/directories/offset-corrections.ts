@@ -34,6 +34,14 @@ export interface GroupCorrections extends OffsetCorrections {
   positionsIn(topic: string): GroupPosition[];
 }
 
+/** The progress of a share group in one partition. */
+export type ShareState = Pick<SharePartitionState, 'key' | 'value'>;
+
+export interface ShareCorrections extends OffsetCorrections {
+  /** The states after the corrections. */
+  statesIn(topic: string): ShareState[];
+}
+
 export interface RestoredEnds {
   readonly image: MetadataImage;
   /** The time of the oldest backup of a partition that is not stale. */
@@ -103,8 +111,25 @@ export function groupCorrections({ image, oldestMs, endOf }: RestoredEnds): Grou
 }
 
 /** Forgets what share groups have done with records beyond the log ends: new records will get those offsets. */
-function shareCorrections({ image, endOf }: RestoredEnds): OffsetCorrections {
+export function shareCorrections({ image, endOf }: RestoredEnds): ShareCorrections {
   const states = new Map<string, SharePartitionState>();
+  const lowered = ({ key, value }: ShareState): ShareState | undefined => {
+    const topic = image.topics.topicById(key.topicId);
+    const end = topic && endOf(topic.name, key.partition);
+    if (end === undefined) return undefined;
+    if (value.startOffset <= end && value.stateBatches.every(({ lastOffset }) => lastOffset < end))
+      return undefined;
+    const stateBatches = value.stateBatches
+      .filter(({ firstOffset }) => firstOffset < end)
+      .map(batch => ({ ...batch, lastOffset: min64(batch.lastOffset, add64(end, -1)) }));
+    const changes = {
+      snapshotEpoch: value.snapshotEpoch + 1,
+      startOffset: min64(value.startOffset, end),
+      deliveryCompleteCount: stateBatches.length === 0 ? 0 : -1,
+      stateBatches,
+    };
+    return { key, value: { ...value, ...changes } };
+  };
   return {
     take(batch) {
       for (const { key, value, offset } of batch.records()) {
@@ -118,23 +143,12 @@ function shareCorrections({ image, endOf }: RestoredEnds): OffsetCorrections {
       }
     },
     records: () =>
-      [...states.values()].flatMap(({ key, value }) => {
-        const topic = image.topics.topicById(key.topicId);
-        const end = topic && endOf(topic.name, key.partition);
-        if (end === undefined) return [];
-        if (value.startOffset <= end && value.stateBatches.every(({ lastOffset }) => lastOffset < end))
-          return [];
-        const stateBatches = value.stateBatches
-          .filter(({ firstOffset }) => firstOffset < end)
-          .map(batch => ({ ...batch, lastOffset: min64(batch.lastOffset, add64(end, -1)) }));
-        const lowered = {
-          ...value,
-          snapshotEpoch: value.snapshotEpoch + 1,
-          startOffset: min64(value.startOffset, end),
-          deliveryCompleteCount: stateBatches.length === 0 ? 0 : -1,
-          stateBatches,
-        };
-        return [shareRecordSerde.serialize({ type: 'snapshot', key, value: lowered })];
-      }),
+      [...states.values()]
+        .flatMap(state => lowered(state) ?? [])
+        .map(state => shareRecordSerde.serialize({ type: 'snapshot', ...state })),
+    statesIn: topic =>
+      [...states.values()]
+        .filter(({ key }) => key.topicId === image.topics.topic(topic)?.id)
+        .map(state => lowered(state) ?? state),
   };
 }

@@ -18,6 +18,7 @@ import { fetchBatch } from './fetch-batch.ts';
 import type { PartitionPlan } from '../source/partition-plan.ts';
 import type { Restored } from '../restore-cluster.ts';
 import type { RestoreSource } from '../source/restore-source.ts';
+import { restoreMarks } from '../../../../common/client/admin/configs.ts';
 
 const FETCHES_AT_ONCE = 8;
 /** The time for the upload of a new partition, beyond two intervals. */
@@ -144,10 +145,16 @@ export async function hasExpired(
 /** The `entryKey` of each partition that a backup should have, by name. */
 async function livePartitions(client: ClusterClient): Promise<Map<string, string>> {
   const topics = (await listTopics(client)).filter(({ name }) => name !== InternalTopic.REMOTE_LOG_METADATA);
+  const restoring = await restoreMarks(
+    client,
+    topics.map(({ name }) => name),
+  );
   return new Map(
-    topics.flatMap(({ name, id, partitions }) =>
-      partitions.map(({ partition }) => [`${name}-${partition}`, entryKey({ topicId: id, partition })]),
-    ),
+    topics
+      .filter(({ name }) => !restoring.has(name))
+      .flatMap(({ name, id, partitions }) =>
+        partitions.map(({ partition }) => [`${name}-${partition}`, entryKey({ topicId: id, partition })]),
+      ),
   );
 }
 

@@ -22,6 +22,9 @@ import { StoreError } from '../../../../broker/tiered/store/object-store.ts';
 import type { SupervisedNode } from '../../supervised-node.ts';
 import { deletedSegments, withLaterCopies } from './later-changes.ts';
 import { findNewPartitions } from './new-partitions.ts';
+import { RESTORE_MARK_KEY } from '../../../../common/config/dynamic/dynamic-broker-keys.ts';
+import { MetadataDelta } from '../../../../broker/metadata/image/metadata-delta.ts';
+import { metadataRecord } from '../../../../broker/metadata/records/metadata-record.ts';
 
 /** The store that a broker's configuration names. It refuses writes and deletions, unless it was opened for them. */
 export interface BackupStore {
@@ -158,7 +161,19 @@ export async function readMetadata(
   const imageOf = ({ metadataObject }: Manifest): Promise<MetadataImage | undefined> =>
     decrypt(folder, metadataObject, key).then(result => (result instanceof Error ? undefined : result));
   const emptyUntil = await findNewPartitions(state, metadata, imageOf);
-  return { image: metadata.image, lost: metadata.lost, damaged, emptyUntil };
+  return { image: withoutIncompleteTopics(metadata.image), lost: metadata.lost, damaged, emptyUntil };
+}
+
+/**
+ * A topic that was being restored is no part of a state. Brokers store its metadata nevertheless: otherwise
+ * {@link findNewPartitions} would take its partitions for empty ones between its completion and their first backup.
+ */
+function withoutIncompleteTopics(image: MetadataImage): MetadataImage {
+  const delta = new MetadataDelta(image);
+  for (const { name, id } of image.topics.topics())
+    if (image.configs.topic(name).has(RESTORE_MARK_KEY))
+      delta.replay(metadataRecord('RemoveTopicRecord', { topicId: id }));
+  return delta.apply(image.provenance);
 }
 
 function chooseBackup(backups: ReadonlyMap<string, number>, from: string | undefined, place: string): string {

@@ -1,75 +1,106 @@
-import { compare64, type Offset } from '../../../../common/base/int64.ts';
+import { diff64, max64, type Offset, type Timestamp } from '../../../../common/base/int64.ts';
 import { ToolError } from '../../../../common/base/tool-error.ts';
-import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
-import { partitionKey, type TopicPartition } from '../../../../common/client/cluster/topic-partition.ts';
-import { RecordProducer, type RoutedRecord } from '../../../../common/client/producer/record-producer.ts';
-import type { CompressionType } from '../../../../common/compression/compression-type.ts';
+import { RetryTimer } from '../../../../common/client/cluster/retry-timer.ts';
 import type { RecordBatch } from '../../../../common/record/record-batch.ts';
+import type { PartitionPlan } from '../source/partition-plan.ts';
+import { backedUpBatches } from './backed-up-batches.ts';
+import { batchRuns } from './batch-runs.ts';
+import { committedBatches } from './committed-batches.ts';
+import { RETRY_MS, type RestoreTarget } from './restore-target.ts';
+import { restoredEnd, type TopicPlan } from './topic-plan.ts';
 
-const SEND_BYTES = 1024 * 1024;
-const SEND_RECORDS = 10_000;
-/** A restore should outlast the restart of a broker. */
-const RETRY_MS = 120_000;
+/** Copies one partition from the backup into the new topic. The end of the leader's log is its only record of progress. */
+export class PartitionWriter {
+  /** The records that this run has written. */
+  records = 0;
+  /** The end of the log when this run began. */
+  resumedAt: Offset | undefined;
+  private readonly target: RestoreTarget;
+  private readonly topic: TopicPlan;
+  private readonly plan: PartitionPlan;
+  private readonly onOffsets: (count: number) => void;
+  private countedTo: Offset;
 
-export interface PartitionInput {
-  readonly batches: AsyncIterable<RecordBatch>;
-  /** Records below this offset were deleted. The first batch may have some. */
-  readonly logStartOffset: Offset;
-  /** Offsets of the original whose new values are wanted. */
-  readonly positions: readonly Offset[];
-  onRecords(count: number): void;
-}
-
-export interface WrittenPartition {
-  readonly records: number;
-  /** Whether each record has its old offset. */
-  readonly keepsOffsets: boolean;
-  /** For each of the `positions`, the new offset of the first record at or after it. */
-  readonly positions: ReadonlyMap<Offset, number>;
-}
-
-/** Produces records into an empty partition, so that they get the offsets from 0 on. Rejects if they get others. */
-export async function writePartition(
-  client: ClusterClient,
-  { topic, partition }: TopicPartition,
-  input: PartitionInput,
-): Promise<WrittenPartition> {
-  const ahead = input.positions.toSorted((a, b) => compare64(b, a));
-  const positions = new Map<Offset, number>();
-  let producer: RecordProducer | undefined;
-  let unsent: RoutedRecord[] = [];
-  let unsentBytes = 0;
-  let written = 0;
-  let keepsOffsets = true;
-  const send = async (compression: CompressionType): Promise<void> => {
-    producer ??= new RecordProducer(client, topic, { compression, timeoutMs: RETRY_MS });
-    for (const { firstOffset, records } of await producer.send(unsent)) {
-      if (firstOffset !== -1 && firstOffset !== written) {
-        throw new ToolError(
-          `another producer has written to ${partitionKey(topic, partition)}: a record that belongs at offset ${written} has got ${firstOffset}`,
-        );
-      }
-      written += records.length;
-    }
-    input.onRecords(unsent.length);
-    unsent = [];
-    unsentBytes = 0;
-  };
-  let compression: CompressionType = 0;
-  for await (const batch of input.batches) {
-    compression = batch.compressionType;
-    for (const { offset, timestamp, key, value, headers } of batch.records()) {
-      if (offset < input.logStartOffset) continue;
-      const newOffset = written + unsent.length;
-      while (ahead.length > 0 && ahead.at(-1)! <= offset) positions.set(ahead.pop()!, newOffset);
-      keepsOffsets &&= offset === newOffset;
-      unsent.push({ partition, timestamp, key, value, headers });
-      unsentBytes += (key?.length ?? 0) + (value?.length ?? 0);
-    }
-    unsentBytes += batch.sizeInBytes;
-    if (unsentBytes >= SEND_BYTES || unsent.length >= SEND_RECORDS) await send(compression);
+  constructor(
+    target: RestoreTarget,
+    topic: TopicPlan,
+    plan: PartitionPlan,
+    onOffsets: (count: number) => void,
+  ) {
+    this.target = target;
+    this.topic = topic;
+    this.plan = plan;
+    this.onOffsets = onOffsets;
+    this.countedTo = plan.logStartOffset;
   }
-  if (unsent.length > 0) await send(compression);
-  for (const position of ahead) positions.set(position, written);
-  return { records: written, keepsOffsets, positions };
+
+  /** Resolves when the partition is complete, with whether it lacked anything. */
+  async write(): Promise<boolean> {
+    const { plan } = this;
+    const end = restoredEnd(plan);
+    let log = await this.send([]);
+    const wasShort = log.endOffset < end;
+    if (this.resumedAt === undefined) await this.resume(log.endOffset);
+    while (log.endOffset < end) {
+      for await (const run of batchRuns(this.batchesFrom(log.endOffset), log.endOffset, end)) {
+        log = await this.send(run);
+        this.count(run, log.endOffset);
+        // A new leader may have only a part of the run, or may have lost records.
+        if (log.endOffset !== run.at(-1)!.nextOffset) break;
+      }
+    }
+    if (log.endOffset > end)
+      throw new ToolError(
+        `${plan.name} ends at offset ${end} in the backup, but its copy ends at ${log.endOffset}`,
+      );
+    const retry = new RetryTimer(this.target.client.runtime, RETRY_MS);
+    while (max64(log.lowWatermark, 0) < plan.logStartOffset && log.endOffset === end) {
+      if (retry.isExpired)
+        throw new ToolError(`a follower of the copy of ${plan.name} is behind: see 'odradek why isr'`);
+      await retry.pause();
+      log = await this.send([]);
+    }
+    return wasShort || log.endOffset < end;
+  }
+
+  /** The time of the first batch with records. Retention deletes no records before that batch has expired. */
+  async firstTimestamp(): Promise<Timestamp | undefined> {
+    for await (const batch of this.batchesFrom(0)) if (batch.count > 0) return batch.maxTimestamp;
+    return undefined;
+  }
+
+  private async resume(offset: Offset): Promise<void> {
+    this.resumedAt = offset;
+    this.count([], offset);
+    if (!this.topic.reader.skipsDamaged || offset === 0) return;
+    // The report must also name the damaged objects that an earlier run has skipped.
+    for await (const batch of this.batchesFrom(0)) if (batch.nextOffset >= offset) break;
+  }
+
+  private batchesFrom(offset: Offset): AsyncIterable<RecordBatch> {
+    const { plan } = this;
+    const { source, reader, cut } = this.topic;
+    const all = (from: Offset) => backedUpBatches(source, reader, plan, from);
+    return committedBatches(all, max64(offset, plan.logStartOffset), cut.partitions.get(plan.name));
+  }
+
+  private send(run: readonly RecordBatch[]) {
+    const { partition, logStartOffset } = this.plan;
+    const records = Buffer.concat(run.map(({ bytes }) => bytes));
+    return this.target.send(partition.partition, { logStartOffset, records });
+  }
+
+  private count(run: readonly RecordBatch[], endOffset: Offset): void {
+    const from = this.countedTo;
+    if (endOffset <= from) return;
+    for (const batch of run) {
+      if (batch.lastOffset < from || batch.lastOffset >= endOffset) continue;
+      this.records +=
+        batch.baseOffset >= from
+          ? batch.count
+          : [...batch.records()].filter(({ offset }) => offset >= from).length;
+    }
+    this.countedTo = endOffset;
+    this.onOffsets(diff64(endOffset, from));
+  }
 }

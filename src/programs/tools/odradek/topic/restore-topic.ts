@@ -8,16 +8,33 @@ import { backupNameOf } from '../../../nodes/restore/rehearsal/live-backup.ts';
 import {
   type BackupStore,
   choicesOf,
+  type SourceChoice,
   withBackupStore,
 } from '../../../nodes/restore/source/restore-source.ts';
-import { type RestoredTopic, restoreTopic } from '../../../nodes/restore/topic/restore-topic.ts';
+import {
+  createTarget,
+  type RestoredTopic,
+  restoreTopic,
+} from '../../../nodes/restore/topic/restore-topic.ts';
 import { readSourceWith } from '../../../nodes/restore/topic/topic-history.ts';
-import { isWhole, planTopic, topicReportOf } from '../../../nodes/restore/topic/topic-plan.ts';
+import {
+  isWhole,
+  planTopic,
+  restoredEnd,
+  type TopicPlan,
+  topicReportOf,
+} from '../../../nodes/restore/topic/topic-plan.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
 import { printReport, restoreProgress } from '../cluster/restore-output.ts';
 import { untilMsOf } from '../cluster/until-option.ts';
+import { RECENT_MS } from '../../../../broker/backup/copy/copy-plan.ts';
+import { restoreMarks } from '../../../../common/client/admin/configs.ts';
+import { RETENTION_PAUSED_KEY } from '../../../../common/config/dynamic/dynamic-broker-keys.ts';
+import { checksumOf, parseMark, type RestoreMark } from '../../../nodes/restore/topic/restore-mark.ts';
+import { RestorePins } from '../../../nodes/restore/topic/restore-pins.ts';
+import { checkBrokers, RestoreTarget } from '../../../nodes/restore/topic/restore-target.ts';
 
 export interface TopicRestoreArguments extends AdminArguments {
   readonly topic: string;
@@ -40,61 +57,149 @@ export async function restoreOneTopic(context: ToolContext, args: TopicRestoreAr
     throw new ToolError(`${internal} belongs to the brokers: only 'odradek cluster restore' brings it back`);
   const untilMs = untilMsOf(args.until);
   return await withBackupStore(context.runtime, readNodes(context, [args.file], args.override), store =>
-    withCluster(context, args, client => run(context, client, store, args, untilMs)),
+    withCluster(context, args, async client => {
+      const name = args.as ?? args.topic;
+      const pins = new RestorePins(store, name, message => context.complain(message));
+      const { clusterId } = await describeCluster(client);
+      return await run({
+        context,
+        client,
+        store,
+        args,
+        name,
+        askedMs: untilMs,
+        pins,
+        clusterId,
+        onProgress: restoreProgress(context),
+      });
+    }),
   );
 }
 
-async function run(
-  context: ToolContext,
-  client: ClusterClient,
-  store: BackupStore,
-  args: TopicRestoreArguments,
-  untilMs: number | undefined,
-): Promise<number> {
-  const { topic, skipDamaged: skipsDamaged } = args;
-  const name = args.as ?? topic;
-  if ((await listTopics(client)).some(each => each.name === name)) {
+/** One run of the command. */
+interface Job {
+  readonly context: ToolContext;
+  readonly client: ClusterClient;
+  readonly store: BackupStore;
+  readonly args: TopicRestoreArguments;
+  /** The name of the new topic. */
+  readonly name: string;
+  readonly askedMs: number | undefined;
+  readonly pins: RestorePins;
+  readonly clusterId: string;
+  readonly onProgress: ReturnType<typeof restoreProgress>;
+}
+
+async function run(job: Job): Promise<number> {
+  const { context, client, name } = job;
+  await checkBrokers(client, name);
+  const exists = (await listTopics(client)).some(each => each.name === name);
+  const { target, plan } = await (exists ? resume(job) : begin(job));
+  const onOffsets = (done: number, total: number) => job.onProgress({ step: 'offsets', done, total });
+  const restored = await restoreTopic(target, plan, onOffsets).catch((error: Error) => {
     throw new ToolError(
-      `the cluster has a topic ${name}, and a restore writes only into a new one. Give another name with --as. If a ` +
-        `client has created ${name} again, or a restore of it was interrupted, stop its clients and delete it`,
+      `${error.message}\nThe topic ${name} is not complete, and clients cannot use it. Remove the cause and run this ` +
+        'command again to continue. To restore with other options, delete the topic first',
     );
-  }
-  const onProgress = restoreProgress(context);
-  const source = await withBackupChoice(client, store, args.from, from =>
-    readSourceWith(store, { from, untilMs, skipsDamaged }, topic, (done, total) =>
-      onProgress({ step: 'history', done, total }),
-    ),
-  );
-  const plan = await planTopic(context.runtime.disk, source, topic, { skipsDamaged, onProgress });
-  const { clusterId } = await describeCluster(client);
-  const planned = topicReportOf(plan, clusterId);
-  if (!skipsDamaged && !isWhole(planned)) {
-    if (args.json) printJson(context, planned);
-    else printReport(context, planned);
-    throw new ToolError(
-      `the backup lacks a part of ${topic}, so nothing was restored. --skip-damaged restores all that it has; another time may be whole (--until)`,
-    );
-  }
-  const restored = await restoreTopic(client, plan, {
-    name,
-    replicationFactor: args.replicas ?? plan.plans[0]!.replicationFactor,
-    onProgress: (done, total) => onProgress({ step: 'offsets', done, total }),
   });
-  const report = topicReportOf(plan, clusterId);
-  if (args.json) {
-    const { partitions: written, positions, forRetention } = restored;
+  await job.pins.release(plan.source.folder.name);
+  const report = topicReportOf(plan, job.clusterId);
+  if (job.args.json) {
     printJson(context, {
       ...report,
       topic: name,
-      written,
-      positions,
-      forRetention: Object.fromEntries(forRetention),
+      written: restored.partitions.map(each => ({ ...each, keepsOffsets: true })),
+      positions: restored.positions,
+      groupsNotCovered: plan.groupsNotCovered,
+      forRetention: restored.isRetentionPaused ? { [RETENTION_PAUSED_KEY]: null } : {},
     });
   } else {
     printReport(context, report);
-    printRestored(context, name, restored);
+    printRestored(job, plan, restored);
   }
   return restored.positions.some(({ problem }) => problem !== undefined) ? 1 : 0;
+}
+
+/** Chooses and pins the restore point, and creates the topic. */
+async function begin(job: Job) {
+  const { context, client, store, args, name, askedMs, pins } = job;
+  const { topic, skipDamaged: skipsDamaged } = args;
+  const { clock, random } = context.runtime;
+  const found = await withBackupChoice(client, store, args.from, from =>
+    sourceOf(job, { from, untilMs: askedMs, skipsDamaged }),
+  );
+  const [backup, id] = [found.folder.name, random.bytes(4).toString('hex')];
+  const isPast = askedMs !== undefined && askedMs < clock.wallMs();
+  const pinnedMs = await pins.pin(backup, id, isPast ? askedMs : found.newestMs);
+  // The last state of a backup that has ended stays the same, and includes the segments that were tiered afterwards.
+  const hasEnded = !found.isEarlier && clock.wallMs() - found.newestMs > RECENT_MS;
+  const point = { backup, untilMs: hasEnded ? undefined : pinnedMs, skipsDamaged };
+  try {
+    const plan = await planAt(job, point);
+    const mark: RestoreMark = { topic, ...point, askedMs, checksum: checksumOf(plan), id };
+    const target = new RestoreTarget(client, name, JSON.stringify(mark));
+    await createTarget(target, plan, args.replicas);
+    return { target, plan };
+  } catch (error) {
+    await pins.release(backup, id);
+    throw error;
+  }
+}
+
+/** Takes the restore point from the mark of an incomplete topic. */
+async function resume(job: Job) {
+  const { context, client, args, name, askedMs } = job;
+  const text = (await restoreMarks(client, [name])).get(name);
+  if (text === undefined) {
+    throw new ToolError(
+      `the cluster has a topic ${name}, and a restore writes only into a new one. Give another name with --as. If a ` +
+        `client has created ${name} again, stop its clients and delete it`,
+    );
+  }
+  const mark = parseMark(text);
+  const anew = `To start again, run 'odradek topic delete ${name}' first`;
+  if (
+    mark?.topic !== args.topic ||
+    !mark.backup.startsWith(args.from ?? '') ||
+    (askedMs ?? mark.askedMs) !== mark.askedMs ||
+    mark.skipsDamaged !== args.skipDamaged
+  ) {
+    throw new ToolError(
+      `the restore of ${name} was begun with another topic, --from, --until or --skip-damaged. To continue it, repeat ` +
+        `its command. ${anew}`,
+    );
+  }
+  context.complain(`Continuing the interrupted restore of ${name}.`);
+  try {
+    const plan = await planAt(job, mark);
+    if (checksumOf(plan) !== mark.checksum) throw new ToolError('the restore point has changed or expired');
+    return { target: new RestoreTarget(client, name, text), plan };
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+    throw new ToolError(`${error.message}\nThe restore of ${name} cannot continue. ${anew}`);
+  }
+}
+
+function sourceOf({ store, args, onProgress }: Job, choice: SourceChoice) {
+  return readSourceWith(store, choice, args.topic, (done, total) =>
+    onProgress({ step: 'history', done, total }),
+  );
+}
+
+async function planAt(
+  job: Job,
+  { backup, untilMs, skipsDamaged }: Pick<RestoreMark, 'backup' | 'untilMs' | 'skipsDamaged'>,
+): Promise<TopicPlan> {
+  const { context, args, onProgress } = job;
+  const source = await sourceOf(job, { from: backup, untilMs, skipsDamaged });
+  const plan = await planTopic(context.runtime.disk, source, args.topic, { skipsDamaged, onProgress });
+  const report = topicReportOf(plan, job.clusterId);
+  if (skipsDamaged || isWhole(report)) return plan;
+  if (args.json) printJson(context, report);
+  else printReport(context, report);
+  throw new ToolError(
+    `the backup lacks a part of ${args.topic}, so nothing was restored. --skip-damaged restores all that it has; another time may be whole (--until)`,
+  );
 }
 
 /**
@@ -122,24 +227,28 @@ async function withBackupChoice<Result>(
 }
 
 function printRestored(
-  context: ToolContext,
-  name: string,
-  { partitions, positions, forRetention }: RestoredTopic,
+  { context, name }: Job,
+  { plans, groupsNotCovered }: TopicPlan,
+  { partitions, positions, isRetentionPaused }: RestoredTopic,
 ): void {
   printTable(
     context,
-    ['partition', 'records', 'offsets'],
-    partitions.map(each => [each.partition, each.records, each.keepsOffsets ? 'as before' : 'new, from 0']),
+    ['partition', 'start offset', 'end offset', 'records written'],
+    partitions.map(({ partition, records, resumedAt }) => [
+      partition,
+      String(plans[partition]!.logStartOffset),
+      String(restoredEnd(plans[partition]!)),
+      resumedAt > 0 ? `${records}, continued at offset ${resumedAt}` : String(records),
+    ]),
   );
   if (positions.length > 0) {
     printTable(
       context,
-      ['group', 'partition', 'old offset', 'new offset', 'committed'],
-      positions.map(({ group, partition, oldOffset, offset, isCommitted, problem }) => [
+      ['group', 'partition', 'offset', 'committed'],
+      positions.map(({ group, partition, offset, isCommitted, problem }) => [
         group,
         partition,
-        String(oldOffset),
-        offset,
+        String(offset),
         isCommitted ? 'yes' : problem === undefined ? 'no' : `no: ${problem}`,
       ]),
     );
@@ -149,14 +258,13 @@ function printRestored(
     context.print(
       'Some offsets are not committed. Stop the members of those groups, and run for each such line:',
     );
-    context.print(`  odradek group reset GROUP --topic ${name}:PARTITION --to NEW_OFFSET --execute`);
+    context.print(`  odradek group reset GROUP --topic ${name}:PARTITION --to OFFSET --execute`);
   }
-  if (forRetention.size === 0) return;
-  const options = [...forRetention].map(([key, value]) =>
-    value === null ? `--delete-config ${key}` : `-c ${key}=${value.trim()}`,
-  );
-  context.print(
-    'Retention is off, because it might delete old records at once. This gives the topic its retention back:',
-  );
-  context.print(`  odradek topic alter ${name} ${options.join(' ')}`);
+  if (groupsNotCovered.length > 0)
+    context.print(
+      `Some groups may lack their offsets, because the backup does not have ${groupsNotCovered.join(', ')}.`,
+    );
+  if (!isRetentionPaused) return;
+  context.print('Retention is paused, because it would delete restored records at once. To resume it, run:');
+  context.print(`  odradek topic alter ${name} --delete-config ${RETENTION_PAUSED_KEY}`);
 }

@@ -25,7 +25,7 @@ import {
 } from '../../../../support/restore-site.ts';
 import { runCommand } from '../../../../support/run-command.ts';
 
-/* One node is backed up, lost and restored with the commands of docs/operators/BACKUP.md. Each test builds on the ones before. */
+/* One node is backed up, lost and restored with the commands of BACKUP.md and RESTORE.md. Each test builds on the ones before. */
 
 const site = new RestoreSite();
 const store = join(site.root, 'store');

@@ -3,7 +3,12 @@ import { dirname, join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { BackupFolder } from '../../../../../../src/broker/backup/format/backup-folder.ts';
-import { ConfigType, describeConfigs, isOwn } from '../../../../../../src/common/client/admin/configs.ts';
+import {
+  ConfigType,
+  describeConfigs,
+  endTopicRestore,
+  isOwn,
+} from '../../../../../../src/common/client/admin/configs.ts';
 import { deleteRecords } from '../../../../../../src/common/client/admin/delete-records.ts';
 import { listTopics } from '../../../../../../src/common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../../../../src/common/client/cluster/cluster-client.ts';
@@ -25,6 +30,16 @@ import {
   RestoreSite,
   readCommitted,
 } from '../../../../../support/restore-site.ts';
+import {
+  ShareConsumer,
+  AcknowledgeType,
+} from '../../../../../../src/common/client/consumer/share-consumer.ts';
+import { Errors } from '../../../../../../src/common/protocol/errors.ts';
+import { RecordBatch } from '../../../../../../src/common/record/record-batch.ts';
+import { batchRuns } from '../../../../../../src/programs/nodes/restore/topic/batch-runs.ts';
+import { RestoreTarget } from '../../../../../../src/programs/nodes/restore/topic/restore-target.ts';
+import { fetchBatch } from '../../../../../../src/programs/nodes/restore/rehearsal/fetch-batch.ts';
+import { batchOf } from '../../../../../support/schema-records.ts';
 
 const site = new RestoreSite();
 const store = join(site.root, 'store');
@@ -59,11 +74,12 @@ function send(
   );
 }
 
-/** All that a consumer gets, but the offsets. */
+/** All that a consumer gets. */
 async function contentOf(topic: string) {
   const records = (await readCommitted(client, topic)).sort((a, b) => a.partition - b.partition);
-  return records.map(({ partition, key, value, timestamp, headers }) => ({
+  return records.map(({ partition, offset, key, value, timestamp, headers }) => ({
     partition,
+    offset,
     key: String(key),
     value: value?.toString('latin1'),
     timestamp,
@@ -156,12 +172,10 @@ test('a deleted topic comes back with its committed records, its settings and th
   expect(exitCode, stdout + stderr).toBe(0);
   expect(await contentOf('orders')).toEqual(before);
   expect([...(await committedOffsets(client, 'billing')).values()]).toMatchObject([
-    { partition: 0, offset: 2, metadata: 'note' },
+    { partition: 0, offset: 3, metadata: 'note' },
     { partition: 1, offset: 2 },
   ]);
-  expect(stdout).toMatch(/0 +4 +new, from 0\n *1 +2 +as before/);
-  expect(await settingsOf('orders')).toEqual({ ...original, 'retention.ms': '-1', 'retention.bytes': '-1' });
-  await succeed(/odradek (topic alter .*)/.exec(stdout)![1]!);
+  expect(stdout).toMatch(/0 +1 +9 +4\n *1 +0 +2 +2/);
   expect(await settingsOf('orders')).toEqual(original);
 });
 
@@ -213,9 +227,9 @@ test('a group with members is named, with the command that sets its offset', asy
   const { exitCode, stdout } = await restore('jobs');
   await consumer.disconnect();
   expect(exitCode).toBe(1);
-  expect(stdout).toMatch(/busy +0 +1 +1 +no: the group has members/);
+  expect(stdout).toMatch(/busy +0 +1 +no: the group has members/);
   const advice = /odradek (group reset .*)/.exec(stdout)![1]!;
-  await succeed(advice.replace('GROUP', 'busy').replace('PARTITION', '0').replace('NEW_OFFSET', '1'));
+  await succeed(advice.replace('GROUP', 'busy').replace('PARTITION', '0').replace('OFFSET', '1'));
   expect((await committedOffsets(client, 'busy')).get('jobs-0')?.offset).toBe(1);
 });
 
@@ -243,6 +257,138 @@ test('a deleted tiered topic comes back from its remote segments, and a damaged 
   );
   expect(lost).toEqual([{ partition: 'clicks-0', firstOffset: 1, lastOffset: 1, reason: 'damaged' }]);
   expect(await keysIn('part')).toEqual(['a', 'c', 'd']);
+});
+
+test('an incomplete topic is closed and not backed up, and the next run continues from the same restore point', async () => {
+  await succeed(
+    'topic create big -c remote.storage.enable=true -c segment.bytes=1048576 -c local.retention.bytes=1',
+  );
+  for (const key of 'abcde') await send('big', [key], { bytes: 600_000 });
+  const before = await contentOf('big');
+  const logsIn = (directory: string) => filesIn(directory).filter(path => /\/big-.*\.log$/.test(path));
+  await expect.poll(() => logsIn(join(site.root, 'data')).length).toBe(1);
+  await backUp('big');
+  const path = logsIn(store)[3]!;
+  const whole = readFileSync(path);
+  writeFileSync(path, Buffer.from(whole).fill(0, 1_000, 1_001));
+  expect((await restore('big', '--as half')).stderr).toContain('half is not complete');
+  writeFileSync(path, whole);
+  await send('big', ['later']);
+  await backUp('big');
+
+  const leader = (await client.brokers()).get(1)!;
+  for (const offset of [0, 5])
+    expect(await fetchBatch(client, leader, { topic: 'half', partition: 0 }, offset)).toMatchObject({
+      code: Errors.NOT_LEADER_OR_FOLLOWER,
+    });
+  const record = { key: null, value: null, timestamp: 1 };
+  await expect(new RecordProducer(client, 'half', { timeoutMs: 1 }).send([record])).rejects.toThrow(
+    'being restored',
+  );
+  const deletion = await deleteRecords(client, [{ topic: 'half', partition: 0, offset: 1 }]);
+  expect(deletion.get('half-0')).toMatchObject({ code: Errors.OFFSET_NOT_AVAILABLE });
+  for (const change of [
+    'half --delete-config backup.restore.in.progress',
+    'big -c backup.restore.in.progress=x',
+    'big -c backup.retention.paused=true',
+  ])
+    expect((await run(`topic alter ${change}`)).stderr).toContain("only 'odradek topic restore'");
+  expect((await restore('half', '--as other')).stderr).toContain('no topic half was found');
+  expect((await run('cluster restore server.properties --rehearse --json')).stdout).not.toContain('half-0');
+  expect((await restore('orders', '--as half')).stderr).toContain('was begun with another topic');
+  const points = async () => (await site.run('odradek cluster points server.properties')).stdout;
+  expect(await points()).toContain('pinned as restore-half-');
+  expect(await succeed('topic describe half')).toContain('backup.restore.in.progress');
+
+  expect(await succeed('topic restore big server.properties --as half')).toContain(
+    '3, continued at offset 2',
+  );
+  expect(await contentOf('half')).toEqual(before);
+  expect(await points()).not.toContain('pinned');
+  await backUp('half');
+});
+
+test('a broker installs batches only at the log end, and only for the restore that has created the topic', async () => {
+  await succeed('topic create far -c backup.restore.in.progress=mine');
+  const target = new RestoreTarget(client, 'far', 'mine');
+  const at = (baseOffset: number, options = {}) => batchOf([Buffer.from('v')], { baseOffset, ...options });
+  const invalid = [
+    Buffer.concat([at(0), at(2)]),
+    at(0).subarray(0, 65),
+    at(0, { producerId: 1, producerEpoch: 0, baseSequence: 0, isTransactional: true }),
+  ];
+  for (const records of invalid) await expect(target.send(0, { records })).rejects.toThrow('INVALID_RECORD');
+  await expect(new RestoreTarget(client, 'far', 'other').send(0, { records: at(0) })).rejects.toThrow(
+    'another command',
+  );
+  await expect(endTopicRestore(client, 'far', 'other', false)).rejects.toThrow('INVALID_CONFIG');
+  expect(await target.send(0, { records: at(1) })).toMatchObject({ endOffset: 0 });
+
+  const start = 5_000_000_000;
+  async function* backedUp() {
+    yield new RecordBatch(at(start));
+  }
+  for await (const batches of batchRuns(backedUp(), 0, start + 3)) {
+    const request = { records: Buffer.concat(batches.map(({ bytes }) => bytes)), logStartOffset: start };
+    for (const each of [request, request])
+      expect((await target.send(0, each)).endOffset).toBe(batches.at(-1)!.nextOffset);
+  }
+  await endTopicRestore(client, 'far', 'mine', false);
+  await send('far', ['new']);
+  for (const mark of ['mine', ''])
+    await expect(new RestoreTarget(client, 'far', mark).send(0, { records: at(start + 4) })).rejects.toThrow(
+      'is complete',
+    );
+  await remove('far');
+  await succeed('topic restore far server.properties');
+  const offsets: number[] = [];
+  const consumer = kafka().consumer({ groupId: 'far', maxWaitTimeInMs: 50 });
+  await consumer.subscribe({ topic: 'far', fromBeginning: true });
+  await consumer.run({ eachMessage: async ({ message }) => void offsets.push(Number(message.offset)) });
+  await expect.poll(() => offsets).toEqual([start, start + 3]);
+  await consumer.disconnect();
+});
+
+test('records that are older than the retention stay until the printed command is run', async () => {
+  await succeed('config set broker all log.retention.ms=-1');
+  for (const topic of ['aged', 'witness']) {
+    await succeed(`topic create ${topic}`);
+    await send(topic, ['a'], { timestamp: 5 });
+  }
+  await succeed('topic alter witness -c retention.ms=-1');
+  await remove('aged');
+  await succeed(`config set broker all log.retention.ms=${7 * DAY_MS}`);
+  const output = await succeed('topic restore aged server.properties');
+  await succeed('topic alter witness --delete-config retention.ms');
+  await expect.poll(() => keysIn('witness')).toEqual([]);
+  expect(await keysIn('aged')).toEqual(['a']);
+  await succeed(/odradek (topic alter .*)/.exec(output)![1]!);
+  await expect.poll(() => keysIn('aged')).toEqual([]);
+  expect(await settingsOf('aged')).toEqual({});
+});
+
+test('a worker that runs during the restore gets only the unfinished jobs', async () => {
+  await succeed('topic create queue');
+  await succeed('config set group workers share.auto.offset.reset=earliest');
+  await send('queue', ['done', 'open', 'done too']);
+  const take = async (worker: ShareConsumer) => {
+    for (; ; await client.pause(20)) {
+      const records = await worker.poll(50);
+      if (records.length > 0) return records;
+    }
+  };
+  const first = new ShareConsumer(client, 'workers', 'queue');
+  const [done, open, doneToo] = await take(first);
+  await first.acknowledge([done!, doneToo!], AcknowledgeType.ACCEPT);
+  await first.acknowledge([open!], AcknowledgeType.RELEASE);
+  // The first worker stays a member, so the group refuses a reset.
+  await remove('queue');
+  const second = new ShareConsumer(client, 'workers', 'queue');
+  const restoring = succeed('topic restore queue server.properties');
+  await expect.poll(async () => (await listTopics(client)).map(({ name }) => name)).toContain('queue');
+  expect(await take(second)).toMatchObject([{ offset: 1, deliveryCount: 2 }]);
+  expect(await restoring).toMatch(/workers +0 +1 +yes/);
+  await second.close();
 });
 
 test('nothing is created for a topic that the backup does not have whole', async () => {

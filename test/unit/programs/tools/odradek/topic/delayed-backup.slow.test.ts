@@ -64,11 +64,3 @@ test('a restored cluster holds back the records of a topic that got its delay la
     'old',
   ]);
 });
-
-test('a restored topic has its records at once, and delays new ones', async () => {
-  await awaitBackup(store, [1]);
-  const restored = await site.run(`odradek topic restore later server.properties --as copy -b ${address}`);
-  expect(restored.exitCode, restored.stderr).toBe(0);
-  await new RecordProducer(client, 'copy').send([{ key: null, value: Buffer.from('new'), timestamp: 1 }]);
-  expect((await readCommitted(client, 'copy')).map(({ value }) => String(value))).toEqual(['waits']);
-});

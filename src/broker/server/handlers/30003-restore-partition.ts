@@ -1,0 +1,64 @@
+import { min64 } from '../../../common/base/int64.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import {
+  RestorePartitionRequest,
+  RestorePartitionResponse,
+} from '../../../common/protocol/messages/30003-restore-partition.ts';
+import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
+import { isRestoring } from '../../log-features/restore/restoring-log.ts';
+import { installBatches } from '../../replication/append/install-batches.ts';
+import type { Partition } from '../../replication/partition/partition.ts';
+import { succeeded } from '../../share-delivery/share-state-loader.ts';
+import { defineHandler } from './handler.ts';
+
+/** RestorePartition, 0: installs batches, the log start and the state of a share group in an incomplete topic. */
+export const restorePartition = defineHandler({
+  request: RestorePartitionRequest,
+  response: RestorePartitionResponse,
+  authorize: ['Alter Cluster', 'Write Topic', 'Read Group'],
+  async handle(context, request, { runtime, replicaManager, quotas, shareStatePersister }, rights) {
+    const { topic, mark, groupId } = request;
+    rights.require('Alter Cluster');
+    rights.require('Write Topic', topic);
+    if (groupId !== null) rights.require('Read Group', groupId);
+    const partition = replicaManager.partitionOrThrow(request);
+    const restoringLog = () => {
+      const log = partition.leaderLog();
+      if (isRestoring(log) && log.config.restoreMark === mark) return log;
+      throw new KafkaError(
+        Errors.INVALID_TOPIC_EXCEPTION,
+        `${topic} is complete, or another command has created it`,
+      );
+    };
+    restoringLog();
+    const records = Buffer.from(request.records);
+    const endOffset = await installBatches(runtime.timers, partition, records);
+    const log = restoringLog();
+    log.maybeIncrementLogStartOffset(min64(request.logStartOffset, endOffset), 'a restore');
+    if (groupId !== null) await writeShareState(shareStatePersister, partition, groupId, request);
+    else if (records.length === 0 && endOffset > 0) {
+      await log.flush();
+      await log.cutter.persistLogStartOffset();
+    }
+    const { produce } = quotas;
+    const throttleTimeMs = produce.isEnabled ? produce.recordAndGetThrottleMs(context, records.length) : 0;
+    if (throttleTimeMs > 0) context.throttle(throttleTimeMs);
+    return { throttleTimeMs, endOffset, lowWatermark: partition.lowWatermark };
+  },
+});
+
+/** The group may have members: no leader loads the state before the topic is complete. */
+async function writeShareState(
+  persister: ShareStatePersister,
+  { topicId, leaderEpoch }: Partition,
+  groupId: string,
+  { partition, startOffset, deliveryCompleteCount, stateBatches }: RestorePartitionRequest,
+): Promise<void> {
+  const requestWith = <Fields>(fields: Fields) => ({
+    groupId,
+    topics: [{ topicId, partitions: [{ partition, leaderEpoch, ...fields }] }],
+  });
+  const { stateEpoch } = succeeded((await persister.read(requestWith({}))).results[0]?.partitions[0]);
+  const state = { stateEpoch, startOffset, deliveryCompleteCount, stateBatches };
+  succeeded((await persister.write(requestWith(state))).results[0]?.partitions[0]);
+}

@@ -1,0 +1,77 @@
+import { ToolError } from '../../../../common/base/tool-error.ts';
+import { type ClusterClient, failOn } from '../../../../common/client/cluster/cluster-client.ts';
+import { RetryTimer } from '../../../../common/client/cluster/retry-timer.ts';
+import { TopicLeaders } from '../../../../common/client/cluster/topic-leaders.ts';
+import { partitionKey } from '../../../../common/client/cluster/topic-partition.ts';
+import { Errors, isRetriable, KafkaError } from '../../../../common/protocol/errors.ts';
+import {
+  RestorePartitionRequest,
+  RestorePartitionResponse,
+} from '../../../../common/protocol/messages/30003-restore-partition.ts';
+import type { Input } from '../../../../common/protocol/schema.ts';
+
+const API = { request: RestorePartitionRequest, response: RestorePartitionResponse };
+/** A restore should outlast the restart of a broker. */
+export const RETRY_MS = 120_000;
+
+/** The new topic of a restore, while it has its mark. */
+export class RestoreTarget {
+  readonly client: ClusterClient;
+  readonly name: string;
+  readonly mark: string;
+  private readonly leaders: TopicLeaders;
+
+  constructor(client: ClusterClient, name: string, mark: string) {
+    this.client = client;
+    this.name = name;
+    this.mark = mark;
+    this.leaders = new TopicLeaders(client, [name]);
+  }
+
+  /** Sends a request to the partition's leader, and repeats it across elections. Rejects with `KafkaError`. */
+  async send(
+    partition: number,
+    fields: Input<typeof RestorePartitionRequest>,
+  ): Promise<RestorePartitionResponse> {
+    const { client, leaders, name: topic, mark } = this;
+    const body = { ...fields, topic, partition, mark };
+    const what = `restore ${partitionKey(topic, partition)}`;
+    const retry = new RetryTimer(client.runtime, RETRY_MS);
+    for (let isFirst = true; ; isFirst = false) {
+      try {
+        if (!isFirst || leaders.partitions.length === 0) await leaders.refresh();
+        const leader = leaders.leaderOf(body);
+        if (leader === undefined) throw leaders.noLeaderError(body);
+        client.remember(leader);
+        const answer = await client.send(what, leader, API, body);
+        failOn(what, answer);
+        if (answer.throttleTimeMs > 0) await client.pause(answer.throttleTimeMs);
+        return answer;
+      } catch (error) {
+        if (!isPassing(error) || retry.isExpired || client.isClosed) throw error;
+      }
+      await retry.pause();
+    }
+  }
+}
+
+export function isPassing(error: unknown): boolean {
+  return error instanceof KafkaError && isRetriable(error.code);
+}
+
+/** Rejects if the user lacks the permissions to fill `topic`, or if a running broker would ignore its mark. */
+export async function checkBrokers(client: ClusterClient, topic: string): Promise<void> {
+  const what = `restore ${topic}`;
+  for (const [id, address] of await client.brokers()) {
+    client.remember(address);
+    try {
+      failOn(what, await client.send(what, address, API, { topic, partition: -1 }));
+    } catch (error) {
+      if (isPassing(error)) continue;
+      if (!(error instanceof KafkaError) || error.code !== Errors.UNSUPPORTED_VERSION) throw error;
+      throw new ToolError(
+        `broker ${id} runs Apache Kafka or an older Odradek, which cannot restore records at their offsets. Upgrade it first`,
+      );
+    }
+  }
+}
