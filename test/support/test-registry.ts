@@ -16,7 +16,7 @@ export interface RegistryAnswer {
   readonly json: any;
 }
 
-function addressesOf(bootstrap: string): readonly HostAndPort[] {
+export function addressesOf(bootstrap: string): readonly HostAndPort[] {
   const addresses = parseBootstrapServers(bootstrap);
   if (!addresses.ok) throw new Error(addresses.problem);
   return addresses.value;

@@ -29,7 +29,7 @@ import type { ControllerServer, RoleOptions } from './controller-server.ts';
 import { BrokerMetrics } from './metrics/broker-metrics.ts';
 import { logDescriptorsMax, openLogFilesMax } from './network/descriptor-limit.ts';
 import { clientFields, noteChanges } from './broker/administrative-causes.ts';
-import { ForwardingManager } from './broker/forwarding-manager.ts';
+import { ForwardingManager, resourcesOf } from './broker/forwarding-manager.ts';
 import { AdvertisedApis, HandlerTable } from './network/handler-table.ts';
 import { brokerHandlers, ownHandlers } from './handlers/index.ts';
 import { InternalTopicGrowth } from './broker/internal-topic-growth.ts';
@@ -405,7 +405,10 @@ export class BrokerServer {
       openLeaderChannel: this.context.openLeaderChannel,
       forwarding: new ForwardingManager(channels.forwarding, controllerServer?.services, {
         defaultTimeoutMs: requestTimeoutMs,
-        checkOf: (apiKey, request) => configCheck.of(apiKey, request),
+        checksOf: (apiKey, request) => [
+          configCheck.of(apiKey, request),
+          recordChecks.checks.checkOfDemands(resourcesOf(apiKey, request)),
+        ],
         onAnswer: (...answered) => noteChanges(this.options.causes, ...answered),
       }),
       causes: this.options.causes,

@@ -1,10 +1,9 @@
 import { MalformedError } from '../base/bytes/byte-reader.ts';
-import { checkDepth } from './limits.ts';
+import { checkDepth, DEPTH_MAX } from './limits.ts';
 
 const INTEGER_MIN = -(2n ** 63n);
 const INTEGER_MAX = 2n ** 64n - 1n;
-const QUOTE = 0x22;
-const BACKSLASH = 0x5c;
+const STRING_OR_LONG_INTEGER = /"[^"\\]*(?:\\.[^"\\]*)*"|(?<![-+.\deE])-?\d{16,20}(?![.\deE])/g;
 
 type Fields = Record<string, unknown>;
 
@@ -14,15 +13,23 @@ type Fields = Record<string, unknown>;
  */
 export function parseExactJson(text: string): unknown {
   const value = parse(text);
-  return isPlain(value, 0) ? value : exact(value, parse(withQuotedIntegers(text)), 0);
+  if (isPlain(value, 0)) return value;
+  const quoted = text.replace(STRING_OR_LONG_INTEGER, each => (each[0] === '"' ? each : `"${each}"`));
+  return exact(value, parse(quoted), 0);
 }
 
 /** Returns valid JSON on one line, with its numbers as they are written. Throws `MalformedError`. */
-export function checkedJson(text: string): string {
+export function checkedJson(text: string, depthMax?: number): string {
+  parseJson(text, depthMax);
+  return text.replace(/[\r\n]\s*/g, '').trim();
+}
+
+/** `JSON.parse` with a limit on nesting. Throws `MalformedError`. */
+export function parseJson(text: string, depthMax = DEPTH_MAX): unknown {
   // Some writers, such as those of .NET, put a byte order mark first.
-  const json = text.startsWith('\ufeff') ? text.slice(1) : text;
-  checkNesting(parse(json), 0);
-  return json.replace(/[\r\n]\s*/g, '').trim();
+  const value = parse(text.startsWith('\ufeff') ? text.slice(1) : text);
+  if (text.length > 2 * depthMax) checkNesting(value, 0, depthMax);
+  return value;
 }
 
 /** Replaces the escapes in JSON text by the characters that they stand for. */
@@ -38,10 +45,10 @@ function parse(text: string): unknown {
   }
 }
 
-function checkNesting(value: unknown, depth: number): void {
+function checkNesting(value: unknown, depth: number, max: number): void {
   if (typeof value !== 'object' || value === null) return;
-  checkDepth(depth + 1);
-  for (const each of Array.isArray(value) ? value : Object.values(value)) checkNesting(each, depth + 1);
+  checkDepth(depth + 1, max);
+  for (const each of Array.isArray(value) ? value : Object.values(value)) checkNesting(each, depth + 1, max);
 }
 
 /** Whether the result of `JSON.parse` needs no correction. */
@@ -55,28 +62,6 @@ function isPlain(value: unknown, depth: number): boolean {
     if (name === 'constructor' || (typeof field !== 'string' && !isPlain(field, depth + 1))) return false;
   }
   return true;
-}
-
-/** Puts every integer of 16 to 20 digits into quotes. `text` is valid JSON. */
-function withQuotedIntegers(text: string): string {
-  const number = /-?\d+([.eE][-+.\deE]*)?/y;
-  let result = '';
-  let copied = 0;
-  for (let at = 0; at < text.length; at++) {
-    const code = text.charCodeAt(at);
-    if (code === QUOTE) {
-      for (at++; text.charCodeAt(at) !== QUOTE; at++) if (text.charCodeAt(at) === BACKSLASH) at++;
-    } else if (code === 0x2d || (code >= 0x30 && code <= 0x39)) {
-      number.lastIndex = at;
-      const [digits, fraction] = number.exec(text)!;
-      if (fraction === undefined && digits.length >= 16 && digits.length <= 20) {
-        result += `${text.slice(copied, at)}"${digits}"`;
-        copied = at + digits.length;
-      }
-      at += digits.length - 1;
-    }
-  }
-  return result + text.slice(copied);
 }
 
 /** `quoted` is the same document as `value`, with the digits of long integers as strings. */

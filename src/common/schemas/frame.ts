@@ -7,6 +7,8 @@ import type { DeclaredMessage, ProtobufMessage } from './protobuf-schema.ts';
 export const FRAME_BYTES = 5;
 /** A magic byte 1 and a GUID, in the header `__key_schema_id` or `__value_schema_id`. */
 export const GUID_HEADER_BYTES = 17;
+/** The most messages that are tried for one path. */
+const MEANINGS_MAX = 32;
 
 /** Whether the bytes begin as those of Confluent's serializers do. Ids start at 1, which rules out small numbers. */
 export function isFramed(bytes: Buffer, start = 0, end = bytes.length): boolean {
@@ -29,12 +31,25 @@ export function startsWithShortPath(body: Buffer, start = 0, end = body.length):
   return end > start && body[start]! < 8;
 }
 
-/** The message at a path. Throws `MalformedError`. */
-export function messageAt(messages: readonly DeclaredMessage[], indexes: readonly number[]): ProtobufMessage {
-  let declared: DeclaredMessage | undefined;
-  for (const index of indexes) {
-    declared = (declared?.nested ?? messages)[index];
-    if (declared === undefined) throw new MalformedError(`the schema has no message at ${indexes.join('.')}`);
+/**
+ * The messages that a path can mean, first the one that `protoc` finds in this text. Some serializers count the entries
+ * of maps and others do not, and a registry prints all maps before the messages, wherever the writer's file has them.
+ * Throws `MalformedError` if there is none.
+ */
+export function messagesAt(
+  messages: readonly DeclaredMessage[],
+  indexes: readonly number[],
+): ProtobufMessage[] {
+  let found = [messages[indexes[0]!]].filter(each => each !== undefined);
+  for (const index of indexes.slice(1)) {
+    const inner = found.flatMap(({ nested, plain }) => {
+      if (nested[index] === undefined) return [];
+      const last = Math.min(index, plain.length - 1);
+      const first = Math.max(0, index - (nested.length - plain.length), last - MEANINGS_MAX);
+      return [nested[index], ...plain.slice(first, last + 1).reverse()];
+    });
+    found = [...new Set(inner)].filter(each => !each.message.isMapEntry).slice(0, MEANINGS_MAX);
   }
-  return declared!.message;
+  if (found.length === 0) throw new MalformedError(`the schema has no message at ${indexes.join('.')}`);
+  return found.map(each => each.message);
 }

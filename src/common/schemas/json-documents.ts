@@ -1,5 +1,6 @@
 import { MalformedError } from '../base/bytes/byte-reader.ts';
 import { isList, isObject, type JsonInput } from './json-input.ts';
+import type { WorkLimit } from './limits.ts';
 import { unescape as percentDecoded } from 'node:querystring';
 
 /** The base of a document without an id. It only serves to resolve relative names. */
@@ -12,11 +13,6 @@ const MAPS = new Set(
 /** Resolving an address costs about as much as this many steps. */
 const STEPS_PER_ADDRESS = 20;
 const ADDRESS_LENGTH_MAX = 1_000;
-
-/** Counts steps, and throws `MalformedError` at its limit. */
-interface Work {
-  spend(steps: number): void;
-}
 
 /** A document, or a part of one that has an id. The `$ref`s in it are relative to it. */
 export interface Scope {
@@ -37,11 +33,11 @@ export interface Target {
 
 /** Finds the target of a `$ref` in a schema and its references. It fetches nothing. */
 export class JsonDocuments {
-  private readonly work: Work;
+  private readonly work: WorkLimit;
   private readonly byAddress = new Map<string, Scope>();
   private readonly byRoot = new Map<JsonInput | undefined, Scope>();
 
-  constructor(work: Work) {
+  constructor(work: WorkLimit) {
     this.work = work;
   }
 
@@ -123,12 +119,17 @@ export class JsonDocuments {
 /** The values on the way of a JSON pointer, from `document` to the target. A missing value is `undefined`. */
 function pointedValues(document: JsonInput | undefined, pointer: string): (JsonInput | undefined)[] {
   const values = [document];
-  for (const step of percentDecoded(pointer).split('/').slice(1)) {
-    const key = step.replaceAll('~1', '/').replaceAll('~0', '~');
-    const outer = values.at(-1);
-    values.push(isObject(outer) ? outer.get(key) : isList(outer) ? outer[Number(key)] : undefined);
-  }
+  for (const key of pointerKeys(percentDecoded(pointer))) values.push(memberOf(values.at(-1), key));
   return values;
+}
+
+export function pointerKeys(pointer: string): string[] {
+  const [, ...steps] = pointer.split('/');
+  return steps.map(step => step.replaceAll('~1', '/').replaceAll('~0', '~'));
+}
+
+export function memberOf(outer: JsonInput | undefined, key: string | number): JsonInput | undefined {
+  return isObject(outer) ? outer.get(String(key)) : isList(outer) ? outer[Number(key)] : undefined;
 }
 
 function limited(name: string): string {

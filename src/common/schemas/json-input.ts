@@ -1,7 +1,7 @@
 import { MalformedError } from '../base/bytes/byte-reader.ts';
 import { parseTime } from '../base/text/time-text.ts';
 import { checkedJson } from './exact-json.ts';
-import { checkParsedSize } from './limits.ts';
+import { checkParsedSize, DEPTH_MAX } from './limits.ts';
 
 /** JSON that is to be encoded. Numbers keep all their digits. */
 export type JsonInput = null | boolean | string | JsonNumber | readonly JsonInput[] | JsonObject;
@@ -34,6 +34,7 @@ export class JsonNumber {
 
   /** The number times 10^`scale`; `undefined` if that is no integer. */
   scaled(scale: number): bigint | undefined {
+    if (scale === this.scale) return this.unscaled;
     const factor = 10n ** BigInt(Math.abs(scale - this.scale));
     if (scale >= this.scale) return this.unscaled * factor;
     return this.unscaled % factor === 0n ? this.unscaled / factor : undefined;
@@ -63,9 +64,9 @@ export function isList(value: JsonInput | undefined): value is readonly JsonInpu
 }
 
 /** Throws `MalformedError`. */
-export function parseJsonInput(text: string): JsonInput {
+export function parseJsonInput(text: string, depthMax?: number): JsonInput {
   checkParsedSize(text.length);
-  const json = checkedJson(text);
+  const json = checkedJson(text, depthMax);
   let end = 0;
   const next = (): string => {
     while (json[end] === ',' || json[end] === ':' || json.charCodeAt(end) <= 0x20) end++;
@@ -91,6 +92,17 @@ export function parseJsonInput(text: string): JsonInput {
     return /^[-\d]/.test(token) ? new JsonNumber(token) : JSON.parse(token);
   };
   return valueAt(next());
+}
+
+/** Like {@link parseJsonInput}, but an error may quote the text. So it is not for the contents of records. */
+export function parseSchemaJson(text: string): JsonInput {
+  try {
+    JSON.parse(text.replace(/^\ufeff/, ''));
+  } catch (error) {
+    throw new MalformedError(`it is not JSON: ${(error as Error).message}`);
+  }
+  // An Avro record in a record takes three levels of JSON.
+  return parseJsonInput(text, 3 * DEPTH_MAX);
 }
 
 /** JSON without spaces. */
@@ -168,4 +180,21 @@ export function twosComplement(integer: bigint, size = 1): Buffer {
       .padStart(length * 2, '0'),
     'hex',
   );
+}
+
+/** Whether a number is written without a point and an exponent. Java keeps all digits of such a number. */
+export function isWhole(number: JsonNumber): boolean {
+  return !/[.eE]/.test(number.text);
+}
+
+/** A text that is equal for equal values. */
+export function canonical(value: JsonInput): string {
+  if (value instanceof JsonNumber) {
+    const digits = String(value.unscaled);
+    const short = digits.replace(/(?<!0)0+$/, '');
+    return short === '' ? '0' : `${short}e${digits.length - short.length - value.scale}`;
+  }
+  if (isList(value)) return `[${value.map(canonical)}]`;
+  if (!isObject(value)) return JSON.stringify(value);
+  return `{${Array.from(value, ([name, each]) => JSON.stringify(name) + canonical(each)).sort()}}`;
 }

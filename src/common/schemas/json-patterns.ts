@@ -15,6 +15,8 @@ const PIECES = /\\.|\[(?:\\.|\[:\w{1,6}:\]|[^\]\\])*\]?|\./gs;
 
 /** RE2 runs in linear time, and has no look-ahead. Returns `undefined` for a pattern that it cannot run. */
 export function compiledPattern(pattern: string): RE2JS | undefined {
+  // The library would take a named back-reference for plain text.
+  if (pattern.includes('\\k<')) return undefined;
   const regexes = requiredModule<typeof import('re2js')>('re2js').RE2JS;
   const dot = /\(\?[a-z]{0,3}s/.test(pattern) ? '.' : DOT;
   try {
@@ -28,6 +30,21 @@ export function compiledPattern(pattern: string): RE2JS | undefined {
   } catch {
     return undefined;
   }
+}
+
+export type Pattern = Pick<RegExp, 'test'>;
+
+/** JavaScript's engine can take exponential time, so it runs only the patterns that RE2 cannot, within a time limit. */
+export function backtrackingPattern(pattern: string): Pattern | undefined {
+  // Without the flag, JavaScript allows escapes such as `\-`, but takes those of Java and Python for plain letters.
+  for (const flags of /\\[AGhHpPQRzZ]/.test(pattern.replaceAll('\\\\', '')) ? ['u'] : ['u', '']) {
+    try {
+      return new RegExp(pattern, flags);
+    } catch {
+      // The pattern is not valid with these flags.
+    }
+  }
+  return undefined;
 }
 
 function ranges(list: string): string {

@@ -1,297 +1,161 @@
-import type { RE2JS } from 're2js';
+import type * as Ajv from 'ajv/dist/2020.js';
 import { MalformedError } from '../base/bytes/byte-reader.ts';
-import { JsonDocuments, type Scope, type Target } from './json-documents.ts';
-import { compiledPattern } from './json-patterns.ts';
-import {
-  inputText,
-  isList,
-  isObject,
-  type JsonInput,
-  JsonNumber,
-  type JsonObject,
-  Misfit,
-  parseJsonInput,
-} from './json-input.ts';
-import { checkDepth, OutputLimit } from './limits.ts';
+import { requiredModule } from '../base/optional-module.ts';
+import { parseJson } from './exact-json.ts';
+import { memberOf, pointerKeys } from './json-documents.ts';
+import type { ExactRule } from './json-exact-rules.ts';
+import { isList, type JsonInput, JsonNumber, Misfit, parseJsonInput } from './json-input.ts';
+import { JsonTranslation } from './json-translation.ts';
+import { checkParsedSize, WorkLimit } from './limits.ts';
 import type { SchemaSource } from './schema-source.ts';
 
-const UNSUPPORTED = ['unevaluatedProperties', 'unevaluatedItems', '$dynamicRef', '$recursiveRef'];
-/** The keywords that draft 4 lacks, with the draft that brought them. An earlier draft ignores them. */
-const SINCE = Object.entries({
-  const: 6,
-  contains: 6,
-  propertyNames: 6,
-  if: 7,
-  minContains: 2019,
-  maxContains: 2019,
-  dependentRequired: 2019,
-  dependentSchemas: 2019,
-  unevaluatedProperties: 2019,
-  unevaluatedItems: 2019,
-  $recursiveRef: 2019,
-  prefixItems: 2020,
-  $dynamicRef: 2020,
-});
-/** A schema that names no draft has the keywords of all. */
-const ANY_DRAFT = Number.POSITIVE_INFINITY;
+/** The most references and choices that the check of one value follows. */
+const STEPS_MAX = 500_000;
+const CODE_CHARACTERS_MAX = 32 * 1024 * 1024;
+const OPTIONS = { strict: false, meta: false, validateSchema: false, inlineRefs: false, loopRequired: 50 };
 
-/** A value, and the part of the schema against which it is checked. */
-interface Place {
-  readonly value: JsonInput;
-  readonly path: string;
-  readonly scope: Scope;
-  /** 4, 6, 7, 2019 or 2020. */
-  readonly draft: number;
-  readonly depth: number;
+/** Call it before a time limit begins, which could leave a library half loaded. */
+export function loadJsonLibraries(): typeof Ajv {
+  requiredModule('re2js');
+  return requiredModule('ajv/dist/2020.js');
 }
 
 /**
- * Checks values against a JSON Schema of the drafts 4 to 2020-12, without `format`. It fetches no `$ref`. A rule that
- * it cannot check is an error, and never passes.
+ * Checks values against a JSON Schema of the drafts 4 to 2020-12 with ajv, without `format`. It fetches no `$ref`.
+ * Compiling and checking can take any time, so callers must set a limit.
  */
 export class JsonSchema {
-  private readonly root: Scope;
-  private readonly documents = new JsonDocuments({ spend: steps => this.limit.countValue(steps) });
-  private readonly targets = new Map<Scope, Map<string, Target>>();
-  private readonly patterns = new Map<string, RE2JS>();
-  private limit = new OutputLimit();
+  /** Names a rule that cannot be checked. A value that reaches such a rule never passes. */
+  readonly uncheckable: string | undefined;
+  private readonly exactRules: readonly ExactRule[];
+  private readonly validate: Ajv.ValidateFunction;
+  /** The running check. `twins` has the lists and objects of the value, parsed again with all digits. */
+  private current:
+    | { text: string; value: unknown; steps: number; twins?: Map<unknown, JsonInput> }
+    | undefined;
 
   /** `sources` are the references, and last the schema. Throws `MalformedError`. */
   constructor(sources: readonly SchemaSource[]) {
-    for (const { name, text } of sources.slice(0, -1)) this.documents.add(name, parseJsonInput(text), false);
-    this.root = this.documents.add('', parseJsonInput(sources.at(-1)!.text), false);
+    const { root, patterns, exactRules, uncheckable, ...traits } = new JsonTranslation(sources);
+    const refusals = uncheckable.map(rule => `the schema has ${rule}, which Odradek cannot check`);
+    this.uncheckable = refusals[0];
+    this.exactRules = exactRules;
+    const { Ajv2020, Name, _ } = loadJsonLibraries();
+    const size = new WorkLimit(CODE_CHARACTERS_MAX, 'characters of generated code');
+    const measured = (code: string): string => {
+      size.spend(code.length);
+      return code;
+    };
+    const regExp = Object.assign((source: string) => patterns.get(source)!, { code: 'pattern' });
+    const ajv = new Ajv2020({
+      ...OPTIONS,
+      logger: false,
+      ownProperties: traits.hasInheritedNames,
+      code: { regExp, process: measured, optimize: false },
+    });
+    // Without this, ajv tries all choices of an `anyOf`.
+    ajv.opts.unevaluated = traits.hasUnevaluated;
+    const define = (
+      keyword: string,
+      ref: (index: number, data: unknown, parent: unknown, key: string) => boolean,
+    ) =>
+      ajv.addKeyword({
+        keyword,
+        error: { message: '', params: ({ schema }) => _`{index: ${schema}}` },
+        code(rule) {
+          const { gen, schema, data, it } = rule;
+          rule.pass(
+            _`${gen.scopeValue('keyword', { ref })}(${schema}, ${data}, ${it.parentData}, ${it.parentDataProperty})`,
+          );
+        },
+      });
+    define(
+      'step',
+      () => ++this.current!.steps <= STEPS_MAX || fail(`its check takes more than ${STEPS_MAX} steps`),
+    );
+    define('exact', (index, data, parent, key) => exactRules[index]!.holds(this.exact(data, parent, key)));
+    define('uncheckable', index => fail(refusals[index]!));
+    // ajv compares the length of a list with `true` if all items were evaluated, and with `undefined` if none was.
+    const items = ajv.getKeyword('unevaluatedItems') as Ajv.CodeKeywordDefinition;
+    const { code } = items;
+    items.code = rule => {
+      const { it, gen } = rule;
+      if (it.items instanceof Name)
+        it.items = gen.const('count', _`${it.items} === true ? Infinity : ${it.items} ?? 0`);
+      code(rule);
+    };
+    try {
+      this.validate = ajv.compile(root);
+    } catch (error) {
+      fail(
+        error instanceof RangeError
+          ? 'it has too many choices or chained references'
+          : (error as Error).message,
+      );
+    }
   }
 
   /** `path` names the value in errors. Throws `MalformedError`. */
-  check(value: JsonInput, path: string): void {
-    this.limit = new OutputLimit();
-    this.apply(this.root.root, { value, path, scope: this.root, draft: ANY_DRAFT, depth: 0 });
-  }
-
-  private apply(given: JsonInput | undefined, outer: Place): void {
-    this.limit.countValue();
-    // Each level of a value may take several levels of its schema.
-    checkDepth(outer.depth / 4);
-    if (given === false) throw new Misfit(`${outer.path} is not allowed`);
-    if (!isObject(given)) return;
-    const draft = draftOf(given) ?? outer.draft;
-    const schema = rulesOf(given, draft);
-    const place = {
-      ...outer,
-      scope: this.documents.scopeOf(given, outer.scope),
-      draft,
-      depth: outer.depth + 1,
-    };
-    const { value, path } = place;
-    const unsupported = UNSUPPORTED.find(each => schema.has(each));
-    if (unsupported !== undefined) throw new Uncheckable(unsupported);
-    const reference = schema.get('$ref');
-    if (typeof reference === 'string') {
-      this.follow(reference, place);
-      // Up to draft 7, a reference replaces the rules beside it.
-      if (draft <= 7) return;
-    }
-    const types = listed(schema.get('type'));
-    if (types.length > 0 && !types.some(type => hasType(value, type, draft))) {
-      throw Misfit.of(path, `of the type ${types.join(' or ')}`, value);
-    }
-    for (const allowed of [schema.get('enum'), schema.has('const') ? [schema.get('const')!] : undefined]) {
-      if (!isList(allowed) || allowed.map(canonical).includes(canonical(value))) continue;
-      throw Misfit.of(path, `one of ${allowed.slice(0, 20).map(inputText).join(', ')}`, value);
-    }
-    if (value instanceof JsonNumber) checkNumber(schema, value, path);
-    else if (typeof value === 'string') this.string(schema, value, path);
-    else if (isList(value)) this.list(schema, value, place);
-    else if (isObject(value)) this.object(schema, value, place);
-    this.combined(schema, place);
-  }
-
-  private misfit(schema: JsonInput | undefined, place: Place): Misfit | undefined {
+  check(text: string, path: string): void {
+    checkParsedSize(text.length);
+    this.current = { text, value: parseJson(text), steps: 0 };
     try {
-      this.apply(schema, place);
-      return undefined;
+      if (this.validate(this.current.value)) return;
     } catch (error) {
-      if (!(error instanceof Misfit)) throw error;
-      return error;
+      throw error instanceof RangeError ? new MalformedError('its check goes too many levels deep') : error;
+    } finally {
+      this.current = undefined;
     }
+    const errors = this.validate.errors!.splice(0);
+    const isChoice = ({ keyword, params }: Ajv.ErrorObject) =>
+      /^(anyOf|oneOf|if)$/.test(keyword) && !params['passingSchemas'];
+    const causes = isChoice(errors.at(-1)!)
+      ? errors.filter(each => !isChoice(each)).slice(0, 3)
+      : errors.slice(-1);
+    const value = parseJsonInput(text);
+    throw new Misfit(causes.map(each => this.sentence(each, value, path)).join('; or '));
   }
 
-  private follow(reference: string, place: Place): void {
-    const known = this.targets.get(place.scope) ?? new Map<string, Target>();
-    const target = known.get(reference) ?? this.documents.find(reference, place.scope);
-    if (target === undefined) throw new Uncheckable(`the $ref ${reference}`);
-    this.targets.set(place.scope, known.set(reference, target));
-    const { json, scope } = target;
-    this.apply(json, { ...place, scope, draft: draftOf(scope.root) ?? place.draft });
-  }
-
-  private combined(schema: JsonObject, place: Place): void {
-    const { path } = place;
-    for (const each of listed(schema.get('allOf'))) this.apply(each, place);
-    for (const keyword of ['anyOf', 'oneOf']) {
-      const misfits = listed(schema.get(keyword)).map(each => this.misfit(each, place));
-      const count = misfits.filter(each => each === undefined).length;
-      if (keyword === 'oneOf' && count > 1) throw new Misfit(`${path} fits ${count} choices of a oneOf`);
-      if (count > 0 || misfits.length === 0) continue;
-      throw new Misfit(
-        misfits
-          .slice(0, 3)
-          .map(each => each!.message.slice(0, 200))
-          .join('; or '),
-      );
-    }
-    if (schema.has('not') && !this.misfit(schema.get('not'), place))
-      throw new Misfit(`${path} fits a "not" of the schema`);
-    if (schema.has('if'))
-      this.apply(schema.get(this.misfit(schema.get('if'), place) ? 'else' : 'then'), place);
-  }
-
-  private string(schema: JsonObject, value: string, path: string): void {
-    checkCount(schema, 'Length', [...value].length, path, 'characters');
-    const pattern = schema.get('pattern');
-    if (typeof pattern === 'string' && !this.matches(pattern, value))
-      throw Misfit.of(path, `a match of ${pattern}`, value);
-  }
-
-  private list(schema: JsonObject, list: readonly JsonInput[], place: Place): void {
-    const { path } = place;
-    const items = schema.get('items');
-    const [first, rest] = isList(items)
-      ? [items, schema.get('additionalItems')]
-      : [listed(schema.get('prefixItems')), items];
-    const places = list.map((value, index) => ({ ...place, value, path: `${path}[${index}]` }));
-    for (const [index, each] of places.entries()) this.apply(first[index] ?? rest, each);
-    checkCount(schema, 'Items', list.length, path, 'items');
-    if (schema.get('uniqueItems') === true && new Set(list.map(canonical)).size < list.length) {
-      throw new Misfit(`${path} must not have an item twice`);
-    }
-    if (!schema.has('contains')) return;
-    const count = places.filter(each => !this.misfit(schema.get('contains'), each)).length;
-    checkCount(
-      new Map([['minContains', new JsonNumber('1')], ...schema]),
-      'Contains',
-      count,
-      path,
-      'items that fit "contains"',
-    );
-  }
-
-  private object(schema: JsonObject, object: JsonObject, place: Place): void {
-    const { path } = place;
-    const need = (names: JsonInput | undefined): void => {
-      const missing = isList(names) ? names.find(name => !object.has(String(name))) : undefined;
-      if (missing !== undefined) throw new Misfit(`${path}.${missing} is missing`);
-    };
-    for (const [name, value] of object) {
-      const own = members(schema.get('properties')).get(name);
-      const rules = [...members(schema.get('patternProperties'))].flatMap(([pattern, rule]) =>
-        this.matches(pattern, name) ? [rule] : [],
-      );
-      if (own !== undefined) rules.push(own);
-      const inner = { ...place, value, path: `${path}.${name}` };
-      for (const rule of rules.length > 0 ? rules : [schema.get('additionalProperties')])
-        this.apply(rule, inner);
-      this.apply(schema.get('propertyNames'), { ...place, value: name, path: `a name in ${path}` });
-      for (const keyword of ['dependencies', 'dependentRequired', 'dependentSchemas']) {
-        const dependency = members(schema.get(keyword)).get(name);
-        if (isList(dependency)) need(dependency);
-        else if (dependency !== undefined) this.apply(dependency, place);
+  /** `data`, which is `parent[key]`, with the digits that `JSON.parse` drops from numbers beyond 2^53. */
+  private exact(data: unknown, parent: unknown, key: string | number): JsonInput {
+    if (Array.isArray(data)) return data.map((each, at) => this.exact(each, data, at));
+    if (typeof data === 'object' && data !== null)
+      return new Map(Object.entries(data).map(([name, each]) => [name, this.exact(each, data, name)]));
+    if (typeof data !== 'number') return data as JsonInput;
+    if (Math.abs(data) <= Number.MAX_SAFE_INTEGER) return new JsonNumber(String(data));
+    const current = this.current!;
+    if (current.twins === undefined) {
+      current.twins = new Map([[current.value, parseJsonInput(current.text)]]);
+      for (const [outer, twin] of current.twins) {
+        for (const [name, each] of Object.entries(outer ?? {}))
+          if (typeof each === 'object') current.twins.set(each, memberOf(twin, name)!);
       }
     }
-    need(schema.get('required'));
-    checkCount(schema, 'Properties', object.size, path, 'members');
+    return parent === undefined ? current.twins.get(data)! : memberOf(current.twins.get(parent), key)!;
   }
 
-  private matches(pattern: string, text: string): boolean {
-    const compiled = this.patterns.get(pattern) ?? compiledPattern(pattern);
-    if (compiled === undefined) throw new Uncheckable(`the pattern ${pattern}`);
-    this.patterns.set(pattern, compiled);
-    return compiled.matcher(text).find();
+  private sentence(
+    { keyword, params, instancePath, message }: Ajv.ErrorObject,
+    root: JsonInput,
+    name: string,
+  ): string {
+    let [value, path] = [root, name];
+    for (const key of pointerKeys(instancePath)) {
+      path += isList(value) ? `[${key}]` : `.${key}`;
+      value = memberOf(value, key) ?? null;
+    }
+    const must = (wanted: string): string => Misfit.of(path, wanted, value).message;
+    const extra = params['additionalProperty'] ?? params['unevaluatedProperty'] ?? params['propertyName'];
+    if (extra !== undefined) return `${path}.${extra} is not allowed`;
+    if (keyword === 'required') return `${path}.${params['missingProperty']} is missing`;
+    if (keyword === 'type') return must(`of the type ${[params['type']].flat().join(' or ')}`);
+    if (keyword === 'pattern') return must(`a match of ${params['pattern']}`);
+    if (keyword === 'exact') return must(this.exactRules[params['index']]!.wanted);
+    if (keyword === 'not') return `${path} fits a "not" of the schema`;
+    return `${path} ${keyword === 'false schema' ? 'is not allowed' : message!.replace('NOT', 'not')}`;
   }
 }
 
-/** A value has reached a rule of its schema that cannot be checked. */
-export class Uncheckable extends MalformedError {
-  readonly rule: string;
-
-  constructor(rule: string) {
-    super(`its schema has ${rule}, which Odradek cannot check. Write it with a serializer of your own`);
-    this.rule = rule;
-  }
-}
-
-function listed(value: JsonInput | undefined): readonly JsonInput[] {
-  return value === undefined ? [] : isList(value) ? value : [value];
-}
-
-function members(value: JsonInput | undefined): JsonObject {
-  return isObject(value) ? value : new Map();
-}
-
-function draftOf(schema: JsonInput | undefined): number | undefined {
-  const url = isObject(schema) ? schema.get('$schema') : undefined;
-  if (typeof url !== 'string') return undefined;
-  return Number(/draft[-/](0[467]|2019|2020)/.exec(url)?.[1] ?? ANY_DRAFT);
-}
-
-/** The schema without the keywords that its draft lacks. */
-function rulesOf(schema: JsonObject, draft: number): JsonObject {
-  let rules: Map<string, JsonInput> | undefined;
-  for (const [keyword, since] of SINCE) {
-    if (since <= draft || !schema.has(keyword)) continue;
-    rules ??= new Map(schema);
-    rules.delete(keyword);
-  }
-  return rules ?? schema;
-}
-
-function hasType(value: JsonInput, type: JsonInput, draft: number): boolean {
-  // In draft 4, an integer has no point and no exponent.
-  if (draft === 4 && type === 'integer') return value instanceof JsonNumber && /^-?\d+$/.test(value.text);
-  if (value instanceof JsonNumber)
-    return type === 'number' || (type === 'integer' && value.scaled(0) !== undefined);
-  return type === (value === null ? 'null' : isList(value) ? 'array' : typeof value);
-}
-
-/** A text that is equal for equal values. */
-export function canonical(value: JsonInput): string {
-  if (value instanceof JsonNumber) {
-    const digits = String(value.unscaled);
-    const short = digits.replace(/(?<!0)0+$/, '');
-    return short === '' ? '0' : `${short}e${digits.length - short.length - value.scale}`;
-  }
-  if (isList(value)) return `[${value.map(canonical)}]`;
-  if (!isObject(value)) return JSON.stringify(value);
-  return `{${Array.from(value, ([name, each]) => JSON.stringify(name) + canonical(each)).sort()}}`;
-}
-
-/** Applies the keywords `min` and `max` with this `ending`. */
-function checkCount(schema: JsonObject, ending: string, count: number, path: string, noun: string): void {
-  const [min, max] = ['min', 'max'].map(start => JsonNumber.of(schema.get(start + ending) ?? null)?.text);
-  if (count < Number(min)) throw new Misfit(`${path} must have at least ${min} ${noun}, not ${count}`);
-  if (count > Number(max)) throw new Misfit(`${path} must have at most ${max} ${noun}, not ${count}`);
-}
-
-function checkNumber(schema: JsonObject, value: JsonNumber, path: string): void {
-  const rule = (keyword: string, words: string, holds: (own: bigint, limit: bigint) => boolean): void => {
-    const limit = schema.get(keyword);
-    if (!(limit instanceof JsonNumber)) return;
-    const scale = Math.max(value.scale, limit.scale);
-    if (!holds(value.scaled(scale)!, limit.scaled(scale)!))
-      throw Misfit.of(path, `${words} ${limit.text}`, value);
-  };
-  rule('minimum', 'at least', (own, limit) => own >= limit);
-  rule('maximum', 'at most', (own, limit) => own <= limit);
-  // In draft 4, these two keywords are flags.
-  rule(
-    schema.get('exclusiveMinimum') === true ? 'minimum' : 'exclusiveMinimum',
-    'above',
-    (own, limit) => own > limit,
-  );
-  rule(
-    schema.get('exclusiveMaximum') === true ? 'maximum' : 'exclusiveMaximum',
-    'below',
-    (own, limit) => own < limit,
-  );
-  rule('multipleOf', 'a multiple of', (own, limit) => limit !== 0n && own % limit === 0n);
+function fail(message: string): never {
+  throw new MalformedError(message);
 }

@@ -8,13 +8,17 @@ export const DEPTH_MAX = 100;
 export const SCALE_MAX = 200;
 /** The longest text of one schema. */
 export const SCHEMA_BYTES_MAX = 1024 * 1024;
+/** The most characters of a name, and of the full name of a type. */
+export const NAME_LENGTH_MAX = 1_000;
+/** The most steps of one comparison, or of checking one schema. A step is about one look at a field or a symbol. */
+const STEPS_MAX = 250_000;
 
 /** A few bytes can stand for millions of values with long names, so the output has limits of its own. */
 const VALUES_MAX = 500_000;
 const CHARACTERS_MAX = 32 * 1024 * 1024;
 
-export function checkDepth(depth: number): void {
-  if (depth > DEPTH_MAX) throw new MalformedError(`it is nested more than ${DEPTH_MAX} levels deep`);
+export function checkDepth(depth: number, max = DEPTH_MAX): void {
+  if (depth > max) throw new MalformedError(`it is nested more than ${max} levels deep`);
 }
 
 export function checkParsedSize(bytes: number): void {
@@ -39,4 +43,30 @@ export class OutputLimit {
     }
     return text;
   }
+}
+
+/** Counts the work for one schema with its references, and throws `MalformedError` when it passes `max`. */
+export class WorkLimit {
+  private left: number;
+  private readonly refusal: string;
+
+  constructor(max: number, unit: string, lead = 'it is too large: the limit is') {
+    this.left = max;
+    this.refusal = `${lead} ${max} ${unit}`;
+  }
+
+  /** Counts the steps of a `task`, as "comparing the schemas". */
+  static steps(task: string): WorkLimit {
+    return new WorkLimit(STEPS_MAX, 'steps', `${task} takes more than`);
+  }
+
+  spend(amount = 1): void {
+    this.left -= amount;
+    if (this.left < 0) throw new MalformedError(this.refusal);
+  }
+}
+
+/** Shortens a text from a schema for a message. It keeps the start and the end. */
+export function clipped(text: string, length = 100): string {
+  return text.length <= length ? text : `${text.slice(0, length / 2)}...${text.slice(-length / 2)}`;
 }

@@ -1,5 +1,8 @@
 import type * as Protobuf from 'protobufjs';
 import { requiredModule } from '../base/optional-module.ts';
+import { parseProtoFile } from './protobuf-parser.ts';
+import { emptyMessage, emptyScope, type Field, type ProtoFile, type Scope } from './protobuf-syntax.ts';
+import { WorkLimit } from './limits.ts';
 
 /** The bare name would count as a use of the clock in test/tidy.test.ts. */
 const DATE = 'Date';
@@ -48,22 +51,89 @@ message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }
 message Variant { bytes metadata = 1; bytes value = 2; }`;
 
 /** The packages that a registry knows without a reference, and that `protobufjs` lacks. The syntax is proto3. */
-export const BUILT_IN_PACKAGES = { 'google.type': GOOGLE_TYPES, 'confluent.type': CONFLUENT_TYPES } as const;
+const BUILT_IN_PACKAGES = { 'google.type': GOOGLE_TYPES, 'confluent.type': CONFLUENT_TYPES } as const;
 
-/** The types of the package `google.protobuf`, by the names of their files without `.proto`. */
-export function wellKnownFiles(library: typeof Protobuf): [name: string, types: Protobuf.INamespace][] {
-  const common = ['any', 'duration', 'empty', 'field_mask', 'struct', 'timestamp', 'wrappers'];
+/** The files of `google/protobuf/` that `protobufjs` has in its code, and as JSON. Each follows its imports. */
+const COMMON_FILES = ['any', 'duration', 'empty', 'field_mask', 'struct', 'timestamp', 'wrappers'];
+const JSON_FILES = ['source_context', 'type', 'api', 'descriptor'];
+
+const META = `syntax = "proto3"; package confluent;
+message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; }
+extend google.protobuf.FileOptions { Meta file_meta = 1088; }
+extend google.protobuf.MessageOptions { Meta message_meta = 1088; }
+extend google.protobuf.FieldOptions { Meta field_meta = 1088; }
+extend google.protobuf.EnumOptions { Meta enum_meta = 1088; }
+extend google.protobuf.EnumValueOptions { Meta enum_value_meta = 1088; }`;
+
+/** The types whose file is not named after them in snake case. */
+const FILE_NAMES: Readonly<Record<string, string>> = {
+  DateTime: 'datetime',
+  DayOfWeek: 'dayofweek',
+  LatLng: 'latlng',
+  TimeOfDay: 'timeofday',
+  TimeZone: 'datetime',
+};
+
+/** The files that can be imported without a reference, with their paths. A path can occur more than once. */
+export function builtInFiles(): [path: string, file: ProtoFile][] {
+  const parse = (text: string): ProtoFile => parseProtoFile(text, new WorkLimit(Infinity, 'tokens'));
+  const files: [string, ProtoFile][] = [['confluent/meta.proto', parse(META)]];
+  for (const [name, text] of Object.entries(BUILT_IN_PACKAGES)) {
+    const all = parse(`syntax = "proto3"; package ${name}; ${text}`);
+    const add = (type: string, part: Partial<Scope>): number =>
+      files.push([
+        `${name.replace('.', '/')}/${FILE_NAMES[type] ?? snakeCase(type)}.proto`,
+        { ...all, ...emptyScope(), ...part },
+      ]);
+    for (const message of all.messages) add(message.name, { messages: [message] });
+    for (const each of all.enums) add(each.name, { enums: [each] });
+  }
   const known = new Set<string>();
-  return [...common, 'source_context', 'type', 'api', 'descriptor'].map(name => {
-    const file = common.includes(name)
-      ? library.common.get(`google/protobuf/${name}.proto`)!
-      : requiredModule<Protobuf.INamespace>(`protobufjs/google/protobuf/${name}.json`);
-    const { nested } = (file.nested!['google'] as Protobuf.INamespace).nested![
-      'protobuf'
-    ] as Protobuf.INamespace;
+  for (const name of [...COMMON_FILES, ...JSON_FILES]) {
     // A JSON file repeats the types of its imports.
-    const own = Object.entries(nested!).filter(([type]) => !known.has(type));
-    for (const [type] of own) known.add(type);
-    return [name, { nested: Object.fromEntries(own) }];
-  });
+    const own = Object.entries(wellKnownTypes(name)).filter(([type]) => !known.has(type) && known.add(type));
+    const types = { nested: Object.fromEntries(own) };
+    const syntax = name === 'descriptor' ? 'proto2' : 'proto3';
+    const file = { syntax, package: 'google.protobuf', imports: [], services: [], ...scopeOf(types) };
+    files.push([`google/protobuf/${name}.proto`, file]);
+  }
+  return files;
+}
+
+/** The types of `google/protobuf/NAME.proto`, in the JSON form of `protobufjs`. */
+export function wellKnownTypes(name: string): NonNullable<Protobuf.INamespace['nested']> {
+  const file = COMMON_FILES.includes(name)
+    ? requiredModule<typeof Protobuf>('protobufjs').common.get(`google/protobuf/${name}.proto`)!
+    : requiredModule<Protobuf.INamespace>(`protobufjs/google/protobuf/${name}.json`);
+  return ((file.nested!['google'] as Protobuf.INamespace).nested!['protobuf'] as Protobuf.INamespace).nested!;
+}
+
+function snakeCase(name: string): string {
+  return name.replace(/\B[A-Z]/g, '_$&').toLowerCase();
+}
+
+/** The declarations of a namespace in the JSON form of `protobufjs`. */
+function scopeOf({ nested = {} }: Protobuf.INamespace): Scope {
+  const scope = emptyScope();
+  for (const [name, type] of Object.entries(nested) as [string, Protobuf.IType | Protobuf.IEnum][]) {
+    if ('values' in type) {
+      const values = Object.entries(type.values).map(([name, number]) => ({ name, number, options: [] }));
+      scope.enums.push({ name, visibility: '', reserved: [], options: [], values });
+      continue;
+    }
+    const fields = Object.entries(type.fields).map(
+      ([name, field]): Field => ({
+        label: field.rule === 'repeated' ? 'repeated' : '',
+        key: (field as Protobuf.IMapField).keyType,
+        type: field.type,
+        name: snakeCase(name),
+        number: field.id,
+        options: [],
+      }),
+    );
+    // Only `Value` has a oneof, which holds all of its fields.
+    const members = name === 'Value' ? { oneofs: [{ name: 'kind', options: [], fields }] } : { fields };
+    scope.messages.push({ ...emptyMessage(name), ...scopeOf(type), ...members });
+  }
+  return scope;
 }

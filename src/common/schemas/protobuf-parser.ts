@@ -4,8 +4,8 @@ import {
   EDITIONS,
   emptyMessage,
   emptyScope,
-  ENUM_NUMBER_MAX,
   type Enum,
+  ENUM_NUMBER_MAX,
   type Extend,
   type Field,
   FIELD_NUMBER_MAX,
@@ -25,7 +25,8 @@ import {
   type Value,
   type Visibility,
 } from './protobuf-syntax.ts';
-import { Tokens, type WorkLimit } from './protobuf-tokens.ts';
+import { Tokens } from './protobuf-tokens.ts';
+import type { WorkLimit } from './limits.ts';
 
 const NUMBER = /^(0x[\da-f]+|(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?f?)$/i;
 const LABELS = ['optional', 'required', 'repeated'] as const;
@@ -102,7 +103,7 @@ class Parser {
   private message(name: string, visibility: Visibility, depth: number): Message {
     checkNesting(depth);
     const { tokens } = this;
-    const message = emptyMessage(name, visibility);
+    const message = { ...emptyMessage(name, visibility), position: tokens.end };
     this.block(() => {
       if (this.declaration(message, depth)) return;
       if (tokens.skip('oneof')) message.oneofs.push(this.oneof(depth));
@@ -148,13 +149,14 @@ class Parser {
     tokens.expect('=');
     const number = this.integer();
     const options = this.inlineOptions();
+    const position = tokens.end;
     if (type !== 'group' || key !== undefined) {
       tokens.expect(';');
-      return { label, type, name, number, options, key };
+      return { label, type, name, number, options, key, position };
     }
     if (!isProto2(this.syntax)) tokens.fail('only proto2 has groups. Use a message');
     const group = this.message(name, '', depth + 1);
-    return { label, type: name, name: name.toLowerCase(), number, options, group };
+    return { label, type: name, name: name.toLowerCase(), number, options, group, position };
   }
 
   private checkLabel(label: Field['label'], isInOneof: boolean): void {

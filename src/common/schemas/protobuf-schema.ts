@@ -1,10 +1,21 @@
-import type * as Protobuf from 'protobufjs';
 import { MalformedError } from '../base/bytes/byte-reader.ts';
-import { requiredModule } from '../base/optional-module.ts';
-import { BUILT_IN_PACKAGES, wellKnownFiles } from './protobuf-built-in.ts';
-import { GROUP_OPTION, plainProto, STAND_IN } from './protobuf-plain.ts';
-import { SCALARS } from './protobuf-syntax.ts';
-import type { SchemaSource } from './schema-source.ts';
+import {
+  entryMessage,
+  type Field,
+  fieldsOf,
+  isProto2,
+  joinName,
+  type Message,
+  messagesOf,
+  optionOf,
+  type ProtoFile,
+  SCALARS,
+} from './protobuf-syntax.ts';
+import { explained, type SchemaSource } from './schema-source.ts';
+import { BUILT_IN, type Member, Symbols, type Type } from './protobuf-symbols.ts';
+import { parseProtoFile } from './protobuf-parser.ts';
+import { WorkLimit } from './limits.ts';
+import { groupBy } from '../base/collections/lists.ts';
 
 export interface ProtobufMessage {
   /** The full name, as `shop.Order`. */
@@ -16,7 +27,7 @@ export interface ProtobufMessage {
   /** The number of messages in which this one is declared. */
   readonly nesting?: number;
   /** Only of `google.protobuf.Any`: the messages that it may hold, by their full names. */
-  readonly payloads?: ReadonlyMap<string, ProtobufMessage> | undefined;
+  readonly payloads?: Pick<ReadonlyMap<string, ProtobufMessage>, 'get'> | undefined;
 }
 
 export interface ProtobufField {
@@ -39,224 +50,167 @@ export interface ProtobufField {
   readonly oneof: string | undefined;
 }
 
-/** A message and the messages that are declared in it, in the order of the file. */
+/** A message and the messages in it, in the order of the descriptor of `protoc`, which has an entry for each map. */
 export interface DeclaredMessage {
   readonly message: ProtobufMessage;
   readonly nested: readonly DeclaredMessage[];
+  /** The {@link nested} messages that are neither entries of maps nor groups. */
+  readonly plain: readonly DeclaredMessage[];
 }
 
-/** A type of these packages may lack its file. Its fields are then shown by number. */
-const BUILT_IN = /^\.?(google|confluent)\./;
-/** The well-known files that are large and seldom used. They are added only if one of them is imported. */
-const RARE_FILE = /\bprotobuf\/(api|descriptor|source_context|type)\.proto/;
+/** The steps to look up names: as many as a registry allows, and more for long texts. */
+const STEPS_MIN = 300_000;
+const STEPS_PER_CHARACTER = 4;
 
 /**
  * Parses `.proto` files that may use each other's types, and returns the top-level messages of each file. Imports are
- * never opened. Only the parser of `protobufjs` is used: its decoders generate code. Throws `MalformedError`.
+ * never opened. Throws `MalformedError`.
  */
 export function parseProtobufSchemas(sources: readonly SchemaSource[]): DeclaredMessage[][] {
-  const needsRare = sources.some(({ text }) => RARE_FILE.test(text));
-  try {
-    return parseFiles(sources, needsRare);
-  } catch {
-    // The library also refuses some valid files. If a file is really wrong, this attempt says why.
-    const plain = sources.map(({ name, text }) => ({
-      name,
-      text: guarded(`${name}: `, () => plainProto(text)),
-    }));
-    return parseFiles(plain, needsRare);
-  }
-}
-
-function parseFiles(sources: readonly SchemaSource[], needsRare: boolean): DeclaredMessage[][] {
-  const library = requiredModule<typeof Protobuf>('protobufjs');
-  const root = new library.Root();
-  const seen = new Set<Protobuf.Type>();
-  const topLevel = sources.map(({ name, text }, index) => {
-    try {
-      // The parser drops everything that is named `__proto__`.
-      library.parse(text.replace(/\b__proto__\b/g, `$&${STAND_IN}`), root, { keepCase: true });
-    } catch (error) {
-      const { message } = error as Error;
-      throw new MalformedError(
-        `${name}: ${message}${earlierDefinition(message, text, sources.slice(0, index))}`,
-      );
+  const steps = sources.reduce((sum, { text }) => sum + STEPS_PER_CHARACTER * text.length, STEPS_MIN);
+  const symbols = new Symbols(steps);
+  const names = new Map<ProtoFile, string>();
+  for (const { name, text } of sources) {
+    const file = explained(`${name}:`, () => parseProtoFile(text, new WorkLimit(steps, 'tokens')));
+    for (const each of [...file.messages, ...file.enums]) {
+      const other = symbols.types.get(joinName(file.package, each.name));
+      if (other)
+        throw new MalformedError(`${name} defines ${other.name}. ${names.get(other.file)} defines it too`);
     }
-    const added = guarded(`${name}: `, () => topLevelTypes(library, root)).filter(type => !seen.has(type));
-    for (const type of added) seen.add(type);
-    return added;
-  });
-  return guarded('', () => {
-    addBuiltInTypes(library, root, [...seen], needsRare || root.deferred.length > 0);
-    root.resolveAll();
-    const converter = new Converter(library, root);
-    return topLevel.map(types => types.map(type => converter.declared(type)));
-  });
+    symbols.add(file);
+    names.set(file, name);
+  }
+  const linker = new Linker(symbols);
+  return Array.from(names.keys(), file =>
+    inOrder(messagesOf(file)).map(each => linker.declared(each, file.package)),
+  );
 }
 
-/** The library throws plain errors for mistakes in a schema, and `RangeError` for very long chains of types. */
-function guarded<T>(prefix: string, run: () => T): T {
-  try {
-    return run();
-  } catch (error) {
-    throw new MalformedError(`${prefix}${(error as Error).message}`);
-  }
+/** The messages of a file, also the nested ones, without the entries of maps. */
+export function allMessages(declared: readonly DeclaredMessage[]): ProtobufMessage[] {
+  return declared.flatMap(({ message, nested }) =>
+    message.isMapEntry ? [] : [message, ...allMessages(nested)],
+  );
 }
 
-/** For the parser's `message` about a name that `text` defines again: a sentence that names the other file. */
-function earlierDefinition(message: string, text: string, earlier: readonly SchemaSource[]): string {
-  const [, name] = /^duplicate name '(\w+)' in (?:Namespace|Root)/.exec(message) ?? [];
-  const packageOf = (each: string): string | undefined => /\bpackage\s+([\w.]+)\s*;/.exec(each)?.[1];
-  const definition = new RegExp(`\\b(message|enum|service)\\s+${name}\\s*\\{`);
-  const other =
-    name && earlier.find(each => packageOf(each.text) === packageOf(text) && definition.test(each.text));
-  return other ? `. ${other.name} defines it too` : '';
+function inOrder<T extends Field | Message>(declarations: T[]): T[] {
+  return declarations.sort((a, b) => (a.position ?? 0) - (b.position ?? 0));
 }
 
-function topLevelTypes(library: typeof Protobuf, namespace: Protobuf.NamespaceBase): Protobuf.Type[] {
-  return namespace.nestedArray.flatMap(each => {
-    if (each instanceof library.Type) return [each];
-    return each instanceof library.Namespace ? topLevelTypes(library, each) : [];
-  });
-}
+/** Resolves the names and features in syntax trees. Types can form long chains, so it does not recurse along fields. */
+class Linker {
+  private readonly symbols: Symbols;
+  private readonly extensions: ReadonlyMap<Type | undefined, readonly Member[]>;
+  private readonly messages = new Map<Type, ProtobufMessage>();
+  private readonly enums = new Map<Type, Pick<ProtobufField, 'type' | 'enumNumbers'>>();
+  private readonly unfilled: [Type, Map<number, ProtobufField>][] = [];
 
-function addBuiltInTypes(
-  library: typeof Protobuf,
-  root: Protobuf.Root,
-  types: readonly Protobuf.Type[],
-  needsRare: boolean,
-): void {
-  const addPackage = (path: string, { nested }: Protobuf.INamespace): void => {
-    const own = root.define(path);
-    own.addJSON(Object.fromEntries(Object.entries(nested!).filter(([name]) => own.get(name) === null)));
-  };
-  for (const [name, file] of wellKnownFiles(library)) {
-    if (needsRare || !RARE_FILE.test(`protobuf/${name}.proto`)) addPackage('google.protobuf', file);
-  }
-  const withNested = (type: Protobuf.Type): Protobuf.Type[] => [
-    type,
-    ...topLevelTypes(library, type).flatMap(withNested),
-  ];
-  const fields = types.flatMap(withNested).flatMap(type => type.fieldsArray);
-  for (const field of fields) field.type = fullTypeName(library, field);
-  // The library seeks a short name in all packages. A missing `Money` must not become `google.type.Money`.
-  for (const field of fields)
-    if (!BUILT_IN.test(field.type) && !BUILT_IN.test(field.fullName)) field.resolve();
-  for (const [path, text] of Object.entries(BUILT_IN_PACKAGES)) {
-    addPackage(path, library.parse(`syntax = "proto3"; ${text}`, { keepCase: true }).root.toJSON());
-  }
-  for (const { type: name, parent } of fields) {
-    if (!BUILT_IN.test(name) || parent!.lookup(name) !== null) continue;
-    const path = name.split('.').filter(part => part !== '');
-    root.define(path.slice(0, -1)).add(new library.Type(path.at(-1)!));
-  }
-}
-
-/** Seeks a field's type in the scopes around the field. The library would first seek it in the scopes inside. */
-function fullTypeName(library: typeof Protobuf, field: Protobuf.Field): string {
-  if (SCALARS.has(field.type)) return field.type;
-  const path = field.type.split('.');
-  for (let scope = (field.declaringField ?? field).parent; scope !== null; scope = scope.parent) {
-    let found: Protobuf.ReflectionObject | null = scope;
-    for (const name of path) found = found instanceof library.Namespace ? found.get(name) : null;
-    if (found instanceof library.Type || found instanceof library.Enum) return found.fullName;
-  }
-  return field.type;
-}
-
-function originalName(name: string): string {
-  return name.replaceAll(STAND_IN, '');
-}
-
-/** Turns the parser's types into the plain data that the decoder reads. */
-class Converter {
-  private readonly library: typeof Protobuf;
-  private readonly root: Protobuf.Root;
-  private readonly messages = new Map<Protobuf.Type, ProtobufMessage>();
-  private readonly enums = new Map<Protobuf.Enum, Map<number, string>>();
-  private readonly enumNumbers = new Map<Protobuf.Enum, Map<string, number>>();
-
-  constructor(library: typeof Protobuf, root: Protobuf.Root) {
-    this.library = library;
-    this.root = root;
+  constructor(symbols: Symbols) {
+    this.symbols = symbols;
+    this.extensions = groupBy([...symbols.extensions.values()], each =>
+      symbols.type(each.extendee, each.scope),
+    );
   }
 
-  declared(type: Protobuf.Type): DeclaredMessage {
-    const nested = type.nestedArray.filter(each => each instanceof this.library.Type);
-    return { message: this.message(type), nested: nested.map(each => this.declared(each)) };
+  declared(source: Message, scope: string): DeclaredMessage {
+    const name = joinName(scope, source.name);
+    if (this.symbols.types.get(name)?.message !== source)
+      throw new MalformedError(`${name} is a duplicate name`);
+    const message = this.get(name)!;
+    const inner = new Map<Message | Field, DeclaredMessage>(
+      messagesOf(source).map(each => [each, this.declared(each, name)]),
+    );
+    const plain = source.messages.map(each => inner.get(each)!).filter(each => !each.message.isMapEntry);
+    for (const map of source.fields.filter(each => each.key))
+      inner.set(map, {
+        message: message.fields.get(map.number)!.type as ProtobufMessage,
+        nested: [],
+        plain: [],
+      });
+    // A text with both entry messages and maps is a normalised descriptor, whose last entries have become maps.
+    const order = plain.length < source.messages.length ? [...inner.keys()] : inOrder([...inner.keys()]);
+    return { message, nested: order.map(each => inner.get(each)!), plain };
   }
 
-  private message(type: Protobuf.Type): ProtobufMessage {
-    const known = this.messages.get(type);
-    if (known !== undefined) return known;
-    const fields = new Map<number, ProtobufField>();
-    // A registry prints the maps of a compiled schema as messages with this option.
-    const isMapEntry =
-      type.options?.['map_entry'] === true &&
-      [1, 2].every(id => type.fieldsById[id]?.repeated === false && !type.fieldsById[id].map) &&
-      type.fieldsById[1]!.resolvedType === null;
-    const name = originalName(type.fullName.slice(1));
-    const payloads = name === 'google.protobuf.Any' ? new Map<string, ProtobufMessage>() : undefined;
-    let nesting = 0;
-    for (let outer = type.parent; outer instanceof this.library.Type; outer = outer.parent) nesting++;
-    const message = { name, fields, isMapEntry, nesting, payloads };
-    this.messages.set(type, message);
-    for (const field of type.fieldsArray) fields.set(field.id, this.field(field));
-    const addPayloads = (namespace: Protobuf.NamespaceBase): void => {
-      for (const each of topLevelTypes(this.library, namespace)) {
-        const payload = this.message(each);
-        payloads!.set(payload.name, payload);
-        addPayloads(each);
-      }
-    };
-    if (payloads !== undefined) addPayloads(this.root);
+  /** The message with a full name. */
+  get(name: string): ProtobufMessage | undefined {
+    const type = this.symbols.types.get(name) ?? Symbols.builtIn().types.get(name);
+    const message = type?.message && this.message(type);
+    while (this.unfilled.length > 0) this.fill(...this.unfilled.pop()!);
     return message;
   }
 
-  private field(field: Protobuf.Field): ProtobufField {
-    const type = this.typeOf(field);
-    const own = {
-      name: originalName(field.name),
-      label: `${JSON.stringify(originalName(field.name))}:`,
-      type,
-      jsonName: field.options?.['json_name'],
-      enumNumbers: this.numbersOf(field),
-      isRepeated: field.repeated,
-      isRequired: field.required,
-      isPacked: field.packed,
-      isGroup: (field.delimited && !field.map) || field.options?.[GROUP_OPTION] === true,
-      hasPresence:
-        !field.repeated && (Boolean(field.hasPresence) || field.resolvedType instanceof this.library.Type),
-      oneof: field.partOf ? originalName(field.partOf.name) : undefined,
-    };
-    if (!field.map) return own;
-    const { keyType } = field as unknown as Protobuf.MapField;
-    const fields = new Map<number, ProtobufField>([
-      [1, { ...own, type: keyType }],
-      [2, own],
-    ]);
-    return { ...own, type: { name: '', fields, isMapEntry: true }, isRepeated: true, hasPresence: false };
-  }
-
-  private numbersOf({ resolvedType }: Protobuf.Field): Map<string, number> | undefined {
-    if (!(resolvedType instanceof this.library.Enum)) return undefined;
-    const numbers =
-      this.enumNumbers.get(resolvedType) ??
-      new Map(Object.entries(resolvedType.values).map(([name, number]) => [originalName(name), number]));
-    this.enumNumbers.set(resolvedType, numbers);
-    return numbers;
-  }
-
-  private typeOf({ type, resolvedType }: Protobuf.Field): ProtobufField['type'] {
-    if (resolvedType === null) return type;
-    if (resolvedType instanceof this.library.Type) return this.message(resolvedType);
-    if (resolvedType.fullName === '.google.protobuf.NullValue') return new Map([[0, 'null']]);
-    let names = this.enums.get(resolvedType);
-    if (names === undefined) {
-      const entries = Object.entries(resolvedType.valuesById);
-      names = new Map(entries.map(([number, name]) => [Number(number), JSON.stringify(originalName(name))]));
-      this.enums.set(resolvedType, names);
+  private message(type: Type, isMapEntry = type.entry !== undefined): ProtobufMessage {
+    if (!this.messages.has(type)) {
+      const [{ name }, fields] = [type, new Map<number, ProtobufField>()];
+      const payloads = name === 'google.protobuf.Any' ? this : undefined;
+      const nesting = name.slice(type.file.package.length + 1).split('.').length - 1;
+      this.messages.set(type, { name, fields, isMapEntry, nesting, payloads });
+      this.unfilled.push([type, fields]);
     }
-    return names;
+    return this.messages.get(type)!;
+  }
+
+  private fill(owner: Type, fields: Map<number, ProtobufField>): void {
+    const oneofs = new Map(
+      owner.message!.oneofs.flatMap(({ name, fields }) => fields.map(each => [each, name] as const)),
+    );
+    const own = inOrder(fieldsOf(owner.message!)).map(field => ({
+      field,
+      scope: owner.name,
+      file: owner.file,
+    }));
+    const names = new Set<string>();
+    for (const member of [...own, ...(this.extensions.get(owner) ?? [])]) {
+      const { field, scope, file } = member;
+      const { label, options, number } = field;
+      const isExtension = 'extendee' in member;
+      const short = field.group ? field.type[0]!.toLowerCase() + field.type.slice(1) : field.name;
+      const name = isExtension ? `.${joinName(scope, short)}` : short;
+      if (fields.has(number) || names.has(name))
+        throw new MalformedError(`${owner.name}.${name} has a duplicate name or number`);
+      if (number < 0) throw new MalformedError(`the field ${name} has a negative number`);
+      names.add(name);
+      const { type, enumNumbers } = this.typeOf(field, scope, file);
+      const isMessage = typeof type === 'object' && 'fields' in type;
+      const isRepeated = label === 'repeated' || field.key !== undefined;
+      const feature = (key: string) => this.symbols.feature(key, field, file);
+      const isImplicit = file.syntax === 'proto3' ? label === '' : feature('field_presence') === 'IMPLICIT';
+      const isExpanded = isProto2(file.syntax) || feature('repeated_field_encoding') === 'EXPANDED';
+      const isOfMap = this.message(owner).isMapEntry || (isMessage && type.isMapEntry);
+      fields.set(number, {
+        name,
+        label: `${JSON.stringify(name)}:`,
+        type,
+        enumNumbers,
+        jsonName: optionOf(options, 'json_name')?.toString(),
+        isRepeated,
+        isRequired: label === 'required' || feature('field_presence') === 'LEGACY_REQUIRED',
+        isPacked: (optionOf(options, 'packed') ?? String(!isExpanded)) === 'true',
+        isGroup: isMessage && !isOfMap && this.symbols.isGroup(field, file),
+        hasPresence: !isRepeated && (isMessage || isExtension || oneofs.has(field) || !isImplicit),
+        oneof: oneofs.get(field),
+      });
+    }
+  }
+
+  private typeOf(field: Field, scope: string, file: ProtoFile): Pick<ProtobufField, 'type' | 'enumNumbers'> {
+    if (field.key)
+      return { type: this.message({ name: scope, file, message: entryMessage(field, '') }, true) };
+    if (SCALARS.has(field.type)) return { type: field.type };
+    const type = this.symbols.type(field.type, scope);
+    if (type === undefined) {
+      if (!BUILT_IN.test(field.type))
+        throw new MalformedError(`${scope}.${field.name}: the type ${field.type} is unknown`);
+      // A type of these packages may lack its file. Its fields are then shown by number.
+      return { type: { name: field.type.replace(/^\./, ''), fields: new Map(), isMapEntry: false } };
+    }
+    if (type.enum === undefined) return { type: this.message(type) };
+    if (!this.enums.has(type)) {
+      const json = (name: string) => (type.name === 'google.protobuf.NullValue' ? 'null' : `"${name}"`);
+      const names = new Map(Array.from(type.enum.names, ([number, name]) => [number, json(name)]));
+      this.enums.set(type, { type: names, enumNumbers: type.enum.numbers });
+    }
+    return this.enums.get(type)!;
   }
 }

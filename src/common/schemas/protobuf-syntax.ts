@@ -1,7 +1,4 @@
-/*
- * The syntax tree of a `.proto` file (https://protobuf.dev/reference/protobuf/). It keeps what the model of
- * `protobufjs` loses: the order of declarations, the spelling of options, and names that are used twice.
- */
+/* The syntax tree of a `.proto` file (https://protobuf.dev/reference/protobuf/). */
 
 import { MalformedError } from '../base/bytes/byte-reader.ts';
 
@@ -24,6 +21,8 @@ export interface Option {
 export type Range = readonly [from: number, to: number];
 
 export interface Field {
+  /** Its place in the text, if it was parsed from one. */
+  readonly position?: number;
   readonly label: '' | 'optional' | 'required' | 'repeated';
   /** As it is written. For a map, the type of the values. */
   readonly type: string;
@@ -61,6 +60,7 @@ export type Visibility = '' | 'local' | 'export';
 export type Reserved = readonly (Range | string)[];
 
 export interface Message extends Scope {
+  readonly position?: number;
   readonly name: string;
   readonly visibility: Visibility;
   readonly reserved: Reserved[];

@@ -1,26 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { MalformedError } from '../base/bytes/byte-reader.ts';
-
-/** The most characters of a name, and of the full name of a type. */
-export const NAME_LENGTH_MAX = 1000;
-
-/** Limits the work for one schema with all its references. */
-export class WorkLimit {
-  private readonly max: number;
-  private readonly unit: string;
-  private spent = 0;
-
-  constructor(max: number, unit: string) {
-    this.max = max;
-    this.unit = unit;
-  }
-
-  spend(amount: number): void {
-    this.spent += amount;
-    if (this.spent > this.max)
-      throw new MalformedError(`it is too large: the limit is ${this.max} ${this.unit}`);
-  }
-}
+import { NAME_LENGTH_MAX, type WorkLimit } from './limits.ts';
 
 const TOKEN =
   /[A-Za-z_]\w*|\.?\d(?:[eE][+-]\d|[\w.]){0,400}|"[^"\\\n]*(?:\\[^\n][^"\\\n]*)*"|'[^'\\\n]*(?:\\[^\n][^'\\\n]*)*'|./sy;
@@ -37,9 +17,10 @@ const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
 export class Tokens {
   /** The next token, a string with its quotes. It is empty at the end. */
   next = '';
+  /** The position after the next token. */
+  end: number;
   private readonly text: string;
   private readonly limit: WorkLimit;
-  private end: number;
 
   constructor(text: string, limit: WorkLimit) {
     this.text = text;
@@ -98,8 +79,7 @@ export class Tokens {
   }
 
   fail(problem: string): never {
-    let line = 1;
-    for (let at = 0; at < this.end - this.next.length; at++) if (this.text.charCodeAt(at) === 10) line++;
+    const line = this.text.slice(0, this.end - this.next.length).split(/\r\n?|\n/).length;
     throw new MalformedError(`line ${line}: ${problem}`);
   }
 
@@ -109,7 +89,7 @@ export class Tokens {
       const code = text.charCodeAt(this.end);
       if (code === 32 || (code >= 9 && code <= 13)) this.end++;
       else if (code !== 47) return;
-      else if (text[this.end + 1] === '/') this.end = text.indexOf('\n', this.end) + 1 || text.length;
+      else if (text[this.end + 1] === '/') this.end += text.slice(this.end).search(/[\r\n]|$/);
       else if (text[this.end + 1] === '*') {
         const close = text.indexOf('*/', this.end + 2);
         if (close < 0) this.fail('a comment is never closed');

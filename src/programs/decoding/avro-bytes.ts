@@ -1,5 +1,11 @@
 import { ByteWriter } from '../../common/base/bytes/byte-writer.ts';
-import type { AvroField, AvroType, Logical } from '../../common/schemas/avro-schema.ts';
+import type {
+  AvroField,
+  AvroRecord,
+  AvroType,
+  AvroUnion,
+  Logical,
+} from '../../common/schemas/avro-schema.ts';
 import {
   base64Of,
   booleanOf,
@@ -12,17 +18,14 @@ import {
   listOf,
   Misfit,
   objectOf,
-  parseJsonInput,
   timeCount,
   twosComplement,
   utf8Of,
 } from '../../common/schemas/json-input.ts';
 import { checkDepth, OutputLimit } from '../../common/schemas/limits.ts';
 import { bytesJson, integerJson } from './avro-scalars.ts';
-import { type AvroUnion, branchName, branchNamed, isTimeType, mayBeShownAs, ranked } from './avro-unions.ts';
+import { branchName, branchNamed, isTimeType, mayBeShownAs, ranked } from './avro-unions.ts';
 import { doubleJson, floatJson, TYPE_MEMBER } from './scalar-json.ts';
-
-type OfKind<Kind> = Extract<AvroType, { kind: Kind }>;
 
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 const DURATION_FIELDS = ['months', 'days', 'millis'];
@@ -120,8 +123,6 @@ class AvroEncoder {
     // A number in quotes is a string, which another branch of a union may want.
     if (time === undefined && !(value instanceof JsonNumber)) throw Misfit.of(path, 'an integer', value);
     const integer = integerOf(time === undefined ? value : String(time), path, type.kind === 'int' ? 32 : 64);
-    if (this.isDefault && !Number.isSafeInteger(Number(integer)))
-      throw Misfit.of(path, 'at most 2^53', value);
     const [, unit] = /^time-(millis|micros)$/.exec(type.logicalType ?? '') ?? [];
     const day = unit === undefined ? undefined : 86_400 * 10 ** DIGITS[unit]!;
     if (day !== undefined && !this.isDefault && (integer < 0 || integer >= day))
@@ -135,18 +136,12 @@ class AvroEncoder {
       : bytesOf(type, value, path, size);
   }
 
-  private record(
-    writer: ByteWriter,
-    type: OfKind<'record'>,
-    value: JsonInput,
-    path: string,
-    depth: number,
-  ): void {
+  private record(writer: ByteWriter, type: AvroRecord, value: JsonInput, path: string, depth: number): void {
     const object = objectOf(value, path);
     for (const [name, each] of object) {
       if (name === TYPE_MEMBER) {
         if (each !== type.name) throw Misfit.of(`${path}.${name}`, `"${type.name}"`, each);
-      } else if (!type.fields.some(field => field.name === name)) {
+      } else if (!type.byName.has(name)) {
         throw new Misfit(`${path}.${name} is no field of ${type.name}`);
       }
     }
@@ -159,8 +154,7 @@ class AvroEncoder {
 
   private missing(writer: ByteWriter, { type, fallback }: AvroField, path: string, depth: number): void {
     try {
-      const value = parseJsonInput(JSON.stringify(fallback ?? null));
-      new AvroEncoder(this.limit, true).write(writer, type, value, path, depth);
+      new AvroEncoder(this.limit, true).write(writer, type, fallback ?? null, path, depth);
     } catch (error) {
       if (!(error instanceof Misfit)) throw error;
       throw new Misfit(

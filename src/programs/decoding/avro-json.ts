@@ -1,9 +1,9 @@
 import { ByteReader, MalformedError } from '../../common/base/bytes/byte-reader.ts';
-import type { AvroType } from '../../common/schemas/avro-schema.ts';
+import type { AvroType, AvroUnion } from '../../common/schemas/avro-schema.ts';
 import { checkDepth, checkParsedSize, OutputLimit } from '../../common/schemas/limits.ts';
 import { isReadAs } from './avro-bytes.ts';
 import { bytesJson, integerJson } from './avro-scalars.ts';
-import { type AvroUnion, branchName, branchNamed, isDuration } from './avro-unions.ts';
+import { branchName, branchNamed, isDuration } from './avro-unions.ts';
 import { doubleJson, floatJson, TYPE_MEMBER, withTypeName } from './scalar-json.ts';
 
 const TYPE_LABEL = `"${TYPE_MEMBER}":`;

@@ -1,8 +1,6 @@
 /* The names of the branches of an Avro union, and the order in which a value tries them. */
-import type { AvroType } from '../../common/schemas/avro-schema.ts';
+import type { AvroType, AvroUnion } from '../../common/schemas/avro-schema.ts';
 import { isTime } from './avro-scalars.ts';
-
-export type AvroUnion = Extract<AvroType, { kind: 'union' }>;
 
 const KINDS = [
   'null',

@@ -12,11 +12,15 @@ import {
   Misfit,
   parseJsonInput,
 } from '../../common/schemas/json-input.ts';
-import { JsonSchema } from '../../common/schemas/json-schema.ts';
+import { JsonSchema, loadJsonLibraries } from '../../common/schemas/json-schema.ts';
 import { protobufBytes, withoutTypeName } from './protobuf-bytes.ts';
-import type { DeclaredMessage } from '../../common/schemas/protobuf-schema.ts';
+import { allMessages, type DeclaredMessage } from '../../common/schemas/protobuf-schema.ts';
 import { TYPE_MEMBER } from './scalar-json.ts';
 import { type LatestSchema, RegistryAway, type SchemaReader } from './schema-reader.ts';
+import { createRunWithin } from '../../common/runtime/node/run-within.ts';
+
+/** The longest time for compiling a JSON Schema and checking one value. */
+const CHECK_MS = 5_000;
 
 /** Encodes keys or values with one schema of a registry, behind its id, as Confluent's serializers do. */
 export class PartEncoder {
@@ -24,7 +28,8 @@ export class PartEncoder {
   /** Names the schema, as `orders-value (id 7)`. */
   readonly label: string;
   readonly latest: LatestSchema;
-  private readonly jsonSchema: JsonSchema | undefined;
+  private jsonSchema: JsonSchema | undefined;
+  private runWithin: ReturnType<typeof createRunWithin> | undefined;
 
   /** Takes the latest schema of `subject`. Resolves to `undefined` if there is none. Rejects with `ToolError`. */
   static async of(
@@ -50,7 +55,6 @@ export class PartEncoder {
     this.part = part;
     this.label = label;
     this.latest = latest;
-    this.jsonSchema = latest.schema.format === 'json' ? new JsonSchema(latest.sources) : undefined;
   }
 
   /** Encodes a text as it is shown: JSON, or a string without its quotes. Throws `ToolError`. */
@@ -86,7 +90,7 @@ export class PartEncoder {
     if (schema.format === 'json' || !isObject(value) || value.has(TYPE_MEMBER)) return value;
     const types =
       schema.format === 'protobuf'
-        ? pathsIn(schema.messages).map(([{ message }]) => message)
+        ? allMessages(schema.messages)
         : schema.type.kind === 'union'
           ? schema.type.branches
           : [schema.type];
@@ -116,17 +120,24 @@ export class PartEncoder {
     writer.int32(id);
     if (schema.format === 'avro') writer.bytes(avroBytes(schema.type, value, this.part));
     else if (schema.format === 'protobuf') this.writeMessage(writer, schema.messages, value);
-    else {
-      this.jsonSchema!.check(value, this.part);
-      writer.bytes(Buffer.from(inputText(value)));
-    }
+    else writer.bytes(this.checkedJson(inputText(value)));
     return writer.concat();
+  }
+
+  private checkedJson(text: string): Buffer {
+    loadJsonLibraries();
+    const check = () => (this.jsonSchema ??= new JsonSchema(this.latest.sources)).check(text, this.part);
+    if ((this.runWithin ??= createRunWithin())(CHECK_MS, check)) return Buffer.from(text);
+    this.jsonSchema = undefined;
+    throw new ToolError(
+      `the check against the schema of ${this.label} takes more than ${CHECK_MS / 1000} s: simplify its patterns`,
+    );
   }
 
   /** The message is the first of the schema, unless the value names another. */
   private writeMessage(writer: ByteWriter, messages: readonly DeclaredMessage[], value: JsonInput): void {
     const [name, fields] = isObject(value) ? withoutTypeName(value) : [undefined, value];
-    const all = pathsIn(messages);
+    const all = pathsIn(messages).filter(([{ message }]) => !message.isMapEntry);
     const found = all.find(([{ message }]) => name === undefined || message.name === name);
     if (found === undefined) {
       const names = all.slice(0, 20).map(([{ message }]) => message.name);

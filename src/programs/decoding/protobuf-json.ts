@@ -25,7 +25,7 @@ function int32Of(value: number | bigint): number {
   return typeof value === 'number' ? value | 0 : Number(BigInt.asIntN(32, value));
 }
 
-const SCALARS = new Map<string, Scalar>([
+export const SCALAR_READERS = new Map<string, Scalar>([
   ['bool', varint(value => Number(value) !== 0, 'false')],
   ['int32', varint(int32Of)],
   ['uint32', varint(value => int32Of(value) >>> 0)],
@@ -181,9 +181,9 @@ class ProtobufPrinter {
 
   /** A field without a schema: bytes are shown as text, else as a message, else in base64. */
   private guess({ wireType, value }: WireField, depth: number): string {
-    if (wireType === WireType.VARINT) return SCALARS.get('int64')!.json(value);
-    if (wireType === WireType.FIXED32) return SCALARS.get('fixed32')!.json(value);
-    if (wireType === WireType.FIXED64) return SCALARS.get('fixed64')!.json(value);
+    if (wireType === WireType.VARINT) return SCALAR_READERS.get('int64')!.json(value);
+    if (wireType === WireType.FIXED32) return SCALAR_READERS.get('fixed32')!.json(value);
+    if (wireType === WireType.FIXED64) return SCALAR_READERS.get('fixed64')!.json(value);
     const bytes = value as Buffer;
     // A message that starts with a string in field 1 starts with a line feed, and may look like text.
     const text = wireType === WireType.BYTES ? plainTextOf(bytes) : undefined;
@@ -206,7 +206,7 @@ class ProtobufPrinter {
 }
 
 function scalarOf(type: string | Map<number, string>): Scalar {
-  if (typeof type === 'string') return SCALARS.get(type)!;
+  if (typeof type === 'string') return SCALAR_READERS.get(type)!;
   return varint(value => type.get(int32Of(value)) ?? int32Of(value), type.get(0));
 }
 
@@ -236,7 +236,7 @@ function sorted(
 
 function fits({ type, isRepeated }: ProtobufField, wireType: number): boolean {
   if (isRepeated && wireType === WireType.BYTES) return true;
-  if (typeof type === 'string') return wireType === SCALARS.get(type)!.wireType;
+  if (typeof type === 'string') return wireType === SCALAR_READERS.get(type)!.wireType;
   if (type instanceof Map) return wireType === WireType.VARINT;
   return wireType === WireType.BYTES || wireType === WireType.GROUP;
 }

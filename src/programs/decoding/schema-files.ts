@@ -3,10 +3,11 @@ import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import { ToolError } from '../../common/base/tool-error.ts';
 import { decodeText } from '../../common/config/properties/text-encoding.ts';
 import type { Disk } from '../../common/runtime/runtime.ts';
-import { type AvroType, parseAvroSchema, UnknownAvroName } from '../../common/schemas/avro-schema.ts';
+import type { AvroType, NamedType } from '../../common/schemas/avro-schema.ts';
+import { parseAvroSchema, UnknownAvroName } from '../../common/schemas/avro-parser.ts';
 import { SCHEMA_BYTES_MAX } from '../../common/schemas/limits.ts';
 import {
-  type DeclaredMessage,
+  allMessages,
   parseProtobufSchemas,
   type ProtobufMessage,
 } from '../../common/schemas/protobuf-schema.ts';
@@ -69,7 +70,7 @@ function readSchema(disk: Disk, path: string): string {
 
 /** The files may come in any order: a file that needs a type of a later file is parsed again after it. */
 function avroTypes(sources: readonly SchemaSource[]): Omit<FileSchemas, 'protobuf'> {
-  let named = new Map<string, AvroType>();
+  let named = new Map<string, NamedType>();
   const files = new Map<AvroType, string>();
   const twice = new Map<string, string>();
   for (let open = sources; open.length > 0; ) {
@@ -106,8 +107,6 @@ function avroTypes(sources: readonly SchemaSource[]): Omit<FileSchemas, 'protobu
   return { avro: named, avroConflicts };
 }
 
-type NamedType = Extract<AvroType, { name: string }>;
-
 /** A text that is equal for types that read bytes alike. `onUse` gets each named type with the record that uses it. */
 function shapeOf(root: AvroType, onUse?: (outer: AvroType, inner: NamedType) => void): string {
   const seen = new Set<AvroType>();
@@ -121,20 +120,21 @@ function shapeOf(root: AvroType, onUse?: (outer: AvroType, inner: NamedType) => 
       return [type.name, type.fields.map(each => [each.label, shape(each.type, type)])];
     if (type.kind === 'union') return type.branches.map(each => shape(each, outer));
     if ('items' in type) return [type.kind, shape(type.items, outer)];
-    return 'name' in type || type.logicalType !== undefined ? type : type.kind;
+    if (type.kind === 'enum') return [type.name, type.symbols];
+    const logical = type.logicalType && [type.logicalType, type.scale, type.precision];
+    return [type.kind === 'fixed' ? [type.name, type.size] : type.kind, logical];
   };
   return JSON.stringify(shape(root, root));
 }
 
 function protobufMessages(sources: readonly SchemaSource[]): Map<string, ProtobufMessage> {
   if (sources.length === 0) return new Map();
-  const all = ({ message, nested }: DeclaredMessage): ProtobufMessage[] => [message, ...nested.flatMap(all)];
   try {
-    const messages = parseProtobufSchemas(sources).flat().flatMap(all);
+    const messages = allMessages(parseProtobufSchemas(sources).flat());
     return new Map(messages.map(message => [message.name, message]));
   } catch (error) {
     if (!(error instanceof MalformedError)) throw error;
-    const advice = error.message.startsWith('no such') ? '. Name the imported .proto files too' : '';
+    const advice = error.message.endsWith('is unknown') ? '. Name the imported .proto files too' : '';
     throw new ToolError(`${error.message}${advice}`);
   }
 }

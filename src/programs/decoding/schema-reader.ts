@@ -1,10 +1,10 @@
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
-import { type AvroType, parseAvroSchema } from '../../common/schemas/avro-schema.ts';
 import { SCHEMA_BYTES_MAX } from '../../common/schemas/limits.ts';
 import { parseProtobufSchemas } from '../../common/schemas/protobuf-schema.ts';
 import type { SchemaSource } from '../../common/schemas/schema-source.ts';
 import type { Schema } from './schema.ts';
+import { parseAvroSchemas } from '../../common/schemas/avro-parser.ts';
 
 const REFERENCES_MAX = 100;
 /** The start of a subject that names its context, as `:.dev:orders-value`. */
@@ -92,7 +92,7 @@ export abstract class SchemaReader {
   }
 
   /** The texts of a schema's references, and last its own. */
-  private async sourcesOf(entry: Entry, subject: string): Promise<SchemaSource[]> {
+  async sourcesOf(entry: Entry, subject: string): Promise<SchemaSource[]> {
     const sources: SchemaSource[] = [];
     await this.addReferences(entry, subject, sources, new Set());
     return [...sources, { name: 'the schema', text: entry.schema }];
@@ -148,8 +148,7 @@ function schemaOf(entry: Entry, sources: readonly SchemaSource[]): Schema {
   if (schemaType === 'PROTOBUF')
     return { subject, format: 'protobuf', messages: parseProtobufSchemas(sources).at(-1)! };
   if (schemaType !== 'AVRO') throw new MalformedError('its type is not AVRO, PROTOBUF or JSON');
-  const named = new Map<string, AvroType>();
-  return { subject, format: 'avro', type: sources.map(({ text }) => parseAvroSchema(text, named)).at(-1)! };
+  return { subject, format: 'avro', type: parseAvroSchemas(sources) };
 }
 
 function charactersOf(sources: readonly SchemaSource[]): number {

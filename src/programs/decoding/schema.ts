@@ -4,11 +4,15 @@ import { bytesJson } from './avro-scalars.ts';
 import type { AvroType } from '../../common/schemas/avro-schema.ts';
 import type { Decoded } from './decoded.ts';
 import { checkedJson } from '../../common/schemas/exact-json.ts';
-import { messageAt, messagePath, startsWithShortPath } from '../../common/schemas/frame.ts';
-import { checkParsedSize } from '../../common/schemas/limits.ts';
+import { messagePath, messagesAt, startsWithShortPath } from '../../common/schemas/frame.ts';
+import { checkParsedSize, PARSED_BYTES_MAX } from '../../common/schemas/limits.ts';
 import { plainTextOf } from './plain-text.ts';
 import { messagesThatFit, protobufJson } from './protobuf-json.ts';
 import type { DeclaredMessage, ProtobufMessage } from '../../common/schemas/protobuf-schema.ts';
+import { ProtobufCheck } from '../../common/schemas/check/protobuf-check.ts';
+import { ByteWalk } from '../../common/schemas/check/byte-walk.ts';
+
+const CHECKS = new WeakMap<readonly DeclaredMessage[], ProtobufCheck>();
 
 /** A schema of a registry. */
 export type Schema = {
@@ -39,22 +43,39 @@ export function decodeWith(schema: Schema, label: string, body: Buffer, path: Bu
     return { format: 'avro', json, schema: `${'name' in type ? type.name : type.kind} (${label})` };
   }
   const { messages } = schema;
-  const [message, bytes] =
+  const [meanings, bytes] =
     path === undefined
       ? messageIn(messages, body)
-      : [messageAt(messages, path.length === 0 ? [0] : messagePath(new ByteReader(path))), body];
-  return { format: 'protobuf', json: protobufJson(message, bytes), schema: `${message.name} (${label})` };
+      : [messagesAt(messages, path.length === 0 ? [0] : messagePath(new ByteReader(path))), body];
+  const [message = meanings[0]!, other] = meanings.length > 1 ? fitting(messages, meanings, bytes) : [];
+  const doubt = other === undefined ? '' : `, also fits ${other.name}`;
+  return {
+    format: 'protobuf',
+    json: protobufJson(message, bytes),
+    schema: `${message.name} (${label}${doubt})`,
+  };
 }
 
-/** The message that `body` has, and its bytes. Without a path, it is the only top-level message that fits. */
-function messageIn(messages: readonly DeclaredMessage[], body: Buffer): [ProtobufMessage, Buffer] {
+/** The `meanings` of a path that pass a broker's check of the bytes. */
+function fitting(
+  all: readonly DeclaredMessage[],
+  meanings: ProtobufMessage[],
+  bytes: Buffer,
+): ProtobufMessage[] {
+  if (!CHECKS.has(all)) CHECKS.set(all, new ProtobufCheck(all));
+  const walk = Object.assign(new ByteWalk(bytes), { end: bytes.length, stepsMax: PARSED_BYTES_MAX });
+  return meanings.filter(each => CHECKS.get(all)!.fitsMessage(walk, each, 0));
+}
+
+/** The messages that `body` can be, and its bytes. Without a path, it is the only top-level message that fits. */
+function messageIn(messages: readonly DeclaredMessage[], body: Buffer): [ProtobufMessage[], Buffer] {
   const isDeep = (declared: DeclaredMessage): boolean =>
     declared.message.nesting! >= 3 || declared.nested.some(isDeep);
   const hasPath = startsWithShortPath(body);
   if (hasPath || messages.some(isDeep)) {
     const reader = new ByteReader(body);
     try {
-      return [messageAt(messages, messagePath(reader)), body.subarray(reader.position)];
+      return [messagesAt(messages, messagePath(reader)), body.subarray(reader.position)];
     } catch (error) {
       if (hasPath || !(error instanceof MalformedError)) throw error;
     }
@@ -63,9 +84,9 @@ function messageIn(messages: readonly DeclaredMessage[], body: Buffer): [Protobu
     messages.map(each => each.message),
     body,
   );
-  if (message !== undefined && other === undefined) return [message, body];
-  const fitting = message === undefined ? 'no message of the schema' : `${message.name} and ${other!.name}`;
+  if (message !== undefined && other === undefined) return [[message], body];
+  const names = message === undefined ? 'no message of the schema' : `${message.name} and ${other!.name}`;
   throw new MalformedError(
-    `it does not say which message it is, and fits ${fitting}: name its .proto file, and the format protobuf:NAME`,
+    `it does not say which message it is, and fits ${names}: name its .proto file, and the format protobuf:NAME`,
   );
 }

@@ -3,6 +3,7 @@
 read      [name]          -> the text of each installed .proto file
 compile   {name: text}    -> the descriptors that protoc makes, in base64
 describe  {name: base64}  -> the meaning of each descriptor, as a descriptor pool understands it
+layout    {name: text}    -> the messages of each file in the order of their indexes, and how each field is written
 """
 import base64
 import importlib
@@ -96,8 +97,25 @@ def canonical(node):
     return result
 
 
+def layout(message):
+    fields = [[each.name, each.has_presence, each.is_required, each.is_packed, each.type == each.TYPE_GROUP,
+               each.message_type and name_of(each.message_type)] for each in message.fields]
+    return name_of(message) and [message.full_name, fields, [layout(each) for each in message.nested_types]]
+
+
+def name_of(message):
+    return '' if message.GetOptions().map_entry else message.full_name
+
+
+def layouts(data):
+    file = descriptor_pool.DescriptorPool().AddSerializedFile(base64.b64decode(data))
+    return [layout(each) for each in file.message_types_by_name.values()]
+
+
 command, request = sys.argv[1], json.loads(Path(sys.argv[2]).read_text())
 if command == 'read':
     print(json.dumps({name: read(name) for name in request}))
+elif command == 'layout':
+    print(json.dumps({name: layouts(data) for name, data in compile_files(request).items()}))
 else:
     print(json.dumps(compile_files(request) if command == 'compile' else describe(request)))

@@ -61,7 +61,7 @@ export class BrokerConfigCheck {
     const { brokers: registered, controllers } = this.metadata().cluster;
     const isShort = brokers.length <= registered.size + controllers.size + 1;
     if (isShort && brokers.every(isSettled)) return undefined;
-    return resource => this.check(apiKey, resource as Resource);
+    return resource => this.check(apiKey, resource);
   }
 
   /** Whether the check of `resource` reads files that the client names. The client's rights must be known before. */

@@ -1,7 +1,10 @@
 import { addressBytes } from '../../../common/base/text/ip-address.ts';
 import type { ResourceResult } from '../../controller/configs/configuration-control-manager.ts';
-import { configResourceKey } from '../../metadata/config-resource.ts';
+import { ConfigResourceType, configResourceKey } from '../../metadata/config-resource.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
+import { ApiKeys } from '../../../common/protocol/api-keys.ts';
+import type { CreateTopicsRequest } from '../../../common/protocol/messages/19-create-topics.ts';
+import type { AlterConfigsRequest } from '../../../common/protocol/messages/33-alter-configs.ts';
 import { EnvelopeRequest, EnvelopeResponse } from '../../../common/protocol/messages/58-envelope.ts';
 import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
 import type { ControllerServices } from '../controller-services.ts';
@@ -14,15 +17,28 @@ import { isForAnotherController } from '../not-controller.ts';
 const ENVELOPE = { request: EnvelopeRequest, response: EnvelopeResponse };
 
 /** Checks one resource of a request that changes configurations. Rejects with `KafkaError` to refuse it. */
-export type ResourceCheck = (resource: ResourceName) => Promise<void>;
+export type ResourceCheck = (resource: Resource) => Promise<void>;
 
 type ResourceName = Pick<ResourceResult, 'resourceType' | 'resourceName'>;
+type Resource = AlterConfigsRequest['resources'][number];
+
+/** The resources that a request configures. The new topics of CreateTopics count too. */
+export function resourcesOf(apiKey: number, request: unknown): readonly Resource[] {
+  if (apiKey === ApiKeys.ALTER_CONFIGS || apiKey === ApiKeys.INCREMENTAL_ALTER_CONFIGS)
+    return (request as AlterConfigsRequest).resources;
+  const topics = apiKey === ApiKeys.CREATE_TOPICS ? (request as CreateTopicsRequest).topics : [];
+  return topics.map(({ name, configs }) => ({ ...topicResource(name), configs }));
+}
+
+function topicResource(resourceName: string): ResourceName {
+  return { resourceType: ConfigResourceType.TOPIC, resourceName };
+}
 
 export interface ForwardingOptions {
   /** The timeout for requests that have none of their own, in ms. */
   readonly defaultTimeoutMs: number;
-  /** Returns the check that this broker must run before the controller executes a request, if there is one. */
-  readonly checkOf?: (apiKey: number, request: unknown) => ResourceCheck | undefined;
+  /** Returns the checks that this broker must run before the controller executes a request. */
+  readonly checksOf?: (apiKey: number, request: unknown) => (ResourceCheck | undefined)[];
   /** Called with each answer of the controller that is not an error as a whole. */
   readonly onAnswer?: (context: RequestContext, apiName: string, request: unknown, answer: unknown) => void;
 }
@@ -59,10 +75,10 @@ export class ForwardingManager {
     handler: Handler<ControllerServices>,
     frame = () => context.frame,
   ): Promise<unknown> {
-    const check = this.options.checkOf?.(handler.apiKey, request);
-    const answer = await (check === undefined
+    const checks = this.options.checksOf?.(handler.apiKey, request).filter(each => each !== undefined) ?? [];
+    const answer = await (checks.length === 0
       ? this.send(context, request, handler, frame)
-      : this.sendChecked(context, request as { resources: readonly ResourceName[] }, handler, check));
+      : this.sendChecked(context, request as Record<string, object[]>, handler, checks));
     this.options.onAnswer?.(context, handler.name, request, answer);
     return answer;
   }
@@ -76,34 +92,44 @@ export class ForwardingManager {
     return this.forward(context, part, handler, () => encodeRequest(handler, context, part));
   }
 
-  /** Sends the resources that pass `check`, and adds the refusals of the others to the answer. */
+  /** Sends the resources that pass `checks`, and adds the refusals of the others to the answer. */
   private async sendChecked(
     context: RequestContext,
-    request: { readonly resources: readonly ResourceName[] },
+    request: Record<string, object[]>,
     handler: Handler<ControllerServices>,
-    check: ResourceCheck,
-  ): Promise<{ responses: ResourceResult[] }> {
-    const ask = async (changes: object): Promise<readonly ResourceResult[]> => {
+    checks: readonly ResourceCheck[],
+  ): Promise<object> {
+    const isCreation = handler.apiKey === ApiKeys.CREATE_TOPICS;
+    const [asked, answered] = isCreation ? ['topics', 'topics'] : ['resources', 'responses'];
+    const ask = async (changes: object) => {
       const part = { ...request, ...changes };
       const answer = await this.send(context, part, handler, () => encodeRequest(handler, context, part));
-      return (answer as { readonly responses: readonly ResourceResult[] }).responses;
+      return answer as Record<string, (ResourceResult & { readonly name: string })[]>;
     };
     const keyOf = (each: ResourceName): string => configResourceKey(each.resourceType, each.resourceName);
-    // Let the controller refuse resources first: the check must not tell an unauthorized client about files.
-    const refusals = (await ask({ validateOnly: true })).filter(({ errorCode }) => errorCode !== Errors.NONE);
-    const refused = new Set(refusals.map(keyOf));
-    const resources: ResourceName[] = [];
-    for (const resource of request.resources.filter(each => !refused.has(keyOf(each)))) {
+    // Let the controller refuse resources first: a check must not tell an unauthorized client about files or schemas.
+    // It gets new topics without partitions, because even a trial would use up the client's quota of mutations.
+    const topics = request['topics']?.map(each => ({ ...each, numPartitions: 0, assignments: [] }));
+    const trial = await ask({ validateOnly: true, topics });
+    const expected = isCreation ? Errors.INVALID_PARTITIONS : Errors.NONE;
+    const failed = trial[answered]!.filter(({ errorCode }) => errorCode !== expected);
+    const refused = new Set(failed.map(each => keyOf(isCreation ? topicResource(each.name) : each)));
+    const refusals: object[] = [...failed];
+    const passed: unknown[] = [];
+    for (const [index, resource] of resourcesOf(handler.apiKey, request).entries()) {
+      if (refused.has(keyOf(resource))) continue;
       try {
-        await check(resource);
-        resources.push(resource);
+        for (const check of checks) await check(resource);
+        passed.push(request[asked]![index]);
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
         const { resourceType, resourceName } = resource;
-        refusals.push({ resourceType, resourceName, errorCode: error.code, errorMessage: error.message });
+        const named = isCreation ? { name: resourceName, configs: [] } : { resourceType, resourceName };
+        refusals.push({ ...named, errorCode: error.code, errorMessage: error.message });
       }
     }
-    return { responses: [...(resources.length === 0 ? [] : await ask({ resources })), ...refusals] };
+    const answer = passed.length === 0 ? { ...trial, [answered]: [] } : await ask({ [asked]: passed });
+    return { ...answer, [answered]: [...answer[answered]!, ...refusals] };
   }
 
   private async send(

@@ -45,8 +45,8 @@ interface Taken extends Readonly<Record<Part, Map<SchemaId, Answer> | undefined>
  * Every client retries after NOT_ENOUGH_REPLICAS, and knows that nothing was stored.
  */
 export class BatchChecker {
+  readonly feed: SchemasFeed;
   private readonly broker: CheckingBroker;
-  private readonly feed: SchemasFeed;
   private readonly inspector: BatchInspector;
   private readonly refusalLogger: LimitedLogger;
   private readonly taken = new WeakMap<CheckedTopic, Taken>();

@@ -12,7 +12,7 @@ import {
 import { codecOfBatch, isLargeBatch, keepScan, LARGE_BYTES } from '../../log/append/large-batches.ts';
 import { type CheckingBroker, PARTS } from './checked-topic.ts';
 import { type Answers, type Finding, inspectRecords, mapAnswers } from './inspect-records.ts';
-import { INSPECTION_TASK, QUICK_INSPECTION_TASK, RECORD_NAMES_TASK } from './inspection-tasks.ts';
+import { INSPECTION_TASK, QUICK_INSPECTION_TASK, RECORD_NAMES_TASK, WORKER_MS } from './inspection-tasks.ts';
 import type { InspectionInput } from './worker-inspection.ts';
 
 /** The values of one batch that the event loop checks. They take some tens of ms at worst. */
@@ -23,7 +23,6 @@ const LOOP_CHARACTERS_MAX = 16 * 1024;
 /** A batch up to this size with its schemas gets a short time in an urgent worker, before it waits for another. */
 const QUICK_BYTES_MAX = 256 * 1024;
 const QUICK_MS = 200;
-const WORKER_MS = 10_000;
 
 /** A worker has not finished its task in time. */
 export class TooMuchWork extends Error {
@@ -98,7 +97,7 @@ export class BatchInspector {
   async namesOf(texts: SchemaTexts): Promise<RecordNames> {
     const { turns, executor } = this.broker.runtime;
     await turns.answers.pause();
-    if (isShort(texts)) return this.schemas.get(texts);
+    if (isShort(texts)) return this.schemas.namesOf(texts);
     return finished<RecordNames>(await executor.run(RECORD_NAMES_TASK, { texts, limitMs: WORKER_MS }));
   }
 

@@ -2,6 +2,7 @@ import { type MetricPage, metricLabels } from '../../../common/base/metrics/metr
 import { RECORD_CHECK_KEY_NAMES } from '../../../common/config/keys/topic-keys.ts';
 import { demandOf } from '../../../common/config/topic/topic-config.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import type { AlterConfigsRequest } from '../../../common/protocol/messages/33-alter-configs.ts';
 import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
 import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import type { MetadataDelta } from '../../metadata/image/metadata-delta.ts';
@@ -10,6 +11,8 @@ import type { TransactionalEntry } from '../../replication/replica-manager.ts';
 import type { RequestContext } from '../network/request-context.ts';
 import type { BatchChecker } from './batch-checker.ts';
 import type { CheckedTopic, CheckingBroker, ProducedBatch } from './checked-topic.ts';
+
+type Resource = AlterConfigsRequest['resources'][number];
 
 const COUNTERS = [
   ['refused', 'Produced batches that were refused because a record did not fit the schemas of its topic.'],
@@ -72,6 +75,38 @@ export class RecordChecks {
       const admit = this.checker.admissionOf({ topic, records }, topicPartition.partition, client);
       return { topicPartition, records, refusal, batch, admit };
     });
+  }
+
+  /** Returns the check for a request that switches on the validation of bytes, and `undefined` for any other. */
+  checkOfDemands(resources: readonly Resource[]): ((resource: Resource) => Promise<void>) | undefined {
+    const image = this.broker.metadata();
+    const switchedOn = ({
+      resourceType,
+      resourceName: name,
+      configs,
+    }: Resource): CheckedTopic | undefined => {
+      const changes = configs.filter(each => RECORD_CHECK_KEY_NAMES.has(each.name));
+      if (resourceType !== ConfigResourceType.TOPIC || changes.length === 0) return undefined;
+      const own = new Map([
+        ...image.configs.topic(name),
+        ...changes.map(each => [each.name, each.value ?? ''] as const),
+      ]);
+      const [key, value] = (['key', 'value'] as const).map(part => {
+        const demand = demandOf(own, part);
+        return demand?.checksBytes && !this.topics.get(name)?.[part]?.checksBytes ? demand : undefined;
+      });
+      return (key ?? value) && { name, key, value, counts: { refused: 0, unchecked: 0 } };
+    };
+    if (image.topics.topic(SCHEMAS_TOPIC) === undefined || !resources.some(switchedOn)) return undefined;
+    return async resource => {
+      const topic = switchedOn(resource);
+      if (topic)
+        await (await import('./checkable-schemas.ts')).requireCheckable(
+          this.broker,
+          topic,
+          this.checker?.feed,
+        );
+    };
   }
 
   *write(page: MetricPage): Iterable<void> {

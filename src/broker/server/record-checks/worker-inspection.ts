@@ -1,5 +1,4 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
-import { requiredModule } from '../../../common/base/optional-module.ts';
 import { prepareCodecs, withDecompressed } from '../../../common/compression/codecs.ts';
 import { legacyRecords, messagesOf } from '../../../common/record/message-set.ts';
 import { MAGIC_POSITION, MAGIC_V2, RecordBatch } from '../../../common/record/record-batch.ts';
@@ -12,6 +11,8 @@ import {
   type SchemaTexts,
 } from '../../../common/schemas/check/compiled-schemas.ts';
 import { type Answers, type Finding, inspectRecords, mapAnswers, unreadable } from './inspect-records.ts';
+import { loadJsonLibraries } from '../../../common/schemas/json-schema.ts';
+import { Symbols } from '../../../common/schemas/protobuf-symbols.ts';
 
 export interface InspectionInput {
   readonly records: Uint8Array;
@@ -21,15 +22,21 @@ export interface InspectionInput {
   readonly limitMs: number;
 }
 
+/** The least time for compiling, which a batch needs only once, and the schemas remembered as too slow for it. */
+const COMPILE_MS = 1_000;
+const SLOW_MAX = 1_000;
+
 /** The only state of these tasks. It saves time, and changes no result. */
-const thread = { schemas: new CompiledSchemas(), runWithin: createRunWithin() };
+const thread = { schemas: new CompiledSchemas(), slow: new Set<string>(), runWithin: createRunWithin() };
 
 /** Returns `undefined` if the time is over. */
 export async function inspect(input: InspectionInput): Promise<Finding | undefined> {
   await prepareCodecs();
   const { records, maxDecompressedBytes, answers, limitMs } = input;
-  for (const { texts } of [...(answers.key?.values() ?? []), ...(answers.value?.values() ?? [])])
-    loadLibrary(texts);
+  const used = [...(answers.key?.values() ?? []), ...(answers.value?.values() ?? [])].flatMap(
+    each => each.texts ?? [],
+  );
+  if (!compileWithin(limitMs, used)) return undefined;
   try {
     const bytes = Buffer.from(records.buffer, records.byteOffset, records.byteLength);
     const batch = RecordBatch.at(
@@ -37,7 +44,7 @@ export async function inspect(input: InspectionInput): Promise<Finding | undefin
       0,
     );
     if (batch === undefined) throw new MalformedError('the batch is not whole');
-    return withDecompressed(batch.compressionType, batch.payload, maxDecompressedBytes, plain =>
+    const finding = withDecompressed(batch.compressionType, batch.payload, maxDecompressedBytes, plain =>
       withinTime(limitMs, () => {
         const compiled = mapAnswers(answers, each => ({
           ...each,
@@ -46,6 +53,9 @@ export async function inspect(input: InspectionInput): Promise<Finding | undefin
         return inspectRecords(new RecordCursor(plain), compiled, Number.POSITIVE_INFINITY);
       }),
     );
+    // The abort may have come in the middle of a change to the state of a pattern.
+    if (finding === undefined) for (const each of used) thread.schemas.delete(each);
+    return finding;
   } catch (error) {
     if (error instanceof MalformedError) return unreadable(error);
     throw error;
@@ -55,25 +65,38 @@ export async function inspect(input: InspectionInput): Promise<Finding | undefin
 /** Returns `undefined` if the time is over. */
 export function recordNames(texts: SchemaTexts, limitMs: number): RecordNames | undefined {
   loadLibrary(texts);
-  return withinTime(limitMs, () => {
-    const { check: _, ...names } = thread.schemas.get(texts);
-    return names;
-  });
+  return withinTime(limitMs, () => thread.schemas.namesOf(texts));
+}
+
+/** Why valid records of a schema would be refused; `undefined` if it can be checked. */
+export function whyUncheckable(texts: SchemaTexts, limitMs: number): string | undefined {
+  if (compileWithin(limitMs, [texts])) return thread.schemas.get(texts).uncheckable;
+  return `compiling it takes more than ${limitMs / 1000} s`;
+}
+
+function compileWithin(limitMs: number, used: readonly SchemaTexts[]): boolean {
+  const { schemas, slow } = thread;
+  const missing = used.filter(each => !schemas.has(each));
+  if (missing.length === 0) return true;
+  if (limitMs <= COMPILE_MS && missing.some(each => slow.has(each.digest))) return false;
+  missing.forEach(loadLibrary);
+  if (withinTime(Math.max(limitMs, COMPILE_MS), () => missing.map(each => schemas.get(each)))) return true;
+  if (slow.size >= SLOW_MAX) slow.clear();
+  for (const { digest } of missing) slow.add(digest);
+  return false;
 }
 
 /** A library must not be loaded under the time limit, which could leave it half loaded. */
-function loadLibrary(texts: SchemaTexts | undefined): void {
-  if (texts?.schemaType === 'JSON') requiredModule('re2js');
-  if (texts?.schemaType === 'PROTOBUF') requiredModule('protobufjs');
+function loadLibrary({ schemaType }: SchemaTexts): void {
+  if (schemaType === 'JSON') loadJsonLibraries();
+  if (schemaType === 'PROTOBUF') Symbols.builtIn();
 }
 
 function withinTime<T>(limitMs: number, run: () => T): T | undefined {
   let result: T | undefined;
-  const isDone = thread.runWithin(limitMs, () => {
+  thread.runWithin(limitMs, () => {
     result = run();
   });
-  // The abort may have come in the middle of a change.
-  if (!isDone) thread.schemas = new CompiledSchemas();
   return result;
 }
 

@@ -45,7 +45,10 @@ export class AvroCheck implements BytesCheck {
   constructor(type: AvroType) {
     // Confluent's serializers write a value of the type `bytes` without its length.
     if (type.kind === 'bytes') this.root = undefined;
-    else this.root = stepOf(type.kind === 'record' ? type : { kind: 'array', items: type });
+    else
+      this.root = stepOf(
+        type.kind === 'record' ? type : { kind: 'array', items: type, properties: new Map() },
+      );
   }
 
   fits(walk: ByteWalk, start: number): boolean {

@@ -1,18 +1,21 @@
 import { hash } from 'node:crypto';
 import { MalformedError } from '../../base/bytes/byte-reader.ts';
-import { type AvroType, parseAvroSchema } from '../avro-schema.ts';
-import { isObject, parseJsonInput } from '../json-input.ts';
+import { parseJsonInput } from '../json-input.ts';
 import { JsonSchema } from '../json-schema.ts';
-import { parseProtobufSchemas } from '../protobuf-schema.ts';
+import { allMessages, parseProtobufSchemas } from '../protobuf-schema.ts';
 import type { SchemaSource } from '../schema-source.ts';
 import { AvroCheck } from './avro-check.ts';
 import type { BytesCheck } from './byte-walk.ts';
 import { JsonCheck } from './json-check.ts';
-import { allMessages, ProtobufCheck } from './protobuf-check.ts';
+import { ProtobufCheck } from './protobuf-check.ts';
+import { parseAvroSchemas } from '../avro-parser.ts';
+import { memberOf } from '../json-documents.ts';
 
 /** The text of the schemas that stay compiled. A short schema counts as {@link CHARACTERS_MIN}. */
 const CHARACTERS_MAX = 8 * 1024 * 1024;
 const CHARACTERS_MIN = 1024;
+/** The code for a JSON Schema takes more memory than the types of the other formats. */
+const JSON_WEIGHT = 4;
 
 /** All that is needed to compile a schema, as plain data for a worker. */
 export interface SchemaTexts {
@@ -29,11 +32,13 @@ export interface RecordNames {
   /** The names by which a subject may be named after the record. */
   readonly names: readonly string[];
   /** Why the schema cannot be parsed. */
-  readonly problem?: string;
+  readonly problem?: string | undefined;
 }
 
 export interface CompiledSchema extends RecordNames {
   readonly check: BytesCheck;
+  /** Why the check would refuse valid records. */
+  readonly uncheckable?: string | undefined;
 }
 
 export function schemaTexts(schemaType: string, sources: readonly SchemaSource[]): SchemaTexts {
@@ -44,29 +49,50 @@ export function schemaTexts(schemaType: string, sources: readonly SchemaSource[]
 /** The most recently used schemas, compiled. */
 export class CompiledSchemas {
   private readonly byDigest = new Map<string, { schema: CompiledSchema; characters: number }>();
-  private characters = 0;
 
-  /** No bytes fit a schema that cannot be parsed. */
+  has({ digest }: SchemaTexts): boolean {
+    return this.byDigest.has(digest);
+  }
+
+  delete({ digest }: SchemaTexts): void {
+    this.byDigest.delete(digest);
+  }
+
+  /** No bytes fit a schema that cannot be parsed. A time limit may abort this method anywhere. */
   get(texts: SchemaTexts): CompiledSchema {
-    const known = this.byDigest.get(texts.digest);
-    const entry = known ?? { schema: compile(texts), characters: Math.max(texts.characters, CHARACTERS_MIN) };
-    if (known === undefined) this.characters += entry.characters;
-    this.byDigest.delete(texts.digest);
-    for (const [digest, { characters }] of this.byDigest) {
-      if (this.characters <= CHARACTERS_MAX) break;
-      this.byDigest.delete(digest);
-      this.characters -= characters;
+    let entry = this.byDigest.get(texts.digest);
+    if (entry === undefined) {
+      let total = Math.max(
+        texts.characters * (texts.schemaType === 'JSON' ? JSON_WEIGHT : 1),
+        CHARACTERS_MIN,
+      );
+      entry = { schema: compile(texts), characters: total };
+      for (const [digest, { characters }] of [...this.byDigest].reverse())
+        if ((total += characters) > CHARACTERS_MAX) this.byDigest.delete(digest);
     }
+    this.delete(texts);
     this.byDigest.set(texts.digest, entry);
     return entry.schema;
   }
+
+  /** It compiles no JSON Schema, so the event loop may call it. */
+  namesOf(texts: SchemaTexts): RecordNames {
+    const { names, problem } =
+      texts.schemaType === 'JSON' ? orUnreadable(() => titleOf(texts)) : this.get(texts);
+    return { names, problem };
+  }
 }
 
-function compile({ schemaType, sources }: SchemaTexts): CompiledSchema {
-  try {
+function titleOf({ sources }: SchemaTexts): RecordNames {
+  const title = memberOf(parseJsonInput(sources.at(-1)!.text), 'title');
+  return { names: typeof title === 'string' ? [title] : [] };
+}
+
+function compile(texts: SchemaTexts): CompiledSchema {
+  const { schemaType, sources } = texts;
+  return orUnreadable(() => {
     if (schemaType === 'AVRO') {
-      const named = new Map<string, AvroType>();
-      const type = sources.map(({ text }) => parseAvroSchema(text, named)).at(-1)!;
+      const type = parseAvroSchemas(sources);
       const names = (type.kind === 'union' ? type.branches : [type]).flatMap(each =>
         'name' in each ? [each.name] : [],
       );
@@ -77,9 +103,14 @@ function compile({ schemaType, sources }: SchemaTexts): CompiledSchema {
       return { names: allMessages(declared).map(({ name }) => name), check: new ProtobufCheck(declared) };
     }
     if (schemaType !== 'JSON') throw new MalformedError(`its format is ${schemaType}`);
-    const root = parseJsonInput(sources.at(-1)!.text);
-    const title = isObject(root) ? root.get('title') : undefined;
-    return { names: typeof title === 'string' ? [title] : [], check: new JsonCheck(new JsonSchema(sources)) };
+    const schema = new JsonSchema(sources);
+    return { ...titleOf(texts), check: new JsonCheck(schema), uncheckable: schema.uncheckable };
+  });
+}
+
+function orUnreadable<Result>(read: () => Result): Result | CompiledSchema {
+  try {
+    return read();
   } catch (error) {
     if (!(error instanceof MalformedError)) throw error;
     const problem = `has a schema that brokers cannot read: ${error.message.slice(0, 200)}`;
@@ -87,6 +118,6 @@ function compile({ schemaType, sources }: SchemaTexts): CompiledSchema {
       walk.fail(problem);
       return false;
     };
-    return { names: [], problem, check: { fits } };
+    return { names: [], problem, check: { fits }, uncheckable: error.message.slice(0, 200) };
   }
 }

@@ -1,6 +1,6 @@
 import { MalformedError } from '../../base/bytes/byte-reader.ts';
-import { Misfit, parseJsonInput } from '../json-input.ts';
-import { type JsonSchema, Uncheckable } from '../json-schema.ts';
+import { Misfit } from '../json-input.ts';
+import type { JsonSchema } from '../json-schema.ts';
 import { type BytesCheck, type ByteWalk, MISFIT } from './byte-walk.ts';
 
 /** Stands for the key or value in the messages of {@link JsonSchema}. */
@@ -18,18 +18,13 @@ export class JsonCheck implements BytesCheck {
   fits(walk: ByteWalk, start: number): boolean {
     if (walk.text(start, walk.end) === MISFIT) return false;
     try {
-      this.schema.check(parseJsonInput(walk.buffer.toString('utf8', start, walk.end)), ROOT);
+      this.schema.check(walk.buffer.toString('utf8', start, walk.end), ROOT);
       return true;
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;
       const message = error.message.slice(0, PROBLEM_CHARACTERS_MAX);
       const [, field, problem] = (error instanceof Misfit && /^\$(\S*) (.*)/s.exec(message)) || [];
-      if (problem !== undefined) walk.fail(problem);
-      else if (!(error instanceof Uncheckable)) walk.fail(`does not fit: ${message}`);
-      else
-        walk.fail(
-          `has a schema with ${error.rule.slice(0, PROBLEM_CHARACTERS_MAX)}, which brokers cannot check`,
-        );
+      walk.fail(problem ?? `does not fit: ${message}`);
       walk.failIn(field ?? '');
       return false;
     }

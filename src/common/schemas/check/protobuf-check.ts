@@ -1,12 +1,15 @@
 import { ByteReader, MalformedError } from '../../base/bytes/byte-reader.ts';
-import { messageAt, messagePath, startsWithShortPath } from '../frame.ts';
+import { messagePath, messagesAt, startsWithShortPath } from '../frame.ts';
 import { DEPTH_MAX } from '../limits.ts';
-import type { DeclaredMessage, ProtobufField, ProtobufMessage } from '../protobuf-schema.ts';
+import {
+  allMessages,
+  type DeclaredMessage,
+  type ProtobufField,
+  type ProtobufMessage,
+} from '../protobuf-schema.ts';
 import { WireType } from '../protobuf-wire.ts';
 import { type BytesCheck, type ByteWalk, MISFIT } from './byte-walk.ts';
-
-/** The parser gives no fields to a type of these packages if it lacks the type's file. */
-const BUILT_IN = /^(google|confluent)\./;
+import { BUILT_IN } from '../protobuf-symbols.ts';
 
 /** An attempt with a message, or the set of its required fields, costs as much time as this many values. */
 const MESSAGE_STEPS = 10;
@@ -36,14 +39,12 @@ const OPEN: Message = { fields: new Map(), required: [], isOpen: true };
  */
 export class ProtobufCheck implements BytesCheck {
   private readonly declared: readonly DeclaredMessage[];
-  /** As Confluent's JavaScript client counts them. */
-  private readonly withoutMaps: readonly DeclaredMessage[];
   private readonly messages = new Map<ProtobufMessage, Message>();
 
   constructor(declared: readonly DeclaredMessage[]) {
     this.declared = declared;
-    this.withoutMaps = withoutMaps(declared);
-    for (const message of allMessages(declared)) this.messageFor(message);
+    for (const message of [...declared.map(each => each.message), ...allMessages(declared)])
+      this.messageFor(message);
     // The loop also visits the messages that it adds.
     for (const [{ fields, isMapEntry }, message] of this.messages) {
       for (const [number, field] of fields) {
@@ -81,11 +82,9 @@ export class ProtobufCheck implements BytesCheck {
 
   /** Without a `start`, the message follows the path. */
   private fitsAt(walk: ByteWalk, path: ByteReader, start?: number): boolean {
-    let message: ProtobufMessage;
-    let indexes: number[];
+    let messages: ProtobufMessage[];
     try {
-      indexes = messagePath(path);
-      message = messageAt(this.declared, indexes);
+      messages = messagesAt(this.declared, messagePath(path));
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;
       // An error costs as much time as many values.
@@ -93,19 +92,17 @@ export class ProtobufCheck implements BytesCheck {
       walk.fail('has indexes that name no message of its schema');
       return false;
     }
-    if (this.fitsMessage(walk, message, start ?? path.position)) return true;
-    let other = this.withoutMaps[indexes[0]!];
-    for (const index of indexes.slice(1)) other = other?.nested[index];
-    if (other === undefined || other.message === message) return false;
+    const from = start ?? path.position;
+    walk.steps += MESSAGE_STEPS * messages.length;
+    if (this.fitsMessage(walk, messages[0], from)) return true;
     const { field, problem } = walk;
-    if (this.fitsMessage(walk, other.message, start ?? path.position)) return true;
-    if (message.isMapEntry) return false;
+    if (messages.slice(1).some(each => this.fitsMessage(walk, each, from))) return true;
     walk.fail(problem);
     walk.failIn(field);
     return false;
   }
 
-  private fitsMessage(walk: ByteWalk, message: ProtobufMessage | undefined, start: number): boolean {
+  fitsMessage(walk: ByteWalk, message: ProtobufMessage | undefined, start: number): boolean {
     if (message === undefined) return false;
     walk.steps += MESSAGE_STEPS + ((walk.end - start) >> 1);
     if (walk.steps <= walk.stepsMax)
@@ -137,17 +134,6 @@ export class ProtobufCheck implements BytesCheck {
     else if (type === 'double' || type === 'fixed64' || type === 'sfixed64') wireType = WireType.FIXED64;
     return { label, wireType, isText: type === 'string', isRepeated, isRequired, message };
   }
-}
-
-function withoutMaps(declared: readonly DeclaredMessage[]): DeclaredMessage[] {
-  return declared
-    .filter(({ message }) => !message.isMapEntry)
-    .map(each => ({ ...each, nested: withoutMaps(each.nested) }));
-}
-
-/** The messages of a file, also the nested ones. */
-export function allMessages(declared: readonly DeclaredMessage[]): ProtobufMessage[] {
-  return declared.flatMap(({ message, nested }) => [message, ...allMessages(nested)]);
 }
 
 /** Passes the fields up to `end`, or for a group up to its `endTag`, which is 0 for other messages. */

@@ -1,5 +1,5 @@
-import type { Break } from './schema-format.ts';
-import { BREAKS_MAX, clipped, SchemaWork } from './schema-work.ts';
+import { type Break, BREAKS_MAX } from './schema-format.ts';
+import { clipped, WorkLimit } from '../../../common/schemas/limits.ts';
 
 /** Deeper pairs wait in a list, so that no schema can overflow the stack. */
 const NESTING_MAX = 50;
@@ -30,7 +30,7 @@ interface Pair<Type> {
  * problem in it. Then the pairs that have relied on it are judged again.
  */
 export class Comparison<Type> {
-  readonly work = SchemaWork.steps('comparing the schemas');
+  readonly work = WorkLimit.steps('comparing the schemas');
   private readonly rules: Rules<Type>;
   private readonly pairs = new Map<Type, Map<Type, Pair<Type>>>();
   private readonly waiting = new Set<Pair<Type>>();

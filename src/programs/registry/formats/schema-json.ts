@@ -2,30 +2,28 @@ import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import {
   isList,
   isObject,
+  isWhole,
   type JsonInput,
   JsonNumber,
-  parseJsonInput,
+  parseSchemaJson,
 } from '../../../common/schemas/json-input.ts';
-import { checkDepth, SCHEMA_BYTES_MAX } from '../../../common/schemas/limits.ts';
+import { checkDepth, SCHEMA_BYTES_MAX, WorkLimit } from '../../../common/schemas/limits.ts';
 import type { SchemaSource } from '../../../common/schemas/schema-source.ts';
-import { clipped, SCHEMA_SET_CHARACTERS_MAX, SCHEMA_SET_VALUES_MAX, SchemaWork } from './schema-work.ts';
 
+/** The most characters, and the most JSON values, of a schema together with all that it refers to. */
+const SCHEMA_SET_CHARACTERS_MAX = 2 * 1024 * 1024;
+const SCHEMA_SET_VALUES_MAX = 50_000;
+const TOO_LARGE = 'the schema and its references have more than';
 /** Parsing one more text costs about as much as this many values. */
 const VALUES_PER_TEXT = 10;
 
 /** Parses the JSON of a schema and of its references, within limits for all of them together. */
 export class SchemaJsonReader {
-  private readonly values = new SchemaWork(
-    SCHEMA_SET_VALUES_MAX,
-    `the schema and its references have more than ${SCHEMA_SET_VALUES_MAX} JSON values`,
-  );
+  private readonly values = new WorkLimit(SCHEMA_SET_VALUES_MAX, 'JSON values', TOO_LARGE);
 
   constructor(text: string, references: readonly SchemaSource[]) {
-    if (references.reduce((sum, each) => sum + each.text.length, text.length) > SCHEMA_SET_CHARACTERS_MAX) {
-      throw new MalformedError(
-        `the schema and its references have more than ${SCHEMA_SET_CHARACTERS_MAX} characters`,
-      );
-    }
+    const characters = new WorkLimit(SCHEMA_SET_CHARACTERS_MAX, 'characters', TOO_LARGE);
+    for (const each of [...references, { text }]) characters.spend(each.text.length);
   }
 
   /** Checks that a text can be read again. The printed form of a schema can be larger than the form that was given. */
@@ -43,11 +41,7 @@ export class SchemaJsonReader {
     if (rest === 'refused' && text.slice(json.length).trim() !== '') {
       throw new MalformedError(`it has more text after its end, at position ${json.length}`);
     }
-    try {
-      return parseJsonInput(json);
-    } catch (error) {
-      throw syntaxErrorOf(json) ?? error;
-    }
+    return parseSchemaJson(json);
   }
 
   /** Counts the values and levels before anything is built. */
@@ -66,30 +60,6 @@ export class SchemaJsonReader {
     }
     return text.length;
   }
-}
-
-function syntaxErrorOf(json: string): MalformedError | undefined {
-  try {
-    JSON.parse(json);
-    return undefined;
-  } catch (error) {
-    return new MalformedError(`it is not JSON: ${(error as Error).message}`);
-  }
-}
-
-/** Names the reference in the errors of `read`. */
-export function inReference<T>(name: string, read: () => T): T {
-  try {
-    return read();
-  } catch (error) {
-    if (!(error instanceof MalformedError)) throw error;
-    throw new MalformedError(`in the reference ${clipped(name)}, ${error.message}`);
-  }
-}
-
-/** Whether a number is written without a point and an exponent. Java keeps all digits of such a number. */
-export function isWhole(number: JsonNumber): boolean {
-  return !/[.eE]/.test(number.text);
 }
 
 export interface JsonStyle {

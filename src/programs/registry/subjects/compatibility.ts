@@ -32,16 +32,20 @@ export async function problemsOf(
       return [
         `The new schema is ${content.schemaType}, and ${old} is ${stored.schemaType}. Use another subject, or the level NONE.`,
       ];
-    const problems = orInvalid(`The schema cannot be compared with ${old}`, () => {
-      const other = parseSchema(store, stored.subject, stored, false);
-      return [
-        ...(level.startsWith('FORWARD') ? [] : sentences(parsed, 'the new schema', other, old)),
-        ...(level.startsWith('BACKWARD') ? [] : sentences(other, old, parsed, 'the new schema')),
-      ];
-    });
+    const problems = orInvalid(`The schema cannot be compared with ${old}`, () =>
+      problemsAt(level, parsed, parseSchema(store, stored.subject, stored, false), old),
+    );
     if (problems.length > 0) return problems.slice(0, PROBLEMS_MAX);
   }
   return [];
+}
+
+/** Why a new schema may not follow `other`, which is called `old`, at a level that is not NONE. */
+export function problemsAt(level: string, parsed: ParsedSchema, other: ParsedSchema, old: string): string[] {
+  return [
+    ...(level.startsWith('FORWARD') ? [] : sentences(parsed, 'the new schema', other, old)),
+    ...(level.startsWith('BACKWARD') ? [] : sentences(other, old, parsed, 'the new schema')),
+  ];
 }
 
 function sentences(

@@ -19,8 +19,9 @@ export interface SchemaRequest {
   pace(): Promise<void>;
 }
 
-/** The texts that this registry would store for versions that another one may have printed differently. */
-const OWN_TEXTS = new WeakMap<StoredVersion, string>();
+/** A schema as this registry prints it, and its `comparable` text. Another registry may have printed it differently. */
+type Forms = readonly [text: string, comparable: string];
+const FORMS = new WeakMap<SchemaContent, Forms>();
 
 /** Parses the schema of a request. Only a new schema must pass all checks. */
 export function candidateOf(store: SchemaStore, request: SchemaRequest, isNew: boolean): Candidate {
@@ -59,24 +60,31 @@ export async function findAmong(
   const exact = pick(wanted.filter(each => each.schema === content.schema));
   if (exact !== undefined) return exact;
   // Confluent's registry finds only Avro in another form than the normalised one.
-  const normalizes = content.schemaType === 'AVRO' && isNormalizing(store, request);
+  const [isAvro, normalizes] = [content.schemaType === 'AVRO', isNormalizing(store, request)];
   const equal: StoredVersion[] = [];
+  const alike: StoredVersion[] = [];
   for (const stored of wanted.filter(each => each.schemaType === content.schemaType)) {
     await request.pace();
-    if (ownTextOf(store, stored, normalizes) === content.schema) equal.push(stored);
+    const [text, comparable] = formsOf(store, stored.subject, stored, isAvro && normalizes);
+    if (text === content.schema) equal.push(stored);
+    else if ((isAvro || normalizes) && comparable === formsOf(store, subject, content, false)[1]) {
+      // Two descriptors that have their maps in different places give their messages different indexes.
+      if (isAvro || comparable === text || comparable === content.schema) alike.push(stored);
+    }
   }
-  return pick(equal);
+  return pick(equal) ?? pick(alike);
 }
 
-function ownTextOf(store: SchemaStore, stored: StoredVersion, normalizes: boolean): string {
+function formsOf(store: SchemaStore, subject: string, content: SchemaContent, normalizes: boolean): Forms {
+  if (!normalizes && FORMS.has(content)) return FORMS.get(content)!;
   try {
-    if (normalizes) return parseSchema(store, stored.subject, stored, false).normalized();
-    const text = OWN_TEXTS.get(stored) ?? parseSchema(store, stored.subject, stored, false).text;
+    const parsed = parseSchema(store, subject, content, false);
+    if (normalizes) return [parsed.normalized(), parsed.text];
     // Equal texts share their memory.
-    OWN_TEXTS.set(stored, text === stored.schema ? stored.schema : text);
-    return text;
+    const shared = (text: string): string => (text === content.schema ? content.schema : text);
+    return FORMS.set(content, [shared(parsed.text), shared(parsed.comparable())]).get(content)!;
   } catch (error) {
-    if (error instanceof MalformedError) return stored.schema;
+    if (error instanceof MalformedError) return [content.schema, content.schema];
     throw error;
   }
 }

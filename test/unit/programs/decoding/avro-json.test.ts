@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
 import { ByteWriter } from '../../../../src/common/base/bytes/byte-writer.ts';
 import { avroJson } from '../../../../src/programs/decoding/avro-json.ts';
-import { parseAvroSchema } from '../../../../src/common/schemas/avro-schema.ts';
+import { parseAvroSchema } from '../../../../src/common/schemas/avro-parser.ts';
 
 const decode = (schema: unknown, bytes: Buffer): string =>
   avroJson(parseAvroSchema(JSON.stringify(schema), new Map()), bytes);
@@ -168,7 +168,7 @@ test.each([
     'characters',
   ],
   [{ type: 'record', name: 'R', fields: [{ name: 'r', type: 'R' }] }, longs(), 'more than 100 levels'],
-  [['null', ['int']], longs(0), 'a union is in a union'],
+  [['null', ['int']], longs(0), 'a union directly in a union'],
   ['string', longs(2 ** 30), 'bytes wanted'],
   ['int', longs(1, 1), '1 bytes follow'],
 ])('input beyond the limits is refused (%#)', (schema, encoded, message) => {

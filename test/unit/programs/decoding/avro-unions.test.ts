@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ByteWriter } from '../../../../src/common/base/bytes/byte-writer.ts';
-import { parseAvroSchema } from '../../../../src/common/schemas/avro-schema.ts';
+import { parseAvroSchema } from '../../../../src/common/schemas/avro-parser.ts';
 import { parseJsonInput } from '../../../../src/common/schemas/json-input.ts';
 import { avroBytes } from '../../../../src/programs/decoding/avro-bytes.ts';
 import { avroJson } from '../../../../src/programs/decoding/avro-json.ts';

@@ -153,7 +153,7 @@ describe('schema files', () => {
   });
 
   test.each([
-    [{ 'schema.files': 'schemas/a.avsc' }, /a\.avsc: there is no type Money/],
+    [{ 'schema.files': 'schemas/a.avsc' }, /a\.avsc: .* has the type shop.Money, which neither/],
     [{ 'schema.files': 'schemas/a.proto' }, /Money.*Name the imported \.proto files too/],
     [{ 'schema.files': 'none.proto' }, /none\.proto: there is no such file/],
     [{ 'schema.file': 'schemas' }, /Did you mean schema\.files\?/],

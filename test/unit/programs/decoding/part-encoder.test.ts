@@ -111,11 +111,7 @@ test.each<[unknown, string, string?]>([
   [EVENTS[0], '{}', 'value.id is missing'],
   [EVENTS[0], '{"id":', 'it is not JSON'],
   [DEFAULTS, '{}', '{"b":"/w==","d":"1970-01-02","n":null}'],
-  [
-    record('R', { name: 'n', type: 'long', default: 2 ** 60 }),
-    '{}',
-    'value.n is missing, and its default cannot be used',
-  ],
+  [record('R', { name: 'n', type: 'long', default: 2 ** 60 }), '{}', '{"n":1152921504606847000}'],
 ])('Avro is read as it was written, or refused with the reason (%#)', async (schema, text, result = text) => {
   expect(await written({ schema: JSON.stringify(schema) }, text)).toBe(result);
 });
@@ -167,7 +163,7 @@ test.each<[string, string, string?]>([
 const draft = (number: number) => ({ $schema: `http://json-schema.org/draft-0${number}/schema#` });
 
 test.each<[object, string, string, string]>([
-  [{ ...draft(4), items: { type: 'integer', const: 2 } }, '[1]', '[1.0]', 'of the type integer'],
+  [{ ...draft(4), items: { type: 'integer', const: 2 } }, '[1]', '[1.5]', 'of the type integer'],
   [
     { ...draft(7), prefixItems: [{ type: 'string' }], items: { type: 'integer' } },
     '[1.0]',
@@ -181,7 +177,7 @@ test.each<[object, string, string, string]>([
   [{ const: null }, 'null', '[]', 'one of null'],
   [{ type: 'number', multipleOf: 0.01 }, '0.07', '0.075', 'a multiple of 0.01'],
   [{ type: 'number', minimum: 1, exclusiveMinimum: true }, '1.1', '1', 'above 1'],
-  [{ type: 'string', maxLength: 1 }, '😀', 'ab', 'at most 1 characters'],
+  [{ type: 'string', maxLength: 1 }, '😀', 'ab', 'more than 1 characters'],
   [{ pattern: '^\\u00eb\\d' }, 'ë1x', 'e1', 'a match of'],
   [{ required: ['a'] }, '{"a":null}', '{}', 'value.a is missing'],
   [
@@ -191,15 +187,15 @@ test.each<[object, string, string, string]>([
     'value.y is not allowed',
   ],
   [{ dependencies: { a: ['b'] } }, '{"b":1}', '{"a":1}', 'value.b is missing'],
-  [{ items: [{ type: 'string' }], additionalItems: false }, '["a"]', '["a",1]', 'value[1] is not allowed'],
+  [{ items: [{ type: 'string' }], additionalItems: false }, '["a"]', '["a",1]', 'more than 1 items'],
   [{ uniqueItems: true }, '[1,"1"]', '[10,1e1]', 'twice'],
   [{ contains: { const: 1 } }, '[0,1]', '[0]', 'at least 1'],
-  [{ oneOf: [{ minItems: 1 }, { maxItems: 1 }] }, '[]', '[1]', 'fits 2 choices'],
+  [{ oneOf: [{ minItems: 1 }, { maxItems: 1 }] }, '[]', '[1]', 'exactly one'],
   [{ if: { required: ['a'] }, else: { not: { required: ['b'] } } }, '{"a":1,"b":1}', '{"b":1}', '"not"'],
   [{ type: 'array', items: { $ref: '#' } }, '[[]]', '[[1]]', 'value[0][0] must be'],
   [{ items: { $ref: 'id.json#/$defs/a~1b' } }, '[1]', '["a"]', 'of the type integer'],
   [{ items: { $ref: 'http://localhost/other.json' } }, '[]', '[1]', 'cannot check'],
-  [{ items: { unevaluatedProperties: false } }, '[]', '[{}]', 'cannot check'],
+  [{ items: { unevaluatedProperties: false } }, '[{}]', '[{"a":1}]', 'value[0].a is not allowed'],
   [{ items: { $ref: '#/items' } }, '[]', '[1]', 'levels deep'],
 ])('JSON is checked against %j', async (rules, good, bad, reason) => {
   registry.register('id', { schema: '{"$defs":{"a/b":{"type":"integer"}}}', schemaType: 'JSON' });

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { MalformedError } from '../../../../src/common/base/bytes/byte-reader.ts';
-import { parseAvroSchema } from '../../../../src/common/schemas/avro-schema.ts';
+import { parseAvroSchema } from '../../../../src/common/schemas/avro-parser.ts';
 import { ByteWalk, MISFIT } from '../../../../src/common/schemas/check/byte-walk.ts';
 import { parseJsonInput } from '../../../../src/common/schemas/json-input.ts';
 import { parseProtobufSchemas } from '../../../../src/common/schemas/protobuf-schema.ts';

@@ -5,7 +5,8 @@ import { type Cluster, createCluster } from '../../../../src/cluster/create-clus
 import { temporaryFolder } from '../../../support/broker-target.ts';
 import { snippetWith } from '../../../support/document-snippets.ts';
 import { freePorts } from '../../../support/free-ports.ts';
-import { recordSchema } from '../../../support/test-registry.ts';
+import { CHECKS_BYTES, CHECKS_IDS, SchemaClient } from '../../../support/schema-records.ts';
+import { addressesOf, askRegistry, recordSchema } from '../../../support/test-registry.ts';
 import { runTool } from '../../../support/tool-runner.ts';
 
 const folder = temporaryFolder('schemas');
@@ -74,6 +75,46 @@ test('a schema can refer to others', async () => {
   await printed('odradek schema register bills bill.txt --format protobuf --reference money.proto=money');
   expect(await printed('odradek schema show bills 1')).toContain('Reference: money.proto=money@1');
   expect(await printed('odradek schema diff bills', 1)).toContain('only version 1');
+});
+
+test('a check warns of a changed tuple that the registry does not see', async () => {
+  const point = (type: string) => JSON.stringify({ type: 'array', prefixItems: [{ type }] });
+  write('point.json', point('integer'));
+  await printed('odradek schema register points point.json');
+  write('point.json', point('number'));
+  expect(await printed('odradek schema check points point.json')).not.toContain('Warning');
+  write('point.json', point('string'));
+  expect(await printed('odradek schema check points point.json')).toMatch(
+    /Warning: .*value\[0\].*"\$schema"/,
+  );
+});
+
+test('a schema that brokers cannot check fails the check, and keeps validation off until it is deleted', async () => {
+  write('code.json', '{"pattern":"a++"}');
+  expect(await printed('odradek schema check codes-value code.json', 1)).toContain('the pattern a++');
+  await printed('odradek schema register codes-value code.json');
+  const admin = new SchemaClient(addressesOf(cluster.bootstrapServers));
+  onTestFinished(() => admin.close());
+  const refusal = 'version 1 of codes-value: the schema has the pattern a++';
+  await expect(admin.createTopic('codes', CHECKS_BYTES)).rejects.toThrow(refusal);
+  await admin.createTopic('codes', CHECKS_IDS);
+  await expect(admin.configure('codes', CHECKS_BYTES)).rejects.toThrow(refusal);
+  await askRegistry(cluster.registryUrl!, 'DELETE', '/subjects/codes-value/versions/1');
+  await admin.configure('codes', CHECKS_BYTES);
+});
+
+test('other spellings of a schema are the same version', async () => {
+  write('tagged.avsc', '{"type":"string","b":1,"a":{"y":1,"x":2}}');
+  const first = await printed('odradek schema register tagged tagged.avsc');
+  write('tagged.avsc', '{"type":"string","a":{"x":2,"y":1},"b":1}');
+  expect(await printed('odradek schema register tagged tagged.avsc')).toBe(first);
+  write('tagged.avsc', '{"type":"string","a":{"x":2,"y":1},"b":2}');
+  expect(await printed('odradek schema register tagged tagged.avsc')).toContain('version 2');
+  const entry = 'repeated E m = 1; message E { option map_entry = true; string key = 1; bool value = 2; }';
+  for (const map of ['map<string, bool> m = 1;', entry]) {
+    write('map.proto', `syntax = "proto3"; message M { ${map} message N {} }`);
+    expect(await printed('odradek schema register maps map.proto --normalize')).toContain('version 1');
+  }
 });
 
 test('a registry that is away or needs a login is no verdict', async () => {

@@ -1,19 +1,19 @@
 import { Comparison, type Finding } from '../comparison.ts';
 import type { Break } from '../schema-format.ts';
-import { clipped } from '../schema-work.ts';
+import { clipped } from '../../../../common/schemas/limits.ts';
 import {
-  type AvroDefinition,
-  type EnumDefinition,
+  type AvroEnum,
+  type AvroRecord,
+  type AvroType,
+  type AvroUnion,
   isNamed,
-  type NamedDefinition,
-  type RecordDefinition,
-  type UnionDefinition,
-} from './avro-definition.ts';
+  type NamedType,
+} from '../../../../common/schemas/avro-schema.ts';
 
-type Findings = Iterable<Finding<AvroDefinition>>;
+type Findings = Iterable<Finding<AvroType>>;
 
 /** For each kind of a writer, the other kinds that read it. */
-const PROMOTIONS: Partial<Record<AvroDefinition['kind'], readonly string[]>> = {
+const PROMOTIONS: Partial<Record<AvroType['kind'], readonly string[]>> = {
   int: ['long', 'float', 'double'],
   long: ['float', 'double'],
   float: ['double'],
@@ -22,15 +22,19 @@ const PROMOTIONS: Partial<Record<AvroDefinition['kind'], readonly string[]>> = {
 };
 
 /** The schema resolution of the Avro specification, with the verdicts of Java's `SchemaCompatibility`. */
-export function avroBreaks(reader: AvroDefinition, writer: AvroDefinition): Break[] {
-  return new AvroRules().comparison.breaks(reader, writer, isNamed(reader) ? clipped(reader.name) : 'value');
+export function avroBreaks(reader: AvroType, writer: AvroType): Break[] {
+  return new AvroRules().comparison.breaks(
+    reader,
+    writer,
+    isNamed(reader) ? clipped(reader.shortName) : 'value',
+  );
 }
 
 class AvroRules {
-  readonly comparison = new Comparison<AvroDefinition>((reader, writer) => this.findings(reader, writer));
-  private readonly indexes = new Map<UnionDefinition, Map<string, AvroDefinition[]>>();
+  readonly comparison = new Comparison<AvroType>((reader, writer) => this.findings(reader, writer));
+  private readonly indexes = new Map<AvroUnion, Map<string, AvroType[]>>();
 
-  private *findings(reader: AvroDefinition, writer: AvroDefinition): Findings {
+  private *findings(reader: AvroType, writer: AvroType): Findings {
     if (writer.kind === 'union') {
       for (const branch of writer.branches) {
         // Most unions are optional primitives, which need no pair of their own.
@@ -52,12 +56,12 @@ class AvroRules {
     } else if (isNamed(reader) && isNamed(writer)) yield* this.named(reader, writer);
   }
 
-  private *union(reader: UnionDefinition, writer: AvroDefinition): Findings {
+  private *union(reader: AvroUnion, writer: AvroType): Findings {
     const index = this.indexOf(reader);
     const keys = isNamed(writer)
-      ? [`name ${writer.name}`, `alias ${writer.fullName}`]
+      ? [`name ${writer.shortName}`, `alias ${writer.name}`]
       : [writer.kind, ...(PROMOTIONS[writer.kind] ?? [])];
-    let closest: AvroDefinition | undefined;
+    let closest: AvroType | undefined;
     for (const key of keys) {
       for (const branch of index.get(key) ?? []) {
         if (this.comparison.fits(branch, writer)) return;
@@ -65,7 +69,7 @@ class AvroRules {
       }
     }
     if (closest !== undefined)
-      yield { step: isNamed(closest) ? `(${closest.name})` : '', reader: closest, writer };
+      yield { step: isNamed(closest) ? `(${closest.shortName})` : '', reader: closest, writer };
     else {
       yield {
         problem: `the writer can write ${described(writer)}, and the reader's union has no branch for it`,
@@ -75,12 +79,12 @@ class AvroRules {
   }
 
   /** The branches of a union by their kinds, names and aliases. */
-  private indexOf(union: UnionDefinition): Map<string, AvroDefinition[]> {
-    const index = this.indexes.get(union) ?? new Map<string, AvroDefinition[]>();
+  private indexOf(union: AvroUnion): Map<string, AvroType[]> {
+    const index = this.indexes.get(union) ?? new Map<string, AvroType[]>();
     if (this.indexes.has(union)) return index;
     for (const branch of union.branches) {
       const keys = isNamed(branch)
-        ? [`name ${branch.name}`, ...Array.from(branch.aliases.keys(), each => `alias ${each}`)]
+        ? [`name ${branch.shortName}`, ...Array.from(branch.aliases.keys(), each => `alias ${each}`)]
         : [branch.kind];
       for (const key of keys) {
         this.comparison.work.spend(1 + (key.length >> 4));
@@ -91,11 +95,11 @@ class AvroRules {
     return index;
   }
 
-  private *named(reader: NamedDefinition, writer: NamedDefinition): Findings {
-    if (reader.name !== writer.name && !reader.aliases.has(writer.fullName)) {
+  private *named(reader: NamedType, writer: NamedType): Findings {
+    if (reader.shortName !== writer.shortName && !reader.aliases.has(writer.name)) {
       yield {
         problem: `the reader has ${described(reader)}, and the writer has ${described(writer)}`,
-        remedy: `keep the name, or give the reader's type the alias ${clipped(writer.fullName)}`,
+        remedy: `keep the name, or give the reader's type the alias ${clipped(writer.name)}`,
       };
     }
     if (reader.kind === 'record' && writer.kind === 'record') yield* this.fields(reader, writer);
@@ -108,18 +112,18 @@ class AvroRules {
     }
   }
 
-  private *fields(reader: RecordDefinition, writer: RecordDefinition): Findings {
-    for (const { name, aliases, type, fallback } of reader.fields.values()) {
+  private *fields(reader: AvroRecord, writer: AvroRecord): Findings {
+    for (const { name, aliases, type, fallback } of reader.fields) {
       this.comparison.work.spend(1 + aliases.length);
       const step = `.${name}`;
-      const [first, second] = [name, ...aliases].filter(each => writer.fields.has(each));
+      const [first, second] = [name, ...aliases].filter(each => writer.byName.has(each));
       if (second !== undefined) {
         yield {
           step,
           problem: `the reader's name and aliases match both ${clipped(first!)} and ${clipped(second)} of the writer`,
           remedy: `remove the alias ${clipped(second)} from the reader`,
         };
-      } else if (first !== undefined) yield { step, reader: type, writer: writer.fields.get(first)!.type };
+      } else if (first !== undefined) yield { step, reader: type, writer: writer.byName.get(first)!.type };
       else if (fallback === undefined) {
         yield {
           step,
@@ -130,10 +134,10 @@ class AvroRules {
     }
   }
 
-  private *symbols(reader: EnumDefinition, writer: EnumDefinition): Findings {
-    if (reader.fallback !== undefined && reader.symbols.has(reader.fallback)) return;
-    this.comparison.work.spend(writer.symbols.size);
-    const missing = [...writer.symbols].filter(each => !reader.symbols.has(each));
+  private *symbols(reader: AvroEnum, writer: AvroEnum): Findings {
+    if (reader.fallback !== undefined && reader.names.has(reader.fallback)) return;
+    this.comparison.work.spend(writer.names.size);
+    const missing = [...writer.names].filter(each => !reader.names.has(each));
     if (missing.length === 0) return;
     const shown = missing.slice(0, 5).map(each => clipped(each));
     yield {
@@ -143,6 +147,6 @@ class AvroRules {
   }
 }
 
-function described(type: AvroDefinition): string {
-  return isNamed(type) ? `${type.kind} ${clipped(type.fullName)}` : type.kind;
+function described(type: AvroType): string {
+  return isNamed(type) ? `${type.kind} ${clipped(type.name)}` : type.kind;
 }

@@ -1,10 +1,15 @@
 import { doubleText } from '../../../../common/base/text/float-text.ts';
-import { PRIMITIVES } from '../../../../common/schemas/avro-schema.ts';
+import {
+  type AvroField,
+  type AvroName,
+  type AvroType,
+  type NamedType,
+  PRIMITIVES,
+} from '../../../../common/schemas/avro-schema.ts';
 import type { JsonInput, JsonNumber, JsonObject } from '../../../../common/schemas/json-input.ts';
 import { checkDepth } from '../../../../common/schemas/limits.ts';
-import { type JsonStyle, javaJson } from '../schema-json.ts';
-import { AvroDefaults } from './avro-defaults.ts';
-import type { AvroDefinition, AvroName, FieldDefinition, NamedDefinition } from './avro-definition.ts';
+import { javaJson, type JsonStyle } from '../schema-json.ts';
+import { AvroDefaults } from '../../../../common/schemas/avro-defaults.ts';
 
 /** A type with such a name is written with its namespace. */
 const KINDS = new Set([...PRIMITIVES, 'record', 'enum', 'array', 'map', 'union', 'fixed']);
@@ -14,10 +19,12 @@ export interface AvroTextOptions {
   readonly known?: Iterable<string>;
   /** Sorts properties and aliases, and writes the numbers of defaults as their types hold them. */
   readonly normalizes?: boolean;
+  /** Sorts only the properties. */
+  readonly sortsKeys?: boolean;
 }
 
 /** A schema as Java's Avro prints it. Each named type is defined where it is first used. */
-export function avroText(type: AvroDefinition, options: AvroTextOptions): string {
+export function avroText(type: AvroType, options: AvroTextOptions): string {
   return new AvroPrinter(options).type(type, '', 1);
 }
 
@@ -27,14 +34,14 @@ class AvroPrinter {
   private readonly style: JsonStyle;
   private readonly defaults = new AvroDefaults();
 
-  constructor({ known, normalizes = false }: AvroTextOptions) {
+  constructor({ known, normalizes = false, sortsKeys = normalizes }: AvroTextOptions) {
     this.known = new Set(known);
     this.normalizes = normalizes;
-    this.style = { fraction: doubleJson, sortsKeys: normalizes };
+    this.style = { fraction: doubleJson, sortsKeys };
   }
 
   /** `depth` counts the levels of JSON. */
-  type(type: AvroDefinition, namespace: string, depth: number): string {
+  type(type: AvroType, namespace: string, depth: number): string {
     checkDepth(depth - 1);
     switch (type.kind) {
       case 'union':
@@ -54,17 +61,17 @@ class AvroPrinter {
     }
   }
 
-  private named(type: NamedDefinition, outer: string, depth: number): string {
-    if (this.known.has(type.fullName)) return javaJson(nameIn(outer, type), this.style);
-    this.known.add(type.fullName);
+  private named(type: NamedType, outer: string, depth: number): string {
+    if (this.known.has(type.name)) return javaJson(nameIn(outer, type), this.style);
+    this.known.add(type.name);
     let text = `{"type":"${type.kind === 'record' && type.isError ? 'error' : type.kind}"`;
-    text += this.member('name', type.name);
+    text += this.member('name', type.shortName);
     text += this.member('namespace', type.namespace === outer ? undefined : type.namespace);
     text += this.member('doc', type.doc);
     if (type.kind === 'record') {
-      text += `,"fields":[${joined(type.fields.values(), each => this.field(each, type.namespace, depth + 2))}]`;
+      text += `,"fields":[${joined(type.fields, each => this.field(each, type.namespace, depth + 2))}]`;
     } else if (type.kind === 'enum') {
-      text += this.member('symbols', [...type.symbols]) + this.member('default', type.fallback);
+      text += this.member('symbols', [...type.names]) + this.member('default', type.fallback);
     } else text += `,"size":${type.size}`;
     const aliases = this.ordered(type.aliases.keys()).map(each =>
       nameIn(type.namespace, type.aliases.get(each)!),
@@ -72,7 +79,7 @@ class AvroPrinter {
     return `${text}${this.properties(type.properties)}${this.aliases(aliases)}}`;
   }
 
-  private field(field: FieldDefinition, namespace: string, depth: number): string {
+  private field(field: AvroField, namespace: string, depth: number): string {
     const { name, type, fallback, order } = field;
     let text = `{"name":${javaJson(name, this.style)},"type":${this.type(type, namespace, depth + 1)}`;
     text += this.member('doc', field.doc);
@@ -107,8 +114,8 @@ function joined<T>(items: Iterable<T>, print: (item: T) => string): string {
   return text;
 }
 
-function nameIn(outer: string, { name, namespace, fullName }: AvroName): string {
-  return namespace === outer && !KINDS.has(name) ? name : fullName;
+function nameIn(outer: string, { name, namespace, shortName }: AvroName): string {
+  return namespace === outer && !KINDS.has(shortName) ? shortName : name;
 }
 
 /** Java's Avro reads a number with a point or an exponent as a double. */

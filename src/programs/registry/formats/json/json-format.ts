@@ -1,23 +1,26 @@
 import { isObject, type JsonInput, JsonNumber } from '../../../../common/schemas/json-input.ts';
 import type { Break, ParsedSchema, SchemaParser } from '../schema-format.ts';
-import { inReference, javaJson, SchemaJsonReader } from '../schema-json.ts';
-import { clipped, SchemaWork } from '../schema-work.ts';
+import { javaJson, SchemaJsonReader } from '../schema-json.ts';
+import { clipped, WorkLimit } from '../../../../common/schemas/limits.ts';
 import { JsonDocuments } from '../../../../common/schemas/json-documents.ts';
 import { JsonParser } from './json-parser.ts';
 import { jsonBreaks } from './json-rules.ts';
 import type { JsonShape } from './json-shape.ts';
+import { explained } from '../../../../common/schemas/schema-source.ts';
 
-export const parseJsonSchema: SchemaParser = (text, { references, isNew }) => {
+export const parseJsonSchema: SchemaParser = (text, { references, isNew, knowsAllDrafts = false }) => {
   const reader = new SchemaJsonReader(text, references);
-  const work = SchemaWork.steps('checking the schema');
+  const work = WorkLimit.steps('checking the schema');
   const documents = new JsonDocuments(work);
   for (const each of references) {
-    inReference(each.name, () => documents.add(each.name, reader.read(each.text, 'ignored'), false));
+    explained(`in the reference ${clipped(each.name)},`, () =>
+      documents.add(each.name, reader.read(each.text, 'ignored'), false),
+    );
   }
   const json = reader.read(text, 'ignored');
   const schema = new RegisteredJsonSchema(
     json,
-    new JsonParser(documents, work).parse(documents.add('', json, isNew)),
+    new JsonParser(documents, work, knowsAllDrafts).parse(documents.add('', json, isNew)),
   );
   if (isNew) SchemaJsonReader.checkStorable(schema.text, references);
   return schema;
@@ -36,6 +39,10 @@ class RegisteredJsonSchema implements ParsedSchema {
 
   normalized(): string {
     return javaJson(this.json, { fraction: decimalJson, sortsKeys: true });
+  }
+
+  comparable(): string {
+    return this.text;
   }
 
   formatted(): string {

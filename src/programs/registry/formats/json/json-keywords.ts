@@ -6,7 +6,7 @@ import {
   JsonNumber,
   type JsonObject,
 } from '../../../../common/schemas/json-input.ts';
-import { clipped } from '../schema-work.ts';
+import { clipped } from '../../../../common/schemas/limits.ts';
 import type { Scope } from '../../../../common/schemas/json-documents.ts';
 
 /** The keywords of one schema. A wrong value is an error if the scope is checked, and otherwise counts as absent. */

@@ -1,12 +1,12 @@
 import {
+  canonical,
   inputText,
   isList,
   isObject,
   type JsonInput,
   type JsonNumber,
 } from '../../../../common/schemas/json-input.ts';
-import { canonical } from '../../../../common/schemas/json-schema.ts';
-import { clipped, type SchemaWork } from '../schema-work.ts';
+import { clipped, type WorkLimit } from '../../../../common/schemas/limits.ts';
 import type { JsonDocuments, Scope } from '../../../../common/schemas/json-documents.ts';
 import { JsonKeywords, refuse } from './json-keywords.ts';
 import { ANYTHING, type JsonShape, NOTHING, type ReferenceShape, type TypedShape } from './json-shape.ts';
@@ -61,12 +61,14 @@ const NONE = new Map<string, never>();
 /** Turns the schemas that a root uses into shapes. Throws `MalformedError`. */
 export class JsonParser {
   private readonly documents: JsonDocuments;
-  private readonly work: SchemaWork;
+  private readonly work: WorkLimit;
+  private readonly knowsAllDrafts: boolean;
   private readonly shapes = new Map<JsonInput, JsonShape>();
   /** References wait here, so that a chain of them needs no stack. */
   private readonly references: { readonly shape: ReferenceShape; readonly from: JsonKeywords }[] = [];
 
-  constructor(documents: JsonDocuments, work: SchemaWork) {
+  constructor(documents: JsonDocuments, work: WorkLimit, knowsAllDrafts: boolean) {
+    this.knowsAllDrafts = knowsAllDrafts;
     this.documents = documents;
     this.work = work;
   }
@@ -91,7 +93,7 @@ export class JsonParser {
     let shape = this.shapes.get(json);
     if (shape !== undefined) return shape;
     const scope = this.documents.scopeOf(json, outer);
-    const entries = [...json].filter(([each]) => isKnown(each, scope.draft));
+    const entries = [...json].filter(([each]) => this.knowsAllDrafts || isKnown(each, scope.draft));
     const known = entries.length === json.size ? json : new Map(entries);
     const parts = this.parts(new JsonKeywords(known, scope, path));
     shape = parts.length > 1 ? { kind: 'allOf', branches: parts } : (parts[0] ?? ANYTHING);
@@ -207,7 +209,7 @@ export class JsonParser {
     };
   }
 
-  /** Checks only the syntax: the pattern is never run on JavaScript's engine. */
+  /** Checks only the syntax: the registry never runs a pattern on JavaScript's engine. */
   private checkPattern(schema: JsonKeywords, keyword: string, pattern: string): void {
     if (!schema.scope.isChecked) return;
     this.work.spend(STEPS_PER_PATTERN + pattern.length / 4);

@@ -1,7 +1,7 @@
 import { inputText } from '../../../../common/schemas/json-input.ts';
 import { Comparison, type Finding } from '../comparison.ts';
 import type { Break } from '../schema-format.ts';
-import { clipped } from '../schema-work.ts';
+import { clipped } from '../../../../common/schemas/limits.ts';
 import type { CombinedShape, JsonShape } from './json-shape.ts';
 import { JsonTypeRules } from './json-type-rules.ts';
 

@@ -2,7 +2,7 @@ import type { RE2JS } from 're2js';
 import type { JsonNumber } from '../../../../common/schemas/json-input.ts';
 import { compiledPattern } from '../../../../common/schemas/json-patterns.ts';
 import type { Finding } from '../comparison.ts';
-import { clipped, type SchemaWork } from '../schema-work.ts';
+import { clipped, type WorkLimit } from '../../../../common/schemas/limits.ts';
 import {
   ANYTHING,
   type ArrayShape,
@@ -22,10 +22,10 @@ const STEPS_PER_TABLE = 500;
 
 /** The rules for two shapes of one type. */
 export class JsonTypeRules {
-  private readonly work: SchemaWork;
+  private readonly work: WorkLimit;
   private readonly patterns = new Map<string, RE2JS | undefined>();
 
-  constructor(work: SchemaWork) {
+  constructor(work: WorkLimit) {
     this.work = work;
   }
 

@@ -9,14 +9,14 @@ import {
   SCALARS,
   type Scope,
 } from '../../../../common/schemas/protobuf-syntax.ts';
-import type { Symbols } from './symbols.ts';
+import type { Symbols } from '../../../../common/schemas/protobuf-symbols.ts';
 
 /**
  * Checks a new schema: its top-level names differ, and each type that it uses exists. Like Confluent's registry, it
- * accepts more than `protoc`, such as a number that is used twice. `imports` are the paths that the schema and its
- * references import. Throws `MalformedError`.
+ * accepts more than `protoc`, such as a number that is used twice, or a built-in type without its import.
+ * Throws `MalformedError`.
  */
-export function checkFile(file: ProtoFile, symbols: Symbols, imports: ReadonlySet<string>): void {
+export function checkFile(file: ProtoFile, symbols: Symbols): void {
   const names = new Set<string>();
   for (const { name } of [...file.messages, ...file.enums, ...file.services]) {
     if (names.has(name))
@@ -32,8 +32,6 @@ export function checkFile(file: ProtoFile, symbols: Symbols, imports: ReadonlySe
       refuse('is unknown. Declare it, or import its file and give a reference for that file');
     }
     if (needsMessage && type?.message === undefined) refuse('must be a message');
-    if (type?.importPath !== undefined && !imports.has(type.importPath))
-      refuse(`needs import "${type.importPath}";`);
   };
   const checkScope = (scope: string, declarations: Scope | Message): void => {
     const checkField = ({ type, name }: Field): void => checkType(type, scope, name, false);

@@ -8,12 +8,9 @@ import {
   SCALARS,
   type Scope,
 } from '../../../../common/schemas/protobuf-syntax.ts';
-import type { Break } from '../schema-format.ts';
+import { type Break, BREAKS_MAX } from '../schema-format.ts';
 import { shortened } from './checks.ts';
-import type { Symbols, Type } from './symbols.ts';
-
-/** The most reasons that one comparison gives. */
-export const BREAKS_MAX = 20;
+import type { Symbols, Type } from '../../../../common/schemas/protobuf-symbols.ts';
 
 /** One of the two schemas of a comparison. */
 export interface Side {

@@ -1,5 +1,6 @@
+import type * as Protobuf from 'protobufjs';
 import { MalformedError } from '../../../../common/base/bytes/byte-reader.ts';
-import { OutputLimit } from '../../../../common/schemas/limits.ts';
+import { OutputLimit, type WorkLimit } from '../../../../common/schemas/limits.ts';
 import {
   checkNesting,
   EDITIONS,
@@ -18,25 +19,11 @@ import {
   type Service,
   type Value,
 } from '../../../../common/schemas/protobuf-syntax.ts';
-import { unescaped, type WorkLimit } from '../../../../common/schemas/protobuf-tokens.ts';
-import { type WireField, WireReader, WireType } from '../../../../common/schemas/protobuf-wire.ts';
-import {
-  ENUM,
-  ENUM_VALUE,
-  FIELD,
-  FILE,
-  FIRST_EDITION,
-  LABELS,
-  MESSAGE,
-  METHOD,
-  ONEOF,
-  RANGE,
-  SERVICE,
-  TYPE,
-  VISIBILITIES,
-} from './descriptor-numbers.ts';
+import { unescaped } from '../../../../common/schemas/protobuf-tokens.ts';
+import { descriptorType, FIRST_EDITION, LABELS, TYPE, VISIBILITIES } from './descriptor.ts';
 import { OptionCodec, type OptionsKind } from './option-codec.ts';
-import type { Symbols } from './symbols.ts';
+import type { Symbols } from '../../../../common/schemas/protobuf-symbols.ts';
+import { requiredModule } from '../../../../common/base/optional-module.ts';
 
 const NAME = /^[A-Za-z_]\w*$/;
 const TYPE_NAME = /^(?![\w.]*\.(?![A-Za-z_]))[A-Za-z_.][\w.]*$/;
@@ -65,57 +52,40 @@ class ValueLimit extends OutputLimit {
   }
 }
 
-/** One message of a descriptor. Each name is checked, because it is printed as a part of a text. */
-class Part {
-  private readonly fields: WireField[];
-  private readonly limit: OutputLimit;
+/** Any message of a descriptor, with the fields of all of them. A field that is not set is not its own property. */
+interface Part
+  extends Record<
+      'name' | 'package' | 'syntax' | 'extendee' | 'typeName' | 'inputType' | 'outputType',
+      string
+    >,
+    Record<'edition' | 'visibility' | 'number' | 'label' | 'type' | 'oneofIndex' | 'start' | 'end', number>,
+    Record<'proto3Optional' | 'clientStreaming' | 'serverStreaming', boolean>,
+    Record<'options' | 'defaultValue' | 'jsonName', Buffer>,
+    Record<'dependency' | 'optionDependency' | 'reservedName', string[]>,
+    Record<'publicDependency' | 'weakDependency', number[]>,
+    Record<'messageType' | 'nestedType' | 'enumType' | 'service' | 'method' | 'field' | 'value', Part[]>,
+    Record<'extension' | 'oneofDecl' | 'extensionRange' | 'reservedRange', Part[]> {}
 
-  constructor(bytes: Buffer, limit: OutputLimit) {
-    this.fields = new WireReader(bytes).fields(limit);
-    this.limit = limit;
+function decoded(bytes: Buffer, limit: OutputLimit): Part {
+  const type = descriptorType();
+  const reader = requiredModule<typeof Protobuf>('protobufjs').Reader.create(bytes);
+  // Two bytes can stand for a large object, so each field that is read counts.
+  const readTag = reader.tag.bind(reader);
+  reader.tag = () => {
+    limit.countValue();
+    return readTag();
+  };
+  try {
+    return type.decode(reader) as unknown as Part;
+  } catch (error) {
+    throw new MalformedError((error as Error).message);
   }
+}
 
-  allBytes(number: number): Buffer[] {
-    const found = this.fields.filter(each => each.number === number && each.wireType === WireType.BYTES);
-    return found.map(each => each.value as Buffer);
-  }
-
-  parts(number: number): Part[] {
-    return this.allBytes(number).map(bytes => new Part(bytes, this.limit));
-  }
-
-  strings(number: number): string[] {
-    return this.allBytes(number).map(String);
-  }
-
-  name(number: number, pattern = NAME): string {
-    const name = this.strings(number).at(-1) ?? '';
-    if (!pattern.test(name))
-      throw new MalformedError(`${JSON.stringify(name.slice(0, 40))} is not a valid name or value`);
-    return name;
-  }
-
-  has(number: number): boolean {
-    return this.fields.some(each => each.number === number);
-  }
-
-  integers(number: number): number[] {
-    const values = this.fields
-      .filter(each => each.number === number && each.wireType === WireType.VARINT)
-      .map(each => each.value);
-    for (const bytes of this.allBytes(number)) {
-      for (const packed = new WireReader(bytes); packed.remaining > 0; this.limit.countValue()) {
-        values.push(packed.value(WireType.VARINT));
-      }
-    }
-    return values.map(value =>
-      typeof value === 'bigint' ? Number(BigInt.asIntN(32, value)) : (value as number) | 0,
-    );
-  }
-
-  integer(number: number): number {
-    return this.integers(number).at(-1) ?? 0;
-  }
+/** Each name is checked, because it is printed as a part of a text. */
+function checked(name: string, pattern = NAME): string {
+  if (pattern.test(name)) return name;
+  throw new MalformedError(`${JSON.stringify(name.slice(0, 40))} is not a valid name or value`);
 }
 
 class DescriptorReader {
@@ -129,7 +99,7 @@ class DescriptorReader {
   }
 
   read(bytes: Buffer, symbols: Symbols): ProtoFile {
-    const file = this.file(new Part(bytes, this.limit));
+    const file = this.file(decoded(bytes, this.limit));
     symbols.add(file);
     const codec = new OptionCodec(symbols);
     for (const { options, kind, bytes, scope } of this.pending) {
@@ -139,39 +109,35 @@ class DescriptorReader {
   }
 
   private file(part: Part): ProtoFile {
-    const syntax = part.strings(FILE.syntax).at(-1) ?? '';
-    const edition = syntax === 'editions' ? EDITIONS[part.integer(FILE.edition) - FIRST_EDITION] : undefined;
+    const { syntax } = part;
+    const edition = syntax === 'editions' ? EDITIONS[part.edition - FIRST_EDITION] : undefined;
     if (edition === undefined && !isProto2(syntax) && syntax !== 'proto3') {
       throw new MalformedError(`its version must be one of proto2, proto3, ${EDITIONS.join(', ')}`);
     }
     this.syntax = edition ?? syntax;
-    const scope = part.strings(FILE.package).at(-1) ? part.name(FILE.package, TYPE_NAME) : '';
-    const [publics, weaks] = [FILE.publicDependency, FILE.weakDependency].map(
-      each => new Set(part.integers(each)),
-    );
-    const messages = this.messages(part.parts(FILE.message), scope, 1);
+    const scope = part.package ? checked(part.package, TYPE_NAME) : '';
+    const [publics, weaks] = [new Set(part.publicDependency), new Set(part.weakDependency)];
+    const messages = this.messages(part.messageType, scope, 1);
     return {
       syntax: this.syntax,
       package: scope,
       imports: [
-        ...part.strings(FILE.dependency).map((path, index) => {
-          return { kind: publics!.has(index) ? 'public' : weaks!.has(index) ? 'weak' : '', path } as const;
+        ...part.dependency.map((path, index) => {
+          return { kind: publics.has(index) ? 'public' : weaks.has(index) ? 'weak' : '', path } as const;
         }),
-        ...part.strings(FILE.optionDependency).map(path => ({ kind: 'option', path }) as const),
+        ...part.optionDependency.map(path => ({ kind: 'option', path }) as const),
       ],
-      options: this.options('File', part, FILE.options, scope),
-      extends: this.extends(part.parts(FILE.extension), scope, messages),
+      options: this.options('File', part, scope),
+      extends: this.extends(part.extension, scope, messages),
       messages: [...messages.values()],
-      enums: part.parts(FILE.enum).map(each => this.enum(each, scope)),
-      services: part.parts(FILE.service).map(each => this.service(each, scope)),
+      enums: part.enumType.map(each => this.enum(each, scope)),
+      services: part.service.map(each => this.service(each, scope)),
     };
   }
 
-  private options(kind: OptionsKind, part: Part, number: number, scope: string): Option[] {
+  private options(kind: OptionsKind, { options: bytes }: Part, scope: string): Option[] {
     const options: Option[] = [];
-    const bytes = part.allBytes(number);
-    if (bytes.some(each => each.length > 0))
-      this.pending.push({ options, kind, bytes: Buffer.concat(bytes), scope });
+    if (bytes.length > 0) this.pending.push({ options, kind, bytes, scope });
     return options;
   }
 
@@ -189,22 +155,22 @@ class DescriptorReader {
 
   private message(part: Part, outer: string, depth: number): Message {
     checkNesting(depth);
-    const name = part.name(MESSAGE.name);
+    const name = checked(part.name);
     const scope = joinName(outer, name);
-    const messages = this.messages(part.parts(MESSAGE.message), scope, depth + 1);
-    const oneofs = part.parts(MESSAGE.oneof).map(
+    const messages = this.messages(part.nestedType, scope, depth + 1);
+    const oneofs = part.oneofDecl.map(
       (each): Oneof => ({
-        name: each.name(ONEOF.name),
-        options: this.options('Oneof', each, ONEOF.options, scope),
+        name: checked(each.name),
+        options: this.options('Oneof', each, scope),
         fields: [],
       }),
     );
     const fields: Field[] = [];
-    for (const each of part.parts(MESSAGE.field)) {
+    for (const each of part.field) {
       const field = this.field(each, scope, messages);
-      if (!each.has(FIELD.oneofIndex) || each.integer(FIELD.proto3Optional) !== 0) fields.push(field);
+      if (!Object.hasOwn(each, 'oneofIndex') || each.proto3Optional) fields.push(field);
       else {
-        const oneof = oneofs[each.integer(FIELD.oneofIndex)];
+        const oneof = oneofs[each.oneofIndex];
         if (oneof === undefined)
           throw new MalformedError(`the oneof of ${field.name.slice(0, 200)} does not exist`);
         oneof.fields.push({ ...field, label: '' });
@@ -212,25 +178,25 @@ class DescriptorReader {
     }
     return {
       name,
-      visibility: VISIBILITIES[part.integer(MESSAGE.visibility)] ?? '',
-      reserved: reservedOf(part.parts(MESSAGE.reservedRange), 1, part.strings(MESSAGE.reservedName)),
-      options: this.options('Message', part, MESSAGE.options, scope),
+      visibility: VISIBILITIES[part.visibility] ?? '',
+      reserved: reservedOf(part.reservedRange, 1, part.reservedName),
+      options: this.options('Message', part, scope),
       fields,
       oneofs: oneofs.filter(oneof => oneof.fields.length > 0),
-      extensions: part.parts(MESSAGE.extensionRange).map(each => ({
+      extensions: part.extensionRange.map(each => ({
         ranges: [rangeOf(each, 1)],
-        options: this.options('ExtensionRange', each, RANGE.options, scope),
+        options: this.options('ExtensionRange', each, scope),
       })),
-      extends: this.extends(part.parts(MESSAGE.extension), scope, messages),
+      extends: this.extends(part.extension, scope, messages),
       messages: [...messages.values()],
-      enums: part.parts(MESSAGE.enum).map(each => this.enum(each, scope)),
+      enums: part.enumType.map(each => this.enum(each, scope)),
     };
   }
 
   private extends(parts: readonly Part[], scope: string, messages: Map<string, Message>): Extend[] {
     const blocks: Extend[] = [];
     for (const part of parts) {
-      const type = part.name(FIELD.extendee, TYPE_NAME);
+      const type = checked(part.extendee, TYPE_NAME);
       if (blocks.at(-1)?.type !== type) blocks.push({ type, fields: [] });
       blocks.at(-1)!.fields.push(this.field(part, scope, messages));
     }
@@ -238,21 +204,16 @@ class DescriptorReader {
   }
 
   private field(part: Part, scope: string, messages: Map<string, Message>): Field {
-    const name = part.name(FIELD.name);
-    const kind = part.integer(FIELD.type);
-    const type = SCALAR_NAMES.get(kind) ?? part.name(FIELD.typeName, TYPE_NAME);
-    const options = this.options('Field', part, FIELD.options, scope);
-    if (part.has(FIELD.default)) options.push({ path: ['default'], value: this.defaultOf(part, type) });
-    for (const value of part.allBytes(FIELD.jsonName).slice(-1)) options.push({ path: ['json_name'], value });
-    const given = LABELS[part.integer(FIELD.label)] || 'optional';
-    const isSpelt = given !== 'optional' || isProto2(this.syntax) || part.integer(FIELD.proto3Optional) !== 0;
-    const field = {
-      label: isSpelt ? given : '',
-      type,
-      name,
-      number: part.integer(FIELD.number),
-      options,
-    } as const;
+    const name = checked(part.name);
+    const kind = part.type;
+    const type = SCALAR_NAMES.get(kind) ?? checked(part.typeName, TYPE_NAME);
+    const options = this.options('Field', part, scope);
+    if (Object.hasOwn(part, 'defaultValue'))
+      options.push({ path: ['default'], value: this.defaultOf(part, type) });
+    if (Object.hasOwn(part, 'jsonName')) options.push({ path: ['json_name'], value: part.jsonName });
+    const given = LABELS[part.label] || 'optional';
+    const isSpelt = given !== 'optional' || isProto2(this.syntax) || part.proto3Optional;
+    const field = { label: isSpelt ? given : '', type, name, number: part.number, options } as const;
     if (kind !== TYPE.group) return field;
     const group = messages.get(type.slice(type.lastIndexOf('.') + 1));
     if (group === undefined)
@@ -262,9 +223,9 @@ class DescriptorReader {
   }
 
   private defaultOf(part: Part, type: string): Value {
-    if (type === 'string') return part.allBytes(FIELD.default).at(-1) ?? Buffer.alloc(0);
-    if (type !== 'bytes') return part.name(FIELD.default, WORD);
-    const bytes = unescaped(part.strings(FIELD.default).at(-1) ?? '', this.limit.tokens);
+    if (type === 'string') return part.defaultValue;
+    if (type !== 'bytes') return checked(String(part.defaultValue), WORD);
+    const bytes = unescaped(String(part.defaultValue), this.limit.tokens);
     if (bytes === undefined)
       throw new MalformedError('a default has an escape sequence that Protobuf does not know');
     return Buffer.from(bytes, 'latin1');
@@ -272,37 +233,34 @@ class DescriptorReader {
 
   private enum(part: Part, scope: string): Enum {
     return {
-      name: part.name(ENUM.name),
-      visibility: VISIBILITIES[part.integer(ENUM.visibility)] ?? '',
-      reserved: reservedOf(part.parts(ENUM.reservedRange), 0, part.strings(ENUM.reservedName)),
-      options: this.options('Enum', part, ENUM.options, scope),
-      values: part.parts(ENUM.value).map(each => ({
-        name: each.name(ENUM_VALUE.name),
-        number: each.integer(ENUM_VALUE.number),
-        options: this.options('EnumValue', each, ENUM_VALUE.options, scope),
+      name: checked(part.name),
+      visibility: VISIBILITIES[part.visibility] ?? '',
+      reserved: reservedOf(part.reservedRange, 0, part.reservedName),
+      options: this.options('Enum', part, scope),
+      values: part.value.map(each => ({
+        name: checked(each.name),
+        number: each.number,
+        options: this.options('EnumValue', each, scope),
       })),
     };
   }
 
   private service(part: Part, scope: string): Service {
     return {
-      name: part.name(SERVICE.name),
-      options: this.options('Service', part, SERVICE.options, scope),
-      methods: part.parts(SERVICE.method).map(each => ({
-        name: each.name(METHOD.name),
-        input: { type: each.name(METHOD.input, TYPE_NAME), isStream: each.integer(METHOD.inputStream) !== 0 },
-        output: {
-          type: each.name(METHOD.output, TYPE_NAME),
-          isStream: each.integer(METHOD.outputStream) !== 0,
-        },
-        options: this.options('Method', each, METHOD.options, scope),
+      name: checked(part.name),
+      options: this.options('Service', part, scope),
+      methods: part.method.map(each => ({
+        name: checked(each.name),
+        input: { type: checked(each.inputType, TYPE_NAME), isStream: each.clientStreaming },
+        output: { type: checked(each.outputType, TYPE_NAME), isStream: each.serverStreaming },
+        options: this.options('Method', each, scope),
       })),
     };
   }
 }
 
 function rangeOf(part: Part, pastEnd: number): Range {
-  return [part.integer(RANGE.start), part.integer(RANGE.end) - pastEnd];
+  return [part.start, part.end - pastEnd];
 }
 
 function reservedOf(ranges: readonly Part[], pastEnd: number, names: readonly string[]): Reserved[] {

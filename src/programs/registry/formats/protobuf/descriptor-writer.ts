@@ -1,6 +1,4 @@
-import type * as Protobuf from 'protobufjs';
-import { requiredModule } from '../../../../common/base/optional-module.ts';
-import { PSEUDO_OPTIONS } from '../../../../common/schemas/protobuf-printer.ts';
+import { PSEUDO_OPTIONS } from './printer.ts';
 import {
   EDITIONS,
   entryMessage,
@@ -19,35 +17,22 @@ import {
   type Scope,
   type Service,
 } from '../../../../common/schemas/protobuf-syntax.ts';
-import { escaped, WorkLimit } from '../../../../common/schemas/protobuf-tokens.ts';
-import { WireType } from '../../../../common/schemas/protobuf-wire.ts';
-import {
-  ENUM,
-  ENUM_VALUE,
-  FIELD,
-  FILE,
-  FIRST_EDITION,
-  LABELS,
-  MESSAGE,
-  METHOD,
-  ONEOF,
-  RANGE,
-  SERVICE,
-  TYPE,
-  VISIBILITIES,
-} from './descriptor-numbers.ts';
+import { escaped } from '../../../../common/schemas/protobuf-tokens.ts';
+import { WorkLimit } from '../../../../common/schemas/limits.ts';
+import { descriptorType, FIRST_EDITION, LABELS, TYPE, VISIBILITIES } from './descriptor.ts';
 import { OptionCodec } from './option-codec.ts';
-import type { Symbols } from './symbols.ts';
+import type { Symbols, Type } from '../../../../common/schemas/protobuf-symbols.ts';
 
 /**
  * A file as a `FileDescriptorProto`, with the bytes of Confluent's registry. It differs from that of `protoc`: its name
  * is `default`, types are named as in the text, and the fields of oneofs come first.
  */
 export function writeDescriptor(file: ProtoFile, symbols: Symbols, bytesMax: number): Buffer {
-  return new DescriptorWriter(file, symbols, bytesMax).file();
+  return descriptorType()
+    .encode(new DescriptorWriter(file, symbols, bytesMax).file())
+    .finish() as Buffer;
 }
 
-type Item = string | number | boolean | Buffer | undefined;
 const EMPTY = Buffer.alloc(0);
 
 /** The name of the message for a map's entries. A name without an underscore keeps its small first letter. */
@@ -56,7 +41,7 @@ function entryName(field: string): string {
   return `${field.includes('_') ? field.split('_').map(capital).join('').replace(/^\d/, '_$&') : field}Entry`;
 }
 
-function defaultOf({ type, options }: Field): Item {
+function defaultOf({ type, options }: Field): string | Buffer | undefined {
   const value = optionOf(options, 'default');
   if (Buffer.isBuffer(value)) return type === 'bytes' ? escaped(value, 'latin1') : value;
   if (typeof value !== 'string') return undefined;
@@ -68,7 +53,8 @@ class DescriptorWriter {
   private readonly symbols: Symbols;
   private readonly options: OptionCodec;
   private readonly limit: WorkLimit;
-  private readonly library = requiredModule<typeof Protobuf>('protobufjs');
+  /** The files of the built-in types that are used. A descriptor must import them, even if the text does not. */
+  private readonly needed = new Set<string>();
 
   constructor(source: ProtoFile, symbols: Symbols, bytesMax: number) {
     this.source = source;
@@ -77,63 +63,54 @@ class DescriptorWriter {
     this.limit = new WorkLimit(bytesMax, 'bytes of names and options in a descriptor');
   }
 
-  file(): Buffer {
+  file(): object {
     const { source } = this;
     const scope = source.package;
     const edition = EDITIONS.indexOf(source.syntax);
     const all = IMPORT_KINDS.flatMap(kind => source.imports.filter(each => each.kind === kind));
     const indexesOf = (kind: string): number[] =>
       all.flatMap((each, index) => (each.kind === kind ? [index] : []));
-    return this.record(FILE, {
+    const declarations = this.declarations(source, scope);
+    const service = source.services.map(each => this.service(each, scope));
+    for (const { path } of all) this.needed.delete(path);
+    return this.counted({
       name: 'default',
       package: scope || undefined,
-      dependency: all.filter(each => each.kind !== 'option').map(each => each.path),
+      dependency: [...all.filter(each => each.kind !== 'option').map(each => each.path), ...this.needed],
       optionDependency: all.filter(each => each.kind === 'option').map(each => each.path),
       publicDependency: indexesOf('public'),
       weakDependency: indexesOf('weak'),
-      ...this.declarations(source, scope),
-      service: source.services.map(each => this.service(each, scope)),
+      ...declarations,
+      service,
       options: this.options.encode('File', source.options, scope),
       syntax: edition < 0 ? source.syntax || undefined : 'editions',
       edition: edition < 0 ? undefined : FIRST_EDITION + edition,
     });
   }
 
-  /** Writes the values in the order of `numbers`. */
-  private record<Name extends string>(
-    numbers: Record<Name, number>,
-    values: { [N in NoInfer<Name>]?: Item | Item[] },
-  ): Buffer {
-    const writer = this.library.Writer.create();
-    for (const name in numbers) {
-      const value: Item | Item[] = values[name];
-      for (const item of Array.isArray(value) ? value : [value]) {
-        if (item === undefined) continue;
-        const tag = numbers[name] << 3;
-        if (typeof item === 'string' || name === 'options')
-          this.limit.spend((item as string | Buffer).length);
-        if (typeof item === 'string') writer.uint32(tag | WireType.BYTES).string(item);
-        else if (typeof item === 'object') writer.uint32(tag | WireType.BYTES).bytes(item);
-        else writer.uint32(tag | WireType.VARINT).int32(Number(item));
-      }
-    }
-    return writer.finish() as Buffer;
+  private counted(part: object): object {
+    for (const value of Object.values(part))
+      if (typeof value === 'string' || Buffer.isBuffer(value)) this.limit.spend(value.length);
+    return part;
   }
 
-  private declarations(
-    declarations: Scope,
-    scope: string,
-  ): Record<'message' | 'enum' | 'extension', Buffer[]> {
+  private used(name: string, scope: string): Type | undefined {
+    const type = this.symbols.type(name, scope);
+    if (type?.importPath !== undefined) this.needed.add(type.importPath);
+    return type;
+  }
+
+  private declarations(declarations: Scope, scope: string) {
     return {
-      message: messagesOf(declarations).map(each => this.message(each, scope)),
-      enum: declarations.enums.map(each => this.enum(each, scope)),
+      messageType: messagesOf(declarations).map(each => this.message(each, scope)),
+      enumType: declarations.enums.map(each => this.enum(each, scope)),
       extension: declarations.extends.flatMap(({ type, fields }) =>
         fields.map(field => this.field(field, scope, { extendee: type })),
       ),
     };
   }
 
-  private message(message: Message, outer: string): Buffer {
+  private message(message: Message, outer: string): object {
     const scope = joinName(outer, message.name);
     const names = new Set([...fieldsOf(message), ...message.oneofs].map(each => each.name));
     const oneofs = message.oneofs.map(({ name, options }) => ({ name, options }));
@@ -152,18 +129,18 @@ class DescriptorWriter {
       .filter(field => field.key)
       .map(field => this.message(entryMessage(field, entryName(field.name)), scope));
     const declarations = this.declarations(message, scope);
-    return this.record(MESSAGE, {
+    return this.counted({
       name: message.name,
       field: [...inOneofs, ...others],
       ...declarations,
-      message: [...declarations.message, ...entries],
+      nestedType: [...declarations.messageType, ...entries],
       extensionRange: message.extensions.flatMap(({ ranges, options }) => {
         const bytes = this.options.encode('ExtensionRange', options, scope) ?? EMPTY;
-        return ranges.map(([start, to]) => this.record(RANGE, { start, end: to + 1, options: bytes }));
+        return ranges.map(([start, to]) => this.counted({ start, end: to + 1, options: bytes }));
       }),
       options: this.options.encode('Message', message.options, scope),
-      oneof: oneofs.map(({ name, options }) =>
-        this.record(ONEOF, { name, options: this.options.encode('Oneof', options, scope) ?? EMPTY }),
+      oneofDecl: oneofs.map(({ name, options }) =>
+        this.counted({ name, options: this.options.encode('Oneof', options, scope) ?? EMPTY }),
       ),
       ...this.reserved(message.reserved, 1),
       visibility: VISIBILITIES.indexOf(message.visibility) || undefined,
@@ -174,20 +151,22 @@ class DescriptorWriter {
     return label === 'optional' && this.source.syntax === 'proto3';
   }
 
-  private field(field: Field, scope: string, place: { extendee?: string; oneofIndex?: number }): Buffer {
+  private field(field: Field, scope: string, place: { extendee?: string; oneofIndex?: number }): object {
     const { name, number, key, options } = field;
-    const type = this.symbols.type(field.type, scope);
+    const type = this.used(field.type, scope);
+    if (place.extendee !== undefined) this.used(place.extendee, scope);
+    const fallback = defaultOf(field);
     const label = key ? 'repeated' : field.label || (place.oneofIndex === undefined ? '' : 'optional');
     const kind = field.group ? TYPE.group : type && (type.enum ? TYPE.enum : TYPE.message);
     const jsonName = optionOf(options, 'json_name');
-    return this.record(FIELD, {
+    return this.counted({
       ...place,
       name,
       number,
       label: LABELS.indexOf(label) || undefined,
       type: key ? undefined : (kind ?? SCALARS.get(field.type)),
       typeName: key ? entryName(name) : SCALARS.has(field.type) ? undefined : field.type,
-      default: defaultOf(field),
+      defaultValue: fallback === undefined ? undefined : Buffer.from(fallback),
       options: this.options.encode(
         'Field',
         options.filter(({ path }) => !PSEUDO_OPTIONS.includes(path[0]!)),
@@ -198,24 +177,21 @@ class DescriptorWriter {
     });
   }
 
-  private reserved(
-    statements: readonly Reserved[],
-    pastEnd: number,
-  ): { reservedRange: Buffer[]; reservedName: string[] } {
+  private reserved(statements: readonly Reserved[], pastEnd: number): object {
     const items = statements.flat();
     return {
       reservedRange: items
         .filter(item => typeof item !== 'string')
-        .map(([start, to]) => this.record(RANGE, { start, end: to + pastEnd })),
+        .map(([start, to]) => this.counted({ start, end: to + pastEnd })),
       reservedName: items.filter(item => typeof item === 'string'),
     };
   }
 
-  private enum({ name, values, options, reserved, visibility }: Enum, scope: string): Buffer {
-    return this.record(ENUM, {
+  private enum({ name, values, options, reserved, visibility }: Enum, scope: string): object {
+    return this.counted({
       name,
       value: values.map(value =>
-        this.record(ENUM_VALUE, {
+        this.counted({
           ...value,
           options: this.options.encode('EnumValue', value.options, scope),
         }),
@@ -226,17 +202,18 @@ class DescriptorWriter {
     });
   }
 
-  private service({ name, methods, options }: Service, scope: string): Buffer {
+  private service({ name, methods, options }: Service, scope: string): object {
+    for (const { type } of methods.flatMap(each => [each.input, each.output])) this.used(type, scope);
     const method = methods.map(({ name, input, output, options }) =>
-      this.record(METHOD, {
+      this.counted({
         name,
-        input: input.type,
-        output: output.type,
+        inputType: input.type,
+        outputType: output.type,
         options: this.options.encode('Method', options, scope),
-        inputStream: input.isStream,
-        outputStream: output.isStream,
+        clientStreaming: input.isStream,
+        serverStreaming: output.isStream,
       }),
     );
-    return this.record(SERVICE, { name, method, options: this.options.encode('Service', options, scope) });
+    return this.counted({ name, method, options: this.options.encode('Service', options, scope) });
   }
 }

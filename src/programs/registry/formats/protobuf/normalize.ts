@@ -15,14 +15,14 @@ import {
   type Value,
 } from '../../../../common/schemas/protobuf-syntax.ts';
 import { optionTree } from './option-tree.ts';
-import type { Symbols } from './symbols.ts';
+import type { Symbols } from '../../../../common/schemas/protobuf-symbols.ts';
 
 /**
  * The same schema in one spelling: types have their full names, and imports, options, fields and ranges are sorted.
  * Messages keep their order, because a record names its message by position.
  */
-export function normalizeFile(file: ProtoFile, symbols: Symbols): ProtoFile {
-  return new Normalizer(symbols).file(file);
+export function normalizeFile(file: ProtoFile, symbols: Symbols, movesMessages = false): ProtoFile {
+  return new Normalizer(symbols).file(file, movesMessages);
 }
 
 function compare(a: string, b: string): number {
@@ -62,11 +62,11 @@ class Normalizer {
     this.symbols = symbols;
   }
 
-  file(file: ProtoFile): ProtoFile {
+  file(file: ProtoFile, movesMessages: boolean): ProtoFile {
     const scope = file.package;
     const argument = (each: Method['input']) => ({ ...each, type: this.typeName(each.type, scope) });
     const imports = new Map(file.imports.map(each => [`${each.kind} ${each.path}`, each]));
-    this.findEntries(file, scope);
+    this.findEntries(file, scope, movesMessages);
     return {
       ...this.scope(file, scope),
       syntax: file.syntax === 'proto2' ? '' : file.syntax,
@@ -87,9 +87,9 @@ class Normalizer {
 
   /**
    * Finds the entry messages that can become maps: each is used only by a repeated field of the message around it.
-   * An entry stays if another message follows it, because that message would move to another position.
+   * Without `movesMessages`, an entry stays if another message follows it, which would get another position.
    */
-  private findEntries(file: ProtoFile, name: string): void {
+  private findEntries(file: ProtoFile, name: string, movesMessages: boolean): void {
     const uses = new Map<Message, number>();
     const owners = new Map<Message, Scope>();
     const scopes: Scope[] = [];
@@ -108,8 +108,8 @@ class Normalizer {
     for (const scope of scopes) {
       for (const nested of scope.messages.toReversed()) {
         const isBare = messagesOf(nested).length + nested.enums.length + nested.oneofs.length === 0;
-        if (uses.get(nested) !== 1 || owners.get(nested) !== scope || !isBare) break;
-        this.entries.add(nested);
+        if (uses.get(nested) === 1 && owners.get(nested) === scope && isBare) this.entries.add(nested);
+        else if (!movesMessages) break;
       }
     }
   }

@@ -11,8 +11,9 @@ import {
   type Value,
 } from '../../../../common/schemas/protobuf-syntax.ts';
 import { type WireField, WireReader, WireType } from '../../../../common/schemas/protobuf-wire.ts';
+import { SCALAR_READERS } from '../../../decoding/protobuf-json.ts';
 import { fullOptionName, optionTree } from './option-tree.ts';
-import type { Member, Symbols, Type } from './symbols.ts';
+import type { Member, Symbols, Type } from '../../../../common/schemas/protobuf-symbols.ts';
 
 /** The message `google.protobuf.<kind>Options` holds the options of a declaration. */
 export type OptionsKind =
@@ -39,8 +40,6 @@ export class OptionCodec {
   private readonly symbols: Symbols;
   private readonly library = requiredModule<typeof Protobuf>('protobufjs');
   private readonly entries = new Map<Member, Type>();
-  /** The values of each enum, both by name and by number. */
-  private readonly enums = new Map<Type, Map<string | number, { name: string; number: number }>>();
 
   constructor(symbols: Symbols) {
     this.symbols = symbols;
@@ -70,30 +69,9 @@ export class OptionCodec {
   private typeOf(member: Member): Type | undefined {
     const { field, scope, file } = member;
     if (field.key === undefined) return this.symbols.type(field.type, scope);
-    if (!this.entries.has(member)) {
-      this.entries.set(member, {
-        name: scope,
-        file,
-        message: entryMessage(field, ''),
-        importPath: undefined,
-      });
-    }
+    if (!this.entries.has(member))
+      this.entries.set(member, { name: scope, file, message: entryMessage(field, '') });
     return this.entries.get(member);
-  }
-
-  private enumValue(type: Type, key: string | number): { name: string; number: number } | undefined {
-    if (!this.enums.has(type)) {
-      const values = type.enum!.values.toReversed();
-      this.enums.set(
-        type,
-        new Map(values.flatMap(each => [each.name, each.number].map(key => [key, each] as const))),
-      );
-    }
-    return this.enums.get(type)!.get(key);
-  }
-
-  private wireTypeOf(scalar: string): number {
-    return (this.library.types.basic as Record<string, number>)[scalar]!;
   }
 
   private encodeMessage(type: Type, fields: ReadonlyMap<string, Value>, scope: string): Buffer {
@@ -133,12 +111,12 @@ export class OptionCodec {
       return Buffer.concat([tag(WireType.GROUP).finish(), bytes, end.finish()]);
     }
     if (type?.enum && typeof value === 'string') {
-      const number = this.enumValue(type, value)?.number ?? integerOf(value);
+      const number = type.enum.numbers.get(value) ?? integerOf(value);
       if (number !== undefined) tag(WireType.VARINT).int32(Number(number));
     } else if (type === undefined && SCALARS.has(field.type)) {
       const scalar = scalarOf(field.type, value);
       const method = (field.type === 'string' ? 'bytes' : field.type) as 'bytes';
-      if (scalar !== undefined) tag(this.wireTypeOf(field.type))[method](scalar as Buffer);
+      if (scalar !== undefined) tag(SCALAR_READERS.get(field.type)!.wireType)[method](scalar as Buffer);
     }
     return writer.finish();
   }
@@ -175,7 +153,7 @@ export class OptionCodec {
     }
     const scalar = type?.enum ? 'int32' : member.field.type;
     if (!SCALARS.has(scalar)) return [];
-    const expected = this.wireTypeOf(scalar);
+    const expected = SCALAR_READERS.get(scalar)!.wireType;
     const values = wireType === expected ? [value] : [];
     if (wireType !== expected && wireType === WireType.BYTES) {
       for (const packed = new WireReader(value as Buffer); packed.remaining > 0; limit.countValue()) {
@@ -184,7 +162,7 @@ export class OptionCodec {
     }
     return values.map(each => {
       const word = scalarValue(scalar, each);
-      return (type?.enum && this.enumValue(type, Number(word))?.name) ?? word;
+      return type?.enum?.names.get(Number(word)) ?? word;
     });
   }
 }
@@ -208,14 +186,7 @@ function scalarValue(type: string, value: WireField['value']): Value {
   if (type === 'string' || type === 'bytes') return value as Buffer;
   if (type === 'float') return floatText((value as Buffer).readFloatLE(), Math.fround);
   if (type === 'double') return floatText((value as Buffer).readDoubleLE(), Number);
-  const bits = type.endsWith('32') ? 32 : 64;
-  const raw = Buffer.isBuffer(value)
-    ? BigInt(`0x${Buffer.from(value).reverse().toString('hex')}`)
-    : BigInt(value);
-  const unsigned = BigInt.asUintN(bits, raw);
-  if (type === 'bool') return String(raw !== 0n);
-  if (type.startsWith('sint')) return String((unsigned >> 1n) ^ -(unsigned & 1n));
-  return String(/^(uint|fixed)/.test(type) ? unsigned : BigInt.asIntN(bits, raw));
+  return SCALAR_READERS.get(type)!.json(value);
 }
 
 /** The shortest text that `round` turns into the same number again. */

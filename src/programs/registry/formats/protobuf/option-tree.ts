@@ -1,5 +1,5 @@
 import { addValue, type Option, type Value } from '../../../../common/schemas/protobuf-syntax.ts';
-import type { Symbols } from './symbols.ts';
+import type { Symbols } from '../../../../common/schemas/protobuf-symbols.ts';
 
 /** Options as one message value: `(a).b = 1` and `(a).c = 2` become `[a] { b: 1, c: 2 }`. */
 export function optionTree(options: readonly Option[], scope: string, symbols: Symbols): Map<string, Value> {

@@ -1,16 +1,16 @@
 import { MalformedError } from '../../../../common/base/bytes/byte-reader.ts';
-import { SCHEMA_BYTES_MAX } from '../../../../common/schemas/limits.ts';
+import { SCHEMA_BYTES_MAX, WorkLimit } from '../../../../common/schemas/limits.ts';
 import { parseProtoFile } from '../../../../common/schemas/protobuf-parser.ts';
-import { printProtoFile } from '../../../../common/schemas/protobuf-printer.ts';
+import { printProtoFile } from './printer.ts';
 import type { ProtoFile } from '../../../../common/schemas/protobuf-syntax.ts';
-import { WorkLimit } from '../../../../common/schemas/protobuf-tokens.ts';
 import type { Break, ParsedSchema, SchemaParser } from '../schema-format.ts';
 import { checkFile, shortened } from './checks.ts';
 import { breaksBetween } from './compatibility.ts';
 import { readDescriptor } from './descriptor-reader.ts';
 import { writeDescriptor } from './descriptor-writer.ts';
 import { normalizeFile } from './normalize.ts';
-import { Symbols } from './symbols.ts';
+import { Symbols } from '../../../../common/schemas/protobuf-symbols.ts';
+import { explained } from '../../../../common/schemas/schema-source.ts';
 
 /** The most bytes of a schema together with all its references. */
 export const TOTAL_BYTES_MAX = 4 * SCHEMA_BYTES_MAX;
@@ -34,35 +34,25 @@ export const parseProtobuf: SchemaParser = (text, { references, isNew }) => {
 
   const tokens = new WorkLimit(factor * TOKENS_MAX, 'tokens with all references');
   const symbols = new Symbols(factor * LOOK_UP_STEPS_MAX);
-  const imports = new Set<string>();
   const load = (source: string): ProtoFile => {
     const file = BASE64.test(source.trim())
-      ? explained('it is not .proto text, and cannot be read as a FileDescriptorProto in base64', () => {
+      ? explained('it is not .proto text, and cannot be read as a FileDescriptorProto in base64:', () => {
           // Only the text is stored, so everything else is derived from the text too.
           const described = readDescriptor(Buffer.from(source, 'base64'), symbols, tokens);
           return parseProtoFile(printProtoFile(described, bytesMax), tokens);
         })
       : parseProtoFile(source, tokens);
     symbols.add(file);
-    for (const { path } of file.imports) imports.add(path);
     return file;
   };
-  for (const { name, text } of references) explained(`the reference ${shortened(name)}`, () => load(text));
+  for (const { name, text } of references) explained(`the reference ${shortened(name)}:`, () => load(text));
   const schema = new ProtobufSchema(load(text), symbols, bytesMax);
   if (isNew) {
-    checkFile(schema.file, symbols, imports);
+    checkFile(schema.file, symbols);
     if (schema.text === '') throw new MalformedError('it is empty. Send the text of a .proto file');
   }
   return schema;
 };
-
-function explained<T>(context: string, run: () => T): T {
-  try {
-    return run();
-  } catch (error) {
-    throw error instanceof MalformedError ? new MalformedError(`${context}: ${error.message}`) : error;
-  }
-}
 
 class ProtobufSchema implements ParsedSchema {
   readonly file: ProtoFile;
@@ -84,6 +74,12 @@ class ProtobufSchema implements ParsedSchema {
     // A file with only the line `syntax = "proto2";` would become empty.
     return (this.texts.normalized ??=
       printProtoFile(normalizeFile(this.file, this.symbols), this.bytesMax) || this.text);
+  }
+
+  /** A normalised text with maps in place of all entry messages, as it would be for the `.proto` file. */
+  comparable(): string {
+    if (!this.text.includes('map_entry') || this.text !== this.normalized()) return this.text;
+    return printProtoFile(normalizeFile(this.file, this.symbols, true), this.bytesMax);
   }
 
   formatted(format: string): string {

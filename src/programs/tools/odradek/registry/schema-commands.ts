@@ -64,13 +64,12 @@ const FILE_OPTIONS = {
   normalize: { type: 'boolean', default: false, describe: 'Normalise the schema first' },
 } as const;
 
+function sourceOf(context: ToolContext, args: DecoderArguments) {
+  return loadRegistry(context, args, context.environment['SCHEMA_REGISTRY_URL'] || DEFAULT_URL);
+}
+
 async function registryOf(context: ToolContext, args: DecoderArguments): Promise<Ask> {
-  const registry = await loadRegistry(
-    context,
-    args,
-    context.environment['SCHEMA_REGISTRY_URL'] || DEFAULT_URL,
-  );
-  const ask = askOf(registry);
+  const ask = askOf(await sourceOf(context, args));
   return (method, path, body) =>
     ask(method, path, body).catch((error: unknown) => {
       if (!(error instanceof RegistryAway)) throw error;
@@ -204,8 +203,17 @@ const check = command({
     const isCompatible = verdict['is_compatible'];
     const isNewSubject = (await versionsOf(ask, known?.subject ?? subject).catch(orMissing)) === undefined;
     const problems = Array.isArray(verdict['messages']) ? verdict['messages'].map(String) : [];
-    if (args.json)
-      printJson(context, { subject, isCompatible, isNewSubject, version: known?.version ?? null, problems });
+    const { reviewSchema } = await import('./schema-review.ts');
+    const review = isCompatible
+      ? await reviewSchema(await sourceOf(context, args), subject, body, !known)
+      : undefined;
+    const { uncheckable, warnings = [] } = review ?? {};
+    if (uncheckable !== undefined) {
+      const advice = 'The registry accepts it, but correct it before a topic validates bytes with it';
+      throw new ToolError(`brokers would refuse valid records of ${file}: ${uncheckable}. ${advice}`);
+    }
+    const version = known?.version ?? null;
+    if (args.json) printJson(context, { subject, isCompatible, isNewSubject, version, problems, warnings });
     else if (known !== undefined) context.print(`${file} is version ${known.version} of ${known.subject}`);
     else if (isNewSubject && isCompatible)
       context.print(`${file} is valid. There is no subject ${subject} yet, so nothing was compared`);
@@ -214,6 +222,11 @@ const check = command({
         `${file} is ${isCompatible ? '' : 'not '}compatible with ${subject}`,
         ...problems.map(each => `- ${each}`),
       ]);
+    if (!args.json)
+      printLines(
+        context,
+        warnings.map(each => `Warning: ${each}`),
+      );
     return isCompatible ? 0 : INCOMPATIBLE;
   },
 });

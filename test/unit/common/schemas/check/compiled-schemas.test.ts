@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { CompiledSchemas, schemaTexts } from '../../../../../src/common/schemas/check/compiled-schemas.ts';
-import { parseJsonInput } from '../../../../../src/common/schemas/json-input.ts';
 import { JsonSchema } from '../../../../../src/common/schemas/json-schema.ts';
 import { checkerOf } from './bytes-checks.ts';
 
@@ -108,7 +107,7 @@ describe('JSON Schema', () => {
     ['{"id":"a"}', 'value.id must be of the type integer, not "a"'],
     ['{}', 'value.id is missing'],
     ['{', 'value does not fit: it is not JSON'],
-    ['{"id":1,"code":"a"}', 'value has a schema with the pattern ^(?!x), which brokers cannot check'],
+    ['{"id":1,"code":"x"}', 'value.code must be a match of ^(?!x), not "x"'],
   ])('%s: %s', (text, misfit) => expect(order(Buffer.from(text))).toBe(misfit));
 
   test.each([
@@ -139,13 +138,15 @@ describe('JSON Schema', () => {
       { name: 'count.json', text: '{"type":"integer"}' },
       { name: 'schema', text: JSON.stringify(schema) },
     ]);
-    check.check(parseJsonInput('1'), 'value');
-    expect(() => check.check(parseJsonInput('"a"'), 'value')).toThrow('must be of the type integer');
+    check.check('1', 'value');
+    expect(() => check.check('"a"', 'value')).toThrow('must be of the type integer');
   });
 });
 
 test('no bytes fit a schema that cannot be read', () => {
-  expect(checkerOf('AVRO', '"Missing"')(hex(''))).toMatch(/brokers cannot read: there is no type Missing/);
+  expect(checkerOf('AVRO', '"Missing"')(hex(''))).toMatch(
+    /brokers cannot read: the schema has the type Missing/,
+  );
   expect(checkerOf('XML', '<a/>')(hex(''))).toMatch(/its format is XML/);
 });
 
@@ -155,5 +156,5 @@ test.each([
   ['PROTOBUF', 'syntax = "proto3"; package shop; message A { message B {} }', ['shop.A', 'shop.A.B']],
   ['JSON', '{"title":"Order"}', ['Order']],
 ])('the record names of %s %s', (type, text, names) => {
-  expect(new CompiledSchemas().get(schemaTexts(type, [{ name: 'schema', text }])).names).toEqual(names);
+  expect(new CompiledSchemas().namesOf(schemaTexts(type, [{ name: 'schema', text }])).names).toEqual(names);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { MalformedError } from '../../../../../src/common/base/bytes/byte-reader.ts';
-import { parseAvroSchema } from '../../../../../src/common/schemas/avro-schema.ts';
+import { parseAvroSchema } from '../../../../../src/common/schemas/avro-parser.ts';
 import { parseAvro } from '../../../../../src/programs/registry/formats/avro/avro-format.ts';
 import { parseJsonSchema } from '../../../../../src/programs/registry/formats/json/json-format.ts';
 import type {

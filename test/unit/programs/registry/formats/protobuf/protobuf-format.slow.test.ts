@@ -15,7 +15,7 @@ import { PROTOBUF_SAMPLES } from '../../../../../support/protobuf-samples.ts';
 
 const RUNS = 300;
 /** The faults that make a schema useless for reading records, though the registry stores it. */
-const UNUSABLE = /duplicate (id|name)|has a negative number/;
+const UNUSABLE = /duplicate name|defines it too|has a negative number/;
 const TOKEN = /"(?:[^"\\\n]|\\.)*"|[\w.]+|\s+|./g;
 
 function parse(text: string, references: readonly SchemaSource[] = [], isNew = true): ParsedSchema {

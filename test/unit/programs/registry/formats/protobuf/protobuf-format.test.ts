@@ -4,9 +4,13 @@ import {
   type ProtobufMessage,
 } from '../../../../../../src/common/schemas/protobuf-schema.ts';
 import { NESTING_MAX } from '../../../../../../src/common/schemas/protobuf-syntax.ts';
-import { BREAKS_MAX } from '../../../../../../src/programs/registry/formats/protobuf/compatibility.ts';
+import {
+  BREAKS_MAX,
+  type ParsedSchema,
+} from '../../../../../../src/programs/registry/formats/schema-format.ts';
 import { parseProtobuf } from '../../../../../../src/programs/registry/formats/protobuf/protobuf-format.ts';
-import type { ParsedSchema } from '../../../../../../src/programs/registry/formats/schema-format.ts';
+import { decodeWith } from '../../../../../../src/programs/decoding/schema.ts';
+import { checkerOf } from '../../../../common/schemas/check/bytes-checks.ts';
 import { PROTOBUF_SAMPLES } from '../../../../../support/protobuf-samples.ts';
 
 const PROTO3 = 'syntax = "proto3";';
@@ -101,7 +105,6 @@ describe('the checks', () => {
     ['message M { optional int32 a = 4294967296; }', 'an integer of 32 bits'],
     ['message M {} enum M {}', 'M is declared twice'],
     ['message M { optional N n = 1; }', 'M.n: the type N is unknown'],
-    ['message M { optional google.type.LatLng at = 1; }', 'needs import "google/type/latlng.proto";'],
     ['enum E {} service S { rpc R (E) returns (E); }', 'S.R: the type E must be a message'],
     ['option a = "\\q";', 'escape sequence'],
     ['message M {} /*', 'never closed'],
@@ -113,6 +116,23 @@ describe('the checks', () => {
     [descriptor([34, 16, 10, 14], 'A {} message B'), 'is not a valid name'],
   ])('refuse %j', (text, problem) => {
     expect(() => parse(text)).toThrow(problem);
+  });
+
+  test('accept a built-in type without its import, and add the import to the descriptor', () => {
+    const schema = parse(`${PROTO3} message M { google.protobuf.Timestamp at = 1; }`);
+    expect(schema.text).not.toContain('import');
+    expect(parse(schema.formatted('serialized')).text).toContain('import "google/protobuf/timestamp.proto";');
+  });
+
+  test.each(['\r', '\r\n', '\n'])('take %j as the end of a line', end => {
+    const text = ['message A {} // One.', 'message B {}', ''].join(end);
+    expect(parse(text).text).toContain('message B');
+    expect(parseProtobufSchemas([{ name: 'file', text }])[0]).toHaveLength(2);
+    expect(() => parse(`${text}?`)).toThrow('line 3');
+  });
+
+  test('refuse a descriptor with too many parts while it is read', () => {
+    expect(() => parse(Buffer.alloc(400_000, '3200', 'hex').toString('base64'))).toThrow('tokens');
   });
 
   test('name the reference that is wrong', () => {
@@ -211,6 +231,23 @@ describe('the decoders', () => {
   ])('read the stored text of %j', (text, names) => {
     const [declared] = parseProtobufSchemas([{ name: 'stored', text: parse(text).text }])[0]!;
     expect([...declared!.message.fields.values()].map(field => field.name)).toEqual(names);
+  });
+
+  test.each([
+    ['040002 0805', 'Order.Paid (id 1, also fits Order.Refunded)'],
+    ['040004 0805', 'Order.Refunded (id 1)'],
+    ['040006 0a00', 'Order.Note (id 1)'],
+    ['040000 0805', 'Order.Paid (id 1)'],
+    ['040004 0a00', 'Order.Note (id 1)'],
+  ])('count a map in the indexes of %s, unless only another count fits', (hex, label) => {
+    const { text } = parse(`${PROTO3} message Order { map<string, string> labels = 1;
+      message Paid { int64 cents = 1; } message Refunded { int64 refund = 1; } message Note { string text = 1; } }`);
+    const messages = parseProtobufSchemas([{ name: 'stored', text }])[0]!;
+    const bytes = Buffer.from(hex.replace(' ', ''), 'hex');
+    expect(decodeWith({ format: 'protobuf', subject: '', messages }, 'id 1', bytes, undefined).schema).toBe(
+      label,
+    );
+    expect(checkerOf('PROTOBUF', text)(bytes)).toBeUndefined();
   });
 
   test('read a oneof and a group inside a group', () => {

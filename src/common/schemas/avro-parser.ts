@@ -1,35 +1,41 @@
-import { MalformedError } from '../../../../common/base/bytes/byte-reader.ts';
-import { fullName, PRIMITIVES } from '../../../../common/schemas/avro-schema.ts';
+import { MalformedError } from '../base/bytes/byte-reader.ts';
 import {
+  type AvroField,
+  type AvroName,
+  type AvroType,
+  isNamed,
+  type Logical,
+  type Named,
+  type NamedType,
+  PRIMITIVES,
+} from './avro-schema.ts';
+import {
+  canonical,
+  inputText,
   isList,
   isObject,
+  isWhole,
   type JsonInput,
   JsonNumber,
   type JsonObject,
-} from '../../../../common/schemas/json-input.ts';
-import { canonical } from '../../../../common/schemas/json-schema.ts';
-import { isWhole } from '../schema-json.ts';
-import { clipped, NAME_LENGTH_MAX } from '../schema-work.ts';
+  parseSchemaJson,
+} from './json-input.ts';
+import { clipped, NAME_LENGTH_MAX, SCALE_MAX } from './limits.ts';
 import { AvroDefaults } from './avro-defaults.ts';
-import {
-  type AvroDefinition,
-  type AvroName,
-  type FieldDefinition,
-  isNamed,
-  type Named,
-  type NamedDefinition,
-} from './avro-definition.ts';
+import type { SchemaSource } from './schema-source.ts';
 
 const OF_TYPES = 'type name namespace doc aliases fields items values size symbols'.split(' ');
 const OF_ENUMS = [...OF_TYPES, 'default'];
 const OF_FIELDS = ['name', 'type', 'doc', 'default', 'order', 'aliases'];
 const NAME = /^[\p{L}_][\p{L}\p{Nd}_]*$/u;
+/** A string, or a comment. Java's Avro allows comments in a schema. */
+const STRING_OR_COMMENT = /"[^"\\]*(?:\\.[^"\\]*)*"?|\/\/[^\r\n]*|\/\*.*?(?:\*\/|$)/gs;
 const NONE = new Map<string, never>();
-const BARE = new Map<JsonInput | undefined, AvroDefinition>(
+const BARE = new Map<JsonInput | undefined, AvroType>(
   PRIMITIVES.map(kind => [kind, { kind, properties: NONE }]),
 );
 /** Stands for a type until its name is resolved. */
-const UNRESOLVED: AvroDefinition = { kind: 'null', properties: NONE };
+const UNRESOLVED: AvroType = { kind: 'null', properties: NONE };
 
 /** Where a type stands: `path` names the place in errors. */
 interface Place {
@@ -37,9 +43,31 @@ interface Place {
   readonly path: string;
 }
 
+/** A schema uses a name that neither it nor an earlier schema defines. */
+export class UnknownAvroName extends MalformedError {}
+
+/** Parses a stored schema or a file with an {@link AvroParser}. */
+export function parseAvroSchema(text: string, named: Map<string, NamedType>): AvroType {
+  return new AvroParser(named, false).parse(parseSchemaJson(withoutComments(text)));
+}
+
+/** Parses the references of a stored schema, and last the schema. */
+export function parseAvroSchemas(sources: readonly SchemaSource[]): AvroType {
+  const named = new Map<string, NamedType>();
+  return sources.map(({ text }) => parseAvroSchema(text, named)).at(-1)!;
+}
+
+/** Replaces the comments of a schema by as many spaces. */
+export function withoutComments(text: string): string {
+  if (!/\/[/*]/.test(text)) return text;
+  return text.replace(STRING_OR_COMMENT, each =>
+    each[0] === '"' ? each : each.replace(/.+/g, line => ' '.repeat(line.length)),
+  );
+}
+
 /** Parses one text by the rules of Java's Avro 1.12. Throws `MalformedError`. */
 export class AvroParser {
-  private readonly named: Map<string, NamedDefinition>;
+  private readonly named: Map<string, NamedType>;
   private readonly isNew: boolean;
   private readonly defaults = new AvroDefaults();
   /** A name may be used before its definition, so these steps wait for the end of the text. */
@@ -50,12 +78,12 @@ export class AvroParser {
    * `named` has the types of earlier texts by their full names, and gets the types of this text. Unless the text
    * `isNew`, its names and defaults are not checked, and it may define a name again.
    */
-  constructor(named: Map<string, NamedDefinition>, isNew: boolean) {
+  constructor(named: Map<string, NamedType>, isNew: boolean) {
     this.named = named;
     this.isNew = isNew;
   }
 
-  parse(json: JsonInput): AvroDefinition {
+  parse(json: JsonInput): AvroType {
     const root = { type: UNRESOLVED };
     this.fill(root, 'type', json, { namespace: '', path: 'the schema' });
     for (const resolve of this.resolutions) resolve();
@@ -65,13 +93,15 @@ export class AvroParser {
 
   /** Sets `holder[key]` to the type that `json` defines or names. */
   private fill<Key extends string | number>(
-    holder: Record<Key, AvroDefinition>,
+    holder: Record<Key, AvroType>,
     key: Key,
     json: JsonInput | undefined,
     place: Place,
   ): void {
-    const given = isObject(json) ? textOf(json, 'type') : json;
+    const given = isObject(json) ? json.get('type') : json;
     if (isList(json)) holder[key] = this.union(json, place);
+    // The libraries of some other languages take a whole type as "type".
+    else if (!this.isNew && (isObject(given) || isList(given))) this.fill(holder, key, given, place);
     else if (typeof given !== 'string') {
       fail(place.path, 'needs a type: a name, a list, or an object with a string as "type"');
     } else {
@@ -81,36 +111,40 @@ export class AvroParser {
         type ?? this.named.get(checkedLength(name, place.path)) ?? this.named.get(given) ?? UNRESOLVED;
       if (holder[key] !== UNRESOLVED) return;
       this.resolutions.push(() => {
-        holder[key] =
-          this.named.get(name) ??
-          (this.isNew ? undefined : this.named.get(given)) ??
-          fail(place.path, `has the type ${clipped(name)}, which neither the schema nor a reference defines`);
+        const found = this.named.get(name) ?? (this.isNew ? undefined : this.named.get(given));
+        const fault = `has the type ${clipped(name)}, which neither the schema nor a reference defines`;
+        if (found === undefined) throw new UnknownAvroName(`${place.path} ${fault}`);
+        holder[key] = found;
       });
     }
   }
 
-  private union(list: readonly JsonInput[], place: Place): AvroDefinition {
-    const branches: AvroDefinition[] = [];
+  private union(list: readonly JsonInput[], place: Place): AvroType {
+    const branches: AvroType[] = [];
     for (const [index, each] of list.entries()) {
-      if (isList(each)) fail(place.path, 'has a union directly in a union');
       this.fill(branches, index, each, place);
+      if (branches[index]!.kind === 'union') fail(place.path, 'has a union directly in a union');
     }
+    const union: AvroType = { kind: 'union', branches, namesRecords: false };
+    this.resolutions.push(() => {
+      union.namesRecords = branches.filter(({ kind }) => kind === 'record' || kind === 'map').length > 1;
+    });
     this.checks.push(() => {
-      const twice = repeated(branches.map(each => (isNamed(each) ? `type ${each.fullName}` : each.kind)));
+      const twice = repeated(branches.map(each => (isNamed(each) ? `type ${each.name}` : each.kind)));
       if (twice !== undefined) fail(place.path, `has a union with more than one ${twice}`);
     });
-    return { kind: 'union', branches };
+    return union;
   }
 
   /** Returns `undefined` if `type` is only the name of a type. */
-  private defined(json: JsonObject, type: string, place: Place): AvroDefinition | undefined {
+  private defined(json: JsonObject, type: string, place: Place): AvroType | undefined {
     const properties = propertiesOf(json, type === 'enum' ? OF_ENUMS : OF_TYPES);
     const kind = PRIMITIVES.find(each => each === type);
-    if (kind !== undefined) return { kind, properties };
+    if (kind !== undefined) return { kind, properties, ...logicalOf(json) };
     if (type === 'array' || type === 'map') {
       const key = type === 'array' ? 'items' : 'values';
       if (!json.has(key)) fail(place.path, `needs "${key}" for its ${type}`);
-      const result: AvroDefinition = { kind: type, items: UNRESOLVED, properties };
+      const result: AvroType = { kind: type, items: UNRESOLVED, properties };
       this.fill(result, 'items', json.get(key), place);
       return result;
     }
@@ -122,46 +156,50 @@ export class AvroParser {
   private head(json: JsonObject, { namespace, path }: Place, properties: JsonObject): Named {
     const given = textOf(json, 'name') ?? fail(path, `needs a "name" for its ${json.get('type')}`);
     const own = nameOf(given, textOf(json, 'namespace') ?? namespace, path);
-    this.checkName(own.name, path);
+    this.checkName(own.shortName, path);
     if (own.namespace !== '' && own.namespace !== namespace) {
-      for (const part of own.namespace.split('.')) this.checkName(part, `the namespace of ${own.fullName}`);
+      for (const part of own.namespace.split('.')) this.checkName(part, `the namespace of ${own.name}`);
     }
-    if (BARE.has(own.fullName)) fail(path, `names a type ${own.name}, which is the name of a primitive type`);
-    const aliases = textsOf(json, 'aliases', own.fullName).map(each => nameOf(each, own.namespace, path));
-    for (const each of aliases) this.checkName(each.name, `an alias of ${own.fullName}`);
+    if (BARE.has(own.name))
+      fail(path, `names a type ${own.shortName}, which is the name of a primitive type`);
+    const aliases = textsOf(json, 'aliases', own.name).map(each => nameOf(each, own.namespace, path));
+    for (const each of aliases) this.checkName(each.shortName, `an alias of ${own.name}`);
     return {
-      name: own.name,
-      namespace: own.namespace,
-      fullName: own.fullName,
+      ...own,
       doc: textOf(json, 'doc'),
-      aliases: aliases.length === 0 ? NONE : new Map(aliases.map(each => [each.fullName, each])),
+      aliases: aliases.length === 0 ? NONE : new Map(aliases.map(each => [each.name, each])),
       properties,
     };
   }
 
-  private record(json: JsonObject, head: Named): AvroDefinition {
+  private record(json: JsonObject, head: Named): AvroType {
     const list = json.get('fields');
-    if (!isList(list)) fail(head.fullName, 'needs a list as "fields"');
-    const fields = new Map<string, FieldDefinition>();
+    if (!isList(list)) fail(head.name, 'needs a list as "fields"');
+    const isError = json.get('type') === 'error';
+    const record: NamedType = { kind: 'record', isError, fields: [], byName: new Map(), ...head };
+    // The fields of a record that is defined again refer to this definition.
+    if (!this.isNew) this.define(record);
     for (const each of list) {
       const field = this.field(each, head);
-      if (fields.has(field.name)) fail(head.fullName, `has two fields named ${clipped(field.name)}`);
-      fields.set(field.name, field);
+      if (record.byName.has(field.name)) fail(head.name, `has two fields named ${clipped(field.name)}`);
+      record.byName.set(field.name, field);
+      record.fields.push(field);
     }
-    return this.define({ kind: 'record', isError: json.get('type') === 'error', fields, ...head });
+    return this.define(record);
   }
 
-  private field(json: JsonInput, record: Named): FieldDefinition {
+  private field(json: JsonInput, record: Named): AvroField {
     const name = isObject(json) ? textOf(json, 'name') : undefined;
-    if (!isObject(json) || name === undefined) fail(record.fullName, 'has a field without a "name"');
-    this.checkName(name, record.fullName);
-    const path = `${record.fullName}.${clipped(name)}`;
+    if (!isObject(json) || name === undefined) fail(record.name, 'has a field without a "name"');
+    this.checkName(name, record.name);
+    const path = `${record.name}.${clipped(name)}`;
     const order = json.has('order') ? (textOf(json, 'order')?.toLowerCase() ?? '') : 'ascending';
     if (!['ascending', 'descending', 'ignore'].includes(order)) {
       fail(path, 'needs ascending, descending or ignore as "order"');
     }
     const field = {
       name,
+      label: `${JSON.stringify(name)}:`,
       type: UNRESOLVED,
       doc: textOf(json, 'doc'),
       fallback: json.get('default'),
@@ -184,35 +222,35 @@ export class AvroParser {
     return field;
   }
 
-  private enum(json: JsonObject, head: Named): AvroDefinition {
-    const path = head.fullName;
+  private enum(json: JsonObject, head: Named): AvroType {
+    const path = head.name;
     if (!json.has('symbols')) fail(path, 'needs a list of strings as "symbols"');
     const list = textsOf(json, 'symbols', path);
     for (const each of list) this.checkName(each, path);
-    const symbols = new Set(list);
-    if (symbols.size < list.length) fail(path, `has the symbol ${clipped(repeated(list)!)} twice`);
+    const names = new Set(list);
+    if (names.size < list.length) fail(path, `has the symbol ${clipped(repeated(list)!)} twice`);
     const fallback = textOf(json, 'default');
-    if (this.isNew && fallback !== undefined && !symbols.has(fallback)) {
+    if (this.isNew && fallback !== undefined && !names.has(fallback)) {
       fail(path, `has the default ${clipped(fallback)}, which is none of its symbols`);
     }
-    return this.define({ kind: 'enum', symbols, fallback, ...head });
+    return this.define({ kind: 'enum', names, symbols: list.map(inputText), fallback, ...head });
   }
 
-  private fixed(json: JsonObject, head: Named): AvroDefinition {
+  private fixed(json: JsonObject, head: Named): AvroType {
     const given = json.get('size');
     const size = given instanceof JsonNumber && isWhole(given) ? Number(given.text) : -1;
-    if (size < 0 || size > 2 ** 31 - 9) fail(head.fullName, 'needs a number of bytes as "size"');
-    return this.define({ kind: 'fixed', size, ...head });
+    if (size < 0 || size > 2 ** 31 - 9) fail(head.name, 'needs a number of bytes as "size"');
+    return this.define({ kind: 'fixed', size, ...logicalOf(json), ...head });
   }
 
   /** Like Java's Avro, it takes an equal copy of a definition for its name. */
-  private define(type: NamedDefinition): NamedDefinition {
-    const earlier = this.isNew ? this.named.get(type.fullName) : undefined;
-    if (earlier === undefined) this.named.set(type.fullName, type);
+  private define(type: NamedType): NamedType {
+    const earlier = this.isNew ? this.named.get(type.name) : undefined;
+    if (earlier === undefined) this.named.set(type.name, type);
     else {
       this.checks.push(() => {
         if (canonical(outline(earlier)) === canonical(outline(type))) return;
-        fail(type.fullName, 'has two different definitions. After the first, write only its name');
+        fail(type.name, 'has two different definitions. After the first, write only its name');
       });
     }
     return earlier ?? type;
@@ -229,10 +267,24 @@ function fail(path: string, fault: string): never {
   throw new MalformedError(`${path} ${fault}`);
 }
 
+function fullName(name: string, namespace: string): string {
+  return name.includes('.') || namespace === '' ? name : `${namespace}.${name}`;
+}
+
+function logicalOf(json: JsonObject): Logical {
+  const numberOf = (value?: JsonInput) => (value instanceof JsonNumber ? Number(value.text) : undefined);
+  const scale = json.has('scale') ? (numberOf(json.get('scale')) ?? -1) : 0;
+  return {
+    logicalType: textOf(json, 'logicalType'),
+    scale: Number.isInteger(scale) && scale >= 0 && scale <= SCALE_MAX ? scale : undefined,
+    precision: numberOf(json.get('precision')),
+  };
+}
+
 function nameOf(given: string, outerNamespace: string, path: string): AvroName {
   const dot = given.lastIndexOf('.');
   const [name, namespace] = [given.slice(dot + 1), dot < 0 ? outerNamespace : given.slice(0, dot)];
-  return { name, namespace, fullName: checkedLength(fullName(name, namespace), path) };
+  return { shortName: name, namespace, name: checkedLength(fullName(name, namespace), path) };
 }
 
 function checkedLength(name: string, path: string): string {
@@ -242,14 +294,14 @@ function checkedLength(name: string, path: string): string {
 }
 
 /** A definition without its documentation and aliases, and with only the names of the named types in it. */
-function outline(type: AvroDefinition): JsonInput {
-  const inner = (each: AvroDefinition): JsonInput => (isNamed(each) ? each.fullName : outline(each));
+function outline(type: AvroType): JsonInput {
+  const inner = (each: AvroType): JsonInput => (isNamed(each) ? each.name : outline(each));
   if (type.kind === 'union') return type.branches.map(inner);
   const head = [type.kind, type.properties];
-  if (type.kind === 'enum') return [head, [...type.symbols]];
+  if (type.kind === 'enum') return [head, type.symbols];
   if (type.kind === 'fixed') return [head, String(type.size)];
   if (type.kind !== 'record') return 'items' in type ? [head, inner(type.items)] : head;
-  const fields = Array.from(type.fields.values(), each =>
+  const fields = type.fields.map(each =>
     [each.name, inner(each.type), each.order, each.properties, each.fallback].filter(
       part => part !== undefined,
     ),

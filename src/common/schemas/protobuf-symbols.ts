@@ -1,8 +1,7 @@
-import { MalformedError } from '../../../../common/base/bytes/byte-reader.ts';
+import { MalformedError } from '../base/bytes/byte-reader.ts';
 import {
-  type Enum,
-  type Field,
   featureOf,
+  type Field,
   fieldsOf,
   joinName,
   type Message,
@@ -11,9 +10,10 @@ import {
   type ProtoFile,
   SCALARS,
   type Scope,
-} from '../../../../common/schemas/protobuf-syntax.ts';
-import { NAME_LENGTH_MAX, WorkLimit } from '../../../../common/schemas/protobuf-tokens.ts';
-import { builtInFiles } from './built-in-files.ts';
+  type Value,
+} from './protobuf-syntax.ts';
+import { NAME_LENGTH_MAX, WorkLimit } from './limits.ts';
+import { builtInFiles } from './protobuf-built-in.ts';
 
 /** A message or an enum. */
 export interface Type {
@@ -21,11 +21,12 @@ export interface Type {
   readonly name: string;
   readonly file: ProtoFile;
   readonly message?: Message;
-  readonly enum?: Enum;
+  /** The values of an enum. Of several names for one number, `names` has the first. */
+  readonly enum?: { readonly numbers: Map<string, number>; readonly names: Map<number, string> };
   /** Only of a message that stands for the entries of a map, as in a descriptor. */
   readonly entry?: { readonly key: Field; readonly value: Field } | undefined;
-  /** Only of a built-in type: the file that must be imported. */
-  readonly importPath: string | undefined;
+  /** Only of a built-in type: the path of its file. */
+  readonly importPath?: string | undefined;
 }
 
 /** A field of a message, or an extension of it. */
@@ -42,17 +43,17 @@ export interface Member {
 
 /** A look-up of a name costs one step, and one more for so many characters. */
 const CHARACTERS_PER_STEP = 32;
-const BUILT_IN = /^(google|confluent)\./;
+/** The packages of the built-in types. */
+export const BUILT_IN = /^\.?(google|confluent)\./;
 /** Holds the built-in types, from the first schema on that needs them. */
 const shared: { builtIn?: Symbols } = {};
 
 /** The types and extensions of a schema, of its references, and of the built-in files. */
 export class Symbols {
+  readonly types = new Map<string, Type>();
+  readonly extensions = new Map<string, Member & { readonly extendee: string }>();
   private readonly limit: WorkLimit;
-  private readonly types = new Map<string, Type>();
-  private readonly extensions = new Map<string, Member & { readonly extendee: string }>();
-  /** The files in which groups are the default. */
-  private readonly delimited = new Set<ProtoFile>();
+  private readonly features = new Map<ProtoFile, Map<string, Value | undefined>>();
   private readonly foundTypes = new Map<string, Map<string, Type | undefined>>();
   private readonly foundMembers = new Map<Type, Map<string | number, Member>>();
 
@@ -60,10 +61,11 @@ export class Symbols {
     this.limit = new WorkLimit(stepsMax, 'steps to look up its names');
   }
 
-  private static builtIn(): Symbols {
+  static builtIn(): Symbols {
     if (shared.builtIn === undefined) {
-      shared.builtIn = new Symbols(Infinity);
-      for (const [path, file] of builtInFiles()) shared.builtIn.add(file, path);
+      const symbols = new Symbols(Infinity);
+      for (const [path, file] of builtInFiles()) symbols.add(file, path);
+      shared.builtIn = symbols;
     }
     return shared.builtIn;
   }
@@ -72,7 +74,6 @@ export class Symbols {
   add(file: ProtoFile, importPath?: string): void {
     this.foundTypes.clear();
     this.foundMembers.clear();
-    if (featureOf(file.options, 'message_encoding') === 'DELIMITED') this.delimited.add(file);
     const declare = (scope: string, declarations: Scope): void => {
       for (const message of messagesOf(declarations)) {
         const name = this.declared(joinName(scope, message.name));
@@ -81,7 +82,10 @@ export class Symbols {
       }
       for (const each of declarations.enums) {
         const name = this.declared(joinName(scope, each.name));
-        this.types.set(name, { name, file, enum: each, importPath });
+        const numbers = new Map(each.values.map(value => [value.name, value.number]));
+        const names = new Map<number, string>();
+        for (const value of each.values) if (!names.has(value.number)) names.set(value.number, value.name);
+        this.types.set(name, { name, file, enum: { numbers, names }, importPath });
       }
       for (const { type: extendee, fields } of declarations.extends) {
         for (const field of fields) {
@@ -119,9 +123,18 @@ export class Symbols {
   }
 
   /** Whether a message in this field of `file` would be written as a group. */
-  isGroup({ group, key, options }: Field, file: ProtoFile): boolean {
-    const encoding = featureOf(options, 'message_encoding');
-    return group !== undefined || (!key && (encoding ? encoding === 'DELIMITED' : this.delimited.has(file)));
+  isGroup(field: Field, file: ProtoFile): boolean {
+    return (
+      field.group !== undefined ||
+      (!field.key && this.feature('message_encoding', field, file) === 'DELIMITED')
+    );
+  }
+
+  /** The value of a feature of an edition, if a field or its file sets it. */
+  feature(name: string, { options }: Field, file: ProtoFile): Value | undefined {
+    const known = this.features.get(file) ?? new Map<string, Value | undefined>();
+    if (!known.has(name)) this.features.set(file, known.set(name, featureOf(file.options, name)));
+    return featureOf(options, name) ?? known.get(name);
   }
 
   /** The fields and extensions of a message, both by name and by number. */

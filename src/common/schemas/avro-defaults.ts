@@ -1,16 +1,14 @@
-import { floatText } from '../../../../common/base/text/float-text.ts';
-import { isList, isObject, type JsonInput, JsonNumber } from '../../../../common/schemas/json-input.ts';
-import { checkDepth } from '../../../../common/schemas/limits.ts';
-import { isWhole } from '../schema-json.ts';
-import { SchemaWork } from '../schema-work.ts';
-import type { AvroDefinition } from './avro-definition.ts';
+import { floatText } from '../base/text/float-text.ts';
+import { isList, isObject, isWhole, type JsonInput, JsonNumber } from './json-input.ts';
+import { checkDepth, WorkLimit } from './limits.ts';
+import type { AvroType } from './avro-schema.ts';
 
 /** The defaults of the fields of one schema. Unions of records can make their check long, so it has a limit. */
 export class AvroDefaults {
-  private readonly work = SchemaWork.steps('checking the defaults');
+  private readonly work = WorkLimit.steps('checking the defaults');
 
   /** Like Java's Avro, it takes any string for an enum or a fixed, and any branch of a union. */
-  fits(type: AvroDefinition, value: JsonInput | undefined, depth = 0): boolean {
+  fits(type: AvroType, value: JsonInput | undefined, depth = 0): boolean {
     this.work.spend();
     checkDepth(depth / 2);
     switch (type.kind) {
@@ -39,7 +37,7 @@ export class AvroDefaults {
         return type.branches.some(each => this.fits(each, value, depth + 1));
       case 'record':
         if (!isObject(value)) return false;
-        for (const { name, type: inner, fallback } of type.fields.values()) {
+        for (const { name, type: inner, fallback } of type.fields) {
           if (!this.fits(inner, value.has(name) ? value.get(name) : fallback, depth + 1)) return false;
         }
         return true;
@@ -49,14 +47,14 @@ export class AvroDefaults {
   }
 
   /** Writes each number as its type holds it: the `0` of a double becomes `0.0`. */
-  normalized(type: AvroDefinition | undefined, value: JsonInput): JsonInput {
+  normalized(type: AvroType | undefined, value: JsonInput): JsonInput {
     if (type?.kind === 'union') {
       const branch = type.branches.find(each => this.fits(each, value));
       return this.normalized(branch, value);
     }
     if (type?.kind === 'array' && isList(value)) return value.map(each => this.normalized(type.items, each));
     if ((type?.kind === 'map' || type?.kind === 'record') && isObject(value)) {
-      const typeOf = (name: string) => (type.kind === 'record' ? type.fields.get(name)?.type : type.items);
+      const typeOf = (name: string) => (type.kind === 'record' ? type.byName.get(name)?.type : type.items);
       return new Map(Array.from(value, ([name, each]) => [name, this.normalized(typeOf(name), each)]));
     }
     if (!(value instanceof JsonNumber) || (type?.kind !== 'float' && type?.kind !== 'double')) return value;

@@ -1,7 +1,7 @@
 import {
   EDITIONS,
-  ENUM_NUMBER_MAX,
   type Enum,
+  ENUM_NUMBER_MAX,
   type Extend,
   type Field,
   FIELD_NUMBER_MAX,
@@ -14,8 +14,9 @@ import {
   type Reserved,
   type Scope,
   type Value,
-} from './protobuf-syntax.ts';
-import { escaped, WorkLimit } from './protobuf-tokens.ts';
+} from '../../../../common/schemas/protobuf-syntax.ts';
+import { escaped } from '../../../../common/schemas/protobuf-tokens.ts';
+import { WorkLimit } from '../../../../common/schemas/limits.ts';
 
 /** The options that are printed after the others, in this order. A descriptor has fields of their own for them. */
 export const PSEUDO_OPTIONS: readonly string[] = ['default', 'json_name'];
