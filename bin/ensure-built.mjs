@@ -29,6 +29,8 @@ const stamp = join(dist, '.built');
 
 /** Holds the id of the process that installs or builds: nodes of a cluster may be started at once. */
 const lock = join(root, '.building');
+/** An older lock is of a killed build, whose process id may belong to another program by now. */
+const BUILD_MS_MAX = 15 * 60_000;
 
 /** The directory with the package's declarations for TypeScript programs that `require` it. */
 const commonjs = join(dist, 'commonjs');
@@ -46,7 +48,8 @@ export function ensureBuilt({ dev = false, install = true } = {}) {
 function installAndBuild(source, dev, install) {
   if (install && !isInstalled(dev || !isBuilt(source))) {
     say('installing packages');
-    run(process.platform === 'win32' ? 'npm.cmd' : 'npm', ['ci', '--no-fund', '--no-audit']);
+    // On Windows npm is a batch file, which only a shell can run.
+    run('npm ci --no-fund --no-audit', [], { shell: true });
   }
   // `npm ci` has built dist/, unless scripts are turned off.
   if (isBuilt(source) || !(install || existsSync(compilerDirectory))) return;
@@ -64,10 +67,13 @@ function exclusively(action) {
   if (process.env.ODRADEK_BUILDING !== undefined) return action();
   process.env.ODRADEK_BUILDING = '1';
   while (!takeLock()) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+  const release = () => rmSync(lock, { force: true });
+  process.once('exit', release);
   try {
     action();
   } finally {
-    rmSync(lock, { force: true });
+    process.off('exit', release);
+    release();
     delete process.env.ODRADEK_BUILDING;
   }
 }
@@ -81,7 +87,8 @@ function takeLock() {
     if (error.code !== 'EEXIST') return true;
   }
   try {
-    process.kill(Number(readFileSync(lock, 'utf8')), 0);
+    if (Date.now() - statSync(lock).mtimeMs > BUILD_MS_MAX) rmSync(lock);
+    else process.kill(Number(readFileSync(lock, 'utf8')), 0);
   } catch (error) {
     // The process was killed, or has just finished.
     if (error.code !== 'EPERM') rmSync(lock, { force: true });
@@ -161,10 +168,10 @@ function compiler() {
   return join(compilerDirectory, bin.tsc);
 }
 
-function run(command, args) {
+function run(command, args, options) {
   const { spawnSync } = require('node:child_process');
   // Send their output to stderr: it is not the output of the command that the user ran.
-  const { status, error } = spawnSync(command, args, { cwd: root, stdio: ['ignore', 2, 2] });
+  const { status, error } = spawnSync(command, args, { cwd: root, stdio: ['ignore', 2, 2], ...options });
   if (status === 0) return;
   say(`'${[command, ...args].join(' ')}' failed${error === undefined ? '' : `: ${error.message}`}`);
   process.exit(1);

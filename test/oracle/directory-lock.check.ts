@@ -60,14 +60,15 @@ test('Apache Kafka and Odradek refuse the directory of each other, until the oth
 });
 
 describe('a lock in another container', () => {
-  const moduleOf = (name: string): string => join(projectRoot, `dist/common/runtime/node/disk/${name}.js`);
+  const moduleOf = (name: string): string =>
+    join(projectRoot, `dist/common/runtime/node/platform/${name}.js`);
   const started = new Set<ChildProcessWithoutNullStreams>();
 
   /** Starts a process that tries to take the lock with `lockers`, and keeps it. Resolves to `taken` or the error. */
   async function take(path: string, lockers: string, before: readonly string[] = CONTAINER): Promise<string> {
     const program = `
       import * as kernel from '${moduleOf('kernel-lock')}';
-      import { takeLock } from '${moduleOf('node-disk-lock')}';
+      import { takeLock } from '${moduleOf('directory-lock')}';
       try { takeLock(process.argv[1], [${lockers}]); console.log('taken'); }
       catch (error) { console.log(error.message); }
       process.stdin.resume();`;

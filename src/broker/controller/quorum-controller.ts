@@ -114,6 +114,8 @@ export interface QuorumControllerOptions {
   readonly voterIds?: () => readonly number[];
   /** The nodes that currently replicate the metadata log. Any other registered controller counts as removed. */
   readonly replicaIds?: () => readonly number[];
+  /** Whether a file system of this node ignores the case of names, as those of macOS and Windows do. */
+  readonly diskIgnoresCase?: boolean | undefined;
   /** The user's policies for this node. */
   readonly policies?: Policies | undefined;
   readonly healing?: HealingRecorder | undefined;
@@ -204,6 +206,7 @@ export class QuorumController implements MetadataPublisher {
       defaultPartitions: config.int('num.partitions'),
       defaultReplicationFactor: config.int('default.replication.factor'),
       deleteEnabled: config.boolean('delete.topic.enable'),
+      diskIgnoresCase: options.diskIgnoresCase === true,
     };
     this.topics = new TopicControlManager(runtime.random, topicOptions, this.configs, policies);
     this.writer = new ControllerLogWriter(runtime, ownLogger, log, committed, this.index, () => {

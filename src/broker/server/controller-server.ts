@@ -30,6 +30,7 @@ import { RequestFence } from './request-fence.ts';
 import type { SharedServer } from './shared-server.ts';
 import { SaslListener } from './network/sasl-listener.ts';
 import { SocketServer } from './network/socket-server.ts';
+import { ignoresCase } from '../log/directories/meta-properties.ts';
 
 /** The time that requests in progress have to complete when the controller stops. */
 const STOP_GRACE_MS = 2_000;
@@ -94,6 +95,9 @@ export class ControllerServer {
       config,
       currentConfig: () => dynamicConfig.current,
       clusterId,
+      diskIgnoresCase: [config.metadataLogDir, ...config.logDirs].some(each =>
+        ignoresCase(runtime.disk, each),
+      ),
       bootstrapRecords: readBootstrap,
       kraftVersion: {
         finalized: () => network.membership.finalizedKRaftVersion(),

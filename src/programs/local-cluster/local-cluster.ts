@@ -57,10 +57,14 @@ export class LocalCluster implements Cluster {
   readonly directory: string;
   /** Sees each request of a client. A `failNext` or `loseNextAnswer` in this call applies to that request. */
   onRequest: ((request: ClientRequest) => void) | undefined;
+  /** Whether a broker has got a request from a client other than the cluster's own registry. */
+  hasHadClient = false;
+  /** The local ports of the registry's connections. */
+  private readonly registryPorts = new Set<number>();
   private readonly options: ClusterOptions;
   private readonly plan: readonly PlannedNode[];
   private readonly topics: ReturnType<typeof firstTopics>;
-  private readonly runtime: Runtime = new NodeRuntime({ tasks: WORKER_TASKS });
+  private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly network: FaultNetwork;
   private readonly requestFaults = new RequestFaults();
@@ -78,11 +82,12 @@ export class LocalCluster implements Cluster {
     this.plan = planNodes(options);
     this.topics = firstTopics(options);
     const { logger = silentLogger, directory } = options;
+    this.isTemporary = directory === undefined;
+    this.runtime = new NodeRuntime({ tasks: WORKER_TASKS, isDurable: !this.isTemporary });
     const random = (size: number): Buffer => this.runtime.random.bytes(size);
     this.security = securityOf(options, { nowMs: this.runtime.clock.wallMs(), randomBytes: random });
     this.logger = logger;
     this.network = new FaultNetwork(this.runtime, HOST);
-    this.isTemporary = directory === undefined;
     this.directory = resolve(directory ?? join(tmpdir(), `odradek-cluster-${randomUuid(random)}`));
     this.tierDirectory = options.tiered === true ? join(this.directory, 'tier') : undefined;
     this.makeDirectory();
@@ -111,8 +116,14 @@ export class LocalCluster implements Cluster {
 
   private async startRegistry(): Promise<void> {
     const { startClusterRegistry } = await import('./cluster-registry.ts');
+    const { network } = this.runtime;
+    const connect: typeof network.connect = async options => {
+      const socket = await network.connect(options);
+      this.registryPorts.add(socket.localPort);
+      return socket;
+    };
     this.registryServer = await startClusterRegistry(
-      this.runtime,
+      { ...this.runtime, network: { connect, listen: (...args) => network.listen(...args) } },
       this.logger,
       this.brokers,
       this.clientSettings(),
@@ -214,8 +225,9 @@ export class LocalCluster implements Cluster {
         runtime: this.runtime,
         network: this.network,
         logger: this.logger,
-        interceptRequest: ({ listenerName, apiKey }, api, body) => {
+        interceptRequest: ({ listenerName, apiKey, clientPort = 0 }, api, body) => {
           if (listenerName !== clientListener(security !== undefined)) return undefined;
+          this.hasHadClient ||= !this.registryPorts.has(clientPort);
           this.onRequest?.({ broker: node.id, api, body });
           return this.requestFaults.take(node.id, apiKey);
         },
@@ -236,17 +248,18 @@ export class LocalCluster implements Cluster {
 
   /** Resolves when every broker acts on the users, ACLs and topics that the options ask for. */
   private async writeFirstMetadata(topics: ReturnType<typeof firstTopics>): Promise<void> {
-    for (;;) {
+    await this.eventually('no controller has stayed active for the first topics and users', async () => {
       const { controller } = await this.activeController();
+      if (controller === undefined) return undefined;
       try {
-        if (controller === undefined) continue;
         await writeFirstMetadata(controller, topics, this.security);
-        break;
+        return true;
       } catch (error) {
         // Another controller has become active meanwhile.
-        if (!(error instanceof KafkaError) || error.code !== Errors.NOT_CONTROLLER) throw error;
+        if (error instanceof KafkaError && error.code === Errors.NOT_CONTROLLER) return undefined;
+        throw error;
       }
-    }
+    });
     const offset = this.newestMetadata()!.provenance.lastContainedOffset;
     await this.eventually('not all brokers have read the metadata', () =>
       this.brokers.every(({ metadata }) => metadata && metadata.provenance.lastContainedOffset >= offset)

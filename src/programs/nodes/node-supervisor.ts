@@ -4,6 +4,7 @@ import { Sleepers } from '../../common/runtime/waits.ts';
 import { type LogFormat, SUPERVISED_VARIABLE, type SupervisedNode } from './supervised-node.ts';
 import type { NodeContext } from './node-context.ts';
 import { NODES_VARIABLE } from '../../common/runtime/memory-budget.ts';
+import { signalChild } from '../../common/runtime/node/platform/stop-signals.ts';
 
 /** The size of the thread pool for file operations, divided among the nodes of a machine. */
 const POOL_THREADS = 16;
@@ -141,7 +142,7 @@ function superviseNode(
   return {
     isController: node.config.processRoles.has('controller'),
     kill(signal) {
-      child.kill(signal);
+      signalChild(child, signal);
       pauses.wakeAll();
     },
     ended: run(),

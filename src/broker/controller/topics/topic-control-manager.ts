@@ -51,6 +51,8 @@ export interface TopicControlOptions {
   readonly defaultReplicationFactor: number;
   /** `delete.topic.enable` */
   readonly deleteEnabled: boolean;
+  /** Whether names that differ only in case would share their directories. */
+  readonly diskIgnoresCase: boolean;
 }
 
 /** A validated topic that still has to pass the policy and the quota. */
@@ -95,12 +97,15 @@ export class TopicControlManager {
   ): ControllerResult<CreatableTopicResult[]> {
     const total = topics.reduce((sum, topic) => sum + this.partitionsAsked(topic), 0);
     const byName = groupBy(topics, topic => topic.name);
+    const spellings = this.options.diskIgnoresCase ? spellingsOf(image) : undefined;
     const plans = Array.from(byName, ([name, entries]) =>
       attempt(() => {
         if (entries.length > 1) throw twice(`topic '${name}'`);
         if (total > MAX_PARTITIONS_PER_REQUEST) throw tooMany();
         checkNewName(image, name);
-        return this.planTopic(image, entries[0]!);
+        const plan = this.planTopic(image, entries[0]!);
+        if (spellings !== undefined) claimSpelling(spellings, name);
+        return plan;
       }),
     );
     const sound = plans.filter((plan): plan is TopicPlan => !(plan instanceof KafkaError));
@@ -369,6 +374,21 @@ function checkNewName(image: MetadataImage, name: string): void {
   if (other === undefined) return;
   const text = `'${name}' collides with topic '${other}': '.' and '_' are one in the names of metrics`;
   throw new KafkaError(Errors.INVALID_TOPIC_EXCEPTION, text);
+}
+
+/** The names of all topics, and of the internal topics that may come later, by their lower case. */
+function spellingsOf(image: MetadataImage): Map<string, string> {
+  const names = [...Array.from(image.topics.topics(), ({ name }) => name), ...Object.values(InternalTopic)];
+  return new Map(names.map(name => [name.toLowerCase(), name]));
+}
+
+function claimSpelling(spellings: Map<string, string>, name: string): void {
+  const other = spellings.get(name.toLowerCase()) ?? name;
+  if (other !== name) {
+    const text = `'${name}' collides with topic '${other}': the file system of the logs ignores case. Choose another name`;
+    throw new KafkaError(Errors.INVALID_TOPIC_EXCEPTION, text);
+  }
+  spellings.set(name.toLowerCase(), name);
 }
 
 function manualAssignments(image: MetadataImage, topic: CreatableTopic): PartitionAssignment[] {

@@ -138,3 +138,12 @@ export function loadMetaProperties(
   }
   return { clusterId: first.clusterId, directoryIds, formatted, unformatted, unreadable };
 }
+
+/** Whether the file system of a formatted directory ignores the case of names. `false` for a failed disk. */
+export function ignoresCase(disk: Disk, directory: string): boolean {
+  try {
+    return disk.statSync(`${directory}/${META_PROPERTIES_FILE.toUpperCase()}`) !== undefined;
+  } catch {
+    return false;
+  }
+}

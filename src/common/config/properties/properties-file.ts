@@ -86,3 +86,10 @@ function lineCounter(text: string): (position: number) => number {
     return line;
   };
 }
+
+/** One line of a properties file, in ASCII, from which Java and {@link parsePropertiesFile} read this key and value. */
+export function propertyLine(key: string, value: string): string {
+  const escaped = (character: string): string =>
+    character === '\\' ? '\\\\' : `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return `${key.replace(/[^\w.-]/g, escaped)}=${value.replace(/^ |[^ -[\]-~]/g, escaped)}`;
+}

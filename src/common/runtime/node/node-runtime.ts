@@ -28,6 +28,8 @@ export interface NodeRuntimeOptions {
   readonly tasks?: ReadonlyMap<string, TaskLocation>;
   /** Called when a connection cannot be accepted (EMFILE). Calls may come in floods. */
   readonly onAcceptError?: (error: Error) => void;
+  /** `false` leaves out every fsync. */
+  readonly isDurable?: boolean;
 }
 
 /** The {@link Runtime} of a real Node process. */
@@ -38,7 +40,7 @@ export class NodeRuntime implements Runtime {
   /** Made on first use: that takes 4 ms, and only nodes need it. */
   declare readonly memory: MemoryBudget;
   readonly random: Random = new NodeRandom();
-  readonly disk: Disk = new NodeDisk();
+  readonly disk: Disk;
   readonly pageCache: Runtime['pageCache'] = pageCache;
   readonly network: Network;
   readonly executor: Executor;
@@ -77,6 +79,7 @@ export class NodeRuntime implements Runtime {
   private workerHttp: Promise<typeof import('./http/worker-http.ts')> | undefined;
 
   constructor(options: NodeRuntimeOptions = {}) {
+    this.disk = new NodeDisk(options.isDurable);
     this.network = new NodeNetwork(options.onAcceptError);
     this.tasks = options.tasks ?? new Map();
     const executor = new NodeExecutor(this.tasks);

@@ -1,11 +1,10 @@
 import { formatHostAndPort } from '../../../common/config/listeners.ts';
 import { KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  javaSettings,
+  javaLines,
   kafkajsProgram,
   type ListenerAccess,
-  librdkafkaSettings,
-  settingLines,
+  librdkafkaLines,
 } from '../../nodes/security/client-settings.ts';
 import type { LoginMechanism } from '../../nodes/security/secured-configuration.ts';
 import type { ServiceSettings } from '../api.ts';
@@ -44,8 +43,8 @@ export async function serviceSettings(session: UserSession, login: ServiceLogin)
   };
   return {
     files: [
-      { name: 'Java', text: settingLines(javaSettings(access)).join('\n') },
-      { name: 'librdkafka', text: settingLines(librdkafkaSettings(access)).join('\n') },
+      { name: 'Java', text: javaLines(access).join('\n') },
+      { name: 'librdkafka', text: librdkafkaLines(access).join('\n') },
       { name: 'kafkajs', text: kafkajsProgram(access).join('\n') },
       ...(authority === undefined ? [] : [{ name: AUTHORITY_FILE, text: authority }]),
     ],

@@ -1,4 +1,5 @@
 import { LOGIN_MECHANISM, type Login, loginEntry, type LoginMechanism } from './secured-configuration.ts';
+import { propertyLine } from '../../../common/config/properties/properties-file.ts';
 
 /** How clients reach a listener with logins. */
 export interface ListenerAccess {
@@ -93,7 +94,12 @@ export function javaSettings(access: ListenerAccess): Record<string, string> {
   };
 }
 
-/** `key=value` for each setting. */
-export function settingLines(settings: Readonly<Record<string, string>>): string[] {
-  return Object.entries(settings).map(([key, value]) => `${key}=${value}`);
+/** The lines of a properties file for Java. */
+export function javaLines(access: ListenerAccess): string[] {
+  return Object.entries(javaSettings(access)).map(([key, value]) => propertyLine(key, value));
+}
+
+/** The lines of a file for librdkafka, which has no escapes. */
+export function librdkafkaLines(access: ListenerAccess): string[] {
+  return Object.entries(librdkafkaSettings(access)).map(([key, value]) => `${key}=${value}`);
 }

@@ -1,5 +1,5 @@
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
-import type { PropertiesFile } from '../../../common/config/properties/properties-file.ts';
+import { type PropertiesFile, propertyLine } from '../../../common/config/properties/properties-file.ts';
 
 export type LoginMechanism = 'SCRAM-SHA-512' | 'SCRAM-SHA-256' | 'PLAIN';
 
@@ -266,7 +266,7 @@ function withValues(
     let end = line - 1;
     while (end < lines.length - 1 && /(?<!\\)(\\\\)*\\$/.test(lines[end] ?? '')) end++;
     lines.fill(undefined, line - 1, end + 1);
-    if (value !== undefined && !placed.has(key)) lines[line - 1] = `${key}=${value}`;
+    if (value !== undefined && !placed.has(key)) lines[line - 1] = propertyLine(key, value);
     placed.add(key);
   }
   const added = [...values].filter(([key, value]) => value !== undefined && !placed.has(key));
@@ -277,7 +277,7 @@ function withValues(
       .trimEnd(),
     '',
     '# TLS, logins and rights, made by odradek security init. This file holds a password.',
-    ...added.map(([key, value]) => `${key}=${value}`),
+    ...added.map(([key, value]) => propertyLine(key, value!)),
     '',
   ].join('\n');
 }

@@ -21,7 +21,7 @@ import { CONTROLLER_ARGUMENTS_FILE, FORMAT_ARGUMENTS_FILE } from '../format/form
 import { configInput, loadConfig } from '../configuration-files.ts';
 import { readTextFile, type NodeContext } from '../node-context.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
-import { type ClientAccess, javaSettings, settingLines } from './client-settings.ts';
+import { type ClientAccess, javaLines } from './client-settings.ts';
 import {
   LOGIN_MECHANISM,
   type Login,
@@ -182,7 +182,7 @@ export function initSecurity(context: NodeContext, options: SecurityOptions): Se
     authority: authority.certificate,
   };
   // Write this file last: `cluster start --secure` takes it as proof that all the others exist.
-  add(ADMIN_FILE, `${settingLines(javaSettings(access)).join('\n')}\n`, true);
+  add(ADMIN_FILE, `${javaLines(access).join('\n')}\n`, true);
   writeNewFiles(context, directory, files);
   return {
     ...{ directory, clusterId, nodes, access },

@@ -4,6 +4,7 @@ import type { DiskError, DiskFile } from '../../runtime.ts';
 import { readDirect } from './direct-read.ts';
 import { pageCache } from './page-cache.ts';
 import { spareDescriptors } from './spare-descriptors.ts';
+import { setImmediate } from '../real-time.ts';
 
 /** Chunks in one system call; Linux takes 1024 at most. */
 const GATHER_MAX = 1024;
@@ -18,13 +19,15 @@ export class NodeDiskFile implements DiskFile {
   readonly path: string;
   readonly identity: string | undefined;
   private readonly fd: number;
+  private readonly isDurable: boolean;
   /** A second descriptor of this file, with O_DIRECT. `undefined` before its first use; `null` if it is not usable. */
   private direct: NodeDiskFile | null | undefined;
 
-  constructor(path: string, fd: number, identity?: string) {
+  constructor(path: string, fd: number, identity?: string, isDurable = true) {
     this.path = path;
     this.identity = identity;
     this.fd = fd;
+    this.isDurable = isDurable;
   }
 
   readSync(target: Buffer, offset: number, length: number, position: number): number {
@@ -149,11 +152,14 @@ export class NodeDiskFile implements DiskFile {
   }
 
   syncSync(): void {
-    fs.fsyncSync(this.fd);
+    if (this.isDurable) fs.fsyncSync(this.fd);
   }
 
   sync(): Promise<void> {
-    return whenDone(callback => fs.fsync(this.fd, callback));
+    // Callers that sync in a loop rely on a turn of the event loop.
+    return whenDone(callback =>
+      this.isDurable ? fs.fsync(this.fd, callback) : setImmediate(() => callback(null)),
+    );
   }
 
   closeSync(): void {

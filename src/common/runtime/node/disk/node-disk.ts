@@ -12,12 +12,15 @@ import type {
   DiskStat,
   OpenMode,
 } from '../../runtime.ts';
-import { takeLock } from './node-disk-lock.ts';
+import { takeLock } from '../platform/directory-lock.ts';
 import { FileIdentities } from './file-identities.ts';
-import { removeFileSync, removeTreeSync } from './remove-files.ts';
+import { removeFileSync, removeTreeSync } from '../platform/remove-files.ts';
 import { NodeDiskFile } from './node-disk-file.ts';
 import { pageCache } from './page-cache.ts';
 import { spareDescriptors } from './spare-descriptors.ts';
+import { SpaceMeter } from '../platform/disk-space.ts';
+import { outlastRefusals } from '../platform/refusals.ts';
+import { Renamer } from '../platform/renamer.ts';
 
 const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL } = fs.constants;
 
@@ -37,15 +40,26 @@ const POOL_THREADS_MAX = 1024;
 export class NodeDisk implements Disk {
   readonly parallelOperations = poolThreads(process.env.UV_THREADPOOL_SIZE);
   private readonly identities = new FileIdentities();
+  private readonly renamer = new Renamer();
+  private readonly meter = new SpaceMeter();
+  private readonly isDurable: boolean;
+  private readonly syncsDirectories: boolean;
+
+  /** Without `isDurable` nothing is fsynced, which suits files that do not outlive the process. */
+  constructor(isDurable = true) {
+    this.isDurable = isDurable;
+    // Windows has no handle of a directory that could be synced.
+    this.syncsDirectories = isDurable && process.platform !== 'win32';
+  }
 
   openSync(path: string, mode: OpenMode): DiskFile {
     const fd = spareDescriptors.openSync(() => openNow(path, mode));
-    return new NodeDiskFile(path, fd, this.identities.ofSync(fd));
+    return new NodeDiskFile(path, fd, this.identities.ofSync(fd), this.isDurable);
   }
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
     const fd = await openDescriptor(path, mode);
-    return new NodeDiskFile(path, fd, await this.identities.of(fd));
+    return new NodeDiskFile(path, fd, await this.identities.of(fd), this.isDurable);
   }
 
   lacksDescriptors(): boolean {
@@ -66,11 +80,11 @@ export class NodeDisk implements Disk {
     try {
       let done = 0;
       while (done < content.length) done += fs.writeSync(fd, content, done, content.length - done, done);
-      fs.fsyncSync(fd);
+      if (this.isDurable) fs.fsyncSync(fd);
     } finally {
       fs.closeSync(fd);
     }
-    fs.renameSync(temporary, path);
+    this.renamer.renameSync(temporary, path);
     this.syncDirectorySync(dirname(path));
   }
 
@@ -141,11 +155,11 @@ export class NodeDisk implements Disk {
   }
 
   renameSync(from: string, to: string): void {
-    fs.renameSync(from, to);
+    this.renamer.renameSync(from, to);
   }
 
   rename(from: string, to: string): Promise<void> {
-    return fs.promises.rename(from, to);
+    return this.renamer.rename(from, to);
   }
 
   removeFileSync(path: string): void {
@@ -157,7 +171,7 @@ export class NodeDisk implements Disk {
   }
 
   removeTree(path: string): Promise<void> {
-    const remove = () => fs.promises.rm(path, { force: true, recursive: true });
+    const remove = () => outlastRefusals(() => fs.promises.rm(path, { force: true, recursive: true }));
     return spareDescriptors.open(remove, () => this.removeTreeSync(path));
   }
 
@@ -170,8 +184,7 @@ export class NodeDisk implements Disk {
   }
 
   syncDirectorySync(path: string): void {
-    // Windows has no handle of a directory that could be synced.
-    if (process.platform === 'win32') return;
+    if (!this.syncsDirectories) return;
     const directory = new NodeDiskFile(
       path,
       spareDescriptors.openSync(() => openNow(path, 'read')),
@@ -184,7 +197,7 @@ export class NodeDisk implements Disk {
   }
 
   async syncDirectory(path: string): Promise<void> {
-    if (process.platform === 'win32') return;
+    if (!this.syncsDirectories) return;
     const directory = new NodeDiskFile(path, await openDescriptor(path, 'read'));
     try {
       await directory.sync();
@@ -194,15 +207,15 @@ export class NodeDisk implements Disk {
   }
 
   spaceSync(path: string): DiskSpace {
-    return spaceOf(fs.statfsSync(path));
+    return this.meter.spaceOf(path, fs.statfsSync(path));
   }
 
   async space(path: string): Promise<DiskSpace> {
-    return spaceOf(await fs.promises.statfs(path));
+    return this.meter.spaceOf(path, await fs.promises.statfs(path));
   }
 
   lockSync(path: string): DiskLock {
-    return takeLock(path);
+    return this.renamer.under(path, takeLock(path));
   }
 }
 
@@ -221,10 +234,6 @@ function permissionsOf(mode: OpenMode): number {
 
 function statOf(stat: fs.Stats): DiskStat {
   return { isDirectory: stat.isDirectory(), size: stat.size, modifiedMs: Math.floor(stat.mtimeMs) };
-}
-
-function spaceOf({ blocks, bavail, bsize }: fs.StatsFs): DiskSpace {
-  return { totalBytes: blocks * bsize, usableBytes: bavail * bsize };
 }
 
 /** The size of libuv's thread pool under a value of `UV_THREADPOOL_SIZE`. */

@@ -3,6 +3,7 @@ import * as http from 'node:http';
 import type { Socket } from 'node:net';
 import type { HttpAddress, HttpLimits, HttpServer, IncomingRequest, ServerSocket } from '../../runtime.ts';
 import { clearTimeout, setTimeout } from '../real-time.ts';
+import { listenOnAll } from '../network/listen-on-all.ts';
 
 /** How often Node looks for requests that are past their time limit. */
 const CHECK_INTERVAL_MS = 2_000;
@@ -10,44 +11,49 @@ const CHECK_INTERVAL_MS = 2_000;
 type Answer = Parameters<HttpServer['listen']>[2];
 
 export class NodeHttpServer implements HttpServer {
-  async listen({ host, port, tls }: HttpAddress, limits: HttpLimits, answer: Answer): Promise<ServerSocket> {
+  async listen(
+    { host, port: wanted, tls }: HttpAddress,
+    limits: HttpLimits,
+    answer: Answer,
+  ): Promise<ServerSocket> {
     const options = {
       maxHeaderSize: limits.headersMaxBytes,
       headersTimeout: limits.headersMs,
       requestTimeout: limits.requestMs,
       connectionsCheckingInterval: CHECK_INTERVAL_MS,
     };
-    const server =
-      tls === undefined
-        ? http.createServer(options)
-        : (await import('node:https')).createServer({
-            ...options,
-            ...(await import('../network/node-tls.ts')).contextOptions(tls),
-            handshakeTimeout: limits.headersMs,
-          });
-    server.maxConnections = limits.connectionsMax;
+    const secure = tls && {
+      https: await import('node:https'),
+      options: {
+        ...options,
+        ...(await import('../network/node-tls.ts')).contextOptions(tls),
+        handshakeTimeout: limits.headersMs,
+      },
+    };
     // `closeAllConnections` does not know the connections that are in their handshake.
     const sockets = new Set<Socket>();
-    server.on('connection', (socket: Socket) => {
-      sockets.add(socket);
-      socket.once('close', () => sockets.delete(socket));
+    const { servers, port } = await listenOnAll({ host, port: wanted }, () => {
+      const server = secure ? secure.https.createServer(secure.options) : http.createServer(options);
+      server.maxConnections = limits.connectionsMax;
+      server.on('connection', (socket: Socket) => {
+        sockets.add(socket);
+        socket.once('close', () => sockets.delete(socket));
+      });
+      server.on('request', (request, response) => {
+        serve(new NodeRequest(request, response), response, limits.stallMs, answer).catch(() =>
+          response.destroy(),
+        );
+      });
+      // An accept error (EMFILE) does not stop the server.
+      return server.on('error', () => {});
     });
-    server.on('request', (request, response) => {
-      serve(new NodeRequest(request, response), response, limits.stallMs, answer).catch(() =>
-        response.destroy(),
-      );
-    });
-    server.listen({ host, port });
-    await once(server, 'listening');
-    // An accept error (EMFILE) does not stop the server.
-    server.on('error', () => {});
     return {
-      port: (server.address() as { port: number }).port,
-      close: () =>
-        new Promise(resolve => {
-          server.close(() => resolve());
-          for (const socket of sockets) socket.destroy();
-        }),
+      port,
+      close: async () => {
+        const closed = servers.map(server => new Promise(resolve => server.close(resolve)));
+        for (const socket of sockets) socket.destroy();
+        await Promise.all(closed);
+      },
     };
   }
 }

@@ -1,4 +1,3 @@
-import { lookup } from 'node:dns/promises';
 import * as net from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type {
@@ -14,6 +13,7 @@ import { NodeSocket } from './node-socket.ts';
 import type { NodeTls } from './node-tls.ts';
 import { receiveDecrypted } from './receive-decrypted.ts';
 import { clearTimeout, setImmediate, setTimeout } from '../real-time.ts';
+import { addressesOf, listenOnAll } from './listen-on-all.ts';
 
 /** One read takes up to this much. */
 const RECEIVE_BUFFER_BYTES = 256 * 1024;
@@ -35,9 +35,8 @@ export class NodeNetwork implements Network {
     this.onAcceptError = onAcceptError;
   }
 
-  async lookUp(host: string): Promise<readonly string[]> {
-    const found = await lookup(host, { all: true });
-    return found.map(({ address }) => address);
+  lookUp(host: string): Promise<readonly string[]> {
+    return addressesOf(host);
   }
 
   async checkTls(settings: TlsSettings): Promise<void> {
@@ -48,34 +47,29 @@ export class NodeNetwork implements Network {
     const { receiveBuffer } = this;
     const settings = options.tls;
     const tls = settings && (await this.loadTls());
-    const server = net.createServer({ noDelay: true, pauseOnConnect: true });
-    const accept = (socket: Socket): void => {
-      server.emit(ACCEPTED);
-      onConnection(socket);
-    };
-    server.on('connection', socket =>
-      accept(settings && tls ? tls.accept(socket, receiveBuffer, settings) : readInChunks(socket)),
-    );
-    if (settings === undefined) server.once('listening', () => acceptHandles(server, receiveBuffer, accept));
-    return this.open(server, options);
-  }
-
-  private open(server: net.Server, options: ListenOptions): Promise<ServerSocket> {
-    return new Promise((resolve, reject) => {
-      server.once('error', reject);
-      const where = {
-        host: options.host === '' ? undefined : options.host,
-        port: options.port,
-        backlog: options.backlog,
-        // Supported since Node 22.12; older versions ignore it. Systems other than Linux may refuse it.
-        reusePort: options.isShared === true && process.platform === 'linux',
+    const createServer = (): net.Server => {
+      const server = net.createServer({ noDelay: true, pauseOnConnect: true });
+      const accept = (socket: Socket): void => {
+        server.emit(ACCEPTED);
+        onConnection(socket);
       };
-      server.listen(where, () => {
-        server.off('error', reject);
-        server.on('error', this.onAcceptError);
-        resolve(new NodeServerSocket(server, where.reusePort));
-      });
-    });
+      server.on('connection', socket =>
+        accept(settings && tls ? tls.accept(socket, receiveBuffer, settings) : readInChunks(socket)),
+      );
+      if (settings === undefined)
+        server.once('listening', () => acceptHandles(server, receiveBuffer, accept));
+      return server;
+    };
+    const { host, backlog } = options;
+    // Supported since Node 22.12; older versions ignore it. Systems other than Linux may refuse it.
+    const reusePort = options.isShared === true && process.platform === 'linux';
+    const where = { host, port: options.port, backlog, reusePort };
+    const { servers, port } = await listenOnAll(where, createServer);
+    for (const server of servers) server.on('error', this.onAcceptError);
+    return {
+      port,
+      close: async () => void (await Promise.all(servers.map(each => closeServer(each, reusePort)))),
+    };
   }
 
   /** Loads the TLS module on demand. Nodes with TLS load it when they check their stores, before any connection. */
@@ -129,7 +123,7 @@ function whenReady(
     }, timeoutMs);
     const fail = (error: Error): void => {
       clearTimeout(give);
-      reject(error);
+      reject(error instanceof AggregateError ? reasonOf(error) : error);
     };
     socket.once('error', fail);
     socket.once(event, () => {
@@ -138,6 +132,12 @@ function whenReady(
       resolve(make());
     });
   });
+}
+
+/** Node joins the errors of a name's addresses in one without a message. */
+function reasonOf(error: AggregateError): Error {
+  error.message ||= error.errors.map((each: Error) => each.message).join(', ');
+  return error;
 }
 
 /** For a Node on which {@link acceptHandles} has no effect: one allocation for each read. */
@@ -154,37 +154,25 @@ function nextTurn(): Promise<void> {
   return new Promise(resolve => setImmediate(resolve));
 }
 
-class NodeServerSocket implements ServerSocket {
-  readonly port: number;
-  private readonly server: net.Server;
-  private readonly isShared: boolean;
+/** The port is free when the promise resolves. Accepted connections stay open. */
+async function closeServer(server: net.Server, isShared: boolean): Promise<void> {
+  if (isShared) await takeWaiting(server);
+  server.close();
+  await nextTurn();
+}
 
-  constructor(server: net.Server, isShared: boolean) {
-    this.server = server;
-    this.isShared = isShared;
-    this.port = (server.address() as net.AddressInfo).port;
-  }
-
-  /** The port is free when the promise resolves. Accepted connections stay open. */
-  async close(): Promise<void> {
-    if (this.isShared) await this.takeWaiting();
-    this.server.close();
+/**
+ * Accepts the pending connections until an event loop turn brings none. On close the system would reset them, even
+ * though other processes listen on the port.
+ */
+async function takeWaiting(server: net.Server): Promise<void> {
+  let hasTaken = false;
+  server.on(ACCEPTED, () => {
+    hasTaken = true;
+  });
+  for (let turn = 0; turn < LAST_TURNS_MAX; turn++) {
+    hasTaken = false;
     await nextTurn();
-  }
-
-  /**
-   * Accepts the pending connections until an event loop turn brings none. On close the system would reset them, even
-   * though other processes listen on the port.
-   */
-  private async takeWaiting(): Promise<void> {
-    let hasTaken = false;
-    this.server.on(ACCEPTED, () => {
-      hasTaken = true;
-    });
-    for (let turn = 0; turn < LAST_TURNS_MAX; turn++) {
-      hasTaken = false;
-      await nextTurn();
-      if (!hasTaken && turn > 0) return;
-    }
+    if (!hasTaken && turn > 0) return;
   }
 }

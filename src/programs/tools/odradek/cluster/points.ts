@@ -149,7 +149,8 @@ function printBackup(
   { points, everyTimeFromMs }: PointList,
   isFirst: boolean,
 ) {
-  context.print(`${isFirst ? '' : '\n'}Backup ${name}`);
+  if (!isFirst) context.print('');
+  context.print(`Backup ${name}`);
   const whole = points.filter(({ problem }) => problem === undefined);
   const rows = whole.map(({ timeMs, kind, oldestMs, leftMs, pin, ...coverage }) => [
     formatTime(timeMs),

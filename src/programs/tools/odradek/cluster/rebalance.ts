@@ -34,7 +34,10 @@ export async function rebalance(
   if (!execute) {
     const plan = await withPlanAdvice(previewRebalance(client));
     show(plan);
-    if (plan.changes.length > 0) say('\nNothing has been moved: --execute carries the plan out.');
+    if (plan.changes.length > 0) {
+      say('');
+      say('Nothing has been moved: --execute carries the plan out.');
+    }
     return;
   }
   const { changes } = await withPlanAdvice(
@@ -100,5 +103,6 @@ export function printPlan(context: ToolContext, view: ClusterView, plan: readonl
   });
   for (const line of textTable(['broker', 'rack', 'replicas', 'leaders', 'size'], loads)) context.print(line);
   const bytes = plan.reduce((sum, each) => sum + each.bytes, 0);
-  context.print(`\n${plan.length} partitions change, ${bytesText(bytes)} are copied.`);
+  context.print('');
+  context.print(`${plan.length} partitions change, ${bytesText(bytes)} are copied.`);
 }

@@ -66,7 +66,9 @@ export async function runDevCluster(context: ToolContext, settings: DevSettings)
       ODRADEK_CLUSTER: line,
     };
     command = new UserCommand(context, words, variables, janitor);
-    return await command.ended;
+    const exitCode = await command.ended;
+    if (command.hasExited && stopSignal === undefined && !cluster.hasHadClient) say(noClientAdvice(options));
+    return exitCode;
   } finally {
     faults?.stop();
     if (faults !== undefined) say(`faults that struck with --faults ${seed}: ${faults.struck}`);
@@ -75,6 +77,14 @@ export async function runDevCluster(context: ToolContext, settings: DevSettings)
     await janitor.finish();
     for (const signal of SIGNALS) process.off(signal, onSignal);
   }
+}
+
+function noClientAdvice({ port, security }: ClusterOptions): string {
+  return [
+    'no Kafka client connected to the cluster. Let the command read the address from KAFKA_BOOTSTRAP_SERVERS',
+    port === 9092 ? '' : ', or add --port 9092 if it connects to localhost:9092',
+    security ? '. With --secure it also needs the clientSettings in ODRADEK_CLUSTER' : '',
+  ].join('');
 }
 
 /** The errors of a cluster name the options of `createCluster`. This gives them the names of the command's options. */

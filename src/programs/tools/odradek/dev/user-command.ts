@@ -1,9 +1,9 @@
-import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import { within } from '../../../../common/runtime/waits.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import type { Janitor } from './janitor.ts';
+import { signalProgram, spawnProgram } from '../../../../common/runtime/node/platform/processes.ts';
 
 /** The time that a command has between SIGTERM and SIGKILL. */
 const GRACE_MS = 5_000;
@@ -21,6 +21,8 @@ export function exitCodeOf(signal: NodeJS.Signals): number {
 export class UserCommand {
   /** Resolves with the exit code, as a shell reports it. */
   readonly ended: Promise<number>;
+  /** Whether the program ran and ended by itself. */
+  hasExited = false;
   private readonly context: ToolContext;
   private readonly hasOwnGroup = process.platform !== 'win32' && ![0, 1, 2].some(isatty);
   /** The id of the process, or the negative id of its group; `undefined` once it has ended. */
@@ -34,7 +36,7 @@ export class UserCommand {
     janitor: Janitor,
   ) {
     this.context = context;
-    const child = spawn(file, args, {
+    const child = spawnProgram(file, args, {
       cwd: context.workingDirectory,
       env: { ...context.environment, ...variables },
       stdio: 'inherit',
@@ -47,9 +49,11 @@ export class UserCommand {
         if (this.isTerminated && this.hasOwnGroup) this.send('SIGKILL');
         this.target = undefined;
         janitor.killLater(undefined);
+        this.hasExited = code !== null && !this.isTerminated;
         resolve(code ?? exitCodeOf(signal!));
       });
       child.on('error', ({ code }: NodeJS.ErrnoException) => {
+        this.target = undefined;
         const reason = code === 'ENOENT' ? 'there is no such program. Check its name and the PATH' : code;
         context.complain(`cannot run ${file}: ${reason}`);
         resolve(code === 'ENOENT' ? 127 : 126);
@@ -71,10 +75,6 @@ export class UserCommand {
   }
 
   private send(signal: NodeJS.Signals): void {
-    try {
-      if (this.target !== undefined) process.kill(this.target, signal);
-    } catch {
-      // All its processes have ended.
-    }
+    if (this.target !== undefined) signalProgram(this.target, signal);
   }
 }

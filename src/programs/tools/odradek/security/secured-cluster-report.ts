@@ -2,11 +2,12 @@ import { join } from 'node:path';
 import { CONTROLLER_ARGUMENTS_FILE, FORMAT_ARGUMENTS_FILE } from '../../../nodes/format/format-arguments.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import {
+  javaLines,
   javaSettings,
+  librdkafkaSettings,
   kafkajsProgram,
   kafkajsSettings,
-  librdkafkaSettings,
-  settingLines,
+  librdkafkaLines,
 } from '../../../nodes/security/client-settings.ts';
 import { ADMIN_FILE } from '../../../nodes/security/secured-files.ts';
 import type { SecuredCluster, SecuredNode } from '../../../nodes/security/security-init.ts';
@@ -53,8 +54,8 @@ export function printSecuredCluster(
     `  ${join(directory, 'authority.key')}: issues certificates; nodes do not need it, keep it elsewhere`,
   );
   section('kafkajs', kafkajsProgram(access));
-  section('librdkafka (Python, Go, .NET, kcat -F FILE)', settingLines(librdkafkaSettings(access)));
-  section('Java', settingLines(javaSettings(access)));
+  section('librdkafka (Python, Go, .NET, kcat -F FILE)', librdkafkaLines(access));
+  section('Java', javaLines(access));
   const steps = isStarting ? userSteps(cluster) : stepsOf(cluster);
   for (const [index, { title, commands }] of steps.entries()) {
     section(`${index + 1}. ${title}`, commands);

@@ -7,6 +7,9 @@ import { sleep } from '../../../../common/runtime/waits.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { holders } from '../../../nodes/lock-holders.ts';
+import { hasProcDirectory, type ListedNode, listedNodes } from '../../../nodes/node-list.ts';
+import { processExists } from '../../../../common/runtime/node/platform/processes.ts';
+import { signalServer } from '../../../../common/runtime/node/platform/stop-signals.ts';
 
 /** The options of `odradek server stop`. */
 export interface StopOptions {
@@ -47,10 +50,17 @@ export async function stopProcesses(
   name: NodeJS.Signals,
   seconds: number,
 ): Promise<number> {
-  const running = pids.filter(pid => signal(pid, name));
+  const running: number[] = [];
+  for (const pid of pids) {
+    if (await signalServer(pid, name)) running.push(pid);
+    else if (processExists(pid))
+      context.complain(
+        `process ${pid} is left alone: it belongs to another user, or cannot be recognized as a node`,
+      );
+  }
   const deadline = context.runtime.clock.monotonicMs() + seconds * 1000;
   for (const pid of running) {
-    while (signal(pid, 0)) {
+    while (processExists(pid)) {
       if (context.runtime.clock.monotonicMs() >= deadline) {
         throw new ToolError(`process ${pid} has not ended within ${seconds} s`);
       }
@@ -77,17 +87,19 @@ function chosenProcesses(context: ToolContext, { node, all, nodeId, processRole 
       'say which node: its configuration file, one of its directories, or --all for all of yours',
     );
   }
-  const isChosen = ({ pid, words }: RunningServer): boolean => {
-    if (nodeId === undefined && processRole === undefined) return true;
-    const config = configOf(context, pid, words);
+  const isAnyChosen = nodeId === undefined && processRole === undefined;
+  const isChosen = (config: Omit<ListedNode, 'pid'> | undefined): boolean => {
     if (config === undefined) return false;
     if (nodeId !== undefined) return config.nodeId === Number(nodeId);
     const roles = new Set(processRole!.split(',').map(role => role.trim()));
     return roles.size === config.processRoles.size && [...config.processRoles].every(role => roles.has(role));
   };
-  return runningServers(context)
-    .filter(isChosen)
-    .map(({ pid }) => pid);
+  const chosen = hasProcDirectory(context)
+    ? runningServers(context).filter(
+        ({ pid, words }) => isAnyChosen || isChosen(configOf(context, pid, words)),
+      )
+    : listedNodes(context).filter(each => isAnyChosen || isChosen(each));
+  return chosen.map(({ pid }) => pid);
 }
 
 interface RunningServer {
@@ -99,9 +111,6 @@ interface RunningServer {
 /** Finds the running servers in Linux's `/proc`. */
 function runningServers(context: ToolContext): RunningServer[] {
   const { disk } = context.runtime;
-  if (disk.statSync('/proc/self/cmdline') === undefined) {
-    throw new ToolError('this system lists no processes: give the configuration file of the server to stop');
-  }
   const servers: RunningServer[] = [];
   for (const { name } of disk.readDirectorySync('/proc')) {
     if (!/^\d+$/.test(name) || Number(name) === process.pid) continue;
@@ -134,15 +143,5 @@ function configOf(context: ToolContext, pid: number, words: readonly string[]): 
     if (!(error instanceof ToolError)) throw error;
     context.complain(`process ${pid} is left alone: its configuration cannot be read: ${error.message}`);
     return undefined;
-  }
-}
-
-/** Sends a signal, and returns whether the process exists. Signal 0 only checks. */
-function signal(pid: number, name: NodeJS.Signals | 0): boolean {
-  try {
-    process.kill(pid, name);
-    return true;
-  } catch (error) {
-    return (error as { code?: string }).code === 'EPERM' && name === 0;
   }
 }

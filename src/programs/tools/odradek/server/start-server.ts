@@ -25,6 +25,8 @@ import { directoriesOf, formatStorage, refuseUnownedData } from '../../../nodes/
 import { metadataDirectoryOf } from '../../../nodes/host/host-plan.ts';
 import type { loadConfig } from '../../../nodes/configuration-files.ts';
 import { hasColors, type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { receiveStopSignals } from '../../../../common/runtime/node/platform/stop-signals.ts';
+import { enlistNode, hasProcDirectory } from '../../../nodes/node-list.ts';
 
 export interface StartOptions {
   readonly formatIfNew: boolean;
@@ -72,6 +74,8 @@ export async function startServer(
   for (const warning of warnings) logger.warn(formatConfigMessage(warning));
   let isStopping = (): boolean => false;
   const releaseSignals = endOnSignals(() => done(0));
+  receiveStopSignals();
+  if (!hasProcDirectory(context)) enlist(context, config, logger);
   try {
     const modules = await loadModules(context.runtime, logger, config, context.workingDirectory);
     await (options.prepareStorage?.() ?? prepareStorage(context, config, logger, options));
@@ -103,6 +107,17 @@ export async function startServer(
     // A stop aborts a start in progress, and reports its own result.
     if (!isStopping()) throw startFailure(error);
     return false;
+  }
+}
+
+function enlist(context: ToolContext, config: KafkaConfig, logger: Logger): void {
+  try {
+    const entry = enlistNode(context, config);
+    process.once('exit', () => entry.release());
+  } catch (error) {
+    logger.warn("'odradek server stop' will find this node only by its configuration file", {
+      error: String(error),
+    });
   }
 }
 

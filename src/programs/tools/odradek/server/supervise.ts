@@ -1,8 +1,7 @@
 import { NodeSupervisor, type SupervisorOptions } from '../../../nodes/node-supervisor.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { hasColors, type ToolContext } from '../../frame/tool-context.ts';
-
-const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+import { receiveStopSignals, STOP_SIGNALS } from '../../../../common/runtime/node/platform/stop-signals.ts';
 
 /** Starts a supervisor that the signals of this process stop. */
 export function supervise(
@@ -17,6 +16,7 @@ export function supervise(
   });
   const stop = (signal: NodeJS.Signals): void => supervisor.stop(signal);
   for (const signal of STOP_SIGNALS) process.on(signal, stop);
+  receiveStopSignals();
   void supervisor.ended().finally(() => {
     for (const signal of STOP_SIGNALS) process.off(signal, stop);
   });

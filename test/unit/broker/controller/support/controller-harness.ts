@@ -51,6 +51,7 @@ export class ControllerHarness {
       bootstrap?: readonly MetadataRecord[];
       quorum?: FakeQuorum;
       logger?: Logger;
+      diskIgnoresCase?: boolean;
       healing?: HealingRecorder;
       /** May use the clock of the harness, which is made before them. */
       policies?: (clock: ManualRuntime) => Policies;
@@ -66,6 +67,7 @@ export class ControllerHarness {
       this.loader,
       {
         config: this.config,
+        diskIgnoresCase: options.diskIgnoresCase,
         healing: options.healing,
         clusterId: CLUSTER_ID,
         bootstrapRecords: () => options.bootstrap ?? defaultBootstrapRecords(METADATA_VERSION_LATEST),

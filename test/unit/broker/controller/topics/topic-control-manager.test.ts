@@ -310,3 +310,17 @@ describe('TopicControlManager over two brokers and a fenced one', () => {
     });
   });
 });
+
+it.each([true, false])(
+  'names that differ only in case are refused if the disk ignores case: %s',
+  async diskIgnoresCase => {
+    const { controller } = await ControllerHarness.started([1], { diskIgnoresCase });
+    const create = async (...names: string[]) => {
+      const request = { topics: names.map(name => topic(name)), timeoutMs: 1000, validateOnly: false };
+      return (await controller.createTopics(request)).map(({ errorCode }) => errorName(errorCode));
+    };
+    const twin = diskIgnoresCase ? 'INVALID_TOPIC_EXCEPTION' : 'NONE';
+    expect(await create('Orders', 'ORDERS', '__Consumer_offsets')).toEqual(['NONE', twin, twin]);
+    expect(await create('orders', '__CLUSTER_METADATA', '__consumer_offsets')).toEqual([twin, twin, 'NONE']);
+  },
+);

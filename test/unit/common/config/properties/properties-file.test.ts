@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
-import { parsePropertiesFile } from '../../../../../src/common/config/properties/properties-file.ts';
+import {
+  parsePropertiesFile,
+  propertyLine,
+} from '../../../../../src/common/config/properties/properties-file.ts';
 
 function parse(text: string): unknown[] {
   return parsePropertiesFile('f', Buffer.from(text, 'latin1')).entries.map(({ key, value, line }) => [
@@ -77,3 +80,11 @@ test('keys like __proto__ are keys like others', () => {
     [2, 'constructor', '2'],
   ]);
 });
+
+test.each(['C:\\users\\Jörg\\new\\', 'password="a\\"b"', 'two\nlines', '#=: 😀'])(
+  '%j is written so that it is read back',
+  text => {
+    const { entries } = parsePropertiesFile('f', Buffer.from(`${propertyLine(text, text)}\n`));
+    expect(entries).toMatchObject([{ key: text, value: text }]);
+  },
+);

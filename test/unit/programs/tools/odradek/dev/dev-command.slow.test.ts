@@ -67,7 +67,8 @@ describe('a command', () => {
       input: 'typed',
     });
     const { bootstrapServers, controlUrl } = JSON.parse(await dev.firstLine());
-    const { exitCode, stdout } = await dev.result;
+    const { exitCode, stdout, stderr } = await dev.result;
+    expect(stderr).toMatch(/no Kafka client connected.*--port 9092/);
     expect(stdout.split('\n').slice(1)).toEqual([`${bootstrapServers} ${controlUrl} --help 007 --`, 'typed']);
     expect(exitCode).toBe(7);
     expect(dev.clusters()).toEqual([]);

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { type DiskError, type DiskLock, LockedError } from '../../runtime.ts';
 import { removeFileSync } from './remove-files.ts';
-import { KERNEL_LOCKERS, type KernelLocker, listedLock } from './kernel-lock.ts';
+import { type KernelLocker, type LockedFile, listedLock, lockFile } from './kernel-lock.ts';
 import {
   type Claim,
   formatClaim,
@@ -12,11 +12,12 @@ import {
   ownClaim,
   readClaim,
 } from './lock-claim.ts';
+import { blockFor } from './refusals.ts';
 
 /*
  * The lock of a directory has two parts. The kernel's lock on the file keeps out Apache Kafka and the nodes of other
  * containers. The claim in the file names the holder, and keeps out the processes that cannot take the kernel's lock:
- * earlier versions, and nodes on other systems than Linux.
+ * earlier versions, and installations that lack the means.
  *
  * A dead process's claim is taken over, never removed: the successor links its claim to `<lock>.<token of the dead
  * claim>`, which only one process can do. It then checks that the lock still holds the dead claim, and puts its own
@@ -29,7 +30,7 @@ const NAME_WAITS_MAX = 20;
 const NAME_WAIT_MS = 10;
 
 /** Takes the lock or throws {@link LockedError}. */
-export function takeLock(path: string, lockers: readonly KernelLocker[] = KERNEL_LOCKERS): DiskLock {
+export function takeLock(path: string, lockers?: readonly KernelLocker[]): DiskLock {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const mayBeOfApacheKafka = attempt === 0 && readClaim(path)?.pid === 0;
     const file = lockFile(path, lockers);
@@ -39,59 +40,36 @@ export function takeLock(path: string, lockers: readonly KernelLocker[] = KERNEL
     if (file === 'held') {
       const pid = visibleHolder(path);
       if (pid !== undefined || attempt >= NAME_WAITS_MAX) throw new LockedError(path, pid);
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, NAME_WAIT_MS);
+      blockFor(NAME_WAIT_MS);
       continue;
     }
-    const fd = file === 'unavailable' ? undefined : file;
+    const locked = file === 'unavailable' ? undefined : file;
     let lock: DiskLock | undefined;
     try {
-      const own = ownClaim(fd !== undefined);
-      if (tryClaim(path, own, fd)) lock = new HeldLock(path, own.token, fd);
+      const own = ownClaim(locked !== undefined);
+      if (tryClaim(path, own, locked?.fd)) lock = heldLock(path, own, locked);
     } finally {
-      if (lock === undefined && fd !== undefined) fs.closeSync(fd);
+      if (lock === undefined) locked?.close();
     }
     if (lock !== undefined) return lock;
   }
   throw new LockedError(path, undefined);
 }
 
-class HeldLock implements DiskLock {
-  private readonly path: string;
-  private readonly token: string;
-  /** The descriptor with the kernel's lock, until the release. */
-  private fd: number | undefined;
-
-  constructor(path: string, token: string, fd: number | undefined) {
-    this.path = path;
-    this.token = token;
-    this.fd = fd;
-  }
-
-  release(): void {
-    const { fd } = this;
-    this.fd = undefined;
-    try {
-      // The file goes first: after the close it may be the lock of another process.
-      if (readClaim(this.path)?.token === this.token) removeFileSync(this.path);
-    } finally {
-      if (fd !== undefined) fs.closeSync(fd);
-    }
-  }
-}
-
-/** Creates the file if it is missing, and takes the kernel's lock. Returns the descriptor that has the lock. */
-function lockFile(path: string, lockers: readonly KernelLocker[]): number | 'held' | 'unavailable' {
-  if (lockers.length > 0) {
-    const fd = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o644);
-    let outcome: ReturnType<KernelLocker> = 'unavailable';
-    try {
-      for (const locker of lockers) if (outcome === 'unavailable') outcome = locker(fd);
-    } finally {
-      if (outcome !== 'taken') fs.closeSync(fd);
-    }
-    if (outcome !== 'unavailable') return outcome === 'taken' ? fd : outcome;
-  }
-  return listedLock(path) === undefined ? 'unavailable' : 'held';
+function heldLock(path: string, own: Claim, file: LockedFile | undefined): DiskLock {
+  let isReleased = false;
+  return {
+    release() {
+      if (isReleased) return;
+      isReleased = true;
+      try {
+        // The file goes first: after the close it may be the lock of another process.
+        if (readClaim(path)?.token === own.token) removeFileSync(path);
+      } finally {
+        file?.close();
+      }
+    },
+  };
 }
 
 /** The id that the holder of the kernel's lock has in this PID namespace. */
@@ -162,7 +140,8 @@ function tryLink(from: string, to: string): boolean {
   } catch (error) {
     const { code } = error as DiskError;
     if (code === 'EEXIST') return false;
-    if (code !== 'EPERM' && code !== 'ENOTSUP' && code !== 'ENOSYS') throw error;
+    // On Windows, FAT answers EISDIR.
+    if (!['EPERM', 'ENOTSUP', 'ENOSYS', 'EISDIR'].includes(code ?? '')) throw error;
     return tryCopy(from, to);
   }
 }

@@ -6,11 +6,14 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
   type KernelLocker,
   lockWithKoffi,
-} from '../../../../../../src/common/runtime/node/disk/kernel-lock.ts';
-import { takeLock } from '../../../../../../src/common/runtime/node/disk/node-disk-lock.ts';
+} from '../../../../../../src/common/runtime/node/platform/kernel-lock.ts';
+import { takeLock } from '../../../../../../src/common/runtime/node/platform/directory-lock.ts';
 import { LockedError } from '../../../../../../src/common/runtime/runtime.ts';
 
-const BUILT = new URL('../../../../../../dist/common/runtime/node/disk/node-disk-lock.js', import.meta.url);
+const BUILT = new URL(
+  '../../../../../../dist/common/runtime/node/platform/directory-lock.js',
+  import.meta.url,
+);
 
 let directory: string;
 let path: string;

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import type { DiskError } from '../../runtime.ts';
+import { processExists, readProc } from './processes.ts';
 
 /*
  * The line in a lock file that names its holder:
@@ -63,7 +64,7 @@ export function hadKernelLock({ token }: Claim): boolean {
 export function holderOfClaim(claim: Claim): ClaimHolder {
   if (claim.pid === 0) return 'ended';
   const ownStart = startTimeOf('self');
-  if (claim.startTime === '' || ownStart === '') return exists(claim.pid) ? claim.pid : 'ended';
+  if (claim.startTime === '' || ownStart === '') return processExists(claim.pid) ? claim.pid : 'ended';
   if (claim.startTime.split('@')[1] !== ownStart.split('@')[1]) return 'ended';
 
   const isMarked = hadKernelLock(claim) || claim.token.startsWith(UNLOCKED_MARK);
@@ -71,7 +72,7 @@ export function holderOfClaim(claim: Claim): ClaimHolder {
   const ownNamespace = namespaceOf('self') ?? '00000';
   if (namespace === undefined || namespace === ownNamespace) {
     // `/proc` may hide the processes of other users.
-    if (exists(claim.pid) && ['', claim.startTime].includes(startTimeOf(claim.pid))) return claim.pid;
+    if (processExists(claim.pid) && ['', claim.startTime].includes(startTimeOf(claim.pid))) return claim.pid;
     if (isMarked) return 'ended';
   }
   const nested = nestedProcess(claim, namespace);
@@ -108,19 +109,10 @@ function isFromElsewhere({ pid, startTime }: Claim): boolean {
   return ticksOf(startTime) < ticksOf(startTimeOf(1)) || ticksOf(startTimeOf(pid)) < ticksOf(startTime);
 }
 
-function exists(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    // EPERM: the process exists and belongs to another user.
-    return (error as DiskError).code === 'EPERM';
-  }
-}
-
 /** Field 22 of /proc/PID/stat, in clock ticks since boot, together with the boot id. '' if unavailable. */
 function startTimeOf(pid: number | 'self'): string {
-  const stat = readProc(`${pid}/stat`);
+  // qemu makes up a process's own `stat`, but not that of its first thread.
+  const stat = (pid === 'self' && readProc(`self/task/${process.pid}/stat`)) || readProc(`${pid}/stat`);
   const boot = readProc('sys/kernel/random/boot_id').slice(0, 8);
   if (stat === '' || boot === '') return '';
   // The second field is the name of the program in parentheses and may hold anything.
@@ -135,13 +127,5 @@ function namespaceOf(pid: number | 'self'): string | undefined {
     return fs.statSync(`/proc/${pid}/ns/pid`).ino.toString(16).padStart(5, '0').slice(-5);
   } catch {
     return undefined;
-  }
-}
-
-function readProc(name: string): string {
-  try {
-    return fs.readFileSync(`/proc/${name}`, 'latin1');
-  } catch {
-    return '';
   }
 }

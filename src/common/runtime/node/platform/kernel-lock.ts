@@ -6,10 +6,12 @@ import { loadKoffi } from '../koffi.ts';
 /*
  * Linux's lock of an open file description: `fcntl(F_OFD_SETLK)`. It conflicts with the `fcntl` lock that Apache Kafka
  * takes, holds across containers, and ends when the description is closed, also by a crash. Unlike Apache Kafka's lock
- * it survives the close of another descriptor of the same file.
+ * it survives the close of another descriptor of the same file. On macOS and the BSDs, `flock` has these properties.
  *
- * Node lacks the call. The optional package `koffi` makes it, or else a short child process that inherits the
+ * Node lacks both calls. The optional package `koffi` makes them, or else a short child process that inherits the
  * descriptor: the lock belongs to the description, so it stays with this process when the child has ended.
+ *
+ * On Windows the lock is a second file that is open without sharing, so that the first one stays readable.
  */
 
 /** `unavailable`: the system, the file system or this installation cannot take the lock. */
@@ -20,6 +22,12 @@ export type KernelLocker = (fd: number) => LockOutcome;
 
 const F_OFD_SETLK = 37;
 const F_WRLCK = 1;
+/** `LOCK_EX | LOCK_NB` */
+const FLOCK_NOW = 6;
+/** libuv's `UV_FS_O_EXLOCK | UV_FS_O_TEMPORARY` on Windows: no other open succeeds, and the close removes the file. */
+const O_UNSHARED = 0x1000_0040;
+const O_WRITABLE = fs.constants.O_RDWR | fs.constants.O_CREAT;
+const IS_LINUX = process.platform === 'linux';
 const { EAGAIN, EACCES } = constants.errno;
 /** The exit code of a child that found the lock held. */
 const HELD_CODE = 75;
@@ -35,7 +43,11 @@ export const lockWithKoffi: KernelLocker = fd => {
   const request = new Int16Array(32).fill(F_WRLCK, 0, 1);
   try {
     const koffi = loadKoffi<Koffi>();
-    if (koffi.load(null).func('int fcntl(int, int, void *)')(fd, F_OFD_SETLK, request) === 0) return 'taken';
+    const library = koffi.load(null);
+    const result = IS_LINUX
+      ? library.func('int fcntl(int, int, void *)')(fd, F_OFD_SETLK, request)
+      : library.func('int flock(int, int)')(fd, FLOCK_NOW);
+    if (result === 0) return 'taken';
     return [EAGAIN, EACCES].includes(koffi.errno()) ? 'held' : 'unavailable';
   } catch {
     return 'unavailable';
@@ -57,7 +69,8 @@ export const lockWithPerl = lockWithProgram(
   'perl',
   '-e',
   `open(F, '+<&=', 3) or exit 1; $request = pack('s x62', ${F_WRLCK});
-exit 0 if fcntl(F, ${F_OFD_SETLK}, $request); exit($! == ${EAGAIN} || $! == ${EACCES} ? ${HELD_CODE} : 1)`,
+exit 0 if ${IS_LINUX ? `fcntl(F, ${F_OFD_SETLK}, $request)` : `flock(F, ${FLOCK_NOW})`};
+exit($! == ${EAGAIN} || $! == ${EACCES} ? ${HELD_CODE} : 1)`,
 );
 
 export const lockWithPython = lockWithProgram(
@@ -68,9 +81,50 @@ try: fcntl.fcntl(3, ${F_OFD_SETLK}, struct.pack('h62x', ${F_WRLCK}))
 except OSError as error: sys.exit(${HELD_CODE} if error.errno in (${EAGAIN}, ${EACCES}) else 1)`,
 );
 
-/** The ways to take the lock on this system, the quickest first. */
-export const KERNEL_LOCKERS: readonly KernelLocker[] =
-  process.platform === 'linux' ? [lockWithKoffi, lockWithPerl, lockWithPython] : [];
+/** The ways to lock a descriptor, the quickest first. */
+const KERNEL_LOCKERS = [lockWithKoffi, lockWithPerl, ...(IS_LINUX ? [lockWithPython] : [])];
+
+/** A file that is open for writing, and locked until its close. */
+export interface LockedFile {
+  readonly fd: number;
+  close(): void;
+}
+
+/** Creates the file if it is missing, and takes the kernel's lock. */
+export function lockFile(
+  path: string,
+  lockers: readonly KernelLocker[] = KERNEL_LOCKERS,
+): LockedFile | 'held' | 'unavailable' {
+  if (lockers.length > 0) {
+    if (process.platform === 'win32') return lockOnWindows(path);
+    const fd = fs.openSync(path, O_WRITABLE, 0o644);
+    let outcome: LockOutcome = 'unavailable';
+    try {
+      for (const locker of lockers) if (outcome === 'unavailable') outcome = locker(fd);
+    } finally {
+      if (outcome !== 'taken') fs.closeSync(fd);
+    }
+    if (outcome !== 'unavailable')
+      return outcome === 'taken' ? { fd, close: () => fs.closeSync(fd) } : outcome;
+  }
+  return listedLock(path) === undefined ? 'unavailable' : 'held';
+}
+
+function lockOnWindows(path: string): LockedFile | 'held' {
+  const opened: number[] = [];
+  const close = (): void => {
+    for (const fd of opened) fs.closeSync(fd);
+  };
+  try {
+    opened.unshift(fs.openSync(`${path}.held`, O_WRITABLE | O_UNSHARED));
+    opened.unshift(fs.openSync(path, O_WRITABLE));
+    return { fd: opened[0]!, close };
+  } catch (error) {
+    close();
+    if ((error as NodeJS.ErrnoException).code === 'EBUSY') return 'held';
+    throw error;
+  }
+}
 
 /**
  * Looks for a lock on the file in Linux's `/proc/locks`. The list has the locks of all open file descriptions, without

@@ -1,0 +1,61 @@
+import { type ChildProcess, type SpawnOptions, spawn, spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import type { DiskError } from '../../runtime.ts';
+
+/** Starts a program that a user has named. On Windows it may be a batch file, as `npm`, `mvn` and `gradlew` are. */
+export function spawnProgram(file: string, args: readonly string[], options: SpawnOptions): ChildProcess {
+  const start: typeof spawn =
+    process.platform === 'win32' ? createRequire(import.meta.url)('cross-spawn') : spawn;
+  return start(file, args, options);
+}
+
+/** Signals a user's program, or with a negative id its group. Windows can only end it, with all its children. */
+export function signalProgram(pid: number, signal: NodeJS.Signals): void {
+  if (process.platform === 'win32')
+    spawnSync('taskkill', ['/pid', String(pid), '/t', '/f'], { stdio: 'ignore' });
+  else sendSignal(pid, signal);
+}
+
+/** Returns whether the signal was sent. On Windows every signal kills. */
+export function sendSignal(pid: number, signal: NodeJS.Signals): boolean {
+  try {
+    return process.kill(pid, signal);
+  } catch {
+    return false;
+  }
+}
+
+export function processExists(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch (error) {
+    // EPERM: the process exists and belongs to another user.
+    return (error as DiskError).code === 'EPERM';
+  }
+}
+
+/** Asks Linux's `/proc`, and `ps` on other systems. Windows tells neither the parent nor the command line. */
+export function describeProcess(pid: number): { parent: number | undefined; command: string } {
+  const command = readProc(`${pid}/cmdline`).replaceAll('\0', ' ');
+  if (command !== '' || process.platform === 'win32') return { parent: parentInProc(pid), command };
+  const { stdout } = spawnSync('ps', ['-ww', '-o', 'ppid=', '-o', 'args=', '-p', String(pid)], {
+    encoding: 'utf8',
+  });
+  const [, parent, args = ''] = /^\s*(\d+) (.*)/.exec(stdout ?? '') ?? [];
+  return { parent: parent === undefined ? undefined : Number(parent), command: args };
+}
+
+export function parentInProc(pid: number): number | undefined {
+  const [, parent] = /^PPid:\s*(\d+)$/m.exec(readProc(`${pid}/status`)) ?? [];
+  return parent === undefined ? undefined : Number(parent);
+}
+
+/** A file below `/proc`; '' if the system has none, or the process has ended. */
+export function readProc(name: string): string {
+  try {
+    return readFileSync(`/proc/${name}`, 'utf8');
+  } catch {
+    return '';
+  }
+}

@@ -1,0 +1,46 @@
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import type { KafkaConfig } from '../../common/config/kafka-config.ts';
+import type { DiskLock } from '../../common/runtime/runtime.ts';
+import { holderOf } from './lock-holders.ts';
+import type { NodeContext } from './node-context.ts';
+
+/*
+ * The user's running nodes, for systems without Linux's `/proc`. Each node holds a lock whose file is named
+ * `<node id>-<roles>-<process id>`. The lock ends with the process, and the next look at the list removes its file.
+ */
+
+export interface ListedNode {
+  readonly pid: number;
+  readonly nodeId: number;
+  readonly processRoles: ReadonlySet<string>;
+}
+
+export function hasProcDirectory({ runtime }: NodeContext): boolean {
+  return runtime.disk.statSync('/proc/self/cmdline') !== undefined;
+}
+
+/** Lists this process until the result is released. Throws if the user has no writable cache directory. */
+export function enlistNode(context: NodeContext, { nodeId, processRoles }: KafkaConfig): DiskLock {
+  const { disk } = context.runtime;
+  const directory = listDirectory(context);
+  disk.makeDirectorySync(directory);
+  return disk.lockSync(join(directory, `${nodeId}-${[...processRoles].join()}-${process.pid}`));
+}
+
+export function listedNodes(context: NodeContext): ListedNode[] {
+  const { disk } = context.runtime;
+  const directory = listDirectory(context);
+  if (disk.statSync(directory) === undefined) return [];
+  return disk.readDirectorySync(directory).flatMap(({ name }) => {
+    const [, nodeId, roles] = /^(\d+)-([a-z,]+)-\d+$/.exec(name) ?? [];
+    const pid = roles === undefined ? undefined : holderOf(context, join(directory, name));
+    return pid === undefined
+      ? []
+      : [{ pid, nodeId: Number(nodeId), processRoles: new Set(roles!.split(',')) }];
+  });
+}
+
+function listDirectory({ environment }: NodeContext): string {
+  return join(environment['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'odradek', 'nodes');
+}
