@@ -336,6 +336,23 @@ const FULL = [
     ],
     run: testOnCurrentNode,
   },
+  ...[
+    ['windows', "Windows' Node under Wine"],
+    ['arm64', 'Node for arm64 under qemu'],
+    ['musl', "Node for Alpine's C library"],
+  ].map(([name, node]) => ({
+    name,
+    summary: `the package and its addon on ${node}; installs system packages`,
+    limitMinutes: 20,
+    concerns: [
+      ...common('base', 'runtime', 'compression'),
+      ...programs('nodes', 'local-cluster', 'tools'),
+      ...tests('platforms'),
+      'bin/',
+      'config/',
+    ],
+    ...checks({ paths: [`test/platforms/${name}.check.ts`] }),
+  })),
   {
     name: 'bench',
     summary: 'each case of the bench once, small: that it runs, not how fast',

@@ -11,6 +11,18 @@ const ALONE = [
 ];
 /** The slow files that the gate has no time for: of the programs around the broker, and the simulator's scenarios. */
 const TOOLS = ['test/unit/{programs,cluster,bin}/**/*.slow.test.ts', 'test/simulation/**/*.slow.test.ts'];
+/** The quick tests that depend on no paths, permissions or signals of POSIX. */
+const PORTABLE = [
+  'test/unit/common/{base,protocol,record,runtime/node/platform}/**/*.test.ts',
+  'test/unit/broker/{controller,metadata}/**/*.test.ts',
+];
+const IS_WINDOWS = process.platform === 'win32';
+
+if (IS_WINDOWS && process.env['ODRADEK_PORTABLE_TESTS'] === undefined) {
+  // vitest loads this file again for each project.
+  process.env['ODRADEK_PORTABLE_TESTS'] = '1';
+  process.stderr.write('On Windows only the portable tests run. The others need Linux: use WSL.\n');
+}
 
 /**
  * The tests that need only Node. The project `quick` is `npm test`. The others have the files that start processes,
@@ -24,7 +36,12 @@ export default defineConfig({
       // So a test that calls `vi.resetModules` belongs to those that run alone.
       {
         extends: true,
-        test: { name: 'quick', isolate: false, include: ['test/**/*.test.ts'], exclude: [SLOW] },
+        test: {
+          name: 'quick',
+          isolate: false,
+          include: IS_WINDOWS ? PORTABLE : ['test/**/*.test.ts'],
+          exclude: [SLOW],
+        },
       },
       {
         extends: true,

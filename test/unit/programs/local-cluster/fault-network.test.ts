@@ -120,27 +120,33 @@ describe('the network between nodes', () => {
     await until(() => accepted[0]!.text === 'abc' && client.text === 'to 1');
   });
 
-  test('does not take a client for a parted node whose connection elsewhere has the same local port', async () => {
-    const accepted = await listen();
-    const elsewhere = await network.reserve(3);
-    await network.viewOf(3).listen({ host: HOST, port: elsewhere, backlog: 10 }, socket => new Peer(socket));
-    const ofNode = new Peer(
-      await network.viewOf(1).connect({ host: HOST, port: elsewhere, timeoutMs: 1000 }),
-    );
-    network.partition(1, 2);
-    // The system gives one local port to connections with different ends. A test can only ask for it on another address.
-    const client = connectTcp({
-      host: HOST,
-      port,
-      localAddress: '127.0.0.2',
-      localPort: ofNode.socket.localPort,
-    });
-    await until(() => accepted.length === 1);
-    accepted[0]!.say('answer');
-    expect(accepted[0]!.socket.bufferedBytes).toBe(0);
-    expect(String(await once(client, 'data'))).toBe('answer');
-    client.destroy();
-  });
+  // Only Linux has 127.0.0.2 without further setup.
+  test.runIf(process.platform === 'linux')(
+    'does not take a client for a parted node whose connection elsewhere has the same local port',
+    async () => {
+      const accepted = await listen();
+      const elsewhere = await network.reserve(3);
+      await network
+        .viewOf(3)
+        .listen({ host: HOST, port: elsewhere, backlog: 10 }, socket => new Peer(socket));
+      const ofNode = new Peer(
+        await network.viewOf(1).connect({ host: HOST, port: elsewhere, timeoutMs: 1000 }),
+      );
+      network.partition(1, 2);
+      // The system gives one local port to connections with different ends. A test can only ask for it on another address.
+      const client = connectTcp({
+        host: HOST,
+        port,
+        localAddress: '127.0.0.2',
+        localPort: ofNode.socket.localPort,
+      });
+      await until(() => accepted.length === 1);
+      accepted[0]!.say('answer');
+      expect(accepted[0]!.socket.bufferedBytes).toBe(0);
+      expect(String(await once(client, 'data'))).toBe('answer');
+      client.destroy();
+    },
+  );
 
   test('does not let one side of a partition notice that the other has gone', async () => {
     const accepted = await listen();

@@ -58,7 +58,7 @@ describe('a certificate authority', () => {
   });
 });
 
-describe('openssl', () => {
+describe.runIf(process.platform === 'linux')('the openssl of Linux', () => {
   let directory: string;
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'odradek-authority-'));

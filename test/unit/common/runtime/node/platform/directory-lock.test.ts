@@ -111,7 +111,7 @@ describe('the lock of a directory', () => {
   });
 });
 
-describe.runIf(process.platform === 'linux')('the lock of the kernel', () => {
+describe('the lock of the kernel', () => {
   test('holds whatever the claim in the file says, and then names no process', () => {
     const lock = takeLock(path);
     writeFileSync(path, `${deadPid()} - aaaaaaaaaaaaaaaa\n`);
@@ -128,20 +128,23 @@ describe.runIf(process.platform === 'linux')('the lock of the kernel', () => {
     expect(holderOf(path)).toBe('free');
   });
 
-  test('counts only on the file that has the name: the last holder may remove it after the open', () => {
-    const first = takeLock(path);
-    let calls = 0;
-    const late: KernelLocker = fd => {
-      if (calls++ === 0) {
-        first.release();
-        writeFileSync(path, '');
-      }
-      return lockWithKoffi(fd);
-    };
-    const second = takeLock(path, [late]);
-    expect(holderOf(path)).toBe(process.pid);
-    second.release();
-  });
+  test.skipIf(process.platform === 'win32')(
+    'counts only on the file that has the name: the last holder may remove it after the open',
+    () => {
+      const first = takeLock(path);
+      let calls = 0;
+      const late: KernelLocker = fd => {
+        if (calls++ === 0) {
+          first.release();
+          writeFileSync(path, '');
+        }
+        return lockWithKoffi(fd);
+      };
+      const second = takeLock(path, [late]);
+      expect(holderOf(path)).toBe(process.pid);
+      second.release();
+    },
+  );
 
   test('and a claim without it keep each other out', () => {
     const unavailable: KernelLocker[] = [() => 'unavailable'];

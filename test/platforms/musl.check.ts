@@ -1,0 +1,4 @@
+import { testEverydayUse } from './everyday.ts';
+import { musl } from './systems.ts';
+
+testEverydayUse(musl, 'linux-x64');
