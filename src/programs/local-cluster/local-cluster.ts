@@ -36,6 +36,7 @@ import {
 } from './node-plan.ts';
 import { checkDelay, checkOptions, shown } from './option-check.ts';
 import { errorCodeNamed, RequestFaults } from './request-faults.ts';
+import { OwnConnections } from './own-connections.ts';
 
 const POLL_MS = 5;
 /** How long to wait for a new topic to appear in a broker's metadata. */
@@ -57,10 +58,7 @@ export class LocalCluster implements Cluster {
   readonly directory: string;
   /** Sees each request of a client. A `failNext` or `loseNextAnswer` in this call applies to that request. */
   onRequest: ((request: ClientRequest) => void) | undefined;
-  /** Whether a broker has got a request from a client other than the cluster's own registry. */
-  hasHadClient = false;
-  /** The local ports of the registry's connections. */
-  private readonly registryPorts = new Set<number>();
+  private readonly connections = new OwnConnections();
   private readonly options: ClusterOptions;
   private readonly plan: readonly PlannedNode[];
   private readonly topics: ReturnType<typeof firstTopics>;
@@ -83,7 +81,8 @@ export class LocalCluster implements Cluster {
     this.topics = firstTopics(options);
     const { logger = silentLogger, directory } = options;
     this.isTemporary = directory === undefined;
-    this.runtime = new NodeRuntime({ tasks: WORKER_TASKS, isDurable: !this.isTemporary });
+    const runtime = new NodeRuntime({ tasks: WORKER_TASKS, isDurable: !this.isTemporary });
+    this.runtime = { ...runtime, network: this.connections };
     const random = (size: number): Buffer => this.runtime.random.bytes(size);
     this.security = securityOf(options, { nowMs: this.runtime.clock.wallMs(), randomBytes: random });
     this.logger = logger;
@@ -102,6 +101,11 @@ export class LocalCluster implements Cluster {
     return join(this.directory, 'authority.pem');
   }
 
+  /** Whether a broker has got a request from outside the cluster. */
+  get hasHadClient(): boolean {
+    return this.connections.hasSeenOthers;
+  }
+
   get ca(): string | undefined {
     return this.security?.ca;
   }
@@ -116,14 +120,8 @@ export class LocalCluster implements Cluster {
 
   private async startRegistry(): Promise<void> {
     const { startClusterRegistry } = await import('./cluster-registry.ts');
-    const { network } = this.runtime;
-    const connect: typeof network.connect = async options => {
-      const socket = await network.connect(options);
-      this.registryPorts.add(socket.localPort);
-      return socket;
-    };
     this.registryServer = await startClusterRegistry(
-      { ...this.runtime, network: { connect, listen: (...args) => network.listen(...args) } },
+      this.runtime,
       this.logger,
       this.brokers,
       this.clientSettings(),
@@ -225,9 +223,9 @@ export class LocalCluster implements Cluster {
         runtime: this.runtime,
         network: this.network,
         logger: this.logger,
-        interceptRequest: ({ listenerName, apiKey, clientPort = 0 }, api, body) => {
+        interceptRequest: ({ listenerName, apiKey, clientPort }, api, body) => {
           if (listenerName !== clientListener(security !== undefined)) return undefined;
-          this.hasHadClient ||= !this.registryPorts.has(clientPort);
+          this.connections.noteRequest(clientPort, client);
           this.onRequest?.({ broker: node.id, api, body });
           return this.requestFaults.take(node.id, apiKey);
         },
