@@ -1,5 +1,6 @@
 import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { type Admin, Kafka, type KafkaConfig, logLevel, type Mechanism } from 'kafkajs';
 import { Attribute, Change, Client } from 'ldapts';
@@ -10,7 +11,7 @@ import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
 import { type BrokerLaunch, BrokerProcess } from '../support/broker-process.ts';
 import { launchOf, temporaryFolder } from '../support/broker-target.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
-import { fetchKcat } from '../support/client-tools.ts';
+import { compileJava, fetchKcat, NEWEST_JAVA_CLIENT, runJava } from '../support/client-tools.ts';
 import { atBroker, propertiesOf, snippetWith } from '../support/document-snippets.ts';
 import { freePort } from '../support/free-ports.ts';
 import { LDAP_ADMIN, LDAP_BASE, LdapServer } from '../support/ldap-server.ts';
@@ -332,6 +333,52 @@ describe('the examples with OpenLDAP', () => {
     expect(logOf(nodes.broker).slice(logged)).not.toContain('the session has ended');
   });
 
+  test('apply the DENY of a group to the members of its nested groups, which may form a cycle', async () => {
+    const nesting = {
+      interns: [dnOf('bob'), `cn=guests,${GROUPS}`],
+      temps: [`cn=interns,${GROUPS}`],
+      guests: [`cn=temps,${GROUPS}`],
+    };
+    await ldap.asAdmin(async client => {
+      for (const [group, member] of Object.entries(nesting))
+        await client.add(`cn=${group},${GROUPS}`, { objectClass: 'groupOfNames', member });
+    });
+    await runTool(
+      `kafka-acls.sh --bootstrap-server ${nodes.broker.bootstrap} --add --allow-principal 'User:*' --deny-principal Group:guests --operation Create --topic inner`,
+    );
+    expect(await create(await adminAt(nodes.clients, plain('bob')), 'inner')).toBe(DENIED);
+    expect(await create(await adminAt(nodes.clients, plain('alice')), 'inner')).toBe('ok');
+  });
+
+  test('let a Java consumer go on after an outage of the directory', async () => {
+    await compileJava('first-record', NEWEST_JAVA_CLIENT);
+    const admin = await adminAt(nodes.broker.bootstrap);
+    expect(await create(admin, 'sales.outage')).toBe('ok');
+    const logged = logOf(nodes.broker).length;
+    const consumer = runJava('first-record', NEWEST_JAVA_CLIENT, [
+      nodes.clients,
+      'sales.outage',
+      'alice',
+      'secret',
+    ]);
+    await expect
+      .poll(async () => (await admin.describeGroups(['sales.outage']).catch(() => {}))?.groups[0]?.state, {
+        timeout: 180_000,
+        interval: 500,
+      })
+      .toBe('Stable');
+    await ldap.kill();
+    await expect
+      .poll(() => logOf(nodes.broker).slice(logged), { interval: 500 })
+      .toContain('password.module has failed');
+    await setTimeout(6_000);
+    await ldap.start();
+    await runCommand(await fetchKcat(), ['-b', nodes.broker.bootstrap, '-P', '-t', 'sales.outage'], {
+      input: 'later\n',
+    });
+    expect((await consumer).stdout).toContain('later');
+  });
+
   test('refuse logins while the directory is silent, and the cluster goes on', async () => {
     ldap.pause();
     expect(await outcomeOf(adminAt(nodes.clients, plain('alice')))).toBe(REFUSED);
@@ -342,6 +389,27 @@ describe('the examples with OpenLDAP', () => {
     ldap.resume();
     expect(await outcomeOf(adminAt(nodes.clients, plain('alice')))).toBe('ok');
   });
+});
+
+test.each<[string, Properties, Properties]>([
+  [
+    'authorizer.module',
+    { 'allow.everyone.if.no.acl.found': 'true' },
+    { 'authorizer.module': join(modules, 'team-topics.mjs') },
+  ],
+  ['authorizer.class.name', { 'authorizer.class.name': '' }, AUTHORIZER],
+])('a controller without the %s of the broker serves only super users', async (key, all, own) => {
+  const users = {
+    'listener.name.clients.plain.sasl.jaas.config': `${SECURITY}.plain.PlainLoginModule required user_ops="secret";`,
+  };
+  const nodes = await startNodes(key, { all, broker: { ...own, ...users } });
+  onTestFinished(() => nodes.dispose());
+  expect(await create(await adminAt(nodes.broker.bootstrap), 'sales.audit')).toBe('ok');
+  const ops = await adminAt(nodes.clients, plain('ops'));
+  expect(await outcomeOf(ops.deleteTopics({ topics: ['sales.audit'] }))).toBe('CLUSTER_AUTHORIZATION_FAILED');
+  await expect
+    .poll(() => logOf(nodes.controller))
+    .toContain(`the broker has ${key} and controller 9 does not`);
 });
 
 describe('modules with faults', () => {

@@ -101,6 +101,18 @@ test('a file that is no keytab is named by config check', async () => {
   expect(await check(login)).toMatch(/^exit 1: .*krb5.conf is not a keytab/);
 });
 
+test('a broker that is given by its IP address gets the ticket of its host name', async () => {
+  const address = node.bootstrap.replace('localhost', '127.0.0.1');
+  expect(await command(address, realm.clientFile('alice'), 'topic', 'list')).toMatchObject({ exitCode: 0 });
+});
+
+test.each(['1', '300'])('the right key is accepted when the KDC gives it the version %s', async version => {
+  await realm.administer('modprinc', '-kvno', version, NODE);
+  onTestFinished(() => realm.administer('modprinc', '-kvno', '2', NODE));
+  expect(await doctor()).toMatch(/^exit 0: .*the broker accepts the login/);
+  expect(await check()).toMatch(/^exit 0: .*0 errors, 0 warnings/);
+});
+
 test('a key version that the keytab lacks is named by both commands', async () => {
   const newer = join(folder.path, 'newer.keytab');
   await realm.newKey(NODE, newer);

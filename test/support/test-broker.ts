@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Logger, silentLogger } from '../../src/common/base/logger.ts';
@@ -13,10 +13,13 @@ import { KafkaRaftServer, type KafkaRaftServerOptions } from '../../src/broker/s
 import type { RequestInterceptor } from '../../src/broker/server/network/request-router.ts';
 import { WORKER_TASKS } from '../../src/broker/server/worker-tasks.ts';
 import { formatStorage } from '../../src/programs/nodes/format/storage-formatter.ts';
+import { loadModules } from '../../src/programs/nodes/module-loader.ts';
 
 export interface TestBrokerOptions {
   /** Keys of `server.properties` that differ from {@link DEFAULTS}. */
   readonly properties?: Readonly<Record<string, string>>;
+  /** The variables of the node. With them, it also reads references and loads its modules. */
+  readonly environment?: Readonly<Record<string, string>>;
   readonly logger?: Logger;
   readonly runtime?: Runtime;
   readonly interceptRequest?: RequestInterceptor;
@@ -76,11 +79,15 @@ export class TestBroker {
   static async start(options: TestBrokerOptions = {}): Promise<TestBroker> {
     const directory = mkdtempSync(join(tmpdir(), 'odradek-test-'));
     const properties = { ...DEFAULTS, 'log.dirs': directory, ...options.properties };
+    const { environment } = options;
     const { config } = loadKafkaConfig({
       file: undefined,
       overrides: Object.entries(properties),
       workingDirectory: directory,
       hostName: '127.0.0.1',
+      ...(environment && {
+        machine: { environment, has: existsSync, readFile: (path: string) => readFileSync(path) },
+      }),
     });
     const runtime = options.runtime ?? new NodeRuntime({ tasks: WORKER_TASKS });
     formatStorage(runtime, config, {
@@ -89,7 +96,10 @@ export class TestBroker {
       ignoreFormatted: false,
     });
     const { logger = silentLogger, interceptRequest } = options;
-    const serverOptions = interceptRequest === undefined ? {} : { interceptRequest };
+    const serverOptions = {
+      ...(interceptRequest && { interceptRequest }),
+      ...(environment && (await loadModules(runtime, logger, config, directory))),
+    };
     const broker = new TestBroker(directory, config, runtime, logger, serverOptions);
     try {
       await broker.server.start();

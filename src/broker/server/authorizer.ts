@@ -29,6 +29,8 @@ export type Audit = 'denials' | 'changes' | 'nothing';
 /** The reason for a decision. The module's rules stand for a decision other than the ACLs', and for a failure. */
 type Rule = AuthorizationRule | 'ModuleAllow' | 'ModuleDeny' | 'ModuleFailure';
 
+type AuthorizerKey = 'authorizer.class.name' | 'authorizer.module';
+
 const NO_GROUPS: readonly string[] = Object.freeze([]);
 
 /** The most decisions of one request in the audit log. Changes made by the request are logged even above this limit. */
@@ -90,6 +92,7 @@ export class Authorizer implements MetadataPublisher {
   readonly name = 'authorizer';
   private readonly rules: StandardAuthorizer;
   private readonly module: AccessDecisions | undefined;
+  private readonly neededKey: AuthorizerKey | undefined;
   private readonly auditLogger: Logger;
   /** The number of decisions in the audit log, for the requests that have any. */
   private readonly loggedDecisions = new WeakMap<RequestContext, number>();
@@ -98,6 +101,9 @@ export class Authorizer implements MetadataPublisher {
 
   constructor(logger: Logger, config: KafkaConfig, module?: AccessDecisions) {
     this.module = module;
+    // With allow.everyone.if.no.acl.found, a running cluster can turn ACLs on node by node.
+    if (!config.boolean('allow.everyone.if.no.acl.found')) this.neededKey = 'authorizer.class.name';
+    if (module !== undefined) this.neededKey = 'authorizer.module';
     this.auditLogger = logger.child('authorizer');
     this.rules = new StandardAuthorizer({
       superUsers: new Set(principalsIn(config.string('super.users'))),
@@ -119,12 +125,28 @@ export class Authorizer implements MetadataPublisher {
    * Kafka does.
    */
   authorize(context: RequestContext, access: Access, name: string, audit: Audit): boolean {
-    const { operation, resourceType, isChange } = RIGHTS.get(access)!;
+    const { operation, resourceType } = RIGHTS.get(access)!;
     const resourceName = resourceType === AclResourceType.CLUSTER ? CLUSTER_NAME : name;
     const ofAcls = this.rules.authorize(this.clientOf(context), operation, resourceType, resourceName);
     const rule = this.module === undefined ? ofAcls : this.askModule(context, access, resourceName, ofAcls);
+    return this.conclude(context, access, name, audit, rule);
+  }
+
+  /** Like {@link authorize}, where a right on the cluster covers the resource. Only the module can still deny it. */
+  authorizeCovered(context: RequestContext, access: Access, name: string, audit: Audit): boolean {
+    if (this.module === undefined || this.rules.isSuperUser(context.principal)) return true;
+    const rule = this.askModule(context, access, name, 'DefaultAllow');
+    return allows(rule) || this.conclude(context, access, name, audit, rule);
+  }
+
+  /** The key that a controller needs to check this client's requests as strictly as this node does. */
+  keyNeededFor(principal: string): AuthorizerKey | undefined {
+    return this.rules.isSuperUser(principal) ? undefined : this.neededKey;
+  }
+
+  private conclude(context: RequestContext, access: Access, name: string, audit: Audit, rule: Rule): boolean {
     const isAllowed = allows(rule);
-    const isLogged = isAllowed ? isChange && audit !== 'nothing' : audit === 'denials';
+    const isLogged = isAllowed ? RIGHTS.get(access)!.isChange && audit !== 'nothing' : audit === 'denials';
     if (isLogged && !isAllowed) this.denials.set(access, (this.denials.get(access) ?? 0) + 1);
     if (isLogged) this.logDecision(context, access, name, rule);
     return isAllowed;

@@ -405,6 +405,7 @@ export class BrokerServer {
       openLeaderChannel: this.context.openLeaderChannel,
       forwarding: new ForwardingManager(channels.forwarding, controllerServer?.services, {
         defaultTimeoutMs: requestTimeoutMs,
+        authorizer: shared.authorizer,
         checksOf: (apiKey, request) => [
           configCheck.of(apiKey, request),
           recordChecks.checks.checkOfDemands(resourcesOf(apiKey, request)),

@@ -193,7 +193,7 @@ export class ControllerServer {
       const { listenerName, host, port } = endPoint;
       const sasl = SaslListener.of(endPoint, this.services);
       const tls = this.shared.tls.listener(listenerName);
-      const logins = this.shared.modules?.logins;
+      const logins = this.shared.modules?.loginsAt(listenerName);
       const endpoint = { listenerName, kind: 'controller' as const, host, port, sasl, tls, logins };
       this.ports.set(listenerName, await this.socketServer.listen(endpoint, this.router));
     }

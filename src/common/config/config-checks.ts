@@ -2,6 +2,7 @@ import { type BrokerKeyName, brokerKeyFallbacks } from './keys/broker-keys.ts';
 import type { ConfigMessage } from './config-message.ts';
 import { type KafkaConfig, parsePairs } from './kafka-config.ts';
 import { type EndPoint, formatEndPoint, isWildcardHost } from './listeners.ts';
+import { checkDynamicRestrictions } from './login/ignored-restrictions.ts';
 import { checkSaslListener, checkSaslLogin } from './login/sasl-config.ts';
 
 /** A check of values against each other. */
@@ -346,4 +347,5 @@ const CHECKS: readonly Check[] = [
   checkLimits,
   checkGroups,
   checkAuthorizerModule,
+  checkDynamicRestrictions,
 ];

@@ -1,5 +1,6 @@
 import { addressBytes } from '../base/text/ip-address.ts';
 import type { HttpProxy } from '../runtime/runtime.ts';
+import { javaPropertiesOf } from './java-properties.ts';
 
 export interface NamedProxy extends HttpProxy {
   /** The variable that names the proxy, for messages. */
@@ -46,6 +47,23 @@ export function httpProxiesOf(valueIn: (variable: string) => string | undefined)
   return { http, https, exceptions, unusable };
 }
 
+/** The proxies for an identity provider. `-Dhttps.proxyHost`, which Apache Kafka uses, overrides a variable. */
+export function providerProxiesOf(valueIn: (variable: string) => string | undefined): HttpProxies {
+  const properties = javaPropertiesOf(valueIn);
+  const ofJava = new Map<string, string>();
+  for (const [scheme, port] of Object.entries({ http: 80, https: 443 })) {
+    const host = properties.get(`${scheme}.proxyHost`);
+    if (host) ofJava.set(`${scheme}_proxy`, `${host}:${properties.get(`${scheme}.proxyPort`) ?? port}`);
+  }
+  const proxies = httpProxiesOf(name => ofJava.get(name) ?? (valueIn(name) || undefined));
+  const direct =
+    properties
+      .get('http.nonProxyHosts')
+      ?.toLowerCase()
+      .match(/[^|\s"']+/g) ?? [];
+  return { ...proxies, exceptions: [...proxies.exceptions, ...direct] };
+}
+
 /** The proxy for a request to `url`; `undefined` if the request goes there directly. */
 export function proxyFor(proxies: HttpProxies, url: string): NamedProxy | undefined {
   const isSecure = url.startsWith('https:');
@@ -71,9 +89,9 @@ function parseProxy(value: string): HttpProxy | undefined {
   };
 }
 
-/** An entry is `*`, a range of addresses, or an address or a domain with an optional port. */
+/** An entry is a prefix with `*`, a range of addresses, or an address or a domain with an optional port. */
 function matches(entry: string, host: string, port: string): boolean {
-  if (entry === '*') return true;
+  if (entry.endsWith('*')) return host.startsWith(entry.slice(0, -1));
   const [, name = entry, wantedPort = port] =
     /^\[(.*)\](?::(\d+))?$/.exec(entry) ?? /^([^:]*):(\d+)$/.exec(entry) ?? [];
   if (wantedPort !== port) return false;

@@ -72,7 +72,9 @@ export async function loadModules(
 
   const modules: LoadedModule<unknown>[] = [];
   for (const key of config.names()) {
-    const method = SECURITY_METHODS.get(key.replace(/^listener\.name\.[^.]+\.(?=password\.)/, ''));
+    const method = SECURITY_METHODS.get(
+      key.replace(/^listener\.name\.[^.]+\.(?=password\.|principal\.)/, ''),
+    );
     const loaded = method && (await load(key, method));
     if (loaded !== undefined) modules.push(loaded);
   }

@@ -113,7 +113,7 @@ export class BrokerListeners {
       ? await stores.open(services.config, listenerName)
       : undefined;
     const sasl = SaslListener.of(endPoint, services);
-    const logins = services.modules?.logins;
+    const logins = services.modules?.loginsAt(listenerName);
     const endpoint = { listenerName, kind: 'broker' as const, host, port, sasl, tls, logins };
     this.ports.set(listenerName, await socketServer.listen(endpoint, router));
     this.opened.set(listenerName, endPoint);

@@ -6,6 +6,7 @@ import { ApiKeys } from '../../../common/protocol/api-keys.ts';
 import type { CreateTopicsRequest } from '../../../common/protocol/messages/19-create-topics.ts';
 import type { AlterConfigsRequest } from '../../../common/protocol/messages/33-alter-configs.ts';
 import { EnvelopeRequest, EnvelopeResponse } from '../../../common/protocol/messages/58-envelope.ts';
+import type { Authorizer } from '../authorizer.ts';
 import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
 import type { ControllerServices } from '../controller-services.ts';
 import type { Handler } from '../network/served-api.ts';
@@ -37,6 +38,7 @@ function topicResource(resourceName: string): ResourceName {
 export interface ForwardingOptions {
   /** The timeout for requests that have none of their own, in ms. */
   readonly defaultTimeoutMs: number;
+  readonly authorizer?: Authorizer | undefined;
   /** Returns the checks that this broker must run before the controller executes a request. */
   readonly checksOf?: (apiKey: number, request: unknown) => (ResourceCheck | undefined)[];
   /** Called with each answer of the controller that is not an error as a whole. */
@@ -150,7 +152,10 @@ export class ForwardingManager {
       ENVELOPE,
       {
         requestData: frame(),
-        requestPrincipal: serializePrincipal(context),
+        requestPrincipal: serializePrincipal(
+          context,
+          this.options.authorizer?.keyNeededFor(context.principal),
+        ),
         clientHostAddress: addressBytes(context.clientAddress),
       },
       { timeoutMs: this.timeoutOf(request), isTimedByController: true },

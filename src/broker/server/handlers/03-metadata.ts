@@ -138,7 +138,7 @@ function* topicsOf(
   }
   const created: string[] = [];
   for (const name of missing) {
-    if (mayCreate && !rights.allowsQuietly('Create Cluster', name) && !rights.allows('Create Topic', name)) {
+    if (mayCreate && !rights.coveredBy('Create Cluster', name).allows('Create Topic', name)) {
       yield failed(name, Errors.TOPIC_AUTHORIZATION_FAILED);
       continue;
     }

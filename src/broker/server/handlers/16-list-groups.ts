@@ -9,8 +9,8 @@ export const listGroups = defineHandler({
   async handle(_context, request, broker, rights) {
     await broker.groupCoordinator.confirmAll();
     const answer = broker.groupCoordinator.listGroups(request.statesFilter, request.typesFilter);
-    if (rights.allowsQuietly('Describe Cluster')) return answer;
-    const groups = answer.groups?.filter(({ groupId }) => rights.allowsQuietly('Describe Group', groupId));
+    const onGroups = rights.coveredBy('Describe Cluster');
+    const groups = answer.groups?.filter(({ groupId }) => onGroups.allowsQuietly('Describe Group', groupId));
     return { ...answer, groups: groups ?? [] };
   },
 });

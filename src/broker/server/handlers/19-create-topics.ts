@@ -21,11 +21,11 @@ export const createTopics = defineControllerHandler({
   authorize: ['Create Cluster', 'Create Topic', 'DescribeConfigs Topic'],
   async handle(context, request, { controller, quotas }, rights) {
     const quota = quotas.mutationQuota(context, FIRST_STRICT_VERSION);
-    const mayCreateAny = rights.allowsQuietly('Create Cluster');
+    const onTopics = rights.coveredBy('Create Cluster');
     const { allowed, refused } = allowedTopics(
       request.topics,
       // The controller refuses the name of the metadata log with an error of its own.
-      name => mayCreateAny || name === InternalTopic.CLUSTER_METADATA || rights.allows('Create Topic', name),
+      name => name === InternalTopic.CLUSTER_METADATA || onTopics.allows('Create Topic', name),
     );
     const created = await controller.createTopics({ ...request, topics: allowed }, partitions =>
       quota.apply(partitions),

@@ -23,7 +23,11 @@ export const deleteTopics = defineControllerHandler({
   async handle(context, request, { controller, quotas }, rights) {
     const { apiVersion } = context;
     const quota = quotas.mutationQuota(context, FIRST_STRICT_VERSION);
-    const { allowed, refusals } = withoutForbidden(request, controller.image(), rights);
+    const { allowed, refusals } = withoutForbidden(
+      request,
+      controller.image(),
+      rights.coveredBy('Delete Cluster'),
+    );
     const deleted = await controller.deleteTopics(allowed, partitions => quota.apply(partitions));
     const responses = [...deleted, ...refusals];
     return {
@@ -54,9 +58,8 @@ export const deleteTopics = defineControllerHandler({
 function withoutForbidden(
   request: DeleteTopicsRequest,
   image: MetadataImage,
-  rights: Rights<'Delete Cluster' | 'Delete Topic' | 'Describe Topic'>,
+  rights: Rights<'Delete Topic' | 'Describe Topic'>,
 ): { allowed: DeleteTopicsRequest; refusals: DeletableTopicResult[] } {
-  if (rights.allowsQuietly('Delete Cluster')) return { allowed: request, refusals: [] };
   const refusals: DeletableTopicResult[] = [];
   const refuse = (name: string | null, topicId: Uuid): void => {
     const errorCode = Errors.TOPIC_AUTHORIZATION_FAILED;

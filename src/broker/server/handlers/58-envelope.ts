@@ -36,7 +36,7 @@ export function envelopeHandler(forwardable: HandlerTable<ControllerServices>): 
       reason: 'a broker passes on one request of a client at a time, so these are of different clients',
     },
     async handle(context, { requestData, requestPrincipal, clientHostAddress }, controller) {
-      const principal = principalOf(requestPrincipal);
+      const { neededKey, ...principal } = principalOf(requestPrincipal);
       const clientAddress = clientAddressOf(clientHostAddress);
       const handler = embeddedHandler(requestData, forwardable);
       const { body, ...header } = readEmbedded(() => decodeRequest(handler, requestData));
@@ -57,7 +57,7 @@ export function envelopeHandler(forwardable: HandlerTable<ControllerServices>): 
         // The broker mutes its client by the throttle time of the answer. This connection serves other clients too.
         throttle() {},
       };
-      const answer = await answerOf(handler, embedded, body, controller);
+      const answer = await answerOf(handler, embedded, body, controller, neededKey);
       const framed = encodeResponse(handler, header.apiVersion, header.correlationId, answer);
       // The length field belongs to the frame and is not part of the enveloped response.
       return { responseData: Buffer.concat(framed).subarray(4), errorCode: Errors.NONE };
@@ -114,15 +114,29 @@ function clientAddressOf(bytes: Buffer): string {
   return address;
 }
 
+/** A controller without the broker's authorizer would allow requests that the broker denies. */
+function requireKey(
+  { config, nodeId, logger }: ControllerServices,
+  key: string,
+  { principal }: RequestContext,
+): void {
+  if (config.unchecked.text(key)) return;
+  const reason = `the broker has ${key} and controller ${nodeId} does not, so only super users are served. Set the key on every node`;
+  logger.child('authorizer').warn('a forwarded request was denied', { principal, reason });
+  throw new KafkaError(Errors.CLUSTER_AUTHORIZATION_FAILED, reason);
+}
+
 /** Returns the answer of the handler, or its answer for a failure. */
 async function answerOf(
   handler: Handler<ControllerServices>,
   context: RequestContext,
   body: unknown,
   controller: ControllerServices,
+  neededKey: string | undefined,
 ): Promise<unknown> {
   let answer: unknown;
   try {
+    if (neededKey !== undefined) requireKey(controller, neededKey, context);
     answer = await handler.handle(context, body, controller);
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;

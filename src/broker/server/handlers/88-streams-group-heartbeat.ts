@@ -77,10 +77,9 @@ function createMissing(
   rights: HeartbeatRights,
 ): string | undefined {
   const names = topics.map(({ name }) => name);
-  if (!rights.allowsQuietly('Create Cluster')) {
-    const refused = names.filter(name => !rights.allows('Create Topic', name));
-    if (refused.length > 0) return `Unauthorized to CREATE on topics ${refused.join(', ')}.`;
-  }
+  const onTopics = rights.coveredBy('Create Cluster');
+  const refused = names.filter(name => !onTopics.allows('Create Topic', name));
+  if (refused.length > 0) return `Unauthorized to CREATE on topics ${refused.join(', ')}.`;
   const own = ownRequestContext(context, createTopics.apiKey, CREATE_TOPICS_VERSION);
   const timeoutMs = broker.config.int('request.timeout.ms');
   broker.autoCreateTopics(names, context, async wanted => {

@@ -21,6 +21,11 @@ export interface Rights<Declared extends Access> {
    * Fetch check nothing per partition.
    */
   filter(access: Declared): ((name: string) => boolean) | undefined;
+  /**
+   * The rights on single resources where `access` to the cluster covers all of them. If the client has that right, the
+   * ACLs of the resources do not count, but `authorizer.module` is still asked about each.
+   */
+  coveredBy(access: Declared, name?: string): Rights<Declared>;
   /** Whether the client has the right on at least one possible name. */
   allowsSome(access: Declared): boolean;
   /** The operations that the client may perform, as the bits of an `authorizedOperations` field. */
@@ -41,6 +46,7 @@ const EVERY_RIGHT: Rights<Access> = {
   allowsQuietly: () => true,
   require() {},
   filter: () => undefined,
+  coveredBy: () => EVERY_RIGHT,
   allowsSome: () => true,
   operationsOn: type => operationSet(OPERATIONS_ON[type]),
 };
@@ -53,8 +59,10 @@ export function rightsOf(context: RequestContext, authorizer: Authorizer | undef
 class AclRights implements Rights<Access> {
   private readonly context: RequestContext;
   private readonly authorizer: Authorizer;
+  private readonly isCovered: boolean;
 
-  constructor(context: RequestContext, authorizer: Authorizer) {
+  constructor(context: RequestContext, authorizer: Authorizer, isCovered = false) {
+    this.isCovered = isCovered;
     this.context = context;
     this.authorizer = authorizer;
   }
@@ -80,6 +88,10 @@ class AclRights implements Rights<Access> {
     };
   }
 
+  coveredBy(access: Access, name?: string): Rights<Access> {
+    return this.allowsQuietly(access, name) ? new AclRights(this.context, this.authorizer, true) : this;
+  }
+
   allowsSome(access: Access): boolean {
     return this.authorizer.authorizeSome(this.context, access);
   }
@@ -92,6 +104,7 @@ class AclRights implements Rights<Access> {
   }
 
   private ask(access: Access, name: string | undefined, audit: Audit): boolean {
+    if (this.isCovered) return this.authorizer.authorizeCovered(this.context, access, name ?? '', audit);
     return this.authorizer.authorize(this.context, access, name ?? '', audit);
   }
 }

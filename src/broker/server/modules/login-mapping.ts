@@ -1,6 +1,6 @@
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { principalsIn } from '../../../common/config/keys/validators.ts';
-import { SaslError } from '../../../common/security/sasl/sasl-mechanism.ts';
+import { retriableSaslError, SaslError } from '../../../common/security/sasl/sasl-mechanism.ts';
 import { type LoadedModule, ModuleCalls, type ModuleSurroundings, thrown } from './module-calls.ts';
 import type { Identity, Login, PrincipalModule } from './module-types.ts';
 
@@ -31,7 +31,7 @@ export class LoginMapping {
     const identity = 'value' in reply ? identityOf(reply.value, login) : reply;
     if (!('problem' in identity)) return identity;
     this.calls.report(identity.problem);
-    throw new SaslError(`${key} has failed`);
+    throw retriableSaslError(`${key} has failed`);
   }
 
   /**

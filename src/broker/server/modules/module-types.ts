@@ -12,7 +12,7 @@ export interface PasswordLogin {
 
 /** The default export of the module that `password.module` names. */
 export interface PasswordModule {
-  /** Returns whether the password is right. Any other value, an error or 5 s without an answer refuse the login. */
+  /** Returns whether the password is right. Any other value, an error or a timeout (5 s) closes the connection. */
   check(login: PasswordLogin): boolean | Promise<boolean>;
 }
 
@@ -40,7 +40,7 @@ export interface Identity {
 
 /** The default export of the module that `principal.module` names. */
 export interface PrincipalModule {
-  /** Returns `null` to refuse the login. A malformed identity, an error or 5 s without an answer refuse it too. */
+  /** Returns `null` to refuse the login. A malformed identity, an error or a timeout (5 s) closes the connection. */
   map(login: Login): Identity | null | Promise<Identity | null>;
 }
 
@@ -57,7 +57,7 @@ export interface AccessRequest {
   readonly resourceType: ResourceType;
   /** `kafka-cluster` for the cluster. The client chooses the name, and the resource need not exist. */
   readonly resourceName: string;
-  /** The decision without the module. */
+  /** The decision without the module. It includes a right on the cluster that covers this resource. */
   readonly allowedByAcls: boolean;
 }
 

@@ -1,4 +1,4 @@
-import { SaslError } from '../../../common/security/sasl/sasl-mechanism.ts';
+import { retriableSaslError } from '../../../common/security/sasl/sasl-mechanism.ts';
 import { type LoadedModule, ModuleCalls, type ModuleSurroundings, notBoolean } from './module-calls.ts';
 import type { PasswordLogin, PasswordModule } from './module-types.ts';
 
@@ -12,7 +12,7 @@ export class PasswordChecks {
     this.calls = new ModuleCalls(loaded, 'authentication', surroundings);
   }
 
-  /** Whether the password is right. Rejects with {@link SaslError} if the module fails. */
+  /** Whether the password is right. Rejects with a retriable `SaslError` if the module fails. */
   async check(login: PasswordLogin): Promise<boolean> {
     const { user, password } = login;
     const reply = await this.calls.awaited(user, () => this.loaded.module.check(login));
@@ -20,6 +20,6 @@ export class PasswordChecks {
     const problem = notBoolean(reply);
     const isSecret = problem.startsWith('it threw') && problem.includes(password);
     this.calls.report(isSecret ? 'it threw: an error whose text holds the password' : problem);
-    throw new SaslError(`${this.loaded.key} has failed`);
+    throw retriableSaslError(`${this.loaded.key} has failed`);
   }
 }

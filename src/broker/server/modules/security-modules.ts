@@ -1,5 +1,5 @@
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
-import { passwordModuleKey } from '../../../common/config/login/password-module-key.ts';
+import { moduleKey } from '../../../common/config/login/module-key.ts';
 import { AccessDecisions } from './access-decisions.ts';
 import { LoginMapping } from './login-mapping.ts';
 import type { LoadedModule, ModuleSurroundings } from './module-calls.ts';
@@ -8,10 +8,10 @@ import { PasswordChecks } from './password-checks.ts';
 
 /** The user's modules for logins and rights. Only a node that has one loads the code of this folder. */
 export class SecurityModules {
-  readonly logins: LoginMapping | undefined;
   readonly decisions: AccessDecisions | undefined;
   private readonly config: KafkaConfig;
   private readonly passwords = new Map<string, PasswordChecks>();
+  private readonly logins = new Map<string, LoginMapping>();
 
   constructor(
     modules: readonly LoadedModule<unknown>[],
@@ -20,8 +20,11 @@ export class SecurityModules {
   ) {
     this.config = config;
     for (const loaded of modules) {
-      if (loaded.key === 'principal.module') {
-        this.logins = new LoginMapping(loaded as LoadedModule<PrincipalModule>, surroundings, config);
+      if (loaded.key.endsWith('principal.module')) {
+        this.logins.set(
+          loaded.key,
+          new LoginMapping(loaded as LoadedModule<PrincipalModule>, surroundings, config),
+        );
       } else if (loaded.key === 'authorizer.module') {
         this.decisions = new AccessDecisions(loaded as LoadedModule<AuthorizerModule>, surroundings);
       } else {
@@ -35,7 +38,13 @@ export class SecurityModules {
 
   /** Undefined if the listener has no module for passwords. */
   passwordsAt(listenerName: string): PasswordChecks | undefined {
-    const key = passwordModuleKey(this.config, listenerName);
-    return key === undefined ? undefined : this.passwords.get(key);
+    const key = moduleKey(this.config, listenerName, 'password.module');
+    return key && this.passwords.get(key);
+  }
+
+  /** Undefined if the listener has no module for principals. */
+  loginsAt(listenerName: string): LoginMapping | undefined {
+    const key = moduleKey(this.config, listenerName, 'principal.module');
+    return key && this.logins.get(key);
   }
 }

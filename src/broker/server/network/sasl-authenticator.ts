@@ -49,6 +49,7 @@ type Decode = (frame?: Buffer) => RoutedRequest;
  *  exchange       SaslAuthenticate, not the last one     the mechanism's answer              exchange
  *                 SaslAuthenticate, the last one         the same, lifetime of the session   authenticated
  *                 SaslAuthenticate, refused              SASL_AUTHENTICATION_FAILED          failed
+ *                 SaslAuthenticate, during an outage     none                                failed
  *                 ApiVersions, SaslHandshake             ILLEGAL_SASL_STATE                  failed
  *  authenticated  SaslHandshake, if sessions end         the enabled mechanisms              exchange
  *                 any other after the session's end      none                                connection closes

@@ -129,7 +129,7 @@ export class SaslListener {
 
   /** Asks `principal.module` about a complete login; `undefined` without such a module. Rejects with `SaslError`. */
   identify(user: string, mechanism: string, server: SaslServer): Promise<Required<Identity>> | undefined {
-    return this.services.modules?.logins?.identify({
+    return this.services.modules?.loginsAt(this.listenerName)?.identify({
       user,
       mechanism: server.isTokenAuthenticated ? 'DELEGATION_TOKEN' : mechanism,
       listener: this.listenerName,

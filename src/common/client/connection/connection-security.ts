@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { silentLogger } from '../../base/logger.ts';
+import { providerProxiesOf } from '../../config/http-proxies.ts';
 import { kerberosFileOf, readJaasFile } from '../../config/login/jaas-file.ts';
 import type { Parsed } from '../../config/listeners.ts';
 import { parseSaslCredentials } from '../../config/login/sasl-config.ts';
@@ -52,6 +53,7 @@ export function parseConnectionSecurity(
       file => resolve(directory, file),
       readJaasFile({ environment, readFile: file => runtime.disk.readFileSync(file) }, directory),
       kerberosFileOf(environment, directory),
+      providerProxiesOf(variable => environment[variable]),
     );
     if (!credentials.ok) return { ok: false, problem: `${name}: ${credentials.problem}` };
     sasl = new SaslLogin(runtime, silentLogger, credentials.value);

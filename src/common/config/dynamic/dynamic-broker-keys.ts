@@ -135,7 +135,7 @@ export function runningBrokerKey(name: string): KeyDefinition | undefined {
   const recognized = recognizeBrokerKey(name);
   if (recognized.kind !== 'listener' || OAUTHBEARER_KEYS.has(recognized.definition.name)) return undefined;
   // A user who may alter configs must not choose the code that a broker runs.
-  return recognized.definition.name === 'password.module' ? undefined : recognized.definition;
+  return recognized.definition.name.endsWith('.module') ? undefined : recognized.definition;
 }
 
 /**

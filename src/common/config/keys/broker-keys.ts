@@ -101,6 +101,7 @@ const KEYS_OF_LISTENERS: ReadonlySet<string> = new Set<BrokerKeyName>([
   'max.connection.creation.rate',
   'max.connections',
   'password.module',
+  'principal.module',
   'sasl.enabled.mechanisms',
   'sasl.kerberos.principal.to.local.rules',
   'sasl.kerberos.service.name',

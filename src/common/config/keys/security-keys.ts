@@ -68,7 +68,8 @@ export const SECURITY_KEYS = [
     'principal.module',
     null,
     'LOW',
-    'A JavaScript or TypeScript module that maps each login to its principal and groups. See docs/operators/MODULES.md.',
+    'A JavaScript or TypeScript module that maps each login to its principal and groups, for all listeners or ' +
+      'with the prefix of one. See docs/operators/MODULES.md.',
   ),
   string(
     'authorizer.module',
@@ -193,7 +194,13 @@ export const SECURITY_KEYS = [
     'The trusted certificates themselves, as PEM, in place of ssl.truststore.location.',
   ),
   string('ssl.keymanager.algorithm', 'SunX509', 'MEDIUM', 'The algorithm of the key manager.', TLS_OF_NODE),
-  string('ssl.trustmanager.algorithm', 'PKIX', 'MEDIUM', 'The algorithm of the trust manager.', TLS_OF_NODE),
+  string(
+    'ssl.trustmanager.algorithm',
+    'PKIX',
+    'MEDIUM',
+    'The algorithm of the trust manager. A custom one is refused if a listener asks for client certificates.',
+    TLS_OF_NODE,
+  ),
   string(
     'ssl.endpoint.identification.algorithm',
     'https',
@@ -208,9 +215,15 @@ export const SECURITY_KEYS = [
     'The source of random numbers for TLS.',
     TLS_OF_NODE,
   ),
-  className('ssl.engine.factory.class', null, 'LOW', 'The class that makes TLS engines.', {
-    status: noEffect(NO_JAVA),
-  }),
+  className(
+    'ssl.engine.factory.class',
+    null,
+    'LOW',
+    'The class that makes TLS engines. It is refused if a listener asks for client certificates.',
+    {
+      status: noEffect(NO_JAVA),
+    },
+  ),
   string(
     'ssl.principal.mapping.rules',
     'DEFAULT',
@@ -435,13 +448,13 @@ export const SECURITY_KEYS = [
     'sasl.oauthbearer.allow.unverified.audience',
     false,
     'MEDIUM',
-    'Whether tokens for any audience are accepted.',
+    'Whether tokens for any audience are accepted if sasl.oauthbearer.expected.audience is empty.',
   ),
   boolean(
     'sasl.oauthbearer.allow.unverified.issuer',
     false,
     'MEDIUM',
-    'Whether tokens of any issuer are accepted.',
+    'Whether tokens of any issuer are accepted if sasl.oauthbearer.expected.issuer is empty.',
   ),
   string(
     'sasl.oauthbearer.scope',

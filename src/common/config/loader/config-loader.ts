@@ -16,6 +16,7 @@ import {
   KafkaConfig,
 } from '../kafka-config.ts';
 import { isKeyWithoutEffect } from '../dynamic/dynamic-broker-keys.ts';
+import { checkRestrictions, idleRestrictions } from '../login/ignored-restrictions.ts';
 import { kerberosFileOf, readJaasFile } from '../login/jaas-file.ts';
 import { STRIMZI_PRINCIPAL_BUILDER } from '../login/strimzi-options.ts';
 import type { KeyDefinition } from '../keys/key-definition.ts';
@@ -123,7 +124,11 @@ export function inspectKafkaConfig(input: ConfigInput): ConfigReport {
     const tier = checkTierConfig(config);
     problems.push(...checkKafkaConfig(config), ...tier.problems);
     warnings.push(...tier.warnings);
-    for (const { key, reason } of unreadListenerKeys(config)) {
+    checkRestrictions(config, (key, message) =>
+      problems.push({ key, source: config.unchecked.source(key), message }),
+    );
+    const idle = problems.length === 0 ? idleRestrictions(config) : [];
+    for (const { key, reason } of [...unreadListenerKeys(config), ...idle]) {
       warnings.push({ key, source: config.unchecked.source(key), message: `has no effect: ${reason}` });
     }
   }

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import type { ConfigMachine } from '../properties/config-references.ts';
 import { type JaasEntry, type JaasSections, parseJaasSections } from './jaas-config.ts';
+import { javaPropertiesOf } from '../java-properties.ts';
 import type { Parsed } from '../listeners.ts';
 import { decodeText } from '../properties/text-encoding.ts';
 
@@ -13,7 +14,7 @@ export interface JaasFile {
   readonly sections: Parsed<JaasSections>;
 }
 
-/** Reads the file that `-Djava.security.auth.login.config` in `KAFKA_OPTS` names; `undefined` if it names none. */
+/** Reads the file that `-Djava.security.auth.login.config` names; `undefined` if it names none. */
 export function readJaasFile(
   { environment, readFile }: Pick<ConfigMachine, 'environment' | 'readFile'>,
   workingDirectory: string,
@@ -33,7 +34,7 @@ export function readJaasFile(
   return { path, sections: parseJaasSections(decodeText(bytes).text, properties) };
 }
 
-/** The krb5.conf that `-Djava.security.krb5.conf` in `KAFKA_OPTS` names; `undefined` if it names none. */
+/** The krb5.conf that `-Djava.security.krb5.conf` names; `undefined` if it names none. */
 export function kerberosFileOf(
   environment: ConfigMachine['environment'],
   workingDirectory: string,
@@ -52,14 +53,7 @@ function systemProperties(
     ['user.dir', workingDirectory],
   ]);
   if (environment['HOME'] !== undefined) properties.set('user.home', environment['HOME']);
-  return new Map([...properties, ...definedProperties(environment['KAFKA_OPTS'])]);
-}
-
-/** The `-D` options in `KAFKA_OPTS`. Kafka's scripts split it at blanks, and the last value of a property counts. */
-export function definedProperties(kafkaOpts = ''): Map<string, string> {
-  return new Map(
-    Array.from(kafkaOpts.matchAll(/(?<!\S)-D([^\s=]+)=(\S*)/g), ([, name, value]) => [name!, value!]),
-  );
+  return new Map([...properties, ...javaPropertiesOf(name => environment[name])]);
 }
 
 /**

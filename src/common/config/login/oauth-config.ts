@@ -1,3 +1,4 @@
+import type { HttpProxies } from '../http-proxies.ts';
 import type { BrokerKeyName } from '../keys/broker-keys.ts';
 import { MODULE_FOR } from '../keys/module-hints.ts';
 import type { Parsed } from '../listeners.ts';
@@ -8,6 +9,7 @@ import {
   STRIMZI_LOGIN,
   STRIMZI_VALIDATOR,
   type StrimziRules,
+  unreadStrimziChecks,
 } from './strimzi-options.ts';
 
 /* The configuration of OAUTHBEARER: how a listener checks tokens, and where a node gets its own. */
@@ -35,6 +37,7 @@ export interface SignedTokenChecks extends ClaimNames {
   readonly audiences: readonly string[];
   /** The `ssl.*` values for connecting to the JWKS endpoint. */
   readonly tlsValues: ReadonlyMap<string, string>;
+  readonly proxies?: HttpProxies | undefined;
   /** Defined if the listener names Strimzi's handler. */
   readonly strimzi?: StrimziRules;
 }
@@ -65,6 +68,7 @@ export type TokenOrigin =
       readonly retryBackoffMs: number;
       readonly retryBackoffMaxMs: number;
       readonly tlsValues: ReadonlyMap<string, string>;
+      readonly proxies?: HttpProxies | undefined;
     }
   | { readonly kind: 'file'; readonly url: string }
   | {
@@ -135,7 +139,13 @@ export function isTokenValidator(className: string): boolean {
 /** Returns a listener's token checks, or all problems with their configuration. */
 export function tokenChecksOf(values: MechanismValues): TokenChecks | KeyProblem[] {
   const handler = textOf(values, SERVER_HANDLER);
+  const unread = handler === STRIMZI_VALIDATOR ? [] : unreadStrimziChecks(values);
+  if (unread.length > 0) return unread;
   if (handler === UNSECURED_VALIDATOR) return unsecuredChecks(values);
+  if (values.options.get('unsecuredValidatorRequiredScope')) {
+    const problem = `has unsecuredValidatorRequiredScope, which is not checked in signed tokens. Remove it; ${MODULE_FOR.tokens}`;
+    return [{ key: 'sasl.jaas.config', problem }];
+  }
   if (handler === STRIMZI_VALIDATOR) return strimziChecks(values);
   if (handler !== undefined && !VALIDATORS.includes(handler)) {
     const problem =
@@ -189,12 +199,13 @@ export function tokenChecksOf(values: MechanismValues): TokenChecks | KeyProblem
     refreshMs: numberOf(values, 'sasl.oauthbearer.jwks.endpoint.refresh.ms'),
     retryBackoffMs: numberOf(values, 'sasl.oauthbearer.jwks.endpoint.retry.backoff.ms'),
     retryBackoffMaxMs: numberOf(values, 'sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms'),
-    issuer: takesAnyIssuer ? undefined : issuer,
-    audiences: takesAnyAudience ? [] : audiences,
+    issuer,
+    audiences,
     userClaim: textOf(values, 'sasl.oauthbearer.sub.claim.name') ?? 'sub',
     scopeClaim: textOf(values, 'sasl.oauthbearer.scope.claim.name') ?? 'scope',
     clockSkewMs: numberOf(values, 'sasl.oauthbearer.clock.skew.seconds') * 1000,
     tlsValues: tlsValuesOf(values),
+    proxies: values.proxies,
   };
 }
 
@@ -319,6 +330,7 @@ function tokenOriginOf(values: MechanismValues): TokenOrigin | KeyProblem {
     retryBackoffMs: numberOf(values, 'sasl.login.retry.backoff.ms'),
     retryBackoffMaxMs: numberOf(values, 'sasl.login.retry.backoff.max.ms'),
     tlsValues: tlsValuesOf(values),
+    proxies: values.proxies,
   };
 }
 

@@ -1,3 +1,4 @@
+import { type HttpProxies, providerProxiesOf } from '../http-proxies.ts';
 import type { KafkaConfig } from '../kafka-config.ts';
 import type { Parsed } from '../listeners.ts';
 import { type JaasEntry, parseJaasEntry } from './jaas-config.ts';
@@ -24,7 +25,8 @@ import {
   type TokenLogin,
   tokenLoginOf,
 } from './oauth-config.ts';
-import { passwordModuleKey } from './password-module-key.ts';
+import { moduleKey } from './module-key.ts';
+import { STRIMZI_VALIDATOR } from './strimzi-options.ts';
 
 /** The mechanisms that this version has, with the login module that Kafka has for each. */
 export const SASL_LOGIN_MODULES: ReadonlyMap<string, string> = new Map([
@@ -147,7 +149,8 @@ export function checkSaslListener(config: KafkaConfig, listenerName: string, rep
       checkKerberos(config, listenerName, kerberosServiceOf, report);
       continue;
     }
-    const needsUsers = mechanism === 'PLAIN' && passwordModuleKey(config, listenerName) === undefined;
+    const needsUsers =
+      mechanism === 'PLAIN' && moduleKey(config, listenerName, 'password.module') === undefined;
     // One section of a JAAS file serves all mechanisms of a listener, and need not have users for each.
     const isRequired = needsUsers && !hasServerSection(config, listenerName);
     const entry = checkJaasEntry(config, listenerName, mechanism, isRequired, report);
@@ -227,6 +230,7 @@ export function parseSaslCredentials(
   absolutePath: (path: string) => string = path => path,
   jaasFile?: JaasFile,
   kerberosFile?: string,
+  proxies?: HttpProxies,
 ): Parsed<SaslCredentials> {
   const problem = mechanismProblem(mechanism);
   if (problem !== undefined)
@@ -238,6 +242,7 @@ export function parseSaslCredentials(
       options: parsed.value.options,
       text: key => values.get(key) ?? BROKER_KEYS.get(key)?.defaultText ?? null,
       absolutePath,
+      proxies,
     };
     const login = mechanism === 'GSSAPI' ? kerberosLoginOf(given, kerberosFile) : tokenLoginOf(given);
     if ('problem' in login) return { ok: false, problem: `${login.key} ${login.problem}` };
@@ -291,7 +296,7 @@ function loginOfFile(
 
 /** Why the file has no login for a mechanism, as the rest of a sentence about `sasl.jaas.config`. */
 function lackOfFile({ path, sections }: JaasFile, names: readonly string[], mechanism: string): string {
-  const start = `is not set, and the JAAS file ${path} from KAFKA_OPTS`;
+  const start = `is not set, and the JAAS file ${path} from the Java options`;
   if (!sections.ok) return `${start} is unusable: ${sections.problem}`;
   const section = names.find(name => sections.value.get(name)?.length);
   if (section === undefined) return `${start} has no section ${names.join(' or ')}`;
@@ -351,7 +356,7 @@ export function checkSaslLogin(config: KafkaConfig, listenerName: string, report
     (config.isSet(jaasKey) ||
       (mechanism === 'PLAIN' &&
         !hasServerSection(config, listenerName) &&
-        !passwordModuleKey(config, listenerName)) ||
+        !moduleKey(config, listenerName, 'password.module')) ||
       config.jaasFile?.sections.ok === false);
   const isToken = mechanism === 'OAUTHBEARER';
   const entry = checkJaasEntry(config, listenerName, mechanism, !isToken, isReported ? () => {} : report);
@@ -371,6 +376,13 @@ function nodeMechanismKey(config: KafkaConfig, listenerName: string): BrokerKeyN
   return config.controllerListenerNames.includes(listenerName)
     ? 'sasl.mechanism.controller.protocol'
     : 'sasl.mechanism.inter.broker.protocol';
+}
+
+/** The SASL mechanisms of a listener; empty if it has no SASL. */
+export function mechanismsAt(config: KafkaConfig, listenerName: string): readonly string[] {
+  return config.protocolOf(listenerName)?.startsWith('SASL_')
+    ? enabledMechanisms(config, listenerName).mechanisms
+    : [];
 }
 
 function enabledMechanisms(
@@ -489,7 +501,19 @@ function isReadForTokens(name: string, value: string): boolean {
 /** The values that count for a mechanism of a listener: its own, then those of the listener, then those for all. */
 function mechanismValues(config: KafkaConfig, listenerName: string, mechanism: string): MechanismValues {
   const { kind } = config.unchecked.source(mechanismKey(listenerName, mechanism, 'sasl.jaas.config'));
+  const handlers = config.listeners
+    .filter(each => mechanismsAt(config, each.listenerName).includes('OAUTHBEARER'))
+    .map(each =>
+      config.text(givenKey(config, each.listenerName, 'OAUTHBEARER', 'sasl.server.callback.handler.class')),
+    );
   return {
+    hasStrimziListener: handlers.includes(STRIMZI_VALIDATOR),
+    ownText(key) {
+      const given = givenKey(config, listenerName, mechanism, key);
+      const isOwn = given !== key || handlers.every(handler => handler === STRIMZI_VALIDATOR);
+      return (isOwn && config.isSet(given) && config.text(given)) || undefined;
+    },
+    proxies: providerProxiesOf(name => config.variable(name)),
     isEntryDynamic: kind.startsWith('dynamic'),
     variable: name => config.variable(name),
     text: key => config.text(givenKey(config, listenerName, mechanism, key)),

@@ -1,7 +1,7 @@
 import { pathToFileURL } from 'node:url';
 import type { TextKeyName } from '../keys/broker-keys.ts';
 import { MODULE_FOR } from '../keys/module-hints.ts';
-import { definedProperties } from './jaas-file.ts';
+import { javaPropertiesOf } from '../java-properties.ts';
 import type { KeyProblem, MechanismValues } from './mechanism-values.ts';
 
 /* Reads the options of Strimzi's OAuth handlers as Apache Kafka's keys. Options without an equivalent are refused. */
@@ -15,6 +15,8 @@ export const STRIMZI_PRINCIPAL_BUILDER = 'io.strimzi.kafka.oauth.server.OAuthKaf
 export interface StrimziRules {
   /** Whether the claim `typ`, or else `token_type`, must be `Bearer`. */
   readonly needsBearerType: boolean;
+  /** The audience of `oauth.check.audience`. A token needs it in addition to an audience of Kafka's key. */
+  readonly audience: string | undefined;
   readonly userPrefix: string;
   /** The claim that names the user of a token without the first claim, with its own prefix. */
   readonly fallback: { readonly claim: string; readonly prefix: string } | undefined;
@@ -87,6 +89,41 @@ const KNOWN: ReadonlySet<string> = new Set([
   ...[...REFUSED_BY_VALIDATOR, ...REFUSED_BY_LOGIN].map(([option]) => option),
 ]);
 const EXTENSION = 'oauth.sasl.extension.';
+const IS_FALSE = /^(false|no|n|0)$/i;
+
+/** The options that mean the same as one of Kafka's keys. */
+const SYNONYMS: ReadonlyMap<string, TextKeyName> = new Map<string, TextKeyName>([
+  ['jwks.endpoint.uri', 'sasl.oauthbearer.jwks.endpoint.url'],
+  ['valid.issuer.uri', 'sasl.oauthbearer.expected.issuer'],
+  ['username.claim', 'sasl.oauthbearer.sub.claim.name'],
+]);
+
+/** The options that keep a token out, or decide the name of its user. */
+const CHECKS = [
+  ...SYNONYMS.keys(),
+  ...`check.audience check.access.token.type custom.claim.check groups.claim valid.token.type jwks.expiry.seconds
+  introspection.endpoint.uri userinfo.endpoint.uri username.prefix fallback.username.claim`.split(/\s+/),
+];
+
+/** Returns a problem for each of Strimzi's checks that a listener without {@link STRIMZI_VALIDATOR} would skip. */
+export function unreadStrimziChecks(given: MechanismValues): KeyProblem[] {
+  // Variables and system properties are for the listeners with that handler, if there are any.
+  const options = new StrimziOptions(
+    given.hasStrimziListener ? { ...given, variable: () => undefined } : given,
+    [],
+  );
+  return CHECKS.flatMap((option): KeyProblem[] => {
+    const [value, key] = [options.text(option), SYNONYMS.get(option)];
+    if (value === undefined || IS_FALSE.test(value) || (key && value === given.text(key))) return [];
+    const advice =
+      REFUSED_BY_VALIDATOR.find(([name]) => name === option)?.[1] ??
+      `or set ${key ?? `sasl.server.callback.handler.class=${STRIMZI_VALIDATOR}`}`;
+    const problem =
+      `is refused: oauth.${option} would be ignored, because the listener does not name Strimzi's handler. ` +
+      `Remove the option from the JAAS entry or the environment; ${advice}`;
+    return [{ key: 'sasl.jaas.config', problem }];
+  });
+}
 
 /** Returns the values of {@link STRIMZI_VALIDATOR} under Kafka's keys, and the problems that keep it from working. */
 export function readStrimziValidator(given: MechanismValues): {
@@ -95,9 +132,14 @@ export function readStrimziValidator(given: MechanismValues): {
   readonly problems: readonly KeyProblem[];
 } {
   const options = new StrimziOptions(given, REFUSED_BY_VALIDATOR);
+  for (const [option, key] of SYNONYMS) {
+    const ofKey = given.ownText?.(key);
+    if (ofKey && ofKey !== options.text(option))
+      options.report(`oauth.${option} differs from ${key}; remove one of them`);
+  }
   const issuer = options.flag('check.issuer', true)
     ? options.required('valid.issuer.uri', 'set it, or oauth.check.issuer="false"')
-    : options.text('valid.issuer.uri');
+    : (options.text('valid.issuer.uri') ?? given.text('sasl.oauthbearer.expected.issuer'));
   const audience = options.flag('check.audience', false)
     ? options.required('client.id', 'oauth.check.audience needs it')
     : undefined;
@@ -111,8 +153,12 @@ export function readStrimziValidator(given: MechanismValues): {
   ];
   if (userPrefix ?? fallbackClaim) options.required('username.claim', 'a prefix or a fallback needs it');
   if (fallbackPrefix) options.required('fallback.username.claim', 'its prefix needs it');
-  const refreshMs = options.durationMs('jwks.refresh.seconds', 300);
+  const refreshMs = Math.min(
+    options.durationMs('jwks.refresh.seconds', 300),
+    Number(given.text('sasl.oauthbearer.jwks.endpoint.refresh.ms')),
+  );
   const rules = {
+    audience,
     needsBearerType: options.flag(
       'check.access.token.type',
       !options.flag('validation.skip.type.check', false),
@@ -127,17 +173,18 @@ export function readStrimziValidator(given: MechanismValues): {
   const values = options.asValues([
     ['sasl.oauthbearer.jwks.endpoint.url', options.url('jwks.endpoint.uri')],
     ['sasl.oauthbearer.jwks.endpoint.refresh.ms', refreshMs],
-    ['sasl.oauthbearer.jwks.endpoint.retry.backoff.ms', 100],
-    ['sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms', 10_000],
     ['sasl.oauthbearer.expected.issuer', issuer],
-    ['sasl.oauthbearer.allow.unverified.issuer', issuer === undefined],
-    ['sasl.oauthbearer.expected.audience', audience],
-    ['sasl.oauthbearer.allow.unverified.audience', audience === undefined],
+    [
+      'sasl.oauthbearer.allow.unverified.issuer',
+      given.ownText?.('sasl.oauthbearer.allow.unverified.issuer') ?? true,
+    ],
+    [
+      'sasl.oauthbearer.allow.unverified.audience',
+      audience !== undefined || (given.ownText?.('sasl.oauthbearer.allow.unverified.audience') ?? true),
+    ],
     ['sasl.oauthbearer.sub.claim.name', userClaim],
-    ['sasl.oauthbearer.clock.skew.seconds', 0],
+    ['sasl.oauthbearer.clock.skew.seconds', given.ownText?.('sasl.oauthbearer.clock.skew.seconds') ?? 0],
   ]);
-  if (audience?.includes(','))
-    options.report('oauth.client.id cannot be an audience, because it has a comma');
   return { values, rules, problems: options.problems };
 }
 
@@ -163,6 +210,8 @@ export function readStrimziLogin(given: MechanismValues): {
     ['sasl.oauthbearer.client.credentials.client.id', options.text('client.id')],
     ['sasl.oauthbearer.client.credentials.client.secret', options.text('client.secret')],
     ['sasl.oauthbearer.assertion.file', assertionFile],
+    ['sasl.oauthbearer.assertion.claim.iss', undefined],
+    ['sasl.oauthbearer.jwt.retriever.class', undefined],
     ['sasl.oauthbearer.scope', options.text('scope')],
     ['sasl.oauthbearer.header.urlencode', true],
     ['sasl.login.connect.timeout.ms', options.durationMs('connect.timeout.seconds', 10)],
@@ -179,7 +228,7 @@ class StrimziOptions {
 
   constructor(given: MechanismValues, refusals: readonly Refusal[]) {
     this.given = given;
-    this.properties = definedProperties(given.variable?.('KAFKA_OPTS'));
+    this.properties = javaPropertiesOf(name => given.variable?.(name));
     // Otherwise a user who may alter configs could make the node call any address.
     if (given.isEntryDynamic)
       this.report("the entry must stand in the node's file, and cannot be set while it runs");
@@ -200,7 +249,8 @@ class StrimziOptions {
   }
 
   text(option: string): string | undefined {
-    return this.raw(option) || undefined;
+    const key = SYNONYMS.get(option);
+    return this.raw(option) || (key && this.given.ownText?.(key));
   }
 
   required(option: string, advice: string): string | undefined {
@@ -227,7 +277,7 @@ class StrimziOptions {
     const text = this.text(option);
     if (text === undefined) return standard;
     if (/^(true|yes|y|1)$/i.test(text)) return true;
-    if (!/^(false|no|n|0)$/i.test(text)) this.report(`oauth.${option} must be true or false`);
+    if (!IS_FALSE.test(text)) this.report(`oauth.${option} must be true or false`);
     return false;
   }
 
@@ -238,15 +288,13 @@ class StrimziOptions {
     return standardSeconds * 1000;
   }
 
-  /** Returns the options under Kafka's names. `entries` replace all keys `sasl.oauthbearer.*`: Strimzi reads none. */
+  /** Returns the options under Kafka's names. The keys that `entries` do not name keep their values. */
   asValues(
-    entries: readonly (readonly [TextKeyName, string | number | boolean | undefined])[],
+    entries: readonly (readonly [TextKeyName, string | number | boolean | null | undefined])[],
   ): MechanismValues {
     const { given } = this;
-    const texts = new Map(
-      entries.flatMap(([key, value]) => (value === undefined ? [] : [[key, String(value)]])),
-    );
-    const options = new Map<string, string>();
+    const texts = new Map(entries);
+    const options = new Map([...given.options].filter(([name]) => name.startsWith('ssl.')));
     for (const option of TLS_OPTIONS) {
       const value = this.raw(option);
       if (value !== undefined) options.set(option, value);
@@ -257,7 +305,10 @@ class StrimziOptions {
     }
     return {
       text: key =>
-        texts.get(key) ?? (/^sasl\.oauthbearer\.|\.handler\.class$/.test(key) ? null : given.text(key)),
+        texts.has(key) || key.endsWith('.handler.class')
+          ? (texts.get(key)?.toString() ?? null)
+          : given.text(key),
+      proxies: given.proxies,
       options,
       absolutePath: path => given.absolutePath(path),
     };

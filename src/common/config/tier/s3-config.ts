@@ -92,6 +92,8 @@ const CONTAINER_VARIABLES = [
 const CONTAINER_ORIGIN = 'http://169.254.170.2';
 const INSTANCE_ORIGIN = 'http://169.254.169.254';
 const INSTANCE_IPV6_ORIGIN = 'http://[fd00:ec2::254]';
+/** The hosts that Amazon's libraries ask for a container's credentials without TLS: loopback, ECS and EKS. */
+const CONTAINER_HOST = /^(localhost|127(\.\d+){3}|\[::1\]|169\.254\.170\.(2|23)|\[fd00:ec2::23\])$/;
 
 /**
  * Reads the settings of a bucket. A key goes before Amazon's variable for it. `defaultProvider` holds if the keys name
@@ -282,10 +284,21 @@ function containerOf(config: KafkaConfig, keys: StoreKeys): CredentialSource {
   const [relativeVariable, fullVariable] = CONTAINER_VARIABLES;
   const relative = config.variable(relativeVariable);
   const url =
-    urlOf(config, keys, PROVIDER_URL, fullVariable) ??
-    (relative?.startsWith('/') ? CONTAINER_ORIGIN + relative : undefined);
+    relative === undefined
+      ? urlOf(config, keys, PROVIDER_URL, fullVariable)
+      : (urlOf(config, keys, PROVIDER_URL) ??
+        (relative.startsWith('/') ? CONTAINER_ORIGIN + relative : undefined));
   if (url === undefined)
-    return missing(`a container role needs the variable ${relativeVariable} or _FULL_URI`);
+    return missing(
+      `a container role needs the variable ${relativeVariable}, which begins with a slash, or _FULL_URI`,
+    );
+  const { protocol, hostname } = new URL(url);
+  if (protocol === 'http:' && !CONTAINER_HOST.test(hostname)) {
+    return missing(
+      `the credentials of a container are not requested from ${hostname} by plain HTTP, because others could read ` +
+        'them. Use https, a loopback address, or the address of the ECS or EKS agent',
+    );
+  }
   const token = config.variable('AWS_CONTAINER_AUTHORIZATION_TOKEN');
   return {
     kind: 'container',

@@ -1,7 +1,14 @@
 import type { KerberosService } from '../../config/login/kerberos-config.ts';
-import { type Kerberos, KerberosError, type SecurityContext } from '../../runtime/kerberos.ts';
+import {
+  type AcceptedTicket,
+  type Kerberos,
+  KerberosError,
+  type KeytabKey,
+  type SecurityContext,
+} from '../../runtime/kerberos.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { type SaslClient, SaslError, type SaslServer } from '../sasl/sasl-mechanism.ts';
+import { DerTag, DerValue } from '../tls/der.ts';
 
 /*
  * The SASL mechanism GSSAPI (RFC 4752), without a security layer.
@@ -27,6 +34,43 @@ export async function kerberosOf(runtime: Runtime, configFile: string | undefine
   if (runtime.loadKerberos === undefined)
     throw new KerberosError('no-library', 'this runtime has no Kerberos');
   return await runtime.loadKerberos(configFile);
+}
+
+/** Checks a client's first message. As in Java, the newest key is tried if the keytab lacks the key version. */
+export function acceptTicket(kerberos: Kerberos, key: KeytabKey, token: Buffer): AcceptedTicket {
+  try {
+    return kerberos.accept(key, token);
+  } catch (error) {
+    if (!isOfKey(error)) throw error;
+    try {
+      return kerberos.accept(key, withoutKeyVersion(token));
+    } catch (second) {
+      throw second instanceof KerberosError && !isOfKey(second) ? second : error;
+    }
+  }
+}
+
+function isOfKey(error: unknown): boolean {
+  return (
+    error instanceof KerberosError && ['key-version', 'wrong-key', 'wrong-service'].includes(error.failure)
+  );
+}
+
+/** The position of a ticket's key version in a first message: AP-REQ, ticket, enc-part, kvno (RFC 4120, 5.5.1). */
+const KEY_VERSION_PATH = [2, 0, 3, 0, 0, 3, 0, 1, 0];
+
+/** Sets the key version to 0, which selects the newest key. The version is only a hint: no checksum covers it. */
+function withoutKeyVersion(token: Buffer): Buffer {
+  const copy = Buffer.from(token);
+  let value = DerValue.parse(copy);
+  for (const index of KEY_VERSION_PATH) {
+    // A stranger chooses the number of children, so the later ones are not parsed.
+    let rest = value.content;
+    for (let at = 0; at < index; at++) rest = rest.subarray(DerValue.parse(rest).encoded.length);
+    value = DerValue.parse(rest);
+  }
+  value.expect(DerTag.INTEGER).content.fill(0);
+  return copy;
 }
 
 /** As in Apache Kafka, the user comes from the ticket alone, and a session outlives its ticket. */
@@ -58,7 +102,7 @@ export class GssapiServer implements SaslServer {
   private answer(kerberos: Kerberos, { key, rules, rulesText }: KerberosService, message: Buffer): Buffer {
     if (this.accepted === undefined) {
       if (message[0] !== TICKET_TAG) throw new SaslError('the first message is not a Kerberos ticket');
-      const { client, proof, context } = kerberos.accept(key, message);
+      const { client, proof, context } = acceptTicket(kerberos, key, message);
       this.accepted = { principal: client, context };
       if (proof.length > 0) return proof;
     }

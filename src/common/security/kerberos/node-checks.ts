@@ -4,7 +4,7 @@ import { kerberosUsesOf } from '../../config/login/sasl-config.ts';
 import { KerberosError } from '../../runtime/kerberos.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { within } from '../../runtime/waits.ts';
-import { kerberosOf, ticketProblem } from './gssapi.ts';
+import { acceptTicket, kerberosOf, ticketProblem } from './gssapi.ts';
 import { keyVersionsOf } from './keytab.ts';
 import { fetchTicket, KDC_IS_SILENT, KDC_WAIT_MS } from './service-tickets.ts';
 
@@ -22,7 +22,10 @@ export async function checkKerberosFiles(runtime: Runtime, config: KafkaConfig):
   const { kerberosFile } = config;
   if (kerberosFile !== undefined && runtime.disk.statSync(kerberosFile) === undefined) {
     return [
-      { kind: 'unreadable', message: `${kerberosFile}, the krb5.conf that KAFKA_OPTS names, does not exist` },
+      {
+        kind: 'unreadable',
+        message: `${kerberosFile}, which -Djava.security.krb5.conf names, does not exist`,
+      },
     ];
   }
   let defaultRealm: string;
@@ -108,7 +111,7 @@ async function tryTicket(
     return { kind: error.failure === 'no-kdc' ? 'unreadable' : 'problem', message: error.message };
   }
   try {
-    (await kerberosOf(runtime, configFile)).accept(key, token);
+    acceptTicket(await kerberosOf(runtime, configFile), key, token);
     return undefined;
   } catch (error) {
     if (!(error instanceof KerberosError)) throw error;

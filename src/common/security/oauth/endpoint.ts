@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { VERSION } from '../../base/version.ts';
+import { type HttpProxies, proxyFor } from '../../config/http-proxies.ts';
 import type { HttpRequest, Runtime, TlsSettings } from '../../runtime/runtime.ts';
 import { readListenerTls } from '../tls/listener-tls.ts';
 
@@ -16,6 +17,7 @@ export interface Endpoint {
   readonly timeoutMs: number;
   /** The `ssl.*` values for `https:`; empty for Node's defaults. */
   readonly tlsValues: ReadonlyMap<string, string>;
+  readonly proxies?: HttpProxies | undefined;
   /** Whether a GET returns a redirect like any other answer. */
   readonly stopsAtRedirect?: boolean;
 }
@@ -45,15 +47,21 @@ export async function askServer(
 ): Promise<{ readonly status: number; readonly text: string }> {
   const { http, clock } = runtime;
   if (http === undefined) throw new Error('this process cannot ask servers by HTTP');
-  const { tlsValues } = endpoint;
+  const { tlsValues, proxies } = endpoint;
   // Firewalls in front of identity providers refuse requests without a User-Agent.
   const headers = { accept: 'application/json', 'user-agent': `odradek/${VERSION}`, ...request.headers };
   const startMs = clock.monotonicMs();
   let { url, timeoutMs } = endpoint;
   for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
     const tls = url.startsWith('https:') && tlsValues.size > 0 ? tlsOf(runtime, url, tlsValues) : undefined;
-    const question = { ...request, headers, url, timeoutMs, maxBytes: ANSWER_MAX_BYTES, tls };
-    const { status, location, body } = await http.ask(question);
+    const proxy = proxies && proxyFor(proxies, url);
+    const question = { ...request, headers, url, timeoutMs, maxBytes: ANSWER_MAX_BYTES, tls, proxy };
+    const { status, location, body } = await http.ask(question).catch((error: Error) => {
+      if (proxy === undefined) throw error;
+      throw new Error(
+        `${error.message} (through the proxy ${proxy.url}; NO_PROXY lists the hosts to reach directly)`,
+      );
+    });
     const follows = request.method === 'GET' && endpoint.stopsAtRedirect !== true;
     if (!follows || !REDIRECT_STATUSES.has(status) || location === undefined) {
       return { status, text: body.toString('utf8') };

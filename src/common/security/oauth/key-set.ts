@@ -3,6 +3,7 @@ import { Backoff } from '../../base/backoff.ts';
 import type { Logger } from '../../base/logger.ts';
 import { withoutSecrets } from '../../config/values/secret-text.ts';
 import type { Runtime, Timer } from '../../runtime/runtime.ts';
+import { retriableSaslError } from '../sasl/sasl-mechanism.ts';
 import { askServer, type Endpoint, pathOf, readSmallFile } from './endpoint.ts';
 import { parseKeySet } from './public-keys.ts';
 
@@ -58,6 +59,11 @@ export class KeySet {
     this.look();
   }
 
+  /** Whether the last attempt to read the keys has failed. */
+  get isFailing(): boolean {
+    return this.failures > 0;
+  }
+
   close(): void {
     this.isClosed = true;
     this.timer?.cancel();
@@ -70,7 +76,9 @@ export class KeySet {
     if (this.runtime.clock.monotonicMs() - this.readMs > expireMs) this.known = undefined;
     if (this.known === undefined) await this.looking;
     if (this.known === undefined) {
-      throw new Error(`the keys at ${withoutSecrets(this.options.url)} cannot be read: ${this.lastProblem}`);
+      throw retriableSaslError(
+        `the keys at ${withoutSecrets(this.options.url)} cannot be read: ${this.lastProblem}`,
+      );
     }
     return this.known;
   }

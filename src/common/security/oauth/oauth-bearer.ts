@@ -52,7 +52,7 @@ export class OAuthBearerServer implements SaslServer {
     try {
       proven = await this.validator.validate(token);
     } catch (error) {
-      if (!(error instanceof SaslError)) throw error;
+      if (!(error instanceof SaslError) || error.closesSilently) throw error;
       this.refused = new SaslError(error.message, REFUSAL);
       return Buffer.from(REFUSAL);
     }

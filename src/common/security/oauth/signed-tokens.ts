@@ -2,7 +2,7 @@ import { compactVerify, type CompactVerifyGetKey, errors } from 'jose';
 import type { Logger } from '../../base/logger.ts';
 import type { SignedTokenChecks } from '../../config/login/oauth-config.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import { SaslError } from '../sasl/sasl-mechanism.ts';
+import { retriableSaslError, SaslError } from '../sasl/sasl-mechanism.ts';
 import { KeySet } from './key-set.ts';
 import {
   type Claims,
@@ -33,11 +33,17 @@ export class SignedTokenValidator implements TokenValidator {
 
   /** Begins to read the keys. */
   constructor(runtime: Runtime, logger: Logger, checks: SignedTokenChecks) {
-    const { keysUrl: url, tlsValues, refreshMs, retryBackoffMs, retryBackoffMaxMs } = checks;
+    const { keysUrl: url, tlsValues, proxies, refreshMs, retryBackoffMs, retryBackoffMaxMs } = checks;
     const waits = { refreshMs, retryBackoffMs, retryBackoffMaxMs, expireMs: checks.strimzi?.keysExpireMs };
     this.runtime = runtime;
     this.checks = checks;
-    this.keys = new KeySet(runtime, logger, { url, tlsValues, timeoutMs: KEYS_TIMEOUT_MS, ...waits });
+    this.keys = new KeySet(runtime, logger, {
+      url,
+      tlsValues,
+      proxies,
+      timeoutMs: KEYS_TIMEOUT_MS,
+      ...waits,
+    });
   }
 
   close(): void {
@@ -74,9 +80,14 @@ export class SignedTokenValidator implements TokenValidator {
   }
 
   private refusal(error: unknown, header: Claims, isRenewed = true): SaslError {
+    if (error instanceof SaslError) return error;
     const { keysUrl } = this.checks;
     const key = shown(header.get('kid'));
     if (error instanceof errors.JWKSNoMatchingKey) {
+      if (this.keys.isFailing)
+        return retriableSaslError(
+          `the token is signed with the unknown key ${key}, and the keys cannot be read again`,
+        );
       const look = isRenewed ? 'they were read again for it' : 'they were read again a moment ago';
       return new SaslError(
         `the token is signed with the key ${key}, which is not among those at ${keysUrl}; ${look}. ` +
@@ -91,7 +102,7 @@ export class SignedTokenValidator implements TokenValidator {
   }
 
   private checkSource(claims: Claims): void {
-    const { issuer, audiences } = this.checks;
+    const { issuer, audiences, strimzi } = this.checks;
     if (issuer !== undefined && claims.get('iss') !== issuer) {
       throw new SaslError(
         `the token is from the issuer ${shown(claims.get('iss'))}; sasl.oauthbearer.expected.issuer is ${issuer}`,
@@ -99,6 +110,11 @@ export class SignedTokenValidator implements TokenValidator {
     }
     const given = claims.get('aud');
     const named: readonly unknown[] = Array.isArray(given) ? given : [given];
+    if (strimzi?.audience !== undefined && !named.includes(strimzi.audience)) {
+      throw new SaslError(
+        `the token is for the audience ${shown(given)}; oauth.check.audience asks for ${strimzi.audience}`,
+      );
+    }
     if (audiences.length > 0 && !audiences.some(each => named.includes(each))) {
       const expected = `sasl.oauthbearer.expected.audience is ${audiences.join(',')}`;
       throw new SaslError(`the token is for the audience ${shown(given)}; ${expected}`);

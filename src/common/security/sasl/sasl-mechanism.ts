@@ -39,3 +39,8 @@ export class SaslError extends Error {
 export function toldSaslError(message: string): SaslError {
   return new SaslError(message, message);
 }
+
+/** The credentials cannot be checked at present. Clients give up for good on a refusal, so they get no response. */
+export function retriableSaslError(message: string): SaslError {
+  return Object.assign(new SaslError(message), { closesSilently: true });
+}

@@ -1,4 +1,5 @@
 import * as oidc from 'openid-client';
+import type { HttpProxies } from '../../../common/config/http-proxies.ts';
 import { askServer } from '../../../common/security/oauth/endpoint.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { ProblemError } from '../problem.ts';
@@ -20,8 +21,8 @@ export interface Attempt {
 
 /** An answer of the token endpoint. */
 export interface Grant {
-  /** The token for the brokers. */
-  readonly token: string;
+  /** The token for the brokers. A provider need not renew an ID token. */
+  readonly token: string | undefined;
   readonly refreshToken: string | undefined;
   /** Left out by some providers. */
   readonly lifetimeMs: number | undefined;
@@ -36,13 +37,21 @@ export interface Grant {
 export class IdentityProvider {
   readonly config: SignOnConfig;
   private readonly runtime: Runtime;
+  private readonly proxies: HttpProxies | undefined;
+  /** The forms of the client's credentials for HTTP Basic. The first is the one that has worked last. */
+  private readonly basicLogins: string[];
   /** Set by the first `begin`. No attempt or refresh token exists before that. */
   private known: oidc.Configuration | undefined;
 
   /** Asks nothing yet, so the console also starts while the provider is down. */
-  constructor(runtime: Runtime, config: SignOnConfig) {
+  constructor(runtime: Runtime, config: SignOnConfig, proxies?: HttpProxies) {
     this.runtime = runtime;
     this.config = config;
+    this.proxies = proxies;
+    // RFC 6749 asks for percent-encoding, but some providers do not decode it.
+    const parts = [config.clientId, config.clientSecret ?? ''];
+    const forms = new Set([parts.map(encodeURIComponent).join(':'), parts.join(':')]);
+    this.basicLogins = [...forms].map(form => `Basic ${Buffer.from(form).toString('base64')}`);
   }
 
   /** The address to which the browser goes. The provider is asked anew, so nobody is sent to one that is down. */
@@ -109,9 +118,23 @@ export class IdentityProvider {
     const bySecret = postsSecret ? oidc.ClientSecretPost : oidc.ClientSecretBasic;
     const authentication = clientSecret === undefined ? oidc.None() : bySecret(clientSecret);
     this.known = await oidc.discovery(issuer, clientId, undefined, authentication, {
-      [oidc.customFetch]: (url, options) => this.fetch(url, options),
+      [oidc.customFetch]: (url, options) =>
+        'authorization' in options.headers ? this.fetchWithBasic(url, options) : this.fetch(url, options),
       execute: issuer.protocol === 'http:' ? [oidc.allowInsecureRequests] : [],
     });
+  }
+
+  private async fetchWithBasic(url: string, options: oidc.CustomFetchOptions): Promise<Response> {
+    const send = (authorization: string) =>
+      this.fetch(url, { ...options, headers: { ...options.headers, authorization } });
+    const [first, other] = this.basicLogins;
+    const response = await send(first!);
+    if (response.ok || other === undefined) return response;
+    if (response.status !== 401 && !/(invalid|unauthorized)_client/.test(await response.clone().text()))
+      return response;
+    const second = await send(other);
+    if (second.ok) this.basicLogins.splice(0, 2, other, first!);
+    return second;
   }
 
   private async fetch(url: string, { method, headers, body }: oidc.CustomFetchOptions): Promise<Response> {
@@ -130,14 +153,11 @@ export class IdentityProvider {
   }
 
   private endpointAt(url: string) {
-    return { url, timeoutMs: TIMEOUT_MS, tlsValues: this.config.tlsValues };
+    return { url, timeoutMs: TIMEOUT_MS, tlsValues: this.config.tlsValues, proxies: this.proxies };
   }
 
   private grantOf(answer: oidc.TokenEndpointResponse & oidc.TokenEndpointResponseHelpers): Grant {
     const token = answer[this.config.token];
-    if (token === undefined) {
-      throw new ProblemError('login-failed', `The identity provider has given no ${this.config.token}.`);
-    }
     const lifetimeMs = answer.expires_in === undefined ? undefined : answer.expires_in * 1000;
     return { token, refreshToken: answer.refresh_token, lifetimeMs, identity: answer.claims() };
   }

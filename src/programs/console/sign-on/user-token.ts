@@ -99,7 +99,9 @@ export class UserToken {
   }
 
   private take(grant: Grant): void {
-    const held = this.hold(grant);
+    // Without a new token, the present one serves until it expires. The provider is asked once more then.
+    const isKept = grant.token === undefined && !this.isUseless;
+    const held = isKept ? { ...this.held, renewAtMs: this.held.uselessAtMs } : this.hold(grant);
     // Open connections keep the principal of their login.
     if ((this.userOf(held, grant) ?? this.user) !== this.user) {
       throw new ProblemError('login-failed', 'The renewed token is for another user.');
@@ -115,6 +117,13 @@ export class UserToken {
   }
 
   private hold({ token, lifetimeMs = UNTOLD_LIFE_MS }: Grant): Held {
+    if (token === undefined) {
+      throw new ProblemError(
+        'login-failed',
+        'The identity provider has given no new ID token.',
+        "Log in again. For longer sessions, the console's operator can set token=access_token in --oidc-config.",
+      );
+    }
     const nowMs = this.clock.wallMs();
     const claims = readableClaims(token);
     const end = claims?.get('exp');

@@ -17,7 +17,7 @@ const HANDSHAKE = [SaslHandshakeRequest, SaslHandshakeResponse] as const;
 const AUTHENTICATE = [SaslAuthenticateRequest, SaslAuthenticateResponse] as const;
 
 /** Connects and logs in. Rejects with the text of the refusal. */
-async function logIn(port: number, mechanism: string, login: SaslClient): Promise<LoggedIn> {
+export async function logIn(port: number, mechanism: string, login: SaslClient): Promise<LoggedIn> {
   const client = await RawClient.connect(port);
   try {
     await client.ask(HANDSHAKE, 1, { mechanism });

@@ -1,4 +1,6 @@
 import { randomUUID } from 'node:crypto';
+import { lookup, lookupService } from 'node:dns/promises';
+import { isIP, SocketAddress } from 'node:net';
 import { tmpdir } from 'node:os';
 import {
   type AcceptedTicket,
@@ -74,18 +76,22 @@ export class NodeKerberos implements Kerberos {
   }
 
   fetchTicket(source: TicketSource, service: string, host: string): Promise<ServiceTicket> {
-    return this.fetches.run(async () => {
-      try {
-        // The library would replace the host by its name in the DNS. Java asks for the host as it is written.
-        const principal = `${service}/${host.toLowerCase()}@${this.realmOf(host)}`;
-        return await this.fetchFor(source, this.nameOf(principal));
-      } catch (error) {
-        const isUnknown = error instanceof KerberosError && error.failure === 'unknown-service';
-        if (!isUnknown || host.includes('.')) throw error;
-        // Java completes a short host name, too.
-        return await this.fetchFor(source, this.nameOf(`${service}@${host}`, 'GSS_C_NT_HOSTBASED_SERVICE'));
-      }
-    });
+    return this.fetches.run(() => this.fetchForHost(source, service, host));
+  }
+
+  private async fetchForHost(source: TicketSource, service: string, host: string): Promise<ServiceTicket> {
+    try {
+      // The library would replace the host by its name in the DNS. Java asks for a host name as it is written.
+      const principal = `${service}/${host.toLowerCase()}@${this.realmOf(host)}`;
+      return await this.fetchFor(source, this.nameOf(principal));
+    } catch (error) {
+      if (!(error instanceof KerberosError && error.failure === 'unknown-service')) throw error;
+      // Java replaces an IP address by its host name, and completes a short name.
+      const name = isIP(host) === 0 ? undefined : await hostNameOf(host).catch(() => undefined);
+      if (name !== undefined) return await this.fetchForHost(source, service, name);
+      if (/[.:]/.test(host)) throw error;
+      return await this.fetchFor(source, this.nameOf(`${service}@${host}`, 'GSS_C_NT_HOSTBASED_SERVICE'));
+    }
   }
 
   /** Takes over `target`. Tickets from a keytab get a cache of their own, so that each fetch asks the KDC anew. */
@@ -187,6 +193,14 @@ export class NodeKerberos implements Kerberos {
       gss.callOther('krb5_cc_destroy', context, cache[0]);
     });
   }
+}
+
+/** The name of an IP address, if that name resolves to the address again. */
+async function hostNameOf(ip: string): Promise<string | undefined> {
+  const { address } = new SocketAddress({ address: ip, family: isIP(ip) === 6 ? 'ipv6' : 'ipv4' });
+  const { hostname } = await lookupService(address, 0);
+  const found = await lookup(hostname, { all: true });
+  return isIP(hostname) === 0 && found.some(each => each.address === address) ? hostname : undefined;
 }
 
 /** A context that is kept as bytes between its uses, so that an abandoned login leaves nothing in the library. */

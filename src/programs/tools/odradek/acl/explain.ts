@@ -91,7 +91,9 @@ async function decide(
   for (const [index, acl] of acls.entries()) authorizer.acls.set(String(index), acl);
   const { principal, host, operation, resourceType, resourceName } = question;
   const rule = authorizer.authorize({ principal, host }, operation, resourceType, resourceName);
-  const modules = ['principal.module', 'authorizer.module'].filter(key => configured(key) !== '');
+  const modules = ['principal.module', 'authorizer.module'].filter(key =>
+    configuration.some(({ name }) => name.endsWith(key) && configured(name) !== ''),
+  );
   if (modules.length === 0 || rule === 'SuperUser') return { rule };
   const note =
     `This answer has only the ACLs of this principal. With ${modules.join(' and ')}, the brokers may decide otherwise; ` +

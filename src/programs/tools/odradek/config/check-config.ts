@@ -13,6 +13,7 @@ import {
 import { type KeyStatus, noEffect } from '../../../../common/config/keys/key-definition.ts';
 import { HIDDEN, withoutSecrets } from '../../../../common/config/values/secret-text.ts';
 import { unreadListenerKeys } from '../../../../common/config/loader/unread-listener-keys.ts';
+import { idleRestrictions } from '../../../../common/config/login/ignored-restrictions.ts';
 import { configInput } from '../../../nodes/configuration-files.ts';
 import type { CheckedFile } from '../../../findings/migration/file-findings.ts';
 import { printJson } from '../../frame/output.ts';
@@ -53,7 +54,7 @@ export async function checkConfig(
 
 /**
  * Runs the startup checks, including the TLS stores, and tries the Kerberos keys at the KDC. A misspelt listener name
- * is an error here, because it can leave a listener unprotected. A node still starts with it, as Apache Kafka does.
+ * is an error here. A node still starts with it, as Apache Kafka does, unless the key keeps clients out.
  */
 export async function inspectFile(
   context: ToolContext,
@@ -82,7 +83,7 @@ export async function inspectFile(
 }
 
 function rowsOf({ entries, config }: ConfigReport): ConfigRow[] {
-  const unread = config === undefined ? [] : unreadListenerKeys(config);
+  const unread = config === undefined ? [] : [...unreadListenerKeys(config), ...idleRestrictions(config)];
   const rows: ConfigRow[] = [];
   for (const [key, { text, source }] of entries) {
     if (BROKER_KEYS.get(key)?.internal === true && source.kind === 'default') continue;

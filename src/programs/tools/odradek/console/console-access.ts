@@ -1,4 +1,5 @@
 import { dirname, resolve } from 'node:path';
+import { providerProxiesOf } from '../../../../common/config/http-proxies.ts';
 import {
   type ConsoleSettings,
   PASSWORD_MECHANISMS,
@@ -49,7 +50,11 @@ export async function identityProvider(context: ToolContext, path: string): Prom
   const directory = dirname(resolve(context.workingDirectory, path));
   const config = parseSignOnConfig(path, directory, readClientProperties(context, path));
   const { IdentityProvider } = await import('../../../console/sign-on/identity-provider.ts');
-  return new IdentityProvider(context.runtime, config);
+  return new IdentityProvider(
+    context.runtime,
+    config,
+    providerProxiesOf(name => context.environment[name]),
+  );
 }
 
 /** A server's own TLS, from two PEM files; `undefined` if neither is given. */

@@ -18,6 +18,7 @@ import { brokerConfig } from '../../../../support/broker-config.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 
 const CONFIG = brokerConfig(`password.module=m
+principal.module=m
 listener.name.c.password.module=
 super.users=User:node
 sasl.mechanism.inter.broker.protocol=PLAIN`);
@@ -104,7 +105,9 @@ describe('a module for passwords', () => {
 describe('a module for principals', () => {
   const login = { user: 'alice', mechanism: 'PLAIN', listener: 'CLIENTS' };
   const identify = (value: unknown, changes = {}) =>
-    modulesWith('principal.module', { map: () => value }).logins!.identify({ ...login, ...changes });
+    modulesWith('principal.module', { map: () => value })
+      .loginsAt('CLIENTS')!
+      .identify({ ...login, ...changes });
 
   test('may leave out principal and groups, or refuse without an error in the log', async () => {
     expect(await identify({})).toEqual({ principal: 'User:alice', groups: [] });
@@ -250,6 +253,7 @@ test('no module can be named in a running cluster, and one for requests needs th
     'password.module',
     'listener.name.a.password.module',
     'principal.module',
+    'listener.name.a.principal.module',
     'authorizer.module',
   ];
   expect(keys.filter(runningBrokerKey)).toEqual([]);

@@ -9,7 +9,7 @@ import { startProxy } from '../../../../support/mock-proxy.ts';
 import { s3Error } from '../../../../support/mock-s3.ts';
 import { TEST_BUCKET, TEST_KEY_ID, TEST_SECRET } from '../../../../support/s3-properties.ts';
 import { s3Fixture } from './s3-fixture.ts';
-import { failureOf } from './store-contract.ts';
+import { failureOf, s3ConfigWith } from './store-contract.ts';
 
 const s3 = s3Fixture();
 const folder = mkdtempSync(join(tmpdir(), 'odradek-credentials-'));
@@ -305,9 +305,43 @@ describe("Amazon's chain", () => {
     await open({ ...identity, http_proxy: proxy.url, AWS_ENDPOINT_URL_STS: 'http://sts.test' }).list('');
     for (const variable of ['AWS_CONTAINER_CREDENTIALS_FULL_URI', 'AWS_EC2_METADATA_SERVICE_ENDPOINT']) {
       // The fixture refuses the direct request.
-      const store = open({ http_proxy: proxy.url, [variable]: 'http://role.test' });
-      expect(await failureOf(store.list(''))).toContain('a test must not ask http://role.test');
+      const store = open({ https_proxy: proxy.url, [variable]: 'https://role.test' });
+      expect(await failureOf(store.list(''))).toContain('a test must not ask https://role.test');
     }
     expect(proxy.asked).toEqual(['POST http://sts.test/']);
+  });
+});
+
+// These tests only read the configuration: they open no store, and send nothing.
+describe("the address of a container's credentials", () => {
+  const sourceOf = (full: string, relative = '') =>
+    s3ConfigWith(
+      {
+        ...s3.mock.properties,
+        ...NO_KEYS,
+        'rsm.config.storage.aws.credentials.provider.class': 'ContainerCredentialsProvider',
+      },
+      { AWS_CONTAINER_CREDENTIALS_FULL_URI: full, AWS_CONTAINER_CREDENTIALS_RELATIVE_URI: relative },
+    ).credentials;
+
+  test('is the relative URI if both are set', () => {
+    expect(sourceOf('https://role.test', '/v2/a')).toMatchObject({ url: 'http://169.254.170.2/v2/a' });
+    expect(sourceOf('https://role.test', '@role.test').kind).toBe('missing');
+  });
+
+  test('has plain HTTP only for loopback, ECS and EKS', () => {
+    const allowed = [
+      'localhost',
+      '127.1.2.3:80',
+      '[::1]',
+      '169.254.170.2',
+      '169.254.170.23',
+      '[fd00:ec2::23]',
+    ];
+    const others = ['role.test', '127.0.0.1.test', 'localhost.test', '169.254.170.22', '192.0.2.1'];
+    expect([...allowed, ...others].filter(host => sourceOf(`http://${host}/a`).kind === 'container')).toEqual(
+      allowed,
+    );
+    expect(sourceOf('https://role.test/a').kind).toBe('container');
   });
 });

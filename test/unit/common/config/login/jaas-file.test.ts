@@ -70,7 +70,7 @@ describe('the JAAS file of KAFKA_OPTS', () => {
     const lines = 'listener.security.protocol.map=INNER:PLAINTEXT,OUTER:PLAINTEXT,CONTROLLER:PLAINTEXT\n';
     expect(readConfig(SERVER + lines, machineWith({}, { KAFKA_OPTS })).errorLines).toEqual([]);
     expect(readConfig(SERVER, machineWith({}, { KAFKA_OPTS })).errorLines[0]).toContain(
-      'the JAAS file /etc/jaas.conf from KAFKA_OPTS is unusable: it cannot be read (ENOENT)',
+      'the JAAS file /etc/jaas.conf from the Java options is unusable: it cannot be read (ENOENT)',
     );
   });
 

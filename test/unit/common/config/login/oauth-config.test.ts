@@ -44,6 +44,7 @@ sasl.oauthbearer.clock.skew.seconds=5
     expect(saslListenerConfigOf(config!, 'CLIENTS').tokenChecks).toEqual({
       kind: 'signed',
       keysUrl: 'file:///keys.json',
+      proxies: { exceptions: [], unusable: [] },
       refreshMs: 3_600_000,
       retryBackoffMs: 100,
       retryBackoffMaxMs: 10_000,

@@ -166,8 +166,8 @@ describe('the stores of a listener', () => {
 
 describe('a key for one listener', () => {
   test.each([
-    ['listener.name.extrnal.ssl.client.auth', 'listener.name.external.ssl.client.auth'],
-    ['listener.name.EXTERNAL.ssl.client.auth', 'listener.name.external.ssl.client.auth'],
+    ['listener.name.extrnal.ssl.keystore.location', 'listener.name.external.ssl.keystore.location'],
+    ['listener.name.EXTERNAL.ssl.keystore.location', 'listener.name.external.ssl.keystore.location'],
     ['listener.name.external.plian.sasl.jaas.config', JAAS_KEY],
   ])('fails the check if it is misspelt, and is a warning at the start: %s', async (key, meant) => {
     const { stdout, exitCode } = await check('PLAINTEXT', `${key}=required`);
