@@ -47,7 +47,7 @@ export interface LoadedLog extends LoadedState {
  *
  * 1. Files of interrupted operations are removed (`.deleted`, `.cleaned`) or completed (`.swap`).
  * 2. After an unclean shutdown, the segments from the recovery point on are recovered: all batches are checked,
- *    and indexes, leader epochs and producer snapshots are rebuilt (S4, S5). STORAGE.md has the rules of recovery.
+ *    and indexes, leader epochs and producer snapshots are rebuilt (S4, S5). RECOVERY.md has the rules of recovery.
  * 3. The log end offset is read from the last segment, and the leader epochs are truncated to it. The producer state is
  *    loaded from the latest snapshot and the batches after it (S7, S11).
  */

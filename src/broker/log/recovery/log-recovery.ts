@@ -20,7 +20,7 @@ import { allowsGaps } from '../state/log-state.ts';
 
 export const NO_COPY = 'segments have lost records that have no other copy: consumers skip them';
 
-/** Applies the rules of recovery to the segments of a log that is being opened. STORAGE.md has their table. */
+/** Applies the rules of recovery to the segments of a log that is being opened. RECOVERY.md has their table. */
 export class LogRecovery {
   /** The segments that show signs of corruption, and must be checked. */
   readonly suspects = new Map<LogSegment, DamageFinder>();
