@@ -88,6 +88,8 @@ export interface DiskFile {
   readUncached?(target: Buffer, length: number, position: number): Promise<number>;
   /** Whether these bytes can be read without waiting for the disk. False or left out if the system cannot tell. */
   isCached?(position: number, length: number): boolean;
+  /** A cheaper {@link readSync} of bytes that {@link isCached} has just found. Returns whether it has filled `target`. */
+  readCached?(target: Buffer, position: number): boolean;
   /**
    * Gives the first of these bytes to the socket with the descriptor `socket`, without a copy, and returns their count.
    * Returns 0 if they are not cached, if the socket is full, and for any error.

@@ -210,6 +210,13 @@ export class FileInLane implements DiskFile, CachedFile {
     return !this.diskState.defers && this.descriptor?.isCached?.(position, length) === true;
   }
 
+  readCached(target: Buffer, position: number): boolean {
+    const { length } = target;
+    return (
+      this.descriptor?.readCached?.(target, position) ?? this.readSync(target, 0, length, position) === length
+    );
+  }
+
   sendCached(socket: number, position: number, length: number): number {
     if (this.diskState.defers) return 0;
     return this.lane.timed(() => this.descriptor?.sendCached?.(socket, position, length) ?? 0);

@@ -49,7 +49,7 @@ export function findCachedRun(file: DiskFile, search: RunSearch): Run | undefine
   let at = position;
   for (let count = 0; end - at >= RECORD_BATCH_OVERHEAD; count++) {
     if ((count - FREE_HEADERS) * BATCH_BYTES_MIN > at - position) return undefined;
-    if (file.readSync(header.buffer, 0, RECORD_BATCH_OVERHEAD, at) < RECORD_BATCH_OVERHEAD) return undefined;
+    if (file.readCached?.(header.buffer, at) !== true) return undefined;
     const { sizeInBytes, baseOffset } = header;
     const isFramed = header.magic === MAGIC_V2 && sizeInBytes >= RECORD_BATCH_OVERHEAD;
     if (!isFramed || !order.admit(header) || !search.isSound(header)) return undefined;

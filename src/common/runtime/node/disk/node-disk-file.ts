@@ -67,6 +67,10 @@ export class NodeDiskFile implements DiskFile {
     return pageCache.has(this.fd, position, length);
   }
 
+  readCached(target: Buffer, position: number): boolean {
+    return pageCache.read(this.fd, target, position);
+  }
+
   sendCached(socket: number, position: number, length: number): number {
     return pageCache.send(socket, this.fd, position, length);
   }

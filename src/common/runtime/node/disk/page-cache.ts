@@ -27,6 +27,7 @@ interface SystemCalls {
   munmap(address: Address, length: number): number;
   /** Returns the address of `target`. */
   memset(target: Uint8Array, value: 0, length: 0): Address;
+  pread(file: number, target: Uint8Array, length: number, position: number): number;
   sendfile(socket: number, file: number, position: BigInt64Array, length: number): number;
 }
 
@@ -46,6 +47,7 @@ function loadSystemCalls(): SystemCalls | null {
       fadvise: library.func('int posix_fadvise(int, int64_t, int64_t, int)'),
       munmap: library.func('int munmap(intptr_t, size_t)'),
       memset: library.func('uintptr_t memset(void *, int, size_t)'),
+      pread: library.func('intptr_t pread(int, void *, size_t, int64_t)'),
       sendfile: library.func('intptr_t sendfile(int, int, void *, size_t)'),
     };
   } catch {
@@ -67,6 +69,11 @@ class PageCache {
       if (!this.hasStep(file, position + done, Math.min(STEP_BYTES, length - done))) return false;
     }
     return true;
+  }
+
+  /** See `DiskFile.readCached`. For a few bytes it needs a third less time than `fs.readSync`. */
+  read(file: number, target: Uint8Array, position: number): boolean {
+    return this.load()?.pread(file, target, target.length, position) === target.length;
   }
 
   /** See `DiskFile.sendCached`. */

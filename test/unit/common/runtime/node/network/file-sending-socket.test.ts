@@ -137,6 +137,12 @@ describe('a socket that sends files', () => {
   });
 });
 
+test('a read of cached bytes succeeds only if it fills its target', () => {
+  const target = Buffer.alloc(70).subarray(9);
+  expect(file.readCached!(target, 4090) && target.equals(content.subarray(4090, 4151))).toBe(IS_LINUX);
+  expect(file.readCached!(target, content.length - 60)).toBe(false);
+});
+
 test('a file knows which of its bytes are in the page cache', () => {
   expect(file.isCached!(1, content.length - 1)).toBe(IS_LINUX);
   const path = join(folder, 'hole');
