@@ -10,6 +10,10 @@ export interface Scale {
   readonly share: number;
   /** The measured time of a round with prebuilt requests. Rounds with other clients take a multiple of it. */
   readonly roundSeconds: number;
+  /** The measured time of a round that must reach the disk. */
+  readonly sustainedSeconds: number;
+  /** No round of a warm-up begins later than this, unless the case or a new broker needs more. */
+  readonly warmUpSecondsMax: number;
   /** The measured time and the warm-up of a case that starts its own brokers. */
   readonly seconds: number;
   readonly warmUpSeconds: number;
@@ -24,6 +28,8 @@ export const FULL: Scale = {
   name: 'full',
   share: 1,
   roundSeconds: 2,
+  sustainedSeconds: 35,
+  warmUpSecondsMax: 120,
   seconds: 15,
   warmUpSeconds: 5,
   partitionsPerTopic: 1_000,
@@ -36,6 +42,8 @@ export const QUICK: Scale = {
   name: 'quick',
   share: 0.02,
   roundSeconds: 0.3,
+  sustainedSeconds: 1,
+  warmUpSecondsMax: 0,
   seconds: 2,
   warmUpSeconds: 1,
   partitionsPerTopic: 20,
@@ -84,11 +92,13 @@ interface CaseInfo {
   readonly about: string;
   /** Replaces `about` with the sizes at a share of the full scale. Only such a case can be stored with `--share`. */
   aboutAt?(share: number): string;
+  /** A round takes `sustainedSeconds`, and counts as three rounds. */
+  readonly isSustained?: boolean;
   readonly figures: Readonly<Record<string, FigureInfo>>;
 }
 
 /** One round of a {@link WarmCase}. It leaves no data behind. */
-export type WarmRound = () => Promise<Figures>;
+export type WarmRound = (isWarmUp?: boolean) => Promise<Figures>;
 
 /** A case of brokers that keep running from round to round. The warm-up watches the first of its figures. */
 export interface WarmCase extends CaseInfo {

@@ -5,26 +5,32 @@ import type { BrokerLaunch } from '../support/broker-process.ts';
 import { odradek } from '../support/odradek-process.ts';
 import { RELEASES, releasedOdradek } from '../support/released-odradek.ts';
 import { type AnyBenchCase, FULL, QUICK } from './bench-case.ts';
-import { CASES, casesNamed, GROUPS, LOADS } from './cases.ts';
+import { CASES, casesNamed, GROUPS, HEADLINE_CASES, LOADS } from './cases.ts';
+import { INSTALLATIONS, type Installation, installed } from './installations.ts';
 import { writeTables } from './performance-page.ts';
 import { type CaseResult, type FigureRow, rowsOf, storeResult, summaryOf } from './results.ts';
-import { Rounds, say } from './rounds.ts';
+import { Rounds, type RoundsByBroker, say } from './rounds.ts';
 import { terminalTable } from './tables.ts';
 
-/** Compares this broker with Apache Kafka 4.4.0 and the floor. docs/reference/PERFORMANCE.md describes the method. */
+/** Compares this broker with Apache Kafka 4.4.0 and the floor. docs/reference/BENCHMARKS.md describes the method. */
 const USAGE = `npm run bench -- [OPTION]...
   --only NAME        a case, a group, or a pattern such as 'lz4-*'; may be repeated
-  --rounds N         default 5
+  --rounds N         default 5; a sustained case has a third as many
+  --warm-up S        begin no round of a warm-up after S seconds; new brokers still get their least warm-up
+  --install NAME     tarball (default), executable, clone or checkout; if repeated, the further ones run the group codecs
   --seconds S        the measured time of a round with prebuilt requests; default ${FULL.roundSeconds}
   --share X          X times as many records and bytes, for a case that takes long
   --quick            one short round without a warm-up: shows that a case runs, not how fast
   --broker NAME      only odradek or only apache-kafka
   --against floor    beside the floor only, without Apache Kafka
   --against release  beside the last release of Odradek only
+  --against COMMIT   beside that commit only, given by its hash
+  --profile          if a load misses a target, sample one more round of it with perf
   --json             print the results as JSON
   --store            store each result in test/bench/results/, and write the tables
-  --tables           measure nothing; write the stored results into docs/reference/PERFORMANCE.md and README.md
+  --tables           measure nothing; write the stored results into the manual and README.md
 
+headlines: ${HEADLINE_CASES.join(', ')}
 loads: the groups ${LOADS.join(', ')}
 ${Object.entries(GROUPS)
   .map(([group, cases]) => `${group}: ${cases.map(({ name }) => name).join(', ')}`)
@@ -34,11 +40,14 @@ ${Object.entries(GROUPS)
 const OPTIONS = {
   only: { type: 'string', multiple: true },
   rounds: { type: 'string' },
+  'warm-up': { type: 'string' },
+  install: { type: 'string', multiple: true },
   seconds: { type: 'string' },
   share: { type: 'string' },
   quick: { type: 'boolean', default: false },
   broker: { type: 'string' },
   against: { type: 'string', default: 'apache-kafka' },
+  profile: { type: 'boolean', default: false },
   json: { type: 'boolean', default: false },
   store: { type: 'boolean', default: false },
   tables: { type: 'boolean', default: false },
@@ -49,6 +58,10 @@ const { values } = parseArgs({ options: OPTIONS });
 const rounds = Number(values.rounds ?? (values.quick ? 1 : 5));
 const share = Number(values.share ?? FULL.share);
 const roundSeconds = Number(values.seconds ?? FULL.roundSeconds);
+const warmUp = values['warm-up'] === undefined ? undefined : { warmUpSecondsMax: Number(values['warm-up']) };
+const installations = [...new Set(values.install ?? ['tarball'])] as Installation[];
+const commit =
+  values.against === 'release' ? RELEASES.at(-1)!.commit : /^[\da-f]{7,40}$/.exec(values.against)?.[0];
 
 const chosen = values.only?.flatMap(casesNamed) ?? CASES;
 
@@ -57,8 +70,11 @@ function problemOfOptions(): string | undefined {
   if (unknown.length > 0) return `no such case or group: ${unknown.join(', ')}`;
   if (!Number.isInteger(rounds) || rounds < 1) return '--rounds takes a whole number above 0';
   if (!(share > 0 && roundSeconds > 0)) return '--share and --seconds take a number above 0';
-  if (!['apache-kafka', 'floor', 'release'].includes(values.against))
-    return '--against takes apache-kafka, floor or release';
+  if (warmUp && !(warmUp.warmUpSecondsMax > 0)) return '--warm-up takes a number above 0';
+  if (!installations.every(name => Object.hasOwn(INSTALLATIONS, name)))
+    return `--install takes one of ${Object.keys(INSTALLATIONS).join(', ')}`;
+  if (commit === undefined && !['apache-kafka', 'floor'].includes(values.against))
+    return '--against takes apache-kafka, floor, release or the hash of a commit';
   if (![undefined, 'odradek', 'apache-kafka'].includes(values.broker))
     return '--broker takes odradek or apache-kafka';
   if (values.broker !== undefined && values.against === 'floor')
@@ -70,30 +86,43 @@ function problemOfOptions(): string | undefined {
 function problemOfStoring(): string | undefined {
   if (values.quick || values.seconds || values.broker || values.against !== 'apache-kafka')
     return '--store does not go with --quick, --seconds, --broker or --against';
+  if (installations[0] !== 'tarball') return '--store needs the tarball as the first installation';
   if (share === 1 || chosen.every(bench => bench.aboutAt)) return undefined;
   const names = CASES.filter(bench => bench.aboutAt).map(({ name }) => name);
   return `--store goes with --share only for a case whose row can name its size: ${names.join(', ')}`;
 }
 
-async function launchesFor(cases: readonly AnyBenchCase[]): Promise<BrokerLaunch[]> {
-  const ours = values.broker === 'apache-kafka' ? [] : [odradek()];
-  if (values.broker === 'odradek' || values.against === 'floor' || cases.every(bench => 'runPart' in bench))
-    return ours;
-  const other =
-    values.against === 'release'
-      ? releasedOdradek(RELEASES.at(-1)!.commit)
-      : apacheKafka('4.4.0', SHIPPED_FLAGS);
-  return [await other, ...ours];
+/** Fetches and installs the brokers. Returns the function that selects those of a case. */
+async function launchesFor(cases: readonly AnyBenchCase[]): Promise<(bench: AnyBenchCase) => BrokerLaunch[]> {
+  const [others, ours]: [BrokerLaunch[], BrokerLaunch[]] = [[], []];
+  if (!cases.every(bench => 'runPart' in bench)) {
+    if (values.broker !== 'odradek' && values.against !== 'floor')
+      others.push(await (commit ? releasedOdradek(commit) : apacheKafka('4.4.0', SHIPPED_FLAGS)));
+    for (const kind of values.broker === 'apache-kafka' ? [] : installations) {
+      say(`preparing ${INSTALLATIONS[kind]}`);
+      ours.push(await installed(kind, ours.length === 0 ? 'odradek' : kind));
+    }
+  }
+  return bench => {
+    if ('runPart' in bench) return values.broker === 'apache-kafka' ? [] : [odradek()];
+    return [...others, ...(casesNamed('codecs').includes(bench) ? ours : ours.slice(0, 1))];
+  };
+}
+
+function missesTarget(bench: AnyBenchCase, measured: RoundsByBroker): boolean {
+  const rows = rowsOf(bench, { figures: summaryOf(bench, measured) });
+  return rows.some(({ targets }) => targets.some(({ met }) => met === false));
 }
 
 /** Returns the exit code: 1 if a case has failed. A missed target is no failure. */
 async function runCases(cases: readonly AnyBenchCase[]): Promise<number> {
+  const launchesOf = await launchesFor(cases);
   const runner = new Rounds(
-    await launchesFor(cases),
-    values.quick ? QUICK : { ...FULL, share, roundSeconds },
+    values.quick ? QUICK : { ...FULL, share, roundSeconds, ...warmUp },
     rounds,
-    values.broker === undefined && values.against !== 'release',
+    values.broker === undefined && commit === undefined,
   );
+  if (values.profile) runner.needsProfile = missesTarget;
   // Node 20 spends about 0.1 s of each start on these certificates. No process that is measured needs them.
   delete process.env['NODE_EXTRA_CA_CERTS'];
   const machine = `${cpus().length} cores (${cpus()[0]?.model}), Node ${process.versions.node}`;
@@ -103,11 +132,16 @@ async function runCases(cases: readonly AnyBenchCase[]): Promise<number> {
   for (const bench of cases) {
     const startedAt = performance.now();
     try {
+      const figures = summaryOf(bench, await runner.run(bench, launchesOf(bench)));
+      const profile = runner.profiles.get(bench);
       const result: CaseResult = {
         machine,
+        installation: 'runPart' in bench ? 'checkout' : installations[0]!,
+        ...('prepare' in bench && bench.warmUpSecondsMax === undefined && warmUp),
         share: values.quick ? QUICK.share : share,
-        rounds,
-        figures: summaryOf(bench, await runner.run(bench)),
+        rounds: runner.countOf(bench),
+        ...(profile && { profile }),
+        figures,
       };
       if (values.store) storeResult(bench.name, result);
       rows.push(...rowsOf(bench, result));

@@ -11,7 +11,14 @@ import { JAVA_CLIENT_CASES, JAVA_CLIENT_CLUSTER_CASES, produceOverTls } from './
 import { metrics } from './metrics-case.ts';
 import { offsetsLoad } from './offsets-load-case.ts';
 import { oldRequests, oldRestart } from './old-broker-cases.ts';
-import { CODEC_CASES, keyedOnCluster, REQUEST_CASES, rawProduceOverTls } from './produce-cases.ts';
+import {
+  CODEC_CASES,
+  keyedOnCluster,
+  REQUEST_CASES,
+  rawProduceOverTls,
+  SUSTAINED_CASES,
+} from './produce-cases.ts';
+import { production } from './production-case.ts';
 import { schemaRegistry } from './registry-case.ts';
 import { hostScale } from './scale-case.ts';
 import { searchFailover, searchTopic } from './search-case.ts';
@@ -22,13 +29,14 @@ import { tlsStorm } from './tls-storm-case.ts';
 import { consumeCommitted, transactionalIds, transactions } from './transaction-cases.ts';
 import { VALID_RECORDS_CASES } from './valid-records-cases.ts';
 
-/** Each group is a table of docs/reference/PERFORMANCE.md. Cases run in this order, so that neighbours can share warm brokers. */
+/** Each group is a table of docs/reference/BENCHMARKS.md. Cases run in this order, so that neighbours can share warm brokers. */
 export const GROUPS: Readonly<Record<string, readonly AnyBenchCase[]>> = {
   requests: REQUEST_CASES,
   codecs: CODEC_CASES,
   'valid-records': VALID_RECORDS_CASES,
   consumers: [rawFetch, manyFollowers, oldData],
   java: [...JAVA_CLIENT_CASES, transactions, consumeCommitted],
+  sustained: [...SUSTAINED_CASES, production],
   replicas: [keyedOnCluster],
   'java-replicas': JAVA_CLIENT_CLUSTER_CASES,
   security: [rawProduceOverTls, produceOverTls, tlsStorm, acl],
@@ -43,11 +51,24 @@ export const GROUPS: Readonly<Record<string, readonly AnyBenchCase[]>> = {
 /** The groups with prebuilt requests, which `--only loads` runs. */
 export const LOADS: readonly string[] = ['requests', 'codecs', 'consumers', 'replicas'];
 
+/** The cases of the README's figures and of the main targets, which `--only headlines` runs. */
+export const HEADLINE_CASES: readonly string[] = [
+  'sustained',
+  'wide-requests',
+  'single-records',
+  'lz4-*-franz-go',
+  'zstd-large-franz-go',
+  'recompress',
+  'raw-fetch',
+  'start',
+];
+
 export const CASES: readonly AnyBenchCase[] = Object.values(GROUPS).flat();
 
-/** The cases of a name: `loads`, a group, or a case name in which `*` stands for any text. */
+/** The cases of a name: `loads`, `headlines`, a group, or a case name in which `*` stands for any text. */
 export function casesNamed(name: string): readonly AnyBenchCase[] {
   if (name === 'loads') return LOADS.flatMap(casesNamed);
+  if (name === 'headlines') return HEADLINE_CASES.flatMap(casesNamed);
   if (Object.hasOwn(GROUPS, name)) return GROUPS[name]!;
   if (!/^[\w*-]+$/.test(name)) return [];
   const pattern = new RegExp(`^${name.replaceAll('*', '.*')}$`);

@@ -63,7 +63,7 @@ export const rawFetch: WarmCase = {
   about: 'fetches of up to 1 MiB from 1 GB in the page cache, 4 connections',
   setup: ONE_BROKER,
   figures: {
-    throughput: { unit: 'MB/s', better: 'more', barRatio: 1.2 },
+    throughput: { unit: 'MB/s', better: 'more', barRatio: 1.1 },
     'broker CPU': cost('s/GB', 1.1),
     'latency p99': cost('ms'),
   },

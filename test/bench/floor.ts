@@ -57,7 +57,6 @@ class FloorProcess extends ServerProcess {
 export class Floor implements LoadTarget {
   readonly name = 'floor';
   readonly tls = undefined;
-  isWarm = true;
   private process: FloorProcess | undefined;
 
   get port(): number {

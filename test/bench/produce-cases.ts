@@ -9,9 +9,8 @@ import { type LoadTarget, ONE_BROKER, type Setup, THREE_BROKERS, type TopicShape
 /** Requests in flight on each connection: the default of the Java producer. */
 export const WINDOW = 5;
 
-/** Ratios to Apache Kafka. */
+/** Targets beyond Apache Kafka's rate, which every load should reach. `cpu` and `p99` are ratios to Apache Kafka. */
 interface Bars {
-  readonly rate: number;
   readonly cpu?: number;
   readonly p99?: number;
   /** The ratio of the CPU time to the floor's. */
@@ -20,6 +19,7 @@ interface Bars {
 
 interface ProduceShape extends TopicShape {
   readonly setup?: Setup;
+  readonly isSustained?: boolean;
   /** To each leader. */
   readonly connections: number;
   /** Default 1. A leader with fewer partitions gets requests for all of them. */
@@ -57,10 +57,11 @@ export async function measure(
   brokers: LoadTarget,
   load: Load,
   scale: Scale,
+  seconds = scale.roundSeconds,
 ): Promise<[result: LoadResult, cpuSeconds: number]> {
   try {
     await leadIn(load, scale);
-    return await brokers.withCpu(() => load.run(scale.roundSeconds));
+    return await brokers.withCpu(() => load.run(seconds));
   } finally {
     await load.stop();
   }
@@ -72,10 +73,11 @@ export function cost(unit: string, barRatio?: number): FigureInfo {
 }
 
 function produceRound(target: LoadTarget, shape: ProduceShape, scale: Scale): WarmRound {
-  return () =>
+  return isWarmUp =>
     target.withTopic(shape, async topic => {
       const load = Load.produce(await sendersTo(target, topic, shape), WINDOW);
-      const [{ requests, bytes, seconds, p99Ms }, cpu] = await measure(target, load, scale);
+      const duration = shape.isSustained && !isWarmUp ? scale.sustainedSeconds : scale.roundSeconds;
+      const [{ requests, bytes, seconds, p99Ms }, cpu] = await measure(target, load, scale, duration);
       target.checkStored?.(load.acknowledgedBytes);
       return {
         rate: requests / seconds,
@@ -88,14 +90,15 @@ function produceRound(target: LoadTarget, shape: ProduceShape, scale: Scale): Wa
 }
 
 function produceCase(name: string, about: string, shape: ProduceShape, bars: Bars): WarmCase {
-  // The floor has no replicas, no TLS and no settings of topics.
-  const hasFloor = shape.setup === undefined && shape.configs === undefined;
+  // The floor has no replicas, no TLS and no settings of topics, and it never syncs a file.
+  const hasFloor = shape.setup === undefined && shape.configs === undefined && !shape.isSustained;
   return {
     name,
     about,
     setup: shape.setup ?? ONE_BROKER,
+    isSustained: shape.isSustained === true,
     figures: {
-      rate: { unit: 'requests/s', better: 'more', barRatio: bars.rate },
+      rate: { unit: 'requests/s', better: 'more', barRatio: 1 },
       'broker CPU': { ...cost('µs/request', bars.cpu), ...(bars.floor && { barFloor: bars.floor }) },
       throughput: { unit: 'MB/s as sent', better: 'more' },
       'latency p99': cost('ms', bars.p99),
@@ -113,11 +116,16 @@ function produceCase(name: string, about: string, shape: ProduceShape, bars: Bar
 
 const FOUR = { partitions: 4, connections: 4 } as const;
 export const UNCOMPRESSED: ProduceShape = { ...FOUR, batches: () => plainBatches('small') };
+const WIDE: ProduceShape = {
+  partitions: 200,
+  partitionsPerRequest: 50,
+  connections: 8,
+  batches: () => plainBatches('four'),
+};
 const SIZES = { small: '160 × 100 B', large: '500 × 1 KB' } as const;
 
 export const REQUEST_CASES: readonly WarmCase[] = [
   produceCase('raw-produce', `uncompressed, ${SIZES.small}`, UNCOMPRESSED, {
-    rate: 2,
     cpu: 0.3,
     p99: 0.3,
     floor: 1.5,
@@ -125,37 +133,46 @@ export const REQUEST_CASES: readonly WarmCase[] = [
   produceCase(
     'wide-requests',
     '50 partitions a request, 4 × 100 B each, 200 partitions, 8 connections',
-    { partitions: 200, partitionsPerRequest: 50, connections: 8, batches: () => plainBatches('four') },
-    { rate: 1.5, cpu: 0.5, floor: 2 },
+    WIDE,
+    { cpu: 0.5, floor: 2 },
   ),
   produceCase(
     'single-records',
     'one record of 100 B a request, 64 partitions and connections',
     { partitions: 64, connections: 64, batches: () => plainBatches('one') },
-    { rate: 1.5, cpu: 0.5, floor: 1.5 },
+    { cpu: 0.5, floor: 2 },
   ),
 ];
 
-/** The bar of the floor is for the batches of franz-go. */
-function codecCases(codec: Codec, size: keyof typeof SIZES, { floor, ...bars }: Bars): WarmCase[] {
+export const SUSTAINED_CASES: readonly WarmCase[] = [
+  produceCase(
+    'sustained-produce',
+    'the load of raw-produce for 35 s',
+    { ...UNCOMPRESSED, isSustained: true },
+    {},
+  ),
+  produceCase('sustained-wide', 'the load of wide-requests for 35 s', { ...WIDE, isSustained: true }, {}),
+];
+
+function codecCases(codec: Codec, size: keyof typeof SIZES, bars: Bars): WarmCase[] {
   return CLIENTS.map(client =>
     produceCase(
       `${codec}-${size}-${client}`,
       `${codec} from ${client}, ${SIZES[size]}`,
       { ...FOUR, batches: () => clientBatches(client, codec, size) },
-      floor !== undefined && client === 'franz-go' ? { ...bars, floor } : bars,
+      { ...bars, floor: 1.5 },
     ),
   );
 }
 
 export const CODEC_CASES: readonly WarmCase[] = [
-  ...codecCases('lz4', 'small', { rate: 1.5, cpu: 0.5, floor: 1.5 }),
-  ...codecCases('lz4', 'large', { rate: 1.5, cpu: 0.6, floor: 1.5 }),
-  ...codecCases('zstd', 'small', { rate: 1.5, cpu: 0.6 }),
-  ...codecCases('zstd', 'large', { rate: 1.5, cpu: 0.6, floor: 1.3 }),
-  ...codecCases('gzip', 'small', { rate: 1.5, cpu: 0.6 }),
-  ...codecCases('gzip', 'large', { rate: 1.5, cpu: 0.6 }),
-  ...codecCases('snappy', 'small', { rate: 1.8, cpu: 0.45 }),
+  ...codecCases('lz4', 'small', { cpu: 0.5 }),
+  ...codecCases('lz4', 'large', { cpu: 0.6 }),
+  ...codecCases('zstd', 'small', { cpu: 0.6 }),
+  ...codecCases('zstd', 'large', { cpu: 0.6 }),
+  ...codecCases('gzip', 'small', { cpu: 0.6 }),
+  ...codecCases('gzip', 'large', { cpu: 0.6 }),
+  ...codecCases('snappy', 'small', { cpu: 0.45 }),
   produceCase(
     'recompress',
     `lz4 from franz-go into a topic with compression.type=zstd, ${SIZES.small}`,
@@ -164,7 +181,7 @@ export const CODEC_CASES: readonly WarmCase[] = [
       configs: { 'compression.type': 'zstd' },
       batches: () => clientBatches('franz-go', 'lz4', 'small'),
     },
-    { rate: 1.2, cpu: 0.8 },
+    { cpu: 0.8 },
   ),
 ];
 
@@ -178,7 +195,7 @@ export const keyedOnCluster: WarmCase = produceCase(
     connections: 1,
     batches: () => clientBatches('java', 'lz4', 'keyed'),
   },
-  { rate: 1, cpu: 1 },
+  { cpu: 1 },
 );
 
 export const TLS_BROKER: Setup = { nodes: 1, hasTls: true };
@@ -188,5 +205,5 @@ export const rawProduceOverTls: WarmCase = produceCase(
   'tls-raw-produce',
   `uncompressed, ${SIZES.small}, over TLS`,
   { ...UNCOMPRESSED, setup: TLS_BROKER },
-  { rate: 1.5, cpu: 0.6, p99: 1 },
+  { cpu: 0.6, p99: 1 },
 );

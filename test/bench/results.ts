@@ -2,12 +2,14 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectRoot } from '../support/project.ts';
 import { type AnyBenchCase, type FigureInfo, median } from './bench-case.ts';
+import type { Installation } from './installations.ts';
 import type { RoundsByBroker } from './rounds.ts';
 
 /** One file for each case. The tables of the manual are written from these files. */
 export const RESULTS_FOLDER: string = join(projectRoot, 'test/bench/results');
 
-export type Side = 'apacheKafka' | 'release' | 'floor' | 'odradek';
+/** `odradek` is the first installation of a run. Further ones have their own names. */
+export type Side = 'apacheKafka' | 'release' | 'floor' | 'odradek' | Installation;
 
 /** One figure of one side over all rounds. */
 export type Summary = readonly [median: number, lowest?: number, highest?: number];
@@ -21,9 +23,14 @@ export type FigureResult = { readonly [Name in Side]?: Summary } & {
 export interface CaseResult {
   /** Cores, processor and Node version. */
   readonly machine: string;
+  readonly installation: Installation;
+  /** Set if `--warm-up` has limited the warm-up. */
+  readonly warmUpSecondsMax?: number;
   /** Of the full scale. */
   readonly share: number;
   readonly rounds: number;
+  /** Where Odradek's CPU time went, if `--profile` was given and a target was missed. */
+  readonly profile?: string;
   readonly figures: Readonly<Record<string, FigureResult>>;
 }
 
@@ -57,8 +64,8 @@ export function storedResult(name: string): CaseResult | undefined {
 }
 
 function sideOf(name: string): Side {
-  if (name === 'odradek' || name === 'floor') return name;
-  return name.startsWith('apache-kafka') ? 'apacheKafka' : 'release';
+  if (name.startsWith('apache-kafka')) return 'apacheKafka';
+  return name.startsWith('odradek-') ? 'release' : (name as Side);
 }
 
 const rounded = (value: number): number => (value >= 1000 ? Math.round(value) : Number(value.toPrecision(4)));
@@ -85,7 +92,7 @@ export function summaryOf(bench: AnyBenchCase, rounds: RoundsByBroker): CaseResu
 }
 
 /** One row for each figure of the case, also if the result lacks the figure. */
-export function rowsOf(bench: AnyBenchCase, { figures }: CaseResult): FigureRow[] {
+export function rowsOf(bench: AnyBenchCase, { figures }: Pick<CaseResult, 'figures'>): FigureRow[] {
   return Object.entries(bench.figures).map(([figure, info]) => {
     const result = figures[figure] ?? {};
     const floorRatio = ratioOf(result.odradek?.[0], result.floor?.[0]);

@@ -14,7 +14,7 @@ import type {
   WarmRound,
 } from './bench-case.ts';
 import { Floor } from './floor.ts';
-import { type LoadTarget, type Setup, WarmBrokers, writeBack } from './warm-brokers.ts';
+import { type Setup, WarmBrokers, writeBack } from './warm-brokers.ts';
 
 /** The figures of each round, by the name of the broker. */
 export type RoundsByBroker = Record<string, Figures[]>;
@@ -23,9 +23,8 @@ export type RoundsByBroker = Record<string, Figures[]>;
 const RISE = 1.03;
 /** The warm-up ends after this many rounds without a rise; after twice as many for brokers that have just started. */
 const STEADY_ROUNDS = 2;
-/** The least warm-up of brokers that have just started, and the most of any. */
+/** The least warm-up of brokers that have just started. */
 const FIRST_WARM_UP_SECONDS = 20;
-const WARM_UP_SECONDS_MAX = 120;
 
 export function say(text: string): void {
   process.stderr.write(`${text}\n`);
@@ -33,25 +32,29 @@ export function say(text: string): void {
 
 /** Runs the rounds of cases. The brokers and the floor take turns, and the order changes from round to round. */
 export class Rounds {
-  private readonly launches: readonly BrokerLaunch[];
+  /** Decides whether a warm case gets one more round of Odradek, for {@link profiles}. */
+  needsProfile: ((bench: WarmCase, rounds: RoundsByBroker) => boolean) | undefined;
+  readonly profiles = new Map<AnyBenchCase, string | undefined>();
   private readonly scale: Scale;
   private readonly count: number;
   private readonly hasFloor: boolean;
   private setup: Setup | undefined;
-  /** One for each launch. While one has its round, the other is idle. */
-  private warm: WarmBrokers[] = [];
+  /** While one launch has its round, the others are idle. */
+  private readonly warm = new Map<BrokerLaunch, WarmBrokers>();
 
-  constructor(launches: readonly BrokerLaunch[], scale: Scale, count: number, hasFloor: boolean) {
-    this.launches = launches;
+  constructor(scale: Scale, count: number, hasFloor: boolean) {
     this.scale = scale;
     this.count = count;
     this.hasFloor = hasFloor;
   }
 
-  async run(bench: AnyBenchCase): Promise<RoundsByBroker> {
-    if ('prepare' in bench) return this.runWarm(bench);
+  countOf(bench: AnyBenchCase): number {
+    return bench.isSustained ? Math.ceil(this.count / 3) : this.count;
+  }
+
+  async run(bench: AnyBenchCase, launches: readonly BrokerLaunch[]): Promise<RoundsByBroker> {
+    if ('prepare' in bench) return this.runWarm(bench, launches);
     await this.close();
-    const launches = this.launches.filter(({ name }) => name === 'odradek' || !('runPart' in bench));
     const roundOf = (launch: BrokerLaunch) => async () => {
       await writeBack(tmpdir());
       if ('runPart' in bench) return bench.runPart(this.scale);
@@ -68,35 +71,37 @@ export class Rounds {
   /** Ends the warm brokers. */
   async close(): Promise<void> {
     this.setup = undefined;
-    await Promise.all(this.warm.splice(0).map(brokers => brokers.dispose()));
+    await Promise.all([...this.warm.values()].map(brokers => brokers.dispose()));
+    this.warm.clear();
   }
 
-  private async runWarm(bench: WarmCase): Promise<RoundsByBroker> {
-    if (bench.setup !== this.setup) {
-      await this.close();
-      for (const launch of this.launches) this.warm.push(await WarmBrokers.start(launch, bench.setup));
-      this.setup = bench.setup;
-    }
+  private async runWarm(bench: WarmCase, launches: readonly BrokerLaunch[]): Promise<RoundsByBroker> {
+    if (bench.setup !== this.setup) await this.close();
+    this.setup = bench.setup;
     const closers: (() => unknown)[] = [];
     let result: RoundsByBroker;
     try {
       const rounds: [string, WarmRound][] = [];
-      const enter = async (target: LoadTarget, round: WarmRound): Promise<void> => {
-        if (this.scale.name === 'full') await warmUp(bench, target, round);
-        rounds.push([target.name, round]);
-      };
-      for (const brokers of this.warm)
-        await enter(brokers, await bench.prepare(brokers, this.scale, close => closers.push(close)));
+      for (const launch of launches) {
+        const brokers = this.warm.get(launch) ?? (await WarmBrokers.start(launch, bench.setup));
+        this.warm.set(launch, brokers);
+        const round = await bench.prepare(brokers, this.scale, close => closers.push(close));
+        if (this.scale.name === 'full') await warmUp(bench, brokers, round, this.scale);
+        rounds.push([brokers.name, round]);
+      }
       if (this.hasFloor && bench.prepareFloor !== undefined) {
         const floor = new Floor();
         closers.push(() => floor.deleteTopics());
-        await enter(floor, await bench.prepareFloor(floor, this.scale));
+        rounds.push([floor.name, await bench.prepareFloor(floor, this.scale)]);
       }
       result = await this.alternate(bench, rounds);
+      const ours = [...this.warm.values()].find(({ name }) => name === 'odradek');
+      if (ours && this.needsProfile?.(bench, result))
+        this.profiles.set(bench, await ours.profileOf(new Map(rounds).get(ours.name)!));
     } finally {
       for (const close of closers) await close();
     }
-    for (const brokers of this.warm) await brokers.deleteTopics();
+    for (const brokers of this.warm.values()) await brokers.deleteTopics();
     return result;
   }
 
@@ -105,10 +110,10 @@ export class Rounds {
     rounds: readonly [string, WarmRound][],
   ): Promise<RoundsByBroker> {
     const result: RoundsByBroker = Object.fromEntries(rounds.map(([name]) => [name, []]));
-    for (let turn = 0; turn < this.count; turn++) {
+    for (let turn = 0; turn < this.countOf(bench); turn++) {
       const first = turn % rounds.length;
       for (const [name, round] of [...rounds.slice(first), ...rounds.slice(0, first)]) {
-        say(`${bench.name}, round ${turn + 1} of ${this.count}: ${name}`);
+        say(`${bench.name}, round ${turn + 1} of ${this.countOf(bench)}: ${name}`);
         result[name]!.push(await round());
       }
     }
@@ -117,15 +122,18 @@ export class Rounds {
 }
 
 /** Repeats the round until the first figure of the case stops getting better. */
-async function warmUp(bench: WarmCase, brokers: LoadTarget, round: WarmRound): Promise<void> {
+async function warmUp(bench: WarmCase, brokers: WarmBrokers, round: WarmRound, scale: Scale): Promise<void> {
   const [figure, { better, unit }] = Object.entries(bench.figures)[0]!;
   const leastSeconds = bench.warmUpSeconds ?? (brokers.isWarm ? 0 : FIRST_WARM_UP_SECONDS);
   const startedAt = performance.now();
   const seen: number[] = [];
   let best = 0;
   let steadyRounds = 0;
-  for (let seconds = 0; seconds < (bench.warmUpSecondsMax ?? WARM_UP_SECONDS_MAX); ) {
-    const value = (await round())[figure]!;
+  for (
+    let seconds = 0;
+    seconds < (bench.warmUpSecondsMax ?? Math.max(leastSeconds, scale.warmUpSecondsMax));
+  ) {
+    const value = (await round(true))[figure]!;
     const score = better === 'more' ? value : 1 / value;
     seconds = (performance.now() - startedAt) / 1000;
     steadyRounds = score > best * RISE ? 0 : steadyRounds + 1;
@@ -134,7 +142,7 @@ async function warmUp(bench: WarmCase, brokers: LoadTarget, round: WarmRound): P
     if (seconds >= leastSeconds && steadyRounds >= STEADY_ROUNDS * (brokers.isWarm ? 1 : 2)) break;
   }
   brokers.isWarm = true;
-  say(`${bench.name}, warm-up of ${brokers.name}: ${seen.join(', ')} ${unit}`);
+  if (seen.length > 0) say(`${bench.name}, warm-up of ${brokers.name}: ${seen.join(', ')} ${unit}`);
 }
 
 async function runOnNewBroker(launch: BrokerLaunch, bench: BenchCase, scale: Scale): Promise<Figures> {

@@ -1,7 +1,8 @@
 import type { AnyBenchCase } from './bench-case.ts';
+import { INSTALLATIONS, type Installation } from './installations.ts';
 import { type CaseResult, type FigureRow, rowsOf, type Summary } from './results.ts';
 
-/** Results as text: for the terminal, with the targets, and for the manual, without them. */
+/** Results as text, for the terminal and for the manual. */
 
 export interface Measured {
   readonly bench: AnyBenchCase;
@@ -23,9 +24,12 @@ function withSpread(summary: Summary | undefined): string {
 type Column = readonly [head: string, cellOf: (row: FigureRow) => string];
 
 const APACHE_KAFKA: Column = ['Apache Kafka', row => withSpread(row.apacheKafka)];
-const RELEASE: Column = ['last release', row => withSpread(row.release)];
+const RELEASE: Column = ['release', row => withSpread(row.release)];
 const FLOOR: Column = ['floor', row => withSpread(row.floor)];
 const ODRADEK: Column = ['Odradek', row => withSpread(row.odradek)];
+const FURTHER = (Object.keys(INSTALLATIONS) as Installation[]).map(
+  (name): Column => [name, row => withSpread(row[name])],
+);
 const RATIO: Column = ['ratio', row => row.ratio?.toFixed(2) ?? '-'];
 const FLOOR_RATIO: Column = ['× the floor', row => row.floorRatio?.toFixed(2) ?? '-'];
 
@@ -34,17 +38,17 @@ const cellsOf = (columns: readonly Column[], row: FigureRow): string[] =>
   columns.map(([, cellOf]) => cellOf(row));
 const aboutOf = ({ bench, result }: Measured): string => bench.aboutAt?.(result.share) ?? bench.about;
 const caseCell = (measured: Measured): string => `\`${measured.bench.name}\`: ${aboutOf(measured)}`;
+const filled = (columns: readonly Column[], rows: readonly FigureRow[]): Column[] =>
+  columns.filter(([, cellOf]) => rows.some(row => cellOf(row) !== '-'));
+const targetsOf = ({ targets }: FigureRow): string =>
+  targets
+    .flatMap(({ bar, met }) => (met === undefined ? [] : `${bar}, ${met ? 'met' : 'missed'}`))
+    .join('; ');
 
 /** Shows the columns that have a value, and the targets that the run can judge. */
 export function terminalTable(measured: Measured): string {
   const rows = rowsOf(measured.bench, measured.result);
-  const columns = [APACHE_KAFKA, RELEASE, FLOOR, ODRADEK, RATIO, FLOOR_RATIO].filter(([, cellOf]) =>
-    rows.some(row => cellOf(row) !== '-'),
-  );
-  const targetsOf = ({ targets }: FigureRow): string =>
-    targets
-      .flatMap(({ bar, met }) => (met === undefined ? [] : `${bar}, ${met ? 'met' : 'missed'}`))
-      .join('; ');
+  const columns = filled([APACHE_KAFKA, RELEASE, FLOOR, ODRADEK, RATIO, FLOOR_RATIO, ...FURTHER], rows);
   const table = [
     ['', ...headsOf(columns), 'target'],
     ...rows.map(row => [`${row.figure} (${row.unit})`, ...cellsOf(columns, row), targetsOf(row)]),
@@ -54,6 +58,7 @@ export function terminalTable(measured: Measured): string {
     return column === 0 || column > columns.length ? cell.padEnd(width) : cell.padStart(width);
   };
   const lines = table.map(cells => `  ${cells.map(pad).join('  ').trimEnd()}`);
+  if (measured.result.profile) lines.push(`  profile: ${measured.result.profile}`);
   return `\n${measured.bench.name}: ${aboutOf(measured)}\n${lines.join('\n')}\n`;
 }
 
@@ -102,6 +107,30 @@ export function loadTable(all: readonly Measured[]): string {
   return `${markdown(['load', ...head], 1, rows)}\n\n${conditions(all)}`;
 }
 
+/** The rate and the CPU time of the loads that were measured with several installations. */
+export function installationTable(all: readonly Measured[]): string {
+  const rowsIn = ({ bench, result }: Measured) => rowsOf(bench, result).slice(0, 2);
+  const compared = all.filter(measured => filled(FURTHER, rowsIn(measured)).length > 0);
+  if (compared.length === 0) return 'No comparison of the installations is stored.';
+  const rows = compared.flatMap(rowsIn);
+  const columns = filled([APACHE_KAFKA, ['tarball', ODRADEK[1]], ...FURTHER], rows);
+  const cells = rows.map(row => [`\`${row.case}\``, `${row.figure}, ${row.unit}`, ...cellsOf(columns, row)]);
+  return `${markdown(['case', 'figure', ...headsOf(columns)], 2, cells)}\n\n${conditions(compared)}`;
+}
+
+/** One row for each figure that has a target, and the profiles of the cases that miss one. */
+export function targetTable(all: readonly Measured[]): string {
+  const rows = all
+    .flatMap(({ bench, result }) => rowsOf(bench, result))
+    .filter(targetsOf)
+    .map(row => [`\`${row.case}\``, row.figure, targetsOf(row), ...cellsOf([RATIO, FLOOR_RATIO], row)]);
+  const profiles = all.flatMap(({ bench, result }) =>
+    result.profile ? `**The CPU time of \`${bench.name}\`:** ${result.profile}` : [],
+  );
+  const head = ['case', 'figure', 'target', '× Apache Kafka', '× the floor'];
+  return [markdown(head, 3, rows), conditions(all), ...profiles].join('\n\n');
+}
+
 /** One sentence for each figure in which Odradek's median is worse than Apache Kafka's. */
 export function slowerList(all: readonly Measured[]): string {
   const compared = all.flatMap(measured =>
@@ -136,11 +165,17 @@ function difference({ ratio = 0, better }: FigureRow): string {
   return `${Math.round(Math.abs(ratio - 1) * 100) || 'under 1'} % ${direction}`;
 }
 
+/** The machine and the installation. */
+export function placeOf({ machine, installation }: CaseResult): string {
+  return `${machine}, with ${INSTALLATIONS[installation]}`;
+}
+
 /** Names the rounds and the machine. Where cases differ in them, it names the cases too. */
 function conditions(all: readonly Measured[]): string {
   const names = new Map<string, string[]>();
   for (const { bench, result } of all) {
-    const text = `${result.rounds === 1 ? 'One round' : `${result.rounds} rounds`} on ${result.machine}`;
+    const warmUp = result.warmUpSecondsMax ? ` and \`--warm-up ${result.warmUpSecondsMax}\`` : '';
+    const text = `${result.rounds === 1 ? 'One round' : `${result.rounds} rounds`} on ${placeOf(result)}${warmUp}`;
     names.set(text, [...(names.get(text) ?? []), `\`${bench.name}\``]);
   }
   const lines = [...names].map(([text, cases]) =>

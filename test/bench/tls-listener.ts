@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BrokerOptions } from '../support/broker-process.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
+import type { NodeOptions } from '../support/cluster-process.ts';
 import { freePort } from '../support/free-ports.ts';
 
 /** How clients reach the listener with TLS of a broker. */
@@ -13,10 +14,16 @@ export interface TlsAccess {
   readonly ownFile: string;
 }
 
+interface TlsListener {
+  readonly access: TlsAccess;
+  /** For a single broker. */
+  readonly options: Omit<BrokerOptions, 'workDirectory'>;
+  /** For a cluster, whose first node gets the port of `access`. */
+  secured(nodes: readonly NodeOptions[]): Promise<NodeOptions[]>;
+}
+
 /** What a broker needs for a listener with TLS beside its usual ones. Its key is one of P-256. */
-export async function tlsListener(
-  workDirectory: string,
-): Promise<{ readonly access: TlsAccess; readonly options: Omit<BrokerOptions, 'workDirectory'> }> {
+export async function tlsListener(workDirectory: string): Promise<TlsListener> {
   const authority = new CertificateAuthority();
   const { certificate, privateKey } = authority.issue({ subject: [['CN', 'broker']], hosts: ['127.0.0.1'] });
   const authorityFile = join(workDirectory, 'authority.pem');
@@ -25,7 +32,28 @@ export async function tlsListener(
   writeFileSync(ownFile, `${privateKey}${certificate}`);
   const [port, controllerPort, tlsPort] = [await freePort(), await freePort(), await freePort()];
   const listeners = `PLAINTEXT://127.0.0.1:${port},SSL://127.0.0.1:${tlsPort}`;
+  const keys = {
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT',
+    // With the default of 50, clients of both brokers wait for seconds until they try again.
+    'socket.listen.backlog.size': '1024',
+    'ssl.keystore.type': 'PEM',
+    'ssl.keystore.location': ownFile,
+  };
+  const properties = {
+    ...keys,
+    'inter.broker.listener.name': 'SSL',
+    'ssl.truststore.type': 'PEM',
+    'ssl.truststore.location': authorityFile,
+  };
   return {
+    secured: nodes =>
+      Promise.all(
+        nodes.map(async (node, index) => ({
+          ...node,
+          properties,
+          tlsPort: index === 0 ? tlsPort : await freePort(),
+        })),
+      ),
     access: { port: tlsPort, authorityFile, ownFile },
     options: {
       port,
@@ -33,11 +61,7 @@ export async function tlsListener(
       properties: {
         listeners: `${listeners},CONTROLLER://127.0.0.1:${controllerPort}`,
         'advertised.listeners': listeners,
-        'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT',
-        // With the default of 50, clients of both brokers wait for seconds until they try again.
-        'socket.listen.backlog.size': '1024',
-        'ssl.keystore.type': 'PEM',
-        'ssl.keystore.location': ownFile,
+        ...keys,
       },
     },
   };

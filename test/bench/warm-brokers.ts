@@ -1,4 +1,4 @@
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   DeleteTopicsRequest,
@@ -10,6 +10,7 @@ import { ClusterProcess, combinedNodes } from '../support/cluster-process.ts';
 import { runCommand } from '../support/run-command.ts';
 import { createServingTopics, waitForLeaders } from './bench-client.ts';
 import { BenchConnection, check } from './bench-connection.ts';
+import { profileIn, sampled } from './profile.ts';
 import { type TlsAccess, tlsListener } from './tls-listener.ts';
 
 const PATIENCE_MS = 120_000;
@@ -17,7 +18,7 @@ const PATIENCE_MS = 120_000;
 /** The brokers that a case needs. Cases that follow each other and name the same object share the brokers. */
 export interface Setup {
   readonly nodes: 1 | 3;
-  /** The broker has a listener with TLS beside its usual ones. Only for one node. */
+  /** Each broker has a listener with TLS beside its usual ones. Three nodes also replicate through it. */
   readonly hasTls?: boolean;
   readonly properties?: Readonly<Record<string, string>>;
   /** Further properties, which name files in the folder of the brokers. */
@@ -47,7 +48,6 @@ export interface LoadTarget {
   readonly port: number;
   readonly tls: TlsAccess | undefined;
   readonly folder: { readonly path: string };
-  isWarm: boolean;
   withCpu<T>(work: () => Promise<T>): Promise<[result: T, cpuSeconds: number]>;
   residentMb(): number;
   createTopic(shape: TopicShape): Promise<string>;
@@ -66,6 +66,7 @@ export class WarmBrokers implements LoadTarget {
   readonly folder: ReturnType<typeof temporaryFolder>;
   /** Whether a case has warmed the brokers up. */
   isWarm = false;
+  private samplesFile: string | undefined;
   private topicCount = 0;
   private readonly topics = new Set<string>();
 
@@ -87,6 +88,7 @@ export class WarmBrokers implements LoadTarget {
     const tls = setup.hasTls ? await tlsListener(folder.path) : undefined;
     const properties = { ...PROPERTIES, ...setup.properties, ...(await setup.propertiesIn?.(folder.path)) };
     const workDirectory = folder.path;
+    const three = combinedNodes(launch);
     const nodes =
       setup.nodes === 1
         ? [
@@ -97,7 +99,11 @@ export class WarmBrokers implements LoadTarget {
             }),
           ]
         : (
-            await ClusterProcess.create({ workDirectory, nodes: combinedNodes(launch), properties })
+            await ClusterProcess.create({
+              workDirectory,
+              nodes: await (tls?.secured(three) ?? three),
+              properties,
+            })
           ).nodes.map(node => node.process);
     const brokers = new WarmBrokers(launch, nodes, folder, tls?.access);
     try {
@@ -121,9 +127,20 @@ export class WarmBrokers implements LoadTarget {
   /** Runs `work`, and also returns the CPU seconds that all nodes used meanwhile. */
   async withCpu<T>(work: () => Promise<T>): Promise<[result: T, cpuSeconds: number]> {
     const cpuSeconds = () => this.nodes.reduce((sum, node) => sum + node.cpuSeconds(), 0);
+    const pids = this.nodes.map(node => node.pid);
     const before = cpuSeconds();
-    const result = await work();
+    const result = await (this.samplesFile ? sampled(pids, this.samplesFile, work) : work());
     return [result, cpuSeconds() - before];
+  }
+
+  /** Runs a round, and returns the profile of its last call of {@link withCpu}, if it makes one. */
+  async profileOf(round: () => Promise<unknown>): Promise<string | undefined> {
+    const file = `${this.folder.path}/samples`;
+    rmSync(file, { force: true });
+    this.samplesFile = file;
+    await round();
+    this.samplesFile = undefined;
+    return existsSync(file) ? profileIn(file) : undefined;
   }
 
   /** The mean over the nodes. */

@@ -15,6 +15,8 @@ export interface NodeOptions {
   readonly launch: BrokerLaunch;
   /** The address at which the node listens. Default 127.0.0.1. */
   readonly host?: string;
+  /** The port of a second listener of the broker, with the name SSL. */
+  readonly tlsPort?: number;
   /** Default: a folder in the node's work directory. */
   readonly dataDirectory?: string;
   /** Follow those of the cluster. */
@@ -309,15 +311,17 @@ function nodeProperties(
 ): Record<string, string | null> {
   const broker = node.roles.includes('broker');
   const controller = node.roles.includes('controller');
+  const secure = node.tlsPort === undefined ? '' : `,SSL://${hostOf(node)}:${node.tlsPort}`;
+  const advertised = `PLAINTEXT://${hostOf(node)}:${port}${secure}`;
   const listeners = [
-    ...(broker ? [`PLAINTEXT://${hostOf(node)}:${port}`] : []),
+    ...(broker ? [advertised] : []),
     ...(controller ? [`CONTROLLER://${hostOf(node)}:${controllerPort}`] : []),
   ];
   return {
     'process.roles': node.roles.join(','),
     'node.id': `${node.id}`,
     listeners: listeners.join(','),
-    'advertised.listeners': broker ? `PLAINTEXT://${hostOf(node)}:${port}` : null,
+    'advertised.listeners': broker ? advertised : null,
     'inter.broker.listener.name': broker ? 'PLAINTEXT' : null,
   };
 }
