@@ -230,8 +230,8 @@ const FULL = [
   },
   {
     name: 'container',
-    summary: "the image's entry in namespaces: compose files, Testcontainers' scripts, volumes and the chart",
-    limitMinutes: 15,
+    summary: 'the image in Podman: compose files, Testcontainers in four languages, volumes and the chart',
+    limitMinutes: 20,
     concerns: [
       ...CORE,
       ...programs('nodes', 'tools'),

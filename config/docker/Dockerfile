@@ -12,16 +12,26 @@
 #
 # The commands are in it too: docker exec odradek odradek topic list
 
+FROM node:24-slim AS codecs
+WORKDIR /build
+COPY bin/install-codecs.mjs bin/
+COPY config/codecs config/codecs
+# The native codecs are optional. They need a compiler, unless the checkout has them for this platform.
+ENV CC=cc
+RUN node bin/install-codecs.mjs 2>/dev/null \
+ || (apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev && node bin/install-codecs.mjs) \
+ || echo 'WARNING: this image has no native codecs, and needs more CPU time for compressed batches'
+
 FROM node:24-slim AS build
 WORKDIR /build
-COPY package.json package-lock.json tsconfig.json ./
+COPY package.json package-lock.json ./
+RUN npm ci --ignore-scripts --no-audit --no-fund
+COPY tsconfig.json ./
 COPY bin bin
 COPY src src
-COPY config/codecs/package.json config/codecs/package-lock.json config/codecs/
-# `npm ci` builds dist/ as well. Packages that only the build needs are left out of the image. The faster codecs
-# are optional: without a compiler, only zstd-napi is installed.
-RUN npm ci --no-audit --no-fund \
- && npm prune --omit=dev --no-audit --no-fund \
+# Packages that only the build needs are left out of the image.
+RUN node bin/ensure-built.mjs --no-install \
+ && npm prune --omit=dev --ignore-scripts --no-audit --no-fund \
  && rm -r src package-lock.json tsconfig.json
 
 FROM node:24-slim
@@ -29,6 +39,7 @@ FROM node:24-slim
 RUN apt-get update && apt-get install -y --no-install-recommends libgssapi-krb5-2 netcat-openbsd \
  && rm -r /var/lib/apt/lists/*
 COPY --from=build /build /opt/odradek
+COPY --from=codecs /build/config/codecs /opt/odradek/config/codecs
 # The entry compares the two files, to see whether another one is mounted over the first.
 COPY config/docker/server.properties /etc/odradek/server.properties
 COPY config/docker/server.properties /opt/odradek/config/docker/server.properties
@@ -41,13 +52,15 @@ ENV ADVERTISED_HOST=localhost \
     UV_THREADPOOL_SIZE=16
 # The user `node`, by its number: Kubernetes can verify that a user is not root only from a numeric id.
 USER 1000:1000
-WORKDIR /var/lib/odradek
-VOLUME /var/lib/odradek
+WORKDIR /
+# The paths that the other Kafka images keep in volumes. They declare /var/lib/kafka/data and /mnt/shared/config, but a
+# volume there would hide the files of one that is mounted at the parent.
+VOLUME /var/lib/odradek /var/lib/kafka /kafka /etc/kafka/secrets /mnt/shared
 # 9092 is for clients, 9404 for metrics and health checks.
 EXPOSE 9092 9404
 
 HEALTHCHECK --interval=10s --timeout=5s --start-period=1h \
-  CMD ["odradek-ready"]
+  CMD ["odradek-health"]
 
 ENTRYPOINT ["odradek-entry"]
 CMD ["container", "start"]

@@ -5,7 +5,7 @@ import { inspectKafkaConfig } from '../../src/common/config/loader/config-loader
 import { parsePropertiesFile } from '../../src/common/config/properties/properties-file.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { fetchPrometheus } from '../support/client-tools.ts';
-import { fetchHelm } from '../support/helm.ts';
+import { fetchCondaProgram } from '../support/conda.ts';
 import { projectRoot } from '../support/project.ts';
 import { runCommand } from '../support/run-command.ts';
 
@@ -17,7 +17,7 @@ const folder = temporaryFolder('service-files');
 afterAll(() => folder.remove());
 
 async function render(...args: string[]): Promise<string> {
-  return (await runCommand(await fetchHelm(), ['template', 'kafka', CHART, ...args])).stdout;
+  return (await runCommand(await fetchCondaProgram('helm'), ['template', 'kafka', CHART, ...args])).stdout;
 }
 
 function valuesFile(text: string): string {

@@ -1,5 +1,5 @@
-# Compose files in the styles that are written for the images of Apache Kafka, Confluent and Bitnami, without their
-# `image` lines. compose.check.ts runs each document. Its `x-check` has:
+# Compose files in the styles that are written for the images of Apache Kafka, Confluent, Bitnami and wurstmeister, without
+# their `image` lines. compose.check.ts runs each document. Its `x-check` has:
 #
 #   clients   on the machine: an address and properties of kcat. Each one writes and reads
 #   refused   clients that must not get in
@@ -7,6 +7,7 @@
 #   brokers   the number of brokers that a client sees; default 1
 #   named     the variables that each node must name as having no effect, and no others
 #   configs   keys with the values that the first broker must report
+#   commands  shell commands for the first container, each with a part of its output
 #   data      a file that must be in the volumes afterwards
 #   files     further files for mounts, beside those of certificates.ts
 ---
@@ -69,7 +70,7 @@ services:
 x-check:
   name: "Apache: a name as the cluster id, misspelt variables and a quiet log"
   clients: [localhost:9092]
-  named: [KAFKA_CREATE_TOPICS, KAFKA_LOG4J_LOGGERS, KAFKA_LOG_RETENTION_HOUR, KAFKA_OPTS]
+  named: [KAFKA_LOG4J_LOGGERS, KAFKA_LOG_RETENTION_HOUR, KAFKA_OPTS]
   data: logs/meta.properties
 services:
   kafka:
@@ -577,3 +578,53 @@ services:
   kafka:
     volumes: ["data:/var/lib/odradek"]
     environment: { ADVERTISED_HOST: kafka, KAFKA_NUM_PARTITIONS: 2 }
+---
+x-check:
+  name: "Apache: a cluster id with quotes, and the folders and commands of the other images"
+  clients: [localhost:9092]
+  named: []
+  commands:
+    opt/kafka/bin/kafka-cluster.sh cluster-id --bootstrap-server localhost:9092: "'café 1'"
+    touch /opt/{,bitnami/}kafka/{config,logs}/a /var/log/kafka/a /mnt/shared/config/a ~appuser/a && echo written: written
+    cub kafka-ready 2 3 -b localhost:9092 2>&1 || echo failed: failed
+services:
+  kafka:
+    user: appuser
+    ports: ["9092:9092"]
+    environment: ["CLUSTER_ID='café 1'"]
+---
+x-check:
+  name: "Bitnami: its scripts and JAAS file, and the authorizer for ZooKeeper, which denies by default"
+  clients: [localhost:9093 security.protocol=SASL_PLAINTEXT sasl.mechanism=PLAIN sasl.username=admin sasl.password=s3cr3t-admin]
+  refused: [localhost:9092]
+  named: [KAFKA_CFG_ZOOKEEPER_CONNECT]
+  files:
+    jaas.conf: |
+      KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="s3cr3t-admin"; };
+services:
+  kafka:
+    ports: ["9092:9092", "9093:9093"]
+    volumes: ["./jaas.conf:/bitnami/kafka/config/kafka_jaas.conf:ro"]
+    entrypoint: [sh, -c, "/opt/bitnami/scripts/kafka/setup.sh && exec /entrypoint.sh /run.sh"]
+    environment:
+      KAFKA_CFG_ZOOKEEPER_CONNECT: zookeeper:2181
+      KAFKA_CFG_ADVERTISED_LISTENERS: PLAINTEXT://localhost:9092,SASL_PLAINTEXT://localhost:9093
+      KAFKA_CFG_AUTHORIZER_CLASS_NAME: kafka.security.authorizer.AclAuthorizer
+      KAFKA_CFG_SUPER_USERS: User:admin
+---
+x-check:
+  name: "wurstmeister: a host name, topics and a volume"
+  inside: kafka:9092
+  named: [KAFKA_ZOOKEEPER_CONNECT]
+  data: data/kafka-logs/orders-2
+  commands:
+    kafka-topics.sh --bootstrap-server kafka:9092 --describe --topic prices: cleanup.policy=compact
+services:
+  kafka:
+    command: [start-kafka.sh]
+    volumes: ["data:/kafka"]
+    environment:
+      KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181
+      KAFKA_ADVERTISED_HOST_NAME: kafka
+      KAFKA_AUTO_CREATE_TOPICS_ENABLE: "false"
+      KAFKA_CREATE_TOPICS: orders:3:1,prices:1:1:compact

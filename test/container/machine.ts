@@ -1,37 +1,17 @@
-import type { ChildProcess } from 'node:child_process';
-import {
-  chmodSync,
-  chownSync,
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  readlinkSync,
-  renameSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, type TestContext } from 'vitest';
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { expect, type TestContext, vi } from 'vitest';
 import { temporaryFolder } from '../support/broker-target.ts';
-import { fetchKcat } from '../support/client-tools.ts';
-import { type CommandOptions, type CommandResult, runCommand, startCommand } from '../support/run-command.ts';
+import { type CommandOptions, type CommandResult, runCommand } from '../support/run-command.ts';
+import { CLIENT_IMAGE, type Engine, IMAGE } from './engine.ts';
 
-import { type Image, kernelMounts, quoted } from './image.ts';
-
-/** A service of a compose file, with the keys that matter here. */
+/** A service of a compose file. Without `image` it has Odradek's. */
 export interface Service {
-  readonly hostname?: string;
-  readonly environment?: Readonly<Record<string, string | number | boolean>> | readonly string[];
-  /** `published:port`. */
+  readonly environment?: object;
   readonly ports?: readonly string[];
   /** `source:path[:ro]`. The source is the name of a volume, or a path in {@link Machine.folder}. */
   readonly volumes?: readonly string[];
-  readonly entrypoint?: readonly string[];
-  readonly command?: readonly string[];
-  readonly user?: string;
-  readonly read_only?: boolean;
-  readonly healthcheck?: { readonly test: string | readonly string[] };
+  readonly [key: string]: unknown;
 }
 
 /** Parses all documents of a YAML text. */
@@ -41,75 +21,18 @@ export async function parseYaml<T>(text: string): Promise<T[]> {
   return JSON.parse((await runCommand('/usr/bin/python3', ['-c', program], { input: text })).stdout);
 }
 
-const SUBNET = '10.28.0';
-const WAIT_MS = 200_000;
+const PROJECT = 'check';
+const PATIENCE = { timeout: 200_000, interval: 500 };
 
-/** Starts a process in a new network namespace, which lasts until that process is ended or this one ends. */
-async function holdNetwork(): Promise<ChildProcess> {
-  return await new Promise((resolve, reject) => {
-    const { child, result } = startCommand(
-      'unshare',
-      ['--net', 'sh', '-c', 'ip link set lo up && echo up && exec cat'],
-      {
-        keepInputOpen: true,
-        timeoutMs: 600_000,
-        onLine: () => resolve(child),
-      },
-    );
-    result.catch(reject);
-  });
-}
-
-/** One run of a service: the image's entry as process 1, in namespaces for mounts, processes, network and host name. */
 export class Container {
-  /** Both outputs so far. */
+  /** Both outputs, as of the last wait. */
   log = '';
-  /** Set when process 1 has ended. */
-  exitCode: number | undefined;
-  readonly service: Service;
-  private readonly image: Image;
-  private readonly child: ChildProcess;
-  /** The words that run a program with the container's variables, in its working directory. */
-  private readonly env: readonly string[];
-  private readonly user: string;
+  readonly id: string;
+  private readonly engine: Engine;
 
-  constructor(image: Image, service: Service, network: number, mounts: readonly string[], root: string) {
-    this.image = image;
-    this.service = service;
-    const user = { root: '0:0' }[service.user ?? ''] ?? service.user ?? image.user;
-    this.user = user.includes(':') ? user : `${user}:0`;
-    const { environment = {} } = service;
-    const pairs = (values: object): string[] =>
-      Object.entries(values).map(([name, value]) => `${name}=${value}`);
-    const variables = [
-      ...pairs(image.environment),
-      ...(Array.isArray(environment) ? environment : pairs(environment)),
-    ];
-    this.env = ['/usr/bin/env', '-i', '-C', image.workingDirectory, ...variables];
-    const command = service.command ?? (service.entrypoint === undefined ? image.command : []);
-    const words = [...this.env, ...(service.entrypoint ?? image.entrypoint), ...command];
-    const [uid, gid] = this.user.split(':');
-    // Without --pdeathsig, the change of the user would undo --kill-child.
-    const asUser = `setpriv --reuid ${uid} --regid ${gid} --clear-groups --pdeathsig keep`;
-    const script = [...mounts, `exec chroot ${root} ${asUser} ${words.map(quoted).join(' ')}`];
-    const namespaces = ['unshare', '--mount', '--uts', '--pid', '--fork', '--kill-child'];
-    const args = ['-t', `${network}`, '-n', ...namespaces, 'bash', '-ec', script.join('\n')];
-    this.child = startCommand('nsenter', args, { timeoutMs: 280_000 }).child;
-    for (const stream of [this.child.stdout!, this.child.stderr!]) {
-      stream.on('data', (chunk: Buffer) => {
-        this.log += chunk.toString();
-      });
-    }
-    this.child.on('close', code => {
-      this.exitCode = code ?? 137;
-    });
-  }
-
-  /** The id of process 1, outside of the container. */
-  private get pid(): number {
-    const pid = Number(readFileSync(`/proc/${this.child.pid}/task/${this.child.pid}/children`, 'utf8'));
-    if (!(pid > 0)) throw new Error(`the container does not run:\n${this.log}`);
-    return pid;
+  constructor(engine: Engine, id: string) {
+    this.engine = engine;
+    this.id = id;
   }
 
   /** The variables that the log names as having no effect. */
@@ -117,8 +40,12 @@ export class Container {
     return [...new Set(this.log.match(/(?<="msg":")[\w-]+(?=:( [\w.-]+:)? has no effect)/g))].sort();
   }
 
+  /** Waits until the log matches. Fails if the container ends before. */
   async logs(pattern: RegExp): Promise<this> {
-    await this.until(() => pattern.test(this.log) || this.exitCode !== undefined);
+    await vi.waitUntil(async () => {
+      const isRunning = (await this.inspect('{{.State.Running}}')) === 'true';
+      return pattern.test(await this.readLog()) || !isRunning;
+    }, PATIENCE);
     expect(this.log).toMatch(pattern);
     return this;
   }
@@ -127,145 +54,106 @@ export class Container {
     return this.logs(/"msg":"ready"/);
   }
 
+  /** Waits for the exit code. */
   async ended(): Promise<number> {
-    await this.until(() => this.exitCode !== undefined);
-    return this.exitCode!;
+    const { stdout } = await this.engine.podman(['wait', this.id]);
+    await this.readLog();
+    return Number(stdout);
   }
 
-  /** Sends SIGTERM to process 1, as `docker stop` does, and returns the exit code. */
-  stop(): Promise<number> {
-    process.kill(this.pid, 'SIGTERM');
-    return this.ended();
+  async stop(): Promise<number> {
+    await this.engine.podman(['stop', '--time', '100', this.id]);
+    return await this.ended();
   }
 
   async kill(): Promise<void> {
-    this.child.kill('SIGKILL');
+    await this.engine.podman(['kill', this.id]);
     await this.ended();
   }
 
-  /** As `docker exec`. */
   exec(words: readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
-    const [uid, gid] = this.user.split(':');
-    const enter = ['-t', `${this.pid}`, '-m', '-u', '-n', '-p', '-r', '-S', uid!, '-G', gid!];
-    return runCommand('nsenter', [...enter, ...this.env, ...words], options);
+    return this.engine.podman(['exec', this.id, ...words], options);
   }
 
   /** Runs the health check of the service, or else that of the image, until it passes. */
   async healthy(): Promise<void> {
-    const { test = ['CMD', ...this.image.healthCheck] } = this.service.healthcheck ?? {};
-    const [kind, ...words] = typeof test === 'string' ? ['CMD-SHELL', test] : test;
-    const check = kind === 'CMD' ? words : ['/bin/sh', '-c', ...words];
-    await this.until(async () => (await this.exec(check, { allowedExitCodes: [1] })).exitCode === 0);
+    await vi.waitFor(() => this.engine.podman(['healthcheck', 'run', this.id]), PATIENCE);
   }
 
-  /** As `docker cp`: the file belongs to root. */
-  async copy(path: string, content: string | Buffer, mode: number): Promise<void> {
-    await this.until(() => this.hasStarted());
-    const target = `/proc/${this.pid}/root${path}`;
-    writeFileSync(`${target}.part`, content);
-    chmodSync(`${target}.part`, mode);
-    renameSync(`${target}.part`, target);
+  /** Fails if a secret is in the log, or in a file that the container has written and that every user can read. */
+  async expectHidden(secret: string): Promise<void> {
+    expect(await this.readLog()).not.toContain(secret);
+    const folders = await this.inspect(
+      '{{.GraphDriver.Data.UpperDir}}{{range .Mounts}}{{if .Name}}|{{.Source}}{{end}}{{end}}',
+    );
+    const readable = [...folders.split('|'), '-type', 'f', '-perm', '-o=r', '-size', '-2M'];
+    const args = [...readable, '-exec', 'grep', '-lF', secret, '{}', '+'];
+    expect(await runCommand('find', args, { allowedExitCodes: [1] })).toMatchObject({
+      stdout: '',
+      stderr: '',
+    });
   }
 
-  /** Whether process 1 has entered the container's root directory. */
-  private hasStarted(): boolean {
-    const pid = readFileSync(`/proc/${this.child.pid}/task/${this.child.pid}/children`, 'utf8').trim();
-    return pid !== '' && readlinkSync(`/proc/${pid}/root`) !== '/';
+  async readLog(): Promise<string> {
+    const { stdout, stderr } = await this.engine.podman(['logs', this.id]);
+    this.log = stdout + stderr;
+    return this.log;
   }
 
-  private async until(condition: () => boolean | Promise<boolean>): Promise<void> {
-    const deadlineMs = Date.now() + WAIT_MS;
-    while (!(await condition())) {
-      if (Date.now() > deadlineMs) throw new Error(`the container took too long:\n${this.log}`);
-      await sleep(50);
-    }
+  private async inspect(format: string): Promise<string> {
+    return (await this.engine.podman(['container', 'inspect', '--format', format, this.id])).stdout.trim();
   }
 }
 
-/**
- * Stands in for a machine with a container engine. It is a network namespace with a bridge, and has no way to the real
- * machine's network. Containers find each other by their names, and a published port is at its `localhost`.
- */
+/** A user's machine during one test: a compose project, its files, and kcat. All containers and volumes end with the test. */
 export class Machine {
-  /** Holds the volumes, the files that containers have written, and the sources of mounts. */
+  /** Holds the sources of mounts. */
   readonly folder: string;
-  readonly containers: Container[] = [];
-  private readonly image: Image;
-  private readonly networks: ChildProcess[];
-  /** The network namespace and the address of each service. */
-  private readonly places = new Map<string, { network: number; address: string }>();
-  private hosts = '127.0.0.1 localhost\n';
+  private readonly engine: Engine;
 
-  private constructor(image: Image, folder: string, network: ChildProcess) {
-    this.image = image;
-    this.folder = folder;
-    this.networks = [network];
-  }
-
-  /** All that runs on the machine ends with the test. */
-  static async create(
-    image: Image,
-    { onTestFinished }: Pick<TestContext, 'onTestFinished'>,
-  ): Promise<Machine> {
+  constructor(engine: Engine, { onTestFinished }: Pick<TestContext, 'onTestFinished'>) {
     const folder = temporaryFolder('machine');
-    const machine = new Machine(image, folder.path, await holdNetwork());
+    this.engine = engine;
+    this.folder = folder.path;
     onTestFinished(async ({ task }) => {
-      if (task.result?.state === 'fail')
-        console.log(machine.containers.map(({ log }) => log.slice(-2500)).join('\n---\n'));
-      await Promise.all(machine.containers.map(each => each.kill()));
-      for (const network of machine.networks) network.kill('SIGKILL');
+      if (task.result?.state === 'fail') {
+        const logs = 'podman ps -aq | xargs -rn1 podman logs --names --tail 15 2>&1 || true';
+        console.log((await engine.spawn(['sh', '-c', logs]).result).stdout);
+      }
+      await engine.podman(['rm', '--all', '--force', '--time', '0']);
+      await engine.podman(['volume', 'prune', '--force']);
       folder.remove();
     });
-    await machine.shell([
-      `ip link add hub type bridge; ip address add ${SUBNET}.254/24 dev hub; ip link set hub up`,
-      'echo 1 > /proc/sys/net/ipv4/conf/hub/route_localnet',
-      "nft 'table ip ports { chain out { type nat hook output priority -100; }; }'",
-      "nft 'table ip ports { chain back { type nat hook postrouting priority 100; ip saddr 127.0.0.1 oifname hub masquerade; }; }'",
-    ]);
-    return machine;
   }
 
-  /** The words that run a program on this machine, outside of the containers. */
-  command(file: string, args: readonly string[]): [string, string[]] {
-    return ['nsenter', ['-t', `${this.networks[0]!.pid}`, '-n', file, ...args]];
-  }
-
-  /** Gives services their addresses, names and published ports, and starts none. */
-  async connect(services: Readonly<Record<string, Service>>): Promise<void> {
-    for (const [name, { hostname, ports = [] }] of Object.entries(services)) {
-      if (this.places.has(name)) continue;
-      const network = await holdNetwork();
-      const number = this.networks.push(network);
-      const address = `${SUBNET}.${number}`;
-      this.places.set(name, { network: network.pid!, address });
-      this.hosts += `${address} ${hostname ?? `c0ffee${number}`} ${name}\n`;
-      await this.shell([
-        `ip link add port-${number} type veth peer name eth0 netns ${network.pid}`,
-        `ip link set port-${number} master hub up`,
-        `nsenter -t ${network.pid} -n sh -ec 'ip address add ${address}/24 dev eth0; ip link set eth0 up'`,
-        ...ports
-          .map(each => each.split(':'))
-          .map(
-            ([from, to]) =>
-              `nft add rule ip ports out ip daddr 127.0.0.1 tcp dport ${from} dnat to ${address}:${to}`,
-          ),
-      ]);
-    }
-  }
-
-  /** Starts a new container for each service. It has the volumes of an earlier one, but not its other files. */
-  async up<Name extends string>(services: Readonly<Record<Name, Service>>): Promise<Record<Name, Container>> {
-    await this.connect(services);
-    const started = Object.entries<Service>(services).map(([name, service]) => [
-      name,
-      this.start(name, service),
-    ]);
-    return Object.fromEntries(started);
+  /** Lets compose create a new container for each of these services. Other services keep running. */
+  async up<Name extends string>(
+    given: Readonly<Record<Name, Service>>,
+    ...flags: string[]
+  ): Promise<Record<Name, Container>> {
+    const entries = Object.entries<Service>(given);
+    const volumes = entries
+      .flatMap(([, each]) => each.volumes ?? [])
+      .flatMap(each => /^\w[^:]*/.exec(each) ?? []);
+    const input = JSON.stringify({
+      name: PROJECT,
+      services: Object.fromEntries(entries.map(([name, each]) => [name, { image: IMAGE, ...each }])),
+      volumes: Object.fromEntries(volumes.map(name => [name, { name }])),
+    });
+    const args = ['-f', '-', 'up', '--detach', '--force-recreate', '--pull', 'never', ...flags];
+    await this.engine.compose(args, { cwd: this.folder, input });
+    const containers = entries.map(([name]) => [name, new Container(this.engine, `${PROJECT}-${name}-1`)]);
+    return Object.fromEntries(containers);
   }
 
   /** The folder of a named volume. */
   volume(name: string): string {
-    return join(this.folder, 'volumes', name);
+    return join(this.engine.storage, 'volumes', name, '_data');
+  }
+
+  emptyVolume(name: string): void {
+    for (const each of readdirSync(this.volume(name)))
+      rmSync(join(this.volume(name), each), { recursive: true });
   }
 
   /** Writes files for mounts, which every user can read. */
@@ -277,17 +165,20 @@ export class Machine {
   }
 
   /** Runs kcat on this machine. `client` is an address, followed by properties. */
-  async kcat(client: string, args: readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
+  kcat(client: string, args: readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
     const [address, ...properties] = client.split(' ');
     const flags = [
       '-b',
       address!,
       ...['broker.address.family=v4', ...properties].flatMap(each => ['-X', each]),
     ];
-    return await runCommand(...this.command(await fetchKcat(), [...flags, ...args]), {
-      cwd: this.folder,
-      ...options,
-    });
+    return this.engine.spawn(['kcat', ...flags, ...args], { cwd: this.folder, ...options }).result;
+  }
+
+  /** Runs kcat in a container of the project's network. */
+  kcatInside(address: string, args: readonly string[], input = ''): Promise<CommandResult> {
+    const run = ['run', '--rm', '--interactive', '--network', `${PROJECT}_default`, CLIENT_IMAGE];
+    return this.engine.podman([...run, 'kcat', '-b', address, ...args], { input });
   }
 
   async produce(client: string, value: string): Promise<void> {
@@ -296,64 +187,5 @@ export class Machine {
 
   async consume(client: string): Promise<string> {
     return (await this.kcat(client, ['-C', '-t', 'orders', '-e', '-q', '-X', 'fetch.wait.max.ms=10'])).stdout;
-  }
-
-  /** Fails if a secret is in a log, or in a file that a container has written and that every user can read. */
-  async expectHidden(secret: string): Promise<void> {
-    for (const { log } of this.containers) expect(log).not.toContain(secret);
-    const find = ['containers', 'volumes', '-type', 'f', '-perm', '-o=r', '-size', '-2M'];
-    const args = [...find, '-exec', 'grep', '-lF', secret, '{}', '+'];
-    mkdirSync(this.volume(''), { recursive: true });
-    expect(await runCommand('find', args, { cwd: this.folder, allowedExitCodes: [1] })).toMatchObject({
-      stdout: '',
-      stderr: '',
-    });
-  }
-
-  private start(name: string, service: Service): Container {
-    const { image } = this;
-    const { network, address } = this.places.get(name)!;
-    const folder = join(this.folder, 'containers', `${this.containers.length}`);
-    const root = join(folder, 'root');
-    for (const each of ['root', 'files/etc', 'work', 'usr', 'usr-work'])
-      mkdirSync(join(folder, each), { recursive: true });
-    writeFileSync(join(folder, 'files/etc/hosts'), this.hosts);
-    const volumes = (service.volumes ?? []).map(each => each.split(':'));
-    const anonymous = image.volumes.filter(path => !volumes.some(([, target]) => target === path));
-    const mounts = [
-      `mount -t overlay overlay -o lowerdir=${image.root},upperdir=${folder}/files,workdir=${folder}/work ${root}`,
-      `mount -t overlay overlay -o lowerdir=${image.root}/usr:/usr,upperdir=${folder}/usr,workdir=${folder}/usr-work ${root}/usr`,
-      ...kernelMounts(root),
-      `hostname ${new RegExp(`^${address} (\\S+)`, 'm').exec(this.hosts)![1]}`,
-      ...[
-        ...anonymous.map((path, index) => [`anonymous-${this.containers.length}-${index}`, path]),
-        ...volumes,
-      ].flatMap(([source, path, mode]) => this.mountLines(source!, path!, root, mode)),
-      ...(service.read_only ? [root, `${root}/usr`].map(path => `mount -o remount,bind,ro ${path}`) : []),
-    ];
-    const container = new Container(image, service, network, mounts, root);
-    this.containers.push(container);
-    return container;
-  }
-
-  private mountLines(source: string, path: string, root: string, mode = 'rw'): string[] {
-    const isNamed = !/^[./]/.test(source);
-    const from = isNamed ? this.volume(source) : resolve(this.folder, source);
-    if (isNamed && !existsSync(from)) {
-      // A new volume gets the owner and the mode that its path has in the image.
-      const model = statSync(join(this.image.root, path), { throwIfNoEntry: false });
-      mkdirSync(from, { recursive: true });
-      chownSync(from, model?.uid ?? 0, model?.gid ?? 0);
-      chmodSync(from, model?.mode ?? 0o755);
-    }
-    const target = root + path;
-    const create = statSync(from).isDirectory()
-      ? `mkdir -p ${target}`
-      : `mkdir -p ${dirname(target)}; touch ${target}`;
-    return [create, `mount --bind -o ${mode} ${from} ${target}`];
-  }
-
-  private async shell(lines: readonly string[]): Promise<void> {
-    await runCommand(...this.command('sh', ['-ec', lines.join('\n')]));
   }
 }

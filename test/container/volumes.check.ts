@@ -1,18 +1,18 @@
-import { readdirSync, renameSync, rmSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { apacheKafka } from '../support/apache-kafka.ts';
-import { fetchHelm } from '../support/helm.ts';
+import { fetchCondaProgram } from '../support/conda.ts';
 import { projectRoot } from '../support/project.ts';
 import { builtRelease, RELEASES } from '../support/released-odradek.ts';
-import { runCommand, startCommand } from '../support/run-command.ts';
-import { Image } from './image.ts';
+import { runCommand } from '../support/run-command.ts';
+import { Engine, IMAGE } from './engine.ts';
 import { type Container, Machine, parseYaml, type Service } from './machine.ts';
 
 /* The image on volumes that are empty, lost, or written by another image. */
 
-const image = await Image.build();
-afterAll(() => image.remove());
+const engine = await Engine.start();
+afterAll(() => engine.stop());
 
 const CLIENT = 'localhost:9092';
 const PORTS = ['9092:9092'];
@@ -35,9 +35,9 @@ async function refusalOf(container: Container): Promise<string> {
   return container.log;
 }
 
-describe.concurrent('a single node', () => {
+describe('a single node', () => {
   test('opens the volume of an earlier release, and runs the commands of its image', async context => {
-    const machine = await Machine.create(image, context);
+    const machine = new Machine(engine, context);
     const kafka = { ports: PORTS, volumes: ['data:/var/lib/odradek'] };
     const start = ['server', 'start', '/etc/odradek/server.properties'];
     const release = await builtRelease(RELEASES.at(-1)!.commit);
@@ -66,8 +66,8 @@ describe.concurrent('a single node', () => {
   });
 
   test("opens the volume that Apache Kafka has written with its image's defaults", async context => {
-    const machine = await Machine.create(image, context);
-    const volume = machine.volume('data');
+    const machine = new Machine(engine, context);
+    const volume = join(machine.folder, 'data');
     const settings = [
       'process.roles=broker,controller',
       'node.id=1',
@@ -82,7 +82,7 @@ describe.concurrent('a single node', () => {
     const launch = await apacheKafka();
     await launch.format(path, '5L6g3nShT-eMCtK--X86sw', []);
     const { file, args } = launch.command(path, machine.folder);
-    const apache = startCommand(...machine.command(file, args), {
+    const apache = engine.spawnInNetwork([file, ...args], {
       allowedExitCodes: [143],
       timeoutMs: 250_000,
     });
@@ -94,7 +94,7 @@ describe.concurrent('a single node', () => {
       await apache.result;
     }
 
-    const kafka = { ports: PORTS, volumes: ['data:/tmp/kraft-combined-logs'] };
+    const kafka = { ports: PORTS, volumes: ['./data:/tmp/kraft-combined-logs'] };
     expect(await refusalOf((await machine.up({ kafka })).kafka)).toMatch(/EACCES[\s\S]*chown/);
     await runCommand('chown', ['-R', '1000:1000', volume]);
     await allReady(machine.up({ kafka }));
@@ -103,7 +103,7 @@ describe.concurrent('a single node', () => {
   });
 
   test('keeps its records after a kill, and formats neither over data nor against ODRADEK_FORMAT', async context => {
-    const machine = await Machine.create(image, context);
+    const machine = new Machine(engine, context);
     const kafka = { ports: PORTS, volumes: ['data:/var/lib/kafka'] };
     const never = { ...kafka, environment: { ODRADEK_FORMAT: 'never' } };
     expect(await refusalOf((await machine.up({ kafka: never })).kafka)).toContain('mount its volume');
@@ -117,20 +117,42 @@ describe.concurrent('a single node', () => {
     expect(await refusalOf((await machine.up({ kafka })).kafka)).toContain('meta.properties is missing');
   });
 
+  test.for(['/var/lib/kafka/data', '/kafka/logs', 'relative'])(
+    'keeps its records in %s when compose creates it anew, without a volume in the file',
+    async (path, context) => {
+      const machine = new Machine(engine, context);
+      const kafka = { ports: PORTS, environment: { KAFKA_LOG_DIRS: path } };
+      await allReady(machine.up({ kafka }));
+      await machine.produce(CLIENT, 'kept');
+      await allReady(machine.up({ kafka }));
+      expect(await machine.consume(CLIENT)).toBe('kept\n');
+    },
+  );
+
+  test('takes over the anonymous volume of another image if the service lists its path', async context => {
+    const machine = new Machine(engine, context);
+    await engine.buildFromText('other:1', `FROM ${IMAGE}\nVOLUME /var/lib/kafka/data\n`);
+    await allReady(machine.up({ kafka: { ports: PORTS, image: 'other:1' } }));
+    await machine.produce(CLIENT, 'kept');
+    await allReady(machine.up({ kafka: { ports: PORTS, volumes: ['/var/lib/kafka/data'] } }));
+    expect(await machine.consume(CLIENT)).toBe('kept\n');
+  });
+
   test.for([
     { volumes: ['data:/bitnami/kafka/data'] },
     { volumes: ['data:/bitnami/kafka/data'], user: '1001' },
     { user: '1001' },
   ])('can write with %j', async (service, context) => {
-    const machine = await Machine.create(image, context);
+    const machine = new Machine(engine, context);
     await stopAll(await allReady(machine.up({ kafka: service })));
   });
 });
 
-describe.concurrent('three voters', () => {
+describe('three voters', () => {
   function voter(id: number, more: object = {}): Service {
     return {
       hostname: `kafka-${id}`,
+      networks: { default: { aliases: [`kafka-${id}`] } },
       ports: [`909${id}:909${id}`],
       volumes: [`data-${id}:/var/lib/odradek`],
       environment: {
@@ -150,23 +172,21 @@ describe.concurrent('three voters', () => {
   const [a, b, c] = [voter(1), voter(2), voter(3)];
 
   test('begin no new cluster when two have lost their volumes, and replace one when they are told to', async context => {
-    const machine = await Machine.create(image, context);
+    const machine = new Machine(engine, context);
     const first = await allReady(machine.up({ a, b, c }));
     await machine.produce(CLIENT, 'kept');
     // The last broker to stop is the only replica in sync, so its volume must not be the lost one.
     await stopAll({ c: first.c });
     await stopAll({ a: first.a, b: first.b });
 
-    renameSync(machine.volume('data-2'), machine.volume('unmounted'));
-    rmSync(machine.volume('data-3'), { recursive: true });
-    const waiting = await machine.up({ b, c });
+    machine.emptyVolume('data-3');
+    const waiting = await machine.up({ b: { ...b, volumes: ['other:/var/lib/odradek'] }, c });
     for (const each of Object.values(waiting)) await each.logs(/kafka-1:9001 does not answer/);
     await machine.up({ a });
     await waiting.b.logs(/kafka-1:9001 has run before/);
     expect(await waiting.b.stop()).toBe(0);
-    expect(readdirSync(machine.volume('data-2'))).toEqual([]);
+    expect(readdirSync(machine.volume('other'))).toEqual([]);
 
-    renameSync(machine.volume('unmounted'), machine.volume('data-2'));
     await allReady(machine.up({ b }));
     expect(await refusalOf(waiting.c)).toMatch(/knows node 3[\s\S]*ODRADEK_FORMAT=always/);
     expect(readdirSync(machine.volume('data-3'))).toEqual([]);
@@ -185,7 +205,7 @@ describe.concurrent('three voters', () => {
   }
 
   test('format nothing while they name only each other and no first voters, and start as they advise', async context => {
-    const machine = await Machine.create(image, context);
+    const machine = new Machine(engine, context);
     const waiting = Object.values(
       await machine.up({ a: dynamic(1, 'kafka-2:9001'), b: dynamic(2, 'kafka-1:9001') }),
     );
@@ -199,7 +219,7 @@ describe.concurrent('three voters', () => {
   });
 
   test('keep their data when the first of a dynamic quorum begins anew, and take it back as they advise', async context => {
-    const machine = await Machine.create(image, context);
+    const machine = new Machine(engine, context);
     const joins = { KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE: true };
     const [one, two, three] = [1, 2, 3].map(id => dynamic(id, 'kafka-1:9001', joins)) as [
       Service,
@@ -207,6 +227,7 @@ describe.concurrent('three voters', () => {
       Service,
     ];
     const first = await allReady(machine.up({ a: one, b: two, c: three }));
+    const logsOfOthers = async () => (await first.b.readLog()) + (await first.c.readLog());
     const voterCount = async (container: Container): Promise<number> => {
       const words = [
         'kafka-metadata-quorum',
@@ -220,15 +241,15 @@ describe.concurrent('three voters', () => {
     await context.expect.poll(() => voterCount(first.b), { timeout: 60_000 }).toBe(3);
     await machine.produce(CLIENT, 'kept');
     await first.a.kill();
-    rmSync(machine.volume('data-1'), { recursive: true });
-    await Promise.race([first.b, first.c].map(each => each.logs(/became the active controller/)));
+    machine.emptyVolume('data-1');
+    await context.expect.poll(logsOfOthers).toMatch(/became the active controller/);
 
     const empty = await allReady(machine.up({ a: one }));
-    await Promise.race([first.b, first.c].map(each => each.logs(/begun the cluster anew/)));
+    await context.expect.poll(logsOfOthers).toMatch(/begun the cluster anew/);
     await empty.a.kill();
     expect(await machine.consume(CLIENT)).toBe('kept\n');
 
-    rmSync(machine.volume('data-1'), { recursive: true });
+    machine.emptyVolume('data-1');
     const all = 'kafka-1:9001,kafka-2:9001,kafka-3:9001';
     const advice = await refusalOf((await machine.up({ a: dynamic(1, all) })).a);
     const again = await allReady(machine.up({ a: dynamic(1, all, { ODRADEK_FORMAT: 'always' }) }));
@@ -240,8 +261,7 @@ describe.concurrent('three voters', () => {
   });
 
   test('take in a voter that comes late, unless it has another cluster id', async context => {
-    const machine = await Machine.create(image, context);
-    await machine.connect({ a, b, c });
+    const machine = new Machine(engine, context);
     const always = { ODRADEK_FORMAT: 'always' };
     const other = { CLUSTER_ID: 'MkU3OEVBNTcwNTJENDM2Qk' };
     const first = await machine.up({ a: voter(1, always) });
@@ -277,16 +297,23 @@ describe('the Helm chart', () => {
   async function pods(...flags: string[]): Promise<Record<'format' | 'node', Record<string, Service>>> {
     const chart = join(projectRoot, 'config/helm');
     const sets = ['brokers.replicas=1', 'config.default.replication.factor=1'].map(each => `--set=${each}`);
-    const { stdout } = await runCommand(await fetchHelm(), ['template', 'k', chart, ...sets, ...flags]);
+    const { stdout } = await runCommand(await fetchCondaProgram('helm'), [
+      'template',
+      'k',
+      chart,
+      ...sets,
+      ...flags,
+    ]);
     const result = { format: {}, node: {} } as Record<'format' | 'node', Record<string, Service>>;
     for (const { kind, metadata, spec } of await parseYaml<Resource>(stdout)) {
       for (let index = 0; kind === 'StatefulSet' && index < spec.replicas; index++) {
         const pod = `${metadata.name}-${index}`;
         const serviceOf = ({ args, env }: PodContainer): Service => ({
-          command: args,
+          command: args.map(each => each.replaceAll('$', () => '$$')),
           read_only: true,
           environment: env.map(
-            ({ name, value }) => `${name}=${value ?? (name === 'POD_NAME' ? pod : index)}`,
+            ({ name, value }) =>
+              `${name}=${value?.replaceAll('$', () => '$$') ?? (name === 'POD_NAME' ? pod : index)}`,
           ),
           volumes: [
             `${pod}:/var/lib/odradek`,
@@ -302,9 +329,10 @@ describe('the Helm chart', () => {
   }
 
   test('begins a cluster, and formats the empty volume of a known controller only when it is told to', async context => {
-    const machine = await Machine.create(image, context);
+    const machine = new Machine(engine, context);
     const { format, node } = await pods();
-    await machine.connect(node);
+    // Creates the network, before the pods start side by side.
+    await machine.up({ first: { command: ['true'] } });
     const runPod = async (name: string, first = format[name]!): Promise<Container> => {
       const init = (await machine.up({ [name]: first }))[name]!;
       expect(await init.ended(), init.log).toBe(0);
@@ -312,19 +340,17 @@ describe('the Helm chart', () => {
     };
     const names = Object.keys(node);
     const running = await Promise.all(names.map(name => runPod(name)));
-    const broker = running[names.findIndex(name => name.includes('broker'))]!;
-    await broker.exec(['kcat', '-b', CLIENT, '-P', '-t', 'orders'], { input: 'kept\n' });
+    const broker = `${names.find(name => name.includes('broker'))}:9092`;
+    await machine.kcatInside(broker, ['-P', '-t', 'orders'], 'kept\n');
 
     const lost = 'k-controller-2.k-controller.default.svc';
     await running[names.indexOf(lost)]!.stop();
-    rmSync(machine.volume('k-controller-2'), { recursive: true });
+    machine.emptyVolume('k-controller-2');
     const refused = await machine.up({ [lost]: format[lost]! });
     expect(await refusalOf(refused[lost]!)).toMatch(/knows node 1002[\s\S]*controllers\.format=true/);
     expect(readdirSync(machine.volume('k-controller-2'))).toEqual([]);
     const told = await pods('--is-upgrade', '--set=controllers.format=true');
     await (await runPod(lost, told.format[lost])).healthy();
-    expect((await broker.exec(['kcat', '-b', CLIENT, '-C', '-t', 'orders', '-e', '-q'])).stdout).toBe(
-      'kept\n',
-    );
+    expect((await machine.kcatInside(broker, ['-C', '-t', 'orders', '-e', '-q'])).stdout).toBe('kept\n');
   });
 });

@@ -216,7 +216,7 @@ export function fetchProtoc(): Promise<string> {
 }
 
 /** A Python environment with what pip is asked to install. Returns its interpreter. */
-async function pythonEnvironment(folder: string, install: string[], edition: string): Promise<string> {
+export async function pythonEnvironment(folder: string, install: string[], edition: string): Promise<string> {
   const interpreter = join(folder, 'bin/python');
   const fill = async () => {
     await runCommand('python3', ['-m', 'venv', folder], { timeoutMs: 400_000 });
@@ -275,7 +275,7 @@ export function buildConnectionStorm(): Promise<string> {
 }
 
 /** Builds a Go program where its sources are newer than it is. Returns its path. */
-async function goProgram(output: string, args: string[], cwd: string): Promise<string> {
+export async function goProgram(output: string, args: string[], cwd: string): Promise<string> {
   await oneAtATime(output, async () => {
     await runCommand('go', ['build', '-o', output, ...args], { cwd, timeoutMs: 400_000 });
   });
@@ -303,7 +303,11 @@ export function fetchRegistryClients(): Promise<string> {
   return npmPackages(join(toolsDirectory, 'registry-clients'), packages, `-${edition}`);
 }
 
-async function npmPackages(folder: string, packages: readonly string[], edition = ''): Promise<string> {
+export async function npmPackages(
+  folder: string,
+  packages: readonly string[],
+  edition = '',
+): Promise<string> {
   const flags = ['--no-audit', '--no-fund', '--ignore-scripts', '--legacy-peer-deps', '--prefer-offline'];
   const fill = async () => {
     writeFileSync(join(folder, 'package.json'), '{"private":true}');

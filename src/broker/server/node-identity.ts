@@ -9,6 +9,7 @@ import {
   writeMetaProperties,
 } from '../log/directories/meta-properties.ts';
 import type { Disk, Runtime } from '../../common/runtime/runtime.ts';
+import { shellWord } from '../../common/runtime/shell-word.ts';
 import { isDiskError } from '../log/disk/log-directory-state.ts';
 import { METADATA_DIRECTORY } from './quorum/metadata-log-names.ts';
 import { describeUnownedData, findUnownedData, registeredNodes } from './unowned-data.ts';
@@ -19,7 +20,7 @@ const USED_LOG_DIRS_FILE = 'used-log-dirs';
 /** This node's identity, read from the `meta.properties` of its log directories. */
 export interface NodeIdentity {
   readonly nodeId: number;
-  /** The cluster id from `meta.properties`: a UUID of 22 characters. */
+  /** The cluster id from `meta.properties`: any text, and usually a UUID. */
   readonly clusterId: Uuid;
   /** The directory ids by the path of the log directory, including the one of the metadata log. */
   readonly directoryIds: ReadonlyMap<string, Uuid>;
@@ -187,5 +188,5 @@ export const REPLACEMENT_EFFECT =
 /** The flags of `odradek storage format` for an empty directory of a node that belongs to a cluster already. */
 export function replacementFormatFlags(clusterId: string, config: KafkaConfig): string {
   const isDynamicVoter = config.processRoles.has('controller') && config.quorumVoters.length === 0;
-  return `-t ${clusterId} --ignore-formatted${isDynamicVoter ? ' --no-initial-controllers' : ''}`;
+  return `-t ${shellWord(clusterId)} --ignore-formatted${isDynamicVoter ? ' --no-initial-controllers' : ''}`;
 }

@@ -19,7 +19,7 @@ export interface NodeServices {
   /** The configuration, including the changes made while the cluster runs. It can differ from call to call. */
   readonly config: KafkaConfig;
   readonly nodeId: number;
-  /** The cluster id from `meta.properties`: a UUID of 22 characters. */
+  /** The cluster id from `meta.properties`: any text, and usually a UUID. */
   readonly clusterId: Uuid;
   /** The APIs that are served on this kind of listener, ordered by API key. */
   readonly apis: { all(): Iterable<ServedApi> };

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { type Uuid, ZERO_UUID } from '../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
+import { propertyLine } from '../../common/config/properties/properties-file.ts';
 import { scanSteps } from '../log/segment/batch-scanner.ts';
 import { runNow } from '../log/segment/read-steps.ts';
 import { LOG_SUFFIX, parseLogDirectoryName } from '../log/format/log-file-names.ts';
@@ -68,7 +69,7 @@ export function describeUnownedData(
   const path = join(directory, META_PROPERTIES_FILE);
   const lines = [
     'version=1',
-    `cluster.id=${clusterId ?? 'ID'}`,
+    propertyLine('cluster.id', clusterId ?? 'ID'),
     `node.id=${owner}`,
     `directory.id=${known.get(owner) ?? newId()}`,
   ];

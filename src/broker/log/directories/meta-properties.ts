@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { isUuid, type Uuid, ZERO_UUID } from '../../../common/base/uuid.ts';
-import { parsePropertiesFile } from '../../../common/config/properties/properties-file.ts';
+import { parsePropertiesFile, propertyLine } from '../../../common/config/properties/properties-file.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { isDiskError } from '../disk/log-directory-state.ts';
 
@@ -62,7 +62,7 @@ export function writeMetaProperties(disk: Disk, logDir: string, properties: Meta
   const [version, idKey] = properties.isFromZooKeeper ? [0, 'broker.id'] : [1, 'node.id'];
   const lines = ['#', `${idKey}=${properties.nodeId}`];
   if (properties.directoryId !== undefined) lines.push(`directory.id=${properties.directoryId}`);
-  lines.push(`version=${version}`, `cluster.id=${properties.clusterId}`);
+  lines.push(`version=${version}`, propertyLine('cluster.id', properties.clusterId));
   disk.replaceFileSync(join(logDir, META_PROPERTIES_FILE), Buffer.from(`${lines.join('\n')}\n`, 'latin1'));
 }
 

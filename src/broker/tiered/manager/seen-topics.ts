@@ -73,7 +73,8 @@ export class SeenTopics {
 
   private load(image: MetadataImage): void {
     const [header, ...ids] = CheckpointFile.read(this.context.runtime.disk, this.file.path) ?? [];
-    const [clusterId, catalogId, offsetText = ''] = header?.trim().split(' ') ?? [];
+    // A cluster id may contain blanks.
+    const [, clusterId, catalogId, offsetText = ''] = /^(.+) (\S+) (\S+)$/s.exec(header?.trim() ?? '') ?? [];
     const offset = parseInt64(offsetText);
     const isSameCluster = clusterId === this.clusterId && catalogId === catalogIdOf(image);
     if (!isSameCluster || offset === undefined || offset > image.highestOffset) return;

@@ -2,16 +2,25 @@ import { ToolError } from '../../../common/base/tool-error.ts';
 import { type ConfigMessage, formatConfigMessage } from '../../../common/config/config-message.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { inspectKafkaConfig } from '../../../common/config/loader/config-loader.ts';
-import type { PropertiesFile } from '../../../common/config/properties/properties-file.ts';
+import { type PropertiesFile, propertyLine } from '../../../common/config/properties/properties-file.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { parseOverride, readPropertiesFile, surroundingsOf } from '../configuration-files.ts';
+import { parseClusterId } from '../format/format-arguments.ts';
 import { directoriesOf } from '../format/storage-formatter.ts';
 import { type NodeContext, readFile } from '../node-context.ts';
 import { defaultDataDirectory, hasData, usedDirectories } from './data-directory.ts';
-import { applyBitnamiTls, applyBitnamiUsers, applySecretFiles, type FirstUser } from './image-security.ts';
+import { type FirstTopic, takeFirstTopics } from './first-topics.ts';
+import {
+  applyBitnamiJaasFile,
+  applyBitnamiTls,
+  applyBitnamiUsers,
+  applySecretFiles,
+  type FirstUser,
+} from './image-security.ts';
 import { IMAGE_DEFAULT, Settings } from './settings.ts';
 import { completeSingleNode } from './single-node.ts';
 import { Variables } from './variables.ts';
+import { refuseZookeeperCluster, translateAddress, translateAuthorizer } from './zookeeper-settings.ts';
 
 /** The image's own configuration file. It counts only if another file is mounted over it. */
 export const OWN_FILE = '/etc/odradek/server.properties';
@@ -23,6 +32,8 @@ const OTHER_FILES = [
   '/bitnami/kafka/config/server.properties',
   '/opt/bitnami/kafka/config/server.properties',
 ];
+
+const BITNAMI_INIT_SCRIPTS = '/docker-entrypoint-initdb.d';
 
 /** The cluster id of Apache Kafka's image, on which several nodes agree without a `CLUSTER_ID`. */
 const DEFAULT_CLUSTER_ID = '5L6g3nShT-eMCtK--X86sw';
@@ -54,6 +65,7 @@ export interface ContainerSetup {
   /** The first voters of a dynamic quorum, as in `--initial-controllers`. */
   readonly initialControllers: string | undefined;
   readonly firstUsers: readonly FirstUser[];
+  readonly firstTopics: readonly FirstTopic[];
 }
 
 /**
@@ -71,7 +83,8 @@ export function readContainerSetup(
   const settings = new Settings(
     path === undefined ? mountedFile(context) : readPropertiesFile(context, path),
   );
-  const givenId = variables.takeFirst('CLUSTER_ID', 'KAFKA_KRAFT_CLUSTER_ID', 'KAFKA_CLUSTER_ID');
+  const givenId = clusterIdOf(variables);
+  const firstTopics = takeFirstTopics(variables);
   const initialControllers = variables.take('KAFKA_INITIAL_CONTROLLERS');
   const logLevel = logLevelOf(variables);
   if (/-Djava\.security\.(auth\.login\.config|krb5\.conf)=/.test(context.environment['KAFKA_OPTS'] ?? ''))
@@ -86,13 +99,20 @@ export function readContainerSetup(
   const takesDefaults = settings.file?.name !== OWN_FILE;
   const hasRoles = settings.get('process.roles') !== undefined;
   if (takesDefaults) applyDefaults(context, variables, settings);
+  translateAuthorizer(variables, settings);
   applySecretFiles(variables, settings);
   applyBitnamiTls(context, variables, settings);
   const firstUsers = applyBitnamiUsers(context, variables, settings);
+  const environment = applyBitnamiJaasFile(context, settings);
   variables.ignoreUnread();
+  if (context.runtime.disk.statSync(BITNAMI_INIT_SCRIPTS) !== undefined)
+    variables.ignore(
+      BITNAMI_INIT_SCRIPTS,
+      "this image runs no scripts from there; call them in the container's command",
+    );
 
   const report = inspectKafkaConfig({
-    ...surroundingsOf(context),
+    ...surroundingsOf({ ...context, environment }),
     file: settings.file,
     overrides: settings.overrides,
   });
@@ -106,7 +126,27 @@ export function readContainerSetup(
   const clusterId =
     givenId ?? (hasDefaultId ? { name: IMAGE_DEFAULT, value: DEFAULT_CLUSTER_ID } : undefined);
   const format = formatModeOf(variables);
-  return { config, warnings, settings, logLevel, format, clusterId, initialControllers, firstUsers };
+  return {
+    config,
+    warnings,
+    settings,
+    logLevel,
+    format,
+    clusterId,
+    initialControllers,
+    firstUsers,
+    firstTopics,
+  };
+}
+
+function clusterIdOf(variables: Variables): ContainerSetup['clusterId'] {
+  const given = variables.takeFirst('CLUSTER_ID', 'KAFKA_KRAFT_CLUSTER_ID', 'KAFKA_CLUSTER_ID');
+  if (given === undefined) return undefined;
+  const value = parseClusterId(given.value, given.name);
+  // Without its quotes, a new node could not join the nodes that another image has formatted from the same variable.
+  if (/^(["']).*\1$/.test(value))
+    variables.warn(given.name, 'the quotes are part of the cluster id, so every node needs the same quotes');
+  return { name: given.name, value };
 }
 
 function mountedFile(context: NodeContext): PropertiesFile | undefined {
@@ -119,17 +159,21 @@ function mountedFile(context: NodeContext): PropertiesFile | undefined {
   return paths.length === 0 ? undefined : readPropertiesFile(context, paths[0]!);
 }
 
-function applyDefaults({ runtime: { disk } }: NodeContext, variables: Variables, settings: Settings): void {
+function applyDefaults(context: NodeContext, variables: Variables, settings: Settings): void {
   const [named] = [...settings.list('log.dirs'), ...settings.list('log.dir')];
-  const directory = named ?? chooseDirectory(disk, variables, settings);
+  const directory = named ?? chooseDirectory(context.runtime.disk, variables, settings);
 
   const host = variables.take('ADVERTISED_HOST') ?? 'localhost';
   const hasRoles = settings.get('process.roles') !== undefined;
+  if (!hasRoles) translateAddress(context, settings, host);
   const advertised = settings.list('advertised.listeners').filter(each => each.includes('://'));
   const isPlain =
     !hasRoles && (settings.get('listeners') ?? settings.get('advertised.listeners')) === undefined;
   if (isPlain) settings.set('advertised.listeners', `PLAINTEXT://${host}:9092`, 'ADVERTISED_HOST');
-  else if (host !== 'localhost' && !settings.get('advertised.listeners')?.includes(':ADVERTISED_HOST}'))
+  else if (
+    host !== 'localhost' &&
+    !advertised.some(each => each.includes(':ADVERTISED_HOST}') || each.includes(`//${host}:`))
+  )
     variables.ignore(
       'ADVERTISED_HOST',
       'the listeners are configured; name the host in KAFKA_ADVERTISED_LISTENERS',
@@ -138,17 +182,22 @@ function applyDefaults({ runtime: { disk } }: NodeContext, variables: Variables,
   settings.setIfMissing('listeners', bound.join(',') || 'PLAINTEXT://:9092');
   // The health check needs the metrics. A compose file that was written for another image does not expect an open port.
   settings.setIfMissing('metrics.listener', isPlain ? '0.0.0.0:9404' : '127.0.0.1:9404');
-  if (!hasRoles) completeSingleNode(disk, settings, settings.get('metadata.log.dir') ?? directory);
+  if (hasRoles) return;
+  refuseZookeeperCluster(settings);
+  completeSingleNode(context.runtime, settings, settings.get('metadata.log.dir') ?? directory);
 }
 
 function chooseDirectory(disk: Disk, variables: Variables, settings: Settings): string {
-  const { directory, passedOver } = defaultDataDirectory(disk);
+  const { directory, passedOver } = defaultDataDirectory(
+    disk,
+    settings.get('zookeeper.connect') !== undefined,
+  );
   settings.set('log.dirs', directory, IMAGE_DEFAULT);
   if (passedOver.length > 0) {
     const message =
       `is not set, so the data goes to ${directory}, and not to the volume at ${passedOver.join(' or ')}. Set it if ` +
       'that volume is meant for the data';
-    variables.warnings.push({ key: 'KAFKA_LOG_DIRS', source: { kind: 'default' }, message });
+    variables.warn('KAFKA_LOG_DIRS', message);
   }
   return directory;
 }
@@ -191,10 +240,5 @@ export function propertiesTextOf({ settings }: ContainerSetup): string {
     ...(settings.file?.entries.map(({ key, value }) => [key, value] as const) ?? []),
     ...settings.overrides.map(([key, value]) => [key, value] as const),
   ]);
-  const escaped = (text: string, special: RegExp): string =>
-    text.replace(special, each => `\\u${each.charCodeAt(0).toString(16).padStart(4, '0')}`);
-  return Array.from(
-    values,
-    ([key, value]) => `${escaped(key, /[^\w.-]/g)}=${escaped(value.trim(), /[^ -[\]-~]/g)}\n`,
-  ).join('');
+  return Array.from(values, ([key, value]) => `${propertyLine(key, value.trim())}\n`).join('');
 }

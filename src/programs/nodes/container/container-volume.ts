@@ -2,7 +2,7 @@ import { readMetaProperties } from '../../../broker/log/directories/meta-propert
 import { type MetadataRecord, metadataRecord } from '../../../broker/metadata/records/metadata-record.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
-import { METADATA_TOPIC_ID, randomUuid, ZERO_UUID } from '../../../common/base/uuid.ts';
+import { randomUuid } from '../../../common/base/uuid.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import {
@@ -54,9 +54,6 @@ export async function prepareVolume(
     );
   }
   if (given === undefined) refuseSecondCluster(context, nodes);
-  // Apache Kafka takes any text, and compose files have names such as "local-cluster".
-  else if (!/^[\w=.-]{1,100}$/.test(given.value) || [ZERO_UUID, METADATA_TOPIC_ID].includes(given.value))
-    throw new ToolError(`${given.name} is no cluster id: 'odradek storage random-uuid' makes one`);
 
   const clusterId = given?.value ?? randomUuid(size => runtime.random.bytes(size));
   const initialVoters = await chooseVoters(runtime, logger, setup, clusterId);

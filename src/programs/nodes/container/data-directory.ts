@@ -7,6 +7,12 @@ import type { Disk } from '../../../common/runtime/runtime.ts';
 /** The image's own volume. */
 export const OWN_DIRECTORY = '/var/lib/odradek';
 
+/** The volume of wurstmeister's image, which always runs with ZooKeeper. Files for other images mount scripts there. */
+const ZOOKEEPER_VOLUME = '/kafka';
+
+/** The paths for data at which the Dockerfile declares a volume. */
+const DECLARED_VOLUMES = [OWN_DIRECTORY, '/var/lib/kafka', ZOOKEEPER_VOLUME];
+
 /** The default directories of other images, each with the paths at which a volume for it is mounted. */
 const OTHER_DIRECTORIES: ReadonlyMap<string, readonly string[]> = new Map([
   ['/var/lib/kafka/data', ['/var/lib/kafka/data', '/var/lib/kafka']],
@@ -14,6 +20,7 @@ const OTHER_DIRECTORIES: ReadonlyMap<string, readonly string[]> = new Map([
   // Apache Kafka's image uses the first without any variable, and the second with variables.
   ['/tmp/kraft-combined-logs', ['/tmp/kraft-combined-logs']],
   ['/tmp/kafka-logs', ['/tmp/kafka-logs']],
+  ['/kafka/kafka-logs', [ZOOKEEPER_VOLUME]],
 ]);
 
 const MOUNTS_FILE = '/proc/self/mountinfo';
@@ -38,7 +45,10 @@ export function usedDirectories(disk: Disk): string[] {
  * or else the first one that is on a volume. `passedOver` has the other mounts that may be meant for a new node's data.
  * Throws {@link ToolError} if several have data.
  */
-export function defaultDataDirectory(disk: Disk): { directory: string; passedOver: string[] } {
+export function defaultDataDirectory(
+  disk: Disk,
+  hasZookeeper: boolean,
+): { directory: string; passedOver: string[] } {
   const used = usedDirectories(disk);
   if (used.length > 1) {
     throw new ToolError(
@@ -47,6 +57,7 @@ export function defaultDataDirectory(disk: Disk): { directory: string; passedOve
   }
   if (used.length === 1) return { directory: used[0]!, passedOver: [] };
   const mounted = namedMounts(disk);
+  if (!hasZookeeper) mounted.delete(ZOOKEEPER_VOLUME);
   const [directory, paths] = [...OTHER_DIRECTORIES].find(([, each]) =>
     each.some(path => mounted.has(path)),
   ) ?? [OWN_DIRECTORY, [OWN_DIRECTORY]];
@@ -59,10 +70,11 @@ export function defaultDataDirectory(disk: Disk): { directory: string; passedOve
   };
 }
 
-/** The mount points, without the image's own volume if that is anonymous. */
+/** The mount points, without the image's own volumes if they are anonymous. */
 function namedMounts(disk: Disk): Set<string> {
   const lines = disk.statSync(MOUNTS_FILE) ? disk.readFileSync(MOUNTS_FILE).toString().split('\n') : [];
   const mounts = lines.map(line => line.split(' ').slice(MOUNT_ROOT_FIELD));
-  const isAnonymous = ([root, point]: string[]): boolean => point === OWN_DIRECTORY && ANONYMOUS.test(root!);
+  const isAnonymous = ([root, point]: string[]): boolean =>
+    DECLARED_VOLUMES.includes(point!) && ANONYMOUS.test(root!);
   return new Set(mounts.filter(mount => !isAnonymous(mount)).map(([, point]) => point!));
 }

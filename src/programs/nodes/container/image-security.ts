@@ -1,7 +1,9 @@
 import { ToolError } from '../../../common/base/tool-error.ts';
+import { javaPropertiesOf } from '../../../common/config/java-properties.ts';
 import { SASL_LOGIN_MODULES } from '../../../common/config/login/sasl-config.ts';
+import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { type NodeContext, readTextFile } from '../node-context.ts';
-import type { Settings } from './settings.ts';
+import { IMAGE_DEFAULT, type Settings } from './settings.ts';
 import type { Variables } from './variables.ts';
 
 /* The variables for TLS and SASL that name no key, but files and users. */
@@ -16,7 +18,9 @@ export interface FirstUser {
 type Login = Omit<FirstUser, 'mechanism'>;
 
 const SECRETS = '/etc/kafka/secrets';
-const BITNAMI_CERTIFICATES = ['/bitnami/kafka/config/certs', '/opt/bitnami/kafka/config/certs'];
+const BITNAMI_FOLDERS = ['/bitnami/kafka/config', '/opt/bitnami/kafka/config', '/opt/bitnami/kafka/conf'];
+const BITNAMI_MECHANISMS = 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512';
+const JAAS_PROPERTY = 'java.security.auth.login.config';
 
 /** A value that stands for the content of a file, so that the secret itself is in no configuration. */
 const contentOf = (path: string): string => `\${file:${path}}`;
@@ -40,10 +44,51 @@ export function applySecretFiles(variables: Variables, settings: Settings): void
   }
 }
 
+function bitnamiFile({ runtime }: NodeContext, name: string): string | undefined {
+  return BITNAMI_FOLDERS.map(folder => `${folder}/${name}`).find(path => runtime.disk.statSync(path));
+}
+
+/** Returns the container's variables, with Bitnami's `kafka_jaas.conf` in `KAFKA_OPTS` unless that names another file. */
+export function applyBitnamiJaasFile(context: NodeContext, settings: Settings): NodeContext['environment'] {
+  const { environment } = context;
+  const path = bitnamiFile(context, 'kafka_jaas.conf');
+  const named = javaPropertiesOf(name => environment[name]).get(JAAS_PROPERTY);
+  // Bitnami's image copies mounted files to /opt/bitnami, so KAFKA_OPTS may name the copy.
+  const namesCopy =
+    named === '/opt/bitnami/kafka/config/kafka_jaas.conf' && !context.runtime.disk.statSync(named);
+  if (path === undefined || (named !== undefined && !namesCopy)) return environment;
+  settings.setIfMissing('sasl.enabled.mechanisms', BITNAMI_MECHANISMS);
+  return { ...environment, KAFKA_OPTS: `${environment['KAFKA_OPTS'] ?? ''} -D${JAAS_PROPERTY}=${path}` };
+}
+
+/**
+ * Lets a single broker with ACLs authenticate to its own controller, as a super user with a random name and password.
+ * Without authentication it would be ANONYMOUS there, and would have to share its permissions with clients.
+ */
+export function secureOwnController({ random }: Runtime, settings: Settings, listener: string): void {
+  const login = {
+    name: `node-${random.bytes(8).toString('hex')}`,
+    password: random.bytes(16).toString('hex'),
+  };
+  const map = settings.list('listener.security.protocol.map');
+  const others = (map.length > 0 ? map : settings.listenerNames.map(name => `${name}:${name}`)).filter(
+    each => !each.toUpperCase().startsWith(`${listener}:`),
+  );
+  const prefix = `listener.name.${listener.toLowerCase()}`;
+  const values = {
+    'listener.security.protocol.map': [...others, `${listener}:SASL_PLAINTEXT`].join(),
+    'sasl.mechanism.controller.protocol': 'PLAIN',
+    [`${prefix}.sasl.enabled.mechanisms`]: 'PLAIN',
+    [`${prefix}.plain.sasl.jaas.config`]: jaasEntry('PLAIN', login, [login]),
+    'super.users': [settings.get('super.users') || [], `User:${login.name}`].flat().join(';'),
+  };
+  for (const [key, value] of Object.entries(values))
+    settings.set(key, value, settings.originOf(key) ?? IMAGE_DEFAULT);
+}
+
 /** Uses the stores that are mounted where Bitnami's image looks for them. */
 export function applyBitnamiTls(context: NodeContext, variables: Variables, settings: Settings): void {
-  const find = (name: string): string | undefined =>
-    BITNAMI_CERTIFICATES.map(folder => `${folder}/${name}`).find(path => context.runtime.disk.statSync(path));
+  const find = (name: string): string | undefined => bitnamiFile(context, `certs/${name}`);
   const listeners = settings.listenersWith(/SSL$/);
   const isPem = context.environment['KAFKA_TLS_TYPE']?.toUpperCase() === 'PEM';
   const ending = isPem ? 'pem' : 'jks';
@@ -107,7 +152,7 @@ export function applyBitnamiUsers(
     ? loginOf('KAFKA_CONTROLLER', 'controller_user')
     : [];
   if (clients.length + broker.length + controller.length === 0) return [];
-  settings.setIfMissing('sasl.enabled.mechanisms', 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512');
+  settings.setIfMissing('sasl.enabled.mechanisms', BITNAMI_MECHANISMS);
   const enabled = settings.list('sasl.enabled.mechanisms');
   const ofBrokers = settings.list('sasl.mechanism.inter.broker.protocol');
   const ofControllers = settings.list('sasl.mechanism.controller.protocol');

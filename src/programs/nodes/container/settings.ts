@@ -43,6 +43,13 @@ export class Settings {
     this.values.set(key, { value, origin });
   }
 
+  /** Returns the value of a key that is translated into others, and removes it unless the file has it. */
+  take(key: string): string | undefined {
+    const value = this.get(key);
+    this.values.delete(key);
+    return value || undefined;
+  }
+
   setIfMissing(key: string, value: string, origin = IMAGE_DEFAULT): void {
     if (this.get(key) === undefined) this.set(key, value, origin);
   }

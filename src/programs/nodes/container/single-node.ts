@@ -1,18 +1,19 @@
 import { join } from 'node:path';
 import { readMetaProperties } from '../../../broker/log/directories/meta-properties.ts';
 import { METADATA_DIRECTORY, QUORUM_STATE_FILE } from '../../../broker/server/quorum/metadata-log-names.ts';
-import { ToolError } from '../../../common/base/tool-error.ts';
-import type { Disk } from '../../../common/runtime/runtime.ts';
+import type { Disk, Runtime } from '../../../common/runtime/runtime.ts';
+import { secureOwnController } from './image-security.ts';
 import { IMAGE_DEFAULT, type Settings } from './settings.ts';
+import { hasZookeeperAuthorizer } from './zookeeper-settings.ts';
 
 const CONTROLLER_PORT = 9093;
 
 /**
  * Makes a node without `process.roles` its own controller: it adds the keys that are missing for that. `directory`
- * holds the node's metadata log. Throws {@link ToolError} for a broker that seems to be one of several with ZooKeeper.
+ * holds the node's metadata log.
  */
-export function completeSingleNode(disk: Disk, settings: Settings, directory: string): void {
-  refuseZookeeperCluster(settings);
+export function completeSingleNode(runtime: Runtime, settings: Settings, directory: string): void {
+  const { disk } = runtime;
   settings.set('process.roles', 'broker,controller', IMAGE_DEFAULT);
   // With ZooKeeper, a `broker.id` of -1 asks for any id.
   const wantsAnyId = settings.get('broker.id') === '-1';
@@ -22,8 +23,20 @@ export function completeSingleNode(disk: Disk, settings: Settings, directory: st
   settings.setIfMissing('node.id', id);
   settings.setIfMissing('controller.listener.names', 'CONTROLLER');
   const name = settings.controllerListenerName;
-  if (settings.get('controller.quorum.voters') ?? settings.get('controller.quorum.bootstrap.servers')) return;
+  const quorum = [
+    ...settings.list('controller.quorum.voters'),
+    ...settings.list('controller.quorum.bootstrap.servers'),
+  ];
+  if (quorum.length === 0) addQuorum(disk, settings, directory, id);
+  // The ACLs and super users of a configuration with ZooKeeper give no permissions at a controller.
+  const needsLogin = hasZookeeperAuthorizer(settings) && quorum.length <= 1;
+  if (needsLogin && name !== undefined && !settings.listenersWith(/SSL|SASL/).includes(name))
+    secureOwnController(runtime, settings, name);
+}
 
+/** Makes the node its only voter, with a listener on loopback if it has none for controllers. */
+function addQuorum(disk: Disk, settings: Settings, directory: string, id: string): void {
+  const name = settings.controllerListenerName;
   const append = (key: string, value: string): void =>
     settings.set(key, [...settings.list(key), value].join(','), settings.originOf(key) ?? IMAGE_DEFAULT);
   if (name !== undefined && !settings.listenerNames.includes(name)) {
@@ -45,19 +58,4 @@ export function completeSingleNode(disk: Disk, settings: Settings, directory: st
 function hasStaticVoters(disk: Disk, directory: string): boolean {
   const path = join(directory, METADATA_DIRECTORY, QUORUM_STATE_FILE);
   return disk.statSync(path) !== undefined && /"data_version":\s*0/.test(disk.readFileSync(path).toString());
-}
-
-/** Each broker of such a cluster would become a cluster by itself. */
-function refuseZookeeperCluster(settings: Settings): void {
-  if (settings.get('zookeeper.connect') === undefined) return;
-  const key = ['broker.id', 'default.replication.factor', 'offsets.topic.replication.factor'].find(
-    each => Number(settings.get(each)) > 1,
-  );
-  if (key === undefined) return;
-  throw new ToolError(
-    `${settings.originOf(key) ?? key} is above 1, so this seems to be one of several brokers that meet through ` +
-      'ZooKeeper, which Odradek does not use. Give each of them KAFKA_PROCESS_ROLES, KAFKA_CONTROLLER_QUORUM_VOTERS ' +
-      'and a listener for controllers, as docs/operators/CONTAINERS.md shows. If it is the only broker, remove ' +
-      (settings.originOf('zookeeper.connect') ?? 'zookeeper.connect'),
-  );
 }

@@ -6,9 +6,11 @@ import {
 } from '../../../common/config/properties/properties-file.ts';
 import type { NodeContext } from '../node-context.ts';
 
-/** The beginnings of the variables that the images of Apache Kafka, Confluent and Bitnami read. */
-const OF_IMAGES =
-  /^(KAFKA_|CONFLUENT_|BITNAMI_|(JMX_PORT|EXTRA_ARGS|BROKER_ID_COMMAND|ALLOW_PLAINTEXT_LISTENER)$)/;
+/** The variables that the images of Apache Kafka, Confluent, Bitnami and wurstmeister read. */
+const OF_IMAGES = new RegExp(
+  '^(KAFKA|CONFLUENT|BITNAMI)_|^(BROKER_ID|HOSTNAME|PORT|RACK)_COMMAND$|' +
+    '^(JMX_PORT|EXTRA_ARGS|CUSTOM_INIT_SCRIPT|ALLOW_PLAINTEXT_LISTENER)$',
+);
 
 const NO_JAVA = 'no Java virtual machine runs here';
 
@@ -28,7 +30,12 @@ const NO_KEYS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** An empty value of these keys stands for no value, as in the image of Apache Kafka. */
-const UNSET_IF_EMPTY: ReadonlySet<string> = new Set(['listeners', 'advertised.listeners', 'log.dirs']);
+const UNSET_IF_EMPTY: ReadonlySet<string> = new Set([
+  'listeners',
+  'advertised.listeners',
+  'log.dirs',
+  'broker.id',
+]);
 
 /**
  * Returns the key that a variable sets. After `KAFKA_` or Bitnami's `KAFKA_CFG_`, `_` is a dot, `__` an underscore and
@@ -54,7 +61,7 @@ function unescaped(value: string): string {
 
 /** The variables of a container. It keeps track of which were read, so that the others can be named. */
 export class Variables {
-  /** One message for each variable without effect. No message has the value of a variable. */
+  /** One message for each variable that has no effect or is translated. No message has the value of a variable. */
   readonly warnings: ConfigMessage[] = [];
   private readonly environment: NodeContext['environment'];
   private readonly unread: Set<string>;
@@ -88,7 +95,11 @@ export class Variables {
 
   ignore(name: string, reason: string): void {
     this.unread.delete(name);
-    this.warnings.push({ key: name, source: { kind: 'default' }, message: `has no effect: ${reason}` });
+    this.warn(name, `has no effect: ${reason}`);
+  }
+
+  warn(name: string, message: string): void {
+    this.warnings.push({ key: name, source: { kind: 'default' }, message });
   }
 
   /** Takes all unread variables that name a key. `KAFKA_X` counts more than `KAFKA_CFG_X`, as in Bitnami's image. */

@@ -46,6 +46,19 @@ export function clusterFormatArguments(
   };
 }
 
+/** The longest string of Kafka's protocol. */
+const CLUSTER_ID_BYTES_MAX = 32_767;
+
+/** Takes any line of text as a cluster id, without the blanks around it. Throws {@link ToolError}, which names `origin`. */
+export function parseClusterId(text: string, origin: string): string {
+  const id = text.trim();
+  if (/^\P{Cc}+$/u.test(id) && Buffer.byteLength(id) <= CLUSTER_ID_BYTES_MAX) return id;
+  throw new ToolError(
+    `${origin} is no cluster id: it must be one line of text with 1 to ${CLUSTER_ID_BYTES_MAX} bytes. ` +
+      "'odradek storage random-uuid' makes one",
+  );
+}
+
 /** Parses the value of `--initial-controllers`. Throws {@link ToolError}. */
 export function parseListedVoters(text: string): ListedVoter[] {
   return text.split(',').map(parseListedVoter);

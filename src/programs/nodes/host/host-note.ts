@@ -1,5 +1,5 @@
 import { basename, resolve } from 'node:path';
-import { parsePropertiesFile } from '../../../common/config/properties/properties-file.ts';
+import { parsePropertiesFile, propertyLine } from '../../../common/config/properties/properties-file.ts';
 import { isSystemError } from '../../../common/runtime/system-error.ts';
 import type { SupervisedNode } from '../supervised-node.ts';
 import type { NodeContext } from '../node-context.ts';
@@ -31,7 +31,7 @@ export function readHostNote(context: NodeContext, first: SupervisedNode): HostN
 /** Writes the note, or warns if neither place is writable. */
 export function writeHostNote(context: NodeContext, first: SupervisedNode, clusterId: string): void {
   if (readHostNote(context, first)?.clusterId === clusterId) return;
-  const text = `# While this file exists, 'odradek host start' begins no new cluster for this node.\ncluster.id=${clusterId}\n`;
+  const text = `# While this file exists, 'odradek host start' begins no new cluster for this node.\n${propertyLine('cluster.id', clusterId)}\n`;
   const places = placesOf(context, first);
   for (const path of places) {
     try {

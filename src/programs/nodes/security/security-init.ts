@@ -114,7 +114,8 @@ export function initSecurity(context: NodeContext, options: SecurityOptions): Se
   const clusterId = storedId ?? randomUuid(randomBytes);
   const authority = createAuthority({
     ...issue,
-    commonName: `Kafka cluster ${clusterId}`,
+    // X.509 allows 64 characters.
+    commonName: `Kafka cluster ${clusterId}`.slice(0, 64),
     validDays: AUTHORITY_DAYS,
   });
 

@@ -206,9 +206,9 @@ describe('the odradek command', () => {
       stderr: expect.stringContaining('--standalone'),
     });
     expect(await odradek(...format, '--standalone', '-N')).toMatchObject({ exitCode: 1 });
-    expect(await odradek('storage', 'format', '-t', 'short', '-c', config, '-s')).toMatchObject({
+    expect(await odradek('storage', 'format', '-t', ' ', '-c', config, '-s')).toMatchObject({
       exitCode: 1,
-      stderr: expect.stringContaining('does not appear to be a valid UUID'),
+      stderr: expect.stringContaining('--cluster-id is no cluster id'),
     });
     expect(existsSync(join(root, 'data'))).toBe(false);
     expect(await odradek(...format, '--standalone', '--feature', 'group.version=0')).toMatchObject({

@@ -1,22 +1,33 @@
 import type { Logger } from '../../../../common/base/logger.ts';
 import { formatConfigMessage } from '../../../../common/config/config-message.ts';
 import { NodeRuntime } from '../../../../common/runtime/node/node-runtime.ts';
+import { within } from '../../../../common/runtime/waits.ts';
 import {
   type ContainerSetup,
   propertiesTextOf,
   readContainerSetup,
 } from '../../../nodes/container/container-setup.ts';
 import { prepareVolume } from '../../../nodes/container/container-volume.ts';
+import { createFirstTopics } from '../../../nodes/container/first-topics.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { LOG_FORMAT_OPTION, LOG_LEVEL_OPTION } from '../server/log-options.ts';
-import { createLogging, endOnSignals, startFailure, startServer } from '../server/start-server.ts';
+import {
+  createLogging,
+  endOnSignals,
+  type StartOptions,
+  startFailure,
+  startServer,
+} from '../server/start-server.ts';
 
 const OVERRIDE = {
   ...OVERRIDE_OPTION,
   describe: 'key=value that counts more than variables and files',
 } as const;
+
+/** How long the line `ready` waits for the topics of `KAFKA_CREATE_TOPICS`. */
+const TOPICS_WAIT_MS = 5_000;
 
 /** The lines of Apache Kafka's log that Testcontainers and start scripts wait for. */
 function readyLines(nodeId: number): string[] {
@@ -69,12 +80,18 @@ function startCommand(terminal: boolean): Command {
         const logger = createLogging(context, { logLevel: 'info', logFormat }).root;
         for (const warning of setup.warnings) logger.warn(formatConfigMessage(warning));
         const { config } = setup;
-        const options = {
+        const options: StartOptions = {
           formatIfNew: false,
           isInImage: true,
           logLevel: logLevel ?? setup.logLevel ?? 'info',
           logFormat,
           prepareStorage: () => prepare(context, logger, setup),
+          afterStart: server =>
+            within(
+              context.runtime.timers,
+              TOPICS_WAIT_MS,
+              createFirstTopics(server, logger, setup.firstTopics),
+            ),
         };
         if (await startServer(context, { config, warnings: [] }, options, exit))
           logger.info('ready', { asApacheKafka: readyLines(config.nodeId) });

@@ -39,6 +39,8 @@ export interface StartOptions {
   readonly isInImage?: boolean;
   /** Replaces the checks and the formatting of empty storage. */
   readonly prepareStorage?: () => Promise<void>;
+  /** The last step of the start, while the node already serves. */
+  readonly afterStart?: (server: KafkaRaftServer) => Promise<void>;
 }
 
 export function createLogging(
@@ -102,6 +104,7 @@ export async function startServer(
     });
     await server.start();
     server.failed.then(() => server.stop()).then(() => done(1));
+    await options.afterStart?.(server);
     return true;
   } catch (error) {
     // A stop aborts a start in progress, and reports its own result.

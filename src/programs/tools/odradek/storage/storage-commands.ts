@@ -1,9 +1,9 @@
-import { METADATA_TOPIC_ID, randomUuid, ZERO_UUID } from '../../../../common/base/uuid.ts';
+import { randomUuid } from '../../../../common/base/uuid.ts';
 import {
   MetaPropertiesError,
   readMetaProperties,
 } from '../../../../broker/log/directories/meta-properties.ts';
-import { parseListedVoters } from '../../../nodes/format/format-arguments.ts';
+import { parseClusterId, parseListedVoters } from '../../../nodes/format/format-arguments.ts';
 import { parseScramArgument } from '../../../nodes/format/scram-argument.ts';
 import {
   directoriesOf,
@@ -34,7 +34,7 @@ const format = command({
       alias: 't',
       type: 'string',
       demandOption: true,
-      describe: 'The id of the cluster',
+      describe: 'The id of the cluster: any text, the same on all nodes',
     },
     'ignore-formatted': {
       alias: 'g',
@@ -88,7 +88,7 @@ const format = command({
     const { config } = loadConfig(context, args.config, args.override);
     const { formatted, metadataVersion } = attempt(() =>
       formatStorage(context.runtime, config, {
-        clusterId: checkedClusterId(args.clusterId),
+        clusterId: parseClusterId(args.clusterId, '--cluster-id'),
         releaseVersion: args.releaseVersion,
         features: parseFeatures(args.feature),
         credentials: args.addScram.map(text =>
@@ -161,14 +161,6 @@ const dependencies = command({
 
 /** The commands of `kafka-storage.sh`, with its flags. */
 export const STORAGE_COMMANDS: readonly Command[] = [format, info, uuid, mapping, dependencies];
-
-function checkedClusterId(text: string): string {
-  // Kafka accepts ids whose last character has unused bits set, and its own documentation shows such an id.
-  if (/^[A-Za-z0-9_-]{22}$/.test(text) && text !== ZERO_UUID && text !== METADATA_TOPIC_ID) return text;
-  throw new ToolError(
-    `Cluster ID string ${text} does not appear to be a valid UUID: 22 characters of URL-safe base64; 'random-uuid' makes one`,
-  );
-}
 
 function parseFeatures(texts: readonly string[]): Map<string, number> {
   const features = new Map<string, number>();

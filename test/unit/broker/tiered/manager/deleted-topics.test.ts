@@ -69,8 +69,12 @@ describe('the objects of a topic', () => {
     });
   });
 
-  test('are removed if it was deleted while the broker was down', async () => {
+  test('are removed if it was deleted while the broker was down, with any cluster id', async () => {
     const cluster = await copied();
+    cluster.clusterId = 'kafka prod';
+    restartManager(cluster);
+    tell(cluster, 1, 100, true);
+    await cluster.rounds(2);
     restartManager(cluster);
     tell(cluster, 1, 101, false);
     await cluster.rounds(ROUNDS);

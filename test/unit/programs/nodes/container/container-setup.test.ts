@@ -182,9 +182,53 @@ describe('a node without roles', () => {
   );
 });
 
+describe('a broker that was written for ZooKeeper', () => {
+  const OLD = { KAFKA_ZOOKEEPER_CONNECT: 'zk:2181' };
+
+  test.each([
+    [{}, '9092 c0ffee:9092'],
+    [{ ADVERTISED_HOST: 'a', KAFKA_PORT: 'tcp://kafka:9092' }, '9092 a:9092'],
+    [{ KAFKA_ADVERTISED_HOST_NAME: 'a', KAFKA_PORT: '9093' }, '9093 a:9093'],
+    [{ KAFKA_ADVERTISED_HOST_NAME: 'a', KAFKA_ADVERTISED_PORT: '19092' }, '9092 a:19092'],
+    [{ KAFKA_ADVERTISED_HOST_NAME: 'a', KAFKA_LISTENERS: 'PLAINTEXT://0.0.0.0:9000' }, '9000 a:9000'],
+    [{ KAFKA_ADVERTISED_HOST_NAME: 'a', KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://b:9000' }, '9000 b:9000'],
+  ])('with %j has the port and the address %s', (variables, expected) => {
+    const { listeners, advertisedListeners } = configOf({ ...OLD, ...variables });
+    const { host, port } = advertisedListeners[0]!;
+    expect(`${listeners[0]!.port} ${host || 'c0ffee'}:${port}`).toBe(expected);
+  });
+
+  test('does not guess the address that a command would print', () => {
+    const variables = { ...OLD, HOSTNAME_COMMAND: 'hostname' };
+    expect(() => setupOf(variables)).toThrow('into KAFKA_ADVERTISED_LISTENERS');
+    expect(() => setupOf({ ...variables, KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://a:9092' })).not.toThrow();
+  });
+
+  test('keeps its authorizer, and gives only itself more permissions', () => {
+    const variables = { ...OLD, KAFKA_AUTHORIZER_CLASS_NAME: 'kafka.security.auth.SimpleAclAuthorizer' };
+    const config = configOf({ ...variables, KAFKA_SUPER_USERS: 'User:a' });
+    expect(config.text('authorizer.class.name')).toMatch(/StandardAuthorizer$/);
+    expect(config.text('super.users')).toBe(`User:a;User:${saslCredentialsOf(config, 'CONTROLLER')!.user}`);
+    expect(warningsOf(variables).join()).toContain('ACLs in ZooKeeper are not read');
+    expect(() => setupOf({ ...OLD, KAFKA_AUTHORIZER_CLASS_NAME: 'my.AclAuthorizer' })).toThrow('my.Acl');
+  });
+
+  test('takes its list of topics, and names a wrong entry', () => {
+    const variables = {
+      KAFKA_CREATE_TOPICS: '"a:2:1:compact,delete; b\r\n;c:x:1;"',
+      KAFKA_CREATE_TOPICS_SEPARATOR: ';',
+    };
+    expect(setupOf(variables).firstTopics).toMatchObject([
+      { name: 'a', numPartitions: 2, replicationFactor: 1, configs: [{ value: 'compact,delete' }] },
+      { name: 'b', numPartitions: -1, replicationFactor: -1, configs: [] },
+    ]);
+    expect(warningsOf(variables)).toEqual([expect.stringContaining('entry 3 is skipped')]);
+  });
+});
+
 describe('the data directory', () => {
   const mounts = (...paths: string[]): Texts => ({
-    '/proc/self/mountinfo': ['/', '/var/lib/odradek', ...paths]
+    '/proc/self/mountinfo': ['/', '/var/lib/odradek', '/var/lib/kafka', '/kafka', ...paths]
       .map(
         path =>
           `1 0 8:1 /volumes/${paths.includes(path) ? 'data' : 'f'.repeat(64)}/_data ${path} rw - ext4\n`,
@@ -232,6 +276,7 @@ describe('the data directory', () => {
     ['/bitnami', '/bitnami/kafka/data'],
     ['/var/lib/kafka', '/var/lib/kafka/data'],
     ['/tmp', '/var/lib/odradek'],
+    ['/kafka', '/var/lib/odradek'],
   ])('of a new node with a mount at %s is %s', (mount, path) => {
     expect(configOf(NODE, mounts(mount)).logDirs).toEqual([path]);
   });
@@ -307,6 +352,10 @@ describe('an empty volume', () => {
     expect(await prepare(container(NODE))).toBe('5L6g3nShT-eMCtK--X86sw');
     expect(await prepare(container({}))).toMatch(/^(?!5L6g)[\w-]{22}$/);
     await expect(prepare(container({ CLUSTER_ID: 'a\nnode.id=2' }))).rejects.toThrow('no cluster id');
+  });
+
+  test.each(['kafka-prod', "'quoted'", 'a b=c:\\n#', 'Küche 集群'])('gets the cluster id %s', async id => {
+    expect(await prepare(container({ ...NODE, CLUSTER_ID: `${id}\r` }))).toBe(id);
   });
 
   test("with a file in the place of the image's, which names other controllers, needs a cluster id", async () => {

@@ -1,0 +1,21 @@
+import { join } from 'node:path';
+import { preparedFolder } from './prepared-folder.ts';
+import { toolsDirectory } from './project.ts';
+import { runCommand } from './run-command.ts';
+
+const PACKAGES = {
+  helm: { name: 'kubernetes-helm', version: '4.2.0' },
+  'docker-compose': { name: 'docker-compose', version: '5.5.1' },
+} as const;
+
+/** Fetches a program from conda-forge. Returns its path. */
+export async function fetchCondaProgram(program: keyof typeof PACKAGES): Promise<string> {
+  const { name, version } = PACKAGES[program];
+  const installed = await preparedFolder(join(toolsDirectory, program, version), async path => {
+    const packages = ['-c', 'conda-forge', `${name}=${version}`];
+    await runCommand('micromamba', ['create', '-q', '-y', '-p', join(path, 'env'), ...packages], {
+      timeoutMs: 300_000,
+    });
+  });
+  return join(installed, 'env/bin', program);
+}
