@@ -1,3 +1,6 @@
+import { ConfigType, describeConfigs } from '../../common/client/admin/configs.ts';
+import { SCHEMA_CONTEXT_KEY } from '../../common/config/keys/topic-keys.ts';
+import { schemaContextOf } from '../../common/config/topic/topic-config.ts';
 import { silentLogger } from '../../common/base/logger.ts';
 import { awaitPropagation } from '../../common/client/admin/metadata-propagation.ts';
 import { ClusterClient } from '../../common/client/cluster/cluster-client.ts';
@@ -19,7 +22,7 @@ import type { Done, History } from './api.ts';
 import { BrokerWatch } from './broker-watch.ts';
 import { type ConsoleSettings, TOKEN_MECHANISM } from './console-settings.ts';
 import { ExpiringMap } from './expiring-map.ts';
-import { ProblemError } from './problem.ts';
+import { ifGiven, ProblemError } from './problem.ts';
 import type { SchemasFinder } from './schemas/schemas-finder.ts';
 import { SubjectRights } from './schemas/subject-rights.ts';
 import { TopicOperations } from './schemas/topic-operations.ts';
@@ -108,7 +111,7 @@ export class UserSession {
     });
     this.schemasFinder = schemasFinder;
     const operations = new TopicOperations(this.client);
-    this.subjectRights = new SubjectRights(SCHEMAS_TOPIC, topics => operations.on(topics));
+    this.subjectRights = new SubjectRights(SCHEMAS_TOPIC, operations);
     this.cache = new ExpiringMap(runtime.clock, CACHE_MAX);
     this.previews = new ExpiringMap(runtime.clock, PREVIEWS_MAX);
     this.histories = new ExpiringMap(runtime.clock, HISTORIES_MAX);
@@ -163,11 +166,19 @@ export class UserSession {
     return loading;
   }
 
-  /** The decoders of the settings. If they name no registry, they get the schemas that are found in the cluster. */
-  async decoders(): Promise<Decoders> {
+  /**
+   * The decoders of the settings, in the registry context that `topic` names. If the settings name no registry, they get
+   * the schemas that are found in the cluster.
+   */
+  async decoders(topic: string): Promise<Decoders> {
     const { decoders } = this.settings;
-    const found = decoders.registry === undefined ? await this.schemasFinder.find(this) : undefined;
-    return found === undefined ? decoders : decoders.withRegistry(found);
+    const registry = decoders.registry ?? (await this.schemasFinder.find(this));
+    if (registry === undefined) return decoders;
+    const configs = await this.cached(`context ${topic}`, () =>
+      ifGiven(describeConfigs(this.client, ConfigType.topic, [topic], { keys: [SCHEMA_CONTEXT_KEY] })),
+    );
+    const own = new Map(configs?.get(topic)?.map(({ name, value }) => [name, value ?? '']));
+    return decoders.withRegistry(registry, topic, schemaContextOf(own));
   }
 
   /** Makes the next answers show a change that this session has made. */

@@ -1,5 +1,6 @@
 import { ToolError } from '../../common/base/tool-error.ts';
 import { nearest } from '../../common/config/edit-distance.ts';
+import { qualified } from '../../common/schemas/topic/subject-names.ts';
 import type { DecodedParts, FormatChoice } from './decoded.ts';
 import { type Format, formatsOf } from './formats.ts';
 import { PartDecoder, type RecordBytes } from './part-decoder.ts';
@@ -51,8 +52,14 @@ export class Decoders {
     return this.sources.registry;
   }
 
-  withRegistry(registry: SchemaReader): Decoders {
-    return new Decoders({ ...this.sources, registry });
+  /** The default subjects of `topic` are those in the registry's `context`. */
+  withRegistry(registry: SchemaReader, topic: string, context: string | undefined): Decoders {
+    const topics = new Map(this.sources.topics);
+    const own = topics.get(topic);
+    const subjectOf = (part: 'key' | 'value') =>
+      own?.[`${part}Subject`] ?? qualified(`${topic}-${part}`, context);
+    topics.set(topic, { ...own, keySubject: subjectOf('key'), valueSubject: subjectOf('value') });
+    return new Decoders({ ...this.sources, registry, topics });
   }
 
   /** Throws `ToolError` for a format that does not exist, or that schema files define in different ways. */

@@ -473,7 +473,27 @@ function recordCheckKeys<Part extends 'key' | 'value'>(part: Part) {
   ] as const;
 }
 
-const RECORD_CHECK_KEYS = [...recordCheckKeys('key'), ...recordCheckKeys('value')] as const;
+export const SCHEMA_CONTEXT_KEY = 'confluent.schema.validation.context.name';
+
+const RECORD_CHECK_KEYS = [
+  ...recordCheckKeys('key'),
+  ...recordCheckKeys('value'),
+  own(
+    string(
+      SCHEMA_CONTEXT_KEY,
+      'default',
+      'MEDIUM',
+      "The registry context of the topic's schemas. `default` is the default context if it has the subject, " +
+        'and otherwise the context that had the subject first.',
+      {
+        validator: {
+          allowed: 'default, a context such as .prod, or a dot for the default context',
+          accepts: value => /^(default|\.[\w.-]{0,127})$/.test(String(value)),
+        },
+      },
+    ),
+  ),
+] as const;
 
 /** The keys by which a topic demands valid records. Apache Kafka does not have them. */
 export const RECORD_CHECK_KEY_NAMES: ReadonlySet<string> = new Set(RECORD_CHECK_KEYS.map(({ name }) => name));

@@ -163,6 +163,8 @@ export interface PartDemand {
   readonly strategy: keyof typeof SUBJECT_STRATEGIES;
   /** The bytes must fit the schema. Otherwise only the schema's id is checked. */
   readonly checksBytes: boolean;
+  /** The registry context that the topic names; `undefined` if its subject decides. */
+  readonly context: string | undefined;
 }
 
 /** The demand of a topic with these own keys; `undefined` if it takes any bytes. */
@@ -171,7 +173,13 @@ export function demandOf(own: ReadonlyMap<string, string>, part: 'key' | 'value'
   if (!checksBytes && !isTrue(own, `confluent.${part}.schema.validation`)) return undefined;
   const name = topicText(own, `confluent.${part}.subject.name.strategy`)?.trim();
   const strategy = (['record', 'topicRecord'] as const).find(each => SUBJECT_STRATEGIES[each] === name);
-  return { strategy: strategy ?? 'topic', checksBytes };
+  return { strategy: strategy ?? 'topic', checksBytes, context: schemaContextOf(own) };
+}
+
+/** The registry context that a topic with these own keys names, if any. */
+export function schemaContextOf(own: ReadonlyMap<string, string>): string | undefined {
+  const name = topicText(own, 'confluent.schema.validation.context.name')?.trim();
+  return name?.startsWith('.') ? name : undefined;
 }
 
 function isTrue(values: ReadonlyMap<string, string>, name: NameOf<TopicKey, 'BOOLEAN'>): boolean {

@@ -45,6 +45,8 @@ export class SchemaStore {
   /** By subject or context, without the field `subject`. */
   readonly configs = new Map<string, JsonFields>();
   readonly modes = new Map<string, string>();
+  /** For a subject name that several contexts have: the context that had it first. */
+  readonly firstContexts = new Map<string, string>();
   /** By context. It also counts the ids of schemas that are gone. */
   readonly highestIds = new Map<string, number>();
   /** The keys of records that came too late to count. Compaction would keep those, until the keys are written again. */
@@ -214,6 +216,7 @@ export class SchemaStore {
         return undefined;
       default:
         if (text === ID_MARK_KEY && value !== undefined) this.takeMark(value);
+        if (key['odradek'] === 'first-context') this.firstContexts.set(subject, String(value?.['context']));
         return undefined;
     }
   }

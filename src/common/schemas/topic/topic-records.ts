@@ -72,3 +72,9 @@ export function contextRecord(context: string): TopicRecord {
 export function idMarkRecord(mark: IdMark): TopicRecord {
   return { key: ID_MARK_KEY, value: JSON.stringify(mark) };
 }
+
+/** Remembers the context that had the subject `name` first. Other registries pass over it. */
+export function firstContextRecord(name: string, context: string): TopicRecord {
+  const key = JSON.stringify({ keytype: 'NOOP', subject: name, magic: 0, odradek: 'first-context' });
+  return { key, value: JSON.stringify({ context }) };
+}

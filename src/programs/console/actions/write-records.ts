@@ -59,7 +59,7 @@ async function chosenEncoder(
   if (id === undefined) return undefined;
   // A misfit names fields of the schema, which only a user who may describe the topic may learn.
   await topicNamed(session, request.topic);
-  const encoder = await (await session.decoders()).encoderIfAny(request.topic, part);
+  const encoder = await (await session.decoders(request.topic)).encoderIfAny(request.topic, part);
   if (encoder?.latest.id === id) return encoder;
   throw new ProblemError(
     'stale-preview',

@@ -62,7 +62,7 @@ export async function* searchEvents(
     toOffset: parseInt64(toOffset ?? ''),
     ...more,
   };
-  const decoders = await session.decoders();
+  const decoders = await session.decoders(request.topic);
   yield* search(session.streamClient(signal), decoders, query, signal);
 }
 
@@ -171,7 +171,7 @@ export async function recordAt(
 }
 
 export async function oneRecord(session: UserSession, request: RecordPlace & Formats): Promise<ShownRecord> {
-  return shownRecord(await recordAt(session, request, await session.decoders()), WHOLE);
+  return shownRecord(await recordAt(session, request, await session.decoders(request.topic)), WHOLE);
 }
 
 export async function recordBytes(

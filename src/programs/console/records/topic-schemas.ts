@@ -22,7 +22,7 @@ export async function topicSchemas(
 ): Promise<TopicSchemas> {
   // The registry knows only the console's login, so the cluster decides who may ask.
   await topicNamed(session, topic);
-  const decoders = await session.decoders();
+  const decoders = await session.decoders(topic);
   const sample = newestRecords(session, topic);
   const describe = async (part: Part): Promise<PartSchema> => {
     try {

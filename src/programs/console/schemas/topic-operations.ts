@@ -1,3 +1,4 @@
+import { listTopics } from '../../../common/client/admin/topics.ts';
 import { type ClusterClient, topLevel } from '../../../common/client/cluster/cluster-client.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
@@ -12,10 +13,21 @@ const TOPICS_AT_ONCE = 1_000;
 export class TopicOperations {
   private readonly client: ClusterClient;
   private readonly known: ExpiringMap<number>;
+  private listed: { readonly names: Promise<string[]>; readonly untilMs: number } | undefined;
 
   constructor(client: ClusterClient) {
     this.client = client;
     this.known = new ExpiringMap(client.runtime.clock, KNOWN_TOPICS_MAX);
+  }
+
+  /** The names of the existing topics that the login may describe. */
+  describable(): Promise<string[]> {
+    const nowMs = this.client.runtime.clock.monotonicMs();
+    if (this.listed === undefined || nowMs >= this.listed.untilMs) {
+      const names = listTopics(this.client).then(topics => topics.map(({ name }) => name));
+      this.listed = { names, untilMs: nowMs + RIGHTS_MS };
+    }
+    return this.listed.names;
   }
 
   /** Brokers report the allowed operations also for a topic that does not exist. */

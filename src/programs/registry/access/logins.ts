@@ -37,7 +37,7 @@ class Login {
       { retryTimeoutMs: RETRY_TIMEOUT_MS },
     );
     this.operations = new TopicOperations(this.client);
-    this.rights = new Rights(topic, topics => this.operations.on(topics));
+    this.rights = new Rights(topic, this.operations);
   }
 }
 

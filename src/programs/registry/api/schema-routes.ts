@@ -106,7 +106,7 @@ async function readable(
   if (allowed.length > 0) return allowed;
   throw new RegistryError(
     Codes.DENIED,
-    `Your login lacks the right. It needs an ACL for a topic that has the schema ${id}.`,
+    `Your login lacks the permission. It needs an ACL for Describe on a topic that has the schema ${id}.`,
   );
 }
 

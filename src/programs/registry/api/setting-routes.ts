@@ -44,7 +44,15 @@ export const SETTING_ROUTES: readonly Route[] = [
       },
     },
   ]),
-  { method: 'GET', path: 'contexts', needs: 'newest', answer: call => call.page(call.store.allContexts) },
+  {
+    method: 'GET',
+    path: 'contexts',
+    needs: 'newest',
+    answer: call =>
+      call.page(
+        call.store.allContexts.filter(each => each.startsWith(call.query.get('contextPrefix') ?? '')),
+      ),
+  },
   {
     method: 'DELETE',
     path: 'contexts/:context',

@@ -1,5 +1,5 @@
-import type { StoredVersion } from '../../../common/schemas/topic/schema-store.ts';
-import { namesakes } from '../../../common/schemas/topic/store-look-ups.ts';
+import type { SchemaStore, StoredVersion } from '../../../common/schemas/topic/schema-store.ts';
+import { homeOf, namesakes } from '../../../common/schemas/topic/store-look-ups.ts';
 import {
   contextOf,
   DEFAULT_CONTEXT,
@@ -12,7 +12,7 @@ import { planSubjectDeletion, planVersionDeletion } from '../subjects/deletions.
 import { withInherited } from '../subjects/inheritance.ts';
 import { candidateOf, findAmong, type SchemaRequest } from '../subjects/look-up.ts';
 import { liveVersions, pinnedReferences } from '../subjects/references.ts';
-import { CONTEXTS_MAX, checkedId, planRegistration, registered } from '../subjects/registration.ts';
+import { checkedId, planRegistration, registered } from '../subjects/registration.ts';
 import { pacer } from '../subjects/schema-parsing.ts';
 import { configIn } from '../subjects/subject-settings.ts';
 import { schemaAnswer, versionAnswer } from './answers.ts';
@@ -139,7 +139,7 @@ async function versionOf(call: Call): Promise<StoredVersion> {
   for (const each of namesakes(call.store, subject)) {
     const found = pick(visibleVersions(call, each), version);
     if (found === undefined) continue;
-    if ((await rights.readable(call.store, [found])).length === 0) throw rights.denial('read', subject);
+    await rights.checkUnlessReadable('read', subject, call.store, [found]);
     return found;
   }
   await rights.check('read', subject);
@@ -150,21 +150,27 @@ async function versionOf(call: Call): Promise<StoredVersion> {
 async function checkReferences({ store, rights }: Call, { subject, content }: SchemaRequest): Promise<void> {
   for (const reference of pinnedReferences(store, subject, content.references, true)) {
     const referred = store.versionOf(qualified(reference.subject, contextOf(subject)), reference.version)!;
-    if ((await rights.readable(store, [referred])).length === 0)
-      throw rights.denial('read', referred.subject);
+    await rights.checkUnlessReadable('read', referred.subject, store, [referred]);
   }
 }
 
 async function lookUp(call: Call): Promise<unknown> {
-  const { store, subject } = call;
-  await call.rights.check('read', subject);
-  for (const each of namesakes(call.store, subject)) {
+  const { store, subject, rights } = call;
+  const subjects = namesakes(store, subject);
+  await rights.checkUnlessReadable(
+    'read',
+    subject,
+    store,
+    subjects.flatMap(each => store.versionsOf(each)),
+  );
+  for (const each of subjects) {
     const versions = visibleVersions(call, each);
     if (versions.length === 0) continue;
     const request = schemaRequestOf(call, each);
     await checkReferences(call, request);
     const found = await findAmong(store, request, candidateOf(store, request, false).content, versions);
     if (found === undefined) continue;
+    await rights.checkUnlessReadable('read', subject, store, [found]);
     return {
       subject: each,
       version: found.version,
@@ -172,26 +178,46 @@ async function lookUp(call: Call): Promise<unknown> {
       ...schemaAnswer(call, found),
     };
   }
+  await rights.check('read', subject);
   if (visibleVersions(call, subject).length === 0) throw noSubject(subject);
   throw new RegistryError(Codes.NO_SCHEMA, `Schema not found in subject '${subject}'. Register it first.`);
 }
 
 async function register(call: Call): Promise<unknown> {
   const request = schemaRequestOf(call);
-  checkName(request.subject, false);
-  await call.rights.check('register', request.subject);
-  // An id counts for a whole context.
-  if (request.id !== undefined) await call.rights.check('register', '');
-  // Contexts are never given back, so no single producer may use them all up.
-  const { highestIds } = call.store;
-  if (highestIds.size >= CONTEXTS_MAX / 2 && !highestIds.has(contextOf(request.subject)))
-    await call.rights.check('register', '');
+  const { store, rights } = call;
+  const { subject } = request;
+  checkName(subject, false);
+  await rights.checkUnlessReadable('register', subject, store, store.versionsOf(subject));
   await checkReferences(call, request);
   // A producer sends its schema at each start. That needs no write, so it also works while the brokers are away.
+  const known = await registered(store, request);
+  await rights.checkUnlessReadable('register', subject, store, known ? [known] : []);
   const stored =
-    (await registered(call.store, request)) ??
-    (await call.topic.change(store => planRegistration(store, { ...request, pace: pacer(call.runtime) })));
+    known ??
+    (await call.topic.change(async newest => {
+      await checkWiderEffects(call, newest, request);
+      return await planRegistration(newest, { ...request, pace: pacer(call.runtime) });
+    }));
   return { id: stored.id, version: stored.version, ...schemaAnswer(call, stored) };
+}
+
+/** Checks the permissions for a registration that changes more than its subject. */
+async function checkWiderEffects(
+  { rights }: Call,
+  store: SchemaStore,
+  { subject, id }: SchemaRequest,
+): Promise<void> {
+  const [context, home] = [contextOf(subject), homeOf(store, subject)];
+  if (id !== undefined) await rights.check('register', '', 'to choose the id of a schema');
+  if (!store.allContexts.includes(context) && !store.configs.has(qualified('', context)))
+    await rights.check('register', '', `to create the context '${context}'`);
+  if (home !== context)
+    await rights.check(
+      'configure',
+      subject,
+      `to move '${subject}' from the context '${home}' to the default context`,
+    );
 }
 
 async function verdict(call: Call): Promise<unknown> {

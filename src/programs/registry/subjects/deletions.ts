@@ -1,4 +1,5 @@
 import type { SchemaStore, StoredVersion } from '../../../common/schemas/topic/schema-store.ts';
+import { homeRecords } from '../../../common/schemas/topic/store-look-ups.ts';
 import { qualified } from '../../../common/schemas/topic/subject-names.ts';
 import {
   contextKey,
@@ -55,7 +56,10 @@ export function planVersionDeletion(
   checkWritable(store, subject);
   checkUnreferenced(store, [found], isPermanent);
   return {
-    records: isPermanent ? removalOf(store, subject, [found]) : [schemaRecord({ ...found, deleted: true })],
+    records: [
+      ...homeRecords(store, subject),
+      ...(isPermanent ? removalOf(store, subject, [found]) : [schemaRecord({ ...found, deleted: true })]),
+    ],
     answer: () => found.version,
   };
 }

@@ -1,5 +1,6 @@
 import { guidOf, isSameSchema, type SchemaContent } from '../../../common/schemas/topic/schema-content.ts';
 import type { SchemaStore, StoredVersion } from '../../../common/schemas/topic/schema-store.ts';
+import { homeRecords } from '../../../common/schemas/topic/store-look-ups.ts';
 import { contextOf, DEFAULT_CONTEXT } from '../../../common/schemas/topic/subject-names.ts';
 import { contextRecord, schemaRecord } from '../../../common/schemas/topic/topic-records.ts';
 import { Codes, RegistryError } from '../registry-error.ts';
@@ -13,7 +14,7 @@ import { checkWritable, configIn, modeIn } from './subject-settings.ts';
 /** The longest record of a schema. With its id mark it fits the default of `max.message.bytes`. */
 export const RECORD_BYTES_MAX = 1_000_000;
 /** Each id mark lists all contexts, also deleted ones. */
-export const CONTEXTS_MAX = 1_000;
+const CONTEXTS_MAX = 1_000;
 
 /** The version that has the schema of a request already. */
 export async function registered(
@@ -53,7 +54,12 @@ export async function planRegistration(
     );
   const isNewContext = context !== DEFAULT_CONTEXT && !store.contexts.has(context);
   return {
-    records: [...(isNewContext ? [contextRecord(context)] : []), record, ...tombstonesOf(store, earlier)],
+    records: [
+      ...(isNewContext ? [contextRecord(context)] : []),
+      ...homeRecords(store, subject),
+      record,
+      ...tombstonesOf(store, earlier),
+    ],
     usedId: [context, id],
     answer(after) {
       const stored = after.versionOf(subject, version);

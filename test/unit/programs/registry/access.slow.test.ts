@@ -33,9 +33,23 @@ beforeAll(async () => {
     consumer: { allow: { consumer: true, topic: 'orders', group: 'g' } },
     owner: { allow: { topic: 'orders' } },
     auditor: { allow: { topic: '_schemas', operation: 'Read' } },
+    mender: { allow: { topic: 'orders.DLT', operation: 'Read' } },
+    retrier: { allow: { topic: 'orders-retry-5000', operation: 'Read' } },
+    neighbour: { allow: [{ topic: 'orders.eu' }, { topic: 'orders-dlq' }] },
+    author: {
+      allow: [
+        { topic: 'bills', operation: 'Write' },
+        { topic: '_schemas.shop.tax.proto', operation: 'Write' },
+      ],
+    },
+    biller: { allow: { topic: 'bills', operation: 'Write' } },
     stranger: {},
   } as const;
-  cluster = await createCluster({ brokers: 1, security: { users } });
+  cluster = await createCluster({
+    brokers: 1,
+    topics: { 'orders.DLT': 1, 'orders-retry-5000': 1, 'orders.eu': 1 },
+    security: { users },
+  });
   const properties = new Map(Object.entries(cluster.clientSettings('registry').java));
   const security = parseConnectionSecurity(new NodeRuntime(), properties, { name: 'test', directory: '/' });
   if (!security.ok) throw new Error(security.problem);
@@ -124,17 +138,62 @@ test('each change needs its right', async () => {
         user === least ? 200 : 403,
       );
   }
-  const { message } = (await ask('consumer', 'POST', '/subjects/orders-value/versions', ORDER)).json;
+  const { message } = (await ask('consumer', 'POST', '/subjects/orders-value/versions', { schema: '"int"' }))
+    .json;
   expect(message).toContain('Write on the topic orders');
 });
 
-test('a producer can use up only half of the contexts', async () => {
-  const statusIn = (user: string, context: number) =>
-    statusOf(user, 'POST', `/subjects/:.c${context}:orders-key/versions`, { schema: '"int"' });
-  let context = 0;
-  while ((await statusIn('producer', context)) === 200) context++;
-  expect((await ask('admin', 'GET', '/contexts')).json).toHaveLength(500);
-  expect([await statusIn('producer', 0), await statusIn('admin', context)]).toEqual([200, 200]);
+test('a producer can neither create a context nor move its topic to another one', async () => {
+  const offer = (user: string, subject: string) =>
+    ask(user, 'POST', `/subjects/${subject}/versions`, { schema: '"int"' });
+  expect((await offer('biller', ':.prod:bills-key')).json.message).toContain("to create the context '.prod'");
+  await ask('admin', 'PUT', '/config/:.prod:', { compatibility: 'FULL' });
+  expect((await offer('biller', ':.prod:bills-key')).status).toBe(200);
+  expect((await offer('biller', 'bills-key')).json.message).toContain('AlterConfigs on the topic bills');
+  expect((await ask('biller', 'GET', '/contexts?contextPrefix=.p')).json).toEqual(['.prod']);
+});
+
+test('a name stays with the context that had it first, also when its oldest version is removed', async () => {
+  for (const [context, ...fields] of [['prod'], ['dev'], ['prod', 'a']])
+    await ask('admin', 'POST', `/subjects/:.${context}:rents-value/versions`, {
+      schema: recordSchema('Rent', ...fields),
+    });
+  for (const query of ['', '?permanent=true']) {
+    expect(await statusOf('admin', 'DELETE', `/subjects/:.prod:rents-value/versions/1${query}`)).toBe(200);
+    expect((await ask('admin', 'GET', '/subjects/rents-value/versions/latest')).json.subject).toBe(
+      ':.prod:rents-value',
+    );
+  }
+});
+
+test('the reader of an existing dead-letter or retry topic gets the schemas of its source, and no others', async () => {
+  const statuses = (user: string) =>
+    Promise.all([1, 2, 3].map(id => statusOf(user, 'GET', `/schemas/ids/${id}?subject=orders.DLT-value`)));
+  for (const user of ['mender', 'retrier']) expect(await statuses(user)).toEqual([200, 200, 403]);
+  expect(await statuses('neighbour')).toEqual([403, 403, 403]);
+  expect(await statusOf('mender', 'POST', '/subjects/orders-value/versions', ORDER)).toBe(200);
+});
+
+test('an imported file has an ACL of its own, and its readers may look it up and register it unchanged', async () => {
+  const proto = (text: string) => ({ schemaType: 'PROTOBUF', schema: `syntax = "proto3"; ${text}` });
+  const [first, second] = [proto('message Tax {}'), proto('message Tax { int32 rate = 1; }')];
+  const path = '/subjects/shop%2Ftax.proto';
+  const statuses = async (user: string, body: object) => [
+    await statusOf(user, 'POST', `${path}/versions`, body),
+    await statusOf(user, 'POST', path, body),
+  ];
+  expect((await ask('biller', 'POST', `${path}/versions`, first)).json.message).toContain(
+    'Write on the topic _schemas.shop.tax.proto',
+  );
+  expect(await statuses('author', first)).toEqual([200, 200]);
+  await ask('author', 'POST', '/subjects/bills-value/versions', {
+    ...proto('import "shop/tax.proto"; message Bill { Tax tax = 1; }'),
+    references: [{ name: 'shop/tax.proto', subject: 'shop/tax.proto', version: 1 }],
+  });
+  expect(await statuses('biller', first)).toEqual([200, 200]);
+  expect(await statuses('biller', second)).toEqual([403, 403]);
+  expect(await statuses('producer', first)).toEqual([403, 403]);
+  for (const user of ['author', 'biller']) expect(await statuses(user, second)).toEqual([200, 200]);
 });
 
 test('a page of another site gets no answer, and other machines need a login and TLS', async () => {

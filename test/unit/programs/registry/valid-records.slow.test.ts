@@ -5,7 +5,7 @@ import { ConfigType, describeConfigs } from '../../../../src/common/client/admin
 import { deleteTopics } from '../../../../src/common/client/admin/topics.ts';
 import { NetworkClient } from '../../../../src/common/client/connection/network-client.ts';
 import { CompressionType } from '../../../../src/common/compression/compression-type.ts';
-import { SUBJECT_STRATEGIES } from '../../../../src/common/config/keys/topic-keys.ts';
+import { SCHEMA_CONTEXT_KEY, SUBJECT_STRATEGIES } from '../../../../src/common/config/keys/topic-keys.ts';
 import { Errors } from '../../../../src/common/protocol/errors.ts';
 import { ProduceRequest, ProduceResponse } from '../../../../src/common/protocol/messages/00-produce.ts';
 import { schemaTexts } from '../../../../src/common/schemas/check/compiled-schemas.ts';
@@ -153,25 +153,33 @@ describe('with schemas', () => {
     expect(await faults(topic, [framed(1)])).toEqual([]);
   });
 
-  test('contexts, aliases and references count, and the default context comes first', async () => {
+  test('a topic takes the schemas of one context, with its references and aliases', async () => {
     await admin.createTopic('wide', CHECKS_BYTES);
     const references = [{ name: 'shop.Order', subject: 'base', version: 1 }];
     await admin.register(
-      versionOf(':.dev:base', 1),
-      versionOf(':.dev:wide-value', 2, { schema: '["null","shop.Order"]', references }),
-      versionOf(':.dev:wide-value', 10, { version: 2, schema: '"long"' }),
-      versionOf('wide-value', 10, { schema: '"boolean"' }),
+      versionOf(':.prod:base', 1),
+      versionOf(':.prod:wide-value', 2, { schema: '["null","shop.Order"]', references }),
+    );
+    const records = [framed(2, Buffer.concat([Buffer.of(2), ORDER])), framed(10), framed(11)];
+    const taken = async () => {
+      const found = await faults('wide', records);
+      return [2, 10, 11].filter((_, index) => !found.some(each => each.startsWith(`${index}:`)));
+    };
+    expect(await taken()).toEqual([2]);
+    await admin.register(
+      versionOf(':.dev:wide-value', 2, { schema: '"boolean"' }),
+      versionOf(':.dev:wide-value', 10, { version: 2 }),
       versionOf(':.shared:target', 11),
     );
-    const records = [
-      framed(2, Buffer.concat([Buffer.of(2), BAD_ORDER])),
-      framed(10, Buffer.of(2)),
-      framed(11),
-    ];
-    const own = ['0: with schema 2, value.sku is cut off', '1: with schema 10, value is not a boolean'];
-    expect(await faults('wide', records)).toEqual([...own, expect.stringMatching(/^2: .*not registered/)]);
+    expect(await taken()).toEqual([2]);
+    expect((await faults('wide', records))[0]).toContain(
+      "of the context '.dev', but the topic uses the context '.prod'",
+    );
     await admin.write(subjectRecord('CONFIG', 'wide-value', { alias: ':.shared:target' }));
-    expect(await faults('wide', records)).toEqual(own);
+    expect(await taken()).toEqual([11]);
+    await admin.configure('wide', { [SCHEMA_CONTEXT_KEY]: '.dev' });
+    await expect.poll(taken).toEqual([10]);
+    await expect(admin.configure('wide', { [SCHEMA_CONTEXT_KEY]: 'dev' })).rejects.toThrow('such as .prod');
   });
 
   test('a soft-deleted version is taken and a hard-deleted one is not, but a stored batch stays a success', async () => {
