@@ -37,7 +37,7 @@ export interface Routes {
   };
   'GET /api/topic-config': { request: { topic: string }; response: { entries: ConfigEntry[] } };
   'GET /api/topic-schemas': { request: { topic: string }; response: TopicSchemas };
-  /** The groups that have offsets in the topic. `lag` counts only this topic. */
+  /** The groups that have offsets or assigned partitions in the topic. `lag` counts only this topic. */
   'GET /api/topic-groups': { request: { topic: string } & Paging<'id' | 'lag'>; response: Page<GroupRow> };
 
   /** Browses and searches: without a condition, every record is a hit. */
@@ -118,6 +118,8 @@ export interface Problem {
   kafkaError: string | null;
   /** After a failed write: the place of each record that is known to be written, in the order of the request. */
   written?: (RecordPlace | null)[];
+  /** After a failed `/api/resend`: the records that would fail again, by their index in the request. */
+  refused?: { index: number; reason: string }[];
 }
 
 /** A part of an answer that the cluster has not given. `absent` says why, as a sentence. */
@@ -257,6 +259,8 @@ export interface TopicRow {
   bytes: number | null;
   /** The sum of end offset minus start offset. Compaction and transaction markers make the real number smaller. */
   records: Long | null;
+  /** The records that wait for `delivery.delay.ms`. They are not part of `records`. */
+  waitingRecords: Long | null;
   cleanupPolicy: string | null;
   retentionMs: Long | null;
   /** Whether `remote.storage.enable` is set. */
@@ -283,6 +287,8 @@ export interface PartitionRow {
   health: Health;
   startOffset: Long | null;
   endOffset: Long | null;
+  /** The records from `endOffset` on, which wait for `delivery.delay.ms`. */
+  waitingRecords: Long | null;
   /** It is below `endOffset` while a transaction is open: the question `lso` says which. */
   stableOffset: Long | null;
   /** The first offset on the leader's disk; `null` for a topic without a tier. */
@@ -378,7 +384,7 @@ export type SearchLine =
       outcome: 'complete' | 'stopped' | 'incomplete';
       /** Ranges that could not be read; `to` is exclusive. Both are 0 if the partition's offsets are unknown. */
       unread: { partition: number; from: Long; to: Long; reason: string }[];
-      /** Sentences on undecodable records, records that do not fit `where`, earlier gaps and open transactions. */
+      /** Sentences on undecodable records, records that do not fit `where`, earlier gaps, delays and open transactions. */
       notes: string[];
     } & SearchProgress)
   | { type: 'error'; error: Problem };
@@ -644,6 +650,8 @@ export interface WriterSchema {
   /** The Avro type, or the first Protobuf message. */
   name: string | null;
   text: string;
+  /** A text to fill in, with the schema's fields. */
+  template: string;
 }
 
 export interface Produce {

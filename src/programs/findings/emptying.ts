@@ -12,6 +12,7 @@ import { SCHEMAS_TOPIC } from '../../common/schemas/topic/topic-records.ts';
 import { counted } from './counted.ts';
 import { ifGiven, orRefusal } from './refusals.ts';
 import { someOf } from './some-of.ts';
+import { waitingOffsets } from './waiting-offsets.ts';
 
 /** A new partition, or one in an election, gets this long to find its leader. */
 const LEADER_WAIT_MS = 5_000;
@@ -30,6 +31,7 @@ export interface Emptying {
   readonly cuts: readonly Cut[];
   /** The number of offsets to delete. Compaction and transaction markers make the number of records smaller. */
   readonly offsets: Int64;
+  /** Whether records may be waiting for `delivery.delay.ms`. */
   readonly isDelayed: boolean;
   readonly warnings: readonly string[];
 }
@@ -51,6 +53,8 @@ export async function planEmptying(client: ClusterClient, topic: TopicState): Pr
     );
   }
   const cuts = await cutsOf(client, topic);
+  const waiting = (await waitingOffsets(client, [topic]))(topic);
+  const isDelayed = waiting === null ? Number(delay) > 0 : waiting > 0;
   const held = cuts.filter(({ cut, end }) => cut < end);
   const warnings = [
     held.length > 0 &&
@@ -58,24 +62,21 @@ export async function planEmptying(client: ClusterClient, topic: TopicState): Pr
         'record and all later ones stay. Empty the topic again when the transaction has ended.',
     policy?.includes('compact') &&
       'The topic is compacted, and no tombstones are written: applications keep the keys that they have read.',
-    Number(delay) > 0 &&
-      'Records that are not due yet stay, and are not counted here. To delete them too, delete delivery.delay.ms first.',
+    isDelayed &&
+      `This keeps ${waiting === null ? 'the waiting records' : counted(waiting, 'waiting record')}. To delete records that are not due yet, delete delivery.delay.ms first.`,
     tiered?.trim() === 'true' && 'The records in remote storage are deleted too.',
   ];
   return {
     topic,
     cuts,
     offsets: total(cuts, 'start', 'cut'),
-    isDelayed: Number(delay) > 0,
+    isDelayed,
     warnings: warnings.filter(each => typeof each === 'string'),
   };
 }
 
 /** Deletes the offsets of the plan, and no later ones. Resolves to sentences on what has gone and what is left. */
-export async function emptyTopic(
-  client: ClusterClient,
-  { topic, cuts, offsets, isDelayed }: Emptying,
-): Promise<string> {
+export async function emptyTopic(client: ClusterClient, { topic, cuts, offsets }: Emptying): Promise<string> {
   const wanted = cuts.filter(({ start, cut }) => start < cut);
   const points = wanted.map(({ topic, partition, cut }) => ({ topic, partition, offset: cut }));
   const results = await orRefusal(deleteRecords(client, points));
@@ -92,9 +93,10 @@ export async function emptyTopic(
     throw new KafkaError(code, `${message}. ${reason}`);
   }
   const deleted = `Deleted ${counted(offsets, 'offset')} of ${topic.name}.`;
-  if (isDelayed) return `${deleted} The records that were not due are kept.`;
+  const waiting = (await waitingOffsets(client, [topic]))(topic);
+  if (waiting) return `${deleted} The records that were not due are kept: ${waiting} still waiting.`;
   const now = await ifGiven(cutsOf(client, topic));
-  if (now === undefined) return `${deleted} Any later records are kept.`;
+  if (now === undefined || waiting === null) return `${deleted} Any later records are kept.`;
   const left = now.filter(({ start, end }) => start < end);
   if (left.length === 0) return `${deleted} The topic is empty.`;
   const why = cuts.some(({ cut, end }) => cut < end) ? 'an open transaction or later writes' : 'later writes';

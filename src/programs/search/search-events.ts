@@ -12,8 +12,9 @@ export interface SearchStart {
   readonly totalOffsets: number;
   /** How many of them are only in remote storage. */
   readonly remoteOffsets: number;
-  /** As in {@link SearchEnd}. */
+  /** These two are as in {@link SearchEnd}. */
   readonly unstableOffsets: number;
+  readonly waitingOffsets: number;
   /** The cursor with which a query that `follows` begins exactly where the partitions end now. */
   readonly followCursor: string;
 }
@@ -65,8 +66,8 @@ export interface SearchEnd extends SearchCounts {
   /**
    * - `complete`: every record was checked.
    * - `stopped`: the limit was reached or the search was cancelled, and records are left.
-   * - `incomplete`: the search went as far as it could, but has `unread` ranges, `undecodable` records or
-   *   earlier gaps.
+   * - `incomplete`: the search went as far as it could, but has `unread` ranges, `undecodable` records,
+   *   `waitingOffsets` or earlier gaps.
    */
   readonly outcome: 'complete' | 'stopped' | 'incomplete';
   /** The ranges that could not be read. A stopped search may have some too. */
@@ -75,6 +76,8 @@ export interface SearchEnd extends SearchCounts {
   readonly hasEarlierGaps: boolean;
   /** With `onlyCommitted`: the offsets from the first open transaction of each partition on, which are not searched. */
   readonly unstableOffsets: number;
+  /** The offsets that `delivery.delay.ms` hid when the search began. They are not searched. */
+  readonly waitingOffsets: number;
   readonly firstUndecodable: RecordProblem | undefined;
   readonly firstInapplicable: RecordProblem | undefined;
   /** Continues with the records that are left; `undefined` if another attempt would find nothing more. */

@@ -61,15 +61,16 @@ export async function planSearch(
   const watermarks = await new OffsetLookup(client, { topic }).at(
     query.onlyCommitted === true && !follows ? partitions : [],
     LATEST,
-    0,
+    { waitMs: 0, ignoresDelay: true },
   );
   // The ends come before the starts: a record that arrives between two look-ups must lie behind the end.
   const offsets = new OffsetLookup(client, query);
-  const ends = await offsets.at(partitions, LATEST);
+  const undelayedEnds = await offsets.at(partitions, LATEST, { ignoresDelay: true });
+  const ends = await offsets.at([...undelayedEnds.keys()], LATEST);
   const reached = [...ends.keys()];
   const [starts, localStarts, firsts, lasts] = await Promise.all([
     offsets.at(reached, EARLIEST),
-    new OffsetLookup(client, query).at(reached, EARLIEST_LOCAL, 0),
+    new OffsetLookup(client, query).at(reached, EARLIEST_LOCAL, { waitMs: 0 }),
     offsets.at(reached, query.fromTimeMs),
     offsets.at(reached, query.assumesTimeOrder === true ? query.toTimeMs : undefined),
   ]);
@@ -106,7 +107,8 @@ export async function planSearch(
     partitions: partitions.length,
     totalOffsets: offsetsBelow(follows ? ends : undefined),
     remoteOffsets: offsetsBelow(localStarts),
-    unstableOffsets: offsetsBetween(ends, watermarks, query),
+    unstableOffsets: offsetsBetween(undelayedEnds, watermarks, query),
+    waitingOffsets: follows ? 0 : await waitingIn(client, query, ends, undelayedEnds),
     followCursor: cursorText(
       { ...owner, mode: 'follow' },
       {
@@ -124,6 +126,22 @@ export async function planSearch(
     start,
     hasEarlierGaps: cursor?.hasGaps === true,
   };
+}
+
+/** Counts the delayed offsets that may be hits. They are in time order, so none is behind a record after the query's end. */
+async function waitingIn(
+  client: ClusterClient,
+  query: SearchQuery,
+  ends: ReadonlyMap<number, Offset>,
+  undelayedEnds: ReadonlyMap<number, Offset>,
+): Promise<number> {
+  const delayed = new Map([...ends].filter(([partition, end]) => end < undelayedEnds.get(partition)!));
+  for (const [partition, later] of await new OffsetLookup(client, query).at(
+    [...delayed.keys()],
+    query.toTimeMs,
+  ))
+    if (later >= 0 && later < ends.get(partition)!) delayed.delete(partition);
+  return offsetsBetween(delayed, undelayedEnds, query);
 }
 
 /** Counts the offsets of the query from `starts` up to `ends`, in the partitions that have both. */
@@ -196,13 +214,13 @@ class OffsetLookup {
   async at(
     partitions: readonly number[],
     timestamp: number | undefined,
-    waitMs = LEADER_WAIT_MS,
+    { waitMs = LEADER_WAIT_MS, ignoresDelay = false } = {},
   ): Promise<Map<number, Offset>> {
     const offsets = new Map<number, Offset>();
     if (timestamp === undefined || partitions.length === 0) return offsets;
     const { topic, onlyCommitted = false } = this.query;
     const queries = partitions.map(partition => ({ topic, partition, timestamp }));
-    const found = await listOffsets(this.client, queries, { onlyCommitted, waitMs });
+    const found = await listOffsets(this.client, queries, { onlyCommitted, ignoresDelay, waitMs });
     for (const partition of partitions) {
       const answer = found.get(partitionKey(topic, partition));
       if (answer !== undefined && !(answer instanceof KafkaError)) offsets.set(partition, answer.offset);

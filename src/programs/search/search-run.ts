@@ -189,7 +189,7 @@ export class SearchRun {
     ].sort((a, b) => a.partition - b.partition || (a.fromOffset < b.fromOffset ? -1 : 1));
     const hasMore =
       query.follows === true || this.partitions.some(each => !each.isRead || each.heldCount > 0);
-    const isWhole = unread.length === 0 && !this.hasGaps;
+    const isWhole = unread.length === 0 && !this.hasGaps && this.plan.start.waitingOffsets === 0;
     const isResumable =
       this.plan.unplanned.size > 0 || this.partitions.some(each => each.remaining !== undefined);
     return {
@@ -199,6 +199,7 @@ export class SearchRun {
       unread,
       hasEarlierGaps: this.plan.hasEarlierGaps,
       unstableOffsets: this.plan.start.unstableOffsets,
+      waitingOffsets: this.plan.start.waitingOffsets,
       firstUndecodable: problems.undecodable.first,
       firstInapplicable: problems.inapplicable.first,
       cursor: isResumable ? this.cursor() : undefined,

@@ -7,6 +7,7 @@ import {
 } from '../../../common/client/admin/configs.ts';
 import { createPartitions, createTopics, deleteTopicById } from '../../../common/client/admin/topics.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
+import { demandOf } from '../../../common/config/topic/topic-config.ts';
 import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
 import { emptyTopic, planEmptying } from '../../findings/emptying.ts';
 import { someOf } from '../../findings/some-of.ts';
@@ -16,6 +17,7 @@ import { readersOf } from '../views/groups.ts';
 import { topicNamed, topicRows } from '../views/topics.ts';
 import { wrong } from '../input.ts';
 import { counted, ifGiven, ProblemError } from '../problem.ts';
+import { topicSchemas } from '../records/topic-schemas.ts';
 import type { ChangeOf } from '../requests.ts';
 import type { UserSession } from '../user-session.ts';
 import { checkUnchanged, type Plan } from './plan.ts';
@@ -48,19 +50,21 @@ export async function planTopicDeletion(session: UserSession, name: string): Pro
     topicRows(session, [topic]),
     ifGiven(readersOf(session, name)),
   ]);
-  const { partitions, records, tiered } = row!;
-  const content = `${counted(partitions, 'partition')}${records === null ? '' : ` and up to ${counted(BigInt(records), 'record')}`}`;
+  const { partitions, records, waitingRecords, tiered } = row!;
+  const waiting = BigInt(waitingRecords ?? 0);
+  const content = `${counted(partitions, 'partition')}${records === null || waitingRecords === null ? '' : ` and up to ${counted(BigInt(records) + waiting, 'record')}`}`;
   const groups = readers.map(({ id }) => id);
   return {
     summary: `Deletes topic ${name} with ${content}.`,
     warnings: [
       'This cannot be undone.',
+      ...(waiting > 0 ? [`That includes ${counted(waiting, 'record')} waiting for delivery.delay.ms.`] : []),
       ...(topic.isInternal ? ['The cluster keeps its own state in this topic.'] : []),
       ...(name === SCHEMAS_TOPIC
         ? ['It has the schemas of the registry. Without them, no record with a schema id can be read.']
         : []),
       ...(tiered === true ? ['Its records in remote storage are deleted too.'] : []),
-      ...(groups.length > 0 ? [`These groups have offsets in it: ${someOf(groups)}.`] : []),
+      ...(groups.length > 0 ? [`These groups read it: ${someOf(groups)}.`] : []),
     ],
     changes: [{ subject: `${name} (id ${topic.id})`, from: content, to: null }],
     command: session.suggest('odradek topic delete', [name]),
@@ -79,11 +83,11 @@ export async function planTopicEmptying(session: UserSession, name: string): Pro
     ifGiven(readersOf(session, name)),
   ]);
   if (plan.offsets <= 0) {
-    const isHeld = plan.cuts.some(({ cut, end }) => cut < end);
+    const isHeld = plan.isDelayed || plan.cuts.some(({ cut, end }) => cut < end);
     throw new ProblemError(
       'bad-request',
       isHeld ? `No record of ${name} can be deleted now.` : `Topic ${name} is empty already.`,
-      isHeld ? plan.warnings[0] : null,
+      isHeld ? plan.warnings.join(' ') : null,
     );
   }
   const range = (from: Offset, to: Offset): string =>
@@ -99,7 +103,7 @@ export async function planTopicEmptying(session: UserSession, name: string): Pro
       ...(groups === ''
         ? []
         : [
-            `These groups have offsets in it: ${groups}. A consumer that is behind loses its unread records, and ` +
+            `These groups read it: ${groups}. A consumer that is behind loses its unread records, and ` +
               'goes on as its auto.offset.reset says.',
           ]),
     ],
@@ -153,6 +157,7 @@ export async function planTopicChange(session: UserSession, request: ChangeOf<'a
       ...(grows
         ? ['Partitions cannot be removed again, and most keys will go to another partition than before.']
         : []),
+      ...(await validationWarnings(session, name, configs)),
       ...(await retentionWarnings(session, before.places, before.entries, configs)),
     ],
     changes: [
@@ -175,4 +180,23 @@ export async function planTopicChange(session: UserSession, request: ChangeOf<'a
       return `Changed topic ${name}.`;
     },
   };
+}
+
+/** Says what producers will notice if `changes` switch schema validation on. */
+async function validationWarnings(
+  session: UserSession,
+  topic: string,
+  changes: ReadonlyMap<string, string | null>,
+): Promise<string[]> {
+  const values = new Map(Array.from(changes, ([key, value]) => [key, value ?? '']));
+  const parts = (['key', 'value'] as const).filter(part => demandOf(values, part) !== undefined);
+  if (parts.length === 0) return [];
+  const schemas = await topicSchemas(session, { topic });
+  return parts.map(
+    part =>
+      `Producers will get INVALID_RECORD for ${part}s that fail the validation. Stored records are not checked.` +
+      (schemas[part].schema === null
+        ? ` The console finds no usable schema for ${topic}-${part}, so all ${part}s may be refused.`
+        : ''),
+  );
 }

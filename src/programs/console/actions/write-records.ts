@@ -6,7 +6,7 @@ import {
   type RoutedRecord,
   type WrittenBatch,
 } from '../../../common/client/producer/record-producer.ts';
-import { isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordInput } from '../../../common/record/record.ts';
 import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
 import type { PartEncoder } from '../../decoding/part-encoder.ts';
@@ -24,7 +24,11 @@ const RETRY_TIMEOUT_MS = 10_000;
 
 interface Outgoing extends Omit<RoutedRecord, 'timestamp'> {
   readonly topic: string;
+  /** Names a record that is sent again. If the cluster refuses it, the other records are still written. */
+  readonly name?: string;
 }
+
+type Refused = NonNullable<Problem['refused']>;
 
 /** All records are encoded before the first is written. */
 export async function produceRecords(
@@ -90,17 +94,29 @@ export async function resendRecords(
 ): Promise<{ written: RecordPlace[] }> {
   const outgoing: Outgoing[] = [];
   let bytes = 0;
-  for (const place of records) {
+  const read = async (place: Resend['records'][number]): Promise<Outgoing> => {
     const { record } = await recordAt(session, { topic, ...place });
-    const next =
-      to === 'origin'
-        ? await returned(session, record)
-        : { ...contentOf(record), ...(to ?? { topic, partition: record.partition }) };
+    const name = `The record at offset ${place.offset} of partition ${place.partition}`;
+    return to === 'origin'
+      ? { ...(await returned(session, record, name)), name }
+      : { ...contentOf(record), ...(to ?? { topic, partition: record.partition }), name };
+  };
+  const refused: Refused = [];
+  let failure: ProblemError | undefined;
+  for (const [index, place] of records.entries()) {
+    const next = await read(place).catch((error: unknown) => {
+      if (!(error instanceof ProblemError)) throw error;
+      refused.push({ index, reason: error.message });
+      failure ??= error;
+      failure.problem.refused = refused;
+    });
+    if (!next) continue;
     for (const part of [next.key, next.value, ...(next.headers ?? []).map(({ value }) => value)])
       bytes += part?.length ?? 0;
     if (bytes > RESEND_MAX_BYTES) throw wrong('records', `at most ${RESEND_MAX_BYTES} bytes together`);
     outgoing.push(next);
   }
+  if (failure !== undefined) throw failure;
   return await write(session, outgoing);
 }
 
@@ -115,8 +131,7 @@ function contentOf({ key, value, headers }: ReadRecord) {
 }
 
 /** The record that has become a dead letter, addressed to its origin. */
-async function returned(session: UserSession, letter: ReadRecord): Promise<Outgoing> {
-  const name = `The record at offset ${letter.offset} of partition ${letter.partition}`;
+async function returned(session: UserSession, letter: ReadRecord, name: string): Promise<Outgoing> {
   const origin = originOf(letter);
   if (origin === undefined) {
     throw new ProblemError(
@@ -216,21 +231,44 @@ async function write(
         offset: String(firstOffset < 0 ? -1 : add64(firstOffset, index)),
       });
   };
+  const refusals = new Map<RecordInput, KafkaError>();
+  const onRefused =
+    records[0]?.name === undefined
+      ? undefined
+      : (record: RecordInput, error: KafkaError) => void refusals.set(record, error);
+  let failure: KafkaError | undefined;
   for (const topic of topics) {
-    const producer = new RecordProducer(client, topic, { timeoutMs: RETRY_TIMEOUT_MS, onWritten });
-    const error = await orRefusal(producer.send(stamped.filter(record => record.topic === topic)));
-    if (error instanceof KafkaError)
-      throw partialWrite(
-        error,
-        stamped.map(record => places.get(record) ?? null),
-      );
+    const own = stamped.filter(record => record.topic === topic);
+    const producer = new RecordProducer(client, topic, { timeoutMs: RETRY_TIMEOUT_MS, onWritten, onRefused });
+    const error = await orRefusal(producer.send(own));
+    if (!(error instanceof KafkaError)) continue;
+    if (onRefused === undefined || error.code !== Errors.TOPIC_AUTHORIZATION_FAILED) {
+      failure = error;
+      break;
+    }
+    for (const record of own) if (!places.has(record)) onRefused(record, error);
   }
-  return { written: stamped.map(record => places.get(record)!) };
+  const written = stamped.map(record => places.get(record) ?? null);
+  if (failure !== undefined) throw partialWrite(failure, written);
+  // The broker numbers the records of its batch, which are not those of the request.
+  const refused = stamped.flatMap((record, index) => {
+    const cause = refusals.get(record)?.message.replace(/^.*?Record 0: /s, '');
+    return cause === undefined
+      ? []
+      : [{ index, reason: `${record.name} was refused by ${record.topic}: ${cause}` }];
+  });
+  const [first] = refused;
+  if (first === undefined) return { written: written as RecordPlace[] };
+  throw partialWrite(refusals.get(stamped[first.index]!)!, written, { message: first.reason, refused });
 }
 
 /** Says which records are written, so that nobody sends those again. */
-function partialWrite(error: KafkaError, written: (RecordPlace | null)[]): ProblemError {
-  const known = problemOf(error);
+function partialWrite(
+  error: KafkaError,
+  written: (RecordPlace | null)[],
+  details: Partial<Problem> = {},
+): ProblemError {
+  const known = { ...problemOf(error), ...details };
   const count = written.filter(place => place !== null).length;
   const done = count === 0 ? [] : [`Written: ${count} of ${counted(written.length, 'record')}.`];
   const rest = count > 0 ? 'The others' : written.length > 1 ? 'The records' : 'The record';

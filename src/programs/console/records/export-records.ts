@@ -58,9 +58,9 @@ export async function exportRecords(
 ): Promise<Download> {
   const request = searchRequest(parseJson(search, 'search'), 'search');
   const events = searchEvents(call, request);
-  const { value: start } = await events.next();
+  const { unstableOffsets, waitingOffsets } = (await events.next()).value as SearchStart;
   return {
-    fileName: `${request.topic}${(start as SearchStart).unstableOffsets > 0 ? '-incomplete' : ''}.${format}`,
+    fileName: `${request.topic}${unstableOffsets + waitingOffsets > 0 ? '-incomplete' : ''}.${format}`,
     contentType: FORMATS[format].contentType,
     body: partsOf(events, FORMATS[format], request.limit),
   };

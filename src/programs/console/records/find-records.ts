@@ -116,10 +116,16 @@ export function gapNotes({
   firstUndecodable,
   hasEarlierGaps,
   unstableOffsets,
+  waitingOffsets,
 }: SearchEnd): string[] {
   const held = `An open transaction holds back ${counted(unstableOffsets, 'offset')}.`;
   return [
     ...noteOn(undecodable, 'could not be decoded', firstUndecodable),
+    ...(waitingOffsets > 0
+      ? [
+          `Not read: ${counted(waitingOffsets, 'record')} waiting for delivery.delay.ms. Look again when the delay is over.`,
+        ]
+      : []),
     ...(hasEarlierGaps ? [EARLIER_GAPS] : []),
     ...(unstableOffsets > 0 ? [`${held} Only a search that includes open transactions reads that far.`] : []),
   ];

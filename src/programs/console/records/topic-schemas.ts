@@ -7,6 +7,7 @@ import type { PartSchema, TopicSchemas, WriterSchema } from '../api.ts';
 import { ifGiven } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
 import { topicNamed } from '../views/topics.ts';
+import { templateOf } from './record-template.ts';
 
 /** The newest record alone would not do: it may be the one that somebody has written as text. */
 const SAMPLED_RECORDS = 20;
@@ -42,11 +43,19 @@ export async function topicSchemas(
   return { key, value };
 }
 
-function writerSchema({ label, latest: { id, schema, sources } }: PartEncoder): WriterSchema {
+function writerSchema({ label, latest }: PartEncoder): WriterSchema {
+  const { id, schema, sources } = latest;
   let name: string | undefined;
   if (schema.format === 'avro') name = 'name' in schema.type ? schema.type.name : schema.type.kind;
   if (schema.format === 'protobuf') name = schema.messages[0]?.message.name;
-  return { id, label, format: schema.format, name: name ?? null, text: sources.at(-1)!.text };
+  return {
+    id,
+    label,
+    format: schema.format,
+    name: name ?? null,
+    text: sources.at(-1)!.text,
+    template: templateOf(latest),
+  };
 }
 
 /** Resolves to `undefined` if the topic may have records, and none could be read. */

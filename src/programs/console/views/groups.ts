@@ -34,6 +34,8 @@ const TOPICS_IN_ROW = 10;
 const READERS_CACHE_MS = 5_000;
 /** The order by lag knows the assignments of this many groups, those with the fewest offsets first. */
 const DESCRIBED_FOR_ORDER_MAX = 200;
+/** The search for a topic's groups without offsets describes at most this many groups. */
+const DESCRIBED_FOR_TOPIC_MAX = 1_000;
 
 interface Described {
   readonly state: string;
@@ -124,11 +126,27 @@ function highestLags(session: UserSession, topic: string | undefined): Promise<M
 }
 
 /** The groups that have offsets in a topic. */
-export function readersOf(session: UserSession, topic: string): Promise<KnownGroup[]> {
+export function committersOf(session: UserSession, topic: string): Promise<KnownGroup[]> {
   const find = async (): Promise<KnownGroup[]> => {
     const groups = await groupsOf(session);
     const progress = await progressOf(session, groups, topic);
     return groups.filter(({ id }) => known(progress.get(id)).length > 0);
+  };
+  return session.cached(`committers ${topic}`, find, READERS_CACHE_MS);
+}
+
+/** The groups that have offsets or assigned partitions in a topic. */
+export function readersOf(session: UserSession, topic: string): Promise<KnownGroup[]> {
+  const find = async (): Promise<KnownGroup[]> => {
+    const committers = await committersOf(session, topic);
+    const ids = new Set(committers.map(({ id }) => id));
+    const others = (await groupsOf(session))
+      .filter(({ id, state }) => state !== 'Empty' && !ids.has(id))
+      .slice(0, DESCRIBED_FOR_TOPIC_MAX);
+    const described = await Promise.all(
+      others.map(({ id, kind }) => ifGiven(DESCRIBERS[kind](session.client, id))),
+    );
+    return [...committers, ...others.filter((_, index) => placesOf(described[index], [], topic).length > 0)];
   };
   return session.cached(`readers ${topic}`, find, READERS_CACHE_MS);
 }

@@ -8,7 +8,7 @@ import { wrong } from '../input.ts';
 import { counted, ifGiven } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
 import { groupsOf, keyOf, progressOf, withLags } from './group-lag.ts';
-import { groupNamed, groupRows, known, readersOf } from './groups.ts';
+import { groupNamed, groupRows, known, committersOf } from './groups.ts';
 import { offsetsOf, partitionsOf, sizesOf, sumOfKnown, topicsOf } from './inventory.ts';
 import { findOldestUnread, lagTimeOf } from './lag-time.ts';
 import { numberOf } from './paging.ts';
@@ -106,7 +106,7 @@ async function readTopics(session: UserSession, topic: string | undefined): Prom
   const [ends, sizes, groups] = await Promise.all([
     offsetsOf(session, partitions, LATEST),
     sizesOf(session),
-    ifGiven(topic === undefined ? groupsOf(session) : readersOf(session, topic)),
+    ifGiven(topic === undefined ? groupsOf(session) : committersOf(session, topic)),
   ]);
   const sampled = (groups ?? [])
     .toSorted((a, b) => Number(a.state === 'Empty') - Number(b.state === 'Empty') || (a.id < b.id ? -1 : 1))

@@ -4,6 +4,7 @@ import { describeTopicTier, type PartitionTier } from '../../../common/client/ad
 import { describeTopics, type TopicState } from '../../../common/client/admin/topics.ts';
 import { EARLIEST, LATEST } from '../../../common/client/cluster/list-offsets.ts';
 import { partitionKey } from '../../../common/client/cluster/topic-partition.ts';
+import { waitingOffsets } from '../../findings/waiting-offsets.ts';
 import type { Health, Page, PartitionRow, Routes, Topic, TopicRow } from '../api.ts';
 import { ifGiven } from '../problem.ts';
 import type { UserSession } from '../user-session.ts';
@@ -21,7 +22,7 @@ import { longOf, numberOf, pageOf } from './paging.ts';
 /** The special timestamp of ListOffsets for the first offset on the leader's disk. */
 const EARLIEST_LOCAL = -4;
 const WORST_FIRST: readonly Health[] = ['offline', 'under-replicated', 'ok'];
-const SHOWN_KEYS = ['cleanup.policy', 'retention.ms', 'remote.storage.enable'];
+const SHOWN_KEYS = ['cleanup.policy', 'retention.ms', 'remote.storage.enable', 'delivery.delay.ms'];
 
 type Sizes = Awaited<ReturnType<typeof sizesOf>>;
 type Offsets = ReadonlyMap<string, Offset>;
@@ -80,6 +81,7 @@ export async function partitionPage(
   });
   const shown = partitionsOf({ ...topic, partitions: rows });
   const isTiered = configs(topic.name, 'remote.storage.enable') === 'true';
+  const waitingOf = await waitingIn(session, [{ ...topic, partitions: rows }], configs);
   const [starts, localStarts, ends, stables] = await Promise.all([
     offsetsOf(session, shown, EARLIEST),
     offsetsOf(session, isTiered ? shown : [], EARLIEST_LOCAL),
@@ -100,6 +102,7 @@ export async function partitionPage(
         health: healthOf(each),
         startOffset: longOf(starts.get(key)),
         endOffset: longOf(end === undefined ? end : max64(end, stable ?? end)),
+        waitingRecords: waitingOf({ ...topic, partitions: [each] }),
         stableOffset: longOf(stable),
         localStartOffset: longOf(localStarts.get(key)),
         bytes: sizes.get(key)?.largest ?? null,
@@ -115,14 +118,16 @@ export async function topicNamed({ client }: UserSession, name: string): Promise
 
 export async function topicRows(session: UserSession, topics: readonly TopicState[]): Promise<TopicRow[]> {
   const partitions = topics.flatMap(partitionsOf);
-  const [sizes, starts, ends, configs] = await Promise.all([
+  const configs = await shownConfigs(
+    session,
+    topics.map(({ name }) => name),
+  );
+  // Asked before the ends, so that a record that becomes due in between is not missing from both counts.
+  const waitingOf = await waitingIn(session, topics, configs);
+  const [sizes, starts, ends] = await Promise.all([
     sizesOf(session),
     offsetsOf(session, partitions, EARLIEST),
     offsetsOf(session, partitions, LATEST),
-    shownConfigs(
-      session,
-      topics.map(({ name }) => name),
-    ),
   ]);
   return topics.map(topic => {
     const tiered = configs(topic.name, 'remote.storage.enable');
@@ -135,6 +140,7 @@ export async function topicRows(session: UserSession, topics: readonly TopicStat
       health: worstHealth(topic),
       bytes: bytesOf(topic, sizes),
       records: longOf(between(topic, starts, ends)),
+      waitingRecords: waitingOf(topic),
       cleanupPolicy: configs(topic.name, 'cleanup.policy'),
       retentionMs: configs(topic.name, 'retention.ms'),
       tiered: tiered === null ? null : tiered === 'true',
@@ -149,6 +155,18 @@ async function shownConfigs({ client }: UserSession, names: readonly string[]) {
   );
   return (topic: string, key: string): string | null =>
     configs?.get(topic)?.find(({ name }) => name === key)?.value ?? null;
+}
+
+/** Returns a look-up of the waiting records. It asks for the topics that have a delay, or hide their configuration. */
+async function waitingIn(
+  { client }: UserSession,
+  topics: readonly TopicState[],
+  configs: Awaited<ReturnType<typeof shownConfigs>>,
+) {
+  const mayWait = ({ name }: TopicState): boolean =>
+    configs(name, 'delivery.delay.ms') !== null || configs(name, 'cleanup.policy') === null;
+  const countOf = await waitingOffsets(client, topics.filter(mayWait));
+  return (topic: TopicState) => (mayWait(topic) ? longOf(countOf(topic) ?? undefined) : '0');
 }
 
 /** The offsets from `starts` to `ends` in all partitions; `undefined` unless all are known. */

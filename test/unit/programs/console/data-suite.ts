@@ -423,6 +423,7 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
         await api.problem('POST /api/resend', { topic: 'mixed-dlt', records, to: 'origin' }),
       ).toMatchObject({
         advice: 'Written: 2 of 3 records.',
+        refused: [{ index: 1 }],
         written: [{ topic: 'lenient', offset: '0' }, null, { topic: 'lenient', offset: '1' }],
       });
     });
@@ -547,6 +548,7 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       expect(await odradek('why', 'lag', 'kind-share', '-b', bootstrap())).toContain('1 unfinished record');
       expect((await api.call('GET /api/groups', { filter: 'kind', kind: 'share' })).total).toBe(1);
       expect((await api.call('GET /api/topic-groups', { topic: 'kinds' })).rows.map(({ id }) => id)).toEqual([
+        'kind-consumer',
         'kind-share',
         'kind/../classic',
       ]);

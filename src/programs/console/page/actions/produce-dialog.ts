@@ -1,13 +1,13 @@
 import { useState } from 'preact/hooks';
 import type { InputBytes, PartSchema, Produce, WriterSchema } from '../../api.ts';
-import { inFull } from '../ui/shown-text.ts';
+import { inFull, withQuotedNames } from '../ui/shown-text.ts';
 import { useFrame } from '../state/frame.ts';
 import { ask, badInput, problemOf } from '../state/requests.ts';
 import { useAnswer } from '../state/use-answer.ts';
 import { dialog } from '../ui/dialog.ts';
 import { assignments, type Choices, checkbox, field, type Values } from '../ui/fields.ts';
 import { html, type View } from '../ui/html.ts';
-import { notice, prose } from '../ui/parts.ts';
+import { button, notice, prose } from '../ui/parts.ts';
 import { failure } from '../ui/states.ts';
 import { writtenMessage } from './record-actions.ts';
 
@@ -24,14 +24,14 @@ export function ProduceDialog({ topic, partitions }: { topic: string; partitions
   const { done } = useFrame();
   const { data: schemas, problem, reload } = useAnswer('GET /api/topic-schemas', { topic });
   const [chosen, setChosen] = useState<Partial<Record<Part, string>>>({});
-  const [hasKey, setHasKey] = useState(false);
+  const [texts, setTexts] = useState({ key: '', value: '' });
   const kindOf = (part: Part): string => {
     const kind = chosen[part] ?? 'schema';
     return kind === 'schema' && !schemas?.[part].schema ? 'text' : kind;
   };
   const schemaOf = (part: Part): WriterSchema | undefined =>
     kindOf(part) === 'schema' ? schemas![part].schema! : undefined;
-  const parts: Part[] = hasKey ? ['key', 'value'] : ['value'];
+  const parts: Part[] = texts.key !== '' ? ['key', 'value'] : ['value'];
   const risks = parts.flatMap(part =>
     schemas && kindOf(part) === 'text' ? risksOfText(part, schemas[part]) : [],
   );
@@ -39,8 +39,11 @@ export function ProduceDialog({ topic, partitions }: { topic: string; partitions
   const run = async ({ key, value = '', headers, partition, insists }: Values): Promise<void> => {
     if (risks.length > 0 && insists === undefined)
       throw badInput('Nothing was written. To write text into this topic, tick the box.');
-    const bytesOf = (part: Part, text: string): InputBytes =>
-      kindOf(part) === 'base64' ? { base64: text.replace(/\s/g, '') } : text;
+    const bytesOf = (part: Part, text: string): InputBytes => {
+      if (kindOf(part) === 'base64') return { base64: text.replace(/\s/g, '') };
+      const isJson = [text, schemaOf(part)?.template ?? ''].every(each => /^\s*[[{]/.test(each));
+      return isJson ? withQuotedNames(text) : text;
+    };
     const record = {
       key: key === undefined ? null : bytesOf('key', key),
       value: kindOf('value') === 'null' ? null : bytesOf('value', value),
@@ -70,14 +73,35 @@ export function ProduceDialog({ topic, partitions }: { topic: string; partitions
       input: { value: kindOf(part), onChange, disabled: schemas === undefined },
     });
   };
-  const onInput = (event: Event): void => setHasKey((event.target as HTMLInputElement).value !== '');
+  const inputOf = (part: Part) => ({
+    value: texts[part],
+    placeholder: part === 'key' ? 'None' : schemaOf(part)?.template,
+    disabled: kindOf(part) === 'null',
+    onInput(event: Event): void {
+      const text = (event.target as HTMLInputElement).value;
+      setTexts(old => (schemaOf('value') && pastedRow(text)) ?? { ...old, [part]: text });
+    },
+  });
+  const schemaView = (part: Part): View => {
+    const schema = schemaOf(part);
+    const fill = (): void =>
+      setTexts({
+        ...texts,
+        [part]: part === 'key' ? schema!.template.replace(/\n */g, '') : schema!.template,
+      });
+    return [
+      schema?.template &&
+        html`<div>${button(`Fill in a template of the ${part}`, fill, { disabled: texts[part] !== '' })}</div>`,
+      shownSchema(part, schema),
+    ];
+  };
   const body = html`${problem && failure(problem, reload)}
     <div class="fields">
-      ${field({ name: 'key', label: 'Key', input: { placeholder: 'None', onInput } })}${kindField('key')}
+      ${field({ name: 'key', label: 'Key', input: inputOf('key') })}${kindField('key')}
     </div>
-    ${shownSchema('key', schemaOf('key'))}
-    ${field({ name: 'value', label: 'Value', rows: 7, input: { disabled: kindOf('value') === 'null' } })}
-    ${shownSchema('value', schemaOf('value'))}
+    ${schemaView('key')}
+    ${field({ name: 'value', label: 'Value', rows: 7, input: inputOf('value') })}
+    ${schemaView('value')}
     <div class="fields">
       ${kindField('value', ['null', 'No value (a tombstone)'])}
       ${field({
@@ -97,6 +121,15 @@ export function ProduceDialog({ topic, partitions }: { topic: string; partitions
     ${field({ name: 'headers', label: 'Headers', rows: 2, hint: 'Optional. One name=value in each line.' })}`;
   const submit = { label: 'Produce', disabled: schemas === undefined, run };
   return dialog({ title: `Produce to ${topic}`, body, submit });
+}
+
+/** The key and value of a whole row that was copied from a list of records. Tabs separate its cells. */
+function pastedRow(text: string): Record<Part, string> | undefined {
+  const [, key, value] =
+    /^[^{[]*?\t\d+\t\d+\t([^\t]*)\t(?:[^\t\n]*\t)*([^\t]*)\t\s*(?:avro|protobuf|json schema|json)\s*(?:\t[^\t]*)?$/.exec(
+      text.trimEnd(),
+    ) ?? [];
+  return value === undefined ? undefined : { key: key === 'null' ? '' : key!, value: value.trim() };
 }
 
 function risksOfText(part: Part, { schema, doubt }: PartSchema): string[] {

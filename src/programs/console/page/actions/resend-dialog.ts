@@ -1,6 +1,6 @@
 /* The dialogs that write records again. */
 import { h } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Problem, RecordPlace, Resend, SearchLine, SearchRequest } from '../../api.ts';
 import { useFrame } from '../state/frame.ts';
 import { ask, NO_ANSWER, problemOf, stream } from '../state/requests.ts';
@@ -8,7 +8,7 @@ import { dialog } from '../ui/dialog.ts';
 import { type Choices, field, type Values } from '../ui/fields.ts';
 import { count, counted } from '../ui/format.ts';
 import { html, type View } from '../ui/html.ts';
-import { muted, notice, prose } from '../ui/parts.ts';
+import { firstFew, muted, notice, prose } from '../ui/parts.ts';
 import { failure, loading } from '../ui/states.ts';
 import { type Chosen, routeOf, routeTable } from './letter-routes.ts';
 import { writtenMessage } from './record-actions.ts';
@@ -21,11 +21,68 @@ interface ResendProps {
   readonly records: readonly Chosen[];
   /** The reasons why records may be missing from `records`. */
   readonly gaps?: readonly string[];
+  /** The state of a dialog that was closed while it sent. */
+  readonly stopped?: Progress & {
+    place: string;
+    target: string | undefined;
+    leftOut: readonly string[];
+    problem: Problem | undefined;
+  };
+}
+
+interface Progress {
+  readonly sent: Map<Chosen, RecordPlace>;
+  /** The records that would fail again, each with the reason. */
+  readonly refused: Map<Chosen, string>;
+}
+
+/** Sends `records` in parts, until `goesOn` says no after a part. A refused record does not hold up the others. */
+async function sendInParts(
+  records: readonly Chosen[],
+  to: Resend['to'],
+  { sent, refused }: Progress,
+  goesOn: () => boolean,
+): Promise<void> {
+  // The oldest first, so that the records of a partition keep their order.
+  let rest = records.toSorted((a, b) => Number(BigInt(a.offset) - BigInt(b.offset)));
+  const note = (answer: Pick<Problem, 'written' | 'refused'>): void => {
+    for (const [index, each] of answer.written?.entries() ?? [])
+      if (each !== null) sent.set(rest[index]!, each);
+    for (const { index, reason } of answer.refused ?? []) refused.set(rest[index]!, reason);
+    rest = rest.filter(each => !sent.has(each) && !refused.has(each));
+  };
+  const askBeforeLeaving = (event: Event): void => event.preventDefault();
+  addEventListener('beforeunload', askBeforeLeaving);
+  try {
+    while (rest.length > 0 && goesOn()) {
+      const part = rest.slice(0, PART_RECORDS).map(({ partition, offset }) => ({ partition, offset }));
+      await ask('POST /api/resend', { topic: rest[0]!.topic, records: part, ...(to && { to }) }).then(
+        note,
+        (error: unknown) => {
+          note(problemOf(error));
+          if (problemOf(error).refused === undefined) throw error;
+        },
+      );
+    }
+  } finally {
+    removeEventListener('beforeunload', askBeforeLeaving);
+  }
+}
+
+function progressView({ sent, refused }: Progress, total: number): View {
+  return [
+    sent.size > 0 && html`<p role="status"><b>${`${count(sent.size)} of ${count(total)} are sent.`}</b></p>`,
+    refused.size > 0 &&
+      notice('bad', [
+        prose(`Not sent: ${counted(refused.size, 'record')}.`),
+        firstFew([...refused.values()].map(prose), items => items),
+      ]),
+  ];
 }
 
 /** Writes records of one topic again. Dead letters go back to their origin, unless the user chooses another place. */
-export function ResendDialog({ records: given, gaps = [] }: ResendProps): View {
-  const { done } = useFrame();
+export function ResendDialog({ records: given, gaps = [], stopped }: ResendProps): View {
+  const { done, open } = useFrame();
   const { topic } = given[0]!;
   const letters = given.filter(({ origin }) => origin !== null);
   const places: Choices = [
@@ -33,47 +90,48 @@ export function ResendDialog({ records: given, gaps = [] }: ResendProps): View {
     ['same', `The same partition of ${topic}`],
     ['other', 'Another topic'],
   ];
-  const [place, setPlace] = useState(places[0]![0]);
-  const [leftOut, setLeftOut] = useState<readonly string[]>([]);
+  const [place, setPlace] = useState(stopped?.place ?? places[0]![0]);
+  const [leftOut, setLeftOut] = useState<readonly string[]>(stopped?.leftOut ?? []);
   const [isSending, setSending] = useState(false);
-  const [sent, setSent] = useState<ReadonlyMap<Chosen, RecordPlace>>(new Map());
+  const [interruption, setInterruption] = useState(stopped);
+  const [progress, setProgress] = useState<Progress>(stopped ?? { sent: new Map(), refused: new Map() });
+  const { sent, refused } = progress;
   const isWanted = ({ origin }: Chosen): boolean =>
     place !== 'origin' || (origin !== null && !leftOut.includes(routeOf(origin)));
   const pending = given.filter(record => isWanted(record) && !sent.has(record));
   const total = sent.size + pending.length;
+  const untried = pending.filter(record => !refused.has(record));
   const isClosed = useRef(false);
-  useEffect(
+  useLayoutEffect(
     () => () => {
       isClosed.current = true;
     },
     [],
   );
   // After a failure, the next attempt leaves out the records that are written.
-  const run = async (values: Values): Promise<void> => {
-    // The oldest first, so that the records of a partition keep their order.
-    const rest = pending.toSorted((a, b) => Number(BigInt(a.offset) - BigInt(b.offset)));
-    const all = new Map(sent);
-    while (rest.length > 0 && !isClosed.current) {
-      const part = rest.splice(0, PART_RECORDS);
-      const request: Resend = {
-        topic,
-        records: part.map(({ partition, offset }) => ({ partition, offset })),
-      };
-      if (place === 'origin') request.to = 'origin';
-      if (place === 'other') request.to = { topic: values.topic ?? '' };
-      setSending(true);
-      const note = ({ written = [] }: Pick<Problem, 'written'>): void => {
-        for (const [index, each] of written.entries()) if (each !== null) all.set(part[index]!, each);
-        setSent(new Map(all));
-        setSending(false);
-      };
-      await ask('POST /api/resend', request).then(note, (error: unknown) => {
-        note(problemOf(error));
-        throw error;
-      });
-    }
-    const cancelled = rest.length === 0 ? '' : ` Cancelled before the newest ${count(rest.length)}.`;
-    done(writtenMessage([...all.values()]) + cancelled);
+  const run = async ({ topic: target }: Values): Promise<void> => {
+    const to = place === 'other' ? { topic: target ?? '' } : place === 'origin' ? place : undefined;
+    if (untried.length === 0) refused.clear();
+    setInterruption(undefined);
+    setSending(true);
+    const error = await sendInParts(untried.length > 0 ? untried : pending, to, progress, () => {
+      setProgress({ sent, refused });
+      return !isClosed.current;
+    }).catch((thrown: unknown) => thrown);
+    setSending(false);
+    if (sent.size === total) return done(writtenMessage([...sent.values()]));
+    const problem = error === undefined ? undefined : problemOf(error);
+    // The dialog comes back, because only it knows which records are left.
+    if (isClosed.current)
+      open(
+        h(ResendDialog, {
+          key: {},
+          records: given,
+          gaps,
+          stopped: { sent, refused, place, target, leftOut, problem },
+        }),
+      );
+    else if (error !== undefined) throw error;
   };
   const onChange = (event: Event): void => setPlace((event.target as HTMLSelectElement).value);
   const toggle = (route: string): void =>
@@ -87,19 +145,23 @@ export function ResendDialog({ records: given, gaps = [] }: ResendProps): View {
     strays > 0 &&
       notice('warn', `Left out: ${counted(strays, 'record')} without a header that names an origin.`),
   ];
-  const body = html`<p>
+  const placeInput = { onChange, disabled: isSending || sent.size > 0 };
+  const label =
+    untried.length === 0 && refused.size > 0 ? 'Retry the refused' : sent.size > 0 ? 'Send the rest' : 'Send';
+  const body = html`${interruption && notice('warn', 'Sending has stopped, because you closed the dialog or left its page.')}
+    ${interruption?.problem && failure(interruption.problem)}${progressView(progress, total)}
+    <p>
       Key, value and headers are written again, byte for byte, with the present time. Consumers will get them as new
       ${' '}records. Nothing is removed from ${topic}.
     </p>
     ${gaps.length > 0 && notice('warn', gaps.map(prose))}
-    ${field({ name: 'place', label: 'Send to', choices: places, input: { onChange, disabled: isSending || sent.size > 0 } })}
+    ${field({ name: 'place', label: 'Send to', choices: places, initial: place, input: placeInput })}
     ${back}
-    ${place === 'other' && field({ name: 'topic', label: 'Topic', input: { required: true } })}
-    ${sent.size > 0 && html`<p role="status">${`${count(sent.size)} of ${count(total)} are sent.`}</p>`}`;
+    ${place === 'other' && field({ name: 'topic', label: 'Topic', initial: stopped?.target, input: { required: true } })}`;
   return dialog({
     title: `Send ${counted(total, 'record')} again`,
     body,
-    submit: { label: sent.size > 0 ? 'Send the rest' : 'Send', disabled: pending.length === 0, run },
+    submit: { label, disabled: pending.length === 0, run },
   });
 }
 

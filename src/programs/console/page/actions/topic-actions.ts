@@ -4,7 +4,7 @@ import { useFrame } from '../state/frame.ts';
 import { navigate, topicLink } from '../state/place.ts';
 import { ask } from '../state/requests.ts';
 import { dialog } from '../ui/dialog.ts';
-import { assignments, checkbox, field, type Values } from '../ui/fields.ts';
+import { assignments, type Choices, checkbox, field, type Values } from '../ui/fields.ts';
 import { counted } from '../ui/format.ts';
 import { html, type View } from '../ui/html.ts';
 import { muted } from '../ui/parts.ts';
@@ -71,6 +71,55 @@ export function changeConfigDialog(topic: string, { name, value, source, documen
       topic,
       configs: [{ name, value: values.reset === undefined ? (values.value ?? '') : null }],
     }),
+  });
+}
+
+const CONTEXT_KEY = 'confluent.schema.validation.context.name';
+const CHECKS: Choices = [
+  ['off', 'No validation'],
+  ['id', 'The schema id must be registered'],
+  ['bytes', 'The data must also fit the schema'],
+];
+const STRATEGIES: Choices = ['TopicName', 'RecordName', 'TopicRecordName'].map(name => [
+  `io.confluent.kafka.serializers.subject.${name}Strategy`,
+  `${name}Strategy`,
+]);
+
+/** Brokers describe these keys only where they are set, so the table of keys cannot offer them. */
+export function validationDialog(topic: string, entries: readonly ConfigEntry[]): View {
+  const present = (key: string): string | undefined =>
+    entries.find(({ name }) => name === key)?.value?.trim();
+  const parts = ['value', 'key'].map(part => ({
+    part,
+    id: `confluent.${part}.schema.validation`,
+    bytes: `${part}.schema.bytes.validation`,
+    strategy: `confluent.${part}.subject.name.strategy`,
+  }));
+  const fields = parts.map(({ part, strategy, ...keys }) => {
+    const initial = (['bytes', 'id'] as const).find(check => present(keys[check])?.toLowerCase() === 'true');
+    return html`<div class="fields">
+      ${field({ name: part, label: `Validation of ${part}s`, choices: CHECKS, initial })}
+      ${field({ name: strategy, label: `Subject of ${part}s`, choices: STRATEGIES, initial: present(strategy) })}
+    </div>`;
+  });
+  const hint = 'Optional, such as .prod. Set it if several contexts of the registry have the subject.';
+  return changeDialog({
+    title: `Schema validation of ${topic}`,
+    verb: 'Apply',
+    form: [fields, field({ name: 'context', label: 'Context', initial: present(CONTEXT_KEY), hint })],
+    change(values) {
+      const wanted = parts.flatMap(({ part, id, bytes, strategy }) => [
+        { name: id, value: values[part] === 'id' ? 'true' : null },
+        { name: bytes, value: values[part] === 'bytes' ? 'true' : null },
+        { name: strategy, value: values[strategy] === STRATEGIES[0]![0] ? null : values[strategy]! },
+      ]);
+      wanted.push({ name: CONTEXT_KEY, value: values.context ?? null });
+      return {
+        action: 'alter-topic',
+        topic,
+        configs: wanted.filter(({ name, value }) => value !== (present(name) ?? null)),
+      };
+    },
   });
 }
 

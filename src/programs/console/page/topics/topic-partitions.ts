@@ -10,7 +10,7 @@ import { badge, button, listed } from '../ui/parts.ts';
 import { empty } from '../ui/states.ts';
 import { type Column, rowLink } from '../ui/table.ts';
 import { whyButton } from '../ui/why.ts';
-import { healthBadge, sizeColumn } from './topics-view.ts';
+import { healthBadge, sizeColumn, withWaiting } from './topics-view.ts';
 
 export function TopicPartitions({ topic }: { topic: Topic }): View {
   const { readOnly, open } = useFrame();
@@ -54,7 +54,7 @@ function columns(
     { title: 'Replicas', wide: true, cell: replicasOf },
     { title: 'Start offset', kind: 'number', wide: true, cell: ({ startOffset }) => count(startOffset) },
     ...(tier === null ? [] : [onDisk]),
-    { title: 'End offset', kind: 'number', cell: ({ endOffset }) => count(endOffset) },
+    { title: 'End offset', kind: 'number', cell: row => withWaiting(row.endOffset, row) },
     sizeColumn(rows),
   ];
 }

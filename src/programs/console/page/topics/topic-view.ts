@@ -1,7 +1,12 @@
 import { h } from 'preact';
 import type { ConfigEntry, Topic } from '../../api.ts';
 import { ProduceDialog } from '../actions/produce-dialog.ts';
-import { changeConfigDialog, deleteTopicDialog, emptyTopicDialog } from '../actions/topic-actions.ts';
+import {
+  changeConfigDialog,
+  deleteTopicDialog,
+  emptyTopicDialog,
+  validationDialog,
+} from '../actions/topic-actions.ts';
 import { groupColumns } from '../groups/groups-view.ts';
 import { TopicRecords } from '../records/topic-records.ts';
 import { SubjectList } from '../schemas/subjects-view.ts';
@@ -17,7 +22,7 @@ import { button, iconButton, muted, notice, prose } from '../ui/parts.ts';
 import { empty, loaded } from '../ui/states.ts';
 import { WhyCard, whyButton } from '../ui/why.ts';
 import { TopicPartitions } from './topic-partitions.ts';
-import { healthBadge, keeping } from './topics-view.ts';
+import { healthBadge, keeping, withWaiting } from './topics-view.ts';
 
 export function TopicView({ topic }: { topic: string }): View {
   const { readOnly, open } = useFrame();
@@ -63,7 +68,7 @@ function factsOf(topic: Topic): View[] {
   const { tier } = topic;
   return [
     healthBadge(topic.health),
-    fact('Records', count(topic.records)),
+    fact('Records', withWaiting(topic.records, topic)),
     fact(tier === null ? 'Size' : 'On disk', size(topic.bytes)),
     tier !== null && tier.remoteBytes !== null && fact('In the tier', size(tier.remoteBytes)),
     tier !== null && fact('Records only in the tier', count(tier.remoteOnlyRecords)),
@@ -86,7 +91,7 @@ function TopicGroups({ topic }: { topic: string }): View {
           .map(({ sort, ...column }) => (sort === 'id' || sort === 'lag' ? { ...column, sort } : column)),
       none: empty(
         'No group reads this topic',
-        'A group appears here when it has committed an offset in the topic.',
+        'A group appears here when it is assigned a partition of the topic, or has committed an offset in it.',
       ),
     },
   );
@@ -110,5 +115,11 @@ function TopicConfig({ topic }: { topic: string }): View {
       !entry.readOnly &&
       iconButton('edit', `Change ${entry.name}`, () => open(changeConfigDialog(topic, entry))),
   ];
-  return configTable(useAnswer('GET /api/topic-config', { topic }), tools);
+  const answer = useAnswer('GET /api/topic-config', { topic });
+  const { data } = answer;
+  return configTable(
+    answer,
+    tools,
+    !readOnly && data && button('Schema validation', () => open(validationDialog(topic, data.entries))),
+  );
 }

@@ -17,6 +17,14 @@ export function healthBadge(health: Health): View {
   return health === 'offline' ? badge('Offline', 'bad') : badge('Under-replicated', 'warn');
 }
 
+/** A count or an end offset, with the delayed records that it leaves out. */
+export function withWaiting(due: string | null, { waitingRecords }: Pick<TopicRow, 'waitingRecords'>): View {
+  return [
+    count(due),
+    Number(waitingRecords) > 0 && [' ', badge(`+ ${count(waitingRecords)} waiting`, 'info')],
+  ];
+}
+
 /** How long a topic keeps its records: `7 days`, `compacted`, or `compacted, 7 days`. */
 export function keeping({ cleanupPolicy, retentionMs }: TopicRow): string {
   if (!cleanupPolicy?.includes('compact')) return retention(retentionMs);
@@ -58,7 +66,7 @@ function columns(rows: TopicRow[]): Column<TopicRow, 'name' | 'partitions' | 'by
       cell: row => count(row.partitions),
     },
     { title: 'Replicas', kind: 'number', wide: true, cell: row => row.replicationFactor },
-    { title: 'Records', kind: 'number', wide: true, cell: row => count(row.records) },
+    { title: 'Records', kind: 'number', wide: true, cell: row => withWaiting(row.records, row) },
     sizeColumn(rows),
   ];
 }

@@ -39,6 +39,7 @@ const COLUMNS: readonly Column<ConfigEntry>[] = [
 export function configTable(
   answer: Answer<{ entries: ConfigEntry[] }>,
   tools?: (entry: ConfigEntry) => View,
+  action?: View,
 ): View {
   const filter = (parameter('filter') ?? '').toLowerCase();
   const rank = ({ source }: ConfigEntry): number => Object.keys(SOURCES).indexOf(source);
@@ -52,7 +53,9 @@ export function configTable(
     return table('Configuration', columns, rows);
   };
   return html`<section class="card">
-    <div class="card-head row">${filterBox('Filter keys')}${querySwitch('set', 'Hide defaults')}</div>
+    <div class="card-head row">
+      ${filterBox('Filter keys')}${querySwitch('set', 'Hide defaults')}<div class="push">${action}</div>
+    </div>
     ${loaded(answer, show)}
   </section>`;
 }

@@ -40,6 +40,13 @@ export function oneLine(shown: ShownBytes | null, needle: Needle): View {
   return [start > 0 && '…', line];
 }
 
+/** Gives the names in JSON back the quotes that {@link oneLine} leaves out. */
+export function withQuotedNames(text: string): string {
+  return text.replace(TOKEN, (token, at: number) =>
+    /^\w+$/.test(token) && text[at + token.length] === ':' ? `"${token}"` : token,
+  );
+}
+
 /** The whole text, with one line for each field of JSON. */
 export function inFull({ text, json }: Pick<ShownBytes, 'text' | 'json'>, needle: Needle): View {
   const isDecorated = text.length <= DECORATED_MAX;

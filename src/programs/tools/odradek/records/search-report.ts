@@ -53,6 +53,10 @@ export function endLines(end: SearchEnd): string[] {
       `An open transaction holds back ${counted(end.unstableOffsets, 'offset')}. Only a search without --committed reads that far.`,
     );
   }
+  if (end.waitingOffsets > 0)
+    lines.push(
+      `Not searched: ${counted(end.waitingOffsets, 'record')} waiting for delivery.delay.ms. Search again when the delay is over.`,
+    );
   if (cursor !== undefined) lines.push(`To go on, repeat the command with --cursor ${cursor}`);
   return lines;
 }

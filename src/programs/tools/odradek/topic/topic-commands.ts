@@ -12,6 +12,7 @@ import {
 } from '../../../../common/client/admin/topics.ts';
 import { describeTopicTier } from '../../../../common/client/admin/tier.ts';
 import { emptyTopic, planEmptying } from '../../../findings/emptying.ts';
+import { waitingOffsets } from '../../../findings/waiting-offsets.ts';
 import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
@@ -87,7 +88,16 @@ const describe = command({
           const own = (entries.get(topic.name) ?? []).filter(isSet);
           const configs = Object.fromEntries(own.map(({ name, value }) => [name, value]));
           const isTiered = configs['remote.storage.enable']?.trim().toLowerCase() === 'true';
-          return { ...topic, configs, tier: isTiered ? await describeTopicTier(client, topic) : undefined };
+          const waitingRecords =
+            Number(configs['delivery.delay.ms']) > 0
+              ? (await waitingOffsets(client, [topic]))(topic)
+              : undefined;
+          return {
+            ...topic,
+            configs,
+            waitingRecords,
+            tier: isTiered ? await describeTopicTier(client, topic) : undefined,
+          };
         }),
       );
     });
@@ -110,6 +120,8 @@ const describe = command({
           partitionState(each),
         ]),
       );
+      if (topic.waitingRecords !== undefined)
+        context.print(`Records waiting for their delay: ${topic.waitingRecords ?? 'unknown'}`);
       if (topic.tier !== undefined) printTier(context, topic.name, topic.tier);
     }
     return 0;

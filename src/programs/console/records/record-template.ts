@@ -1,0 +1,125 @@
+import type { AvroType } from '../../../common/schemas/avro-schema.ts';
+import type { ProtobufField } from '../../../common/schemas/protobuf-schema.ts';
+import { isFields } from '../../../common/schemas/topic/schema-content.ts';
+import { bytesJson, integerJson } from '../../decoding/avro-scalars.ts';
+import { hasOwnForm, protobufJson } from '../../decoding/protobuf-json.ts';
+import { TYPE_MEMBER } from '../../decoding/scalar-json.ts';
+import type { LatestSchema } from '../../decoding/schema-reader.ts';
+
+const VALUES_MAX = 1_000;
+const DEPTH_MAX = 16;
+const FIXED_BYTES_MAX = 256;
+
+/** Gives the example of a type. It is `undefined` beyond the limits, and where a type contains itself. */
+type Inner<Type> = (type: Type) => unknown;
+
+/** A key or value to fill in, as the encoder takes it. It has the fields and types of the schema, but may break its rules. */
+export function templateOf({ schema, sources }: LatestSchema): string {
+  let value: unknown;
+  if (schema.format === 'avro') value = exampleOf(schema.type, avroExample);
+  else if (schema.format === 'protobuf')
+    value = exampleOf(schema.messages[0]?.message ?? 'string', protobufExample);
+  else value = jsonExample(sources);
+  return typeof value === 'string' ? value : JSON.stringify(value ?? {}, null, 2);
+}
+
+function exampleOf<Type>(root: NoInfer<Type>, example: (type: Type, inner: Inner<Type>) => unknown): unknown {
+  let values = 0;
+  const within =
+    (outer: readonly Type[]): Inner<Type> =>
+    type =>
+      ++values > VALUES_MAX || outer.length > DEPTH_MAX || outer.includes(type)
+        ? undefined
+        : example(type, within([...outer, type]));
+  return within([])(root);
+}
+
+const listOf = (item: unknown): unknown[] => (item === undefined ? [] : [item]);
+
+function avroExample(type: AvroType, inner: Inner<AvroType>): unknown {
+  switch (type.kind) {
+    case 'record':
+      return Object.fromEntries(type.fields.map(field => [field.name, inner(field.type)]));
+    case 'union': {
+      const branch = type.branches.find(({ kind }) => kind !== 'null');
+      const value = (branch && inner(branch)) ?? null;
+      return type.namesRecords && branch?.kind === 'record' && value
+        ? { [TYPE_MEMBER]: branch.name, ...value }
+        : value;
+    }
+    case 'array':
+      return listOf(inner(type.items));
+    case 'map':
+      return {};
+    case 'enum':
+      return JSON.parse(type.symbols[0] ?? 'null');
+    case 'string':
+      return type.logicalType === 'uuid' ? '00000000-0000-0000-0000-000000000000' : '';
+    case 'bytes':
+      return type.logicalType === 'decimal' ? 0 : '';
+    case 'fixed':
+      return JSON.parse(bytesJson(Buffer.alloc(Math.min(type.size, FIXED_BYTES_MAX)), type));
+    case 'boolean':
+      return false;
+    case 'null':
+      return null;
+    default:
+      return JSON.parse(integerJson(0, type));
+  }
+}
+
+function protobufExample(type: ProtobufField['type'], inner: Inner<ProtobufField['type']>): unknown {
+  if (typeof type === 'string')
+    return type === 'bool' ? false : type === 'string' || type === 'bytes' ? '' : 0;
+  if (type instanceof Map) return JSON.parse(type.values().next().value ?? '0');
+  if (hasOwnForm(type)) return JSON.parse(protobufJson(type, Buffer.alloc(0)));
+  const entries = new Map<unknown, [string, unknown]>();
+  for (const [number, { name, type: own, isRepeated, oneof = number }] of type.fields) {
+    const isMap = typeof own === 'object' && 'isMapEntry' in own && own.isMapEntry;
+    if (!entries.has(oneof))
+      entries.set(oneof, [name, isMap ? {} : isRepeated ? listOf(inner(own)) : inner(own)]);
+  }
+  return Object.fromEntries(entries.values());
+}
+
+const JSON_ZEROS = new Map<unknown, unknown>(
+  Object.entries({ string: '', integer: 0, number: 0, boolean: false, object: {} }),
+);
+
+function jsonExample(sources: LatestSchema['sources']): unknown {
+  const documents = new Map<string, unknown>(sources.map(({ name, text }) => [name, JSON.parse(text)]));
+  let document = documents.get(sources.at(-1)!.name);
+  return exampleOf<unknown>(document, (schema, inner) => {
+    if (!isFields(schema)) return undefined;
+    const { $ref, type, properties, items, anyOf, oneOf, allOf, minimum } = schema;
+    const listIn = (value: unknown): unknown[] => (Array.isArray(value) ? value : []);
+    const given =
+      schema['const'] ?? schema['default'] ?? listIn(schema['enum'] ?? schema['examples'])[0] ?? minimum;
+    if (given !== undefined && typeof given !== 'object') return given;
+    if (typeof $ref === 'string') {
+      const [[name, pointer = ''], outer] = [$ref.split('#'), document];
+      if (name) document = documents.get(name);
+      const value = inner(
+        pointer
+          .split('/')
+          .slice(1)
+          .reduce<unknown>((at, key) => (isFields(at) ? at[key] : undefined), document),
+      );
+      document = outer;
+      return value;
+    }
+    const parts = listIn(allOf).map(inner);
+    if (isFields(properties))
+      parts.push(Object.fromEntries(Object.entries(properties).map(([name, each]) => [name, inner(each)])));
+    if (parts.length > 0) return parts.every(isFields) ? Object.assign({}, ...parts) : parts[0];
+    const kind = [type].flat().find(each => each !== 'null');
+    if (kind === 'array') return listOf(inner(items));
+    return (
+      listIn(anyOf ?? oneOf)
+        .map(inner)
+        .find(each => each != null) ??
+      JSON_ZEROS.get(kind) ??
+      null
+    );
+  });
+}
