@@ -119,7 +119,7 @@ export class ConsoleServer {
       throw new ProblemError(
         'not-found',
         'The API has no such method and path.',
-        'docs/operators/CONSOLE.md lists the routes.',
+        'docs/reference/CONSOLE-REFERENCE.md lists the routes.',
       );
     }
     const secret = cookieOf(request, this.cookieName);

@@ -261,8 +261,8 @@ describe('a wrong request', () => {
   });
 });
 
-test('docs/operators/CONSOLE.md lists exactly the routes that there are', () => {
-  const page = readFileSync(join(projectRoot, 'docs/operators/CONSOLE.md'), 'utf8');
+test('docs/reference/CONSOLE-REFERENCE.md lists exactly the routes that there are', () => {
+  const page = readFileSync(join(projectRoot, 'docs/reference/CONSOLE-REFERENCE.md'), 'utf8');
   const listed = Array.from(page.matchAll(/^\| `((?:GET|POST) \/api\/[a-z-]+)`/gm), ([, route]) => route);
   expect(listed).toEqual(NAMES);
 });
