@@ -128,7 +128,7 @@ export async function planSearch(
   };
 }
 
-/** Counts the delayed offsets that may be hits. They are in time order, so none is behind a record after the query's end. */
+/** Counts the delayed offsets that may be hits. None is, if a due record is already too new for the query. */
 async function waitingIn(
   client: ClusterClient,
   query: SearchQuery,

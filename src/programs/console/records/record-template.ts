@@ -7,20 +7,26 @@ import { TYPE_MEMBER } from '../../decoding/scalar-json.ts';
 import type { LatestSchema } from '../../decoding/schema-reader.ts';
 
 const VALUES_MAX = 1_000;
+const CHARACTERS_MAX = 64 * 1024;
 const DEPTH_MAX = 16;
 const FIXED_BYTES_MAX = 256;
 
 /** Gives the example of a type. It is `undefined` beyond the limits, and where a type contains itself. */
 type Inner<Type> = (type: Type) => unknown;
 
-/** A key or value to fill in, as the encoder takes it. It has the fields and types of the schema, but may break its rules. */
+/** A key or value to fill in, as the encoder takes it. It may still break a rule of the schema, such as a pattern. */
 export function templateOf({ schema, sources }: LatestSchema): string {
   let value: unknown;
   if (schema.format === 'avro') value = exampleOf(schema.type, avroExample);
   else if (schema.format === 'protobuf')
     value = exampleOf(schema.messages[0]?.message ?? 'string', protobufExample);
   else value = jsonExample(sources);
-  return typeof value === 'string' ? value : JSON.stringify(value ?? {}, null, 2);
+  let characters = 0;
+  const ifRoom = (name: string, each: unknown): unknown => {
+    characters += name.length + (typeof each === 'string' ? each.length : 0);
+    return characters > CHARACTERS_MAX ? undefined : each;
+  };
+  return typeof value === 'string' ? value : JSON.stringify(value ?? {}, ifRoom, 2);
 }
 
 function exampleOf<Type>(root: NoInfer<Type>, example: (type: Type, inner: Inner<Type>) => unknown): unknown {
@@ -76,8 +82,9 @@ function protobufExample(type: ProtobufField['type'], inner: Inner<ProtobufField
   const entries = new Map<unknown, [string, unknown]>();
   for (const [number, { name, type: own, isRepeated, oneof = number }] of type.fields) {
     const isMap = typeof own === 'object' && 'isMapEntry' in own && own.isMapEntry;
-    if (!entries.has(oneof))
-      entries.set(oneof, [name, isMap ? {} : isRepeated ? listOf(inner(own)) : inner(own)]);
+    const value = inner(own);
+    if (!entries.has(oneof) && value !== undefined)
+      entries.set(oneof, [name, isMap ? {} : isRepeated ? [value] : value]);
   }
   return Object.fromEntries(entries.values());
 }
@@ -97,11 +104,11 @@ function jsonExample(sources: LatestSchema['sources']): unknown {
       schema['const'] ?? schema['default'] ?? listIn(schema['enum'] ?? schema['examples'])[0] ?? minimum;
     if (given !== undefined && typeof given !== 'object') return given;
     if (typeof $ref === 'string') {
-      const [[name, pointer = ''], outer] = [$ref.split('#'), document];
+      const [[name, pointer = ''], outer] = [$ref.split('#', 2), document];
       if (name) document = documents.get(name);
       const value = inner(
         pointer
-          .split('/')
+          .split('/', DEPTH_MAX)
           .slice(1)
           .reduce<unknown>((at, key) => (isFields(at) ? at[key] : undefined), document),
       );

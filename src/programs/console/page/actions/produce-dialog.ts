@@ -125,11 +125,11 @@ export function ProduceDialog({ topic, partitions }: { topic: string; partitions
 
 /** The key and value of a whole row that was copied from a list of records. Tabs separate its cells. */
 function pastedRow(text: string): Record<Part, string> | undefined {
-  const [, key, value] =
-    /^[^{[]*?\t\d+\t\d+\t([^\t]*)\t(?:[^\t\n]*\t)*([^\t]*)\t\s*(?:avro|protobuf|json schema|json)\s*(?:\t[^\t]*)?$/.exec(
-      text.trimEnd(),
-    ) ?? [];
-  return value === undefined ? undefined : { key: key === 'null' ? '' : key!, value: value.trim() };
+  const cells =
+    /^[^{["]*?\s\d+\t\d+\t(.*)\t\s*(?:avro|protobuf|json)[\w\s.]*$/s.exec(text)?.[1]?.split('\t') ?? [];
+  return cells.length < 2
+    ? undefined
+    : { key: cells[0] === 'null' ? '' : cells[0]!, value: cells.at(-1)!.trim() };
 }
 
 function risksOfText(part: Part, { schema, doubt }: PartSchema): string[] {
