@@ -405,7 +405,6 @@ describe('actions', () => {
     await tab.button('Send all again').click();
     await tab.sees('Send 250 records again');
     await tab.button('Send').click();
-    // The console reads each letter by itself, which takes long on a busy machine.
     await tab.page.getByText('Wrote 250 records to refunds.').waitFor({ timeout: 120_000 });
 
     for (const shown of [100, 200]) {

@@ -486,7 +486,7 @@ const RECORD_CHECK_KEYS = [
       "The registry context of the topic's schemas. `default` is the default context if it has the subject, " +
         'and otherwise the context that had the subject first.',
       {
-        validator: {
+        check: {
           allowed: 'default, a context such as .prod, or a dot for the default context',
           accepts: value => /^(default|\.[\w.-]{0,127})$/.test(String(value)),
         },

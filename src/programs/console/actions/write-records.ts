@@ -1,4 +1,5 @@
-import { add64 } from '../../../common/base/int64.ts';
+import { groupBy } from '../../../common/base/collections/lists.ts';
+import { add64, diff64, max64, min64, parseInt64 } from '../../../common/base/int64.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import type { ReadRecord } from '../../../common/client/consumer/fetched-records.ts';
 import {
@@ -10,7 +11,7 @@ import { Errors, isRetriable, KafkaError } from '../../../common/protocol/errors
 import type { RecordInput } from '../../../common/record/record.ts';
 import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
 import type { PartEncoder } from '../../decoding/part-encoder.ts';
-import { readRecord } from '../../search/search.ts';
+import { readRecord, search } from '../../search/search.ts';
 import type { InputBytes, Problem, Produce, RecordPlace, Resend } from '../api.ts';
 import { topicNamed } from '../views/topics.ts';
 import { wrong } from '../input.ts';
@@ -20,6 +21,7 @@ import { recordAt } from '../records/find-records.ts';
 import type { UserSession } from '../user-session.ts';
 
 const RESEND_MAX_BYTES = 64 * 1024 * 1024;
+const NEARBY_OFFSETS_MAX = 200;
 const RETRY_TIMEOUT_MS = 10_000;
 
 interface Outgoing extends Omit<RoutedRecord, 'timestamp'> {
@@ -94,8 +96,11 @@ export async function resendRecords(
 ): Promise<{ written: RecordPlace[] }> {
   const outgoing: Outgoing[] = [];
   let bytes = 0;
+  const nearby = await nearbyRecords(session, topic, records);
   const read = async (place: Resend['records'][number]): Promise<Outgoing> => {
-    const { record } = await recordAt(session, { topic, ...place });
+    const record =
+      nearby.get(`${place.partition} ${place.offset}`) ??
+      (await recordAt(session, { topic, ...place })).record;
     const name = `The record at offset ${place.offset} of partition ${place.partition}`;
     return to === 'origin'
       ? { ...(await returned(session, record, name)), name }
@@ -111,13 +116,43 @@ export async function resendRecords(
       failure.problem.refused = refused;
     });
     if (!next) continue;
-    for (const part of [next.key, next.value, ...(next.headers ?? []).map(({ value }) => value)])
-      bytes += part?.length ?? 0;
+    bytes += sizeOf(next);
     if (bytes > RESEND_MAX_BYTES) throw wrong('records', `at most ${RESEND_MAX_BYTES} bytes together`);
     outgoing.push(next);
   }
   if (failure !== undefined) throw failure;
   return await write(session, outgoing);
+}
+
+/** Reads the records that lie close together with one search for each partition. The keys are `partition offset`. */
+async function nearbyRecords(
+  { client, settings }: UserSession,
+  topic: string,
+  places: Resend['records'],
+): Promise<Map<string, ReadRecord>> {
+  const found = new Map<string, ReadRecord>();
+  let bytes = 0;
+  for (const [partition, own] of groupBy(places, place => place.partition)) {
+    const offsets = own.map(({ offset }) => parseInt64(offset)!);
+    const [fromOffset, toOffset] = [offsets.reduce(min64), offsets.reduce(max64)];
+    if (diff64(toOffset, fromOffset) > NEARBY_OFFSETS_MAX) continue;
+    for await (const event of search(client, settings.decoders, {
+      topic,
+      partitions: [partition],
+      fromOffset,
+      toOffset,
+    })) {
+      if (event.type !== 'hit' || !offsets.includes(event.record.offset)) continue;
+      bytes += sizeOf(event.record);
+      if (bytes > RESEND_MAX_BYTES) return found;
+      found.set(`${partition} ${event.record.offset}`, { ...event.record, ...contentOf(event.record) });
+    }
+  }
+  return found;
+}
+
+function sizeOf({ key, value, headers = [] }: Pick<RecordInput, 'key' | 'value' | 'headers'>): number {
+  return [key, value, ...headers.map(each => each.value)].reduce((sum, part) => sum + (part?.length ?? 0), 0);
 }
 
 /** Copies the bytes, which would otherwise keep the memory of their whole fetch. */
