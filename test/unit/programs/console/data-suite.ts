@@ -550,6 +550,7 @@ export function describeData(bootstrap: () => string, isOdradek: boolean): void 
       expect((await api.call('GET /api/topic-groups', { topic: 'kinds' })).rows.map(({ id }) => id)).toEqual([
         'kind-consumer',
         'kind-share',
+        'kind-streams',
         'kind/../classic',
       ]);
       expect(await api.problem('GET /api/group', { group: 'kind-none' })).toMatchObject({ status: 404 });
