@@ -40,7 +40,8 @@ const PROGRAMS = {
   },
   Go: async () => [await goProgram(fetched('go'), ['.'], source('go'))],
   async Python() {
-    const install = ['--no-compile', `testcontainers==${VERSIONS.python}`];
+    // The Kafka module imports packaging without declaring it.
+    const install = ['--no-compile', 'packaging==25.0', `testcontainers==${VERSIONS.python}`];
     return [await pythonEnvironment(fetched('python', VERSIONS.python), install, ''), source('start.py')];
   },
   async Node() {
