@@ -71,9 +71,10 @@ export function startCommand(
       const allowed = finished.exitCode === 0 || (options.allowedExitCodes ?? []).includes(finished.exitCode);
       if (allowed && !timedOut) return resolve(finished);
       const why = timedOut ? `took longer than ${timeoutMs} ms` : `ended with ${code ?? signal}`;
-      const tail = (text: string) => text.slice(-3000);
+      const ends = (text: string) =>
+        text.length > 4500 ? `${text.slice(0, 1500)}\n[...]\n${text.slice(-3000)}` : text;
       const command = [file, ...args].map(word => (word.length > 200 ? `${word.slice(0, 60)}...` : word));
-      reject(new Error(`${command.join(' ')} ${why}\n${tail(finished.stdout)}\n${tail(finished.stderr)}`));
+      reject(new Error(`${command.join(' ')} ${why}\n${ends(finished.stdout)}\n${ends(finished.stderr)}`));
     });
     // A command that ends without reading its input breaks the pipe; its exit code tells enough.
     child.stdin.on('error', () => {});
