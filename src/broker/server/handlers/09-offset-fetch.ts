@@ -39,12 +39,18 @@ export const offsetFetch = defineHandler({
     if (apiVersion === 0) {
       throw new KafkaError(Errors.UNSUPPORTED_VERSION, 'offsets of version 0 were kept in ZooKeeper');
     }
-    const fetches = groupsOf(request, apiVersion).map(group =>
-      fetchGroup(group, request.requireStable, apiVersion, broker, rights),
-    );
-    return Promise.all(fetches).then(groups => answerOf(groups, request, apiVersion));
+    const asked = groupsOf(request, apiVersion);
+    const fetches = asked.map(group => fetchGroup(group, request.requireStable, apiVersion, broker, rights));
+    return Promise.all(fetches).then(groups => {
+      const isOfConsumer = asked.length === 1 && asked[0]!.topics !== null;
+      if (isOfConsumer && groups[0]!.errorCode === Errors.COORDINATOR_NOT_AVAILABLE)
+        throw new KafkaError(Errors.COORDINATOR_NOT_AVAILABLE);
+      return answerOf(groups, request, apiVersion);
+    });
   },
-  failure(request, errorCode, _message, { apiVersion }): Answer {
+  failure(request, errorCode, _message, { apiVersion }): Answer | undefined {
+    // After this error librdkafka never asks again, and its consumer stays idle. It does retry a lost connection.
+    if (errorCode === Errors.COORDINATOR_NOT_AVAILABLE) return undefined;
     const groups = groupsOf(request, apiVersion).map(({ groupId }) => ({ groupId, errorCode }));
     return answerOf(groups, request, apiVersion);
   },

@@ -95,7 +95,7 @@ async function commit({ port }: Node, committedOffset: number): Promise<string> 
 }
 
 async function offset({ port }: Node, requireStable = false): Promise<unknown> {
-  const body = { groupId: 'g', topics: [{ name: 't', partitionIndexes: [0] }], requireStable };
+  const body = { groupId: 'g', topics: null, requireStable };
   const { errorCode, topics } = await askOnce(port, [OffsetFetchRequest, OffsetFetchResponse], 7, body);
   return errorCode === Errors.NONE ? topics[0]!.partitions[0]!.committedOffset : errorName(errorCode);
 }
@@ -134,6 +134,15 @@ describe('a coordinator that is cut off', () => {
       ].map(async answer => errorName((await answer).groups[0]!.errorCode)),
     ]);
     expect(answers).toEqual(answers.map(() => 'COORDINATOR_NOT_AVAILABLE'));
+  });
+
+  it("closes the connection of a consumer's OffsetFetch, which makes every client retry", async () => {
+    const [old] = await start();
+    const body = { groupId: 'g', topics: [{ name: 't', partitionIndexes: [0] }] };
+    const ask = () => askOnce(old.port, [OffsetFetchRequest, OffsetFetchResponse], 7, body);
+    expect((await ask()).errorCode).toBe(Errors.NONE);
+    cutOff(old);
+    await expect(ask()).rejects.toThrow(/closed/);
   });
 
   it('answers no read about transactions', async () => {
