@@ -142,7 +142,7 @@ describe('a coordinator that is cut off', () => {
     const ask = () => askOnce(old.port, [OffsetFetchRequest, OffsetFetchResponse], 7, body);
     expect((await ask()).errorCode).toBe(Errors.NONE);
     cutOff(old);
-    await expect(ask()).rejects.toThrow(/closed/);
+    expect(await ask()).toBeUndefined();
   });
 
   it('answers no read about transactions', async () => {
