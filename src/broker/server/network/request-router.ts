@@ -278,6 +278,7 @@ export class RequestRouter<Services extends AuthorizingNode = AuthorizingNode> {
         if (!(error instanceof KafkaError)) throw error;
         failure = error;
         answer = handler.failure(part, error.code, error.message, context);
+        if (answer === undefined) throw error;
       }
       measured(() => joined.add(answer));
     }
