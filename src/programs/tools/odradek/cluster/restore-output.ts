@@ -23,7 +23,7 @@ export function restoreProgress(context: ToolContext): (progress: Progress) => v
     else if (step === 'verification')
       context.complain(`Verified ${bytesText(done)} of ${bytesText(total)} of remote segments`);
     else if (step === 'history') context.complain(`Looked for the topic in ${done} of ${total} backups`);
-    else if (step === 'offsets') context.complain(`Restored ${done} of at most ${total} records`);
+    else if (step === 'offsets') context.complain(`Restored ${done} of ${total} offsets`);
     else context.complain(`Read the ${step} of ${done} of ${total} partitions`);
   };
 }

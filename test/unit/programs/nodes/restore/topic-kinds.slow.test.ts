@@ -368,6 +368,8 @@ async function startCluster(prepare: (nodes: string) => unknown): Promise<void> 
     `remote.log.storage.url=${store}`,
     `backup.key=${BACKUP_KEY}`,
     'backup.interval.ms=1000',
+    'remote.log.manager.task.interval.ms=500',
+    'broker.heartbeat.interval.ms=1000',
     ...[
       'offsets.topic',
       'transaction.state.log',
