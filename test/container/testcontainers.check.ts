@@ -92,10 +92,13 @@ test.for([
       Promise.race([started, program.result.then((): string[] => [])]),
     );
     const client = variant === 'sasl' ? `${address} ${LOGIN}` : address!;
+    const container = new Container(engine, id!);
+    // Node's module waits only for the first line of its own script, whatever the image.
+    if (language === 'Node') await container.healthy();
     await machine.produce(client, 'first');
     const args = ['-G', 'group', '-o', 'beginning', '-e', '-q', 'orders'];
     expect((await machine.kcat(client, args)).stdout).toBe('first\n');
-    const container = await new Container(engine, id!).ready();
+    await container.ready();
     // The modules go on after an error in their scripts.
     expect(container.log).not.toMatch(/denied|not found|No such file|"level":"error"/);
     await container.expectHidden(SECRET);
