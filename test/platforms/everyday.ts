@@ -53,7 +53,6 @@ export function testEverydayUse(prepare: () => Promise<System>, addon: string): 
     for (const codec of CODECS) await kcat(RECORDS, '-P', '-z', codec, '-X', 'enable.idempotence=true');
     await start().printed(/in use by process/);
     await first.kill();
-    expect((await first.ended).output).not.toMatch(/"level":"error"|native codecs/);
 
     const second = start();
     await second.printed(STARTED);
@@ -61,6 +60,8 @@ export function testEverydayUse(prepare: () => Promise<System>, addon: string): 
     await there.odradek('server', 'stop', 'node.properties').printed(/Stopped process/);
     expect(await second.ended).toMatchObject({ exitCode: 0 });
     expect(fs.readdirSync(there.path('data'))).toContain('.kafka_cleanshutdown');
+    for (const { ended } of [first, second])
+      expect((await ended).output).not.toMatch(/"level":"error"|native codecs/);
   });
 
   return () => there;

@@ -54,7 +54,7 @@ describe('the lock of a directory', () => {
   test('is held by another process as long as that lives', async () => {
     const child = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)']);
     try {
-      const stat = existsSync('/proc/self/stat') ? startTime(child.pid!) : '-';
+      const stat = process.platform === 'linux' ? startTime(child.pid!) : '-';
       writeFileSync(path, `${child.pid} ${stat} 0123456789abcdef\n`);
       expect(holderOf(path)).toBe(child.pid);
     } finally {
@@ -64,7 +64,7 @@ describe('the lock of a directory', () => {
     expect(holderOf(path)).toBe('free');
   });
 
-  test.runIf(existsSync('/proc/self/stat'))('is free if the process id was given to another process', () => {
+  test.runIf(process.platform === 'linux')('is free if the process id was given to another process', () => {
     writeFileSync(path, `${process.pid} 1@00000000 0123456789abcdef\n`);
     expect(holderOf(path)).toBe('free');
   });
