@@ -54,8 +54,8 @@ ENV ADVERTISED_HOST=localhost \
 USER 1000:1000
 WORKDIR /
 # The paths that the other Kafka images keep in volumes. They declare /var/lib/kafka/data and /mnt/shared/config, but a
-# volume there would hide the files of one that is mounted at the parent.
-VOLUME /var/lib/odradek /var/lib/kafka /kafka /etc/kafka/secrets /mnt/shared
+# volume there would hide the files of one that is mounted at the parent. The same holds for /etc/kafka/secrets.
+VOLUME /var/lib/odradek /var/lib/kafka /kafka /mnt/shared
 # 9092 is for clients, 9404 for metrics and health checks.
 EXPOSE 9092 9404
 
