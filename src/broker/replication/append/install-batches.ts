@@ -51,7 +51,7 @@ function stamp(records: Buffer, leaderEpoch: LeaderEpoch): Offset | undefined {
       first ??= batch.baseOffset;
       if (batch.baseOffset !== (next ?? first) || batch.lastOffsetDelta < 0)
         throw new MalformedError('the offsets of the batches are not consecutive');
-      if (batch.isTransactional || batch.isControlBatch)
+      if (batch.isTransactional || (batch.isControlBatch && batch.hasProducerId))
         throw new MalformedError('a batch belongs to a transaction');
       next = batch.nextOffset;
       if (++count > RESTORE_BATCHES_MAX || diff64(next, first) > RESTORE_OFFSETS_MAX)

@@ -104,7 +104,7 @@ async function readMarkers(
   )) {
     for (const batch of storedBatchesOf(await reader.read(plan.name, piece))) {
       if (hasOffsets && inputs.isAhead(plan, batch)) openAhead.add(batch.producerId);
-      if (!batch.isControlBatch || batch.baseOffset < plan.baseOffset) continue;
+      if (!batch.isControlBatch || !batch.hasProducerId || batch.baseOffset < plan.baseOffset) continue;
       const { producerId, producerEpoch, baseOffset: offset } = batch;
       const timeMs = Number(batch.maxTimestamp);
       hasAll ||= timeMs < earliestMs;

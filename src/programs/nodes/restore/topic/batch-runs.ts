@@ -19,7 +19,8 @@ import {
   RecordBatch,
   TRANSACTIONAL_MASK,
 } from '../../../../common/record/record-batch.ts';
-import { emptyBatch } from '../../../../common/record/record-batch-builder.ts';
+import { ControlRecordType, encodeControlRecord } from '../../../../common/record/control-records.ts';
+import { RecordBatchBuilder } from '../../../../common/record/record-batch-builder.ts';
 import { inFormatV2 } from '../../../../common/record/stored-batch.ts';
 import { REGISTRY_PRODUCER_ID } from '../../../../common/schemas/topic/topic-records.ts';
 
@@ -46,7 +47,10 @@ export async function* batchRuns(
   if (run.length > 0) yield run;
 }
 
-/** Empty batches cover the offsets without a record. A broker would take a gap in an uncompacted log for corruption. */
+/**
+ * Covers the offsets without a record, because a broker would take a gap in an uncompacted log for corruption. Each
+ * filler ends with a commit marker of no producer: kafkajs does not get past a response that has only an empty batch.
+ */
 async function* withoutGaps(
   committed: AsyncIterable<RecordBatch>,
   from: Offset,
@@ -57,11 +61,14 @@ async function* withoutGaps(
   function* fillUpTo(end: Offset): Generator<RecordBatch> {
     // In a topic with a delay, a batch with CreateTime would make all earlier ones due.
     const timestampType = last?.timestampType ?? TimestampType.LOG_APPEND_TIME;
+    const timestamp = last?.maxTimestamp ?? NO_TIMESTAMP;
     while (next < end) {
       const baseOffset = next;
       next = min64(end, add64(next, RESTORE_OFFSETS_MAX));
+      const options = { baseOffset, timestampType, logAppendTime: timestamp, isControlBatch: true };
+      const marker = encodeControlRecord({ type: ControlRecordType.COMMIT, coordinatorEpoch: 0 });
       yield new RecordBatch(
-        emptyBatch({ baseOffset, timestampType }, add64(next, -1), last?.maxTimestamp ?? NO_TIMESTAMP),
+        new RecordBatchBuilder(options).append({ timestamp, ...marker }, add64(next, -1)).build(),
       );
     }
   }

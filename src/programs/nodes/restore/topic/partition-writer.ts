@@ -94,7 +94,7 @@ export class PartitionWriter {
     const from = this.countedTo;
     if (endOffset <= from) return;
     for (const batch of run) {
-      if (batch.lastOffset < from || batch.lastOffset >= endOffset) continue;
+      if (batch.isControlBatch || batch.lastOffset < from || batch.lastOffset >= endOffset) continue;
       this.records +=
         batch.baseOffset >= from
           ? batch.count

@@ -42,7 +42,10 @@ export async function purgeTopic(context: ToolContext, args: PurgeArguments): Pr
     if (ids.length === 0)
       throw new ToolError(`the topic ${topic} exists. Only a deleted topic can be purged`);
     await refusePinned(folder, ids);
-    const objects = [...users].filter(([, topicIds]) => [...topicIds].every(id => ids.includes(id)));
+    const stored = new Set((await folder.survey()).objects.map(({ name }) => name));
+    const objects = [...users].filter(
+      ([name, topicIds]) => stored.has(name) && [...topicIds].every(id => ids.includes(id)),
+    );
     const what = `the deleted topic ${topic} (id ${ids.join(', ')}): ${objects.length} objects of the backup, and all remote segments`;
     if (!args.execute) {
       context.print(`--execute would remove ${what}. No restore point could bring the topic back.`);

@@ -88,7 +88,7 @@ export function printReport(context: ToolContext, report: RestoreReport): void {
   );
   if (unusedSegments > 0)
     context.print(
-      `${unusedSegments} remote segments do not fit the restored logs. They stay in the store, unused.`,
+      `${unusedSegments} remote segments are not needed for this restore point. They stay in the store, unused.`,
     );
 }
 

@@ -179,6 +179,21 @@ test('a deleted topic comes back with its committed records, its settings and th
   expect(await settingsOf('orders')).toEqual(original);
 });
 
+test('kafkajs gets past the unused offsets of that topic, also with one batch in each response', async () => {
+  const consumer = kafka().consumer({ groupId: 'small', maxBytesPerPartition: 1, maxWaitTimeInMs: 50 });
+  const keys: string[] = [];
+  await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+  await consumer.run({
+    autoCommit: false,
+    eachMessage: async ({ message }) => void keys.push(String(message.key)),
+  });
+  try {
+    await expect.poll(() => keys.toSorted()).toEqual((await keysIn('orders')).sort());
+  } finally {
+    await consumer.disconnect();
+  }
+});
+
 test('an earlier state comes back beside the topic, and no group is touched', async () => {
   await succeed('topic create prices -c cleanup.policy=compact -c message.timestamp.type=LogAppendTime');
   await send('prices', ['a', 'b'], { timestamp: 5 });
