@@ -1,5 +1,10 @@
-import { BackupFolder, listBackups } from '../../../../broker/backup/format/backup-folder.ts';
+import {
+  BackupFolder,
+  type BackupObject,
+  listBackups,
+} from '../../../../broker/backup/format/backup-folder.ts';
 import { BackupHistory } from '../../../../broker/backup/points/backup-history.ts';
+import { bytesText } from '../../../../common/base/text/bytes-text.ts';
 import type { Uuid } from '../../../../common/base/uuid.ts';
 import { describeTier } from '../../../../common/client/admin/tier.ts';
 import { type ClusterClient, topLevel } from '../../../../common/client/cluster/cluster-client.ts';
@@ -42,17 +47,23 @@ export async function purgeTopic(context: ToolContext, args: PurgeArguments): Pr
     if (ids.length === 0)
       throw new ToolError(`the topic ${topic} exists. Only a deleted topic can be purged`);
     await refusePinned(folder, ids);
-    const stored = new Set((await folder.survey()).objects.map(({ name }) => name));
-    const objects = [...users].filter(
-      ([name, topicIds]) => stored.has(name) && [...topicIds].every(id => ids.includes(id)),
-    );
-    const what = `the deleted topic ${topic} (id ${ids.join(', ')}): ${objects.length} objects of the backup, and all remote segments`;
+    const isPurged = (id: Uuid): boolean => ids.includes(id);
+    const topicsIn = ({ name }: BackupObject): Uuid[] => [...(users.get(name) ?? [])];
+    const stored = (await folder.survey()).objects.filter(each => topicsIn(each).some(isPurged));
+    const objects = stored.filter(each => topicsIn(each).every(isPurged));
+    const shared = stored.filter(each => !topicsIn(each).every(isPurged));
+    if (shared.length > 0)
+      context.complain(
+        `Records of ${topic} stay in ${amountOf(shared)} that other topics need too, until their restore points ` +
+          'expire. If the store stays full, give it more space.',
+      );
+    const what = `${amountOf(objects)} of the backup and any remote segments of the deleted topic ${topic} (id ${ids.join(', ')})`;
     if (!args.execute) {
       context.print(`--execute would remove ${what}. No restore point could bring the topic back.`);
       return;
     }
     await requireOwner(client);
-    await folder.store.remove(objects.map(([name]) => folder.objectKey(name)));
+    await folder.store.remove(objects.map(({ name }) => folder.objectKey(name)));
     for (const topicId of ids)
       for (let partition = 0; partition < partitionCounts.get(topicId)!; partition++)
         await store.segments.removePartition({ topic, topicId, partition });
@@ -63,6 +74,10 @@ export async function purgeTopic(context: ToolContext, args: PurgeArguments): Pr
     withBackupStore(context.runtime, nodes, store => purge(client, store), { isWritable: args.execute }),
   );
   return 0;
+}
+
+function amountOf(objects: readonly BackupObject[]): string {
+  return `${objects.length} objects (${bytesText(objects.reduce((sum, each) => sum + each.sizeInBytes, 0))})`;
 }
 
 /** A cluster that was restored from this one, or its original, may still have the topic. */

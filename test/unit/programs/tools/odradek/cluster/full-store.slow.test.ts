@@ -92,6 +92,21 @@ test.each([false, true])(
   },
 );
 
+test('a purge keeps the objects that another topic needs, and says so', async () => {
+  await start('server.properties', ['server.properties']);
+  s3.fault = ({ operation }) => (operation === 'PutObject' ? FULL : undefined);
+  for (const topic of ['clicks', 'orders']) {
+    await ask(`topic create ${topic} -p 1`);
+    await ask(`produce ${topic} a`);
+  }
+  s3.fault = () => undefined;
+  await untilBackedUp();
+  await ask('topic delete clicks');
+  const { stdout, stderr } = await ask('cluster purge-topic clicks server.properties --execute');
+  expect(stdout).toContain('Removed 0 objects');
+  expect(stderr).toMatch(/Records of clicks stay in [1-9]\d* objects/);
+});
+
 test('no report claims a backup while one broker has not finished its first', async () => {
   s3.fault = ({ operation, key }) =>
     operation === 'PutObject' && key.includes('/manifests/2-') ? FULL : undefined;
