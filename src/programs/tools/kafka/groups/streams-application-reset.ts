@@ -104,11 +104,20 @@ async function reset(context: ToolContext, client: ClusterClient, options: Optio
   printLines(context, offsets.lines);
   if (!isDry) await commitOffsets(client, id, offsets.positions);
   if (offsets.positions.length > 0) context.print('Done.');
-  // An instance may have started, or joined again after --force.
-  if (!isDry) await refuseActive(client, id);
   const kind = options.has('internal-topics') ? 'specified' : 'inferred';
   context.print(`Deleting ${kind} internal topics ${javaList(doomed)}`);
-  if (!isDry && doomed.length > 0) await deleteTopics(client, [...new Set(doomed)]);
+  try {
+    // An instance may have started, or joined again after --force.
+    if (!isDry) await refuseActive(client, id);
+    if (!isDry && doomed.length > 0) await deleteTopics(client, [...new Set(doomed)]);
+  } catch (error) {
+    if (offsets.positions.length > 0)
+      context.complain(
+        'WARN The offsets are reset, but the state is not, so the application would count its input twice. ' +
+          'Keep it stopped until this command has succeeded.',
+      );
+    throw error;
+  }
   context.print('Done.');
   return userTopics(options).every(topic => topics.includes(topic)) ? 0 : 1;
 }

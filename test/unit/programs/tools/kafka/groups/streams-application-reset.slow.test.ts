@@ -89,6 +89,17 @@ test('never deletes a topic that an application with a shorter id uses, and then
   expect(await topicsOf('mail')).toEqual(['mail-eu-boxes-changelog', 'mail-eu-sent-repartition']);
 });
 
+test('warns that the state is kept if the topics cannot be deleted after the rewind', async () => {
+  const topics = { in: 1, 'app-sums-changelog': 1 };
+  const locked = await createCluster({ brokers: 1, topics, properties: { 'delete.topic.enable': false } });
+  onTestFinished(() => locked.close());
+  const line = `kafka-streams-application-reset --application-id app --input-topics in --bootstrap-server ${locked.bootstrapServers}`;
+  expect(await runTool(line.split(' '))).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringContaining('Keep it stopped'),
+  });
+});
+
 test('refuses an active streams group; --force removes its members, but not in a dry run', async () => {
   await joinStreams('pay', 'pay-sums-changelog');
   expect((await reset('pay --force --dry-run')).stdout).toContain('internal topics [pay-sums-changelog]');
