@@ -141,6 +141,11 @@ export function tokenChecksOf(values: MechanismValues): TokenChecks | KeyProblem
   const handler = textOf(values, SERVER_HANDLER);
   const unread = handler === STRIMZI_VALIDATOR ? [] : unreadStrimziChecks(values);
   if (unread.length > 0) return unread;
+  for (const key of ['sasl.oauthbearer.expected.audience', 'sasl.oauthbearer.expected.issuer'] as const) {
+    if (!values.options.get(key) || values.options.get(key) === textOf(values, key)) continue;
+    const problem = `has the option ${key}, which would be ignored there. Move it to a line of its own`;
+    return [{ key: 'sasl.jaas.config', problem }];
+  }
   if (handler === UNSECURED_VALIDATOR) return unsecuredChecks(values);
   if (values.options.get('unsecuredValidatorRequiredScope')) {
     const problem = `has unsecuredValidatorRequiredScope, which is not checked in signed tokens. Remove it; ${MODULE_FOR.tokens}`;

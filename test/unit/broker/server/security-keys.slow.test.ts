@@ -519,6 +519,11 @@ test.each<[string, string, Row]>([
     "without Strimzi's handler",
     refuses(TOKENS, entry('oauth.custom.claim.check="@.a"'), 'would be ignored'),
   ],
+  [
+    TOKEN_ENTRY,
+    'with an audience',
+    refuses(TOKENS, entry('sasl.oauthbearer.expected.audience="other"'), 'line of its own'),
+  ],
   [TOKEN_ENTRY, 'with a required scope', refuses(TOKENS, entry('unsecuredValidatorRequiredScope="a"'))],
   [
     'KAFKA_OPTS',
