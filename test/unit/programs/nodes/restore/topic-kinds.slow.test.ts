@@ -336,7 +336,11 @@ const OPERATIONS: Record<string, Operation> = {
   search: {
     async ofTopic(topic) {
       const { key } = random.pick(topic.records);
-      const output = await succeed(`search ${topic.name} --key ${key} --committed --json`);
+      // A search that cannot read the waiting records is incomplete.
+      const output = await succeed(
+        `search ${topic.name} --key ${key} --committed --json`,
+        topic === delayed ? 2 : 0,
+      );
       const offsets = output
         .trim()
         .split('\n')
@@ -348,9 +352,9 @@ const OPERATIONS: Record<string, Operation> = {
 
 const dataOf = (broker: number) => join(site.root, `data-${generation}`, String(broker));
 
-async function succeed(line: string): Promise<string> {
+async function succeed(line: string, expectedCode = 0): Promise<string> {
   const { exitCode, stdout, stderr } = await site.run(`odradek ${line} -b ${address}`);
-  expect(exitCode, stdout + stderr).toBe(0);
+  expect(exitCode, stdout + stderr).toBe(expectedCode);
   return stdout;
 }
 
