@@ -412,7 +412,7 @@ export const TOPIC_TABLE = {
       'backup.retention.paused',
       false,
       'LOW',
-      "'odradek topic restore' sets this if the topic has records that are older than retention.ms. Delete the key " +
+      "'odradek topic restore' sets this if retention.ms would soon delete restored records. Delete the key " +
         'to resume retention.',
     ),
   ),

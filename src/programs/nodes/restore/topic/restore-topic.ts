@@ -64,7 +64,7 @@ export async function restoreTopic(
   await write();
   const isRetentionPaused =
     pausesRetention(plan.source.image.configs.topic(plan.topic).get(RETENTION_PAUSED_KEY)) ||
-    (await hasExpiredRecords(target, writers));
+    (await hasExpiringRecords(target, writers));
   let positions: RestoredPosition[];
   // A partition that was complete hours ago may have lost records since, so the last pass must find nothing to write.
   do
@@ -79,7 +79,10 @@ export async function restoreTopic(
   return { partitions, positions, isRetentionPaused };
 }
 
-async function hasExpiredRecords(
+/** Restored records stay at least this long, or for half of a shorter `retention.ms`. */
+const TIME_TO_READ_MS = 24 * 3_600_000;
+
+async function hasExpiringRecords(
   { client, name }: RestoreTarget,
   writers: readonly PartitionWriter[],
 ): Promise<boolean> {
@@ -88,5 +91,6 @@ async function hasExpiredRecords(
   const retentionMs = Number(textOf('retention.ms'));
   if (retentionMs < 0 || !textOf('cleanup.policy')?.includes('delete')) return false;
   const times = await mapLimited(writers, PARTITIONS_AT_ONCE, each => each.firstTimestamp());
-  return times.some(timeMs => timeMs !== undefined && timeMs < client.runtime.clock.wallMs() - retentionMs);
+  const limitMs = client.runtime.clock.wallMs() - retentionMs + Math.min(TIME_TO_READ_MS, retentionMs / 2);
+  return times.some(timeMs => timeMs !== undefined && timeMs < limitMs);
 }

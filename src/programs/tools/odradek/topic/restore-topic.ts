@@ -265,6 +265,6 @@ function printRestored(
       `Some groups may lack their offsets, because the backup does not have ${groupsNotCovered.join(', ')}.`,
     );
   if (!isRetentionPaused) return;
-  context.print('Retention is paused, because it would delete restored records at once. To resume it, run:');
+  context.print('Retention is paused, because it would soon delete restored records. To resume it, run:');
   context.print(`  odradek topic alter ${name} --delete-config ${RETENTION_PAUSED_KEY}`);
 }

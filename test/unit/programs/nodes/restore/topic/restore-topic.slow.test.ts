@@ -382,6 +382,18 @@ test('records that are older than the retention stay until the printed command i
   expect(await settingsOf('aged')).toEqual({});
 });
 
+test.each([
+  [6.5, true],
+  [5, false],
+])('records of %s days with a retention of 7 pause it: %s', async (days, isPaused) => {
+  const topic = `aging-${isPaused}`;
+  await succeed(`topic create ${topic} -c retention.ms=${7 * DAY_MS}`);
+  await send(topic, ['a'], { timestamp: Date.now() - days * DAY_MS });
+  await remove(topic);
+  await succeed(`topic restore ${topic} server.properties`);
+  expect('backup.retention.paused' in (await settingsOf(topic))).toBe(isPaused);
+});
+
 test('a worker that runs during the restore gets only the unfinished jobs', async () => {
   await succeed('topic create queue');
   await succeed('config set group workers share.auto.offset.reset=earliest');
