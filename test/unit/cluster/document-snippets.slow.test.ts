@@ -39,7 +39,8 @@ const QUESTIONS =
 
 /** A runbook begins with its title. Like the pages on the tier and the backup, it needs a cluster of its own. */
 const questions = documentSnippets().filter(
-  ({ place, text }) => QUESTIONS.test(text) && !text.startsWith('# ') && !/TIERED-STORAGE|BACKUP/.test(place),
+  ({ place, text }) =>
+    QUESTIONS.test(text) && !text.startsWith('# ') && !/TIERED-STORAGE|BACKUP|RESTORE/.test(place),
 );
 
 const programs = documentSnippets().filter(
