@@ -250,6 +250,10 @@ export const CASES: Readonly<Record<string, ApiCase>> = {
   RemoveRaftVoter: { errors: ['UNSUPPORTED_VERSION'] },
   UpdateRaftVoter: short('FENCED_LEADER_EPOCH'),
   Envelope: { errors: ['PRINCIPAL_DESERIALIZATION_FAILURE'] },
+  RestorePartition: {
+    ...short('INVALID_TOPIC_EXCEPTION'),
+    values: ({ topics }) => ({ topic: topics[0]!.name, partition: 0 }),
+  },
   OffsetDelete: { values: () => ({ groupId: 'offsets' }) },
   DeleteRecords: { values: () => ({ offset: 1, timeoutMs: 60_000 }) },
   DeleteGroups: {},
