@@ -321,6 +321,11 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     return segment;
   }
 
+  /** Raises the end of a copy to the base offset of its empty active segment. No append may be pending. */
+  skipToActiveSegment(): void {
+    this.rewindTo(this.segments.active.baseOffset);
+  }
+
   private adopt(segment: LogSegment): void {
     segment.reportNewFilesTo(this.names);
     this.segments.add(segment);

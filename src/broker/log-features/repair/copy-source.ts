@@ -26,15 +26,20 @@ export interface CopySource {
 export class RepairRefusedError extends Error {}
 
 /** A source has responded, and has no copy that fits. */
-export class NoCopyError extends RepairRefusedError {}
-
-/** A source is known to have no record from the wanted offset up to `endOffset`. */
-export class AbsentError extends NoCopyError {
+export class NoCopyError extends RepairRefusedError {
+  /** The source is known to have no byte from the wanted offset up to this one. */
   readonly endOffset: Offset;
 
-  constructor(offset: Offset, endOffset: Offset = INT64_MAX) {
-    super(`it does not have offset ${offset}`);
+  constructor(message: string, endOffset: Offset = -1) {
+    super(message);
     this.endOffset = endOffset;
+  }
+}
+
+/** The wanted offset is outside the records of a source. */
+export class AbsentError extends NoCopyError {
+  constructor(offset: Offset, endOffset: Offset = INT64_MAX) {
+    super(`it does not have offset ${offset}`, endOffset);
   }
 }
 

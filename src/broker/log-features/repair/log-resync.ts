@@ -7,12 +7,14 @@ import { reportHealing } from '../../log/segment/deletion-report.ts';
 import { checkerOf } from '../damage/log-checker.ts';
 import { appendCopied, copyRestNow } from '../../log/directories/log-copying.ts';
 import type { ReplacementLogs } from '../../log/directories/replacement-logs.ts';
+import { NO_COPY, reportLoss } from '../../log/recovery/log-recovery.ts';
 import { type Removals, removalsOf } from '../../log/state/removal-history.ts';
 import type { Damage, LogSegment } from '../../log/segment/log-segment.ts';
 import { checkedSteps, type ReadSteps, runInTurns } from '../../log/segment/read-steps.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { type CheckedBatches, CheckedCopy, isWholeFrom, leading } from './checked-copy.ts';
 import { type Copy, NoCopyError, RepairRefusedError } from './copy-source.ts';
+import { absentUpTo, isLost } from './lost-end.ts';
 import { compactedEnd, hasRecords, type RepairAttempt, startOf, THIS_BROKER } from './repair-attempt.ts';
 
 const CHUNK_BYTES = 1024 * 1024;
@@ -77,8 +79,9 @@ export async function resyncLog(
 
 async function readOwn(log: UnifiedLog, offset: Offset): Promise<Copy> {
   const removals = removalsOf(log.local);
-  if (log.damage.overlapping(offset, add64(offset, 1)).length > 0)
-    throw new NoCopyError(`its copy of offset ${offset} is corrupt`);
+  const [range] = log.damage.overlapping(offset, add64(offset, 1));
+  if (range !== undefined)
+    throw new NoCopyError(`its copy of offset ${offset} is corrupt`, isLost(range) ? range.endOffset : -1);
   const { slices } = log.read(offset, CHUNK_BYTES, 'logEnd', true);
   return { records: Buffer.concat(await Promise.all(slices.map(slice => slice.load()))), removals };
 }
@@ -111,6 +114,8 @@ class LogResync {
   private readonly sources = new Set<string>();
   /** The segments of the log with valid batches that the copy lacks. */
   private readonly dropped = new Set<LogSegment>();
+  /** The end of each range that no source has, by its first offset. */
+  private readonly losses = new Map<Offset, Offset>();
   private last: Run | undefined;
   /** The sources of all batches were compacted up to this offset. */
   private cleanOffset: Offset = INT64_MAX;
@@ -144,6 +149,7 @@ class LogResync {
       const repaired = replacements.promote(log, { isRepair: true });
       adopt(repaired);
       for (const [damage, file] of files) attempt.report(repaired, damage, this.sources, file);
+      for (const [from, to] of this.losses) reportLoss(attempt.environment, repaired, NO_COPY, from, to);
       checkerOf(log).refresh();
       return true;
     };
@@ -188,7 +194,10 @@ class LogResync {
       const read = await attempt.read(order, offset, this.damage, (each, from) => this.admit(each, from));
       this.check();
       attempt.check(log.logStartOffset <= offset);
-      if (read === undefined) return false;
+      if (read === undefined) {
+        if (await this.skipLost(offset, end)) continue;
+        return false;
+      }
       const batches = read.copy === own ? read.batches : await this.withOwn(read);
       if (copy.isShortOfSpace) throw new RepairRefusedError('the disk is full');
       // Retention and compaction go by segments, so the copy keeps their borders.
@@ -200,6 +209,19 @@ class LogResync {
         batches.map(batch => batch.bytes),
       );
     }
+    return true;
+  }
+
+  /** Leaves a gap in the copy, as far as neither the log nor any source has bytes from `offset` on. */
+  private async skipLost(offset: Offset, end: Offset): Promise<boolean> {
+    const { attempt, copy, own } = this;
+    const { log, copies } = attempt;
+    const next = await absentUpTo({ log, copies: [own, ...copies] }, offset, end);
+    this.check();
+    if (next <= offset) return false;
+    if (log.damage.overlapping(offset, next).length > 0) this.losses.set(offset, next);
+    copy.roll(next);
+    copy.local.skipToActiveSegment();
     return true;
   }
 

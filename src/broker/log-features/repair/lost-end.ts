@@ -1,13 +1,17 @@
-import { min64, type Offset } from '../../../common/base/int64.ts';
+import { max64, min64, type Offset } from '../../../common/base/int64.ts';
 import { firstOffsetOf } from '../../../common/record/stored-batch.ts';
 import { checkerOf } from '../damage/log-checker.ts';
 import { NO_COPY, reportLoss } from '../../log/recovery/log-recovery.ts';
-import type { LogSegment } from '../../log/segment/log-segment.ts';
+import type { Damage, LogSegment } from '../../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
-import type { CheckedCopy } from './checked-copy.ts';
-import { AbsentError } from './copy-source.ts';
+import { NoCopyError } from './copy-source.ts';
 import { hasRecords, type RepairAttempt, startOf } from './repair-attempt.ts';
 import type { TransactionRebuild } from './transaction-rebuild.ts';
+
+/** Whether the range was synced, and none of its bytes is left. */
+export function isLost({ position, endPosition, isUnsynced }: Damage): boolean {
+  return position >= endPosition && !isUnsynced;
+}
 
 /** Takes the lost end off `segment`. If it reaches beyond `offset`, returns a new, empty segment with that rest. */
 export function moveLostEnd(log: UnifiedLog, segment: LogSegment, offset: Offset): LogSegment | undefined {
@@ -31,13 +35,11 @@ export async function acceptLoss(
   segment: LogSegment,
   rebuild: TransactionRebuild,
 ): Promise<LogSegment | undefined> {
-  const { environment, log, copies } = attempt;
+  const { environment, log } = attempt;
   const lost = segment.damage.at(-1);
-  if (lost === undefined || lost.position < lost.endPosition || lost.isUnsynced) return undefined;
-  if (!hasRecords(log, lost) || log.local.mayBeCompacted) return undefined;
-  let { endOffset } = lost;
+  if (lost === undefined || !isLost(lost) || !hasRecords(log, lost)) return undefined;
   const start = startOf(log, lost);
-  for (const copy of copies) endOffset = await absentUpTo(copy, start, endOffset);
+  const endOffset = await absentUpTo(attempt, start, lost.endOffset);
   if (endOffset <= start) return undefined;
   // A snapshot behind the lost end of the log may have ended transactions whose outcome is now unknown.
   if (lost.foundBy === 'start' && segment.undecidedOffset !== undefined) await rebuild.run(segment, true);
@@ -46,11 +48,29 @@ export async function acceptLoss(
   return moveLostEnd(log, segment, endOffset);
 }
 
-/** The first offset in [`from`, `to`) that `copy` may have, or else `to`. A corrupt source may have any. */
-async function absentUpTo(copy: CheckedCopy, from: Offset, to: Offset): Promise<Offset> {
-  try {
-    return from >= to ? to : min64(to, firstOffsetOf((await copy.read(from)).batches[0]!));
-  } catch (error) {
-    return error instanceof AbsentError ? absentUpTo(copy, error.endOffset, to) : from;
+/**
+ * The first offset in [`from`, `to`) that a source may have, or else `to`. A corrupt source may have any. A gap that
+ * compaction may have left is no loss: a resync copies it, since it may stand for a tombstone.
+ */
+export async function absentUpTo(
+  { log, copies }: Pick<RepairAttempt, 'log' | 'copies'>,
+  from: Offset,
+  to: Offset,
+): Promise<Offset> {
+  let end = to;
+  for (const copy of copies) {
+    for (let offset = from; offset < end; ) {
+      try {
+        const { batches, removals } = await copy.read(offset);
+        const isCompacted =
+          removals === undefined || offset < max64(removals.endOffset, removals.cleanOffset);
+        end = log.local.mayBeCompacted && isCompacted ? offset : min64(end, firstOffsetOf(batches[0]!));
+        break;
+      } catch (error) {
+        if (error instanceof NoCopyError && error.endOffset > offset) offset = error.endOffset;
+        else end = offset;
+      }
+    }
   }
+  return end;
 }

@@ -133,11 +133,17 @@ export class LogCleaning {
     this.transactions = NO_TRANSACTIONS;
     const endOffset = add64(map.latestOffset, 1);
     const segments = log.segments.overlapping(log.segments.first!.baseOffset, endOffset);
+    const { manifest } = log.local;
+    manifest.compactingUpTo = max64(manifest.compactingUpTo, endOffset);
+    if (!(await manifest.write())) throw new CleaningAbortedError('the manifest cannot be written');
+    this.check();
     for (const group of groupSegments(segments, range.firstUncleanableOffset, log.config))
       await this.cleanGroup(group, { map, lastBatches });
     // Sync the new names before the checkpoint is written. If a power failure restored old segments below the
     // checkpoint, their superseded records would never be removed.
     await this.step({ kind: 'syncNames', directory: log.directory });
+    manifest.compactingUpTo = 0;
+    void manifest.write();
     const { bytesBefore, bytesAfter, recordsRead, recordsKept } = this;
     return { endOffset, bytesBefore, bytesAfter, recordsRead, recordsKept };
   }

@@ -128,15 +128,16 @@ export class LogRecovery {
     const earlier = this.options.suspects?.map(each => ({ ...each, hasLostEnd: !mayBeCompacted }));
     for (const segment of yield* this.restoreEnd()) shortened.set(segment, 'start');
     const listed = this.facts?.segments ?? earlier ?? [];
+    const compactingUpTo = this.facts?.compactingUpTo ?? (mayBeCompacted ? INT64_MAX : 0);
     for (const { baseOffset, bytes = 0, foundBy, undecidedOffset, hasLostEnd } of listed) {
       const segment = segments.floor(baseOffset);
       if (segment === undefined) continue;
       segment.noteUndecided(undecidedOffset);
       if (foundBy !== undefined && this.suspects.get(segment) !== 'start')
         this.suspects.set(segment, foundBy);
-      // Compaction may have changed the files since the manifest was written.
       const isShorter =
-        bytes > (segment.baseOffset === baseOffset ? segment.writtenBytes : 0) && !mayBeCompacted;
+        bytes > (segment.baseOffset === baseOffset ? segment.writtenBytes : 0) &&
+        baseOffset >= compactingUpTo;
       const finder = foundBy === 'start' ? foundBy : (shortened.get(segment) ?? 'load');
       if (isShorter || hasLostEnd) shortened.set(segment, finder);
       // A repair continues a lost end in a new segment, which is empty until the manifest has it.
@@ -173,8 +174,7 @@ export class LogRecovery {
    */
   private *restoreEnd(): ReadSteps<LogSegment[]> {
     const { environment, options, segments, facts, syncedOffset } = this;
-    if (facts === undefined || facts.unsyncedFrom !== undefined || this.mayBeCompacted || options.isFuture)
-      return [];
+    if (facts === undefined || facts.unsyncedFrom !== undefined || options.isFuture) return [];
     if (!this.hasCopies || !environment.damage!.isOnlyReplica(options.topicPartition)) return [];
     const last = segments.all.at(-1);
     const lost = facts.segments.find(({ baseOffset, bytes = 0 }) =>

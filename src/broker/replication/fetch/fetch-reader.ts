@@ -201,16 +201,12 @@ export class FetchReader {
       const { logStartOffset } = log;
       if (wanted.fetchOffset < logStartOffset || wanted.fetchOffset > log.logEndOffset)
         return { ...failedFetch(Errors.OFFSET_OUT_OF_RANGE), logStartOffset };
-      // A repair learns where the records behind lost ones begin, unless it could take that for a gap of compaction.
       const [range] = log.damage.overlapping(wanted.fetchOffset, log.logEndOffset);
       const isInside = range !== undefined && range.firstOffset <= wanted.fetchOffset;
-      if (
-        isInside &&
-        (range.position < range.endPosition ||
-          range.endOffset >= log.logEndOffset ||
-          log.local.mayBeCompacted)
-      )
-        return failedFetch(Errors.CORRUPT_MESSAGE);
+      if (isInside && range.position < range.endPosition) return failedFetch(Errors.CORRUPT_MESSAGE);
+      // A repair gets the records behind lost ones, or only their offset if it could take the gap for compaction.
+      if (isInside && (range.endOffset >= log.logEndOffset || log.local.mayBeCompacted))
+        return { ...failedFetch(Errors.CORRUPT_MESSAGE), logStartOffset: range.endOffset };
       const data = log.read(
         isInside ? range.endOffset : wanted.fetchOffset,
         maxBytes,

@@ -108,9 +108,9 @@ export class BrokerRepairer {
       const [partition] = partitionAnswersOf(response);
       const code = partition?.errorCode ?? errorCode;
       const refusal = `it answers ${errorName(code)} at offset ${offset}`;
-      if (code === Errors.CORRUPT_MESSAGE) throw new CorruptCopyError(refusal);
+      const start = partition?.logStartOffset ?? -1;
+      if (code === Errors.CORRUPT_MESSAGE) throw new CorruptCopyError(refusal, start);
       if (code === Errors.OFFSET_OUT_OF_RANGE) {
-        const start = partition?.logStartOffset ?? -1;
         throw start < 0
           ? new NoCopyError(refusal)
           : new AbsentError(offset, start > offset ? start : undefined);

@@ -192,7 +192,9 @@ export class Replica {
       try {
         return { ...known, records: Buffer.from(await bytesOf(log.read(offset, 500, 'logEnd', true))) };
       } catch (error) {
-        throw new (offset < log.logEndOffset ? CorruptCopyError : NoCopyError)(String(error));
+        const [range] = log.damage.overlapping(offset, Number(offset) + 1);
+        const lostUpTo = range && range.position === range.endPosition ? range.endOffset : -1;
+        throw new (offset < log.logEndOffset ? CorruptCopyError : NoCopyError)(String(error), lostUpTo);
       }
     };
     return { name: 'broker 2', read };

@@ -1,0 +1,101 @@
+import { expect, test } from 'vitest';
+import { ManualRuntime } from '../../../../support/manual-runtime.ts';
+import { COMPACT, keyedBatch, readCommitted } from '../../log/cleaner/cleaner-fixture.ts';
+import { rangesOf } from '../damage/damage-fixture.ts';
+import { Replica, uncheckedSource } from './repair-fixture.ts';
+
+const LARGE = 'v'.repeat(1100);
+
+/** The keys a to e at the offsets 0, 2, 4, 6 and 8, each in its own segment. Compaction leaves a gap behind each. */
+async function filled(isCleaned = true): Promise<Replica> {
+  const replica = await Replica.open(COMPACT);
+  for (const key of 'abcde') {
+    replica.log.roll();
+    replica.append([keyedBatch([[key, LARGE]]), keyedBatch([['', key]])]);
+  }
+  await replica.until(replica.log.flush());
+  if (isCleaned) replica.opened.manager.startCleanup();
+  await replica.pass(60_000);
+  return replica;
+}
+
+async function without(files: RegExp, stop: 'stop' | 'kill' = 'stop', options = {}): Promise<Replica> {
+  const before = await filled();
+  const remove = () => {
+    for (const path of before.filesLike(files)) before.runtime.disk.removeFileSync(path);
+  };
+  return before.restart(stop, remove, undefined, options);
+}
+
+const keysOf = async ({ log }: Replica) => (await readCommitted(log)).map(each => each.key).join('');
+
+test.each([
+  ['stop', true],
+  ['kill', true],
+  ['stop', false],
+] as const)(
+  'a lost segment is found after a %s, and copied (source compacted: %s)',
+  async (stop, isCleaned) => {
+    const own = await without(/002\./, stop);
+    expect(rangesOf(own.log)).toEqual(['missing 1..4']);
+    await own.repairFrom((await filled(isCleaned)).source);
+    expect(await keysOf(own)).toBe('abcde');
+  },
+);
+
+test('a repair does not inherit the segment that its first source has lost', async () => {
+  const [own, lacking, whole] = await Promise.all([filled(), without(/002\./), filled()]);
+  own.flip(2);
+  await own.repairFrom(lacking.source, { ...whole.source, name: 'broker 3' });
+  expect(await keysOf(own)).toBe('abcde');
+});
+
+test.each([
+  [/002\./, /002\./, 'acde'],
+  [/00[24]\./, /004\./, 'abde'],
+  [/00[24]\./, /00[46]\./, 'abde'],
+])('replicas without %s and %s report the loss, and serve %s', async (first, second, keys) => {
+  const [own, other] = await Promise.all([without(first), without(second)]);
+  await own.repairFrom(other.source);
+  await other.repairFrom(own.source);
+  for (const replica of [own, other]) {
+    await replica.pass(5_000);
+    expect(await keysOf(replica)).toBe(keys);
+  }
+  expect(own.logger.entries.map(each => each.message).join()).toContain('no other copy');
+});
+
+test('the loss is not accepted while a source is away', async () => {
+  const [own, other] = await Promise.all([without(/002\./), without(/002\./)]);
+  await own.repairFrom(other.source, { name: 'broker 3', read: () => Promise.reject(new Error('away')) });
+  expect(rangesOf(own.log)).toEqual(['missing 1..4']);
+});
+
+test.each([/008\./, /00[468]\./, /\.log/])(
+  'an only replica without %s keeps its end, and takes what the backup has',
+  async files => {
+    const other = await filled();
+    const backup = other.bytes.subarray(0, -keyedBatch([['', 'e']]).length);
+    const first = await without(files, 'stop', { isOnlyReplica: () => true });
+    await first.repairFrom(uncheckedSource(backup));
+    await first.pass(3_000);
+    const own = await first.restart('kill');
+    expect([own.log.logEndOffset, rangesOf(own.log)]).toEqual([10, []]);
+    own.append([keyedBatch([['f', '1']])]);
+    expect(await keysOf(own)).toBe('abcdef');
+  },
+);
+
+test('a kill at any step of a cleaning shows no loss', async () => {
+  for (let steps = 0, left = -1; left < 0; steps += 5) {
+    const { runtime, opened } = await filled(false);
+    left = steps;
+    runtime.disk.fault = operation => (operation !== 'read' && left-- <= 0 ? { code: 'EIO' } : undefined);
+    opened.manager.startCleanup();
+    for (let turn = 0; turn < 3; turn++) await runtime.pass(20_000);
+    runtime.die();
+    runtime.disk.crash('keep');
+    const own = await Replica.open(COMPACT, new ManualRuntime({ disk: runtime.disk }));
+    expect([rangesOf(own.log), await keysOf(own)], `after ${steps} steps`).toEqual([[], 'abcde']);
+  }
+});
