@@ -228,9 +228,13 @@ const FULL = [
     ],
     ...checks({ paths: ['test/kerberos/'] }),
   },
-  {
-    name: 'container',
-    summary: 'the image in Podman: compose files, Testcontainers in four languages, volumes and the chart',
+  ...[
+    ['container', 'compose', 'compose files'],
+    ['container-volumes', 'volumes', 'empty, lost and foreign volumes, and the Helm chart'],
+    ['testcontainers', 'testcontainers', 'Testcontainers in four languages'],
+  ].map(([name, file, subject]) => ({
+    name,
+    summary: `the image in Podman: ${subject}`,
     limitMinutes: 20,
     concerns: [
       ...CORE,
@@ -241,8 +245,8 @@ const FULL = [
       'docs/operators/CONTAINERS.md',
       'README.md',
     ],
-    ...checks({ paths: ['test/container/'] }),
-  },
+    ...checks({ paths: [`test/container/${file}.check.ts`] }),
+  })),
   {
     name: 'upgrade',
     summary: 'a cluster of each of the first two releases and of the latest one, upgraded under traffic',
