@@ -13,7 +13,8 @@ import { runCommand } from './run-command.ts';
  * entry of a partition whose first backup has failed; its backups are the last that do not name their remote segments.
  * Format 5 adds restore points, pins, notes of deletions, and the claims and tokens of a store's owner. Format 6 adds
  * the files of self-healing, the checksums of checkpoints, delays, the back-off of share groups, and the registry's
- * topic. Format 7 adds the manifest of each partition.
+ * topic. Format 7 adds the manifest of each partition. Format 8 adds the keys and markers of restored topics, the binding
+ * of a topic to a context of the registry, and cluster ids of any text.
  */
 export const RELEASES = [
   { commit: 'e4659a3', format: 1 },
@@ -24,6 +25,7 @@ export const RELEASES = [
   { commit: '9d02922a', format: 6 },
   { commit: 'a3649162', format: 6 },
   { commit: 'e1552f2f', format: 7 },
+  { commit: 'e2469f43', format: 8 },
 ] as const;
 
 /** The releases that test/released/ checks. The gate has no time to build more: test/tiered/ checks the later ones. */

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { alterQuotas } from '../../../../../src/common/client/admin/quotas.ts';
 import { awaitPropagation } from '../../../../../src/common/client/admin/metadata-propagation.ts';
@@ -122,3 +123,28 @@ test.each([-2, 0])(
     expect(await cluster.read('orders')).toEqual([...numbers(0, 40), 'new']);
   },
 );
+
+test('compacted replicas that have lost segments skip only the records that none of them has', async () => {
+  cluster = await TieredCluster.start({ brokers: 2, tiered: false });
+  await cluster.create('orders', [1, 2], { 'remote.storage.enable': false, 'segment.ms': 1 });
+  for (let first = 0; first < 50; first += 10) {
+    await cluster.write('orders', numbers(first, first + 10));
+    await sleep(20);
+  }
+  await cluster.configure('orders', { 'cleanup.policy': 'compact', 'min.compaction.lag.ms': 3_600_000 });
+  const { brokers } = cluster.nodes;
+  await Promise.all(brokers.map(broker => broker.stop()));
+  const folders = brokers.map(({ directory }) => join(directory, 'orders-0'));
+  const segmentsOf = (path: string) =>
+    readdirSync(path)
+      .filter(name => name.endsWith('.log'))
+      .map(name => join(path, name));
+  const bytesOf = (files: string[]) => Buffer.concat(files.map(file => readFileSync(file)));
+  const left = bytesOf(segmentsOf(folders[0]!).filter((_, slot) => slot !== 2));
+  for (const [index, path] of folders.entries())
+    for (const file of segmentsOf(path).slice(index + 1, index + 3)) rmSync(file);
+  await Promise.all(brokers.map(broker => broker.restart()));
+  for (const path of folders)
+    await expect.poll(() => bytesOf(segmentsOf(path)).equals(left), { timeout: 40_000 }).toBe(true);
+  expect(await cluster.read('orders')).toEqual([...numbers(0, 20), ...numbers(30, 50)]);
+});
