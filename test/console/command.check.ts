@@ -1,11 +1,14 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { createCluster } from '../../src/cluster/create-cluster.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
 import { ConsoleClient } from '../support/console-client.ts';
 import { freePort } from '../support/free-ports.ts';
 import { HostFolder, hasEnded, type RunningNodes } from '../support/host-folder.ts';
+import { askRegistry } from '../support/test-registry.ts';
 import { runTool } from '../support/tool-runner.ts';
 
 const LINK = /https?:\/\/127\.0\.0\.1:\d+\/(#token=[\w-]+)?/;
@@ -34,6 +37,35 @@ describe('odradek console', () => {
     expect(await refusal('--port', String((taken.address() as { port: number }).port))).toContain(
       'another program listens there',
     );
+  });
+
+  test('answers other requests while it checks JSON against a slow pattern', async () => {
+    const cluster = await createCluster({ brokers: 1, registry: true, topics: { words: 1 } });
+    onTestFinished(() => cluster.close());
+    const schema = { schemaType: 'JSON', schema: '{"pattern":"^(?=a)(a+)+$"}' };
+    await askRegistry(cluster.registryUrl!, 'POST', '/subjects/words-value/versions', schema);
+    const running = (await HostFolder.create()).start(
+      `odradek console -b ${cluster.bootstrapServers} --port 0`,
+    );
+    const api = await ConsoleClient.open(await linkOf(running));
+    const request = (value: string) => ({
+      topic: 'words',
+      valueSchema: 1,
+      records: [{ value: null }, { value }],
+    });
+    const refusal = api.problem('POST /api/produce', request(`${'a'.repeat(60)}b`));
+    do {
+      const sinceMs = performance.now();
+      await api.call('GET /api/session', {});
+      expect(performance.now() - sinceMs).toBeLessThan(4_000);
+    } while (!(await Promise.race([refusal, setTimeout(100)])));
+    expect((await refusal).message).toMatch(/In records\[1\].*takes more than 5 s/);
+    expect((await api.problem('POST /api/produce', request('b'))).message).toContain('must be a match of');
+    const { written } = await api.call('POST /api/produce', request('aa'));
+    expect(await api.call('GET /api/record', written[1]!)).toMatchObject({
+      offset: '1',
+      value: { text: '"aa"' },
+    });
   });
 
   test('serves by TLS with logins, before any broker runs, until it is stopped', async () => {

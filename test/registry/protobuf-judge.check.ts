@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type DeclaredMessage, parseProtobufSchemas } from '../../src/common/schemas/protobuf-schema.ts';
+import { WireType } from '../../src/common/schemas/protobuf-wire.ts';
 import type { SchemaSource } from '../../src/common/schemas/schema-source.ts';
 import { builtInFiles } from '../../src/common/schemas/protobuf-built-in.ts';
 import { parseProtobuf } from '../../src/programs/registry/formats/protobuf/protobuf-format.ts';
@@ -157,7 +158,7 @@ function layoutOf({ message, nested }: DeclaredMessage): Layout {
       field.hasPresence,
       field.isRequired,
       isPacked,
-      field.isGroup,
+      field.wireType === WireType.GROUP,
       inner && (inner.isMapEntry ? '' : inner.name),
     ];
   });

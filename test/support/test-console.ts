@@ -3,6 +3,7 @@ import { ConsoleServer } from '../../src/programs/console/console-server.ts';
 import type { ConsoleSettings } from '../../src/programs/console/console-settings.ts';
 import { Decoders } from '../../src/programs/decoding/decoders.ts';
 import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
+import { ENCODING_TASKS } from '../../src/programs/decoding/encoding-task.ts';
 
 export interface TestConsole {
   /** Without a token and without a path. */
@@ -25,7 +26,7 @@ export async function startTestConsole({
   const shownLinks: string[] = [];
   const defects: unknown[] = [];
   const server = await ConsoleServer.start({
-    runtime: new NodeRuntime(),
+    runtime: new NodeRuntime({ tasks: ENCODING_TASKS }),
     listen: { host: '127.0.0.1', port: 0 },
     bootstrap: addresses.value,
     security: {},

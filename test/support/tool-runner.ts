@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import { NodeRuntime } from '../../src/common/runtime/node/node-runtime.ts';
+import { ENCODING_TASKS } from '../../src/programs/decoding/encoding-task.ts';
 import { runQuickly } from '../../src/programs/tools/odradek/nouns.ts';
 import { runNamedTool } from '../../src/programs/tools/kafka/tools.ts';
 import { type ToolContext, ToolError } from '../../src/programs/tools/frame/tool-context.ts';
@@ -8,7 +9,7 @@ import type { CommandResult } from './run-command.ts';
 /** The surroundings of a command that runs in this process. Its output is dropped. */
 export function toolContext(): ToolContext {
   return {
-    runtime: new NodeRuntime(),
+    runtime: new NodeRuntime({ tasks: ENCODING_TASKS }),
     workingDirectory: process.cwd(),
     hostName: 'localhost',
     environment: {},

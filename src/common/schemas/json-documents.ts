@@ -1,7 +1,8 @@
 import { MalformedError } from '../base/bytes/byte-reader.ts';
-import { isList, isObject, type JsonInput } from './json-input.ts';
+import { isList, isObject, type JsonInput, parseJsonInput } from './json-input.ts';
 import type { WorkLimit } from './limits.ts';
 import { unescape as percentDecoded } from 'node:querystring';
+import type { SchemaSource } from './schema-source.ts';
 
 /** The base of a document without an id. It only serves to resolve relative names. */
 const BASE = 'registry:/';
@@ -10,6 +11,12 @@ const DATA = new Set(['enum', 'const', 'default', 'examples']);
 const MAPS = new Set(
   'properties patternProperties definitions $defs dependencies dependentSchemas'.split(' '),
 );
+/** The keywords that draft 4 lacks, with the draft that brought them. An earlier draft ignores them. */
+export const SINCE: Readonly<Record<string, number>> = {
+  ...{ const: 6, contains: 6, propertyNames: 6, if: 7, prefixItems: 2020, $dynamicRef: 2020 },
+  ...{ minContains: 2019, maxContains: 2019, dependentRequired: 2019, dependentSchemas: 2019 },
+  ...{ unevaluatedProperties: 2019, unevaluatedItems: 2019, $recursiveRef: 2019 },
+};
 /** Resolving an address costs about as much as this many steps. */
 const STEPS_PER_ADDRESS = 20;
 const ADDRESS_LENGTH_MAX = 1_000;
@@ -53,6 +60,12 @@ export class JsonDocuments {
     const scope = this.scopeOf(root, document);
     this.byAddress.set(address, scope);
     return scope;
+  }
+
+  /** Adds the references of a stored schema, and last the schema. */
+  addAll(sources: readonly SchemaSource[]): Scope {
+    for (const { name, text } of sources.slice(0, -1)) this.add(name, parseJsonInput(text), false);
+    return this.add('', parseJsonInput(sources.at(-1)!.text), false);
   }
 
   /** The scope inside `json`, which stands in `outer`. */

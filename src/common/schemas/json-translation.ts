@@ -1,26 +1,13 @@
-import { JsonDocuments, type Scope, type Target } from './json-documents.ts';
+import { JsonDocuments, type Scope, SINCE, type Target } from './json-documents.ts';
 import { type ExactRule, exactRuleOf } from './json-exact-rules.ts';
 import { backtrackingPattern, compiledPattern, type Pattern } from './json-patterns.ts';
 import { clipped, WorkLimit } from './limits.ts';
 import type { SchemaSource } from './schema-source.ts';
-import {
-  isList,
-  isObject,
-  type JsonInput,
-  JsonNumber,
-  type JsonObject,
-  parseJsonInput,
-} from './json-input.ts';
+import { isList, isObject, type JsonInput, JsonNumber, type JsonObject } from './json-input.ts';
 import { withoutEscapes } from './exact-json.ts';
 
 /** A schema that names no draft has the keywords of all. */
 const ANY_DRAFT = Number.POSITIVE_INFINITY;
-/** The keywords that draft 4 lacks, with the draft that brought them. An earlier draft ignores them. */
-const SINCE: Readonly<Record<string, number>> = {
-  ...{ const: 6, contains: 6, propertyNames: 6, if: 7, prefixItems: 2020, $dynamicRef: 2020 },
-  ...{ minContains: 2019, maxContains: 2019, dependentRequired: 2019, dependentSchemas: 2019 },
-  ...{ unevaluatedProperties: 2019, unevaluatedItems: 2019, $recursiveRef: 2019 },
-};
 const COUNT = /^m(in|ax)(Length|Items|Properties|Contains)$/;
 const SUBSCHEMA = /^(not|propertyNames|additionalProperties|unevaluated(Properties|Items))$/;
 /** ajv repeats the path of a rule in the code of each error, so a rule with a longer path gets its own function. */
@@ -62,9 +49,7 @@ export class JsonTranslation {
 
   /** `sources` are the references, and last the schema. Throws `MalformedError`. */
   constructor(sources: readonly SchemaSource[]) {
-    const { documents } = this;
-    for (const { name, text } of sources.slice(0, -1)) documents.add(name, parseJsonInput(text), false);
-    const scope = documents.add('', parseJsonInput(sources.at(-1)!.text), false);
+    const scope = this.documents.addAll(sources);
     const rare = /(?<=")(unevaluated\w+|contains|\$\w+Ref)(?="\s*:)/g;
     const all = sources.map(({ text }) => withoutEscapes(text)).join();
     this.uses = new Set(all.match(rare));
@@ -212,11 +197,11 @@ function counted(rules: Rules): Rules {
   return { allOf: [{ step: 0 }, rules] };
 }
 
-function listed(value: JsonInput | undefined): readonly JsonInput[] {
+export function listed(value: JsonInput | undefined): readonly JsonInput[] {
   return value === undefined ? [] : isList(value) ? value : [value];
 }
 
-function members(value: JsonInput | undefined): JsonObject {
+export function members(value: JsonInput | undefined): JsonObject {
   return isObject(value) ? value : new Map();
 }
 

@@ -8,6 +8,8 @@ export const DEPTH_MAX = 100;
 export const SCALE_MAX = 200;
 /** The longest text of one schema. */
 export const SCHEMA_BYTES_MAX = 1024 * 1024;
+/** The most schemas that one schema may refer to, also indirectly. */
+const REFERENCES_MAX = 500;
 /** The most characters of a name, and of the full name of a type. */
 export const NAME_LENGTH_MAX = 1_000;
 /** The most steps of one comparison, or of checking one schema. A step is about one look at a field or a symbol. */
@@ -25,22 +27,27 @@ export function checkParsedSize(bytes: number): void {
   if (bytes > PARSED_BYTES_MAX) throw new MalformedError(`it has more than ${PARSED_BYTES_MAX} bytes`);
 }
 
+export function checkReferences(count: number, characters: number): void {
+  if (count > REFERENCES_MAX || characters > 4 * SCHEMA_BYTES_MAX)
+    throw new MalformedError(`its references pass the limit of ${REFERENCES_MAX} schemas or 4 MiB`);
+}
+
 /** Limits the JSON that one key or value is decoded to. Its methods throw `MalformedError`. */
 export class OutputLimit {
-  private values = 0;
-  private characters = 0;
+  private readonly values: Pick<WorkLimit, 'spend'>;
+  private readonly characters = new WorkLimit(CHARACTERS_MAX, 'characters', 'its JSON would have more than');
+
+  constructor(values: Pick<WorkLimit, 'spend'> = new WorkLimit(VALUES_MAX, 'values', 'it has more than')) {
+    this.values = values;
+  }
 
   countValue(weight = 1): void {
-    this.values += weight;
-    if (this.values > VALUES_MAX) throw new MalformedError(`it has more than ${VALUES_MAX} values`);
+    this.values.spend(weight);
   }
 
   /** Counts text that comes from the schema, and returns it. */
   counted(text: string): string {
-    this.characters += text.length;
-    if (this.characters > CHARACTERS_MAX) {
-      throw new MalformedError(`its JSON would have more than ${CHARACTERS_MAX} characters`);
-    }
+    this.characters.spend(text.length);
     return text;
   }
 }
@@ -48,11 +55,11 @@ export class OutputLimit {
 /** Counts the work for one schema with its references, and throws `MalformedError` when it passes `max`. */
 export class WorkLimit {
   private left: number;
-  private readonly refusal: string;
+  private readonly refusal: () => string;
 
   constructor(max: number, unit: string, lead = 'it is too large: the limit is') {
     this.left = max;
-    this.refusal = `${lead} ${max} ${unit}`;
+    this.refusal = () => `${lead} ${max} ${unit}`;
   }
 
   /** Counts the steps of a `task`, as "comparing the schemas". */
@@ -62,7 +69,7 @@ export class WorkLimit {
 
   spend(amount = 1): void {
     this.left -= amount;
-    if (this.left < 0) throw new MalformedError(this.refusal);
+    if (this.left < 0) throw new MalformedError(this.refusal());
   }
 }
 

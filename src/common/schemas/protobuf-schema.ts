@@ -1,4 +1,5 @@
 import { MalformedError } from '../base/bytes/byte-reader.ts';
+import { explained } from './malformed.ts';
 import {
   entryMessage,
   type Field,
@@ -11,7 +12,8 @@ import {
   type ProtoFile,
   SCALARS,
 } from './protobuf-syntax.ts';
-import { explained, type SchemaSource } from './schema-source.ts';
+import { WireType, wireTypeOf } from './protobuf-wire.ts';
+import { charactersOf, type SchemaSource } from './schema-source.ts';
 import { BUILT_IN, type Member, Symbols, type Type } from './protobuf-symbols.ts';
 import { parseProtoFile } from './protobuf-parser.ts';
 import { WorkLimit } from './limits.ts';
@@ -22,6 +24,7 @@ export interface ProtobufMessage {
   readonly name: string;
   /** By number, in the order of the schema. */
   readonly fields: ReadonlyMap<number, ProtobufField>;
+  readonly required?: ProtobufField[];
   /** The message is the key and the value of one entry of a map. */
   readonly isMapEntry: boolean;
   /** The number of messages in which this one is declared. */
@@ -36,6 +39,8 @@ export interface ProtobufField {
   readonly label: string;
   /** The name of a scalar type, a message, or the JSON strings of an enum by number. */
   readonly type: string | ProtobufMessage | Map<number, string>;
+  /** The {@link type}, if it is a message. */
+  readonly message: ProtobufMessage | undefined;
   /** The option `json_name`. */
   readonly jsonName?: string | undefined;
   /** Only of an enum: its numbers by name, also by an alias. */
@@ -44,7 +49,7 @@ export interface ProtobufField {
   /** These three say how the field is written. */
   readonly isRequired: boolean;
   readonly isPacked: boolean;
-  readonly isGroup: boolean;
+  readonly wireType: number;
   /** False if a missing field stands for the zero of its type. */
   readonly hasPresence: boolean;
   readonly oneof: string | undefined;
@@ -67,7 +72,7 @@ const STEPS_PER_CHARACTER = 4;
  * never opened. Throws `MalformedError`.
  */
 export function parseProtobufSchemas(sources: readonly SchemaSource[]): DeclaredMessage[][] {
-  const steps = sources.reduce((sum, { text }) => sum + STEPS_PER_CHARACTER * text.length, STEPS_MIN);
+  const steps = STEPS_MIN + STEPS_PER_CHARACTER * charactersOf(sources);
   const symbols = new Symbols(steps);
   const names = new Map<ProtoFile, string>();
   for (const { name, text } of sources) {
@@ -122,11 +127,7 @@ class Linker {
     );
     const plain = source.messages.map(each => inner.get(each)!).filter(each => !each.message.isMapEntry);
     for (const map of source.fields.filter(each => each.key))
-      inner.set(map, {
-        message: message.fields.get(map.number)!.type as ProtobufMessage,
-        nested: [],
-        plain: [],
-      });
+      inner.set(map, { message: message.fields.get(map.number)!.message!, nested: [], plain: [] });
     // A text with both entry messages and maps is a normalised descriptor, whose last entries have become maps.
     const order = plain.length < source.messages.length ? [...inner.keys()] : inOrder([...inner.keys()]);
     return { message, nested: order.map(each => inner.get(each)!), plain };
@@ -145,7 +146,7 @@ class Linker {
       const [{ name }, fields] = [type, new Map<number, ProtobufField>()];
       const payloads = name === 'google.protobuf.Any' ? this : undefined;
       const nesting = name.slice(type.file.package.length + 1).split('.').length - 1;
-      this.messages.set(type, { name, fields, isMapEntry, nesting, payloads });
+      this.messages.set(type, { name, fields, required: [], isMapEntry, nesting, payloads });
       this.unfilled.push([type, fields]);
     }
     return this.messages.get(type)!;
@@ -178,19 +179,22 @@ class Linker {
       const isImplicit = file.syntax === 'proto3' ? label === '' : feature('field_presence') === 'IMPLICIT';
       const isExpanded = isProto2(file.syntax) || feature('repeated_field_encoding') === 'EXPANDED';
       const isOfMap = this.message(owner).isMapEntry || (isMessage && type.isMapEntry);
+      const ofMessage = !isOfMap && this.symbols.isGroup(field, file) ? WireType.GROUP : WireType.BYTES;
       fields.set(number, {
         name,
         label: `${JSON.stringify(name)}:`,
         type,
+        message: isMessage ? type : undefined,
         enumNumbers,
         jsonName: optionOf(options, 'json_name')?.toString(),
         isRepeated,
         isRequired: label === 'required' || feature('field_presence') === 'LEGACY_REQUIRED',
         isPacked: (optionOf(options, 'packed') ?? String(!isExpanded)) === 'true',
-        isGroup: isMessage && !isOfMap && this.symbols.isGroup(field, file),
+        wireType: isMessage ? ofMessage : wireTypeOf(typeof type === 'string' ? type : 'int32'),
         hasPresence: !isRepeated && (isMessage || isExtension || oneofs.has(field) || !isImplicit),
         oneof: oneofs.get(field),
       });
+      if (fields.get(number)!.isRequired) this.message(owner).required!.push(fields.get(number)!);
     }
   }
 

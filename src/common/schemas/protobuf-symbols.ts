@@ -12,7 +12,7 @@ import {
   type Scope,
   type Value,
 } from './protobuf-syntax.ts';
-import { NAME_LENGTH_MAX, WorkLimit } from './limits.ts';
+import { clipped, NAME_LENGTH_MAX, WorkLimit } from './limits.ts';
 import { builtInFiles } from './protobuf-built-in.ts';
 
 /** A message or an enum. */
@@ -36,8 +36,6 @@ export interface Member {
   readonly field: Field;
   /** The full name of the scope in which the field's type is looked up. */
   readonly scope: string;
-  /** A message is written between two tags, and not after its length. */
-  readonly isGroup: boolean;
   readonly file: ProtoFile;
 }
 
@@ -90,14 +88,7 @@ export class Symbols {
       for (const { type: extendee, fields } of declarations.extends) {
         for (const field of fields) {
           const name = this.declared(joinName(scope, field.name));
-          this.extensions.set(name, {
-            name: `[${name}]`,
-            field,
-            scope,
-            file,
-            extendee,
-            isGroup: this.isGroup(field, file),
-          });
+          this.extensions.set(name, { name: `[${name}]`, field, scope, file, extendee });
         }
       }
     };
@@ -149,13 +140,7 @@ export class Symbols {
       if (this.type(extension.extendee, extension.scope) === type) add(extension);
     }
     for (const field of type.message ? fieldsOf(type.message) : []) {
-      add({
-        name: field.group?.name ?? field.name,
-        field,
-        scope: type.name,
-        file: type.file,
-        isGroup: this.isGroup(field, type.file),
-      });
+      add({ name: field.group?.name ?? field.name, field, scope: type.name, file: type.file });
     }
     this.foundMembers.set(type, members);
     return members;
@@ -174,9 +159,7 @@ export class Symbols {
 
   private declared(name: string): string {
     if (name.length <= NAME_LENGTH_MAX) return this.counted(name);
-    throw new MalformedError(
-      `the full name ${name.slice(0, 40)}… has more than ${NAME_LENGTH_MAX} characters`,
-    );
+    throw new MalformedError(`the full name ${clipped(name)} has more than ${NAME_LENGTH_MAX} characters`);
   }
 
   private counted(name: string): string {

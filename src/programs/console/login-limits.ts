@@ -1,5 +1,5 @@
+import { ExpiringMap } from '../../common/runtime/expiring-map.ts';
 import type { Clock } from '../../common/runtime/runtime.ts';
-import { ExpiringMap } from './expiring-map.ts';
 import { ProblemError } from './problem.ts';
 
 /** The failed and running logins of one user from one address. Many people may share an address. */

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { Errors } from '../../common/protocol/errors.ts';
+import { ExpiringMap } from '../../common/runtime/expiring-map.ts';
 import { Scheduler } from '../../common/runtime/scheduler.ts';
 import type { Login } from './api.ts';
 import type { ConsoleSettings } from './console-settings.ts';
-import { ExpiringMap } from './expiring-map.ts';
 import { wrong } from './input.ts';
 import { LoginLimits } from './login-limits.ts';
 import { ProblemError } from './problem.ts';

@@ -10,6 +10,7 @@ import type { HostAndPort } from '../../common/client/connection/network-client.
 import { type AskOnConnection, SaslLogin } from '../../common/client/connection/sasl-login.ts';
 import type { SaslCredentials } from '../../common/config/login/sasl-config.ts';
 import { formatHostAndPort } from '../../common/config/listeners.ts';
+import { ExpiringMap } from '../../common/runtime/expiring-map.ts';
 import type { Decoders } from '../decoding/decoders.ts';
 import type { FirstRecord } from '../findings/markers.ts';
 import { type Suggest, suggestFor } from '../findings/suggest.ts';
@@ -21,7 +22,6 @@ import type { SaslClient } from '../../common/security/sasl/sasl-mechanism.ts';
 import type { Done, History } from './api.ts';
 import { BrokerWatch } from './broker-watch.ts';
 import { type ConsoleSettings, TOKEN_MECHANISM } from './console-settings.ts';
-import { ExpiringMap } from './expiring-map.ts';
 import { ifGiven, ProblemError } from './problem.ts';
 import type { SchemasFinder } from './schemas/schemas-finder.ts';
 import { SubjectRights } from './schemas/subject-rights.ts';

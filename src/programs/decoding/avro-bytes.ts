@@ -23,11 +23,12 @@ import {
   utf8Of,
 } from '../../common/schemas/json-input.ts';
 import { checkDepth, OutputLimit } from '../../common/schemas/limits.ts';
+import { orMalformed } from '../../common/schemas/malformed.ts';
 import { bytesJson, integerJson } from './avro-scalars.ts';
 import { branchName, branchNamed, isTimeType, mayBeShownAs, ranked } from './avro-unions.ts';
 import { doubleJson, floatJson, TYPE_MEMBER } from './scalar-json.ts';
 
-const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
+export const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 const DURATION_FIELDS = ['months', 'days', 'millis'];
 const DIGITS: Readonly<Record<string, number>> = { millis: 3, micros: 6, nanos: 9 };
 
@@ -153,14 +154,16 @@ class AvroEncoder {
   }
 
   private missing(writer: ByteWriter, { type, fallback }: AvroField, path: string, depth: number): void {
-    try {
-      new AvroEncoder(this.limit, true).write(writer, type, fallback ?? null, path, depth);
-    } catch (error) {
-      if (!(error instanceof Misfit)) throw error;
-      throw new Misfit(
-        `${path} is missing${fallback === undefined ? '' : ', and its default cannot be used'}`,
-      );
-    }
+    const encoder = new AvroEncoder(this.limit, true);
+    if (this.attempt(() => encoder.write(writer, type, fallback ?? null, path, depth)) === undefined) return;
+    throw new Misfit(`${path} is missing${fallback === undefined ? '' : ', and its default cannot be used'}`);
+  }
+
+  /** Returns a misfit in place of throwing it. An error costs as much time as several values. */
+  private attempt<T>(run: () => T): T | Misfit {
+    const result = orMalformed(run, Misfit);
+    if (result instanceof Misfit) this.limit.countValue(5);
+    return result;
   }
 
   /** The preferred branch among those that take a string or a number, and would show it unchanged. */
@@ -168,13 +171,7 @@ class AvroEncoder {
     const json = inputText(value);
     return ranked(union).find(branch => {
       if (!mayBeShownAs(branch, json)) return false;
-      try {
-        return this.shownForms(branch, value).includes(json);
-      } catch (error) {
-        if (!(error instanceof Misfit)) throw error;
-        this.limit.countValue(5);
-        return false;
-      }
+      return this.attempt(() => this.shownForms(branch, value).includes(json)) === true;
     });
   }
 
@@ -233,15 +230,10 @@ class AvroEncoder {
     const attempt = (branch: AvroType, each: JsonInput): Buffer | undefined => {
       const writer = new ByteWriter(16);
       writer.varint(branches.indexOf(branch));
-      try {
-        this.write(writer, branch, each, path, depth);
-        return writer.concat();
-      } catch (error) {
-        if (!(error instanceof Misfit)) throw error;
-        this.limit.countValue(5);
-        misfits.push(error);
-        return undefined;
-      }
+      const misfit = this.attempt(() => this.write(writer, branch, each, path, depth));
+      if (misfit === undefined) return writer.concat();
+      misfits.push(misfit);
+      return undefined;
     };
     const [candidates, value] = this.candidates(union, given);
     for (const [index, branch] of candidates.entries()) {

@@ -1,4 +1,4 @@
-import { ByteReader, MalformedError } from '../../common/base/bytes/byte-reader.ts';
+import { ByteReader } from '../../common/base/bytes/byte-reader.ts';
 import { decodeValue } from '../../common/protocol/coordinator-record-codec.ts';
 import { TRANSACTION_STATE_NAMES } from '../../common/protocol/transaction-state-names.ts';
 import { codecOf } from '../../common/protocol/codec.ts';
@@ -8,6 +8,7 @@ import {
 } from '../../common/protocol/records/data.ts';
 import { GroupMetadataValue } from '../../common/protocol/records/group-records.ts';
 import type { Message } from '../../common/protocol/schema.ts';
+import { ifWellFormed } from '../../common/schemas/malformed.ts';
 import { messageJson } from './message-json.ts';
 
 /** A key or a value of a coordinator's record. */
@@ -71,13 +72,11 @@ export function expandedJson({ message, data, json }: CoordinatorPart): string {
 function withProtocol(text: string): string {
   return text.replace(/"(subscription|assignment)":"([A-Za-z0-9+/=]*)"/g, (whole, name, base64) => {
     const message = name === 'subscription' ? ConsumerProtocolSubscription : ConsumerProtocolAssignment;
-    try {
+    const decoded = ifWellFormed(() => {
       const reader = new ByteReader(Buffer.from(base64, 'base64'));
       const version = Math.min(reader.int16(), message.maxVersion);
       return `"${name}":${messageJson(message, version, codecOf(message, version).decode(reader))}`;
-    } catch (error) {
-      if (!(error instanceof MalformedError)) throw error;
-      return whole;
-    }
+    });
+    return decoded ?? whole;
   });
 }

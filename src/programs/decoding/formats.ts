@@ -1,5 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { ByteReader, MalformedError } from '../../common/base/bytes/byte-reader.ts';
+import { ifWellFormed } from '../../common/schemas/malformed.ts';
+import { UUID } from './avro-bytes.ts';
 import { avroJson } from './avro-json.ts';
 import type { AvroType } from '../../common/schemas/avro-schema.ts';
 import type { Decoded, DecodedFormat } from './decoded.ts';
@@ -21,14 +23,9 @@ export type Format = (bytes: Buffer) => Decoded;
 export function guessFormat(bytes: Buffer): Decoded {
   const text = plainTextOf(bytes);
   if (text === undefined) return hex(bytes);
-  if (bytes.length <= PARSED_BYTES_MAX && /^\s*[[{]/.test(text)) {
-    try {
-      return { format: 'json', json: checkedJson(text) };
-    } catch (error) {
-      if (!(error instanceof MalformedError)) throw error;
-    }
-  }
-  return { format: 'text', json: JSON.stringify(text) };
+  const mayBeJson = bytes.length <= PARSED_BYTES_MAX && /^\s*[[{]/.test(text);
+  const json = mayBeJson ? ifWellFormed(() => checkedJson(text)) : undefined;
+  return json === undefined ? { format: 'text', json: JSON.stringify(text) } : { format: 'json', json };
 }
 
 function hex(bytes: Buffer): Decoded {
@@ -43,8 +40,7 @@ function text(bytes: Buffer): Decoded {
 /** Java's UUID serializer writes the text of a UUID; other clients write its 16 bytes. */
 function uuid(bytes: Buffer): Decoded {
   const written = bytes.length === 16 ? uuidText(bytes) : bytes.toString('latin1', 0, 37);
-  if (!/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i.test(written))
-    throw new MalformedError('it is not a UUID');
+  if (!UUID.test(written)) throw new MalformedError('it is not a UUID');
   return { format: 'uuid', json: `"${written}"` };
 }
 
@@ -80,23 +76,15 @@ function framedJson(message: ProtobufMessage | undefined, body: Buffer): string 
   const whole = (): string => protobufJson(message, body);
   if (message !== undefined && body[0] !== 2 * (message.nesting! + 1)) return whole();
   const [likely, other] = message === undefined ? [whole, behindPath] : [behindPath, whole];
-  try {
-    return likely();
-  } catch (error) {
-    if (!(error instanceof MalformedError)) throw error;
-    return other();
-  }
+  return ifWellFormed(likely) ?? other();
 }
 
 /** Avro may start with a zero byte, so a frame is skipped only if the whole bytes do not fit the schema. */
 function avro(name: string, type: AvroType): Format {
   return bytes => {
-    try {
-      return { format: 'avro', json: avroJson(type, bytes), schema: name };
-    } catch (error) {
-      if (!(error instanceof MalformedError) || !isFramed(bytes)) throw error;
-      return { format: 'avro', json: avroJson(type, bytes.subarray(FRAME_BYTES)), schema: name };
-    }
+    const from = (start = 0): string => avroJson(type, bytes.subarray(start));
+    const json = isFramed(bytes) ? (ifWellFormed(from) ?? from(FRAME_BYTES)) : from();
+    return { format: 'avro', json, schema: name };
   };
 }
 

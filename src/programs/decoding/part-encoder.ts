@@ -1,6 +1,7 @@
 import { ByteReader, MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import { ByteWriter } from '../../common/base/bytes/byte-writer.ts';
 import { ToolError } from '../../common/base/tool-error.ts';
+import { ifWellFormed, orMalformed } from '../../common/schemas/malformed.ts';
 import { avroBytes } from './avro-bytes.ts';
 import { avroJson } from './avro-json.ts';
 import { branchName } from './avro-unions.ts';
@@ -21,6 +22,9 @@ import { createRunWithin } from '../../common/runtime/node/run-within.ts';
 
 /** The longest time for compiling a JSON Schema and checking one value. */
 const CHECK_MS = 5_000;
+
+/** The bytes of each text. If one has failed, the message of its error ends the list. */
+export type EncodedTexts = (Uint8Array | string)[];
 
 /** Encodes keys or values with one schema of a registry, behind its id, as Confluent's serializers do. */
 export class PartEncoder {
@@ -51,7 +55,7 @@ export class PartEncoder {
     }
   }
 
-  private constructor(part: 'key' | 'value', label: string, latest: LatestSchema) {
+  constructor(part: 'key' | 'value', label: string, latest: LatestSchema) {
     this.part = part;
     this.label = label;
     this.latest = latest;
@@ -63,20 +67,26 @@ export class PartEncoder {
       const { schema } = this.latest;
       if (schema.format === 'avro' && schema.type.kind === 'string') return this.framed(text);
       const isStructured = /^\s*[[{]/.test(text);
-      let bytes: Buffer;
-      try {
-        bytes = this.framed(parseJsonInput(text));
-      } catch (error) {
-        if (isStructured || !(error instanceof MalformedError)) throw error;
-        try {
-          return this.framed(text);
-        } catch (second) {
-          throw error instanceof Misfit ? error : second;
-        }
+      const bytes = orMalformed(() => this.framed(parseJsonInput(text)));
+      if (bytes instanceof MalformedError) {
+        const asString = isStructured ? bytes : orMalformed(() => this.framed(text));
+        if (asString instanceof MalformedError) throw bytes instanceof Misfit ? bytes : asString;
+        return asString;
       }
       if (schema.format === 'avro' && !isStructured) checkIsNoString(schema.type, text, this.part);
       return bytes;
     });
+  }
+
+  encodeTexts(texts: readonly string[]): EncodedTexts {
+    const results: Uint8Array[] = [];
+    try {
+      for (const text of texts) results.push(this.encodeText(text));
+      return results;
+    } catch (error) {
+      if (error instanceof ToolError) return [...results, error.message];
+      throw error;
+    }
   }
 
   /** `typeName` is the record or message as which the value was read. Throws `ToolError`. */
@@ -103,14 +113,11 @@ export class PartEncoder {
   }
 
   private explained(run: () => Buffer): Buffer {
-    try {
-      return run();
-    } catch (error) {
-      if (!(error instanceof MalformedError)) throw error;
-      throw new ToolError(
-        `the ${this.part} cannot be written with the schema of ${this.label}: ${error.message}`,
-      );
-    }
+    const bytes = orMalformed(run);
+    if (!(bytes instanceof MalformedError)) return bytes;
+    throw new ToolError(
+      `the ${this.part} cannot be written with the schema of ${this.label}: ${bytes.message}`,
+    );
   }
 
   private framed(value: JsonInput): Buffer {
@@ -137,6 +144,8 @@ export class PartEncoder {
   /** The message is the first of the schema, unless the value names another. */
   private writeMessage(writer: ByteWriter, messages: readonly DeclaredMessage[], value: JsonInput): void {
     const [name, fields] = isObject(value) ? withoutTypeName(value) : [undefined, value];
+    if (isObject(value) && value.has('@or'))
+      throw new Misfit(`${this.part} was read as several messages: keep the right one, without "@or"`);
     const all = pathsIn(messages).filter(([{ message }]) => !message.isMapEntry);
     const found = all.find(([{ message }]) => name === undefined || message.name === name);
     if (found === undefined) {
@@ -153,6 +162,14 @@ export class PartEncoder {
   }
 }
 
+/** Runs a worker's copy of the encoder of a JSON Schema. Returns `undefined` if all texts together take too long. */
+export function encodeJsonTexts({ part, label, latest }: PartEncoder, texts: readonly string[]): unknown {
+  let results: EncodedTexts | undefined;
+  loadJsonLibraries();
+  createRunWithin()(2 * CHECK_MS, () => (results = new PartEncoder(part, label, latest).encodeTexts(texts)));
+  return results;
+}
+
 /** All messages, also nested ones, with the indexes that lead to them. */
 function pathsIn(
   declared: readonly DeclaredMessage[],
@@ -167,15 +184,9 @@ function pathsIn(
 /** A string is shown without quotes, so in a union the JSON `7` may also be "7". Throws `Misfit` then. */
 function checkIsNoString(type: AvroType, text: string, path: string): void {
   if (type.kind !== 'union') return;
-  let bytes: Buffer;
-  try {
-    bytes = avroBytes(type, text, path);
-  } catch (error) {
-    if (error instanceof Misfit) return;
-    throw error;
-  }
+  const bytes = ifWellFormed(() => avroBytes(type, text, path), Misfit);
   const json = JSON.stringify(text);
-  if (avroJson(type, bytes) !== json) return;
+  if (bytes === undefined || avroJson(type, bytes) !== json) return;
   const name = branchName(type, type.branches[new ByteReader(bytes).varint()]!);
   throw new Misfit(
     `${path} may be JSON or a string without quotes: name its branch, ` +

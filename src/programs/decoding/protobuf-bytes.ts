@@ -146,72 +146,53 @@ function fieldBytes(
   path: string,
   depth: number,
 ): Buffer {
-  const { type } = field;
+  const { message, wireType } = field;
   if (!field.isRepeated) {
-    const one = encodedOf(field, value, path, depth);
-    const isZero =
-      one.wireType === WireType.BYTES ? one.bytes.length === 0 : one.bytes.every(byte => byte === 0);
-    return isZero && !field.hasPresence ? NONE : tagged(number, one);
+    const bytes = valueBytes(field, value, path, depth);
+    const isZero = wireType === WireType.BYTES ? bytes.length === 0 : bytes.every(byte => byte === 0);
+    return isZero && !field.hasPresence ? NONE : tagged(number, wireType, bytes);
   }
-  if (typeof type === 'object' && 'isMapEntry' in type && type.isMapEntry) {
+  if (message?.isMapEntry) {
+    const [keys, items] = [message.fields.get(1)!, message.fields.get(2)!];
     const entries = Array.from(objectOf(value, path), ([name, each]) => {
-      const [keyField, inner] = [type.fields.get(1)!, `${path}[${JSON.stringify(name)}]`];
-      const key = keyField.type === 'bool' && /^(true|false)$/.test(name) ? name === 'true' : name;
+      const key = keys.type === 'bool' && /^(true|false)$/.test(name) ? name === 'true' : name;
       const bytes = Buffer.concat([
-        tagged(1, encodedOf(keyField, key, `a name in ${path}`, depth)),
-        tagged(2, encodedOf(type.fields.get(2)!, each, inner, depth)),
+        tagged(1, keys.wireType, valueBytes(keys, key, `a name in ${path}`, depth)),
+        tagged(2, items.wireType, valueBytes(items, each, `${path}[${JSON.stringify(name)}]`, depth)),
       ]);
-      return tagged(number, { wireType: WireType.BYTES, bytes });
+      return tagged(number, wireType, bytes);
     });
     return Buffer.concat(entries);
   }
-  const values = listOf(value, path).map((each, index) => encodedOf(field, each, `${path}[${index}]`, depth));
-  const isPacked =
-    field.isPacked &&
-    values.some(({ wireType }) => wireType !== WireType.BYTES && wireType !== WireType.GROUP);
-  if (!isPacked) return Buffer.concat(values.map(each => tagged(number, each)));
-  return tagged(number, { wireType: WireType.BYTES, bytes: Buffer.concat(values.map(each => each.bytes)) });
+  const values = listOf(value, path).map((each, at) => valueBytes(field, each, `${path}[${at}]`, depth));
+  const isPacked = field.isPacked && message === undefined && wireType !== WireType.BYTES;
+  if (isPacked && values.length > 0) return tagged(number, WireType.BYTES, Buffer.concat(values));
+  return Buffer.concat(values.map(each => tagged(number, wireType, each)));
 }
 
 /** A value without its tag and length. */
-interface Encoded {
-  readonly wireType: number;
-  readonly bytes: Buffer;
-}
-
-function encodedOf(
-  { type, isGroup, enumNumbers }: ProtobufField,
-  value: JsonInput,
-  path: string,
-  depth: number,
-): Encoded {
-  const varint = (integer: bigint): Encoded => ({ wireType: WireType.VARINT, bytes: uvarint(integer) });
+function valueBytes(field: ProtobufField, value: JsonInput, path: string, depth: number): Buffer {
+  const { type, enumNumbers } = field;
   if (type instanceof Map) {
     const isNull = value === null && type.get(0) === 'null';
     const number = typeof value === 'string' ? enumNumbers?.get(value) : isNull ? 0 : undefined;
-    if (number !== undefined) return varint(BigInt(number));
-    if (value instanceof JsonNumber) return varint(integerOf(value, path, 32));
+    if (number !== undefined) return uvarint(BigInt(number));
+    if (value instanceof JsonNumber) return uvarint(integerOf(value, path, 32));
     throw Misfit.of(path, `one of ${[...type.values()].slice(0, 20).join(', ')}`, value);
   }
-  if (typeof type !== 'string') {
-    return {
-      wireType: isGroup ? WireType.GROUP : WireType.BYTES,
-      bytes: protobufBytes(type, value, path, depth + 1),
-    };
-  }
-  if (type === 'bool') return varint(BigInt(booleanOf(value, path)));
-  if (type === 'string') return { wireType: WireType.BYTES, bytes: utf8Of(value, path) };
-  if (type === 'bytes') return { wireType: WireType.BYTES, bytes: base64Of(value, path) };
+  if (typeof type !== 'string') return protobufBytes(type, value, path, depth + 1);
+  if (type === 'bool') return uvarint(BigInt(booleanOf(value, path)));
+  if (type === 'string') return utf8Of(value, path);
+  if (type === 'bytes') return base64Of(value, path);
   const size = type === 'float' || type.endsWith('32') ? 4 : 8;
-  const wireType = size === 4 ? WireType.FIXED32 : WireType.FIXED64;
-  if (type === 'float' || type === 'double') return { wireType, bytes: floatingOf(value, path, size) };
+  if (type === 'float' || type === 'double') return floatingOf(value, path, size);
   const integer = integerOf(value, path, size * 8, !/^(uint|fixed)/.test(type));
-  if (!type.includes('fixed'))
-    return varint(type.startsWith('sint') ? (integer << 1n) ^ (integer >> 63n) : integer);
-  return { wireType, bytes: twosComplement(BigInt.asIntN(size * 8, integer), size).reverse() };
+  if (type.includes('fixed')) return twosComplement(BigInt.asIntN(size * 8, integer), size).reverse();
+  return uvarint(type.startsWith('sint') ? (integer << 1n) ^ (integer >> 63n) : integer);
 }
 
-function tagged(number: number, { wireType, bytes }: Encoded): Buffer {
+/** A whole field, from the bytes of its value. */
+export function tagged(number: number, wireType: number, bytes: Uint8Array): Buffer {
   const tag = (type: number): Buffer => uvarint(BigInt(number * 8 + type));
   return Buffer.concat([
     tag(wireType),

@@ -1,47 +1,46 @@
-import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import { checkDepth, checkParsedSize, DEPTH_MAX, OutputLimit } from '../../common/schemas/limits.ts';
+import { ifWellFormed } from '../../common/schemas/malformed.ts';
 import { plainTextOf } from './plain-text.ts';
 import type { ProtobufField, ProtobufMessage } from '../../common/schemas/protobuf-schema.ts';
-import { type WireField, WireReader, WireType } from '../../common/schemas/protobuf-wire.ts';
+import {
+  unpacked,
+  type WireField,
+  wireFields,
+  WireType,
+  type WireValue,
+} from '../../common/schemas/protobuf-wire.ts';
 import { base64Json, dateTimeText, decimalJson, doubleJson, floatJson, withTypeName } from './scalar-json.ts';
-
-type WireValue = WireField['value'];
-
-interface Scalar {
-  readonly wireType: number;
-  readonly zero: string;
-  json(value: WireValue): string;
-}
-
-function varint(json: (value: number | bigint) => unknown, zero = '0'): Scalar {
-  return { wireType: WireType.VARINT, zero, json: value => String(json(value as number | bigint)) };
-}
-
-function ofBytes(wireType: number, json: (bytes: Buffer) => unknown, zero = '0'): Scalar {
-  return { wireType, zero, json: value => String(json(value as Buffer)) };
-}
 
 function int32Of(value: number | bigint): number {
   return typeof value === 'number' ? value | 0 : Number(BigInt.asIntN(32, value));
 }
 
-export const SCALAR_READERS = new Map<string, Scalar>([
-  ['bool', varint(value => Number(value) !== 0, 'false')],
-  ['int32', varint(int32Of)],
-  ['uint32', varint(value => int32Of(value) >>> 0)],
-  ['sint32', varint(value => (int32Of(value) >>> 1) ^ -(int32Of(value) & 1))],
-  ['int64', varint(value => (typeof value === 'number' ? value : BigInt.asIntN(64, value)))],
-  ['uint64', varint(value => value)],
-  ['sint64', varint(value => (BigInt(value) >> 1n) ^ -(BigInt(value) & 1n))],
-  ['fixed32', ofBytes(WireType.FIXED32, bytes => bytes.readUInt32LE())],
-  ['sfixed32', ofBytes(WireType.FIXED32, bytes => bytes.readInt32LE())],
-  ['float', ofBytes(WireType.FIXED32, bytes => floatJson(bytes.readFloatLE()))],
-  ['fixed64', ofBytes(WireType.FIXED64, bytes => bytes.readBigUInt64LE())],
-  ['sfixed64', ofBytes(WireType.FIXED64, bytes => bytes.readBigInt64LE())],
-  ['double', ofBytes(WireType.FIXED64, bytes => doubleJson(bytes.readDoubleLE()))],
-  ['string', ofBytes(WireType.BYTES, bytes => JSON.stringify(bytes.toString()), '""')],
-  ['bytes', ofBytes(WireType.BYTES, base64Json, '""')],
-]);
+const OF_VARINTS: Readonly<Record<string, (value: number | bigint) => unknown>> = {
+  bool: value => Number(value) !== 0,
+  int32: int32Of,
+  uint32: value => int32Of(value) >>> 0,
+  sint32: value => (int32Of(value) >>> 1) ^ -(int32Of(value) & 1),
+  int64: value => (typeof value === 'number' ? value : BigInt.asIntN(64, value)),
+  uint64: value => value,
+  sint64: value => (BigInt(value) >> 1n) ^ -(BigInt(value) & 1n),
+};
+const OF_BYTES: Readonly<Record<string, (bytes: Buffer) => unknown>> = {
+  fixed32: bytes => bytes.readUInt32LE(),
+  sfixed32: bytes => bytes.readInt32LE(),
+  float: bytes => floatJson(bytes.readFloatLE()),
+  fixed64: bytes => bytes.readBigUInt64LE(),
+  sfixed64: bytes => bytes.readBigInt64LE(),
+  double: bytes => doubleJson(bytes.readDoubleLE()),
+  string: bytes => JSON.stringify(bytes.toString()),
+  bytes: base64Json,
+};
+
+/** The JSON of a scalar or an enum, for a value of its wire type. Without a value, it is the zero of the type. */
+export function scalarJson(type: string | Map<number, string>, value: WireValue | undefined): string {
+  if (typeof value === 'object') return String(OF_BYTES[type as string]!(value));
+  if (typeof type !== 'string') return type.get(int32Of(value ?? 0)) ?? scalarJson('int32', value);
+  return type === 'string' || type === 'bytes' ? '""' : String(OF_VARINTS[type]?.(value ?? 0) ?? 0);
+}
 
 const LINE_FEED = 0x0a;
 /** The messages that are shown as their field 1. */
@@ -57,6 +56,14 @@ export function protobufJson(message: ProtobufMessage | undefined, bytes: Buffer
   return new ProtobufPrinter().message(message ?? NO_SCHEMA, bytes, 0);
 }
 
+/** Decodes bytes that can be any of `messages`. Each reading names its type, and the first has the others in `@or`. */
+export function ambiguousJson(messages: readonly ProtobufMessage[], bytes: Buffer): string {
+  checkParsedSize(bytes.length);
+  const printer = new ProtobufPrinter();
+  const [first, ...others] = messages.map(each => printer.any(each.name, each, bytes, 0));
+  return `${first!.slice(0, -1)},"@or":[${others.join(',')}]}`;
+}
+
 /** Whether a message has a JSON form of its own. An `Any` has such a message under the name `value`. */
 export function hasOwnForm({ name }: ProtobufMessage): boolean {
   return (
@@ -67,7 +74,7 @@ export function hasOwnForm({ name }: ProtobufMessage): boolean {
 /** Returns the messages that have every field of the bytes. Throws `MalformedError`. */
 export function messagesThatFit(messages: readonly ProtobufMessage[], bytes: Buffer): ProtobufMessage[] {
   checkParsedSize(bytes.length);
-  const wire = new WireReader(bytes).fields(new OutputLimit());
+  const wire = wireFields(bytes, new OutputLimit());
   const kinds = [...new Map(wire.map(each => [each.number * 8 + each.wireType, each])).values()];
   return messages.filter(({ fields }) =>
     kinds.every(({ number, wireType }) => fields.has(number) && fits(fields.get(number)!, wireType)),
@@ -78,7 +85,7 @@ class ProtobufPrinter {
   private readonly limit = new OutputLimit();
 
   message(message: ProtobufMessage, bytes: Buffer, depth: number): string {
-    return this.object(message, new WireReader(bytes).fields(this.limit), depth);
+    return this.object(message, wireFields(bytes, this.limit), depth);
   }
 
   private object(message: ProtobufMessage, wire: readonly WireField[], depth: number): string {
@@ -101,18 +108,19 @@ class ProtobufPrinter {
     return `{${members}}`;
   }
 
-  private field({ type, isRepeated }: ProtobufField, found: readonly WireField[], depth: number): string {
+  private field(field: ProtobufField, found: readonly WireField[], depth: number): string {
+    const { type, isRepeated, wireType } = field;
     if (typeof type === 'string' || type instanceof Map) {
-      const scalar = scalarOf(type);
-      if (isRepeated) return `[${found.flatMap(each => this.unpacked(scalar, each)).join(',')}]`;
-      return this.limit.counted(found.length === 0 ? scalar.zero : scalar.json(found.at(-1)!.value));
+      const json = (value?: WireValue): string => this.limit.counted(scalarJson(type, value));
+      if (!isRepeated) return json(found.at(-1)?.value);
+      return `[${found.flatMap(each => unpacked(each, wireType, this.limit).map(json)).join(',')}]`;
     }
     const parts = found.map(({ value }) => value as Buffer);
     // The parts of a message that comes more than once are merged. Joining their bytes would copy them at each level.
     if (!isRepeated)
       return this.object(
         type,
-        parts.flatMap(part => new WireReader(part).fields(this.limit)),
+        parts.flatMap(part => wireFields(part, this.limit)),
         depth + 1,
       );
     if (!type.isMapEntry) return `[${parts.map(part => this.message(type, part, depth + 1)).join(',')}]`;
@@ -121,22 +129,12 @@ class ProtobufPrinter {
   }
 
   private entry(type: ProtobufMessage, bytes: Buffer, depth: number): [string, string] {
-    const { known } = sorted(type, new WireReader(bytes).fields(this.limit));
+    const { known } = sorted(type, wireFields(bytes, this.limit));
     const key = this.field(type.fields.get(1)!, known.get(1) ?? [], depth);
     return [
       key.startsWith('"') ? key : `"${key}"`,
       this.field(type.fields.get(2)!, known.get(2) ?? [], depth),
     ];
-  }
-
-  private unpacked(scalar: Scalar, { wireType, value }: WireField): string[] {
-    if (wireType === scalar.wireType) return [this.limit.counted(scalar.json(value))];
-    const values: string[] = [];
-    for (const reader = new WireReader(value as Buffer); reader.remaining > 0; ) {
-      this.limit.countValue();
-      values.push(this.limit.counted(scalar.json(reader.value(scalar.wireType))));
-    }
-    return values;
   }
 
   /** Returns `undefined` if a schema gives the message other fields, or a value is out of range. */
@@ -172,8 +170,8 @@ class ProtobufPrinter {
     return time && `"${time.replace(/(000){1,2}$/, '')}Z"`;
   }
 
-  private any(url: string, payload: ProtobufMessage | undefined, bytes: Buffer, depth: number): string {
-    const wire = payload === undefined ? this.fieldsIfAny(bytes) : new WireReader(bytes).fields(this.limit);
+  any(url: string, payload: ProtobufMessage | undefined, bytes: Buffer, depth: number): string {
+    const wire = payload === undefined ? this.fieldsIfAny(bytes) : wireFields(bytes, this.limit);
     const json = wire === undefined ? base64Json(bytes) : this.object(payload ?? NO_SCHEMA, wire, depth + 1);
     const isValue = wire === undefined || (payload !== undefined && hasOwnForm(payload));
     return withTypeName(url, isValue ? `{"value":${json}}` : json);
@@ -181,9 +179,9 @@ class ProtobufPrinter {
 
   /** A field without a schema: bytes are shown as text, else as a message, else in base64. */
   private guess({ wireType, value }: WireField, depth: number): string {
-    if (wireType === WireType.VARINT) return SCALAR_READERS.get('int64')!.json(value);
-    if (wireType === WireType.FIXED32) return SCALAR_READERS.get('fixed32')!.json(value);
-    if (wireType === WireType.FIXED64) return SCALAR_READERS.get('fixed64')!.json(value);
+    if (wireType === WireType.VARINT) return scalarJson('int64', value);
+    if (wireType === WireType.FIXED32) return scalarJson('fixed32', value);
+    if (wireType === WireType.FIXED64) return scalarJson('fixed64', value);
     const bytes = value as Buffer;
     // A message that starts with a string in field 1 starts with a line feed, and may look like text.
     const text = wireType === WireType.BYTES ? plainTextOf(bytes) : undefined;
@@ -194,20 +192,11 @@ class ProtobufPrinter {
   }
 
   private fieldsIfAny(bytes: Buffer): WireField[] | undefined {
-    try {
-      return new WireReader(bytes).fields(this.limit);
-    } catch (error) {
-      if (!(error instanceof MalformedError)) throw error;
-      // An error costs as much time as many values. If the limit was the cause, this throws again.
-      this.limit.countValue(20);
-      return undefined;
-    }
+    const fields = ifWellFormed(() => wireFields(bytes, this.limit));
+    // An error costs as much time as many values. If the limit was the cause, this throws again.
+    if (fields === undefined) this.limit.countValue(20);
+    return fields;
   }
-}
-
-function scalarOf(type: string | Map<number, string>): Scalar {
-  if (typeof type === 'string') return SCALAR_READERS.get(type)!;
-  return varint(value => type.get(int32Of(value)) ?? int32Of(value), type.get(0));
 }
 
 /** Groups the fields by number. A field whose wire type does not fit the schema is unknown, as in Protobuf itself. */
@@ -234,9 +223,7 @@ function sorted(
   return { known, unknown };
 }
 
-function fits({ type, isRepeated }: ProtobufField, wireType: number): boolean {
-  if (isRepeated && wireType === WireType.BYTES) return true;
-  if (typeof type === 'string') return wireType === SCALAR_READERS.get(type)!.wireType;
-  if (type instanceof Map) return wireType === WireType.VARINT;
-  return wireType === WireType.BYTES || wireType === WireType.GROUP;
+function fits(field: ProtobufField, wireType: number): boolean {
+  if (field.message !== undefined) return wireType === WireType.BYTES || wireType === WireType.GROUP;
+  return wireType === field.wireType || (field.isRepeated && wireType === WireType.BYTES);
 }

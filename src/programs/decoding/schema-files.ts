@@ -6,6 +6,7 @@ import type { Disk } from '../../common/runtime/runtime.ts';
 import type { AvroType, NamedType } from '../../common/schemas/avro-schema.ts';
 import { parseAvroSchema, UnknownAvroName } from '../../common/schemas/avro-parser.ts';
 import { SCHEMA_BYTES_MAX } from '../../common/schemas/limits.ts';
+import { orMalformed } from '../../common/schemas/malformed.ts';
 import {
   allMessages,
   parseProtobufSchemas,
@@ -76,23 +77,20 @@ function avroTypes(sources: readonly SchemaSource[]): Omit<FileSchemas, 'protobu
   for (let open = sources; open.length > 0; ) {
     const waiting: SchemaSource[] = [];
     for (const source of open) {
-      try {
-        const extended = new Map(named);
-        parseAvroSchema(source.text, extended);
-        for (const [name, type] of extended) {
-          const earlier = named.get(name);
-          if (earlier === type) continue;
-          files.set(type, source.name);
-          if (earlier === undefined || shapeOf(earlier) === shapeOf(type)) continue;
-          twice.set(name, `${files.get(earlier)} and ${source.name} define ${name} in different ways`);
-        }
-        named = extended;
-      } catch (error) {
-        if (!(error instanceof MalformedError)) throw error;
-        if (!(error instanceof UnknownAvroName) || waiting.push(source) === open.length) {
-          throw new ToolError(`${source.name}: ${error.message}`);
-        }
+      const extended = new Map(named);
+      const parsed = orMalformed(() => parseAvroSchema(source.text, extended));
+      if (parsed instanceof MalformedError) {
+        if (parsed instanceof UnknownAvroName && waiting.push(source) < open.length) continue;
+        throw new ToolError(`${source.name}: ${parsed.message}`);
       }
+      for (const [name, type] of extended) {
+        const earlier = named.get(name);
+        if (earlier === type) continue;
+        files.set(type, source.name);
+        if (earlier === undefined || shapeOf(earlier) === shapeOf(type)) continue;
+        twice.set(name, `${files.get(earlier)} and ${source.name} define ${name} in different ways`);
+      }
+      named = extended;
     }
     open = waiting;
   }
@@ -128,13 +126,8 @@ function shapeOf(root: AvroType, onUse?: (outer: AvroType, inner: NamedType) => 
 }
 
 function protobufMessages(sources: readonly SchemaSource[]): Map<string, ProtobufMessage> {
-  if (sources.length === 0) return new Map();
-  try {
-    const messages = allMessages(parseProtobufSchemas(sources).flat());
-    return new Map(messages.map(message => [message.name, message]));
-  } catch (error) {
-    if (!(error instanceof MalformedError)) throw error;
-    const advice = error.message.endsWith('is unknown') ? '. Name the imported .proto files too' : '';
-    throw new ToolError(`${error.message}${advice}`);
-  }
+  const files = orMalformed(() => parseProtobufSchemas(sources));
+  if (Array.isArray(files)) return new Map(allMessages(files.flat()).map(message => [message.name, message]));
+  const advice = files.message.endsWith('is unknown') ? '. Name the imported .proto files too' : '';
+  throw new ToolError(`${files.message}${advice}`);
 }

@@ -1,4 +1,5 @@
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
+import { ExpiringMap } from '../../common/runtime/expiring-map.ts';
 import type { Schema } from './schema.ts';
 import { RegistryAway, type SchemaId, schemaKey, type SchemaReader } from './schema-reader.ts';
 
@@ -15,19 +16,15 @@ export class SchemaPending {
   }
 }
 
-interface Failure {
-  readonly error: Error;
-  readonly untilMs: number;
-}
-
 /** The view of one reader on a registry. Failures are remembered here, so that a new search asks again at once. */
 export class SchemaLookup {
   private readonly registry: SchemaReader;
-  private readonly failures = new Map<string, Failure>();
-  private away: Failure | undefined;
+  /** By the key of a schema. The key '' has a failure of the whole registry. */
+  private readonly failures: ExpiringMap<Error>;
 
   constructor(registry: SchemaReader) {
     this.registry = registry;
+    this.failures = new ExpiringMap(registry.runtime.clock, FAILURES_MAX);
   }
 
   /** Whether the schema is known without asking the registry. */
@@ -39,11 +36,8 @@ export class SchemaLookup {
   schema(id: SchemaId, subject: string): Schema {
     const schema = this.registry.cached(id, subject);
     if (schema !== undefined) return schema;
-    const nowMs = this.registry.runtime.clock.monotonicMs();
-    for (const failure of [this.failures.get(schemaKey(id, subject)), this.away]) {
-      if (failure !== undefined && nowMs < failure.untilMs) throw failure.error;
-    }
-    throw new SchemaPending(this.load(id, subject));
+    const failure = this.failures.get(schemaKey(id, subject)) ?? this.failures.get('');
+    throw failure ?? new SchemaPending(this.load(id, subject));
   }
 
   private async load(id: SchemaId, subject: string): Promise<void> {
@@ -51,10 +45,7 @@ export class SchemaLookup {
       await this.registry.load(id, subject);
     } catch (error) {
       if (!(error instanceof RegistryAway || error instanceof MalformedError)) throw error;
-      const failure = { error, untilMs: this.registry.runtime.clock.monotonicMs() + FAILURE_MS };
-      if (this.failures.size >= FAILURES_MAX) this.failures.clear();
-      if (error instanceof RegistryAway) this.away = failure;
-      else this.failures.set(schemaKey(id, subject), failure);
+      this.failures.set(error instanceof RegistryAway ? '' : schemaKey(id, subject), error, FAILURE_MS);
     }
   }
 }

@@ -1,12 +1,12 @@
 import { MalformedError } from '../../common/base/bytes/byte-reader.ts';
 import type { Runtime } from '../../common/runtime/runtime.ts';
-import { SCHEMA_BYTES_MAX } from '../../common/schemas/limits.ts';
+import { checkReferences, SCHEMA_BYTES_MAX } from '../../common/schemas/limits.ts';
 import { parseProtobufSchemas } from '../../common/schemas/protobuf-schema.ts';
-import type { SchemaSource } from '../../common/schemas/schema-source.ts';
+import { charactersOf, type SchemaSource } from '../../common/schemas/schema-source.ts';
+import { referencesOf } from '../../common/schemas/topic/schema-content.ts';
 import type { Schema } from './schema.ts';
 import { parseAvroSchemas } from '../../common/schemas/avro-parser.ts';
 
-const REFERENCES_MAX = 100;
 /** The start of a subject that names its context, as `:.dev:orders-value`. */
 const CONTEXT = /^:\.[^:]*:/;
 /** The limits of the cache: schemas, and the characters of their texts. */
@@ -121,16 +121,11 @@ export abstract class SchemaReader {
     seen: Set<string>,
   ): Promise<void> {
     const context = CONTEXT.exec(typeof entry.subject === 'string' ? entry.subject : asked)?.[0] ?? '';
-    for (const reference of Array.isArray(entry.references) ? entry.references : []) {
-      const { name, subject, version } = reference ?? {};
-      if (typeof name !== 'string' || typeof subject !== 'string' || !Number.isInteger(version)) {
-        throw new MalformedError('a reference lacks its name, subject or version');
-      }
+    const references = referencesOf(entry.references ?? []);
+    if (references === undefined) throw new MalformedError('a reference lacks its name, subject or version');
+    for (const { name, subject, version } of references) {
       if (seen.has(name)) continue;
-      seen.add(name);
-      if (seen.size > REFERENCES_MAX || charactersOf(sources) > 2 * SCHEMA_BYTES_MAX) {
-        throw new MalformedError(`its references pass the limit of ${REFERENCES_MAX} schemas or 2 MiB`);
-      }
+      checkReferences(seen.add(name).size, charactersOf(sources));
       const qualified = CONTEXT.test(subject) ? subject : context + subject;
       const referred = await this.entryOf(qualified, version === -1 ? 'latest' : version, true);
       if (referred === undefined)
@@ -149,8 +144,4 @@ function schemaOf(entry: Entry, sources: readonly SchemaSource[]): Schema {
     return { subject, format: 'protobuf', messages: parseProtobufSchemas(sources).at(-1)! };
   if (schemaType !== 'AVRO') throw new MalformedError('its type is not AVRO, PROTOBUF or JSON');
   return { subject, format: 'avro', type: parseAvroSchemas(sources) };
-}
-
-function charactersOf(sources: readonly SchemaSource[]): number {
-  return sources.reduce((sum, { text }) => sum + text.length, 0);
 }

@@ -5,7 +5,9 @@ import type {
   Runtime,
   TlsSettings,
 } from '../../common/runtime/runtime.ts';
+import { parseJson } from '../../common/schemas/exact-json.ts';
 import { SCHEMA_BYTES_MAX } from '../../common/schemas/limits.ts';
+import { ifWellFormed } from '../../common/schemas/malformed.ts';
 import { type Entry, RegistryAway, type SchemaId, SchemaReader } from './schema-reader.ts';
 
 const TIMEOUT_MS = 5_000;
@@ -118,9 +120,5 @@ export function escaped(subject: string): string {
 }
 
 function jsonOf(body: Buffer): unknown {
-  try {
-    return JSON.parse(body.toString());
-  } catch {
-    return undefined;
-  }
+  return ifWellFormed(() => parseJson(body.toString(), Number.POSITIVE_INFINITY));
 }

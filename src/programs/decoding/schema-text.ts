@@ -1,20 +1,13 @@
 import { structuredPatch } from 'diff';
-import type { SchemaReference } from '../../common/schemas/topic/schema-content.ts';
+import type { SchemaVersion } from '../../common/schemas/topic/topic-records.ts';
 
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\]:,]|[^\s{}[\]:,"]+|"/g;
 const INDENT_MAX = 40;
 /** Texts with more differences than this are shown whole. */
 const EDITS_MAX = 2_000;
 
-/** One version of a subject. */
-export interface Version {
-  readonly subject: string;
-  readonly version: number;
-  readonly id: number;
-  readonly schemaType: string;
-  readonly references: readonly SchemaReference[];
-  readonly schema: string;
-}
+/** One version of a subject, as it is shown. */
+export type Version = Omit<SchemaVersion, 'metadata' | 'ruleSet' | 'deleted' | 'otherFields'>;
 
 export function referenceLines({ references }: Version): string[] {
   return references.map(({ name, subject, version }) => `Reference: ${name}=${subject}@${version}`);

@@ -1,4 +1,5 @@
 import { ByteReader, MalformedError } from '../../common/base/bytes/byte-reader.ts';
+import { ifWellFormed } from '../../common/schemas/malformed.ts';
 import { avroJson } from './avro-json.ts';
 import { bytesJson } from './avro-scalars.ts';
 import type { AvroType } from '../../common/schemas/avro-schema.ts';
@@ -7,12 +8,10 @@ import { checkedJson } from '../../common/schemas/exact-json.ts';
 import { messagePath, messagesAt, startsWithShortPath } from '../../common/schemas/frame.ts';
 import { checkParsedSize, PARSED_BYTES_MAX } from '../../common/schemas/limits.ts';
 import { plainTextOf } from './plain-text.ts';
-import { messagesThatFit, protobufJson } from './protobuf-json.ts';
+import { ambiguousJson, messagesThatFit, protobufJson } from './protobuf-json.ts';
 import type { DeclaredMessage, ProtobufMessage } from '../../common/schemas/protobuf-schema.ts';
-import { ProtobufCheck } from '../../common/schemas/check/protobuf-check.ts';
+import { fitsMessage } from '../../common/schemas/check/protobuf-check.ts';
 import { ByteWalk } from '../../common/schemas/check/byte-walk.ts';
-
-const CHECKS = new WeakMap<readonly DeclaredMessage[], ProtobufCheck>();
 
 /** A schema of a registry. */
 export type Schema = {
@@ -47,39 +46,30 @@ export function decodeWith(schema: Schema, label: string, body: Buffer, path: Bu
     path === undefined
       ? messageIn(messages, body)
       : [messagesAt(messages, path.length === 0 ? [0] : messagePath(new ByteReader(path))), body];
-  const [message = meanings[0]!, other] = meanings.length > 1 ? fitting(messages, meanings, bytes) : [];
-  const doubt = other === undefined ? '' : `, also fits ${other.name}`;
-  return {
-    format: 'protobuf',
-    json: protobufJson(message, bytes),
-    schema: `${message.name} (${label}${doubt})`,
-  };
+  const [message = meanings[0]!, ...others] = meanings.length > 1 ? fitting(meanings, bytes) : [];
+  const json =
+    others.length === 0 ? protobufJson(message, bytes) : ambiguousJson([message, ...others], bytes);
+  const doubt = others.length === 0 ? '' : `, also fits ${others.map(each => each.name).join(', ')}`;
+  return { format: 'protobuf', json, schema: `${message.name} (${label}${doubt})` };
 }
 
 /** The `meanings` of a path that pass a broker's check of the bytes. */
-function fitting(
-  all: readonly DeclaredMessage[],
-  meanings: ProtobufMessage[],
-  bytes: Buffer,
-): ProtobufMessage[] {
-  if (!CHECKS.has(all)) CHECKS.set(all, new ProtobufCheck(all));
+function fitting(meanings: ProtobufMessage[], bytes: Buffer): ProtobufMessage[] {
   const walk = Object.assign(new ByteWalk(bytes), { end: bytes.length, stepsMax: PARSED_BYTES_MAX });
-  return meanings.filter(each => CHECKS.get(all)!.fitsMessage(walk, each, 0));
+  // A message that the limit has left unchecked is not ruled out.
+  return meanings.filter(each => fitsMessage(walk, each, 0) || walk.steps > walk.stepsMax);
 }
 
 /** The messages that `body` can be, and its bytes. Without a path, it is the only top-level message that fits. */
 function messageIn(messages: readonly DeclaredMessage[], body: Buffer): [ProtobufMessage[], Buffer] {
   const isDeep = (declared: DeclaredMessage): boolean =>
     declared.message.nesting! >= 3 || declared.nested.some(isDeep);
-  const hasPath = startsWithShortPath(body);
-  if (hasPath || messages.some(isDeep)) {
+  const behindPath = (): [ProtobufMessage[], Buffer] => {
     const reader = new ByteReader(body);
-    try {
-      return [messagesAt(messages, messagePath(reader)), body.subarray(reader.position)];
-    } catch (error) {
-      if (hasPath || !(error instanceof MalformedError)) throw error;
-    }
-  }
+    return [messagesAt(messages, messagePath(reader)), body.subarray(reader.position)];
+  };
+  const found = startsWithShortPath(body) ? behindPath() : messages.some(isDeep) && ifWellFormed(behindPath);
+  if (found) return found;
   const [message, other] = messagesThatFit(
     messages.map(each => each.message),
     body,

@@ -5,6 +5,7 @@ import { randomUuid } from '../../common/base/uuid.ts';
 import { loadKafkaConfig } from '../../common/config/loader/config-loader.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import type { ConsoleServer } from '../console/console-server.ts';
+import { ENCODING_TASKS } from '../decoding/encoding-task.ts';
 import type { RegistryServer } from '../registry/registry-server.ts';
 import { readMetaProperties } from '../../broker/log/directories/meta-properties.ts';
 import type { ForcedChange } from '../../broker/coordinator/group/forced-changes.ts';
@@ -81,7 +82,8 @@ export class LocalCluster implements Cluster {
     this.topics = firstTopics(options);
     const { logger = silentLogger, directory } = options;
     this.isTemporary = directory === undefined;
-    const runtime = new NodeRuntime({ tasks: WORKER_TASKS, isDurable: !this.isTemporary });
+    const tasks = new Map([...WORKER_TASKS, ...ENCODING_TASKS]);
+    const runtime = new NodeRuntime({ tasks, isDurable: !this.isTemporary });
     this.runtime = { ...runtime, network: this.connections };
     const random = (size: number): Buffer => this.runtime.random.bytes(size);
     this.security = securityOf(options, { nowMs: this.runtime.clock.wallMs(), randomBytes: random });

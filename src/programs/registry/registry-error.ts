@@ -2,7 +2,6 @@
 export const Codes = {
   BAD_REQUEST: 400,
   NO_LOGIN: 401,
-  FORBIDDEN: 403,
   NO_PATH: 404,
   WRONG_METHOD: 405,
   NOT_ACCEPTABLE: 406,

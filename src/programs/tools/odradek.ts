@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { NodeRuntime } from '../../common/runtime/node/node-runtime.ts';
 import { StandardOutput } from '../../common/runtime/node/standard-output.ts';
 import { isSystemError } from '../../common/runtime/system-error.ts';
+import { ENCODING_TASKS } from '../decoding/encoding-task.ts';
 import { runQuickly } from './odradek/nouns.ts';
 import { complainLines } from './frame/plain-text.ts';
 import { processStreams } from './frame/process-streams.ts';
@@ -14,7 +15,7 @@ import { type ToolContext, ToolError } from './frame/tool-context.ts';
 const output = new StandardOutput();
 
 const context: ToolContext = {
-  runtime: new NodeRuntime(),
+  runtime: new NodeRuntime({ tasks: ENCODING_TASKS }),
   workingDirectory: process.cwd(),
   hostName: hostname(),
   environment: process.env,

@@ -94,14 +94,6 @@ export class BatchChecker {
     };
   }
 
-  onMetadataUpdate(): void {
-    this.feed.onMetadataUpdate();
-  }
-
-  close(): void {
-    this.feed.close();
-  }
-
   private async checkInTurns(
     open: readonly (readonly [ProducedBatch, Finding | undefined])[],
   ): Promise<void> {

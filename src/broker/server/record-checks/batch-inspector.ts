@@ -12,7 +12,7 @@ import {
 import { codecOfBatch, isLargeBatch, keepScan, LARGE_BYTES } from '../../log/append/large-batches.ts';
 import { type CheckingBroker, PARTS } from './checked-topic.ts';
 import { type Answers, type Finding, inspectRecords, mapAnswers } from './inspect-records.ts';
-import { INSPECTION_TASK, QUICK_INSPECTION_TASK, RECORD_NAMES_TASK, WORKER_MS } from './inspection-tasks.ts';
+import { INSPECTION_TASK, QUICK_INSPECTION_TASK, WORKER_MS } from './inspection-tasks.ts';
 import type { InspectionInput } from './worker-inspection.ts';
 
 /** The values of one batch that the event loop checks. They take some tens of ms at worst. */
@@ -23,13 +23,6 @@ const LOOP_CHARACTERS_MAX = 16 * 1024;
 /** A batch up to this size with its schemas gets a short time in an urgent worker, before it waits for another. */
 const QUICK_BYTES_MAX = 256 * 1024;
 const QUICK_MS = 200;
-
-/** A worker has not finished its task in time. */
-export class TooMuchWork extends Error {
-  constructor() {
-    super(`the check takes more than ${WORKER_MS / 1000} s: send smaller batches, or simplify the schema`);
-  }
-}
 
 /** Runs the passes over batches and the parsers of schemas: on the event loop if they are short, else in a worker. */
 export class BatchInspector {
@@ -65,7 +58,7 @@ export class BatchInspector {
     }
   }
 
-  /** Rejects with {@link TooMuchWork}, or with the failure of the worker. */
+  /** Rejects if the worker fails, or does not finish in time. */
   async inWorker(records: Buffer, compiled: Answers): Promise<Finding> {
     const answers = mapAnswers(compiled, ({ problem, texts }) => ({ problem, texts }));
     const run = (task: string, limitMs: number): Promise<unknown> => {
@@ -77,7 +70,7 @@ export class BatchInspector {
         answers,
         limitMs,
       };
-      return this.broker.runtime.executor.run(task, input);
+      return this.broker.runtime.executor.run(task, ['inspect', input]);
     };
     const size = PARTS.flatMap(part => [...(answers[part]?.values() ?? [])]).reduce(
       (sum, { texts }) => sum + (texts?.characters ?? 0),
@@ -98,7 +91,7 @@ export class BatchInspector {
     const { turns, executor } = this.broker.runtime;
     await turns.answers.pause();
     if (isShort(texts)) return this.schemas.namesOf(texts);
-    return finished<RecordNames>(await executor.run(RECORD_NAMES_TASK, { texts, limitMs: WORKER_MS }));
+    return finished<RecordNames>(await executor.run(INSPECTION_TASK, ['recordNames', texts]));
   }
 
   private pass(cursor: RecordCursor, answers: Answers): Finding {
@@ -115,6 +108,8 @@ function isShort({ schemaType, characters }: SchemaTexts): boolean {
 }
 
 function finished<Result>(result: unknown): Result {
-  if (result === undefined) throw new TooMuchWork();
-  return result as Result;
+  if (result !== undefined) return result as Result;
+  throw new Error(
+    `the check takes more than ${WORKER_MS / 1000} s: send smaller batches, or simplify the schema`,
+  );
 }

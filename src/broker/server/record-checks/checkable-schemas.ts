@@ -3,7 +3,7 @@ import { aliasedSubject } from '../../../common/schemas/topic/store-look-ups.ts'
 import { withoutContext } from '../../../common/schemas/topic/subject-names.ts';
 import { BatchInspector } from './batch-inspector.ts';
 import { type CheckedTopic, type CheckingBroker, PARTS } from './checked-topic.ts';
-import { UNCHECKABLE_TASK } from './inspection-tasks.ts';
+import { INSPECTION_TASK } from './inspection-tasks.ts';
 import { SchemasFeed } from './schemas-feed.ts';
 import { answerFor } from './topic-subjects.ts';
 
@@ -35,7 +35,8 @@ export async function requireCheckable(
     );
     for (const { subject, version, guid } of versions.filter(each => !each.deleted).slice(-VERSIONS_MAX)) {
       const { texts } = await answerFor(store, topic, part, guid, each => inspector.namesOf(each));
-      const problem = texts && (await broker.runtime.executor.run(UNCHECKABLE_TASK, texts));
+      const problem =
+        texts && (await broker.runtime.executor.run(INSPECTION_TASK, ['whyUncheckable', texts]));
       if (problem === undefined) continue;
       throw new KafkaError(
         Errors.INVALID_CONFIG,

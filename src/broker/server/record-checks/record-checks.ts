@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { RESTORE_MARK_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 import { type MetricPage, metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import { RECORD_CHECK_KEY_NAMES } from '../../../common/config/keys/topic-keys.ts';
@@ -50,7 +51,7 @@ export class RecordChecks {
     }
     if (this.topics.size === 0) this.stop();
     else if (this.checker === undefined) void this.start();
-    else this.checker.onMetadataUpdate();
+    else this.checker.feed.onMetadataUpdate();
   }
 
   /** Finds the verdict on each batch, before the request is handled. Returns `undefined` if all are known already. */
@@ -78,7 +79,7 @@ export class RecordChecks {
     });
   }
 
-  /** Returns the check for a request that switches on the validation of bytes, and `undefined` for any other. */
+  /** Returns the check for a request that validates bytes with other schemas than before, or else `undefined`. */
   checkOfDemands(resources: readonly Resource[]): ((resource: Resource) => Promise<void>) | undefined {
     const image = this.broker.metadata();
     const switchedOn = ({
@@ -96,7 +97,8 @@ export class RecordChecks {
       ]);
       const [key, value] = (['key', 'value'] as const).map(part => {
         const demand = demandOf(own, part);
-        return demand?.checksBytes && !this.topics.get(name)?.[part]?.checksBytes ? demand : undefined;
+        const isChanged = !isDeepStrictEqual(demand, this.topics.get(name)?.[part]);
+        return demand?.checksBytes && isChanged ? demand : undefined;
       });
       return (key ?? value) && { name, key, value, counts: { refused: 0, unchecked: 0 } };
     };
@@ -148,7 +150,7 @@ export class RecordChecks {
   }
 
   private stop(): void {
-    this.checker?.close();
+    this.checker?.feed.close();
     this.checker = undefined;
   }
 }

@@ -99,12 +99,7 @@ export async function describeTopics(
   } catch (error) {
     if (!(error instanceof KafkaError) || error.code !== Errors.UNSUPPORTED_VERSION) throw error;
   }
-  const answer = await client.ask(
-    'describe topics',
-    { request: MetadataRequest, response: MetadataResponse },
-    { topics: names.map(name => ({ name })), allowAutoTopicCreation: false },
-    topLevel,
-  );
+  const answer = await client.metadata('describe topics', names);
   for (const { name, errorCode } of answer.topics) failOn(`describe topic ${name}`, { errorCode });
   return answer.topics.map(topicOfMetadata).sort(byName);
 }

@@ -212,14 +212,16 @@ export class ClusterClient {
     }
   }
 
+  /** Asks any broker for the metadata of topics, and creates none. The errors of topics are in the answer. */
+  metadata(what: string, names: readonly string[], withOperations = false): Promise<MetadataResponse> {
+    const topics = names.map(name => ({ name }));
+    const body = { topics, allowAutoTopicCreation: false, includeTopicAuthorizedOperations: withOperations };
+    return this.ask(what, { request: MetadataRequest, response: MetadataResponse }, body, topLevel);
+  }
+
   /** The addresses of the running brokers, by id. */
   async brokers(): Promise<Map<number, HostAndPort>> {
-    const answer = await this.ask(
-      'list the brokers',
-      { request: MetadataRequest, response: MetadataResponse },
-      { topics: [], allowAutoTopicCreation: false },
-      topLevel,
-    );
+    const answer = await this.metadata('list the brokers', []);
     return new Map(answer.brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
   }
 

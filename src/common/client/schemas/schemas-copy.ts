@@ -4,14 +4,13 @@ import type { LeaderEpoch, Offset } from '../../base/int64.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { Errors, KafkaError } from '../../protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../protocol/messages/03-metadata.ts';
 import { incrementSequence } from '../../record/record.ts';
 import type { RecordBatch } from '../../record/record-batch.ts';
 import { storedBatchesOf } from '../../record/stored-batch.ts';
 import { Sleepers, within } from '../../runtime/waits.ts';
 import { SchemaStore } from '../../schemas/topic/schema-store.ts';
 import { ID_MARK_KEY, REGISTRY_PRODUCER_ID } from '../../schemas/topic/topic-records.ts';
-import { type ClusterClient, failOn, topLevel } from '../cluster/cluster-client.ts';
+import { type ClusterClient, failOn } from '../cluster/cluster-client.ts';
 import { fetchFrom } from '../cluster/fetch.ts';
 import { EARLIEST, LATEST, offsetsAt } from '../cluster/list-offsets.ts';
 import type { HostAndPort } from '../connection/network-client.ts';
@@ -150,12 +149,7 @@ export class SchemasCopy {
   /** Rejects with `KafkaError`, also if the topic does not exist or has no leader. */
   async locate(): Promise<TopicPlace> {
     const what = `use topic ${this.topic}`;
-    const { brokers, clusterId, topics } = await this.client.ask(
-      what,
-      { request: MetadataRequest, response: MetadataResponse },
-      { topics: [{ name: this.topic }], allowAutoTopicCreation: false },
-      topLevel,
-    );
+    const { brokers, clusterId, topics } = await this.client.metadata(what, [this.topic]);
     for (const { host, port } of brokers) this.client.remember({ host, port });
     const [topic] = topics;
     failOn(what, topic ?? { errorCode: Errors.UNKNOWN_TOPIC_OR_PARTITION });

@@ -55,8 +55,7 @@ export class AvroCheck implements BytesCheck {
     if (this.root === undefined) return true;
     const at = walkInner(walk, this.root, start, 0);
     if (at === walk.end) return true;
-    if (at !== MISFIT) walk.fail(`has ${walk.end - at} bytes after its end`);
-    return false;
+    return at !== MISFIT && walk.refuse(`has ${walk.end - at} bytes after its end`);
   }
 }
 

@@ -47,6 +47,13 @@ export class ByteWalk {
     return MISFIT;
   }
 
+  /** Like {@link fail}, as the result of a whole check. */
+  refuse(problem: string, field = ''): false {
+    this.fail(problem);
+    this.failIn(field);
+    return false;
+  }
+
   cutOff(): number {
     return this.fail('is cut off');
   }

@@ -2,11 +2,12 @@ import { hash } from 'node:crypto';
 import { MalformedError } from '../../base/bytes/byte-reader.ts';
 import { parseJsonInput } from '../json-input.ts';
 import { JsonSchema } from '../json-schema.ts';
+import { orMalformed } from '../malformed.ts';
 import { allMessages, parseProtobufSchemas } from '../protobuf-schema.ts';
-import type { SchemaSource } from '../schema-source.ts';
+import { charactersOf, type SchemaSource } from '../schema-source.ts';
 import { AvroCheck } from './avro-check.ts';
 import type { BytesCheck } from './byte-walk.ts';
-import { JsonCheck } from './json-check.ts';
+import { jsonCheck } from './json-check.ts';
 import { ProtobufCheck } from './protobuf-check.ts';
 import { parseAvroSchemas } from '../avro-parser.ts';
 import { memberOf } from '../json-documents.ts';
@@ -42,7 +43,7 @@ export interface CompiledSchema extends RecordNames {
 }
 
 export function schemaTexts(schemaType: string, sources: readonly SchemaSource[]): SchemaTexts {
-  const characters = sources.reduce((sum, { text }) => sum + text.length, 0);
+  const characters = charactersOf(sources);
   return { schemaType, sources, characters, digest: hash('sha256', JSON.stringify([schemaType, sources])) };
 }
 
@@ -66,7 +67,7 @@ export class CompiledSchemas {
         texts.characters * (texts.schemaType === 'JSON' ? JSON_WEIGHT : 1),
         CHARACTERS_MIN,
       );
-      entry = { schema: compile(texts), characters: total };
+      entry = { schema: orUnreadable(() => compile(texts)), characters: total };
       for (const [digest, { characters }] of [...this.byDigest].reverse())
         if ((total += characters) > CHARACTERS_MAX) this.byDigest.delete(digest);
     }
@@ -90,34 +91,26 @@ function titleOf({ sources }: SchemaTexts): RecordNames {
 
 function compile(texts: SchemaTexts): CompiledSchema {
   const { schemaType, sources } = texts;
-  return orUnreadable(() => {
-    if (schemaType === 'AVRO') {
-      const type = parseAvroSchemas(sources);
-      const names = (type.kind === 'union' ? type.branches : [type]).flatMap(each =>
-        'name' in each ? [each.name] : [],
-      );
-      return { names, check: new AvroCheck(type) };
-    }
-    if (schemaType === 'PROTOBUF') {
-      const declared = parseProtobufSchemas(sources).at(-1)!;
-      return { names: allMessages(declared).map(({ name }) => name), check: new ProtobufCheck(declared) };
-    }
-    if (schemaType !== 'JSON') throw new MalformedError(`its format is ${schemaType}`);
-    const schema = new JsonSchema(sources);
-    return { ...titleOf(texts), check: new JsonCheck(schema), uncheckable: schema.uncheckable };
-  });
+  if (schemaType === 'AVRO') {
+    const type = parseAvroSchemas(sources);
+    const names = (type.kind === 'union' ? type.branches : [type]).flatMap(each =>
+      'name' in each ? [each.name] : [],
+    );
+    return { names, check: new AvroCheck(type) };
+  }
+  if (schemaType === 'PROTOBUF') {
+    const declared = parseProtobufSchemas(sources).at(-1)!;
+    return { names: allMessages(declared).map(({ name }) => name), check: new ProtobufCheck(declared) };
+  }
+  if (schemaType !== 'JSON') throw new MalformedError(`its format is ${schemaType}`);
+  const schema = new JsonSchema(sources);
+  return { ...titleOf(texts), check: jsonCheck(schema), uncheckable: schema.uncheckable };
 }
 
 function orUnreadable<Result>(read: () => Result): Result | CompiledSchema {
-  try {
-    return read();
-  } catch (error) {
-    if (!(error instanceof MalformedError)) throw error;
-    const problem = `has a schema that brokers cannot read: ${error.message.slice(0, 200)}`;
-    const fits: BytesCheck['fits'] = walk => {
-      walk.fail(problem);
-      return false;
-    };
-    return { names: [], problem, check: { fits }, uncheckable: error.message.slice(0, 200) };
-  }
+  const result = orMalformed(read);
+  if (!(result instanceof MalformedError)) return result;
+  const uncheckable = result.message.slice(0, 200);
+  const problem = `has a schema that brokers cannot read: ${uncheckable}`;
+  return { names: [], problem, check: { fits: walk => walk.refuse(problem) }, uncheckable };
 }

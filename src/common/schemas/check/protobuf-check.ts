@@ -1,37 +1,16 @@
-import { ByteReader, MalformedError } from '../../base/bytes/byte-reader.ts';
+import { ByteReader } from '../../base/bytes/byte-reader.ts';
 import { messagePath, messagesAt, startsWithShortPath } from '../frame.ts';
 import { DEPTH_MAX } from '../limits.ts';
-import {
-  allMessages,
-  type DeclaredMessage,
-  type ProtobufField,
-  type ProtobufMessage,
-} from '../protobuf-schema.ts';
+import { ifWellFormed } from '../malformed.ts';
+import type { DeclaredMessage, ProtobufField, ProtobufMessage } from '../protobuf-schema.ts';
 import { WireType } from '../protobuf-wire.ts';
 import { type BytesCheck, type ByteWalk, MISFIT } from './byte-walk.ts';
 import { BUILT_IN } from '../protobuf-symbols.ts';
 
 /** An attempt with a message, or the set of its required fields, costs as much time as this many values. */
 const MESSAGE_STEPS = 10;
-
-interface Message {
-  readonly fields: Map<number, Field>;
-  readonly required: Field[];
-  /** Its fields are not known, so it may have any. */
-  readonly isOpen: boolean;
-}
-
-interface Field {
-  /** The path of the field, as `.name`. */
-  readonly label: string;
-  readonly wireType: number;
-  readonly isText: boolean;
-  readonly isRepeated: boolean;
-  readonly isRequired: boolean;
-  readonly message: Message | undefined;
-}
-
-const OPEN: Message = { fields: new Map(), required: [], isOpen: true };
+/** A built-in type without fields may lack its file, so it may have any fields. */
+const OPEN: ProtobufMessage = { name: 'google.', fields: new Map(), isMapEntry: false };
 
 /**
  * Checks Protobuf's wire format without decoding it. The id of a record names the schema of its writer, so a field that
@@ -39,114 +18,58 @@ const OPEN: Message = { fields: new Map(), required: [], isOpen: true };
  */
 export class ProtobufCheck implements BytesCheck {
   private readonly declared: readonly DeclaredMessage[];
-  private readonly messages = new Map<ProtobufMessage, Message>();
+  private readonly topLevel: readonly ProtobufMessage[];
 
   constructor(declared: readonly DeclaredMessage[]) {
     this.declared = declared;
-    for (const message of [...declared.map(each => each.message), ...allMessages(declared)])
-      this.messageFor(message);
-    // The loop also visits the messages that it adds.
-    for (const [{ fields, isMapEntry }, message] of this.messages) {
-      for (const [number, field] of fields) {
-        const own = this.fieldOf(field, isMapEntry ? `.${number === 1 ? 'key' : 'value'}` : `.${field.name}`);
-        message.fields.set(number, own);
-        if (own.isRequired) message.required.push(own);
-      }
-    }
+    this.topLevel = declared.map(each => each.message);
   }
 
   fits(walk: ByteWalk, start: number, path: Buffer | undefined): boolean {
     const { buffer, end } = walk;
+    const first = this.topLevel[0];
     if (path !== undefined) {
       const isFirst = path.length === 0 || path[0] === 0;
-      return isFirst
-        ? this.fitsMessage(walk, this.first(walk), start)
-        : this.fitsAt(walk, new ByteReader(path), start);
+      return isFirst ? fitsMessage(walk, first, start) : this.fitsAt(walk, new ByteReader(path), start);
     }
-    if (start < end && buffer[start] === 0) return this.fitsMessage(walk, this.first(walk), start + 1);
-    if (startsWithShortPath(buffer, start, end)) return this.fitsBehindPath(walk, start);
-    // Without a path, the bytes may be any top-level message. The misfit of the first one is reported.
-    if (this.fitsMessage(walk, this.first(walk), start)) return true;
-    const { field, problem } = walk;
-    for (let index = 1; index < this.declared.length; index++)
-      if (this.fitsMessage(walk, this.declared[index]!.message, start)) return true;
-    if (this.fitsBehindPath(walk, start)) return true;
-    walk.fail(problem);
-    walk.failIn(field);
-    return false;
-  }
-
-  private fitsBehindPath(walk: ByteWalk, start: number): boolean {
-    return this.fitsAt(walk, new ByteReader(walk.buffer, start, walk.end));
+    if (start < end && buffer[start] === 0) return fitsMessage(walk, first, start + 1);
+    if (startsWithShortPath(buffer, start, end)) return this.fitsAt(walk, new ByteReader(buffer, start, end));
+    // Without a path, the bytes may be any top-level message. The first is tried again, to report its misfit.
+    for (const message of this.topLevel) if (fitsMessage(walk, message, start)) return true;
+    return this.fitsAt(walk, new ByteReader(buffer, start, end)) || fitsMessage(walk, first, start);
   }
 
   /** Without a `start`, the message follows the path. */
   private fitsAt(walk: ByteWalk, path: ByteReader, start?: number): boolean {
-    let messages: ProtobufMessage[];
-    try {
-      messages = messagesAt(this.declared, messagePath(path));
-    } catch (error) {
-      if (!(error instanceof MalformedError)) throw error;
-      // An error costs as much time as many values.
-      walk.steps += 1000;
-      walk.fail('has indexes that name no message of its schema');
-      return false;
-    }
-    const from = start ?? path.position;
-    walk.steps += MESSAGE_STEPS * messages.length;
-    if (this.fitsMessage(walk, messages[0], from)) return true;
-    const { field, problem } = walk;
-    if (messages.slice(1).some(each => this.fitsMessage(walk, each, from))) return true;
-    walk.fail(problem);
-    walk.failIn(field);
-    return false;
+    const messages = ifWellFormed(() => messagesAt(this.declared, messagePath(path)));
+    // An error costs as much time as many values.
+    walk.steps += messages === undefined ? 1000 : MESSAGE_STEPS * messages.length;
+    if (messages === undefined) return walk.refuse('has indexes that name no message of its schema');
+    // The likeliest message is tried last, so that its misfit is reported.
+    return messages.reverse().some(each => fitsMessage(walk, each, start ?? path.position));
   }
+}
 
-  fitsMessage(walk: ByteWalk, message: ProtobufMessage | undefined, start: number): boolean {
-    if (message === undefined) return false;
-    walk.steps += MESSAGE_STEPS + ((walk.end - start) >> 1);
-    if (walk.steps <= walk.stepsMax)
-      return walkMessage(walk, this.messages.get(message)!, start, walk.end, 0, 0) !== MISFIT;
-    walk.fail('does not say which of the many messages of its schema it is');
-    return false;
-  }
-
-  private first(walk: ByteWalk): ProtobufMessage | undefined {
-    if (this.declared.length === 0) walk.fail('has a schema without messages');
-    return this.declared[0]?.message;
-  }
-
-  private messageFor(source: ProtobufMessage): Message {
-    let message = this.messages.get(source);
-    if (message === undefined) {
-      const isOpen = source.fields.size === 0 && BUILT_IN.test(source.name);
-      this.messages.set(source, (message = { fields: new Map(), required: [], isOpen }));
-    }
-    return message;
-  }
-
-  private fieldOf({ type, isRepeated, isRequired, isGroup }: ProtobufField, label: string): Field {
-    const message = typeof type === 'string' || type instanceof Map ? undefined : this.messageFor(type);
-    let wireType: number = WireType.VARINT;
-    if (message !== undefined) wireType = isGroup ? WireType.GROUP : WireType.BYTES;
-    else if (type === 'string' || type === 'bytes') wireType = WireType.BYTES;
-    else if (type === 'float' || type === 'fixed32' || type === 'sfixed32') wireType = WireType.FIXED32;
-    else if (type === 'double' || type === 'fixed64' || type === 'sfixed64') wireType = WireType.FIXED64;
-    return { label, wireType, isText: type === 'string', isRepeated, isRequired, message };
-  }
+/** Whether the bytes of `walk` from `start` on are this message. */
+export function fitsMessage(walk: ByteWalk, message: ProtobufMessage | undefined, start: number): boolean {
+  if (message === undefined) return walk.refuse('has a schema without messages');
+  walk.steps += MESSAGE_STEPS + ((walk.end - start) >> 1);
+  if (walk.steps <= walk.stepsMax) return walkMessage(walk, message, start, walk.end, 0, 0) !== MISFIT;
+  return walk.refuse('does not say which of the many messages of its schema it is');
 }
 
 /** Passes the fields up to `end`, or for a group up to its `endTag`, which is 0 for other messages. */
 function walkMessage(
   walk: ByteWalk,
-  message: Message,
+  message: ProtobufMessage,
   start: number,
   end: number,
   endTag: number,
   depth: number,
 ): number {
   if (depth > DEPTH_MAX) return walk.fail(`is nested more than ${DEPTH_MAX} levels deep`);
-  const seen = message.required.length === 0 ? undefined : new Set<Field>();
+  const { name, fields, required } = message;
+  const seen = required?.length ? new Set<ProtobufField>() : undefined;
   if (seen !== undefined && (walk.steps += MESSAGE_STEPS) > walk.stepsMax)
     return walk.fail('has too many values for its size');
   let at = start;
@@ -155,21 +78,21 @@ function walkMessage(
     if (at === MISFIT) return MISFIT;
     const tag = walk.value;
     if (tag === endTag && endTag !== 0) break;
-    const field = message.fields.get(tag >>> 3);
-    if (field === undefined && (!message.isOpen || tag >>> 3 === 0))
+    const field = fields.get(tag >>> 3);
+    if (field === undefined && (fields.size > 0 || !BUILT_IN.test(name) || tag >>> 3 === 0))
       return walk.fail(`has a field ${tag >>> 3}, which its message lacks`);
     if (field?.isRequired) seen!.add(field);
     at = walkField(walk, field, tag, at, end, depth);
-    if (at === MISFIT) return walk.failIn(field?.label ?? `.${tag >>> 3}`);
+    if (at === MISFIT) return walk.failIn(`.${field?.name ?? tag >>> 3}`);
   }
-  if (seen === undefined || seen.size === message.required.length) return at;
+  if (seen === undefined || seen.size === required!.length) return at;
   walk.fail('is missing');
-  return walk.failIn(message.required.find(field => !seen.has(field))!.label);
+  return walk.failIn(`.${required!.find(field => !seen.has(field))!.name}`);
 }
 
 function walkField(
   walk: ByteWalk,
-  field: Field | undefined,
+  field: ProtobufField | undefined,
   tag: number,
   start: number,
   end: number,
@@ -189,7 +112,7 @@ function walkField(
   if (walk.value < 0 || walk.value > end - at) return walk.cutOff();
   const fieldEnd = at + walk.value;
   if (field?.message !== undefined) return walkMessage(walk, field.message, at, fieldEnd, 0, depth + 1);
-  if (!isPacked) return field?.isText ? walk.text(at, fieldEnd) : fieldEnd;
+  if (!isPacked) return field?.type === 'string' ? walk.text(at, fieldEnd) : fieldEnd;
   while (at !== MISFIT && at < fieldEnd) at = walkScalar(walk, wanted, at, fieldEnd);
   return at;
 }

@@ -1,6 +1,8 @@
 import { MalformedError } from '../../base/bytes/byte-reader.ts';
 import { countWhile } from '../../base/collections/count-while.ts';
 import type { Logger } from '../../base/logger.ts';
+import { parseJson } from '../exact-json.ts';
+import { checkReferences } from '../limits.ts';
 import type { SchemaSource } from '../schema-source.ts';
 import {
   guidOf,
@@ -21,10 +23,6 @@ import {
   subjectKey,
   type TopicRecord,
 } from './topic-records.ts';
-
-/** The most schemas that one schema may refer to, also indirectly, and the most characters of their texts. */
-export const REFERENCES_MAX = 500;
-export const REFERRED_CHARACTERS_MAX = 4 * 1024 * 1024;
 
 const KNOWN_FIELDS = new Set(
   'subject version id schemaType references metadata ruleSet schema deleted'.split(' '),
@@ -115,9 +113,10 @@ export class SchemaStore {
     return [...new Set([DEFAULT_CONTEXT, ...this.contexts, ...used])].sort();
   }
 
-  /** Also the soft-deleted versions, in their order. */
-  versionsOf(subject: string): readonly StoredVersion[] {
-    return this.bySubject.get(subject) ?? NONE;
+  /** In their order. */
+  versionsOf(subject: string, takesDeleted = true): readonly StoredVersion[] {
+    const versions = this.bySubject.get(subject) ?? NONE;
+    return takesDeleted ? versions : versions.filter(({ deleted }) => !deleted);
   }
 
   /** The versions of a subject, or of all subjects of a context. */
@@ -126,8 +125,10 @@ export class SchemaStore {
     return [...(this.byId.get(contextOf(scope))?.values() ?? NONE)].flat();
   }
 
-  versionOf(subject: string, version: number): StoredVersion | undefined {
-    const versions = this.versionsOf(subject);
+  /** The latest version is never a soft-deleted one. */
+  versionOf(subject: string, version: number | 'latest', takesDeleted = true): StoredVersion | undefined {
+    const versions = this.versionsOf(subject, takesDeleted);
+    if (version === 'latest') return versions.findLast(({ deleted }) => !deleted);
     const found = versions[slotOf(versions, version)];
     return found?.version === version ? found : undefined;
   }
@@ -164,8 +165,7 @@ export class SchemaStore {
             `its reference ${name} needs version ${version} of ${subject}, which is missing`,
           );
         characters += referred.schema.length;
-        if (seen.add(name).size > REFERENCES_MAX || characters > REFERRED_CHARACTERS_MAX)
-          throw new MalformedError(`its references pass the limit of ${REFERENCES_MAX} schemas or 4 MiB`);
+        checkReferences(seen.add(name).size, characters);
         add(contextOf(referred.subject), referred.references);
         sources.push({ name, text: referred.schema });
       }
@@ -281,12 +281,8 @@ function slotOf(versions: readonly StoredVersion[], version: number): number {
 }
 
 function fieldsOf(text: string): JsonFields {
-  try {
-    const value: unknown = JSON.parse(text);
-    if (isFields(value)) return value;
-  } catch {
-    // The error below says it.
-  }
+  const value = parseJson(text, Number.POSITIVE_INFINITY);
+  if (isFields(value)) return value;
   throw new MalformedError('it is no JSON object');
 }
 

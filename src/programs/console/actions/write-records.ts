@@ -1,6 +1,5 @@
 import { groupBy } from '../../../common/base/collections/lists.ts';
 import { add64, diff64, max64, min64, parseInt64 } from '../../../common/base/int64.ts';
-import { ToolError } from '../../../common/base/tool-error.ts';
 import type { ReadRecord } from '../../../common/client/consumer/fetched-records.ts';
 import {
   RecordProducer,
@@ -10,7 +9,8 @@ import {
 import { Errors, isRetriable, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordInput } from '../../../common/record/record.ts';
 import { SCHEMAS_TOPIC } from '../../../common/schemas/topic/topic-records.ts';
-import type { PartEncoder } from '../../decoding/part-encoder.ts';
+import { ENCODING_TASK } from '../../decoding/encoding-task.ts';
+import type { EncodedTexts, PartEncoder } from '../../decoding/part-encoder.ts';
 import { readRecord, search } from '../../search/search.ts';
 import type { InputBytes, Problem, Produce, RecordPlace, Resend } from '../api.ts';
 import { topicNamed } from '../views/topics.ts';
@@ -38,20 +38,14 @@ export async function produceRecords(
   request: Produce,
 ): Promise<{ written: RecordPlace[] }> {
   const { topic, records } = request;
-  const encoders = {
-    key: await chosenEncoder(session, request, 'key'),
-    value: await chosenEncoder(session, request, 'value'),
-  };
-  const outgoing = records.map(({ partition, key = null, value, headers = [] }, index) => {
-    const lead = records.length === 1 ? 'Nothing was written' : `Nothing was written. In records[${index}]`;
-    return {
-      topic,
-      partition,
-      key: encoded(encoders.key, key, lead),
-      value: encoded(encoders.value, value, lead),
-      headers: headers.map(header => ({ key: header.key, value: bytesOf(header.value) })),
-    };
-  });
+  const [keys, values] = [await encoded(session, request, 'key'), await encoded(session, request, 'value')];
+  const outgoing = records.map(({ partition, headers = [] }, index) => ({
+    topic,
+    partition,
+    key: keys[index]!,
+    value: values[index]!,
+    headers: headers.map(header => ({ key: header.key, value: bytesOf(header.value) })),
+  }));
   return await write(session, outgoing);
 }
 
@@ -74,14 +68,30 @@ async function chosenEncoder(
   );
 }
 
-/** `lead` begins the message about a text that does not fit. */
-function encoded(encoder: PartEncoder | undefined, input: InputBytes, lead: string): Buffer | null {
-  if (encoder === undefined || typeof input !== 'string') return bytesOf(input);
-  try {
-    return encoder.encodeText(input);
-  } catch (error) {
-    throw error instanceof ToolError ? new ProblemError('bad-request', `${lead}: ${error.message}.`) : error;
-  }
+/** The keys, or the values, of all records. */
+async function encoded(session: UserSession, request: Produce, part: 'key' | 'value') {
+  const inputs = request.records.map(record => record[part] ?? null);
+  const encoder = await chosenEncoder(session, request, part);
+  if (encoder === undefined) return inputs.map(bytesOf);
+  const texts = inputs.filter(input => typeof input === 'string');
+  const { executor } = session.settings.runtime;
+  const results =
+    encoder.latest.schema.format === 'json'
+      ? ((await executor.run(ENCODING_TASK, [encoder, texts])) as EncodedTexts | undefined)
+      : encoder.encodeTexts(texts);
+  if (results === undefined)
+    throw new ProblemError(
+      'bad-request',
+      'Nothing was written: the check takes too long.',
+      'Send fewer records.',
+    );
+  return inputs.map((input, index) => {
+    if (typeof input !== 'string') return bytesOf(input);
+    const result = results.shift()!;
+    if (typeof result !== 'string') return Buffer.from(result);
+    const place = inputs.length === 1 ? '' : `. In records[${index}]`;
+    throw new ProblemError('bad-request', `Nothing was written${place}: ${result}.`);
+  });
 }
 
 function bytesOf(input: InputBytes): Buffer | null {

@@ -1,4 +1,9 @@
 import type { AvroType } from '../../../common/schemas/avro-schema.ts';
+import { JsonDocuments, type Scope } from '../../../common/schemas/json-documents.ts';
+import { inputText, isList, isObject, type JsonInput } from '../../../common/schemas/json-input.ts';
+import { listed, members } from '../../../common/schemas/json-translation.ts';
+import { WorkLimit } from '../../../common/schemas/limits.ts';
+import { ifWellFormed } from '../../../common/schemas/malformed.ts';
 import type { ProtobufField } from '../../../common/schemas/protobuf-schema.ts';
 import { isFields } from '../../../common/schemas/topic/schema-content.ts';
 import { bytesJson, integerJson } from '../../decoding/avro-scalars.ts';
@@ -20,7 +25,7 @@ export function templateOf({ schema, sources }: LatestSchema): string {
   if (schema.format === 'avro') value = exampleOf(schema.type, avroExample);
   else if (schema.format === 'protobuf')
     value = exampleOf(schema.messages[0]?.message ?? 'string', protobufExample);
-  else value = jsonExample(sources);
+  else value = ifWellFormed(() => jsonExample(sources));
   let characters = 0;
   const ifRoom = (name: string, each: unknown): unknown => {
     characters += name.length + (typeof each === 'string' ? each.length : 0);
@@ -80,11 +85,10 @@ function protobufExample(type: ProtobufField['type'], inner: Inner<ProtobufField
   if (type instanceof Map) return JSON.parse(type.values().next().value ?? '0');
   if (hasOwnForm(type)) return JSON.parse(protobufJson(type, Buffer.alloc(0)));
   const entries = new Map<unknown, [string, unknown]>();
-  for (const [number, { name, type: own, isRepeated, oneof = number }] of type.fields) {
-    const isMap = typeof own === 'object' && 'isMapEntry' in own && own.isMapEntry;
+  for (const [number, { name, type: own, message, isRepeated, oneof = number }] of type.fields) {
     const value = inner(own);
     if (!entries.has(oneof) && value !== undefined)
-      entries.set(oneof, [name, isMap ? {} : isRepeated ? [value] : value]);
+      entries.set(oneof, [name, message?.isMapEntry ? {} : isRepeated ? [value] : value]);
   }
   return Object.fromEntries(entries.values());
 }
@@ -94,39 +98,27 @@ const JSON_ZEROS = new Map<unknown, unknown>(
 );
 
 function jsonExample(sources: LatestSchema['sources']): unknown {
-  const documents = new Map<string, unknown>(sources.map(({ name, text }) => [name, JSON.parse(text)]));
-  let document = documents.get(sources.at(-1)!.name);
-  return exampleOf<unknown>(document, (schema, inner) => {
-    if (!isFields(schema)) return undefined;
-    const { $ref, type, properties, items, anyOf, oneOf, allOf, minimum } = schema;
-    const listIn = (value: unknown): unknown[] => (Array.isArray(value) ? value : []);
-    const given =
-      schema['const'] ?? schema['default'] ?? listIn(schema['enum'] ?? schema['examples'])[0] ?? minimum;
-    if (given !== undefined && typeof given !== 'object') return given;
-    if (typeof $ref === 'string') {
-      const [[name, pointer = ''], outer] = [$ref.split('#', 2), document];
-      if (name) document = documents.get(name);
-      const value = inner(
-        pointer
-          .split('/', DEPTH_MAX)
-          .slice(1)
-          .reduce<unknown>((at, key) => (isFields(at) ? at[key] : undefined), document),
-      );
-      document = outer;
-      return value;
-    }
-    const parts = listIn(allOf).map(inner);
-    if (isFields(properties))
-      parts.push(Object.fromEntries(Object.entries(properties).map(([name, each]) => [name, inner(each)])));
+  const documents = new JsonDocuments(WorkLimit.steps('making a template'));
+  const top = documents.addAll(sources);
+  const scopes = new Map<unknown, Scope>([[top.root, top]]);
+  return exampleOf<JsonInput | undefined>(top.root, (schema, example) => {
+    if (!isObject(schema)) return undefined;
+    const scope = documents.scopeOf(schema, scopes.get(schema)!);
+    const inner = (json: JsonInput | undefined, outer = scope): unknown => {
+      scopes.set(json, outer);
+      return example(json);
+    };
+    const allIn = (keyword: string): unknown[] => listed(schema.get(keyword)).map(each => inner(each));
+    const [listedValue] = listed(schema.get('enum') ?? schema.get('examples'));
+    const given = schema.get('const') ?? schema.get('default') ?? listedValue ?? schema.get('minimum');
+    if (given != null && !isObject(given) && !isList(given)) return JSON.parse(inputText(given));
+    const target = schema.has('$ref') && documents.find(String(schema.get('$ref')), scope);
+    if (target) return inner(target.json, target.scope);
+    const fields = Array.from(members(schema.get('properties')), ([name, each]) => [name, inner(each)]);
+    const parts = [...allIn('allOf'), ...(schema.has('properties') ? [Object.fromEntries(fields)] : [])];
     if (parts.length > 0) return parts.every(isFields) ? Object.assign({}, ...parts) : parts[0];
-    const kind = [type].flat().find(each => each !== 'null');
-    if (kind === 'array') return listOf(inner(items));
-    return (
-      listIn(anyOf ?? oneOf)
-        .map(inner)
-        .find(each => each != null) ??
-      JSON_ZEROS.get(kind) ??
-      null
-    );
+    const kind = listed(schema.get('type')).find(each => each !== 'null');
+    if (kind === 'array') return [...allIn('prefixItems'), ...allIn('items')].flatMap(listOf);
+    return [...allIn('anyOf'), ...allIn('oneOf')].find(each => each != null) ?? JSON_ZEROS.get(kind) ?? null;
   });
 }

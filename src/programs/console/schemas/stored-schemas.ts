@@ -39,11 +39,13 @@ export class StoredSchemas extends SchemaReader implements Subjects {
   }
 
   async versionsOf(subject: string): Promise<number[]> {
-    return versionsIn(await this.access.newest(), subject, false).map(({ version }) => version);
+    const store = await this.access.newest();
+    return store.versionsOf(meant(store, subject), false).map(({ version }) => version);
   }
 
   async version(subject: string, version: number | 'latest'): Promise<StoredVersion | undefined> {
-    return pick(versionsIn(await this.access.newest(), subject, false), version)[0];
+    const store = await this.access.newest();
+    return store.versionOf(meant(store, subject), version, false);
   }
 
   async levelOf(subject: string): Promise<string> {
@@ -64,7 +66,7 @@ export class StoredSchemas extends SchemaReader implements Subjects {
     takesDeleted: boolean,
   ): Promise<Entry | undefined> {
     return this.readable(version === 'latest', store =>
-      pick(versionsIn(store, subject, takesDeleted), version),
+      [store.versionOf(meant(store, subject, takesDeleted), version, takesDeleted) ?? []].flat(),
     );
   }
 
@@ -85,12 +87,8 @@ export class StoredSchemas extends SchemaReader implements Subjects {
   }
 }
 
-function versionsIn(store: SchemaStore, subject: string, takesDeleted: boolean): StoredVersion[] {
-  const of = (name: string) => store.versionsOf(name).filter(({ deleted }) => takesDeleted || !deleted);
-  const meant = aliasedSubject(store, qualified(subject));
-  return of(namesakes(store, meant).find(name => of(name).length > 0) ?? meant);
-}
-
-function pick(versions: readonly StoredVersion[], version: number | 'latest'): StoredVersion[] {
-  return version === 'latest' ? versions.slice(-1) : versions.filter(each => each.version === version);
+/** The subject for which a name stands, through an alias or in another context. */
+function meant(store: SchemaStore, name: string, takesDeleted = false): string {
+  const subject = aliasedSubject(store, qualified(name));
+  return namesakes(store, subject).find(each => store.versionsOf(each, takesDeleted).length > 0) ?? subject;
 }

@@ -1,8 +1,7 @@
 import { listTopics } from '../../../common/client/admin/topics.ts';
-import { type ClusterClient, topLevel } from '../../../common/client/cluster/cluster-client.ts';
+import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
-import { ExpiringMap } from '../expiring-map.ts';
+import { ExpiringMap } from '../../../common/runtime/expiring-map.ts';
 
 /** An ACL is checked again after this time. */
 export const RIGHTS_MS = 5_000;
@@ -40,16 +39,8 @@ export class TopicOperations {
       else found.set(name, known);
     }
     while (missing.length > 0) {
-      const { topics } = await this.client.ask(
-        'ask for the rights of your login',
-        { request: MetadataRequest, response: MetadataResponse },
-        {
-          topics: missing.splice(0, TOPICS_AT_ONCE).map(name => ({ name })),
-          allowAutoTopicCreation: false,
-          includeTopicAuthorizedOperations: true,
-        },
-        topLevel,
-      );
+      const part = missing.splice(0, TOPICS_AT_ONCE);
+      const { topics } = await this.client.metadata('ask for the rights of your login', part, true);
       for (const { name, errorCode, topicAuthorizedOperations } of topics) {
         const operations = errorCode === Errors.TOPIC_AUTHORIZATION_FAILED ? 0 : topicAuthorizedOperations;
         found.set(name!, operations);

@@ -1,10 +1,10 @@
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import type { JsonFields } from '../../../common/schemas/topic/schema-content.ts';
 import type { SchemaStore } from '../../../common/schemas/topic/schema-store.ts';
+import { aliasedSubject } from '../../../common/schemas/topic/store-look-ups.ts';
 import { qualified } from '../../../common/schemas/topic/subject-names.ts';
 import type { Rights } from '../access/rights.ts';
 import { Codes, RegistryError } from '../registry-error.ts';
-import { aliasedSubject } from '../subjects/subject-settings.ts';
 import { ID_MAX, type SchemasTopic } from '../topic/schemas-topic.ts';
 
 /** An answer that is sent as it is, and not as JSON. */
@@ -31,28 +31,18 @@ export interface Route {
   answer(call: Call): unknown;
 }
 
-interface CallParts {
-  readonly runtime: Runtime;
-  readonly topic: SchemasTopic;
-  readonly rights: Rights;
-  /** The context in a path that begins with `/contexts/`. */
-  readonly context: string;
-  readonly parts: ReadonlyMap<string, string>;
-  readonly query: URLSearchParams;
-  readonly body: JsonFields;
-}
-
 /** One request to a route. */
-export class Call implements CallParts {
+export class Call {
   declare readonly runtime: Runtime;
   declare readonly topic: SchemasTopic;
   declare readonly rights: Rights;
+  /** The context in a path that begins with `/contexts/`. */
   declare readonly context: string;
   declare readonly parts: ReadonlyMap<string, string>;
   declare readonly query: URLSearchParams;
   declare readonly body: JsonFields;
 
-  constructor(parts: CallParts) {
+  constructor(parts: Pick<Call, 'runtime' | 'topic' | 'rights' | 'context' | 'parts' | 'query' | 'body'>) {
     Object.assign(this, parts);
   }
 

@@ -1,7 +1,8 @@
 import { isUtf8 } from 'node:buffer';
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import type { IncomingRequest, Runtime } from '../../../common/runtime/runtime.ts';
-import { checkedJson } from '../../../common/schemas/exact-json.ts';
+import { parseJson } from '../../../common/schemas/exact-json.ts';
+import { orMalformed } from '../../../common/schemas/malformed.ts';
 import { isFields, type JsonFields } from '../../../common/schemas/topic/schema-content.ts';
 import { Codes, RegistryError } from '../registry-error.ts';
 
@@ -37,15 +38,12 @@ export async function bodyOf(request: IncomingRequest): Promise<JsonFields> {
   if (bytes === undefined)
     throw new RegistryError(Codes.TOO_LARGE, `The body has more than ${BODY_BYTES_MAX} bytes.`);
   if (bytes.length === 0) throw new RegistryError(Codes.NO_BODY, 'The request needs a body in JSON.');
-  try {
-    if (!isUtf8(bytes)) throw new MalformedError('it is not UTF-8');
-    const body: unknown = JSON.parse(checkedJson(bytes.toString()));
-    if (!isFields(body)) throw new MalformedError('it is no JSON object');
-    return body;
-  } catch (error) {
-    if (!(error instanceof MalformedError)) throw error;
-    throw new RegistryError(Codes.BAD_REQUEST, `The body cannot be read: ${error.message}.`);
-  }
+  const refusal = (why: string) => new RegistryError(Codes.BAD_REQUEST, `The body cannot be read: ${why}.`);
+  if (!isUtf8(bytes)) throw refusal('it is not UTF-8');
+  const body = orMalformed(() => parseJson(bytes.toString()));
+  if (body instanceof MalformedError) throw refusal(body.message);
+  if (!isFields(body)) throw refusal('it is no JSON object');
+  return body;
 }
 
 export function jsonBody(runtime: Runtime, answer: unknown): string | AsyncIterable<string> {

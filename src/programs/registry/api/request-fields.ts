@@ -5,11 +5,12 @@ import {
   metadataOf,
   referencesOf,
 } from '../../../common/schemas/topic/schema-content.ts';
+import { ALL_CONTEXTS } from '../../../common/schemas/topic/store-look-ups.ts';
 import { contextOf, qualified, withoutContext } from '../../../common/schemas/topic/subject-names.ts';
 import { Codes, RegistryError } from '../registry-error.ts';
 import type { SchemaRequest } from '../subjects/look-up.ts';
 import { pacer } from '../subjects/schema-parsing.ts';
-import { ALL_CONTEXTS, LEVELS } from '../subjects/subject-settings.ts';
+import { LEVELS } from '../subjects/subject-settings.ts';
 import type { Call } from './call.ts';
 
 export const SUBJECT_CHARACTERS_MAX = 1_000;

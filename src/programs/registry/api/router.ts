@@ -1,6 +1,6 @@
 import { DEFAULT_CONTEXT } from '../../../common/schemas/topic/subject-names.ts';
 import { Codes, RegistryError } from '../registry-error.ts';
-import type { Route } from './call.ts';
+import type { Call, Route } from './call.ts';
 import { SCHEMA_ROUTES } from './schema-routes.ts';
 import { contextNamed, SETTING_ROUTES } from './setting-routes.ts';
 import { SUBJECT_ROUTES } from './subject-routes.ts';
@@ -10,14 +10,8 @@ const ROUTES = [...SCHEMA_ROUTES, ...SUBJECT_ROUTES, ...SETTING_ROUTES].map(rout
   pattern: route.path.split('/').filter(part => part !== ''),
 }));
 
-export interface Match {
-  readonly route: Route;
-  readonly context: string;
-  readonly parts: ReadonlyMap<string, string>;
-}
-
 /** Finds the route of a path without its query. Throws {@link RegistryError}. */
-export function matchRoute(method: string, path: string): Match {
+export function matchRoute(method: string, path: string): { route: Route } & Pick<Call, 'context' | 'parts'> {
   const all = path
     .split('/')
     .filter(part => part !== '')

@@ -1,10 +1,9 @@
 import { compareText } from '../../../common/base/collections/lists.ts';
 import type { StoredVersion } from '../../../common/schemas/topic/schema-store.ts';
-import { versionsWithId } from '../../../common/schemas/topic/store-look-ups.ts';
+import { aliasedSubject, versionsWithId } from '../../../common/schemas/topic/store-look-ups.ts';
 import { contextOf, qualified } from '../../../common/schemas/topic/subject-names.ts';
 import { Codes, RegistryError } from '../registry-error.ts';
 import { PARSERS } from '../subjects/schema-parsing.ts';
-import { aliasedSubject } from '../subjects/subject-settings.ts';
 import { schemaAnswer, versionAnswer } from './answers.ts';
 import { type Call, PlainAnswer, type Route } from './call.ts';
 import { subjectsWithPrefix } from './subject-routes.ts';
@@ -18,12 +17,8 @@ export const SCHEMA_ROUTES: readonly Route[] = [
     needs: 'newest',
     async answer(call) {
       const subjects = await subjectsWithPrefix(call, '');
-      const takesDeleted = call.flag('deleted');
       const versions = subjects.flatMap(subject =>
-        call.store
-          .versionsOf(subject)
-          .filter(({ deleted }) => takesDeleted || !deleted)
-          .slice(call.flag('latestOnly') ? -1 : 0),
+        call.store.versionsOf(subject, call.flag('deleted')).slice(call.flag('latestOnly') ? -1 : 0),
       );
       return call.page(versions).map(each => versionAnswer(call, each, ''));
     },

@@ -1,9 +1,10 @@
 import { VERSION } from '../../../common/base/version.ts';
+import type { SchemaStore } from '../../../common/schemas/topic/schema-store.ts';
+import { configIn } from '../../../common/schemas/topic/store-look-ups.ts';
 import { contextOf, qualified, withoutContext } from '../../../common/schemas/topic/subject-names.ts';
 import { Codes, RegistryError } from '../registry-error.ts';
 import { planContextDeletion } from '../subjects/deletions.ts';
 import {
-  configIn,
   MODES,
   modeIn,
   ownConfig,
@@ -12,38 +13,37 @@ import {
   planMode,
   planModeDeletion,
 } from '../subjects/subject-settings.ts';
+import type { Plan } from '../topic/schemas-topic.ts';
 import { type Call, PlainAnswer, type Route } from './call.ts';
 import { checkName, configChangesOf } from './request-fields.ts';
 
-const ofScopes = (name: string, routes: readonly Omit<Route, 'path'>[]): Route[] =>
-  [name, `${name}/:subject`].flatMap(path => routes.map(route => ({ ...route, path })));
+/** The routes of one kind of setting, for a context and for a subject. */
+function settingRoutes(
+  name: string,
+  read: Route['answer'],
+  change: Route['answer'],
+  planDeletion: (store: SchemaStore, scope: string) => Plan<unknown>,
+): Route[] {
+  const get = async (call: Call): Promise<unknown> => {
+    // Every user may see the settings of a context.
+    if (withoutContext(call.scope) !== '') await call.rights.check('read', call.scope);
+    return read(call);
+  };
+  const remove = async ({ rights, scope, topic }: Call): Promise<unknown> => {
+    await rights.check('configure', scope);
+    return await topic.change(store => planDeletion(store, scope));
+  };
+  return [name, `${name}/:subject`].flatMap(path => [
+    { method: 'GET', path, needs: 'newest', answer: get },
+    { method: 'PUT', path, needs: 'own', answer: change },
+    { method: 'DELETE', path, needs: 'own', answer: remove },
+  ]);
+}
 
 /** The routes for configurations, modes and contexts, and those about the server. */
 export const SETTING_ROUTES: readonly Route[] = [
-  ...ofScopes('config', [
-    { method: 'GET', needs: 'newest', answer: config },
-    { method: 'PUT', needs: 'own', answer: changeConfig },
-    {
-      method: 'DELETE',
-      needs: 'own',
-      async answer({ rights, scope, topic }) {
-        await rights.check('configure', scope);
-        return await topic.change(store => planConfigDeletion(store, scope));
-      },
-    },
-  ]),
-  ...ofScopes('mode', [
-    { method: 'GET', needs: 'newest', answer: mode },
-    { method: 'PUT', needs: 'own', answer: changeMode },
-    {
-      method: 'DELETE',
-      needs: 'own',
-      async answer({ rights, scope, topic }) {
-        await rights.check('configure', scope);
-        return { mode: await topic.change(store => planModeDeletion(store, scope)) };
-      },
-    },
-  ]),
+  ...settingRoutes('config', config, changeConfig, planConfigDeletion),
+  ...settingRoutes('mode', mode, changeMode, planModeDeletion),
   {
     method: 'GET',
     path: 'contexts',
@@ -81,13 +81,7 @@ export function contextNamed(text: string): string {
   return contextOf(qualified('', `.${text.replace(/^:?\.?|:$/g, '')}`));
 }
 
-/** Every user may see the settings of a context. */
-async function checkReadable({ rights, scope }: Call): Promise<void> {
-  if (withoutContext(scope) !== '') await rights.check('read', scope);
-}
-
-async function config(call: Call): Promise<unknown> {
-  await checkReadable(call);
+function config(call: Call): unknown {
   const { store, scope } = call;
   const found = call.flag('defaultToGlobal') ? configIn(store, scope) : ownConfig(store, scope);
   if (found !== undefined) return found;
@@ -109,8 +103,7 @@ async function changeConfig({ body, rights, scope, store, topic }: Call): Promis
   return { ...others, compatibility: compatibilityLevel };
 }
 
-async function mode(call: Call): Promise<unknown> {
-  await checkReadable(call);
+function mode(call: Call): unknown {
   const { store, scope } = call;
   const found = call.flag('defaultToGlobal') || scope === '' ? modeIn(store, scope) : store.modes.get(scope);
   if (found !== undefined) return { mode: found };

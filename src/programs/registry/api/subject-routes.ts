@@ -1,5 +1,5 @@
 import type { SchemaStore, StoredVersion } from '../../../common/schemas/topic/schema-store.ts';
-import { homeOf, namesakes } from '../../../common/schemas/topic/store-look-ups.ts';
+import { configIn, homeOf, namesakes } from '../../../common/schemas/topic/store-look-ups.ts';
 import {
   contextOf,
   DEFAULT_CONTEXT,
@@ -11,10 +11,9 @@ import { problemsOf } from '../subjects/compatibility.ts';
 import { planSubjectDeletion, planVersionDeletion } from '../subjects/deletions.ts';
 import { withInherited } from '../subjects/inheritance.ts';
 import { candidateOf, findAmong, type SchemaRequest } from '../subjects/look-up.ts';
-import { liveVersions, pinnedReferences } from '../subjects/references.ts';
+import { pinnedReferences } from '../subjects/references.ts';
 import { checkedId, planRegistration, registered } from '../subjects/registration.ts';
 import { pacer } from '../subjects/schema-parsing.ts';
-import { configIn } from '../subjects/subject-settings.ts';
 import { schemaAnswer, versionAnswer } from './answers.ts';
 import { type Call, PlainAnswer, type Route } from './call.ts';
 import { checkName, schemaRequestOf } from './request-fields.ts';
@@ -127,17 +126,13 @@ export async function subjectsWithPrefix(call: Call, fallback: string): Promise<
 }
 
 function visibleVersions(call: Call, subject: string): readonly StoredVersion[] {
-  return call.flag('deleted') ? call.store.versionsOf(subject) : liveVersions(call.store, subject);
-}
-
-function pick(versions: readonly StoredVersion[], version: number | 'latest'): StoredVersion | undefined {
-  return versions.findLast(each => (version === 'latest' ? !each.deleted : each.version === version));
+  return call.store.versionsOf(subject, call.flag('deleted'));
 }
 
 async function versionOf(call: Call): Promise<StoredVersion> {
   const { subject, version, rights } = call;
   for (const each of namesakes(call.store, subject)) {
-    const found = pick(visibleVersions(call, each), version);
+    const found = call.store.versionOf(each, version, call.flag('deleted'));
     if (found === undefined) continue;
     await rights.checkUnlessReadable('read', subject, call.store, [found]);
     return found;
@@ -226,8 +221,8 @@ async function verdict(call: Call): Promise<unknown> {
   const { store, subject } = call;
   await call.rights.check('read', subject);
   const request = schemaRequestOf(call);
-  const live = liveVersions(store, subject);
-  const found = version && pick(live, version);
+  const live = store.versionsOf(subject, false);
+  const found = version && store.versionOf(subject, version, false);
   if (typeof version === 'number' && found === undefined) throw noVersion(subject, version);
   await checkReferences(call, request);
   const { content, parsed } = candidateOf(store, request, true);

@@ -19,8 +19,8 @@ export interface ParsedSchema {
   readonly text: string;
   /** The text that a registry stores with `normalize=true`. */
   normalized(): string;
-  /** A text that is also equal for other spellings which a look-up takes for this schema. */
-  comparable(): string;
+  /** A text that is also equal for other spellings which a look-up takes for this schema, if there are any. */
+  comparable?(): string;
   /** The text for a request's `format`, such as `serialized`. It is {@link text} for one that is unknown. */
   formatted(format: string): string;
   /** The first reasons why this schema, as the reader, cannot read data of `writer`, which has the same format. */

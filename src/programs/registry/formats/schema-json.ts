@@ -8,7 +8,7 @@ import {
   parseSchemaJson,
 } from '../../../common/schemas/json-input.ts';
 import { checkDepth, SCHEMA_BYTES_MAX, WorkLimit } from '../../../common/schemas/limits.ts';
-import type { SchemaSource } from '../../../common/schemas/schema-source.ts';
+import { charactersOf, type SchemaSource } from '../../../common/schemas/schema-source.ts';
 
 /** The most characters, and the most JSON values, of a schema together with all that it refers to. */
 const SCHEMA_SET_CHARACTERS_MAX = 2 * 1024 * 1024;
@@ -23,7 +23,7 @@ export class SchemaJsonReader {
 
   constructor(text: string, references: readonly SchemaSource[]) {
     const characters = new WorkLimit(SCHEMA_SET_CHARACTERS_MAX, 'characters', TOO_LARGE);
-    for (const each of [...references, { text }]) characters.spend(each.text.length);
+    characters.spend(text.length + charactersOf(references));
   }
 
   /** Checks that a text can be read again. The printed form of a schema can be larger than the form that was given. */
@@ -74,14 +74,17 @@ export function javaJson(value: JsonInput, style: JsonStyle): string {
   if (value instanceof JsonNumber) {
     return value.text === '-0' ? '0' : isWhole(value) ? value.text : style.fraction(value);
   }
-  if (isList(value))
-    return `[${value.reduce<string>((text, each) => `${text}${text && ','}${javaJson(each, style)}`, '')}]`;
+  if (isList(value)) return `[${joined(value, each => javaJson(each, style))}]`;
   if (!isObject(value)) return String(value);
   const keys = style.sortsKeys ? [...value.keys()].sort() : [...value.keys()];
-  let members = '';
-  for (const key of keys)
-    members += `${members && ','}${javaString(key)}:${javaJson(value.get(key)!, style)}`;
-  return `{${members}}`;
+  return `{${joined(keys, key => `${javaString(key)}:${javaJson(value.get(key)!, style)}`)}}`;
+}
+
+/** Unlike `join`, it does not copy the inner texts once for each level. */
+export function joined<T>(items: Iterable<T>, print: (item: T) => string): string {
+  let text = '';
+  for (const item of items) text += (text && ',') + print(item);
+  return text;
 }
 
 /** Jackson writes the digits of an escape in upper case. */

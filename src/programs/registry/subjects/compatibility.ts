@@ -1,8 +1,8 @@
 import type { SchemaContent } from '../../../common/schemas/topic/schema-content.ts';
 import type { SchemaStore, StoredVersion } from '../../../common/schemas/topic/schema-store.ts';
+import type { Config } from '../../../common/schemas/topic/store-look-ups.ts';
 import type { ParsedSchema } from '../formats/schema-format.ts';
 import { orInvalid, parseSchema } from './schema-parsing.ts';
-import type { Config } from './subject-settings.ts';
 
 const PROBLEMS_MAX = 20;
 

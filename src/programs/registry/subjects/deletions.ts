@@ -10,7 +10,7 @@ import {
 } from '../../../common/schemas/topic/topic-records.ts';
 import { Codes, noSubject, noVersion, RegistryError } from '../registry-error.ts';
 import type { Plan } from '../topic/schemas-topic.ts';
-import { checkUnreferenced, liveVersions, tombstonesOf } from './references.ts';
+import { checkUnreferenced, tombstonesOf } from './references.ts';
 import { checkWritable } from './subject-settings.ts';
 
 const SOFT_FIRST = 'must be deleted without ?permanent=true first.';
@@ -22,7 +22,7 @@ export function planSubjectDeletion(
   isPermanent: boolean,
 ): Plan<number[]> {
   const all = [...store.versionsOf(subject)];
-  const live = liveVersions(store, subject);
+  const live = store.versionsOf(subject, false);
   if (all.length === 0) throw noSubject(subject);
   if (isPermanent && live.length > 0)
     throw new RegistryError(Codes.SUBJECT_NOT_DELETED, `Subject '${subject}' ${SOFT_FIRST}`);
@@ -45,8 +45,7 @@ export function planVersionDeletion(
   version: number | 'latest',
   isPermanent: boolean,
 ): Plan<number> {
-  const found =
-    version === 'latest' ? liveVersions(store, subject).at(-1) : store.versionOf(subject, version);
+  const found = store.versionOf(subject, version);
   if (found === undefined)
     throw store.versionsOf(subject).length === 0 ? noSubject(subject) : noVersion(subject, version);
   const name = `Version ${found.version} of '${subject}'`;

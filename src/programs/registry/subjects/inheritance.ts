@@ -5,7 +5,7 @@ import {
   type SchemaContent,
   type SchemaMetadata,
 } from '../../../common/schemas/topic/schema-content.ts';
-import type { Config } from './subject-settings.ts';
+import type { Config } from '../../../common/schemas/topic/store-look-ups.ts';
 
 /** The property that makes a schema a version of its own, even if an earlier one has the same text. */
 const VERSION_PROPERTY = 'confluent:version';

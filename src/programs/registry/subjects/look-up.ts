@@ -1,11 +1,12 @@
-import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
+import { ifWellFormed } from '../../../common/schemas/malformed.ts';
 import { hasSameAdditions, type SchemaContent } from '../../../common/schemas/topic/schema-content.ts';
 import type { SchemaStore, StoredVersion } from '../../../common/schemas/topic/schema-store.ts';
+import { configIn } from '../../../common/schemas/topic/store-look-ups.ts';
 import type { Candidate } from './compatibility.ts';
 import { withInherited, withoutVersion } from './inheritance.ts';
-import { liveVersions, pinnedReferences } from './references.ts';
+import { pinnedReferences } from './references.ts';
 import { orInvalid, parseSchema } from './schema-parsing.ts';
-import { configIn, modeIn } from './subject-settings.ts';
+import { modeIn } from './subject-settings.ts';
 
 /** A request with a schema. */
 export interface SchemaRequest {
@@ -53,7 +54,7 @@ export async function findAmong(
   const wanted = versions
     .filter(each => (id ?? each.id) === each.id && (version ?? each.version) === each.version)
     .reverse();
-  const inherited = withInherited(content, liveVersions(store, subject).at(-1), configIn(store, subject));
+  const inherited = withInherited(content, store.versionOf(subject, 'latest'), configIn(store, subject));
   const pick = (found: readonly StoredVersion[]): StoredVersion | undefined =>
     found.find(each => hasSameAdditions(each, content)) ??
     found.find(each => [each, withoutVersion(each)].some(form => hasSameAdditions(form, inherited)));
@@ -77,14 +78,13 @@ export async function findAmong(
 
 function formsOf(store: SchemaStore, subject: string, content: SchemaContent, normalizes: boolean): Forms {
   if (!normalizes && FORMS.has(content)) return FORMS.get(content)!;
-  try {
+  const forms = ifWellFormed((): Forms => {
     const parsed = parseSchema(store, subject, content, false);
     if (normalizes) return [parsed.normalized(), parsed.text];
     // Equal texts share their memory.
     const shared = (text: string): string => (text === content.schema ? content.schema : text);
-    return FORMS.set(content, [shared(parsed.text), shared(parsed.comparable())]).get(content)!;
-  } catch (error) {
-    if (error instanceof MalformedError) return [content.schema, content.schema];
-    throw error;
-  }
+    FORMS.set(content, [shared(parsed.text), shared(parsed.comparable?.() ?? parsed.text)]);
+    return FORMS.get(content)!;
+  });
+  return forms ?? [content.schema, content.schema];
 }

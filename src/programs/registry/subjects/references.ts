@@ -4,10 +4,6 @@ import { contextOf, qualified } from '../../../common/schemas/topic/subject-name
 import { schemaKey, type TopicRecord } from '../../../common/schemas/topic/topic-records.ts';
 import { Codes, RegistryError } from '../registry-error.ts';
 
-export function liveVersions(store: SchemaStore, subject: string): StoredVersion[] {
-  return store.versionsOf(subject).filter(({ deleted }) => !deleted);
-}
-
 /** Checks the references of a schema for `subject`, and replaces the version -1 by the latest. */
 export function pinnedReferences(
   store: SchemaStore,
@@ -17,10 +13,7 @@ export function pinnedReferences(
 ): SchemaReference[] {
   return references.map(reference => {
     const other = qualified(reference.subject, contextOf(subject));
-    const found =
-      reference.version === -1
-        ? liveVersions(store, other).at(-1)
-        : store.versionOf(other, reference.version);
+    const found = store.versionOf(other, reference.version === -1 ? 'latest' : reference.version);
     if (found !== undefined && (takesDeleted || !found.deleted))
       return { ...reference, version: found.version };
     throw new RegistryError(

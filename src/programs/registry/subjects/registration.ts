@@ -1,6 +1,6 @@
 import { guidOf, isSameSchema, type SchemaContent } from '../../../common/schemas/topic/schema-content.ts';
 import type { SchemaStore, StoredVersion } from '../../../common/schemas/topic/schema-store.ts';
-import { homeRecords } from '../../../common/schemas/topic/store-look-ups.ts';
+import { configIn, homeRecords } from '../../../common/schemas/topic/store-look-ups.ts';
 import { contextOf, DEFAULT_CONTEXT } from '../../../common/schemas/topic/subject-names.ts';
 import { contextRecord, schemaRecord } from '../../../common/schemas/topic/topic-records.ts';
 import { Codes, RegistryError } from '../registry-error.ts';
@@ -8,8 +8,8 @@ import { ID_MAX, type Plan } from '../topic/schemas-topic.ts';
 import { problemsOf } from './compatibility.ts';
 import { withInherited, withVersion } from './inheritance.ts';
 import { candidateOf, findAmong, type SchemaRequest } from './look-up.ts';
-import { checkUnreferenced, liveVersions, tombstonesOf } from './references.ts';
-import { checkWritable, configIn, modeIn } from './subject-settings.ts';
+import { checkUnreferenced, tombstonesOf } from './references.ts';
+import { checkWritable, modeIn } from './subject-settings.ts';
 
 /** The longest record of a schema. With its id mark it fits the default of `max.message.bytes`. */
 export const RECORD_BYTES_MAX = 1_000_000;
@@ -21,7 +21,7 @@ export async function registered(
   store: SchemaStore,
   request: SchemaRequest,
 ): Promise<StoredVersion | undefined> {
-  const live = liveVersions(store, request.subject);
+  const live = store.versionsOf(request.subject, false);
   if (live.length === 0 || isTooLarge(request.content.schema)) return undefined;
   const found = await findAmong(store, request, candidateOf(store, request, false).content, live);
   return found && checkedId(store, found);
@@ -92,7 +92,7 @@ async function following(store: SchemaStore, request: SchemaRequest): Promise<Ne
       Codes.INVALID_SCHEMA,
       `The next version of '${subject}' is ${version}, not ${request.version}.`,
     );
-  const [live, config] = [liveVersions(store, subject), configIn(store, subject)];
+  const [live, config] = [store.versionsOf(subject, false), configIn(store, subject)];
   const inherited = withInherited(sent, live.at(-1), config);
   const content = request.version === undefined ? inherited : withVersion(inherited, version);
   const problems = await problemsOf(store, { content, parsed }, live, config, request.pace);

@@ -1,5 +1,6 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
+import { orMalformed } from '../../../common/schemas/malformed.ts';
 import type { SchemaContent } from '../../../common/schemas/topic/schema-content.ts';
 import type { SchemaStore, StoredVersion } from '../../../common/schemas/topic/schema-store.ts';
 import { parseAvro } from '../formats/avro/avro-format.ts';
@@ -31,12 +32,9 @@ export function parseSchema(
 
 /** Runs `work`, and turns its `MalformedError` into an answer. `what` names the schema. */
 export function orInvalid<Result>(what: string, work: () => Result): Result {
-  try {
-    return work();
-  } catch (error) {
-    if (!(error instanceof MalformedError)) throw error;
-    throw new RegistryError(Codes.INVALID_SCHEMA, `${what}: ${error.message}.`);
-  }
+  const result = orMalformed(work);
+  if (!(result instanceof MalformedError)) return result;
+  throw new RegistryError(Codes.INVALID_SCHEMA, `${what}: ${result.message}.`);
 }
 
 /** The text of a stored version for a request's `format`. */

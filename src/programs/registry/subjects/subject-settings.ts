@@ -7,13 +7,6 @@ import { Codes, noSubject, RegistryError } from '../registry-error.ts';
 import type { Plan } from '../topic/schemas-topic.ts';
 import { checkUnreferenced, tombstonesOf } from './references.ts';
 
-export {
-  ALL_CONTEXTS,
-  aliasedSubject,
-  type Config,
-  configIn,
-} from '../../../common/schemas/topic/store-look-ups.ts';
-
 /* The configuration and the mode of a scope: a subject, a context, or all contexts. */
 
 export const LEVELS: readonly string[] = [
@@ -73,8 +66,8 @@ export function planMode(store: SchemaStore, scope: string, mode: string, isForc
   return { records: [...tombstonesOf(store, versions), subjectRecord('MODE', scope, { mode })], answer() {} };
 }
 
-export function planModeDeletion(store: SchemaStore, scope: string): Plan<string> {
+export function planModeDeletion(store: SchemaStore, scope: string): Plan<{ mode: string }> {
   const old = store.modes.get(scope) ?? (scope === '' ? 'READWRITE' : undefined);
   if (old === undefined) throw noSubject(scope);
-  return { records: store.tombstonesOf(subjectKey('MODE', scope)), answer: () => old };
+  return { records: store.tombstonesOf(subjectKey('MODE', scope)), answer: () => ({ mode: old }) };
 }

@@ -2,15 +2,10 @@ import { ToolError } from '../../../common/base/tool-error.ts';
 import { ConfigType, describeConfigs, isSet } from '../../../common/client/admin/configs.ts';
 import { describeClassicGroup, isOfOtherType } from '../../../common/client/admin/groups.ts';
 import { createTopics } from '../../../common/client/admin/topics.ts';
-import {
-  type ClusterClient,
-  failOn,
-  hasCode,
-  topLevel,
-} from '../../../common/client/cluster/cluster-client.ts';
+import { type ClusterClient, failOn, hasCode } from '../../../common/client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../common/client/cluster/cluster-nodes.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
-import { MetadataRequest, MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
+import type { MetadataResponse } from '../../../common/protocol/messages/03-metadata.ts';
 import type { RegistrySettings } from '../registry-settings.ts';
 
 const REPLICAS = 3;
@@ -77,12 +72,7 @@ export async function membersOf(client: ClusterClient, group: string): Promise<s
 }
 
 async function look(client: ClusterClient, name: string) {
-  const { topics, brokers } = await client.ask(
-    `use topic ${name}`,
-    { request: MetadataRequest, response: MetadataResponse },
-    { topics: [{ name }], allowAutoTopicCreation: false },
-    topLevel,
-  );
+  const { topics, brokers } = await client.metadata(`use topic ${name}`, [name]);
   return { found: topics[0]!, brokers };
 }
 

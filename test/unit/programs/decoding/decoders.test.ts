@@ -280,6 +280,17 @@ describe('a schema registry', () => {
     expect((await read(decoders, record.value)).json).toBe('{"cents":3}');
   });
 
+  test('may give a schema more than 100 references', async () => {
+    registry.register('money', { schema: MONEY });
+    const references = Array.from({ length: 101 }, (_, at) => ({
+      name: `m${at}`,
+      subject: 'money',
+      version: 1,
+    }));
+    const { id } = registry.register('o', { schema: ORDER, references });
+    expect((await read(decoders, framed(id, hex('06')))).json).toBe('{"price":{"cents":3}}');
+  });
+
   test('whose references form a circle is not asked for ever', async () => {
     const { id } = registry.register('a', {
       schema: MONEY,

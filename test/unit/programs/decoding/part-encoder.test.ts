@@ -5,7 +5,7 @@ import { decodersOf } from '../../../../src/programs/decoding/decoder-settings.t
 import type { Decoders } from '../../../../src/programs/decoding/decoders.ts';
 import { encodedRecordOfJson } from '../../../../src/programs/tools/odradek/records/encoded-lines.ts';
 import { recordOfJson } from '../../../../src/programs/tools/odradek/records/record-lines.ts';
-import { type RegisteredSchema, SchemaRegistryMock } from '../../../support/schema-registry-mock.ts';
+import { framed, type RegisteredSchema, SchemaRegistryMock } from '../../../support/schema-registry-mock.ts';
 
 /* test/console/serializers.check.ts compares the bytes with those of Confluent's serializers. */
 
@@ -250,6 +250,28 @@ test('a decoded line keeps its Protobuf message', async () => {
   const line = { value: { id: 1 }, valueFormat: 'protobuf' };
   expect((await copied(schema, { ...line, valueSchema: 'N (id 69)' })).schema).toMatch(/^N /);
   await expect(copied(schema, { ...line, valueSchema: 'O (id 69)' })).rejects.toThrow('has no type O');
+});
+
+test('a record that can be two nested messages is shown as both, and is not copied as one of them', async () => {
+  const schema = {
+    schema: proto3(
+      'map<bool, bool> m = 1; message Paid { int64 cents = 1; } message Refunded { int64 refund = 1; }',
+    ),
+    schemaType: 'PROTOBUF',
+  } as const;
+  const { id } = registry.register('nested-value', schema);
+  const atIndex = (index: number) =>
+    decoders
+      .forTopic('nested')
+      .value.decode({ key: null, value: framed(id, Buffer.of(4, 0, 2 * index, 8, 5)) });
+  expect((await atIndex(0)).json).toBe('{"cents":5}');
+  expect((await atIndex(2)).json).toBe('{"refund":5}');
+  // This index is Paid for a serializer that counts the map, and Refunded for one that does not.
+  const { json, schema: valueSchema } = await atIndex(1);
+  expect(json).toBe('{"@type":"M.Paid","cents":5,"@or":[{"@type":"M.Refunded","refund":5}]}');
+  const value = JSON.parse(json);
+  await expect(copied(schema, { value, valueSchema })).rejects.toThrow('keep the right one');
+  expect((await copied(schema, { value: value['@or'][0], valueSchema })).json).toBe('{"refund":5}');
 });
 
 test('a decoded line keeps its Avro record', async () => {

@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../../../src/cluster/create-cluster.ts';
+import { SCHEMA_CONTEXT_KEY } from '../../../../src/common/config/keys/topic-keys.ts';
 import { temporaryFolder } from '../../../support/broker-target.ts';
 import { snippetWith } from '../../../support/document-snippets.ts';
 import { freePorts } from '../../../support/free-ports.ts';
@@ -101,6 +102,10 @@ test('a schema that brokers cannot check fails the check, and keeps validation o
   await expect(admin.configure('codes', CHECKS_BYTES)).rejects.toThrow(refusal);
   await askRegistry(cluster.registryUrl!, 'DELETE', '/subjects/codes-value/versions/1');
   await admin.configure('codes', CHECKS_BYTES);
+  await printed('odradek schema register :.next:codes-value code.json');
+  await expect(admin.configure('codes', { [SCHEMA_CONTEXT_KEY]: '.next' })).rejects.toThrow(
+    'the pattern a++',
+  );
 });
 
 test('other spellings of a schema are the same version', async () => {

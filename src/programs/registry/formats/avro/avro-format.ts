@@ -1,10 +1,10 @@
 import { AvroParser, withoutComments } from '../../../../common/schemas/avro-parser.ts';
+import { explained } from '../../../../common/schemas/malformed.ts';
 import type { Break, ParsedSchema, SchemaParser } from '../schema-format.ts';
 import { SchemaJsonReader } from '../schema-json.ts';
 import type { AvroType, NamedType } from '../../../../common/schemas/avro-schema.ts';
 import { avroBreaks } from './avro-rules.ts';
 import { avroText } from './avro-text.ts';
-import { explained } from '../../../../common/schemas/schema-source.ts';
 import { clipped } from '../../../../common/schemas/limits.ts';
 
 export const parseAvro: SchemaParser = (text, { references, isNew }) => {

@@ -8,7 +8,7 @@ import {
 } from '../../../../common/schemas/avro-schema.ts';
 import type { JsonInput, JsonNumber, JsonObject } from '../../../../common/schemas/json-input.ts';
 import { checkDepth } from '../../../../common/schemas/limits.ts';
-import { javaJson, type JsonStyle } from '../schema-json.ts';
+import { javaJson, joined, type JsonStyle } from '../schema-json.ts';
 import { AvroDefaults } from '../../../../common/schemas/avro-defaults.ts';
 
 /** A type with such a name is written with its namespace. */
@@ -105,13 +105,6 @@ class AvroPrinter {
   private ordered(names: Iterable<string>): string[] {
     return this.normalizes ? [...names].sort() : [...names];
   }
-}
-
-/** Unlike `join`, it does not copy the inner texts once for each level. */
-function joined<T>(items: Iterable<T>, print: (item: T) => string): string {
-  let text = '';
-  for (const item of items) text += (text && ',') + print(item);
-  return text;
 }
 
 function nameIn(outer: string, { name, namespace, shortName }: AvroName): string {

@@ -1,4 +1,5 @@
 import { isObject, type JsonInput, JsonNumber } from '../../../../common/schemas/json-input.ts';
+import { explained } from '../../../../common/schemas/malformed.ts';
 import type { Break, ParsedSchema, SchemaParser } from '../schema-format.ts';
 import { javaJson, SchemaJsonReader } from '../schema-json.ts';
 import { clipped, WorkLimit } from '../../../../common/schemas/limits.ts';
@@ -6,7 +7,6 @@ import { JsonDocuments } from '../../../../common/schemas/json-documents.ts';
 import { JsonParser } from './json-parser.ts';
 import { jsonBreaks } from './json-rules.ts';
 import type { JsonShape } from './json-shape.ts';
-import { explained } from '../../../../common/schemas/schema-source.ts';
 
 export const parseJsonSchema: SchemaParser = (text, { references, isNew, knowsAllDrafts = false }) => {
   const reader = new SchemaJsonReader(text, references);
@@ -39,10 +39,6 @@ class RegisteredJsonSchema implements ParsedSchema {
 
   normalized(): string {
     return javaJson(this.json, { fraction: decimalJson, sortsKeys: true });
-  }
-
-  comparable(): string {
-    return this.text;
   }
 
   formatted(): string {

@@ -7,7 +7,7 @@ import {
   type JsonNumber,
 } from '../../../../common/schemas/json-input.ts';
 import { clipped, type WorkLimit } from '../../../../common/schemas/limits.ts';
-import type { JsonDocuments, Scope } from '../../../../common/schemas/json-documents.ts';
+import { type JsonDocuments, type Scope, SINCE } from '../../../../common/schemas/json-documents.ts';
 import { JsonKeywords, refuse } from './json-keywords.ts';
 import { ANYTHING, type JsonShape, NOTHING, type ReferenceShape, type TypedShape } from './json-shape.ts';
 
@@ -41,16 +41,6 @@ const TYPE_OF_KEYWORD = new Map<string, TypeName>(
     return [...bounds, ...filters, ...others].map(keyword => [keyword, type] as const);
   }),
 );
-/** The keywords that only some drafts know, with the first and the last of these drafts. */
-const DRAFTS = new Map<string, readonly [number, number]>([
-  ['dependencies', [4, 7]],
-  ...['const', 'contains', 'propertyNames'].map(each => [each, [6, 2019]] as const),
-  ...['if', 'then', 'else'].map(each => [each, [7, 2019]] as const),
-  ...[
-    ...['prefixItems', 'minContains', 'maxContains', 'unevaluatedItems', 'unevaluatedProperties'],
-    ...['dependentRequired', 'dependentSchemas'],
-  ].map(each => [each, [2019, 2019]] as const),
-]);
 const META_SCHEMA = /^https?:\/\/json-schema\.org\//;
 /** The flags, atomic groups and possessive repeats of Java's patterns, which JavaScript lacks. */
 const JAVA_SYNTAX = /(?<=\()\?(?:[a-zA-Z-]{1,12}(?::|(?=\)))|>)|(?<=(?<!\\)[*+?}])\+/g;
@@ -235,8 +225,8 @@ export class JsonParser {
 }
 
 function isKnown(keyword: string, draft: number): boolean {
-  const drafts = DRAFTS.get(keyword);
-  return drafts === undefined || (drafts[0] <= draft && draft <= drafts[1]);
+  if (draft > 7) return keyword !== 'dependencies';
+  return !(SINCE[keyword === 'then' || keyword === 'else' ? 'if' : keyword]! > draft);
 }
 
 /** In draft 4, `exclusiveMinimum` is a flag of `minimum`. */

@@ -1,4 +1,5 @@
 import { MalformedError } from '../../../../common/base/bytes/byte-reader.ts';
+import { clipped } from '../../../../common/schemas/limits.ts';
 import {
   type Field,
   fieldsOf,
@@ -19,13 +20,12 @@ import type { Symbols } from '../../../../common/schemas/protobuf-symbols.ts';
 export function checkFile(file: ProtoFile, symbols: Symbols): void {
   const names = new Set<string>();
   for (const { name } of [...file.messages, ...file.enums, ...file.services]) {
-    if (names.has(name))
-      throw new MalformedError(`${shortened(name)} is declared twice. Rename or remove one`);
+    if (names.has(name)) throw new MalformedError(`${clipped(name)} is declared twice. Rename or remove one`);
     names.add(name);
   }
   const checkType = (name: string, scope: string, user: string, needsMessage: boolean): void => {
     const refuse = (problem: string): never => {
-      throw new MalformedError(`${shortened(joinName(scope, user))}: the type ${shortened(name)} ${problem}`);
+      throw new MalformedError(`${clipped(joinName(scope, user))}: the type ${clipped(name)} ${problem}`);
     };
     const type = symbols.type(name, scope);
     if (type === undefined && !SCALARS.has(name)) {
@@ -48,9 +48,4 @@ export function checkFile(file: ProtoFile, symbols: Symbols): void {
       for (const { type } of [input, output]) checkType(type, file.package, `${service.name}.${name}`, true);
     }
   }
-}
-
-/** A name for a message to the user. A very long name loses its beginning. */
-export function shortened(name: string): string {
-  return name.length > 200 ? `…${name.slice(-200)}` : name;
 }

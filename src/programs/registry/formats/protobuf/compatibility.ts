@@ -1,3 +1,4 @@
+import { clipped } from '../../../../common/schemas/limits.ts';
 import {
   featureOf,
   type Field,
@@ -9,7 +10,6 @@ import {
   type Scope,
 } from '../../../../common/schemas/protobuf-syntax.ts';
 import { type Break, BREAKS_MAX } from '../schema-format.ts';
-import { shortened } from './checks.ts';
 import type { Symbols, Type } from '../../../../common/schemas/protobuf-symbols.ts';
 
 /** One of the two schemas of a comparison. */
@@ -63,18 +63,11 @@ function slotsOf(type: Type, symbols: Symbols): Slots {
   };
   const slotOf = (field: Field, oneof: Oneof | undefined): Slot => {
     const { name, key, options } = field;
-    if (key) return { name, label: '', key: shapeOf(key, ''), value: shapeOf(field.type, type.name), oneof };
     const value = shapeOf(field.type, type.name, symbols.isGroup(field, type.file));
+    const map = (of: string, value: Shape): Slot => ({ name, label: '', key: shapeOf(of, ''), value, oneof });
+    if (key) return map(key, value);
     const entry = field.label === 'repeated' && value.type?.entry;
-    if (entry) {
-      return {
-        name,
-        label: '',
-        key: shapeOf(entry.key.type, ''),
-        value: shapeOf(entry.value.type, value.name),
-        oneof,
-      };
-    }
+    if (entry) return map(entry.key.type, shapeOf(entry.value.type, value.name));
     const label = featureOf(options, 'field_presence') === 'LEGACY_REQUIRED' ? 'required' : field.label;
     return { name, label, key: undefined, value, oneof };
   };
@@ -96,7 +89,7 @@ function fits(reader: Shape, writer: Shape): boolean {
 }
 
 function typeText({ key, value }: Slot): string {
-  const name = shortened(value.name);
+  const name = clipped(value.name);
   if (key) return `map<${key.name}, ${name}>`;
   return SCALARS.has(value.kind) ? name : `the ${value.kind} ${name}`;
 }
@@ -117,7 +110,7 @@ class Comparison {
     const { file } = this.writer;
     if (this.reader.file.package !== file.package) {
       const [read, written] = [this.reader.file, file].map(each =>
-        each.package === '' ? 'no package' : `the package ${shortened(each.package)}`,
+        each.package === '' ? 'no package' : `the package ${clipped(each.package)}`,
       );
       const problem = `the reader has ${read} and the writer has ${written}, so all their messages have other names`;
       return [{ path: 'package', problem, remedy: 'use the same package in both' }];
@@ -135,7 +128,7 @@ class Comparison {
 
   private add(scope: string, name: string, problem: string, remedy: string): void {
     if (this.breaks.length < BREAKS_MAX)
-      this.breaks.push({ path: shortened(joinName(scope, name)), problem, remedy });
+      this.breaks.push({ path: clipped(joinName(scope, name)), problem, remedy });
   }
 
   /** A record can be of any message of the writer's file, so the reader's file must declare each of them. */
@@ -210,7 +203,7 @@ class Comparison {
     const [read, written] = [reader.value.type, writer.value.type];
     if (!read?.message || !written?.message || read === written || this.pairs.has(read.name)) return;
     const inner = `${path}.${reader.name}${reader.label === 'repeated' || reader.key ? '[]' : ''}`;
-    this.pairs.set(read.name, { path: shortened(inner), reader: read, writer: written });
+    this.pairs.set(read.name, { path: clipped(inner), reader: read, writer: written });
   }
 
   private compareOneofs(path: string, read: Slots, written: Slots): void {
@@ -225,7 +218,7 @@ class Comparison {
       this.add(
         path,
         name,
-        `the writer can set both this field and ${shortened(first.name)}, and the reader's oneof ${shortened(oneof.name)} keeps only one of them`,
+        `the writer can set both this field and ${clipped(first.name)}, and the reader's oneof ${clipped(oneof.name)} keeps only one of them`,
         'keep the field where the writer has it, or move it into a new oneof by itself',
       );
     }
@@ -235,7 +228,7 @@ class Comparison {
       this.add(
         path,
         name,
-        `the writer has field ${number} in the oneof ${shortened(oneof.name)} and the reader does not, so the reader would take the oneof for unset`,
+        `the writer has field ${number} in the oneof ${clipped(oneof.name)} and the reader does not, so the reader would take the oneof for unset`,
         "keep the field in the reader's oneof",
       );
     }

@@ -1,6 +1,6 @@
 import type * as Protobuf from 'protobufjs';
 import { MalformedError } from '../../../../common/base/bytes/byte-reader.ts';
-import { OutputLimit, type WorkLimit } from '../../../../common/schemas/limits.ts';
+import { clipped, OutputLimit, type WorkLimit } from '../../../../common/schemas/limits.ts';
 import {
   checkNesting,
   EDITIONS,
@@ -36,20 +36,6 @@ const SCALAR_NAMES = new Map([...SCALARS].map(([name, number]) => [number, name]
  */
 export function readDescriptor(bytes: Buffer, symbols: Symbols, limit: WorkLimit): ProtoFile {
   return new DescriptorReader(limit).read(bytes, symbols);
-}
-
-/** Counts each value that is read as two tokens, which take about as long. */
-class ValueLimit extends OutputLimit {
-  readonly tokens: WorkLimit;
-
-  constructor(tokens: WorkLimit) {
-    super();
-    this.tokens = tokens;
-  }
-
-  override countValue(): void {
-    this.tokens.spend(2);
-  }
 }
 
 /** Any message of a descriptor, with the fields of all of them. A field that is not set is not its own property. */
@@ -89,13 +75,15 @@ function checked(name: string, pattern = NAME): string {
 }
 
 class DescriptorReader {
-  private readonly limit: ValueLimit;
+  private readonly tokens: WorkLimit;
+  /** Counts each value that is read as two tokens, which take about as long. */
+  private readonly limit = new OutputLimit({ spend: () => this.tokens.spend(2) });
   /** The options, which are read last: the file itself may declare them. */
   private readonly pending: { options: Option[]; kind: OptionsKind; bytes: Buffer; scope: string }[] = [];
   private syntax = '';
 
   constructor(limit: WorkLimit) {
-    this.limit = new ValueLimit(limit);
+    this.tokens = limit;
   }
 
   read(bytes: Buffer, symbols: Symbols): ProtoFile {
@@ -146,8 +134,7 @@ class DescriptorReader {
     const messages = new Map<string, Message>();
     for (const part of parts) {
       const message = this.message(part, scope, depth);
-      if (messages.has(message.name))
-        throw new MalformedError(`${message.name.slice(0, 200)} is declared twice`);
+      if (messages.has(message.name)) throw new MalformedError(`${clipped(message.name)} is declared twice`);
       messages.set(message.name, message);
     }
     return messages;
@@ -172,7 +159,7 @@ class DescriptorReader {
       else {
         const oneof = oneofs[each.oneofIndex];
         if (oneof === undefined)
-          throw new MalformedError(`the oneof of ${field.name.slice(0, 200)} does not exist`);
+          throw new MalformedError(`the oneof of ${clipped(field.name)} does not exist`);
         oneof.fields.push({ ...field, label: '' });
       }
     }
@@ -217,7 +204,7 @@ class DescriptorReader {
     if (kind !== TYPE.group) return field;
     const group = messages.get(type.slice(type.lastIndexOf('.') + 1));
     if (group === undefined)
-      throw new MalformedError(`the message of the group ${name.slice(0, 200)} is not beside it`);
+      throw new MalformedError(`the message of the group ${clipped(name)} is not beside it`);
     messages.delete(group.name);
     return { ...field, type: group.name, group };
   }
@@ -225,7 +212,7 @@ class DescriptorReader {
   private defaultOf(part: Part, type: string): Value {
     if (type === 'string') return part.defaultValue;
     if (type !== 'bytes') return checked(String(part.defaultValue), WORD);
-    const bytes = unescaped(String(part.defaultValue), this.limit.tokens);
+    const bytes = unescaped(String(part.defaultValue), this.tokens);
     if (bytes === undefined)
       throw new MalformedError('a default has an escape sequence that Protobuf does not know');
     return Buffer.from(bytes, 'latin1');

@@ -52,6 +52,7 @@ class DescriptorWriter {
   private readonly source: ProtoFile;
   private readonly symbols: Symbols;
   private readonly options: OptionCodec;
+  /** Counts the parts that a descriptor repeats or makes up. The rest grows only with the text. */
   private readonly limit: WorkLimit;
   /** The files of the built-in types that are used. A descriptor must import them, even if the text does not. */
   private readonly needed = new Set<string>();
@@ -73,7 +74,7 @@ class DescriptorWriter {
     const declarations = this.declarations(source, scope);
     const service = source.services.map(each => this.service(each, scope));
     for (const { path } of all) this.needed.delete(path);
-    return this.counted({
+    return {
       name: 'default',
       package: scope || undefined,
       dependency: [...all.filter(each => each.kind !== 'option').map(each => each.path), ...this.needed],
@@ -85,13 +86,7 @@ class DescriptorWriter {
       options: this.options.encode('File', source.options, scope),
       syntax: edition < 0 ? source.syntax || undefined : 'editions',
       edition: edition < 0 ? undefined : FIRST_EDITION + edition,
-    });
-  }
-
-  private counted(part: object): object {
-    for (const value of Object.values(part))
-      if (typeof value === 'string' || Buffer.isBuffer(value)) this.limit.spend(value.length);
-    return part;
+    };
   }
 
   private used(name: string, scope: string): Type | undefined {
@@ -129,22 +124,24 @@ class DescriptorWriter {
       .filter(field => field.key)
       .map(field => this.message(entryMessage(field, entryName(field.name)), scope));
     const declarations = this.declarations(message, scope);
-    return this.counted({
+    return {
       name: message.name,
       field: [...inOneofs, ...others],
       ...declarations,
       nestedType: [...declarations.messageType, ...entries],
       extensionRange: message.extensions.flatMap(({ ranges, options }) => {
         const bytes = this.options.encode('ExtensionRange', options, scope) ?? EMPTY;
-        return ranges.map(([start, to]) => this.counted({ start, end: to + 1, options: bytes }));
+        this.limit.spend(ranges.length * bytes.length);
+        return ranges.map(([start, to]) => ({ start, end: to + 1, options: bytes }));
       }),
       options: this.options.encode('Message', message.options, scope),
-      oneofDecl: oneofs.map(({ name, options }) =>
-        this.counted({ name, options: this.options.encode('Oneof', options, scope) ?? EMPTY }),
-      ),
+      oneofDecl: oneofs.map(({ name, options }) => ({
+        name,
+        options: this.options.encode('Oneof', options, scope) ?? EMPTY,
+      })),
       ...this.reserved(message.reserved, 1),
       visibility: VISIBILITIES.indexOf(message.visibility) || undefined,
-    });
+    };
   }
 
   private isProto3Optional({ label }: Field): boolean {
@@ -155,11 +152,12 @@ class DescriptorWriter {
     const { name, number, key, options } = field;
     const type = this.used(field.type, scope);
     if (place.extendee !== undefined) this.used(place.extendee, scope);
+    this.limit.spend(place.extendee?.length ?? 0);
     const fallback = defaultOf(field);
     const label = key ? 'repeated' : field.label || (place.oneofIndex === undefined ? '' : 'optional');
     const kind = field.group ? TYPE.group : type && (type.enum ? TYPE.enum : TYPE.message);
     const jsonName = optionOf(options, 'json_name');
-    return this.counted({
+    return {
       ...place,
       name,
       number,
@@ -174,7 +172,7 @@ class DescriptorWriter {
       ),
       jsonName: Buffer.isBuffer(jsonName) ? jsonName : undefined,
       proto3Optional: this.isProto3Optional(field) || undefined,
-    });
+    };
   }
 
   private reserved(statements: readonly Reserved[], pastEnd: number): object {
@@ -182,38 +180,34 @@ class DescriptorWriter {
     return {
       reservedRange: items
         .filter(item => typeof item !== 'string')
-        .map(([start, to]) => this.counted({ start, end: to + pastEnd })),
+        .map(([start, to]) => ({ start, end: to + pastEnd })),
       reservedName: items.filter(item => typeof item === 'string'),
     };
   }
 
   private enum({ name, values, options, reserved, visibility }: Enum, scope: string): object {
-    return this.counted({
+    return {
       name,
-      value: values.map(value =>
-        this.counted({
-          ...value,
-          options: this.options.encode('EnumValue', value.options, scope),
-        }),
-      ),
+      value: values.map(value => ({
+        ...value,
+        options: this.options.encode('EnumValue', value.options, scope),
+      })),
       options: this.options.encode('Enum', options, scope),
       ...this.reserved(reserved, 0),
       visibility: VISIBILITIES.indexOf(visibility) || undefined,
-    });
+    };
   }
 
   private service({ name, methods, options }: Service, scope: string): object {
     for (const { type } of methods.flatMap(each => [each.input, each.output])) this.used(type, scope);
-    const method = methods.map(({ name, input, output, options }) =>
-      this.counted({
-        name,
-        inputType: input.type,
-        outputType: output.type,
-        options: this.options.encode('Method', options, scope),
-        clientStreaming: input.isStream,
-        serverStreaming: output.isStream,
-      }),
-    );
-    return this.counted({ name, method, options: this.options.encode('Service', options, scope) });
+    const method = methods.map(({ name, input, output, options }) => ({
+      name,
+      inputType: input.type,
+      outputType: output.type,
+      options: this.options.encode('Method', options, scope),
+      clientStreaming: input.isStream,
+      serverStreaming: output.isStream,
+    }));
+    return { name, method, options: this.options.encode('Service', options, scope) };
   }
 }

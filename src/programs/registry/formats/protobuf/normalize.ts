@@ -1,3 +1,4 @@
+import { compareText } from '../../../../common/base/collections/lists.ts';
 import {
   type Enum,
   type Field,
@@ -14,7 +15,7 @@ import {
   type Scope,
   type Value,
 } from '../../../../common/schemas/protobuf-syntax.ts';
-import { optionTree } from './option-tree.ts';
+import { optionsOf, optionTree } from './option-tree.ts';
 import type { Symbols } from '../../../../common/schemas/protobuf-symbols.ts';
 
 /**
@@ -23,10 +24,6 @@ import type { Symbols } from '../../../../common/schemas/protobuf-symbols.ts';
  */
 export function normalizeFile(file: ProtoFile, symbols: Symbols, movesMessages = false): ProtoFile {
   return new Normalizer(symbols).file(file, movesMessages);
-}
-
-function compare(a: string, b: string): number {
-  return a < b ? -1 : Number(a > b);
 }
 
 function byStart(a: Range, b: Range): number {
@@ -42,7 +39,7 @@ function normalReserved(statements: readonly Reserved[]): Reserved[] {
 
 function sortedEntries(fields: ReadonlyMap<string, Value>): [string, Value][] {
   const bare = (name: string): string => name.replace(/[[\]]/g, '');
-  return [...fields].sort(([a], [b]) => compare(bare(a), bare(b)));
+  return [...fields].sort(([a], [b]) => compareText(bare(a), bare(b)));
 }
 
 function normalValue(value: Value): Value {
@@ -71,7 +68,7 @@ class Normalizer {
       ...this.scope(file, scope),
       syntax: file.syntax === 'proto2' ? '' : file.syntax,
       package: scope,
-      imports: [...imports.values()].sort((a, b) => compare(a.path, b.path)),
+      imports: [...imports.values()].sort((a, b) => compareText(a.path, b.path)),
       services: file.services.map(({ name, options, methods }) => ({
         name,
         options: this.options(options, scope),
@@ -172,19 +169,15 @@ class Normalizer {
       options: this.options(declared.options, scope),
       values: declared.values
         .map(value => ({ ...value, options: this.options(value.options, scope) }))
-        .sort((a, b) => a.number - b.number || compare(a.name, b.name)),
+        .sort((a, b) => a.number - b.number || compareText(a.name, b.name)),
     };
   }
 
-  /** The parts of one custom option are joined into one value. Each feature is an option of its own. */
+  /** The parts of one custom option are joined into one value. */
   private options(options: readonly Option[], scope: string): Option[] {
     if (options.length === 0) return [];
     return sortedEntries(optionTree(options, scope, this.symbols)).flatMap(([name, value]) =>
-      [value].flat().flatMap((item): Option[] => {
-        const normal = normalValue(item);
-        if (name !== 'features' || !(normal instanceof Map)) return [{ path: [name], value: normal }];
-        return [...normal].map(([feature, value]) => ({ path: [name, feature], value }));
-      }),
+      [value].flat().flatMap(item => optionsOf(name, normalValue(item))),
     );
   }
 

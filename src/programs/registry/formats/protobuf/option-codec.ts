@@ -10,9 +10,16 @@ import {
   SCALARS,
   type Value,
 } from '../../../../common/schemas/protobuf-syntax.ts';
-import { type WireField, WireReader, WireType } from '../../../../common/schemas/protobuf-wire.ts';
-import { SCALAR_READERS } from '../../../decoding/protobuf-json.ts';
-import { fullOptionName, optionTree } from './option-tree.ts';
+import {
+  unpacked,
+  type WireField,
+  wireFields,
+  WireType,
+  wireTypeOf,
+} from '../../../../common/schemas/protobuf-wire.ts';
+import { tagged } from '../../../decoding/protobuf-bytes.ts';
+import { scalarJson } from '../../../decoding/protobuf-json.ts';
+import { fullOptionName, optionsOf, optionTree } from './option-tree.ts';
 import type { Member, Symbols, Type } from '../../../../common/schemas/protobuf-symbols.ts';
 
 /** The message `google.protobuf.<kind>Options` holds the options of a declaration. */
@@ -54,10 +61,7 @@ export class OptionCodec {
   decode(kind: OptionsKind, bytes: Buffer, scope: string, limit: OutputLimit): Option[] {
     return [...this.decodeMessage(this.optionsType(kind), bytes, limit, 1)].flatMap(([key, value]) => {
       const name = key.startsWith('[') ? fullOptionName(`[.${key.slice(1)}`, scope, this.symbols) : key;
-      if (name === 'features' && value instanceof Map) {
-        return [...value].map(([feature, value]) => ({ path: [name, feature], value }));
-      }
-      return [value].flat().map(value => ({ path: [name], value }));
+      return [value].flat().flatMap(item => optionsOf(name, item));
     });
   }
 
@@ -83,10 +87,10 @@ export class OptionCodec {
       );
       return member === undefined ? [] : [{ member, value }];
     });
-    const parts: Uint8Array[] = [];
-    for (const { member, value } of known.sort((a, b) => a.member.field.number - b.member.field.number)) {
-      for (const item of [value].flat()) parts.push(this.encodeField(member, item, scope));
-    }
+    known.sort((a, b) => a.member.field.number - b.member.field.number);
+    const parts = known.flatMap(({ member, value }) =>
+      [value].flat().flatMap(item => this.encodeField(member, item, scope) ?? []),
+    );
     return Buffer.concat(parts);
   }
 
@@ -99,33 +103,26 @@ export class OptionCodec {
     return new Map(Object.entries({ type_url: Buffer.from(key.slice(1, -1)), value: bytes }));
   }
 
-  private encodeField(member: Member, value: Value, scope: string): Uint8Array {
-    const { field } = member;
+  private encodeField(member: Member, value: Value, scope: string): Buffer | undefined {
+    const { field, file } = member;
     const type = this.typeOf(member);
-    const writer = this.library.Writer.create();
-    const tag = (wireType: number): Protobuf.Writer => writer.uint32((field.number << 3) | wireType);
     if (type?.message && value instanceof Map) {
-      const bytes = this.encodeMessage(type, value, scope);
-      if (!member.isGroup) return tag(WireType.BYTES).bytes(bytes).finish();
-      const end = this.library.Writer.create().uint32((field.number << 3) | WireType.GROUP_END);
-      return Buffer.concat([tag(WireType.GROUP).finish(), bytes, end.finish()]);
+      const wireType = this.symbols.isGroup(field, file) ? WireType.GROUP : WireType.BYTES;
+      return tagged(field.number, wireType, this.encodeMessage(type, value, scope));
     }
-    if (type?.enum && typeof value === 'string') {
-      const number = type.enum.numbers.get(value) ?? integerOf(value);
-      if (number !== undefined) tag(WireType.VARINT).int32(Number(number));
-    } else if (type === undefined && SCALARS.has(field.type)) {
-      const scalar = scalarOf(field.type, value);
-      const method = (field.type === 'string' ? 'bytes' : field.type) as 'bytes';
-      if (scalar !== undefined) tag(SCALAR_READERS.get(field.type)!.wireType)[method](scalar as Buffer);
-    }
-    return writer.finish();
+    const kind = type?.enum ? 'int32' : field.type;
+    const scalar = scalarOf(kind, type?.enum?.numbers.get(value as string)?.toString() ?? value);
+    if (type?.message || !SCALARS.has(kind) || scalar === undefined) return undefined;
+    if (Buffer.isBuffer(scalar)) return tagged(field.number, WireType.BYTES, scalar);
+    const writer = this.library.Writer.create()[kind as 'int32'](scalar as number);
+    return tagged(field.number, wireTypeOf(kind), writer.finish());
   }
 
   private decodeMessage(type: Type, bytes: Buffer, limit: OutputLimit, depth: number): Map<string, Value> {
     checkNesting(depth);
     const members = this.symbols.members(type);
     const fields = new Map<string, Value>();
-    for (const wire of new WireReader(bytes).fields(limit)) {
+    for (const wire of wireFields(bytes, limit)) {
       const member = members.get(wire.number);
       if (member === undefined) continue;
       const items = this.decodeField(member, wire, limit, depth);
@@ -140,12 +137,8 @@ export class OptionCodec {
     return fields;
   }
 
-  private decodeField(
-    member: Member,
-    { wireType, value }: WireField,
-    limit: OutputLimit,
-    depth: number,
-  ): Value[] {
+  private decodeField(member: Member, wire: WireField, limit: OutputLimit, depth: number): Value[] {
+    const { wireType, value } = wire;
     const type = this.typeOf(member);
     if (type?.message) {
       const isMessage = wireType === WireType.BYTES || wireType === WireType.GROUP;
@@ -153,15 +146,10 @@ export class OptionCodec {
     }
     const scalar = type?.enum ? 'int32' : member.field.type;
     if (!SCALARS.has(scalar)) return [];
-    const expected = SCALAR_READERS.get(scalar)!.wireType;
-    const values = wireType === expected ? [value] : [];
-    if (wireType !== expected && wireType === WireType.BYTES) {
-      for (const packed = new WireReader(value as Buffer); packed.remaining > 0; limit.countValue()) {
-        values.push(packed.value(expected));
-      }
-    }
-    return values.map(each => {
-      const word = scalarValue(scalar, each);
+    return unpacked(wire, wireTypeOf(scalar), limit).map(each => {
+      if (wireTypeOf(scalar) === WireType.BYTES) return each as Buffer;
+      // The "NaN" and "Infinity" of JSON are nan and inf here.
+      const word = scalarJson(scalar, each).replace(/^"(-?...).*/, (_, start: string) => start.toLowerCase());
       return type?.enum?.names.get(Number(word)) ?? word;
     });
   }
@@ -179,23 +167,4 @@ function scalarOf(type: string, value: Value): Buffer | boolean | number | strin
   // A zero is read from its text, which has the sign.
   const number = Number(integer || value.replace(/inf(inity)?$/i, 'Infinity').replace(/(?<=[\d.])f$/i, ''));
   return Number.isNaN(number) ? undefined : number;
-}
-
-/** The value of a scalar whose wire type is the right one. */
-function scalarValue(type: string, value: WireField['value']): Value {
-  if (type === 'string' || type === 'bytes') return value as Buffer;
-  if (type === 'float') return floatText((value as Buffer).readFloatLE(), Math.fround);
-  if (type === 'double') return floatText((value as Buffer).readDoubleLE(), Number);
-  return SCALAR_READERS.get(type)!.json(value);
-}
-
-/** The shortest text that `round` turns into the same number again. */
-function floatText(value: number, round: (value: number) => number): string {
-  if (!Number.isFinite(value)) return String(value).toLowerCase().replace('infinity', 'inf');
-  if (Object.is(value, -0)) return '-0.0';
-  for (let digits = 6; digits < 10; digits++) {
-    const short = Number(value.toPrecision(digits));
-    if (round(short) === value) return String(short);
-  }
-  return String(value);
 }

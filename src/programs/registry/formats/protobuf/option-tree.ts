@@ -18,6 +18,12 @@ export function optionTree(options: readonly Option[], scope: string, symbols: S
   return tree;
 }
 
+/** The options for one value of the tree. Each feature is an option of its own. */
+export function optionsOf(name: string, value: Value): Option[] {
+  if (name !== 'features' || !(value instanceof Map)) return [{ path: [name], value }];
+  return [...value].map(([feature, value]) => ({ path: [name, feature], value }));
+}
+
 /** The full name of the extension `[name]`. It has a dot in front only if a nearer extension would hide it. */
 export function fullOptionName(name: string, scope: string, symbols: Symbols): string {
   const extension = symbols.extension(name, scope);

@@ -1,3 +1,4 @@
+import { groupBy } from '../../../../common/base/collections/lists.ts';
 import {
   EDITIONS,
   type Enum,
@@ -149,16 +150,8 @@ class Printer {
       if (group) this.message('', group);
       else this.write(';');
     };
-    return [
-      section(
-        fields.filter(each => !each.group),
-        print,
-      ),
-      section(
-        fields.filter(each => each.group),
-        print,
-      ),
-    ];
+    const byKind = groupBy(fields, each => (each.group ? 'group' : 'plain'));
+    return [section(byKind.get('plain') ?? [], print), section(byKind.get('group') ?? [], print)];
   }
 
   private enum({ visibility, name, reserved, options, values }: Enum): void {
@@ -198,15 +191,18 @@ class Printer {
 
   private withOptions(head: string, options: readonly Option[]): void {
     this.write(head);
-    if (options.length === 0) return;
-    this.write(' [');
-    if (options.length === 1) this.option(options[0]!);
-    else
-      this.lines(
-        section(options, option => this.option(option)),
-        ',',
-      );
-    this.write(']');
+    if (options.length > 1) this.list(' [', options, ']', option => this.option(option));
+    else if (options.length === 1) {
+      this.write(' [');
+      this.option(options[0]!);
+      this.write(']');
+    }
+  }
+
+  private list<T>(open: string, items: readonly T[], close: string, print: (item: T) => void): void {
+    this.write(open);
+    this.lines(section(items, print), ',');
+    this.write(close);
   }
 
   private option({ path, value }: Option): void {
@@ -217,20 +213,7 @@ class Printer {
     this.write(head);
     if (typeof value === 'string') this.write(value);
     else if (Buffer.isBuffer(value)) this.write(quoted(value));
-    else if (Array.isArray(value)) {
-      this.write('[');
-      this.lines(
-        section(value, item => this.value('', item)),
-        ',',
-      );
-      this.write(']');
-    } else {
-      this.write('{');
-      this.lines(
-        section([...value], ([name, item]) => this.value(`${name}: `, item)),
-        ',',
-      );
-      this.write('}');
-    }
+    else if (Array.isArray(value)) this.list('[', value, ']', item => this.value('', item));
+    else this.list('{', [...value], '}', ([name, item]) => this.value(`${name}: `, item));
   }
 }

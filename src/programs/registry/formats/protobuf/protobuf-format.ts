@@ -1,16 +1,16 @@
 import { MalformedError } from '../../../../common/base/bytes/byte-reader.ts';
-import { SCHEMA_BYTES_MAX, WorkLimit } from '../../../../common/schemas/limits.ts';
+import { clipped, SCHEMA_BYTES_MAX, WorkLimit } from '../../../../common/schemas/limits.ts';
+import { explained } from '../../../../common/schemas/malformed.ts';
 import { parseProtoFile } from '../../../../common/schemas/protobuf-parser.ts';
 import { printProtoFile } from './printer.ts';
 import type { ProtoFile } from '../../../../common/schemas/protobuf-syntax.ts';
 import type { Break, ParsedSchema, SchemaParser } from '../schema-format.ts';
-import { checkFile, shortened } from './checks.ts';
+import { checkFile } from './checks.ts';
 import { breaksBetween } from './compatibility.ts';
 import { readDescriptor } from './descriptor-reader.ts';
 import { writeDescriptor } from './descriptor-writer.ts';
 import { normalizeFile } from './normalize.ts';
 import { Symbols } from '../../../../common/schemas/protobuf-symbols.ts';
-import { explained } from '../../../../common/schemas/schema-source.ts';
 
 /** The most bytes of a schema together with all its references. */
 export const TOTAL_BYTES_MAX = 4 * SCHEMA_BYTES_MAX;
@@ -45,7 +45,7 @@ export const parseProtobuf: SchemaParser = (text, { references, isNew }) => {
     symbols.add(file);
     return file;
   };
-  for (const { name, text } of references) explained(`the reference ${shortened(name)}:`, () => load(text));
+  for (const { name, text } of references) explained(`the reference ${clipped(name)}:`, () => load(text));
   const schema = new ProtobufSchema(load(text), symbols, bytesMax);
   if (isNew) {
     checkFile(schema.file, symbols);
@@ -58,7 +58,7 @@ class ProtobufSchema implements ParsedSchema {
   readonly file: ProtoFile;
   readonly symbols: Symbols;
   private readonly bytesMax: number;
-  private readonly texts: { plain?: string; normalized?: string; serialized?: string } = {};
+  private printed: string | undefined;
 
   constructor(file: ProtoFile, symbols: Symbols, bytesMax: number) {
     this.file = file;
@@ -67,13 +67,12 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   get text(): string {
-    return (this.texts.plain ??= printProtoFile(this.file, this.bytesMax));
+    return (this.printed ??= printProtoFile(this.file, this.bytesMax));
   }
 
   normalized(): string {
     // A file with only the line `syntax = "proto2";` would become empty.
-    return (this.texts.normalized ??=
-      printProtoFile(normalizeFile(this.file, this.symbols), this.bytesMax) || this.text);
+    return printProtoFile(normalizeFile(this.file, this.symbols), this.bytesMax) || this.text;
   }
 
   /** A normalised text with maps in place of all entry messages, as it would be for the `.proto` file. */
@@ -84,9 +83,7 @@ class ProtobufSchema implements ParsedSchema {
 
   formatted(format: string): string {
     if (format !== 'serialized') return this.text;
-    return (this.texts.serialized ??= writeDescriptor(this.file, this.symbols, 2 * this.bytesMax).toString(
-      'base64',
-    ));
+    return writeDescriptor(this.file, this.symbols, 2 * this.bytesMax).toString('base64');
   }
 
   breaksWith(writer: this): Break[] {

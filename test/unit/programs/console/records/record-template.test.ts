@@ -31,8 +31,11 @@ const JSON_SCHEMA = {
     state: { enum: ['NEW'] },
     count: { type: 'integer', minimum: 1 },
     next: { $ref: '#' },
+    pair: { type: 'array', prefixItems: [{ type: 'integer' }, { $ref: '#line' }], minItems: 2 },
   },
-  $defs: { Line: { properties: { sku: { anyOf: [{ type: 'null' }, { type: 'string' }] } } } },
+  $defs: {
+    Line: { $anchor: 'line', properties: { sku: { anyOf: [{ type: 'null' }, { type: 'string' }] } } },
+  },
 };
 
 test.each([

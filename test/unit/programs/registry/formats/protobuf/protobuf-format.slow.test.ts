@@ -111,7 +111,7 @@ test('a change at the end of 5,000 references is found, and its path stays short
     return parse('message Top { optional M4999 first = 1; }', texts);
   };
   const [found, ...others] = chain('string').breaksWith(chain('double'));
-  expect(found!.path).toMatch(/^….{190,200}\.next$/);
+  expect(found!.path).toMatch(/^Top\.first.{80,90}\.next$/);
   expect(others).toEqual([]);
 });
 

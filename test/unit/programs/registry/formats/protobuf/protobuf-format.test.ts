@@ -4,6 +4,7 @@ import {
   type ProtobufMessage,
 } from '../../../../../../src/common/schemas/protobuf-schema.ts';
 import { NESTING_MAX } from '../../../../../../src/common/schemas/protobuf-syntax.ts';
+import { WireType } from '../../../../../../src/common/schemas/protobuf-wire.ts';
 import {
   BREAKS_MAX,
   type ParsedSchema,
@@ -252,8 +253,11 @@ describe('the decoders', () => {
 
   test('read a oneof and a group inside a group', () => {
     const result = legacy![0]!.message.fields.get(7)!;
-    expect(result).toMatchObject({ name: 'result', isGroup: true, isRepeated: true });
-    expect((result.type as ProtobufMessage).fields.get(2)).toMatchObject({ isGroup: true, oneof: 'link' });
+    expect(result).toMatchObject({ name: 'result', wireType: WireType.GROUP, isRepeated: true });
+    expect((result.type as ProtobufMessage).fields.get(2)).toMatchObject({
+      wireType: WireType.GROUP,
+      oneof: 'link',
+    });
   });
 
   test('find a type in the scopes around a field, and among all well-known types', () => {

@@ -1,4 +1,4 @@
-import type { Clock } from '../../common/runtime/runtime.ts';
+import type { Clock } from './runtime.ts';
 
 /** A map whose entries each have a lifetime. When it is full, a new entry replaces the one that was set first. */
 export class ExpiringMap<Value> {
