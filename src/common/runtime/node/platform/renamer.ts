@@ -67,8 +67,8 @@ export class Renamer {
 
   private retry(from: string, to: string): void {
     const journal = [...this.journals.values()].find(each => isBeside(each, from) && isBeside(each, to));
-    // An earlier attempt may have been refused its undoing too.
-    if (journal !== undefined) this.settle(journal);
+    // An earlier attempt may have been refused its undoing, or only the removal of its journal.
+    if (journal !== undefined && this.settle(journal) === resolve(from)) return;
     try {
       this.calls.renameSync(from, to);
     } catch (error) {
@@ -98,31 +98,36 @@ export class Renamer {
     }
   }
 
-  /** Undoes the steps of a journal unless the last one was made, and removes the journal. */
-  private settle(journal: string): void {
-    if (statOf(journal) === undefined) return;
+  /** Undoes the steps of a journal unless the last one was made, and removes it. Returns `from` if the rename stands. */
+  private settle(journal: string): string | undefined {
+    if (statOf(journal) === undefined) return undefined;
     const steps = readSteps(journal);
-    if (steps !== undefined) {
-      const [from, to, aside] = steps;
-      if (aside === undefined) {
-        if (statOf(from) && statOf(to)) this.dissolve(to, from);
-      } else if (statOf(to)) removeFileSync(aside);
-      else if (statOf(aside)) this.calls.renameSync(aside, to);
-    }
+    const isCommitted = steps !== undefined && !statOf(steps[0]) && statOf(steps[1]) !== undefined;
+    if (steps !== undefined && !isCommitted) this.undo(steps);
+    else if (steps?.[2] !== undefined) removeFileSync(steps[2]);
     removeFileSync(journal);
+    return isCommitted ? steps[0] : undefined;
   }
 
-  /** Moves all entries of a directory into another one, and removes it. An entry that both have is an error. */
+  private undo([from, to, aside]: Steps): void {
+    if (aside === undefined) {
+      if (statOf(to)) this.dissolve(to, from);
+    } else if (statOf(aside)) this.move(aside, to);
+  }
+
+  /** Moves all entries of a directory into another one, and removes it. */
   private dissolve(directory: string, into: string): void {
-    for (const name of fs.readdirSync(directory)) {
-      const [from, to] = [join(directory, name), join(into, name)];
-      if (statOf(to)) {
-        const message = `EEXIST: an interrupted rename has left both '${from}' and '${to}'. Move one of them away`;
-        throw Object.assign(new Error(message), { code: 'EEXIST', syscall: 'rename' });
-      }
-      this.calls.renameSync(from, to);
-    }
+    for (const name of fs.readdirSync(directory)) this.move(join(directory, name), join(into, name));
     fs.rmdirSync(directory);
+  }
+
+  /** Never replaces a file: either of the two may hold the only copy of its records. */
+  private move(from: string, to: string): void {
+    if (statOf(to)) {
+      const message = `EEXIST: an interrupted rename has left both '${from}' and '${to}'. Move one of them out of the log directory`;
+      throw Object.assign(new Error(message), { code: 'EEXIST', syscall: 'rename' });
+    }
+    this.calls.renameSync(from, to);
   }
 }
 

@@ -1,7 +1,8 @@
-import * as fs from 'node:fs';
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, sep } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Renamer } from '../../../../../../src/common/runtime/node/platform/renamer.ts';
 
 const BEFORE = { 'old/a': 'A', 'old/b': 'B', 'old/c': 'C' };
@@ -77,6 +78,36 @@ describe.each(RENAMES)('the rename of $what', ({ from, to, after }) => {
     });
     expect(() => renamer.renameSync(at(from), at(to))).toThrow('EIO');
     expect(contents()).toEqual(BEFORE);
+  });
+
+  test('succeeds if a scanner holds the journal for long after the last step', () => {
+    const unlink = vi.spyOn(fs, 'unlinkSync');
+    onTestFinished(() => {
+      unlink.mockRestore();
+      syncBuiltinESMExports();
+    });
+    for (let refusals = 0; refusals < 8; refusals++)
+      unlink.mockImplementationOnce(() => {
+        throw failure('EBUSY');
+      });
+    syncBuiltinESMExports();
+    onNtfs().renameSync(at(from), at(to));
+    expect(contents()).toEqual(after);
+  });
+
+  test('keeps a moved file whose name was used again after a crash, until the operator has chosen', () => {
+    const crash = join(root, 'crash');
+    let steps = 0;
+    onNtfs(() => {
+      if (++steps === 2) fs.cpSync(at(''), crash, { recursive: true });
+    }).renameSync(at(from), at(to));
+    const reused = join(crash, Object.keys(BEFORE).find(name => !fs.existsSync(join(crash, name)))!);
+    fs.writeFileSync(reused, '');
+    const recover = () => new Renamer().under(join(crash, '.lock'), LOCK);
+    expect(recover).toThrow(`'${reused}'. Move one of them`);
+    fs.renameSync(reused, join(root, 'moved'));
+    recover();
+    expect(contents(crash)).toEqual(BEFORE);
   });
 
   test('outlasts a scanner that refuses a step and its undoing', () => {
