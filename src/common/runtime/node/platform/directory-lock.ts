@@ -107,7 +107,9 @@ function trySucceed(path: string, draft: string, fd: number | undefined): boolea
     const successor = readClaim(steps.at(-1)!);
     if (successor === undefined) return false;
     refuseUnlessDead(successor, steps.at(-1)!);
-    steps.push(`${path}.${successor.token}`);
+    // A power loss can leave these files empty, and all empty files have the same token.
+    const next = `${path}.${successor.token}`;
+    steps.push(steps.includes(next) ? `${steps.at(-1)}.${successor.token}` : next);
   }
   let isTaken = false;
   try {

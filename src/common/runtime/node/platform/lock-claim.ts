@@ -50,7 +50,8 @@ export function readClaim(path: string): Claim | undefined {
     if ((error as DiskError).code === 'ENOENT') return undefined;
     throw error;
   }
-  const [, pid, startTime, token] = /^(\d{1,10}) (\S{1,40}) ([0-9a-f]{16})\n$/.exec(text) ?? [];
+  // While a holder overwrites a longer claim, the end of that claim follows the line.
+  const [, pid, startTime, token] = /^(\d{1,10}) (\S{1,40}) ([0-9a-f]{16})\n/.exec(text) ?? [];
   if (pid === undefined) return { pid: 0, startTime: '', token: 'none' };
   return { pid: Number(pid), startTime: startTime === '-' ? '' : startTime!, token: token! };
 }

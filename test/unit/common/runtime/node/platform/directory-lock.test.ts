@@ -87,6 +87,17 @@ describe('the lock of a directory', () => {
     expect(readdirSync(directory)).toEqual([]);
   });
 
+  test('is taken over when a power loss has left the files of a takeover empty', () => {
+    for (const suffix of ['', '.none', '.none.none']) writeFileSync(path + suffix, '');
+    expect(holderOf(path)).toBe('free');
+    expect(readdirSync(directory)).toEqual([]);
+  });
+
+  test('is held by a process that has not yet cut off the end of the claim before its own', () => {
+    writeFileSync(path, `${process.pid} - aaaaaaaaaaaaaaaa\nbb\n`);
+    expect(() => takeLock(path, [])).toThrow(`locked by process ${process.pid}`);
+  });
+
   test('is not taken while another process is taking it over', () => {
     writeFileSync(path, `${deadPid()} - aaaaaaaaaaaaaaaa\n`);
     writeFileSync(`${path}.aaaaaaaaaaaaaaaa`, `${process.pid} - bbbbbbbbbbbbbbbb\n`);
