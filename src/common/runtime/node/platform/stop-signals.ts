@@ -9,6 +9,8 @@ import { describeProcess, sendSignal } from './processes.ts';
 
 export const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const SILENCE_MS_MAX = 10_000;
+/** The name alone is not enough: an editor that has a clone open shows it too. */
+const OWN_COMMAND = /(^|\/)(node|nodejs|bun|deno)\d* (.*[ /])?odradek(\.m?js)?( |$)/;
 
 /** Lets {@link signalServer} reach the signal handlers of this process on every system. */
 export function receiveStopSignals(): void {
@@ -36,7 +38,7 @@ export function receiveStopSignals(): void {
 export async function signalServer(pid: number, signal: NodeJS.Signals): Promise<boolean> {
   if (process.platform === 'linux') return sendSignal(pid, signal);
   if (process.platform !== 'win32')
-    return /(^|[ /])odradek(\.m?js)?( |$)/.test(describeProcess(pid).command) && sendSignal(pid, signal);
+    return OWN_COMMAND.test(describeProcess(pid).command) && sendSignal(pid, signal);
   return new Promise(resolve => {
     const socket = connect(pipeOf(pid), () => {
       if (signal === 'SIGKILL') resolve(sendSignal(pid, signal));
