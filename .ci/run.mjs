@@ -8,17 +8,17 @@ import { join } from 'node:path';
 import { root, StepCommands } from './command.mjs';
 import { Progress } from './progress.mjs';
 import { countTests, report } from './report.mjs';
-import { select, stagesOf, UsageError } from './selection.mjs';
+import { rootNotice, select, stagesOf, UsageError } from './selection.mjs';
 import { STEPS } from './steps.mjs';
 
 function usage() {
   const list = isGate =>
-    STEPS.filter(step => step.isGate === isGate).map(({ name, summary }) => `  ${name.padEnd(18)}${summary}`);
+    STEPS.filter(step => step.isGate === isGate).map(({ name, summary, needsRoot }) => `  ${name.padEnd(21)}${needsRoot ? '[root] ' : ''}${summary}`);
   return [
     '.ci/run               the gate',
     '.ci/run all           the gate and the full checks, with a fresh seed; resumes an earlier run on this commit',
     '.ci/run changed REV   the steps that concern the files changed since a revision',
-    '.ci/run STEP...       the named steps',
+    '.ci/run STEP...       the named steps; a name without its number, such as oracle, selects all parts',
     'SEED=N before any of them draws the cases of that seed.',
     '\nThe gate:',
     ...list(true),
@@ -27,10 +27,6 @@ function usage() {
     '',
   ].join('\n');
 }
-
-const ROOT_NOTICE =
-  'These checks need root: they install Debian packages with apt-get, and mount file systems.\n' +
-  '`npm run verify` runs the linter, the type check, the Node tests and the simulator as an ordinary user.\n';
 
 const git = (...args) =>
   execFileSync('git', args, { cwd: root, encoding: 'utf8', stdio: 'pipe' }).split('\0');
@@ -98,7 +94,7 @@ async function main(args) {
       : undefined;
   const { seed, passed: results = [] } = progress ?? selected;
   const steps = selected.steps.filter(step => !results.some(({ name }) => name === step.name));
-  process.stdout.write(ROOT_NOTICE);
+  process.stdout.write(rootNotice(steps));
   if (results.length > 0)
     process.stdout.write(`passed earlier on this commit: ${results.map(({ name }) => name).join(' ')}\n`);
   process.stdout.write(

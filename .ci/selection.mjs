@@ -41,16 +41,34 @@ export function stagesOf(steps) {
   return stages;
 }
 
+/**
+ * Names the steps that need root, with their reasons. Empty if there are none.
+ *
+ * @param {readonly import('./steps.mjs').Step[]} steps
+ */
+export function rootNotice(steps) {
+  const lines = steps
+    .filter(step => step.needsRoot !== undefined)
+    .map(step => `  ${step.shardOf ?? step.name} ${step.needsRoot}`);
+  if (lines.length === 0) return '';
+  return [
+    'These steps need root, so run them in a container or a virtual machine:',
+    ...new Set(lines),
+    '`npm run verify` runs the linter, the type check, the Node tests and the simulator as an ordinary user.\n',
+  ].join('\n');
+}
+
 function stepsFor(steps, args, changedSince) {
   if (args.length === 0) return steps.filter(({ isGate }) => isGate);
   if (args[0] === 'changed') {
     if (args.length !== 2) throw new UsageError('`changed` takes one revision, as in: .ci/run changed main');
     return stepsConcerning(steps, changedSince(args[1]));
   }
-  const unknown = args.filter(name => !steps.some(step => step.name === name));
+  const hasName = (step, name) => step.name === name || step.shardOf === name;
+  const unknown = args.filter(name => !steps.some(step => hasName(step, name)));
   if (unknown.length > 0) throw new UsageError(`no such step: ${unknown.join(', ')}`);
   // Any run may be the first on a fresh clone.
-  return steps.filter(({ name }) => name === 'install' || args.includes(name));
+  return steps.filter(step => ['install', ...args].some(name => hasName(step, name)));
 }
 
 /** Files that concern only the steps that run for every change. */

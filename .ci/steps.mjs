@@ -11,11 +11,14 @@ import { lint } from './lint.mjs';
  * @property {string} name
  * @property {string} summary
  * @property {boolean} isGate
- * @property {number} limitMinutes ends a step that hangs; several times what the step takes
+ * @property {number} limitMinutes ends a step that hangs; at most 20
+ * @property {string} [needsRoot] the reason, such as "installs Debian packages"
+ * @property {number} [shards] divides the test files among this many steps, `NAME-1` and so on
+ * @property {string} [shardOf] the name that selects all shards
  * @property {readonly string[]} [concerns] path prefixes for `.ci/run changed`; without them, every change concerns the step
  * @property {readonly string[]} [beside] the step runs in the time that these steps leave idle, if any is selected
  * @property {Checks} [checks]
- * @property {(run: Run, seed: number) => Promise<void>} run
+ * @property {(run: Run, seed: number, vitestFlags?: string[]) => Promise<void>} run
  */
 
 const common = (...folders) => folders.map(folder => `src/common/${folder}/`);
@@ -49,6 +52,10 @@ const WITH_SEPARATE_CONTROLLER = [
   'test/oracle/config-tools.check.ts',
 ];
 
+const INSTALLS = 'installs Debian packages';
+const UNPACKS = "may update apt's package lists";
+const MOUNTS = 'mounts file systems';
+
 const GATE_SIMULATION_SEEDS = 10;
 const FULL_SIMULATION_SEEDS = 40;
 const TIERED_SIMULATION_SEEDS = 100;
@@ -77,6 +84,7 @@ const GATE = [
     name: 'lint',
     summary: 'format, lint rules and types',
     limitMinutes: 20,
+    needsRoot: UNPACKS,
     beside: ['test', 'slow-tests'],
     run: lint,
   },
@@ -84,6 +92,7 @@ const GATE = [
     name: 'slow-tests',
     summary: 'the tests that start processes or draw many cases',
     limitMinutes: 20,
+    needsRoot: MOUNTS,
     run: run => run('npx', [...VITEST, '--project', 'slow', '--project', 'alone']),
   },
   {
@@ -99,7 +108,7 @@ const GATE = [
   },
   {
     name: 'released',
-    summary: 'the data and the surface of the first two releases',
+    summary: 'the data and the surface of the second release',
     limitMinutes: 10,
     concerns: [...PRODUCT, ...tests('released', 'oracle', 'clients')],
     ...checks({ paths: ['test/released/stored-', 'test/released/surface.'] }),
@@ -108,6 +117,7 @@ const GATE = [
     name: 'first-clients',
     summary: 'kafkajs, kcat, the newest Java client and franz-go',
     limitMinutes: 10,
+    needsRoot: INSTALLS,
     concerns: [...BROKER, ...tests('clients')],
     ...checks({ paths: FIRST_CLIENTS }),
   },
@@ -118,14 +128,25 @@ const FULL = [
   {
     name: 'slow-tools',
     summary: 'the slow tests of the programs around the broker, of the simulator and of the manual',
-    limitMinutes: 25,
+    limitMinutes: 20,
+    shards: 2,
     concerns: [
       ...PRODUCT,
       ...tests('unit/programs', 'unit/cluster', 'unit/bin', 'simulation', 'registry'),
       'docs/',
       'README.md',
     ],
-    run: run => run('npx', [...VITEST, '--project', 'tools']),
+    run: (run, _seed, flags = []) => run('npx', [...VITEST, '--project', 'tools', ...flags]),
+  },
+  {
+    name: 'first-release',
+    summary: 'the data and the surface of the first release',
+    limitMinutes: 10,
+    concerns: [...PRODUCT, ...tests('released', 'oracle', 'clients')],
+    run: checks({
+      paths: ['test/released/stored-records.', 'test/released/surface.'],
+      env: { RELEASE_FORMAT: '1' },
+    }).run,
   },
   {
     name: 'package',
@@ -146,14 +167,18 @@ const FULL = [
   {
     name: 'clients',
     summary: 'all other clients, old and new, and the tools of Apache Kafka',
-    limitMinutes: 45,
+    limitMinutes: 20,
+    needsRoot: INSTALLS,
+    shards: 4,
     concerns: [...PRODUCT, ...DRIVERS, 'docs/', 'README.md'],
     ...checks({ paths: ['test/clients/'], without: FIRST_CLIENTS }),
   },
   {
     name: 'oracle',
     summary: 'the same requests, tools and files with Apache Kafka',
-    limitMinutes: 45,
+    limitMinutes: 20,
+    needsRoot: `${INSTALLS}, and creates namespaces`,
+    shards: 4,
     concerns: [...PRODUCT, ...DRIVERS],
     ...checks({ paths: ['test/oracle/'] }),
   },
@@ -169,6 +194,7 @@ const FULL = [
     summary:
       "some of those checks again, with a controller in another process whose file lacks the broker's keys",
     limitMinutes: 15,
+    needsRoot: INSTALLS,
     concerns: [...BROKER, ...DRIVERS],
     run: checks({ paths: WITH_SEPARATE_CONTROLLER, env: { CONTROLLER: 'separate' } }).run,
   },
@@ -176,6 +202,7 @@ const FULL = [
     name: 'stress',
     summary: 'large groups and requests, and slow disks',
     limitMinutes: 20,
+    needsRoot: MOUNTS,
     concerns: [...BROKER, ...tests('stress')],
     ...checks({ paths: ['test/stress/'] }),
   },
@@ -189,8 +216,17 @@ const FULL = [
   {
     name: 'reliability',
     summary:
-      'each fault of docs/operators/RELIABILITY.md once, in a phase that the seed selects, and the runbooks',
-    limitMinutes: 25,
+      'each fault of docs/operators/RELIABILITY.md once, in a phase that the seed selects',
+    limitMinutes: 20,
+    needsRoot: `${INSTALLS}, and ${MOUNTS}`,
+    concerns: [...CORE, ...programs('nodes', 'tools'), ...DRIVERS, ...tests('reliability')],
+    ...checks({ paths: ['test/reliability/faults.check.ts'], env: { QUICK: '1' } }),
+  },
+  {
+    name: 'runbooks',
+    summary: 'the runbooks of docs/operators/OPERATIONS.md, repairs, and full load without a fault',
+    limitMinutes: 20,
+    needsRoot: INSTALLS,
     concerns: [
       ...CORE,
       ...programs('nodes', 'tools'),
@@ -198,7 +234,7 @@ const FULL = [
       ...tests('reliability'),
       'docs/operators/OPERATIONS.md',
     ],
-    ...checks({ paths: ['test/reliability/'], env: { QUICK: '1' } }),
+    ...checks({ paths: ['test/reliability/'], without: ['test/reliability/faults.check.ts'], env: { QUICK: '1' } }),
   },
   {
     name: 'migration',
@@ -209,16 +245,19 @@ const FULL = [
   },
   {
     name: 'take-over',
-    summary: 'three brokers take over more data from Apache Kafka than the machine has memory, under traffic',
-    limitMinutes: 65,
+    summary: 'three brokers take over 4 GB from Apache Kafka, under traffic',
+    limitMinutes: 20,
+    needsRoot: INSTALLS,
     concerns: [...CORE, ...DRIVERS, ...tests('take-over')],
-    ...checks({ paths: ['test/take-over/'] }),
+    // `npm run take-over` has more data than the machine has memory, and takes over half an hour.
+    ...checks({ paths: ['test/take-over/'], env: { TAKE_OVER_GB: '4' } }),
   },
   {
     name: 'kerberos',
     summary:
       'logins by Kerberos with a real KDC: clients, failures, rules, and a move from Apache Kafka and back',
     limitMinutes: 20,
+    needsRoot: INSTALLS,
     concerns: [
       ...common('runtime', 'config', 'security', 'client'),
       ...broker('server'),
@@ -235,6 +274,7 @@ const FULL = [
   ].map(([name, file, subject]) => ({
     name,
     summary: `the image in Podman: ${subject}`,
+    needsRoot: `${INSTALLS}, and runs containers`,
     limitMinutes: 20,
     concerns: [
       ...CORE,
@@ -257,7 +297,8 @@ const FULL = [
   {
     name: 'conformance',
     summary: 'Kafka Streams, Kafka Connect and the message copier, with kills',
-    limitMinutes: 25,
+    limitMinutes: 20,
+    shards: 2,
     concerns: [...BROKER, ...DRIVERS, ...tests('conformance')],
     // Each program once, for a short time. `npm run conformance` runs all sizes for minutes, and Streams' smoke test. The
     // step "clients" runs the bank.
@@ -269,23 +310,38 @@ const FULL = [
   },
   {
     name: 'tiered',
-    summary: `the tier with S3 servers and with Apache Kafka, the restore, and ${TIERED_SIMULATION_SEEDS + FULL_BACKUP_SEEDS} seeds of the simulator`,
-    limitMinutes: 25,
+    summary: 'the tier with S3 servers and with Apache Kafka, the restore, and the alerts',
+    limitMinutes: 20,
+    needsRoot: UNPACKS,
+    shards: 3,
     concerns: [
       ...BROKER,
       ...programs('nodes', 'registry'),
       'config/prometheus-rules.yml',
+      'docs/operators/TROUBLESHOOTING.md',
       ...tests('tiered', 'simulation', 'released'),
     ],
-    ...checks({ paths: ['test/tiered/'] }, async (run, seed) => {
-      await simulate(run, seed, TIERED_SIMULATION_SEEDS, '--tiered');
-      await simulate(run, seed + GATE_BACKUP_SEEDS, FULL_BACKUP_SEEDS, '--backup');
-    }),
+    ...checks({ paths: ['test/tiered/'] }),
+  },
+  {
+    name: 'tiered-simulation',
+    summary: `${TIERED_SIMULATION_SEEDS} seeds of the simulator with tiered storage`,
+    limitMinutes: 20,
+    concerns: [...BROKER, ...tests('simulation')],
+    run: (run, seed) => simulate(run, seed, TIERED_SIMULATION_SEEDS, '--tiered'),
+  },
+  {
+    name: 'backup-simulation',
+    summary: `${FULL_BACKUP_SEEDS} more seeds of the simulator with a restore`,
+    limitMinutes: 20,
+    concerns: [...BROKER, ...programs('nodes'), ...tests('simulation')],
+    run: (run, seed) => simulate(run, seed + GATE_BACKUP_SEEDS, FULL_BACKUP_SEEDS, '--backup'),
   },
   {
     name: 'console',
     summary: 'the console in a browser and over HTTP, and the decoders with the serializers of real clients',
     limitMinutes: 15,
+    needsRoot: INSTALLS,
     concerns: [...PROGRAMS, ...common('client', 'runtime'), ...tests('console'), 'bin/'],
     ...checks({ paths: ['test/console/'] }, run =>
       run('npm', ['run', 'check', '--', 'test/console/browser', 'test/console/jobs-records'], {
@@ -330,7 +386,9 @@ const FULL = [
   {
     name: 'current-node',
     summary: 'the quick and the slow tests on the newest Node',
-    limitMinutes: 25,
+    limitMinutes: 20,
+    needsRoot: MOUNTS,
+    shards: 3,
     concerns: [
       ...common('base', 'runtime', 'compression', 'security'),
       ...programs('local-cluster'),
@@ -346,7 +404,8 @@ const FULL = [
     ['musl', "Node for Alpine's C library"],
   ].map(([name, node]) => ({
     name,
-    summary: `the package and its addon on ${node}; installs system packages`,
+    summary: `the package and its addon on ${node}`,
+    needsRoot: INSTALLS,
     limitMinutes: 20,
     concerns: [
       ...common('base', 'runtime', 'compression'),
@@ -361,6 +420,7 @@ const FULL = [
     name: 'bench',
     summary: 'each case of the bench once, small: that it runs, not how fast',
     limitMinutes: 15,
+    needsRoot: INSTALLS,
     concerns: [...common('client'), ...tests('bench', 'clients')],
     run: run => run('npm', ['run', 'bench', '--', '--quick', '--against', 'floor']),
   },
@@ -370,7 +430,23 @@ const FULL = [
 export const STEPS = [
   ...GATE.map(step => ({ ...step, isGate: true })),
   ...FULL.map(step => ({ ...step, isGate: false })),
-];
+].flatMap(shardsOf);
+
+/**
+ * @param {Step} step
+ * @returns {Step[]}
+ */
+function shardsOf(step) {
+  const { name, summary, shards } = step;
+  if (shards === undefined) return [step];
+  return Array.from({ length: shards }, (_, index) => ({
+    ...step,
+    name: `${name}-${index + 1}`,
+    shardOf: name,
+    summary: `${summary} (part ${index + 1} of ${shards})`,
+    run: (run, seed) => step.run(run, seed, [`--shard=${index + 1}/${shards}`]),
+  }));
+}
 
 const VITEST = ['--no-install', 'vitest', 'run', '--config', 'test/vitest.config.ts'];
 
@@ -385,8 +461,8 @@ function checks(selection, afterwards) {
   const args = ['run', 'check', '--', ...paths, ...without.flatMap(file => ['--exclude', file])];
   return {
     checks: selection,
-    run: async (run, seed) => {
-      await run('npm', args, { env });
+    run: async (run, seed, flags = []) => {
+      await run('npm', [...args, ...flags], { env });
       await afterwards?.(run, seed);
     },
   };
@@ -430,7 +506,7 @@ async function installWithoutCompiler(run) {
 }
 
 /** The npm package `node` brings the binary. Its version is not pinned: the step exists to meet new versions. */
-async function testOnCurrentNode(run) {
+async function testOnCurrentNode(run, _seed, flags = []) {
   const folder = join(root, '.tools', 'node-current');
   mkdirSync(folder, { recursive: true });
   await run('npm', ['install', '--prefix', folder, '--no-audit', '--no-fund', '--no-save', 'node@latest']);
@@ -440,6 +516,7 @@ async function testOnCurrentNode(run) {
     'run',
     '--config',
     'test/vitest.config.ts',
+    ...flags,
   ];
   await run(node, args, { env: { PATH: `${dirname(node)}${delimiter}${process.env.PATH}` } });
 }

@@ -3,11 +3,11 @@ import { Arena } from '../failover/arena.ts';
 import { replaceable } from '../support/broker-process.ts';
 import { combinedNodes } from '../support/cluster-process.ts';
 import { odradek } from '../support/odradek-process.ts';
-import { GATE_RELEASES, RELEASES, releasedOdradek } from '../support/released-odradek.ts';
+import { EARLY_RELEASES, RELEASES, releasedOdradek } from '../support/released-odradek.ts';
 
 const TEST_MS = 420_000;
 
-test.each([...GATE_RELEASES, RELEASES.at(-1)!])(
+test.each([...EARLY_RELEASES, RELEASES.at(-1)!])(
   'three nodes of release $commit are replaced by this version, one after another, under load',
   async ({ commit }) => {
     const program = replaceable(await releasedOdradek(commit), odradek());

@@ -13,7 +13,7 @@ import { onSameDirectory } from '../released/same-directory.ts';
 import { lossesOf, surfaceOf } from '../released/surface.ts';
 import type { BrokerProcess } from '../support/broker-process.ts';
 import { projectRoot } from '../support/project.ts';
-import { builtRelease, GATE_RELEASES, RELEASES } from '../support/released-odradek.ts';
+import { builtRelease, EARLY_RELEASES, RELEASES } from '../support/released-odradek.ts';
 import {
   awaitBackup,
   BACKUP_KEY,
@@ -88,7 +88,7 @@ async function expectWhole(client: ClusterClient): Promise<void> {
   expect((await committedOffsets(client, 'readers')).get('events-0')!.offset).toBe(3);
 }
 
-describe.each(RELEASES.slice(GATE_RELEASES.length))('release $commit', { timeout: TEST_MS }, ({ commit }) => {
+describe.each(RELEASES.slice(EARLY_RELEASES.length))('release $commit', { timeout: TEST_MS }, ({ commit }) => {
   test('has no export, command, option, key or API that this version lacks', async () => {
     const released = await surfaceOf(await builtRelease(commit));
     expect(released.commands['odradek cluster restore']).toContain('--rehearse');

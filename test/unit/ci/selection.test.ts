@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { select, stagesOf } from '../../../.ci/selection.mjs';
+import { rootNotice, select, stagesOf } from '../../../.ci/selection.mjs';
 import { STEPS } from '../../../.ci/steps.mjs';
 import { projectRoot } from '../../support/project.ts';
 
@@ -38,6 +38,25 @@ test('every step runs once, and only the linters beside others', () => {
   expect(stages('lint', 'stress')).toEqual(['install', 'lint', 'stress'].map(alone));
 });
 
+test('no step may take more than 20 minutes', () => {
+  expect(STEPS.filter(step => step.limitMinutes > 20)).toEqual([]);
+});
+
+test.each(['slow-tools', 'conformance'])('the parts of %s run one shard each', async name => {
+  expect(selected([name]).names).toEqual(['install', `${name}-1`, `${name}-2`]);
+  expect(selected([`${name}-2`]).names).toEqual(['install', `${name}-2`]);
+  const flags: unknown[] = [];
+  for (const step of STEPS.filter(({ shardOf }) => shardOf === name))
+    await step.run(async (_file, args) => void flags.push(args.at(-1)), 7);
+  expect(flags).toEqual(['--shard=1/2', '--shard=2/2']);
+});
+
+test('the notice names only the steps that need root', () => {
+  const notice = (...names: string[]) => rootNotice(STEPS.filter(({ name }) => names.includes(name)));
+  expect(notice('install', 'test', 'simulation')).toBe('');
+  expect(notice('test', 'clients-1', 'clients-2').match(/^ .*/gm)).toEqual(['  clients installs Debian packages']);
+});
+
 test('wrong arguments are refused', () => {
   expect(() => selected(['lint', 'oracel'])).toThrow('no such step: oracel');
   expect(() => selected(['changed'])).toThrow('takes one revision');
@@ -53,8 +72,7 @@ describe('the steps for changed files', () => {
       'test',
       'lint',
       'slow-tests',
-      'slow-tools',
-      'clients',
+      ...selected(['slow-tools', 'clients']).names.slice(1),
     ]);
     expect(stepsFor('test/stress/groups.check.ts')).toEqual([
       'install',
@@ -85,9 +103,9 @@ test('every check belongs to exactly one step, but for the long runs of npm run 
     .filter(name => name.endsWith('.check.ts'))
     .map(name => `test/${name}`);
   const stepCount = (file: string) =>
-    STEPS.filter(
+    new Set(STEPS.filter(
       ({ checks }) => checks?.paths.some(path => file.startsWith(path)) && !checks.without?.includes(file),
-    ).length;
+    ).map(step => step.shardOf ?? step.name)).size;
   expect(files.filter(file => stepCount(file) !== 1).sort()).toEqual([
     'test/conformance/bank.check.ts',
     'test/conformance/streams-smoke.check.ts',
