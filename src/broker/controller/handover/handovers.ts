@@ -96,7 +96,7 @@ export class Handovers {
     for (const [{ reason }, all] of byFinding) {
       const { from } = all[0]!;
       const subject = { type: 'broker', name: String(from) } as const;
-      logHealing(outputs, 'handover', subject, 'a sick broker has handed partitions over', {
+      logHealing(outputs, 'handover', subject, 'an unhealthy broker has handed partitions over', {
         brokerId: from,
         reason,
         partitions: all.length,
@@ -123,7 +123,7 @@ export class Handovers {
         act: 'handover',
         state: 'blocked',
         subject,
-        message: 'a sick broker keeps partitions, because they have no healthy replica in sync',
+        message: 'an unhealthy broker keeps partitions, because they have no healthy replica in sync',
         evidence: { ...evidence, partitions },
         advice: "Repair the broker's network or disk. It needs no restart.",
       };

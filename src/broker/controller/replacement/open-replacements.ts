@@ -37,7 +37,7 @@ export const OPEN_REPLACEMENTS = {
     message: 'no other broker can take the replicas of a broker that is away',
     advice:
       'Start the broker, or add one. A broker takes a replica only if it has none of that partition, is not ' +
-      'cordoned or sick, has enough free space (healing.replacement.min.free.percent), and runs a version of ' +
+      'cordoned or unhealthy, has enough free space (healing.replacement.min.free.percent), and runs a version of ' +
       'Odradek with this feature.',
   },
   slowMove: {

@@ -10,7 +10,7 @@ export const HEALING_KEYS = [
     'healing.handover.enable',
     true,
     'MEDIUM',
-    'Whether a leader with a failing network or disk, or with damaged records, hands its partitions over to a healthy ' +
+    'Whether a leader with a failing network or disk, or with corrupt records, hands its partitions over to a healthy ' +
       'replica. The active controller reads it.',
   ),
   int(
@@ -25,27 +25,27 @@ export const HEALING_KEYS = [
     'healing.handover.recovery.ms',
     60000,
     'LOW',
-    'The time in ms for which a sick broker must be healthy before it gets partitions to lead. The active controller reads it.',
+    'The time in ms for which an unhealthy broker must be healthy before it gets partitions to lead. The active controller reads it.',
     { check: atLeast(0) },
   ),
   boolean(
     'healing.repair.enable',
     true,
     'MEDIUM',
-    'Whether damaged records are replaced by a verified copy from another replica, the tier or the backup. Brokers read it.',
+    'Whether corrupt records are replaced by a verified copy from another replica, the tier or the backup. Brokers read it.',
   ),
   boolean(
     'healing.coordinator.skip.enable',
     false,
     'LOW',
-    'Whether a coordinator gives up damaged records of its internal topic that are not repaired within 15 s. Offsets ' +
+    'Whether a coordinator gives up corrupt records of its internal topic that are not repaired within 15 s. Offsets ' +
       'can then go back, and transactions can get a wrong outcome. Brokers read it.',
   ),
   boolean(
     'healing.scrub.enable',
     true,
     'MEDIUM',
-    'Whether all segments are read from disk and checked in the background. Without it, damage is found only when ' +
+    'Whether all segments are read from disk and checked in the background. Without it, corruption is found only when ' +
       'records are read. Brokers read it.',
   ),
   long(

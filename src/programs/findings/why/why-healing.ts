@@ -31,7 +31,7 @@ export async function whyHealing(client: ClusterClient, topic?: string): Promise
   const { answers, advice } = explainOpen(healing);
   const answered = history.journals.filter(({ problem }) => problem === undefined).length;
   const reach = answered < history.journals.length ? ' on the nodes that have answered' : '';
-  const calm = answered === 0 ? 'No node tells of its healing.' : `Nothing is being healed${reach}.`;
+  const calm = answered === 0 ? 'No node reports its self-healing.' : `Nothing is being healed${reach}.`;
   const last = history.causes.at(-1);
   const past =
     last === undefined ? [] : [`The last act was at ${timeText(last.timestamp)}: ${last.message}.`];

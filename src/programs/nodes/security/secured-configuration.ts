@@ -276,7 +276,7 @@ function withValues(
       .join('\n')
       .trimEnd(),
     '',
-    '# TLS, logins and rights, made by odradek security init. This file holds a password.',
+    '# TLS, authentication and ACLs, made by odradek security init. This file holds a password.',
     ...added.map(([key, value]) => propertyLine(key, value!)),
     '',
   ].join('\n');

@@ -6,7 +6,7 @@ export const OVERRIDE_OPTION = {
   array: true,
   nargs: 1,
   default: [] as string[],
-  describe: 'key=value that counts more than the file',
+  describe: 'key=value that overrides the file',
 } as const;
 
 /** Parses the `key=value` words that an option was given. */

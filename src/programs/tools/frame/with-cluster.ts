@@ -20,7 +20,7 @@ export const ADMIN_OPTIONS = {
     alias: 'b',
     type: 'string',
     default: DEFAULT_BOOTSTRAP_SERVER,
-    describe: 'Brokers to ask, host:port with commas between',
+    describe: 'Bootstrap servers, as a comma-separated list of host:port',
   },
   'command-config': {
     type: 'string',

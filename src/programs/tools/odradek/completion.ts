@@ -83,7 +83,7 @@ compdef _odradek odradek`,
 export function completionCommand(program: Program): Command {
   return command({
     usage: 'completion <shell> [words..]',
-    summary: 'print what completes commands in bash, zsh or fish: eval "$(odradek completion bash)"',
+    summary: 'print the completion script for bash, zsh or fish: eval "$(odradek completion bash)"',
     positionals: {
       shell: {
         type: 'string',

@@ -15,7 +15,7 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
   [
     'storage',
     {
-      summary: 'format or look at the directories of a node',
+      summary: 'format or inspect the directories of a node',
       printsVerbatim: true,
       readsArgumentFiles: true,
       load: async () => (await import('./storage/storage-commands.ts')).STORAGE_COMMANDS,
@@ -32,7 +32,7 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
   [
     'cluster',
     {
-      summary: 'start, look at and even out a cluster',
+      summary: 'start, inspect, rebalance or restore a cluster',
       printsVerbatim: true,
       load: async () => (await import('./cluster/cluster-commands.ts')).CLUSTER_COMMANDS,
     },
@@ -40,7 +40,7 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
   [
     'security',
     {
-      summary: 'make a cluster with TLS and logins',
+      summary: 'make a cluster with TLS and authentication',
       printsVerbatim: true,
       load: async () => (await import('./security/security-commands.ts')).SECURITY_COMMANDS,
     },
@@ -48,7 +48,7 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
   [
     'topic',
     {
-      summary: 'list, look at, create, change and delete topics',
+      summary: 'list, describe, create, change and delete topics',
       load: async () => (await import('./topic/topic-commands.ts')).TOPIC_COMMANDS,
     },
   ],
@@ -62,7 +62,7 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
   [
     'group',
     {
-      summary: 'list groups, show their lag, change where they go on, delete them',
+      summary: 'list groups, show their lag, reset their offsets, delete them',
       load: async () => (await import('./group/group-commands.ts')).GROUP_COMMANDS,
     },
   ],
@@ -77,7 +77,7 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
   [
     'why',
     {
-      summary: 'say why something is as it is: a group, a lag, an ISR, a topic',
+      summary: 'diagnose rebalances, lag, out-of-sync replicas, disk usage and more',
       load: async () => (await import('./why/why-commands.ts')).WHY_COMMANDS,
     },
   ],
@@ -91,14 +91,14 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
   [
     'acl',
     {
-      summary: 'show, change and explain who may do what',
+      summary: 'show, change and explain permissions (ACLs)',
       load: async () => (await import('./acl/acl-commands.ts')).ACL_COMMANDS,
     },
   ],
   [
     'quota',
     {
-      summary: 'show and change how much clients may use',
+      summary: 'show and change client quotas',
       load: async () => (await import('./quota/quota-commands.ts')).QUOTA_COMMANDS,
     },
   ],
@@ -112,7 +112,7 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
   [
     'quorum',
     {
-      summary: 'look at the controllers, and take one out',
+      summary: 'describe, change or recover the controller quorum',
       load: async () => (await import('./quorum/quorum-commands.ts')).QUORUM_COMMANDS,
     },
   ],
@@ -207,7 +207,7 @@ export const VERBS: ReadonlyMap<string, Verb> = new Map([
     'completion',
     {
       usage: 'completion <shell> [words..]',
-      summary: 'print what completes commands in bash, zsh or fish',
+      summary: 'print the completion script for bash, zsh or fish',
       load: async () => {
         const { completionCommand } = await import('./completion.ts');
         return completionCommand({ nouns: NOUNS, verbs: VERBS });

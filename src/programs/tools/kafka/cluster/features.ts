@@ -50,7 +50,7 @@ const FEATURE = {
   argument: 'feature=level',
   describe: 'A feature and its new level. May be repeated.',
 } as const;
-const DRY_RUN = { describe: 'Only say whether it could be done.' } as const;
+const DRY_RUN = { describe: 'Validate the change without applying it.' } as const;
 const UNSAFE = { describe: 'Even if metadata is lost by it.' } as const;
 const CHANGE_OPTIONS = {
   'release-version': { argument: 'release', describe: 'All features as in this release, as 4.1-IV0.' },

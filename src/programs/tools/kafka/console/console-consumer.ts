@@ -37,7 +37,7 @@ const OPTIONS = {
   },
   'from-beginning': { describe: 'Begin with the first record, where the group has committed no offset.' },
   group: { argument: 'group', describe: 'Read as a member of this consumer group, and commit its offsets.' },
-  'max-messages': { argument: 'number', describe: 'End after so many records.' },
+  'max-messages': { argument: 'number', describe: 'Exit after this many records.' },
   'timeout-ms': { argument: 'ms', describe: 'End if no record comes for so long.' },
   'isolation-level': {
     argument: 'level',

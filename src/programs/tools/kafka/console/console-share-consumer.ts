@@ -16,7 +16,7 @@ const OPTIONS = {
   'bootstrap-server': { argument: 'host:port,...', describe: 'REQUIRED: brokers to connect to.' },
   topic: { argument: 'topic', describe: 'REQUIRED: the topic to read.' },
   group: { argument: 'group', describe: 'The share group. Default: console-share-consumer.' },
-  'max-messages': { argument: 'number', describe: 'End after so many records.' },
+  'max-messages': { argument: 'number', describe: 'Exit after this many records.' },
   'timeout-ms': { argument: 'ms', describe: 'End if no record comes for so long.' },
   reject: { describe: 'Reject the records: nobody gets them again.' },
   release: { describe: 'Release the records: another member of the group gets them.' },

@@ -223,7 +223,7 @@ const findHangingCommand = kafkaCommand({
     'broker-id': { argument: 'id', describe: 'The broker whose replicas are looked at.' },
     'max-transaction-timeout': {
       argument: 'minutes',
-      describe: 'How old a transaction may be without being looked at. Default: 15.',
+      describe: 'Only check transactions that are older than this. Default: 15.',
     },
     topic: TOPIC,
     partition: PARTITION,
@@ -266,7 +266,7 @@ const findHangingCommand = kafkaCommand({
 });
 
 const forceTerminate = kafkaCommand({
-  about: 'Abort the open transaction of a transactional id, and shut its producer out',
+  about: 'Abort the open transaction of a transactional id, and fence its producer',
   shared: SHARED,
   options: { transactionalId: { argument: 'id', isRequired: true, describe: 'The id.' } },
   async run(context, options) {

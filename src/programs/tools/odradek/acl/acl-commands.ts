@@ -84,11 +84,11 @@ function operationOf(text: string, option = text): number {
 
 const list = command({
   usage: 'list',
-  summary: 'show who may do what',
+  summary: 'list the ACLs',
   options: {
     ...READ_OPTIONS,
     ...RESOURCES,
-    principal: { alias: 'p', type: 'string', describe: 'Only what is said of this principal, as User:shop' },
+    principal: { alias: 'p', type: 'string', describe: 'Only the ACLs of this principal, as User:shop' },
   },
   async run(context, args) {
     const resource = resourceIn(args);

@@ -24,7 +24,7 @@ const start = command({
     secure: {
       type: 'boolean',
       default: false,
-      describe: 'Start another cluster from them, with TLS and logins; it is kept in data/secure',
+      describe: 'Start another cluster from them, with TLS and authentication; it is kept in data/secure',
     },
     ...BESIDE_OPTIONS,
   },
@@ -43,10 +43,14 @@ const status = command({
 
 const rebalanceCommand = command({
   usage: 'rebalance',
-  summary: 'plan how replicas and leaders are spread evenly, and move them if that is wanted',
+  summary: 'spread replicas and leaders evenly; shows the plan unless --execute is given',
   options: {
     ...ADMIN_OPTIONS,
-    execute: { type: 'boolean', default: false, describe: 'Move; otherwise only the plan is shown' },
+    execute: {
+      type: 'boolean',
+      default: false,
+      describe: 'Move the replicas; otherwise only the plan is shown',
+    },
     json: JSON_OPTION,
     ...MOVE_OPTIONS,
   },
@@ -116,7 +120,7 @@ const restore = command({
     'skip-damaged': {
       type: 'boolean',
       default: false,
-      describe: 'Go on without the records of damaged objects',
+      describe: 'Skip the records of corrupt objects',
     },
     rehearse: {
       type: 'boolean',

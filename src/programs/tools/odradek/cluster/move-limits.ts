@@ -5,7 +5,7 @@ export const MOVE_OPTIONS = {
   throttle: {
     type: 'number',
     default: 50_000_000,
-    describe: 'Bytes a second that a broker sends and receives for it at most; 0 for no limit',
+    describe: 'The replication throttle of each broker, in bytes a second; 0 for no limit',
   },
   concurrency: {
     type: 'number',

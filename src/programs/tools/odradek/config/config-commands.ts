@@ -32,7 +32,7 @@ const TARGET = {
     type: 'string',
     demandOption: true,
     choices: Object.keys(KINDS),
-    describe: 'What it is of; logger and metrics are of a broker and of clients',
+    describe: 'The resource type; logger means broker loggers, and metrics means client metrics',
   },
   name: { type: 'string', demandOption: true, describe: 'Its name or id; "all" for the default of brokers' },
 } as const;
@@ -137,7 +137,7 @@ const set = command({
 
 const unset = command({
   usage: 'unset <kind> <name> <keys..>',
-  summary: 'let keys go back to their defaults',
+  summary: 'reset keys to their defaults',
   positionals: { ...TARGET, keys: { type: 'string', array: true, demandOption: true, describe: 'Keys' } },
   options: ADMIN_OPTIONS,
   async run(context, args) {
@@ -162,7 +162,7 @@ const JSON_OPTION = READ_OPTIONS.json;
 
 const check = command({
   usage: 'check <file>',
-  summary: 'print what a file changes, where it says so and what that does',
+  summary: 'validate a configuration file, and explain its settings',
   positionals: { file: { type: 'string', demandOption: true, describe: 'The properties file' } },
   options: {
     override: OVERRIDE_OPTION,

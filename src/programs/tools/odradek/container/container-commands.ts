@@ -23,7 +23,7 @@ import {
 
 const OVERRIDE = {
   ...OVERRIDE_OPTION,
-  describe: 'key=value that counts more than variables and files',
+  describe: 'key=value that overrides variables and files',
 } as const;
 
 /** How long the line `ready` waits for the topics of `KAFKA_CREATE_TOPICS`. */
@@ -67,7 +67,7 @@ function startCommand(terminal: boolean): Command {
       config: {
         alias: 'c',
         type: 'string',
-        describe: 'A file from configure; it counts more than variables',
+        describe: 'A file from configure; it overrides variables',
       },
       override: OVERRIDE,
       'log-level': { ...LOG_LEVEL_OPTION, default: undefined },

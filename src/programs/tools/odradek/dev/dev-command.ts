@@ -30,7 +30,7 @@ export const devCommand = command({
     secure: {
       type: 'boolean',
       default: false,
-      describe: 'Clients need TLS and a login, and ACLs are enforced',
+      describe: 'Clients need TLS and authentication, and ACLs are enforced',
     },
     tiered: { type: 'boolean', default: false, describe: 'Tiered storage, with a directory as the store' },
     console: { type: 'boolean', default: false, describe: 'Serve the console too' },

@@ -33,7 +33,7 @@ const set = command({
   options: {
     ...ADMIN_OPTIONS,
     release: { type: 'string', describe: 'Raise all features to the levels of a release of Kafka, as 4.4' },
-    'dry-run': { type: 'boolean', default: false, describe: 'Only say whether it could be done' },
+    'dry-run': { type: 'boolean', default: false, describe: 'Validate the change without applying it' },
     unsafe: { type: 'boolean', default: false, describe: 'Lower a level even if metadata is lost by it' },
   },
   async run(context, args) {

@@ -49,7 +49,7 @@ const list = command({
 
 const describe = command({
   usage: 'describe <groups..>',
-  summary: 'show how far groups are behind, and who reads what',
+  summary: 'show the lag and the partition assignments of groups',
   positionals: GROUPS,
   options: READ_OPTIONS,
   async run(context, args) {
@@ -114,7 +114,7 @@ function totalLag(lags: readonly (Int64 | undefined)[]): number {
 
 const reset = command({
   usage: 'reset <group>',
-  summary: 'change where a group without members goes on; shows the plan unless --execute is given',
+  summary: 'reset the offsets of a group without members; shows the plan unless --execute is given',
   positionals: { group: { type: 'string', demandOption: true, describe: 'The id' } },
   options: {
     ...READ_OPTIONS,
@@ -181,7 +181,7 @@ function withColons(client: ClusterClient, words: readonly string[]): Promise<st
 
 const remove = command({
   usage: 'delete <groups..>',
-  summary: 'delete groups without members, and what they have committed',
+  summary: 'delete groups without members, and their committed offsets',
   positionals: GROUPS,
   options: ADMIN_OPTIONS,
   async run(context, args) {

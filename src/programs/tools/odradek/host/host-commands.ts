@@ -46,7 +46,7 @@ const FILE_OPTIONS = {
 const CLIENT_OPTIONS = {
   'command-config': {
     type: 'string',
-    describe: "Properties file of Kafka's clients, for brokers with TLS or logins",
+    describe: "Properties file of Kafka's clients, for brokers with TLS or authentication",
   },
 } as const;
 
@@ -151,7 +151,11 @@ const restart = command({
   summary: 'restart the brokers of this machine one after the other, each when the one before is in sync',
   options: {
     ...HOST_OPTIONS,
-    rolling: { type: 'boolean', default: true, describe: 'One at a time; there is no other way' },
+    rolling: {
+      type: 'boolean',
+      default: true,
+      describe: 'Restart one broker at a time, which is the only mode',
+    },
   },
   async run(context, args) {
     checkTimeout(args);

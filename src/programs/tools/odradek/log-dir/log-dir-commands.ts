@@ -62,7 +62,12 @@ const replicas = command({
   options: {
     ...READ_OPTIONS,
     broker: BROKER,
-    count: { alias: 'n', type: 'number', default: 50, describe: 'How many; --json has all' },
+    count: {
+      alias: 'n',
+      type: 'number',
+      default: 50,
+      describe: 'The number of rows to show; --json has all',
+    },
   },
   async run(context, args) {
     const topics = args.topics ?? [];

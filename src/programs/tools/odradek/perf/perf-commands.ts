@@ -59,8 +59,13 @@ const produce = command({
     count: { ...COUNT, default: 100_000 },
     size: SIZE,
     rate: { alias: 'r', type: 'number', describe: 'Records a second at most' },
-    batch: { type: 'number', default: 16_384, describe: 'Bytes in a request for one partition, about' },
-    acks: { type: 'string', default: 'all', choices: ['all', '1'], describe: 'Who must have a record' },
+    batch: { type: 'number', default: 16_384, describe: 'The approximate batch size, in bytes' },
+    acks: {
+      type: 'string',
+      default: 'all',
+      choices: ['all', '1'],
+      describe: 'The acknowledgements that a write waits for',
+    },
     compression: { alias: 'z', type: 'string', default: 'none', describe: 'gzip, snappy, lz4 or zstd' },
   },
   async run(context, args) {
@@ -103,7 +108,7 @@ const consume = command({
   options: {
     ...READ_OPTIONS,
     count: { ...COUNT, default: 100_000 },
-    timeout: { type: 'number', default: 5, describe: 'Seconds without a record after which it ends' },
+    timeout: { type: 'number', default: 5, describe: 'Exit after this many seconds without a record' },
   },
   async run(context, args) {
     checkCount('--count', args.count);

@@ -13,7 +13,7 @@ import { NODE_OPTIONS, recover, save } from './recovery-commands.ts';
 
 const describe = command({
   usage: 'describe',
-  summary: 'show who leads the metadata quorum, and how far each node is',
+  summary: 'show the leader of the metadata quorum, and the lag of each node',
   options: READ_OPTIONS,
   async run(context, args) {
     const quorum = await withCluster(context, args, describeQuorum);
@@ -74,7 +74,7 @@ const add = command({
 
 const remove = command({
   usage: 'remove <id>',
-  summary: 'take a controller out of the voters',
+  summary: 'remove a controller from the voters',
   positionals: { id: { type: 'number', demandOption: true, describe: 'Its node id' } },
   options: ADMIN_OPTIONS,
   async run(context, args) {

@@ -16,9 +16,9 @@ const ENTITY = {
   user: { alias: 'u', type: 'string', describe: 'A user; alone or with a client id' },
   client: { alias: 'c', type: 'string', describe: 'A client id' },
   ip: { type: 'string', describe: 'An IP address' },
-  'other-users': { type: 'boolean', describe: 'Each user that has nothing of its own' },
-  'other-clients': { type: 'boolean', describe: 'Each client id that has nothing of its own' },
-  'other-ips': { type: 'boolean', describe: 'Each IP address that has nothing of its own' },
+  'other-users': { type: 'boolean', describe: 'The default quota for users' },
+  'other-clients': { type: 'boolean', describe: 'The default quota for client ids' },
+  'other-ips': { type: 'boolean', describe: 'The default quota for IP addresses' },
 } as const;
 
 interface EntityArguments {
@@ -80,7 +80,7 @@ const list = command({
 
 const set = command({
   usage: 'set <quotas..>',
-  summary: 'limit somebody: odradek quota set producer_byte_rate=1048576 --user shop',
+  summary: 'set a quota: odradek quota set producer_byte_rate=1048576 --user shop',
   positionals: {
     quotas: { type: 'string', array: true, demandOption: true, describe: `key=value; of ${KEYS.join(', ')}` },
   },

@@ -42,10 +42,10 @@ export const consumeCommand = command({
     group: {
       alias: 'g',
       type: 'string',
-      describe: 'Read as a member of this group: --from counts where it has committed nothing',
+      describe: 'Read as a member of this group: --from applies where it has committed nothing',
     },
-    count: { alias: 'n', type: 'number', describe: 'End after so many records' },
-    exit: { alias: 'e', type: 'boolean', default: false, describe: 'End where the topics end now' },
+    count: { alias: 'n', type: 'number', describe: 'Exit after this many records' },
+    exit: { alias: 'e', type: 'boolean', default: false, describe: 'Exit at the current end of the topics' },
     committed: {
       type: 'boolean',
       default: false,

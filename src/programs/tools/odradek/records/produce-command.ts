@@ -31,7 +31,11 @@ export const produceCommand = command({
   options: {
     ...ADMIN_OPTIONS,
     key: { alias: 'k', type: 'string', describe: 'The key of all records' },
-    'key-separator': { alias: 'K', type: 'string', describe: 'Ends the key at the beginning of each line' },
+    'key-separator': {
+      alias: 'K',
+      type: 'string',
+      describe: 'The separator between the key and the value in each line',
+    },
     header: {
       alias: 'H',
       type: 'string',
@@ -40,7 +44,7 @@ export const produceCommand = command({
       default: [] as string[],
       describe: 'key=value for all records; any number of times',
     },
-    partition: { alias: 'p', type: 'number', describe: 'Default: that of the key, or one after the other' },
+    partition: { alias: 'p', type: 'number', describe: 'Default: chosen by the key, or round-robin' },
     compression: {
       alias: 'z',
       type: 'string',

@@ -24,7 +24,8 @@ export const registryCommand = command({
     topic: { type: 'string', default: '_schemas', describe: 'The topic that holds the schemas' },
     'replication-factor': {
       type: 'number',
-      describe: "Of that topic, if the registry creates it. Default: as many as the consumers' offsets have",
+      describe:
+        'The replication factor of that topic, if the registry creates it. Default: that of __consumer_offsets',
     },
     'other-group': {
       type: 'string',

@@ -158,7 +158,7 @@ const diff = command({
   positionals: {
     subject: SUBJECT,
     from: { type: 'string', describe: 'A version. Default: the one before the latest' },
-    to: { type: 'string', describe: 'Another one. Default: the latest' },
+    to: { type: 'string', describe: 'The version to compare with. Default: the latest' },
   },
   options: OPTIONS,
   async run(context, args) {

@@ -20,7 +20,7 @@ const DIRECTORY_OPTION = {
 
 const init = command({
   usage: 'init [configurations..]',
-  summary: 'make certificates, an admin user and the configurations of a cluster with TLS and logins',
+  summary: 'make certificates, an admin user and the configurations of a cluster with TLS and authentication',
   positionals: {
     configurations: {
       type: 'string',
@@ -40,12 +40,12 @@ const init = command({
     running: {
       type: 'boolean',
       default: false,
-      describe: 'The cluster has data already, on other machines; on this one it is noticed',
+      describe: 'The cluster already has data on other machines. Local data is detected automatically',
     },
     'port-offset': {
       type: 'number',
       default: 1000,
-      describe: 'For a cluster that has data: TLS is at the port of each listener and so much more',
+      describe: 'For a cluster that has data: each TLS port is the plaintext port plus this number',
     },
     json: { type: 'boolean', default: false, describe: 'Print JSON' },
   },
@@ -90,7 +90,7 @@ const add = command({
 
 const renew = command({
   usage: 'renew [nodes..]',
-  summary: 'make new certificates for nodes, or a new authority; running nodes take them over',
+  summary: 'make new certificates for nodes, or a new authority; running nodes reload them',
   positionals: {
     nodes: {
       type: 'number',
@@ -109,7 +109,7 @@ const renew = command({
     'drop-old-authority': {
       type: 'boolean',
       default: false,
-      describe: 'End the trust in the old authority',
+      describe: 'Stop trusting the old certificate authority',
     },
   },
   async run(context, args) {

@@ -15,7 +15,7 @@ export const LOG_LEVEL_OPTION = {
   type: 'string',
   choices: [...LOG_LEVELS.keys()],
   default: 'info',
-  describe: 'The least that is logged, until it is changed in the running node',
+  describe: 'The log level, until it is changed in the running node',
 } as const;
 
 export const LOG_FORMAT_OPTION = {

@@ -48,10 +48,10 @@ const stop = command({
   options: {
     node: VALUE,
     all: { type: 'boolean', describe: 'Stop all nodes of this user on this machine' },
-    'node-id': { ...VALUE, describe: 'Stop those of them that have this node.id' },
-    'process-role': { ...VALUE, describe: 'Stop those of them that have these process.roles' },
+    'node-id': { ...VALUE, describe: 'Stop only the nodes that have this node.id' },
+    'process-role': { ...VALUE, describe: 'Stop only the nodes that have these process.roles' },
     signal: { ...VALUE, default: 'TERM', describe: 'The signal to send' },
-    timeout: { ...VALUE, default: '60', describe: 'Seconds to wait for the end of it' },
+    timeout: { ...VALUE, default: '60', describe: 'Seconds to wait for the process to exit' },
   },
   // Only yargs reports the words after `--`, and an option that is given twice.
   parser: {},

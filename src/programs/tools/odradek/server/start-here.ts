@@ -21,8 +21,8 @@ const OPTIONS = {
     describe: 'Where clients connect; the next one is used too',
   },
   'data-dir': { alias: 'd', type: 'string', describe: `Where the data is kept; ./${DATA} if left out` },
-  memory: { type: 'boolean', default: false, describe: 'Keep nothing afterwards' },
-  'no-console': { type: 'boolean', default: false, describe: 'Run no web page beside the broker' },
+  memory: { type: 'boolean', default: false, describe: 'Discard all data on exit' },
+  'no-console': { type: 'boolean', default: false, describe: 'Do not start the web console' },
   registry: BESIDE_OPTIONS.registry,
 } as const;
 

@@ -40,7 +40,7 @@ const format = command({
       alias: 'g',
       type: 'boolean',
       default: false,
-      describe: 'Leave formatted directories alone',
+      describe: 'Skip directories that are already formatted',
     },
     'release-version': {
       alias: 'r',
@@ -65,7 +65,7 @@ const format = command({
       alias: 'N',
       type: 'boolean',
       default: false,
-      describe: 'The voters are elsewhere',
+      describe: 'Join an existing quorum instead of starting one',
     },
     'initial-controllers': {
       alias: 'I',
@@ -141,7 +141,7 @@ const mapping = command({
 
 const dependencies = command({
   usage: 'feature-dependencies',
-  summary: 'print what levels of features need',
+  summary: 'print the dependencies of feature levels',
   options: {
     feature: {
       alias: 'f',

@@ -146,7 +146,7 @@ const create = command({
     partitions: { alias: 'p', type: 'number', describe: "Default: the cluster's num.partitions" },
     replicas: { alias: 'r', type: 'number', describe: "Default: the cluster's default.replication.factor" },
     config: { ...CONFIG_OPTION, alias: 'c' },
-    'if-not-exists': { type: 'boolean', default: false, describe: 'Leave topics alone that are there' },
+    'if-not-exists': { type: 'boolean', default: false, describe: 'Skip topics that already exist' },
   },
   async run(context, args) {
     const { partitions, replicas: replicationFactor } = args;
@@ -180,7 +180,11 @@ const alter = command({
   positionals: TOPICS,
   options: {
     ...ADMIN_OPTIONS,
-    partitions: { alias: 'p', type: 'number', describe: 'How many there will be; never fewer than now' },
+    partitions: {
+      alias: 'p',
+      type: 'number',
+      describe: 'The new number of partitions, which cannot be lower',
+    },
     replicas: {
       alias: 'r',
       type: 'number',
@@ -193,7 +197,7 @@ const alter = command({
       array: true,
       nargs: 1,
       default: [] as string[],
-      describe: 'A key that goes back to its default; any number of times',
+      describe: 'A key to reset to its default; any number of times',
     },
   },
   async run(context, args) {
@@ -244,11 +248,11 @@ const empty = command({
 
 const remove = command({
   usage: 'delete <topics..>',
-  summary: 'delete topics and all that is in them',
+  summary: 'delete topics and their records',
   positionals: TOPICS,
   options: {
     ...ADMIN_OPTIONS,
-    'if-exists': { type: 'boolean', default: false, describe: 'It is no error if a topic is not there' },
+    'if-exists': { type: 'boolean', default: false, describe: 'Ignore topics that do not exist' },
   },
   async run(context, args) {
     await withCluster(context, args, async client => {
@@ -290,7 +294,7 @@ const restore = command({
     'skip-damaged': {
       type: 'boolean',
       default: false,
-      describe: 'Go on without the records that the store lacks',
+      describe: 'Skip the records that the store lacks',
     },
     override: OVERRIDE_OPTION,
   },

@@ -25,7 +25,7 @@ const list = command({
   summary: 'show transactional ids and the states of their transactions',
   options: {
     ...READ_OPTIONS,
-    open: { type: 'number', describe: 'Only transactions that have been open for so many seconds' },
+    open: { type: 'number', describe: 'Only transactions that have been open for this many seconds' },
   },
   async run(context, args) {
     const olderThanMs = args.open === undefined ? undefined : Math.round(args.open * 1000);
@@ -79,14 +79,14 @@ const describe = command({
 
 const hanging = command({
   usage: 'hanging [topics..]',
-  summary: 'look for transactions that nobody will end, and that keep readers waiting',
+  summary: 'find hanging transactions, which block read_committed consumers',
   positionals: { topics: { type: 'string', array: true, describe: 'Topics; all if left out' } },
   options: {
     ...READ_OPTIONS,
     minutes: {
       type: 'number',
       default: 15,
-      describe: 'How old a transaction may be without being looked at',
+      describe: 'Only check transactions that are older than this',
     },
   },
   async run(context, args) {
@@ -189,7 +189,7 @@ async function hangingAt(
 
 const terminate = command({
   usage: 'terminate <id>',
-  summary: 'abort the open transaction of a transactional id, and shut its producer out',
+  summary: 'abort the open transaction of a transactional id, and fence its producer',
   positionals: { id: { type: 'string', demandOption: true, describe: 'The transactional id' } },
   options: ADMIN_OPTIONS,
   async run(context, args) {

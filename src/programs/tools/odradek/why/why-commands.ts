@@ -59,7 +59,7 @@ const lag = command({
 
 const lso = command({
   usage: 'lso <partition>',
-  summary: 'which open transaction hides records from consumers of committed ones, and how to end it',
+  summary: 'which open transaction blocks read_committed consumers, and how to end it',
   positionals: {
     partition: { type: 'string', demandOption: true, describe: 'TOPIC/PARTITION or TOPIC-PARTITION' },
   },
@@ -85,7 +85,7 @@ const isr = command({
 
 const throttled = command({
   usage: 'throttled [client]',
-  summary: 'which clients are held back by a quota',
+  summary: 'which clients are throttled by a quota',
   positionals: { client: { type: 'string', describe: 'User or client id; all if left out' } },
   options: READ_OPTIONS,
   run: (context, args) =>
@@ -106,7 +106,7 @@ const config = command({
   positionals: { key: { type: 'string', demandOption: true, describe: 'Name of the key' } },
   options: {
     ...READ_OPTIONS,
-    topic: { type: 'string', alias: 't', describe: 'A topic; left out: the brokers' },
+    topic: { type: 'string', alias: 't', describe: 'A topic. Without it, the key is a broker key' },
   },
   run: (context, args) =>
     explain(context, args, (client, suggest) => whyConfig(client, args.key, args.topic, suggest)),
