@@ -13,7 +13,9 @@ import { STEPS } from './steps.mjs';
 
 function usage() {
   const list = isGate =>
-    STEPS.filter(step => step.isGate === isGate).map(({ name, summary, needsRoot }) => `  ${name.padEnd(21)}${needsRoot ? '[root] ' : ''}${summary}`);
+    STEPS.filter(step => step.isGate === isGate).map(
+      ({ name, summary, needsRoot }) => `  ${name.padEnd(21)}${needsRoot ? '[root] ' : ''}${summary}`,
+    );
   return [
     '.ci/run               the gate',
     '.ci/run all           the gate and the full checks, with a fresh seed; resumes an earlier run on this commit',

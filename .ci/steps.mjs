@@ -53,7 +53,6 @@ const WITH_SEPARATE_CONTROLLER = [
 ];
 
 const INSTALLS = 'installs Debian packages';
-const UNPACKS = "may update apt's package lists";
 const MOUNTS = 'mounts file systems';
 
 const GATE_SIMULATION_SEEDS = 10;
@@ -84,7 +83,7 @@ const GATE = [
     name: 'lint',
     summary: 'format, lint rules and types',
     limitMinutes: 20,
-    needsRoot: UNPACKS,
+    needsRoot: "may update apt's package lists",
     beside: ['test', 'slow-tests'],
     run: lint,
   },
@@ -110,6 +109,7 @@ const GATE = [
     name: 'released',
     summary: 'the data and the surface of the second release',
     limitMinutes: 10,
+    needsRoot: INSTALLS,
     concerns: [...PRODUCT, ...tests('released', 'oracle', 'clients')],
     ...checks({ paths: ['test/released/stored-', 'test/released/surface.'] }),
   },
@@ -142,6 +142,7 @@ const FULL = [
     name: 'first-release',
     summary: 'the data and the surface of the first release',
     limitMinutes: 10,
+    needsRoot: INSTALLS,
     concerns: [...PRODUCT, ...tests('released', 'oracle', 'clients')],
     run: checks({
       paths: ['test/released/stored-records.', 'test/released/surface.'],
@@ -210,13 +211,13 @@ const FULL = [
     name: 'failover',
     summary: 'each kind of failure once, under traffic of every client',
     limitMinutes: 15,
+    needsRoot: INSTALLS,
     concerns: [...CORE, ...DRIVERS],
     ...checks({ paths: ['test/failover/'], env: { QUICK: '1' } }),
   },
   {
     name: 'reliability',
-    summary:
-      'each fault of docs/operators/RELIABILITY.md once, in a phase that the seed selects',
+    summary: 'each fault of docs/operators/RELIABILITY.md once, in a phase that the seed selects',
     limitMinutes: 20,
     needsRoot: `${INSTALLS}, and ${MOUNTS}`,
     concerns: [...CORE, ...programs('nodes', 'tools'), ...DRIVERS, ...tests('reliability')],
@@ -234,7 +235,11 @@ const FULL = [
       ...tests('reliability'),
       'docs/operators/OPERATIONS.md',
     ],
-    ...checks({ paths: ['test/reliability/'], without: ['test/reliability/faults.check.ts'], env: { QUICK: '1' } }),
+    ...checks({
+      paths: ['test/reliability/'],
+      without: ['test/reliability/faults.check.ts'],
+      env: { QUICK: '1' },
+    }),
   },
   {
     name: 'migration',
@@ -298,6 +303,7 @@ const FULL = [
     name: 'conformance',
     summary: 'Kafka Streams, Kafka Connect and the message copier, with kills',
     limitMinutes: 20,
+    needsRoot: INSTALLS,
     shards: 2,
     concerns: [...BROKER, ...DRIVERS, ...tests('conformance')],
     // Each program once, for a short time. `npm run conformance` runs all sizes for minutes, and Streams' smoke test. The
@@ -312,7 +318,7 @@ const FULL = [
     name: 'tiered',
     summary: 'the tier with S3 servers and with Apache Kafka, the restore, and the alerts',
     limitMinutes: 20,
-    needsRoot: UNPACKS,
+    needsRoot: INSTALLS,
     shards: 3,
     concerns: [
       ...BROKER,

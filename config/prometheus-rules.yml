@@ -1,5 +1,6 @@
 # Alerts for a cluster of Odradek. In prometheus.yml: rule_files: [prometheus-rules.yml]
 # docs/operators/METRICS.md says what each metric is.
+# Each runbook_url is a path in the package. To make it clickable, put the address of your copy of the manual before it.
 groups:
   - name: odradek
     rules:
@@ -9,16 +10,18 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "No node of the cluster gives metrics"
+          summary: "No node of the cluster can be scraped"
           description: "All nodes are down, or Prometheus does not reach them. No other alert can fire."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkaallnodesdown"
       # The job is named as in docs/operators/METRICS.md.
       - alert: KafkaNodeDown
         expr: up{job="kafka"} < 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} gives no metrics"
+          summary: "{{ $labels.instance }} cannot be scraped"
           description: "The node is down, or Prometheus does not reach it."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkanodedown"
       - alert: KafkaNoActiveController
         expr: sum(kafka_controller_kafkacontroller_activecontrollercount) != 1
         for: 1m
@@ -26,6 +29,7 @@ groups:
         annotations:
           summary: "{{ $value }} nodes are the active controller, and one must be"
           description: "Topics cannot be changed, and partitions of a broker that fails get no leader."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkanoactivecontroller"
       - alert: KafkaPartitionsWithoutLeader
         expr: max(kafka_controller_kafkacontroller_offlinepartitionscount) > 0
         for: 1m
@@ -33,6 +37,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have no leader: nobody can write to them or read them"
           description: "odradek cluster status names them. Start the brokers that have their replicas."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkapartitionswithoutleader"
       - alert: KafkaUnderMinIsr
         expr: sum(kafka_server_replicamanager_underminisrpartitioncount) > 0
         for: 1m
@@ -40,6 +45,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have fewer replicas in sync than min.insync.replicas"
           description: "Producers with acks=all get NOT_ENOUGH_REPLICAS."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkaunderminisr"
       - alert: KafkaUnderReplicated
         expr: sum by (instance) (kafka_server_replicamanager_underreplicatedpartitions) > 0
         for: 10m
@@ -47,18 +53,21 @@ groups:
         annotations:
           summary: "{{ $value }} partitions led by {{ $labels.instance }} lack followers in sync"
           description: "A broker is down, or slower than its leaders."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkaunderreplicated"
       - alert: KafkaUncleanElection
         expr: sum(increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m])) > 0
         labels: { severity: critical }
         annotations:
           summary: "A partition got a leader that may lack records"
           description: "The log of the active controller names the partition. Records that only others had are lost."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkauncleanelection"
       - alert: KafkaLogDirectoryFailed
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} log directories of {{ $labels.instance }} have failed"
           description: "Repair or replace the disk, and start the broker again."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkalogdirectoryfailed"
       - alert: KafkaHealingBlocked
         expr: sum by (act) (odradek_healing_open{state="blocked"}) > 0
         for: 5m
@@ -66,19 +75,22 @@ groups:
         annotations:
           summary: "The cluster cannot heal itself: {{ $labels.act }}"
           description: "odradek why healing says what is blocked, and what to do."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkahealingblocked"
       - alert: KafkaHealedItself
         expr: sum by (act) (increase(odradek_healing_acts_total[1h])) > 0
         labels: { severity: info }
         annotations:
           summary: "The cluster has healed itself: {{ $labels.act }}"
           description: "Nothing is urgent, but a disk, a link or a machine has failed. odradek why healing has the evidence."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkahealeditself"
       - alert: KafkaDiskFull
         expr: odradek_log_directory_seconds_to_full < 86400
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.logDirectory }} of {{ $labels.instance }} is full in {{ $value | humanizeDuration }}"
-          description: "As fast as it filled in the last hour. docs/operators/DISKS.md has what to do about a disk that fills up."
+          description: "The estimate uses the growth of the last hour. odradek log-dir replicas shows the largest replicas."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkadiskfull"
       - alert: KafkaDiskNearlyFull
         expr: odradek_log_directory_free_bytes / odradek_log_directory_total_bytes < 0.1
         for: 5m
@@ -86,13 +98,15 @@ groups:
         annotations:
           summary: "{{ $labels.logDirectory }} of {{ $labels.instance }} has {{ $value | humanizePercentage }} left"
           description: "Producers are refused when less than log.dirs.min.free.bytes is free."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkadisknearlyfull"
       - alert: KafkaRecordsDamaged
         expr: odradek_damaged_offsets > 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} offsets are damaged on {{ $labels.instance }}, and are not repaired"
+          summary: "{{ $value }} offsets are corrupt on {{ $labels.instance }}, and are not repaired"
           description: "odradek why healing names the partitions and offsets, and says what to do."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkarecordsdamaged"
       - alert: KafkaGroupLag
         expr: max by (consumergroup, topic) (kafka_consumergroup_lag_seconds_max) > 600
         for: 10m
@@ -100,32 +114,37 @@ groups:
         annotations:
           summary: "{{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
           description: "Its consumers are down, too few or too slow."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkagrouplag"
       - alert: KafkaTransactionOpenForLong
         expr: odradek_transaction_open_seconds_max > 3600
         labels: { severity: warning }
         annotations:
           summary: "A transaction has been open for {{ $value | humanizeDuration }}"
           description: "Consumers with isolation.level=read_committed wait for it. odradek_transaction_open_seconds names it."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkatransactionopenforlong"
       - alert: KafkaEventLoopBlocked
         expr: nodejs_eventloop_lag_p99_seconds > 0.5
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} answers {{ $value | humanizeDuration }} late"
-          description: "The node does more than its core can, or its machine is too busy."
+          summary: "{{ $labels.instance }} responds {{ $value | humanizeDuration }} late"
+          description: "The node needs more than one core, or its machine is too busy."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkaeventloopblocked"
       - alert: KafkaFailedLogins
         expr: sum by (instance, listener) (rate(kafka_server_socket_server_metrics_failed_authentication_total[5m])) > 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value | humanize }} logins a second fail at {{ $labels.listener }} of {{ $labels.instance }}"
-          description: "A client has an old password or certificate, or somebody guesses. The log names the addresses."
+          summary: "{{ $value | humanize }} authentications a second fail at {{ $labels.listener }} of {{ $labels.instance }}"
+          description: "A client has an old password or certificate, or somebody is guessing passwords. The log names the addresses."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkafailedlogins"
       - alert: KafkaCertificateExpires
         expr: odradek_certificate_days_left < 14
         labels: { severity: warning }
         annotations:
           summary: "The certificate of {{ $labels.listener }} of {{ $labels.instance }} expires in {{ $value | humanize }} days"
           description: "Put a new one in its place: the node reads it without a restart."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkacertificateexpires"
       # Only brokers with tiered storage have the metrics of the following alerts.
       - alert: KafkaTierStoreFailing
         expr: odradek_tier_store_failing > 0
@@ -134,6 +153,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use the store of its tier"
           description: "Old records may be unreadable, and the disks fill with uncopied segments. odradek why tier names the cause."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkatierstorefailing"
       - alert: KafkaTierCatalogLate
         expr: odradek_tier_catalog_late > 0
         for: 5m
@@ -141,6 +161,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot follow __remote_log_metadata"
           description: "Copies, deletions and some remote reads wait for it. odradek why tier names the cause."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkatiercataloglate"
       - alert: KafkaTierPartitionsFailing
         expr: odradek_tier_failing_partitions > 0
         for: 15m
@@ -148,6 +169,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.instance }} are not copied to the tier or not deleted there"
           description: "odradek why tier names them and the cause."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkatierpartitionsfailing"
       - alert: KafkaTierCopyLagGrows
         expr: deriv(kafka_server_brokertopicmetrics_remotecopylagbytes{topic=""}[30m]) > 1e6
         for: 1h
@@ -155,26 +177,30 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} copies {{ $value | humanize }}B/s less than it receives"
           description: "The store is slow, the copy quota is low, or remote.copy.lag.ms was raised."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkatiercopylaggrows"
       - alert: KafkaTierReadsFailing
         expr: rate(kafka_server_brokertopicmetrics_remotefetcherrors_total[5m]) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "Reads from the tier fail on {{ $labels.instance }}"
-          description: "The log of the broker names the missing or damaged object, or the error of the store."
+          description: "The log of the broker names the missing or corrupt object, or the error of the store."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkatierreadsfailing"
       - alert: KafkaTierReadOnly
         expr: max(odradek_tier_read_only) > 0
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: "The restored cluster has not taken its store over"
-          description: "It copies no segments and makes no backups. docs/operators/BACKUP.md says how to take the store over."
+          description: "It copies no segments and makes no backups. odradek cluster take-over ends that state."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkatierreadonly"
       - alert: KafkaBackupKeepsLostRecords
         expr: max(odradek_backup_kept_states) > 0
         labels: { severity: critical }
         annotations:
           summary: "The cluster has lost committed records, and only the backup has them"
-          description: "odradek why tier names the partitions, the time to restore, and the command that lets the records go."
+          description: "odradek why tier names the partitions, the time to restore, and the command that releases the records."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkabackupkeepslostrecords"
       - alert: KafkaTierFenced
         expr: odradek_tier_fenced > 0
         for: 1m
@@ -182,6 +208,7 @@ groups:
         annotations:
           summary: "The store of {{ $labels.instance }} names another owner"
           description: "The broker copies, deletes and backs up nothing, and its disks fill. odradek why tier says what to do."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkatierfenced"
       - alert: KafkaBackupTooOld
         expr: odradek_backup_age_seconds > 120
         for: 5m
@@ -189,3 +216,4 @@ groups:
         annotations:
           summary: "A restore would lose the last {{ $value | humanizeDuration }} of {{ $labels.instance }}"
           description: "odradek why tier names the cause."
+          runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkabackuptooold"

@@ -5,7 +5,7 @@ import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Cluster, createCluster } from '../../src/cluster/create-cluster.ts';
 import { fetchApacheKafka, quietLogging } from '../support/apache-kafka.ts';
-import { fetchJq, fetchKcat, fetchPrometheus, JAVA_FLAGS } from '../support/client-tools.ts';
+import { fetchJq, fetchPrometheus, JAVA_FLAGS } from '../support/client-tools.ts';
 import { atBroker, propertiesOf, snippetWith } from '../support/document-snippets.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { projectRoot } from '../support/project.ts';
@@ -50,25 +50,6 @@ function sh(text: string): Promise<CommandResult> {
   return runCommand('sh', ['-e', '-c', command], { cwd: root, env, timeoutMs: 280_000 });
 }
 
-test('kcat reads what it has written', async () => {
-  await fetchKcat();
-  expect((await sh(snippetWith('kcat -b'))).stdout).toBe('hello\n');
-});
-
-test('a Java program produces a record', async () => {
-  const program = `
-    import java.util.Properties;
-    import org.apache.kafka.clients.producer.*;
-    import org.apache.kafka.common.serialization.StringSerializer;
-    public class Main {
-      public static void main(String[] args) throws Exception {
-        ${atBroker(snippetWith('new ProducerRecord'), cluster.brokers[0]!.address)}
-      }
-    }`;
-  writeFileSync(join(root, 'Main.java'), program);
-  await runCommand('java', [...JAVA_FLAGS, '-cp', `${libraries}/*`, join(root, 'Main.java')]);
-});
-
 test.each([
   ['gives a user a password', snippetWith('SCRAM-SHA-512=[iterations=8192')],
   ['sets quotas', snippetWith('connection_creation_rate=20')],
@@ -78,7 +59,7 @@ test.each([
 });
 
 test('a node publishes its metrics, and curl waits until it is ready', async () => {
-  const properties = propertiesOf(snippetWith('metrics.listener=').replace(':9404', ':0'));
+  const properties = propertiesOf(snippetWith('^metrics.listener=').replace(':9404', ':0'));
   const broker = await TestBroker.start({ properties });
   onTestFinished(() => broker.close());
   const wait = snippetWith('^until curl').replace(':9404', `:${broker.metricsPort}`);

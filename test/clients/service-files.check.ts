@@ -87,6 +87,12 @@ describe('the Helm chart', () => {
   });
 });
 
+test('actionlint accepts the workflow for GitHub Actions', async () => {
+  await runCommand(await fetchCondaProgram('actionlint'), ['.github/workflows/checks.yml'], {
+    cwd: projectRoot,
+  });
+});
+
 test('alerts fire when one node is down, and when all are', async () => {
   const node = (instance: string, upMinutes: number) => [
     { series: `up{job="kafka",instance="${instance}"}`, values: `1x${upMinutes} 0x30` },

@@ -4,6 +4,7 @@ import { toolsDirectory } from './project.ts';
 import { runCommand } from './run-command.ts';
 
 const PACKAGES = {
+  actionlint: { name: 'actionlint', version: '1.7.12' },
   helm: { name: 'kubernetes-helm', version: '4.2.0' },
   'docker-compose': { name: 'docker-compose', version: '5.5.1' },
 } as const;

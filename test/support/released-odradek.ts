@@ -32,7 +32,9 @@ export const RELEASES = [
 export const EARLY_RELEASES = RELEASES.filter(({ format }) => format <= 2);
 
 /** The gate has time to build one release. `RELEASE_FORMAT=1` repeats its checks with the first one. */
-export const GATE_RELEASES = EARLY_RELEASES.filter(({ format }) => format === Number(process.env['RELEASE_FORMAT'] ?? 2));
+export const GATE_RELEASES = EARLY_RELEASES.filter(
+  ({ format }) => format === Number(process.env['RELEASE_FORMAT'] ?? 2),
+);
 
 /** Checks a release out into a folder of `.tools/` and builds it there, once. Returns the folder. */
 export async function builtRelease(commit: string): Promise<string> {

@@ -24,6 +24,8 @@ import type { KafkaRaftServer } from '../../src/broker/server/kafka-raft-server.
 import { CertificateAuthority } from '../support/certificate-authority.ts';
 import { freePort, freePorts } from '../support/free-ports.ts';
 import { awaitBackup, BACKUP_KEY, filesIn, manifestsIn, RestoreSite } from '../support/restore-site.ts';
+import { runCommand } from '../support/run-command.ts';
+import { type Terminal, TroubleshootingEntry } from '../support/troubleshooting.ts';
 import { Prometheus } from './prometheus.ts';
 import { useStaticQuorum } from './static-quorum.ts';
 
@@ -31,6 +33,8 @@ import { useStaticQuorum } from './static-quorum.ts';
  * Each shipped alert: its trouble is caused on real nodes, and a real Prometheus finds its expression false before and
  * true after. Two things are not real: the clocks jump where a trouble takes minutes or days, and a file system has the
  * size DISK_BYTES. The troubles of one `describe` build on each other.
+ *
+ * The alert's entry in TROUBLESHOOTING.md is then followed: its commands must print what the page shows.
  */
 
 const MINUTE_MS = 60_000;
@@ -49,6 +53,19 @@ let patientPort: number;
 let running: number[] = [];
 let client: ClusterClient;
 let skippedMs = 0;
+/** The brokers and the port for metrics that the page's commands reach. */
+let target: { address: string; metricsPort: number };
+/** The values of the page's placeholders. */
+const words: Record<string, string> = { 'server.properties': 'tiered/1.properties' };
+
+const terminal: Terminal = command => {
+  if (command.startsWith('curl -sS http://localhost:9404/')) {
+    const line = command.replace('localhost:9404', `127.0.0.1:${target.metricsPort}`);
+    return runCommand('sh', ['-c', line], { allowedExitCodes: [7] });
+  }
+  const line = command.replace(/\S+/g, word => words[word] ?? word);
+  return site.run(line.includes(' cluster points ') ? line : `${line} -b ${target.address}`);
+};
 
 interface Trouble {
   /** Runs before the alerts must be false. */
@@ -56,11 +73,17 @@ interface Trouble {
   cause?(): Promise<unknown> | unknown;
   /** Is repeated until the alerts are true. */
   goOn?(): Promise<unknown> | unknown;
-  /** After it the alerts must be false again. */
+  /** Does what the entry's fix says in words. The commands of the fix run after it. */
   mend?(): Promise<unknown> | unknown;
+  /** The alerts need not be false after the fix: they look back in time, or the trouble is left as it is. */
+  readonly lasts?: true;
 }
 
-function trouble(what: string, alerts: readonly string[], { prepare, cause, goOn, mend }: Trouble): void {
+function trouble(
+  what: string,
+  alerts: readonly string[],
+  { prepare, cause, goOn, mend, lasts }: Trouble,
+): void {
   covered.push(...alerts);
   test(`${what}: ${alerts.join(', ')}`, async () => {
     await prepare?.();
@@ -71,9 +94,11 @@ function trouble(what: string, alerts: readonly string[], { prepare, cause, goOn
       return prometheus.trueOf(alerts);
     };
     await expect.poll(look, { interval: 100 }).toEqual(alerts);
-    if (mend === undefined) return;
-    await mend();
-    await prometheus.expectFalse(alerts, running);
+    const entries = alerts.map(alert => new TroubleshootingEntry(alert));
+    for (const entry of entries) await entry.diagnose(terminal);
+    await mend?.();
+    for (const entry of entries) await entry.fix(terminal);
+    if (!lasts) await prometheus.expectFalse(alerts, running);
   });
 }
 
@@ -97,6 +122,7 @@ async function start(name: string, metricsPorts: readonly number[], lines: reado
   site.format(name);
   const servers = await site.start(name);
   running = [...metricsPorts];
+  target = { address, metricsPort: metricsPorts[0]! };
   client = site.connect(address);
   return { address, servers };
 }
@@ -164,8 +190,8 @@ describe('three nodes that replace lost replicas', () => {
       'healing.replacement.enable=true',
       'healing.replacement.delay.ms=100',
     ]));
-    await create('movable', {}, [1, 3]);
-    await create('single', {}, [3]);
+    await create('orders', {}, [1, 3]);
+    await create('clicks', {}, [3]);
   });
   afterAll(() => site.stop());
 
@@ -174,6 +200,15 @@ describe('three nodes that replace lost replicas', () => {
     ['KafkaHealingBlocked', 'KafkaHealedItself'],
     {
       cause: () => servers[2]!.stop(),
+      mend: async () => {
+        await site.start('healing/3.properties');
+        const advice = async () => /find '.*/.exec((await terminal('odradek why healing')).stdout)?.[0];
+        const removal = await vi.waitUntil(advice, { timeout: 60_000, interval: 500 });
+        expect(removal).toContain(`find '${site.root}/`);
+        await runCommand('sh', ['-c', removal]);
+        await prometheus.expectFalse(['KafkaHealingBlocked'], running);
+      },
+      lasts: true,
     },
   );
 });
@@ -183,6 +218,10 @@ describe('three nodes', () => {
   const stop = async (id: number): Promise<void> => {
     running = running.filter(port => port !== ports[id - 1]);
     await servers[id - 1]!.stop();
+  };
+  const restart = async (id: number): Promise<void> => {
+    servers[id - 1] = (await site.start(`three/${id}.properties`))[0]!;
+    running.push(ports[id - 1]!);
   };
 
   beforeAll(async () => {
@@ -194,9 +233,9 @@ describe('three nodes', () => {
       'broker.session.timeout.ms=3000',
       'request.timeout.ms=3000',
     ]));
-    await create('careful', { 'min.insync.replicas': '3' }, [1, 2, 3]);
-    await create('single', {}, [3]);
-    await create('unclean', { 'unclean.leader.election.enable': 'true' }, [1, 3]);
+    await create('payments', { 'min.insync.replicas': '3' }, [1, 2, 3]);
+    await create('clicks', {}, [3]);
+    await create('views', { 'unclean.leader.election.enable': 'true' }, [1, 3]);
   });
   afterAll(() => site.stop());
 
@@ -209,19 +248,28 @@ describe('three nodes', () => {
       'KafkaUnderReplicated',
       'KafkaTierCatalogLate',
     ],
-    { prepare: () => awaitBackup(join(site.root, 'store-of-three'), [1, 2, 3]), cause: () => stop(3) },
+    {
+      prepare: () => awaitBackup(join(site.root, 'store-of-three'), [1, 2, 3]),
+      cause: () => stop(3),
+      mend: () => restart(3),
+    },
   );
 
   trouble('a second one stops', ['KafkaNoActiveController'], {
-    prepare: () => write('unclean'),
+    prepare: () => stop(3).then(() => write('views')),
     cause: () => stop(1),
+    mend: () => restart(1),
   });
 
   trouble('the replica that is behind returns first', ['KafkaUncleanElection'], {
-    cause: () => site.start('three/3.properties'),
+    cause: () => stop(1).then(() => restart(3)),
+    lasts: true,
   });
 
-  trouble('all stop', ['KafkaAllNodesDown'], { cause: () => site.stop() });
+  trouble('all stop', ['KafkaAllNodesDown'], {
+    cause: () => Promise.all([2, 3].map(stop)),
+    mend: () => Promise.all([1, 2, 3].map(restart)),
+  });
 });
 
 describe('a node with a busy event loop', () => {
@@ -230,6 +278,7 @@ describe('a node with a busy event loop', () => {
 
   trouble('its process is held up', ['KafkaEventLoopBlocked'], {
     goOn: () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600),
+    lasts: true,
   });
 });
 
@@ -239,7 +288,7 @@ describe('a node with a store', () => {
   const bringStoreBack = (): void => renameSync(`${store}-away`, store);
   const segmentsOf = (topic: string) =>
     filesIn(store).filter(path => new RegExp(`/store/${topic}-.*\\.log$`).test(path));
-  const setQuota = (value: string | null) =>
+  const setQuota = (value: string) =>
     alterConfigs(
       client,
       ConfigType.broker,
@@ -247,6 +296,7 @@ describe('a node with a store', () => {
       new Map([['remote.log.manager.copy.max.bytes.per.second', value]]),
     );
   let server: KafkaRaftServer;
+  let original: string;
 
   beforeAll(async () => {
     const lines = [
@@ -255,6 +305,7 @@ describe('a node with a store', () => {
       'broker.session.timeout.ms=3600000',
     ];
     server = (await start('tiered', [ports[0]!], lines)).servers[0]!;
+    original = target.address;
     await create('events', TIERED);
     await write('events');
     await vi.waitUntil(
@@ -269,12 +320,12 @@ describe('a node with a store', () => {
       create('flood', { ...TIERED, 'segment.bytes': '33554432', 'max.message.bytes': '33554432' }),
     cause: () => setQuota('1'),
     goOn: () => write('flood', 4_000_000),
+    lasts: true,
   });
 
   trouble('the store goes away under an idle broker', ['KafkaTierStoreFailing'], {
     prepare: async () => {
       await alterConfigs(client, ConfigType.topic, 'flood', new Map([['retention.ms', '1']]));
-      await setQuota(null);
     },
     cause: takeStoreAway,
     mend: bringStoreBack,
@@ -293,32 +344,40 @@ describe('a node with a store', () => {
     cause: () => rmSync(segmentsOf('events')[0]!),
     goOn: () =>
       new RecordReader(client, [{ topic: 'events', partition: 0, offset: 0 }], {}).poll(100).catch(() => {}),
+    lasts: true,
   });
 
   trouble('a partition with one replica loses its files', ['KafkaBackupKeepsLostRecords'], {
     prepare: async () => {
-      await create('precious');
-      await write('precious');
+      await create('invoices');
+      await write('invoices');
       const sinceMs = Date.now() + skippedMs;
       await expect.poll(() => manifestsIn(store).some(({ capturedMs }) => capturedMs > sinceMs)).toBe(true);
     },
     cause: async () => {
       await server.stop();
-      rmSync(join(site.root, 'tiered-data/1/precious-0'), { recursive: true });
+      rmSync(join(site.root, 'tiered-data/1/invoices-0'), { recursive: true });
       await site.start('tiered');
+    },
+    mend: async () => {
+      const { stdout } = await terminal('odradek why tier');
+      words['TIME'] = /--until (\S+Z)/.exec(stdout)![1]!;
+      words['LABEL'] = /--release ([\w-]+)/.exec(stdout)![1]!;
     },
   });
 
   trouble('a restored copy starts', ['KafkaTierReadOnly'], {
     cause: async () => {
-      await configure('copy', [ports[1]!], storeSettings(store));
+      target.address = await configure('copy', [ports[1]!], storeSettings(store));
       await succeed('odradek cluster restore copy');
       await site.start('copy');
     },
+    lasts: true,
   });
 
   trouble('another cluster takes the store over', ['KafkaTierFenced'], {
     cause: async () => {
+      target.address = original;
       await configure('heir', [ports[2]!], storeSettings(store));
       await succeed('odradek cluster restore heir --take-over --force');
     },
@@ -328,22 +387,26 @@ describe('a node with a store', () => {
 describe('a node with clients', () => {
   let address: string;
   let saslPort: number;
-
-  beforeAll(async () => {
-    const authority = new CertificateAuthority();
-    const notAfter = new Date(Date.now() + 30 * DAY_MS);
+  const authority = new CertificateAuthority();
+  const issueCertificate = (): void => {
+    const notAfter = new Date(Date.now() + skippedMs + 30 * DAY_MS);
     const { certificate, privateKey } = authority.issue({
       subject: [['CN', 'node']],
       hosts: ['127.0.0.1'],
       notAfter,
     });
     writeFileSync(join(site.root, 'node.pem'), privateKey + certificate);
+  };
+
+  beforeAll(async () => {
+    issueCertificate();
     address = await configure(
       'plain',
       [ports[0]!],
       [
         'log.dirs=first-disk,second-disk',
         'broker.session.timeout.ms=36000000',
+        'controlled.shutdown.enable=true',
         'transaction.max.timeout.ms=7200000',
         'connection.failed.authentication.delay.ms=0',
         'sasl.enabled.mechanisms=PLAIN',
@@ -360,13 +423,18 @@ describe('a node with clients', () => {
     site.format('plain');
     await site.start('plain');
     running = [ports[0]!];
+    target = { address, metricsPort: ports[0]! };
     client = site.connect(address);
     await create('orders');
+    await write('orders', 900_000);
   });
   afterAll(() => site.stop());
 
   // The file is sparse, and takes no room.
-  trouble('the disk fills fast', ['KafkaDiskFull'], { cause: () => truncateSync(ballast, DISK_BYTES / 2) });
+  trouble('the disk fills fast', ['KafkaDiskFull'], {
+    cause: () => truncateSync(ballast, DISK_BYTES / 2),
+    lasts: true,
+  });
 
   trouble('the disk has little room left', ['KafkaDiskNearlyFull'], {
     cause: () => truncateSync(ballast, Math.round(0.95 * DISK_BYTES)),
@@ -381,20 +449,18 @@ describe('a node with clients', () => {
   };
   trouble('clients keep trying an old password', ['KafkaFailedLogins'], {
     goOn: () => Promise.all(Array.from({ length: 100 }, logIn)),
+    lasts: true,
   });
 
   trouble('a group stops reading', ['KafkaGroupLag'], {
-    prepare: async () => {
-      await write('orders');
-      await commitOffsets(client, 'readers', [{ topic: 'orders', partition: 0, offset: 0 }]);
-    },
+    prepare: () => commitOffsets(client, 'billing', [{ topic: 'orders', partition: 0, offset: 0 }]),
     goOn: () => (skippedMs += MINUTE_MS / 2),
   });
 
   trouble('a producer leaves its transaction open', ['KafkaTransactionOpenForLong'], {
     prepare: async () => {
       const producer = new Kafka({ brokers: [address], logLevel: logLevel.NOTHING }).producer({
-        transactionalId: 'slow',
+        transactionalId: 'checkout',
         transactionTimeout: 7_200_000,
         createPartitioner: Partitioners.DefaultPartitioner,
       });
@@ -407,10 +473,16 @@ describe('a node with clients', () => {
 
   trouble('a disk vanishes', ['KafkaLogDirectoryFailed'], {
     cause: () => renameSync(join(site.root, 'second-disk'), join(site.root, 'second-disk-away')),
+    mend: async () => {
+      renameSync(join(site.root, 'second-disk-away'), join(site.root, 'second-disk'));
+      await site.stop();
+      await site.start('plain');
+    },
   });
 
   trouble('weeks pass without a new certificate', ['KafkaCertificateExpires'], {
     cause: () => (skippedMs += 20 * DAY_MS),
+    mend: issueCertificate,
   });
 });
 
@@ -419,13 +491,13 @@ describe('a node that checks its segments often', () => {
 
   beforeAll(async () => {
     server = (await start('scrubbed', [ports[0]!], ['healing.scrub.interval.ms=100'])).servers[0]!;
-    await create('rotting');
-    await write('rotting', 100);
+    await create('orders');
+    await write('orders', 100);
   });
   afterAll(() => site.stop());
 
   const flip = (): void => {
-    const log = server.services!.logManager.getLog({ topic: 'rotting', partition: 0 })!;
+    const log = server.services!.logManager.getLog({ topic: 'orders', partition: 0 })!;
     const { path } = log.segments.active.log;
     const bytes = readFileSync(path);
     bytes[100]! ^= 1;

@@ -81,7 +81,10 @@ export class Prometheus {
       // A scrape that was running may have failed meanwhile.
       return { scraped: Math.min(before, await this.count(fresh, timeMs)), alerts };
     };
-    await expect.poll(look, { interval: 100 }).toEqual({ scraped: ports.length, alerts: [] });
+    // A broker looks for released pins every two minutes.
+    await expect
+      .poll(look, { interval: 100, timeout: 180_000 })
+      .toEqual({ scraped: ports.length, alerts: [] });
   }
 
   private async count(expression: string, timeMs: number): Promise<number> {

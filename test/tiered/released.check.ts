@@ -88,97 +88,101 @@ async function expectWhole(client: ClusterClient): Promise<void> {
   expect((await committedOffsets(client, 'readers')).get('events-0')!.offset).toBe(3);
 }
 
-describe.each(RELEASES.slice(EARLY_RELEASES.length))('release $commit', { timeout: TEST_MS }, ({ commit }) => {
-  test('has no export, command, option, key or API that this version lacks', async () => {
-    const released = await surfaceOf(await builtRelease(commit));
-    expect(released.commands['odradek cluster restore']).toContain('--rehearse');
-    expect(lossesOf(released, await surfaceOf(projectRoot))).toEqual([]);
-  });
+describe.each(RELEASES.slice(EARLY_RELEASES.length))(
+  'release $commit',
+  { timeout: TEST_MS },
+  ({ commit }) => {
+    test('has no export, command, option, key or API that this version lacks', async () => {
+      const released = await surfaceOf(await builtRelease(commit));
+      expect(released.commands['odradek cluster restore']).toContain('--rehearse');
+      expect(lossesOf(released, await surfaceOf(projectRoot))).toEqual([]);
+    });
 
-  test('leaves directories on which this version goes on, and a store from which it restores', async () => {
-    const site = new RestoreSite();
-    onTestFinished(() => site.close());
-    const [store, away, saved] = ['store', 'away', 'saved'].map(name => join(site.root, name)) as [
-      string,
-      string,
-      string,
-    ];
-    mkdirSync(store);
-    const properties = {
-      ...QUICK_PROPERTIES,
-      'remote.log.storage.system.enable': 'true',
-      'remote.log.storage.url': store,
-      'backup.key': BACKUP_KEY,
-      'log.retention.check.interval.ms': '200',
-      'log.initial.task.delay.ms': '200',
-    };
-    const { released, current } = await onSameDirectory(commit, { properties });
-    const { dataDirectory, bootstrap, configFile } = current;
-    const doomedObjects = () => filesIn(store).filter(path => path.includes('/doomed-'));
-    await released.start();
-    let client = site.connect(bootstrap);
-    await fill(released, client);
-    await expectWhole(client);
-    await awaitBackup(store, [1]);
-    // The release cannot remove the segments of this topic. Only tiered-topics-checkpoint proves its deletion later.
-    renameSync(store, away);
-    await deleteTopics(client, ['doomed']);
-    await site.stop();
-    await released.stop();
-    cpSync(away, saved, { recursive: true });
-    renameSync(away, store);
-    expect(doomedObjects()).not.toEqual([]);
+    test('leaves directories on which this version goes on, and a store from which it restores', async () => {
+      const site = new RestoreSite();
+      onTestFinished(() => site.close());
+      const [store, away, saved] = ['store', 'away', 'saved'].map(name => join(site.root, name)) as [
+        string,
+        string,
+        string,
+      ];
+      mkdirSync(store);
+      const properties = {
+        ...QUICK_PROPERTIES,
+        'remote.log.storage.system.enable': 'true',
+        'remote.log.storage.url': store,
+        'backup.key': BACKUP_KEY,
+        'log.retention.check.interval.ms': '200',
+        'log.initial.task.delay.ms': '200',
+      };
+      const { released, current } = await onSameDirectory(commit, { properties });
+      const { dataDirectory, bootstrap, configFile } = current;
+      const doomedObjects = () => filesIn(store).filter(path => path.includes('/doomed-'));
+      await released.start();
+      let client = site.connect(bootstrap);
+      await fill(released, client);
+      await expectWhole(client);
+      await awaitBackup(store, [1]);
+      // The release cannot remove the segments of this topic. Only tiered-topics-checkpoint proves its deletion later.
+      renameSync(store, away);
+      await deleteTopics(client, ['doomed']);
+      await site.stop();
+      await released.stop();
+      cpSync(away, saved, { recursive: true });
+      renameSync(away, store);
+      expect(doomedObjects()).not.toEqual([]);
 
-    // A broker would replace a file that it cannot read, so the file is read here.
-    const snapshot = await readCatalogSnapshot(
-      new NodeRuntime().disk,
-      join(dataDirectory, 'remote-segments.checkpoint'),
-    );
-    expect(snapshot!.basis.positions).toHaveLength(2);
-    await current.start();
-    client = site.connect(bootstrap);
-    await expectWhole(client);
-    // The release's backup has the topic, so its deletion leaves a note, and the segments stay.
-    const doomedId = /\/doomed-([\w-]{22})\//.exec(doomedObjects()[0]!)![1];
-    await expect
-      .poll(() =>
-        filesIn(store).filter(path => path.includes('/deleted/') && path.endsWith(`.${doomedId}.0`)),
-      )
-      .not.toEqual([]);
-    await send(client, 'state', 'later');
-    await awaitBackup(store, [1]);
-    const rehearsal = await site.run(
-      `odradek cluster restore ${configFile} --rehearse --json -b ${bootstrap}`,
-    );
-    expect(JSON.parse(rehearsal.stdout)).toMatchObject({ isGood: true, live: { offsetsBehind: 0 } });
-    await site.stop();
-    await current.stop();
-    expect(readFileSync(current.logFile, 'utf8')).not.toMatch(/cannot be read|damaged/);
-
-    for (const path of [dataDirectory, store]) rmSync(path, { recursive: true });
-    renameSync(saved, store);
-    const restoreWhole = async (options: string): Promise<string> => {
-      const { stdout, stderr } = await site.run(`odradek cluster restore ${configFile} --json ${options}`);
-      expect(stdout, stderr).not.toBe('');
-      const report = JSON.parse(stdout);
-      expect(report).toMatchObject({ lost: [], damaged: [], doubtfulTransactions: [] });
-      expect(report.remoteSegments).toBeGreaterThan(0);
+      // A broker would replace a file that it cannot read, so the file is read here.
+      const snapshot = await readCatalogSnapshot(
+        new NodeRuntime().disk,
+        join(dataDirectory, 'remote-segments.checkpoint'),
+      );
+      expect(snapshot!.basis.positions).toHaveLength(2);
       await current.start();
       client = site.connect(bootstrap);
       await expectWhole(client);
-      expect(await readCommitted(client, 'doomed')).toHaveLength(2);
-      return report.backup;
-    };
-    const backup = await restoreWhole('--take-over --force');
+      // The release's backup has the topic, so its deletion leaves a note, and the segments stay.
+      const doomedId = /\/doomed-([\w-]{22})\//.exec(doomedObjects()[0]!)![1];
+      await expect
+        .poll(() =>
+          filesIn(store).filter(path => path.includes('/deleted/') && path.endsWith(`.${doomedId}.0`)),
+        )
+        .not.toEqual([]);
+      await send(client, 'state', 'later');
+      await awaitBackup(store, [1]);
+      const rehearsal = await site.run(
+        `odradek cluster restore ${configFile} --rehearse --json -b ${bootstrap}`,
+      );
+      expect(JSON.parse(rehearsal.stdout)).toMatchObject({ isGood: true, live: { offsetsBehind: 0 } });
+      await site.stop();
+      await current.stop();
+      expect(readFileSync(current.logFile, 'utf8')).not.toMatch(/cannot be read|damaged/);
 
-    // The release's backup does not name its remote segments. It must not get those of the cluster that has taken over.
-    const segmentCount = () => doomedObjects().filter(path => path.endsWith('.rsm-manifest')).length;
-    const before = segmentCount();
-    for (const key of ['later 1', 'later 2', 'later 3']) await send(client, 'doomed', key);
-    await expect.poll(segmentCount).toBeGreaterThanOrEqual(before + 3);
-    await site.stop();
-    await current.stop();
-    rmSync(dataDirectory, { recursive: true });
-    await restoreWhole(`--from=${backup}`);
-  });
-});
+      for (const path of [dataDirectory, store]) rmSync(path, { recursive: true });
+      renameSync(saved, store);
+      const restoreWhole = async (options: string): Promise<string> => {
+        const { stdout, stderr } = await site.run(`odradek cluster restore ${configFile} --json ${options}`);
+        expect(stdout, stderr).not.toBe('');
+        const report = JSON.parse(stdout);
+        expect(report).toMatchObject({ lost: [], damaged: [], doubtfulTransactions: [] });
+        expect(report.remoteSegments).toBeGreaterThan(0);
+        await current.start();
+        client = site.connect(bootstrap);
+        await expectWhole(client);
+        expect(await readCommitted(client, 'doomed')).toHaveLength(2);
+        return report.backup;
+      };
+      const backup = await restoreWhole('--take-over --force');
+
+      // The release's backup does not name its remote segments. It must not get those of the cluster that has taken over.
+      const segmentCount = () => doomedObjects().filter(path => path.endsWith('.rsm-manifest')).length;
+      const before = segmentCount();
+      for (const key of ['later 1', 'later 2', 'later 3']) await send(client, 'doomed', key);
+      await expect.poll(segmentCount).toBeGreaterThanOrEqual(before + 3);
+      await site.stop();
+      await current.stop();
+      rmSync(dataDirectory, { recursive: true });
+      await restoreWhole(`--from=${backup}`);
+    });
+  },
+);

@@ -54,7 +54,9 @@ test.each(['slow-tools', 'conformance'])('the parts of %s run one shard each', a
 test('the notice names only the steps that need root', () => {
   const notice = (...names: string[]) => rootNotice(STEPS.filter(({ name }) => names.includes(name)));
   expect(notice('install', 'test', 'simulation')).toBe('');
-  expect(notice('test', 'clients-1', 'clients-2').match(/^ .*/gm)).toEqual(['  clients installs Debian packages']);
+  expect(notice('test', 'clients-1', 'clients-2').match(/^ .*/gm)).toEqual([
+    '  clients installs Debian packages',
+  ]);
 });
 
 test('wrong arguments are refused', () => {
@@ -103,9 +105,11 @@ test('every check belongs to exactly one step, but for the long runs of npm run 
     .filter(name => name.endsWith('.check.ts'))
     .map(name => `test/${name}`);
   const stepCount = (file: string) =>
-    new Set(STEPS.filter(
-      ({ checks }) => checks?.paths.some(path => file.startsWith(path)) && !checks.without?.includes(file),
-    ).map(step => step.shardOf ?? step.name)).size;
+    new Set(
+      STEPS.filter(
+        ({ checks }) => checks?.paths.some(path => file.startsWith(path)) && !checks.without?.includes(file),
+      ).map(step => step.shardOf ?? step.name),
+    ).size;
   expect(files.filter(file => stepCount(file) !== 1).sort()).toEqual([
     'test/conformance/bank.check.ts',
     'test/conformance/streams-smoke.check.ts',

@@ -203,7 +203,7 @@ describe('a snippet', { timeout: 200_000 }, () => {
     let started = 0;
     let use: Promise<unknown> | undefined;
     // The shell becomes the last command, which gets the signal.
-    const text = snippetWith('security init').replace(/^.*cluster start/m, 'exec $&');
+    const text = snippetWith('security init config/').replace(/^.*cluster start/m, 'exec $&');
     const { child, result } = startCommand('sh', ['-e', '-c', text], {
       cwd: root,
       timeoutMs: 150_000,

@@ -54,3 +54,22 @@ test('every repository path in the manual exists', () => {
   expect(paths.length).toBeGreaterThan(0);
   expect(paths.filter(({ path }) => !existsSync(join(projectRoot, path)))).toEqual([]);
 });
+
+test('every alert links to its own troubleshooting entry, and every such entry has an alert', () => {
+  const page = 'docs/operators/TROUBLESHOOTING.md';
+  const rules = textOf('config/prometheus-rules.yml').split('- alert: ').slice(1);
+  const anchors = rules.map(rule => rule.split('\n')[0]!.toLowerCase());
+  expect(rules.map(rule => /runbook_url: "(.*)"/.exec(rule)?.[1])).toEqual(
+    anchors.map(anchor => `${page}#${anchor}`),
+  );
+  expect(
+    anchorsOf(page)
+      .filter(anchor => anchor.startsWith('kafka'))
+      .sort(),
+  ).toEqual(anchors.sort());
+});
+
+test('every troubleshooting entry fits on a screen of 30 lines', () => {
+  const entries = textOf('docs/operators/TROUBLESHOOTING.md').split(/^#+ /m);
+  expect(entries.filter(entry => entry.trim().split('\n').length > 30)).toEqual([]);
+});

@@ -160,7 +160,7 @@ test('a rehearsal passes, and leaves nothing behind', async () => {
   expect(server!.services!.tier!.backup).toMatchObject({ state: 'on', problem: undefined });
 
   const before = readdirSync(site.root);
-  const output = await succeed(snippetWith('--rehearse'));
+  const output = await succeed(snippetWith('server.properties --rehearse'));
   expect(output).toMatch(/and the last batch of [3-9]\./);
   expect(output).toContain('The rehearsal has passed.');
   expect(readdirSync(site.root)).toEqual(before);
@@ -287,7 +287,7 @@ test('the restored cluster writes to the store only after the take-over', async 
   await expect.poll(() => remoteSegments().length).toBeGreaterThan(2);
   expect(manifestsIn(store).filter(({ path }) => old.has(path))).toHaveLength(old.size);
   expect(await succeed(snippetWith('cluster take-over server.properties'))).toContain('already');
-  expect(await succeed(snippetWith('--rehearse'))).toContain('The rehearsal has passed.');
+  expect(await succeed(snippetWith('server.properties --rehearse'))).toContain('The rehearsal has passed.');
 });
 
 test('of two backups in a store the operator chooses one, and a second take-over is refused', async () => {
