@@ -1,4 +1,4 @@
-import { diff64, max64, type Offset, type Timestamp } from '../../../../common/base/int64.ts';
+import { diff64, max64, type Offset } from '../../../../common/base/int64.ts';
 import { ToolError } from '../../../../common/base/tool-error.ts';
 import { RetryTimer } from '../../../../common/client/cluster/retry-timer.ts';
 import type { RecordBatch } from '../../../../common/record/record-batch.ts';
@@ -6,8 +6,9 @@ import type { PartitionPlan } from '../source/partition-plan.ts';
 import { backedUpBatches } from './backed-up-batches.ts';
 import { batchRuns } from './batch-runs.ts';
 import { committedBatches } from './committed-batches.ts';
+import type { RestoredContent } from './expiring-records.ts';
 import { RETRY_MS, type RestoreTarget } from './restore-target.ts';
-import { restoredEnd, type TopicPlan } from './topic-plan.ts';
+import { backedUpBytes, restoredEnd, type TopicPlan } from './topic-plan.ts';
 
 /** Copies one partition from the backup into the new topic. The end of the leader's log is its only record of progress. */
 export class PartitionWriter {
@@ -63,10 +64,12 @@ export class PartitionWriter {
     return wasShort || log.endOffset < end;
   }
 
-  /** The time of the first batch with records. Retention deletes no records before that batch has expired. */
-  async firstTimestamp(): Promise<Timestamp | undefined> {
-    for await (const batch of this.batchesFrom(0)) if (batch.count > 0) return batch.maxTimestamp;
-    return undefined;
+  /** `retention.ms` deletes no records before the first batch has expired. */
+  async content(): Promise<RestoredContent> {
+    const sizeInBytes = backedUpBytes(this.plan);
+    for await (const batch of this.batchesFrom(0))
+      if (batch.count > 0) return { firstTimestamp: batch.maxTimestamp, sizeInBytes };
+    return { firstTimestamp: undefined, sizeInBytes };
   }
 
   private async resume(offset: Offset): Promise<void> {

@@ -18,6 +18,7 @@ import { type RestoredPosition, restoreConsumerGroups, restoreShareGroups } from
 import { PartitionWriter } from './partition-writer.ts';
 import type { RestoreTarget } from './restore-target.ts';
 import { restoredEnd, type TopicPlan } from './topic-plan.ts';
+import { hasExpiringRecords } from './expiring-records.ts';
 
 const PARTITIONS_AT_ONCE = 8;
 
@@ -64,7 +65,7 @@ export async function restoreTopic(
   await write();
   const isRetentionPaused =
     pausesRetention(plan.source.image.configs.topic(plan.topic).get(RETENTION_PAUSED_KEY)) ||
-    (await hasExpiringRecords(target, writers));
+    (await wouldExpire(target, writers));
   let positions: RestoredPosition[];
   // A partition that was complete hours ago may have lost records since, so the last pass must find nothing to write.
   do
@@ -79,18 +80,11 @@ export async function restoreTopic(
   return { partitions, positions, isRetentionPaused };
 }
 
-/** Restored records stay at least this long, or for half of a shorter `retention.ms`. */
-const TIME_TO_READ_MS = 24 * 3_600_000;
-
-async function hasExpiringRecords(
+async function wouldExpire(
   { client, name }: RestoreTarget,
   writers: readonly PartitionWriter[],
 ): Promise<boolean> {
-  const entries = (await describeConfigs(client, ConfigType.topic, [name])).get(name)!;
-  const textOf = (key: string) => entries.find(each => each.name === key)?.value;
-  const retentionMs = Number(textOf('retention.ms'));
-  if (retentionMs < 0 || !textOf('cleanup.policy')?.includes('delete')) return false;
-  const times = await mapLimited(writers, PARTITIONS_AT_ONCE, each => each.firstTimestamp());
-  const limitMs = client.runtime.clock.wallMs() - retentionMs + Math.min(TIME_TO_READ_MS, retentionMs / 2);
-  return times.some(timeMs => timeMs !== undefined && timeMs < limitMs);
+  const settings = (await describeConfigs(client, ConfigType.topic, [name])).get(name) ?? [];
+  const contents = await mapLimited(writers, PARTITIONS_AT_ONCE, each => each.content());
+  return contents.some(each => hasExpiringRecords(settings, each, client.runtime.clock.wallMs()));
 }

@@ -35,6 +35,10 @@ export function restoredEnd({ baseOffset, endOffset }: PartitionPlan): Offset {
   return max64(baseOffset, endOffset);
 }
 
+export function backedUpBytes({ pieces, segments }: PartitionPlan): number {
+  return segments.reduce((sum, each) => sum + each.sizeInBytes, sizeOfPieces(pieces));
+}
+
 /** Transactions are whole among the partitions of the topic and the offsets of its groups. Throws `ToolError`. */
 export async function planTopic(
   disk: Disk,
@@ -79,11 +83,7 @@ export async function planTopic(
 
 /** The report of a whole restore, for the partitions of the topic. */
 export function topicReportOf(plan: TopicPlan, clusterId: string): RestoreReport {
-  const sizeInBytes = plan.plans
-    .map(({ pieces, segments }) =>
-      segments.reduce((sum, each) => sum + each.sizeInBytes, sizeOfPieces(pieces)),
-    )
-    .reduce((sum, size) => sum + size, 0);
+  const sizeInBytes = plan.plans.reduce((sum, each) => sum + backedUpBytes(each), 0);
   return reportOf({ ...plan, clusterId, samples: new Map(), sizeInBytes });
 }
 

@@ -394,6 +394,16 @@ test.each([
   expect('backup.retention.paused' in (await settingsOf(topic))).toBe(isPaused);
 });
 
+test('a partition that exceeds the present retention.bytes pauses the retention', async () => {
+  await succeed('topic create heavy');
+  await send('heavy', ['a'], { bytes: 500_000 });
+  await remove('heavy');
+  await succeed('config set broker all log.retention.bytes=400000');
+  const output = await succeed('topic restore heavy server.properties');
+  await succeed('config set broker all log.retention.bytes=-1');
+  expect(output).toContain('Retention is paused');
+});
+
 test('a worker that runs during the restore gets only the unfinished jobs', async () => {
   await succeed('topic create queue');
   await succeed('config set group workers share.auto.offset.reset=earliest');
