@@ -1,6 +1,6 @@
 import type { CauseJournal } from '../../common/base/cause-journal.ts';
 import type { GroupCoordinator } from '../coordinator/group-coordinator.ts';
-import type { ShareStatePersister } from '../coordinator/share-state/share-state-persister.ts';
+import type { RetryingStatePersister } from '../coordinator/share-state/share-state-persister.ts';
 import type { ShareCoordinator } from '../coordinator/share-coordinator.ts';
 import type { TransactionCoordinator } from '../coordinator/transaction-coordinator.ts';
 import type { BrokerLogManager } from '../log-features/broker-log-manager.ts';
@@ -50,7 +50,7 @@ export interface BrokerServices extends NodeServices {
   /** Keeps the state of share groups for the partitions of `__share_group_state` that this broker leads. */
   readonly shareCoordinator: ShareCoordinator;
   /** Sends requests to the share coordinators of the cluster, including this broker's. */
-  readonly shareStatePersister: ShareStatePersister;
+  readonly shareStatePersister: RetryingStatePersister;
   /** The metrics that clients push. */
   readonly clientTelemetry: ClientTelemetry;
   /** Share groups on the partitions that this broker leads. */

@@ -12,3 +12,8 @@ export type ShareStatePersister = {
     request: Infer<(typeof SHARE_STATE_APIS)[Api]['request']>,
   ) => Promise<ShareStateAnswer<Api>>;
 };
+
+export interface RetryingStatePersister extends ShareStatePersister {
+  /** Returns calls that fail without a further attempt once `isWanted` returns false. */
+  asLongAs(isWanted: () => boolean): Pick<ShareStatePersister, 'read' | 'write'>;
+}

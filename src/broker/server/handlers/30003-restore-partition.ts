@@ -22,9 +22,11 @@ export const restorePartition = defineHandler({
     rights.require('Write Topic', topic);
     if (groupId !== null) rights.require('Read Group', groupId);
     const partition = replicaManager.partitionOrThrow(request);
+    const hasMark = (log = partition.log) =>
+      log !== undefined && isRestoring(log) && log.config.restoreMark === mark;
     const restoringLog = () => {
       const log = partition.leaderLog();
-      if (isRestoring(log) && log.config.restoreMark === mark) return log;
+      if (hasMark(log)) return log;
       throw new KafkaError(
         Errors.INVALID_TOPIC_EXCEPTION,
         `${topic} is complete, or another command has created it`,
@@ -35,8 +37,11 @@ export const restorePartition = defineHandler({
     const endOffset = await installBatches(runtime.timers, partition, records);
     const log = restoringLog();
     log.maybeIncrementLogStartOffset(min64(request.logStartOffset, endOffset), 'a restore');
-    if (groupId !== null) await writeShareState(shareStatePersister, partition, groupId, request);
-    else if (records.length === 0 && endOffset > 0) {
+    if (groupId !== null) {
+      // Once the topic is open, the group may be reset. A late write would then make it skip records.
+      const persister = shareStatePersister.asLongAs(hasMark);
+      await writeShareState(persister, partition, groupId, request).finally(restoringLog);
+    } else if (records.length === 0 && endOffset > 0) {
       await log.flush();
       await log.cutter.persistLogStartOffset();
     }
@@ -49,7 +54,7 @@ export const restorePartition = defineHandler({
 
 /** The group may have members: no leader loads the state before the topic is complete. */
 async function writeShareState(
-  persister: ShareStatePersister,
+  persister: Pick<ShareStatePersister, 'read' | 'write'>,
   { topicId, leaderEpoch }: Partition,
   groupId: string,
   { partition, startOffset, deliveryCompleteCount, stateBatches }: RestorePartitionRequest,

@@ -12,7 +12,10 @@ import {
   type ShareStateRequest,
   type ShareStateResponse,
 } from '../../coordinator/share-state/share-state-apis.ts';
-import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
+import type {
+  RetryingStatePersister,
+  ShareStatePersister,
+} from '../../coordinator/share-state/share-state-persister.ts';
 import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import { NO_LEADER } from '../../metadata/image/partition-registration.ts';
 import { Errors, errorCodeOf } from '../../../common/protocol/errors.ts';
@@ -63,6 +66,7 @@ interface PartitionCall {
   readonly key: string;
   /** For a call that replaces the state: the leadership in which it was decided. */
   readonly decision: { readonly owner: StateOwner; readonly leadership: Leadership | undefined } | undefined;
+  readonly isWanted: (() => boolean) | undefined;
   /** Monotonic, ms. */
   readonly lastAttemptMs: number;
   retries: number;
@@ -105,13 +109,17 @@ export class DefaultStatePersister {
   }
 
   /** Returns the persister of the group coordinator, or that of the partitions' leader. */
-  onBehalfOf(owner: StateOwner): ShareStatePersister {
+  onBehalfOf(owner: StateOwner): RetryingStatePersister {
     return {
-      initialize: request => this.ask('initialize', request, owner),
-      delete: request => this.ask('delete', request, owner),
+      initialize: request => this.ask('initialize', request, { owner }),
+      delete: request => this.ask('delete', request, { owner }),
       read: request => this.ask('read', request),
       write: request => this.ask('write', request),
       readSummary: request => this.ask('readSummary', request),
+      asLongAs: isWanted => ({
+        read: request => this.ask('read', request, { isWanted }),
+        write: request => this.ask('write', request, { isWanted }),
+      }),
     };
   }
 
@@ -129,7 +137,7 @@ export class DefaultStatePersister {
   private async ask<Api extends ShareStateApi>(
     api: Api,
     { groupId, topics }: ShareStateRequest,
-    owner?: StateOwner,
+    { owner, isWanted }: { readonly owner?: StateOwner; readonly isWanted?: () => boolean } = {},
   ): Promise<ShareStateAnswer<Api>> {
     const lastAttemptMs = this.runtime.clock.monotonicMs() + ATTEMPTS_MS;
     const askOne = async (topicId: Uuid, data: PartitionCall['data']): Promise<SharePartitionResult> => {
@@ -144,6 +152,7 @@ export class DefaultStatePersister {
           data,
           key,
           decision,
+          isWanted,
           lastAttemptMs,
           retries: 0,
           resolve,
@@ -173,9 +182,13 @@ export class DefaultStatePersister {
     this.send(call);
   }
 
-  /** Ends a call whose decision no longer holds. Returns whether the call goes on. */
+  /** Ends a call that is not wanted any more, or whose decision no longer holds. Returns whether the call goes on. */
   private goesOn(call: PartitionCall): boolean {
     const { decision, groupId, topicId, data, key } = call;
+    if (call.isWanted?.() === false) {
+      this.fail(call, Errors.NOT_COORDINATOR, 'the request was given up');
+      return false;
+    }
     if (decision === undefined) return true;
     if (this.replacing.get(key) !== call) return false;
     const now = decision.owner(groupId, topicId, data.partition);

@@ -1,4 +1,7 @@
-import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
+import type {
+  RetryingStatePersister,
+  ShareStatePersister,
+} from '../../coordinator/share-state/share-state-persister.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import { DefaultStatePersister } from './default-state-persister.ts';
 import type { BrokerContext } from '../broker-context.ts';
@@ -11,7 +14,7 @@ const FRAME_MAX_BYTES = 0x1000_0000;
 /** Connects the two users of share state on a broker to the share coordinators. */
 export class ShareStateChannel {
   readonly ofGroupCoordinator: ShareStatePersister;
-  readonly ofPartitionLeader: ShareStatePersister;
+  readonly ofPartitionLeader: RetryingStatePersister;
   private readonly persister: DefaultStatePersister;
 
   constructor({ runtime, logger, metadata, openLeaderChannel: open, parts }: BrokerContext) {

@@ -113,6 +113,25 @@ test('two reads of one partition go into two requests', async () => {
   expect(h.asked).toEqual(['2 Read g 1', '2 Read g 1']);
 });
 
+test.each(['read', 'write'] as const)('a %s is not repeated once it is not wanted', async api => {
+  const h = new Harness();
+  const state = {
+    partition: 1,
+    leaderEpoch: 0,
+    stateEpoch: 0,
+    startOffset: 5,
+    deliveryCompleteCount: 0,
+    stateBatches: [],
+  };
+  h.codes.push(Errors.COORDINATOR_LOAD_IN_PROGRESS);
+  const persister = h.persister.onBehalfOf(() => undefined).asLongAs(() => h.asked.length === 0);
+  const answer = persister[api]({ groupId: 'g', topics: [{ topicId: TOPIC_ID, partitions: [state] }] });
+  await h.clock.settle();
+  await h.clock.pass(1_000);
+  expect(print((await answer).results[0]!.partitions[0]!)).toBe('1 NOT_COORDINATOR');
+  expect(h.asked).toHaveLength(1);
+});
+
 test('a deletion is stamped with the epochs of both coordinators, and is not repeated in a later epoch', async () => {
   const h = new Harness();
   h.codes.push(Errors.NOT_LEADER_OR_FOLLOWER, Errors.NETWORK_EXCEPTION);
