@@ -13,15 +13,20 @@ import { startsOf } from './earlier-starts.ts';
 import { namedSegments } from '../format/named-segments.ts';
 import { followsGap } from './offset-gaps.ts';
 import type { Batches, UnpublishedPieces } from './unpublished-pieces.ts';
+import { mapLimited } from '../../../common/base/slots.ts';
 
 const READ_BYTES = 1024 * 1024;
 const EMPTY_READ_RETRIES = 3;
+const WRITES_AT_ONCE = 4;
+/** The most bytes of a topic in one round that share objects with other topics. A purge cannot free them. */
+const MIXED_MAX_BYTES = 256 * 1024;
+const ALL_TOPICS = '';
 
 /** The simulator lowers these sizes, because its logs are small. */
 export const copySizes = {
   /** A piece of this size gets an object to itself, so that its space is freed as soon as its records go. */
   sealedMinBytes: 4 * 1024 * 1024,
-  /** An object is written when it has this size. It bounds the memory of a copy. */
+  /** When the unwritten objects have this size together, the largest is written. It bounds the memory of a copy. */
   objectBytes: 8 * 1024 * 1024,
 };
 
@@ -56,10 +61,20 @@ interface Chunk extends Batches {
   readonly hasGap: boolean;
 }
 
-/** Copies the records of one round into objects. The small pieces of all partitions share objects. */
+interface SharedObject {
+  readonly name: string;
+  readonly parts: Buffer[];
+  sizeInBytes: number;
+}
+
+/** Copies the records of one round into objects. Small pieces share objects, but a busy topic gets its own. */
 export class PartitionCopier {
   private readonly round: CopyRound;
-  private shared: { readonly name: string; readonly parts: Buffer[]; sizeInBytes: number } | undefined;
+  /** The objects that are being filled, by topic id or {@link ALL_TOPICS}. */
+  private readonly shared = new Map<string, SharedObject>();
+  private unwrittenBytes = 0;
+  /** The size of all small pieces of each topic. */
+  private readonly smallBytes = new Map<Uuid, number>();
 
   constructor(round: CopyRound) {
     this.round = round;
@@ -157,11 +172,15 @@ export class PartitionCopier {
     };
   }
 
-  /** Writes the shared object that is being filled. */
+  /** Writes the shared objects that are being filled. */
   async flush(): Promise<void> {
-    const { shared } = this;
-    this.shared = undefined;
-    if (shared !== undefined) await this.round.put(shared.name, Buffer.concat(shared.parts));
+    await mapLimited([...this.shared], WRITES_AT_ONCE, each => this.write(each));
+  }
+
+  private write([owner, { name, parts, sizeInBytes }]: [string, SharedObject]): Promise<void> {
+    this.shared.delete(owner);
+    this.unwrittenBytes -= sizeInBytes;
+    return this.round.put(name, Buffer.concat(parts));
   }
 
   /**
@@ -180,7 +199,9 @@ export class PartitionCopier {
       if (hasGap && plan.kept.length > 0) return undefined;
       if (chunk.bytes.length === 0) return { pieces, hasGap };
       const { head, piece } = unpublished.match(led, chunk);
-      pieces.push(piece === undefined ? await this.store(head, isLarge) : { ...piece, capturedMs });
+      pieces.push(
+        piece === undefined ? await this.store(led.topicId, head, isLarge) : { ...piece, capturedMs },
+      );
       unpublished.add(led, pieces.at(-1)!);
     }
   }
@@ -196,7 +217,11 @@ export class PartitionCopier {
     return log.isTiered ? (this.round.lineageOf(log) ?? 'not-loaded') : undefined;
   }
 
-  private async store({ bytes, startOffset, endOffset }: Batches, isSealed: boolean): Promise<Piece> {
+  private async store(
+    topicId: Uuid,
+    { bytes, startOffset, endOffset }: Batches,
+    isSealed: boolean,
+  ): Promise<Piece> {
     const { round } = this;
     const piece = {
       sizeInBytes: bytes.length,
@@ -210,11 +235,17 @@ export class PartitionCopier {
       await round.put(object, bytes);
       return { ...piece, object, position: 0, level: SEALED };
     }
-    const shared = (this.shared ??= { name: round.nextName(), parts: [], sizeInBytes: 0 });
+    const smallBytes = (this.smallBytes.get(topicId) ?? 0) + bytes.length;
+    this.smallBytes.set(topicId, smallBytes);
+    const owner = smallBytes > MIXED_MAX_BYTES ? topicId : ALL_TOPICS;
+    const shared = this.shared.get(owner) ?? { name: round.nextName(), parts: [], sizeInBytes: 0 };
+    this.shared.set(owner, shared);
     const position = shared.sizeInBytes;
     shared.parts.push(bytes);
     shared.sizeInBytes += bytes.length;
-    if (shared.sizeInBytes >= copySizes.objectBytes) await this.flush();
+    this.unwrittenBytes += bytes.length;
+    if (this.unwrittenBytes >= copySizes.objectBytes)
+      await this.write([...this.shared].reduce((a, b) => (b[1].sizeInBytes > a[1].sizeInBytes ? b : a)));
     return { ...piece, object: shared.name, position, level: round.level };
   }
 

@@ -132,6 +132,11 @@ export class BackupFolder {
     return (await this.list(MANIFESTS)).sort((a, b) => b.round - a.round || a.brokerId - b.brokerId);
   }
 
+  /** The objects with records or metadata. */
+  listObjects(pause?: () => Promise<void>): Promise<BackupObject[]> {
+    return this.list(OBJECTS, pause);
+  }
+
   async listPoints(): Promise<ReturnType<typeof parsePoints>> {
     const keys = new Set((await this.store.list(this.prefix + POINTS)).map(({ key }) => key));
     for (const key of this.contents.keys()) if (!keys.has(key)) this.contents.delete(key);
@@ -175,7 +180,7 @@ export class BackupFolder {
   async survey(pause = async (): Promise<void> => {}, untilMs = Infinity): Promise<BackupSurvey> {
     // In this order, the list of objects has all that the listed manifests need.
     const listed = await this.listManifests();
-    const objects = listed.concat(await this.list(OBJECTS, pause));
+    const objects = listed.concat(await this.listObjects(pause));
     if (untilMs === Infinity) return { ...(await this.readState(listed, pause)), objects };
     const { points } = await this.listPoints();
     const facts = { backup: this.name, manifests: listed, points, pins: await this.listPins() };

@@ -20,8 +20,15 @@ import {
 } from '../../../nodes/restore/source/restore-source.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
+import { max64, type Offset } from '../../../../common/base/int64.ts';
+import { askApiVersions } from '../../../../common/client/admin/features.ts';
+import { listTopics } from '../../../../common/client/admin/topics.ts';
+import { restoreMarks } from '../../../../common/client/admin/configs.ts';
+import { parseMark } from '../../../nodes/restore/topic/restore-mark.ts';
 
 const METADATA = { request: MetadataRequest, response: MetadataResponse };
+/** The owner and the pins are checked again after this many objects. */
+const REMOVALS_AT_ONCE = 1_000;
 
 export interface PurgeArguments extends AdminArguments {
   readonly topic: string;
@@ -40,33 +47,48 @@ export async function purgeTopic(context: ToolContext, args: PurgeArguments): Pr
     await requireOwner(client);
     const folder = new BackupFolder(store.segments.objects, store.root, await backupNameOf(client));
     context.complain(`Reading the manifests of ${folder.name}`);
-    const { partitionCounts, users } = await readUses(store, folder, topic);
+    const { partitionCounts, knownAt, users } = await readUses(store, folder, topic);
     if (partitionCounts.size === 0)
       throw new ToolError(`${folder.placeOf(store.root + folder.name)} has no topic ${topic}`);
-    const ids = await deletedAmong(client, [...partitionCounts.keys()]);
+    const ids = await deletedAmong(client, [...partitionCounts.keys()], knownAt);
     if (ids.length === 0)
       throw new ToolError(`the topic ${topic} exists. Only a deleted topic can be purged`);
-    await refusePinned(folder, ids);
+    const backups = [...(await listBackups(folder.store, folder.root)).keys()].map(name =>
+      folder.sibling(name),
+    );
+    const harmlessPins = new Set<string>();
+    const refuseNeeded = async (): Promise<void> => {
+      await requireOwner(client);
+      for (const backup of backups) await refusePinned(backup, ids, harmlessPins);
+    };
+    await refuseNeeded();
     const isPurged = (id: Uuid): boolean => ids.includes(id);
     const topicsIn = ({ name }: BackupObject): Uuid[] => [...(users.get(name) ?? [])];
-    const stored = (await folder.survey()).objects.filter(each => topicsIn(each).some(isPurged));
+    const stored = (await folder.listObjects()).filter(each => topicsIn(each).some(isPurged));
     const objects = stored.filter(each => topicsIn(each).every(isPurged));
     const shared = stored.filter(each => !topicsIn(each).every(isPurged));
     if (shared.length > 0)
       context.complain(
         `Records of ${topic} stay in ${amountOf(shared)} that other topics need too, until their restore points ` +
-          'expire. If the store stays full, give it more space.',
+          'expire. If the store stays full, see "When the store is full" in docs/operators/BACKUP.md.',
       );
+    await refuseRestoring(client, topic);
     const what = `${amountOf(objects)} of the backup and any remote segments of the deleted topic ${topic} (id ${ids.join(', ')})`;
     if (!args.execute) {
       context.print(`--execute would remove ${what}. No restore point could bring the topic back.`);
       return;
     }
-    await requireOwner(client);
-    await folder.store.remove(objects.map(({ name }) => folder.objectKey(name)));
-    for (const topicId of ids)
-      for (let partition = 0; partition < partitionCounts.get(topicId)!; partition++)
+    const keys = objects.map(({ key }) => key);
+    while (keys.length > 0) {
+      await refuseNeeded();
+      await folder.store.remove(keys.splice(0, REMOVALS_AT_ONCE));
+    }
+    for (const topicId of ids) {
+      for (let partition = 0; partition < partitionCounts.get(topicId)!; partition++) {
+        await refuseNeeded();
         await store.segments.removePartition({ topic, topicId, partition });
+      }
+    }
     context.print(`Removed ${what}. To restore a point that had the topic, use --skip-damaged.`);
   };
   const nodes = readNodes(context, args.configs, args.override);
@@ -89,18 +111,22 @@ async function requireOwner(client: ClusterClient): Promise<void> {
   }
 }
 
-/** Finds the ids that `topic` has had, each with its number of partitions, and the topics in each object. */
+/**
+ * Finds the ids that `topic` has had, each with its number of partitions, and the topics in each object. All these ids
+ * were created by the metadata offset `knownAt`.
+ */
 async function readUses(store: BackupStore, folder: BackupFolder, topic: string) {
   const key = keyOf(store);
   const partitionCounts = new Map<Uuid, number>();
   const users = new Map<string, Set<Uuid>>();
   const read = new Set<string>();
+  let knownAt: Offset = -1;
   for (const object of await folder.listManifests()) {
     const { manifests, damaged } = await folder.readState([object]);
     // The brokers may have removed an expired manifest meanwhile.
     if (damaged.length > 0 && (await folder.listManifests()).some(each => each.key === object.key))
       throw new ToolError(`${damaged[0]}. It may need any object: put a good copy there, or remove it`);
-    for (const { entries, metadataObject } of manifests) {
+    for (const { entries, metadataObject, metadataOffset } of manifests) {
       for (const { topicId, pieces } of entries)
         for (const piece of pieces)
           users.set(piece.object, (users.get(piece.object) ?? new Set<Uuid>()).add(topicId));
@@ -108,20 +134,26 @@ async function readUses(store: BackupStore, folder: BackupFolder, topic: string)
       read.add(metadataObject);
       const image = await decrypt(folder, metadataObject, key);
       const found = image instanceof Error ? undefined : image.topics.topic(topic);
-      if (found !== undefined)
-        partitionCounts.set(found.id, Math.max(found.partitions.length, partitionCounts.get(found.id) ?? 0));
+      if (found === undefined) continue;
+      knownAt = max64(knownAt, metadataOffset);
+      partitionCounts.set(found.id, Math.max(found.partitions.length, partitionCounts.get(found.id) ?? 0));
     }
   }
-  return { partitionCounts, users };
+  return { partitionCounts, knownAt, users };
 }
 
 /** The ids that every broker calls unknown. A topic that ACLs hide has another error. */
-async function deletedAmong(client: ClusterClient, ids: readonly Uuid[]): Promise<Uuid[]> {
+async function deletedAmong(client: ClusterClient, ids: readonly Uuid[], knownAt: Offset): Promise<Uuid[]> {
   const brokers = await client.brokers();
   if (brokers.size === 0) throw new ToolError('no broker is serving. Run this again when one is');
   const body = { topics: ids.map(topicId => ({ topicId, name: null })), allowAutoTopicCreation: false };
   let deleted = [...ids];
-  for (const address of brokers.values()) {
+  for (const [broker, address] of brokers) {
+    // A broker also calls an id unknown if it has not read its creation yet. The epoch is its metadata offset.
+    if ((await askApiVersions(client, address)).finalizedFeaturesEpoch < knownAt)
+      throw new ToolError(
+        `broker ${broker} has older metadata than the backup, so the topic may still exist. Run this again when it has caught up`,
+      );
     const { topics } = await client.askAt(address, 'describe the topic', METADATA, body, topLevel);
     deleted = deleted.filter(id =>
       topics.some(({ topicId, errorCode }) => topicId === id && errorCode === Errors.UNKNOWN_TOPIC_ID),
@@ -130,17 +162,38 @@ async function deletedAmong(client: ClusterClient, ids: readonly Uuid[]): Promis
   return deleted;
 }
 
-/** The backups of related clusters share their remote segments, so the pins of all backups count. */
-async function refusePinned(folder: BackupFolder, ids: readonly Uuid[]): Promise<void> {
-  for (const name of (await listBackups(folder.store, folder.root)).keys()) {
-    const history = await BackupHistory.read(folder.sibling(name));
-    for (const pin of history.pins) {
-      const { entries } = await history.needsOf(pin);
-      if (![...entries.values()].some(({ topicId }) => ids.includes(topicId))) continue;
+/** A restore from a full store has no pin, because it could not write one. */
+async function refuseRestoring(client: ClusterClient, topic: string): Promise<void> {
+  const names = (await listTopics(client)).map(({ name }) => name);
+  for (const [name, mark] of await restoreMarks(client, names)) {
+    if (parseMark(mark)?.topic === topic)
+      throw new ToolError(
+        `the restore of ${name} needs these records. Finish it, or delete the topic ${name}`,
+      );
+  }
+}
+
+/**
+ * The backups of related clusters share their remote segments, so the pins of all backups count. `harmless` collects the
+ * keys of the pins that were read.
+ */
+async function refusePinned(
+  backup: BackupFolder,
+  ids: readonly Uuid[],
+  harmless: Set<string>,
+): Promise<void> {
+  if ((await backup.listPins()).every(({ key }) => harmless.has(key))) return;
+  const history = await BackupHistory.read(backup);
+  for (const pin of history.pins) {
+    const { entries } = await history.needsOf(pin);
+    const kept = Array.from(entries.values(), ({ topicId }) => topicId).concat(
+      history.soundContentOf(pin).uncoveredTopics,
+    );
+    if (kept.some(id => ids.includes(id)))
       throw new ToolError(
         `the pin ${pin.label} keeps this topic. If you do not need it, release it first with odradek cluster points ` +
-          `--from=${name} --release ${pin.label}`,
+          `--from=${backup.name} --release ${pin.label}`,
       );
-    }
+    harmless.add(pin.key);
   }
 }

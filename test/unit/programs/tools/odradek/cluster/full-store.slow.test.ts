@@ -6,6 +6,8 @@ import { atBroker, snippetWith } from '../../../../../support/document-snippets.
 import { MockS3, s3Error } from '../../../../../support/mock-s3.ts';
 import { BACKUP_KEY, RestoreSite, readCommitted } from '../../../../../support/restore-site.ts';
 import { useStaticQuorum } from '../../../../../tiered/static-quorum.ts';
+import { decodeManifest, encodeManifest } from '../../../../../../src/broker/backup/format/backup-format.ts';
+import { noPause } from '../../../../broker/backup/backup-samples.ts';
 
 const SLOWLY = { interval: 300 };
 const FULL = s3Error(403, 'QuotaExceeded');
@@ -92,19 +94,90 @@ test.each([false, true])(
   },
 );
 
-test('a purge keeps the objects that another topic needs, and says so', async () => {
-  await start('server.properties', ['server.properties']);
-  s3.fault = ({ operation }) => (operation === 'PutObject' ? FULL : undefined);
-  for (const topic of ['clicks', 'orders']) {
-    await ask(`topic create ${topic} -p 1`);
-    await ask(`produce ${topic} a`);
-  }
-  s3.fault = () => undefined;
+const PURGE = 'cluster purge-topic clicks server.properties --execute';
+const keysWith = (part: string) => [...s3.objects.keys()].filter(key => key.includes(part));
+
+/** One round backs up `orders` and the ten partitions of `clicks`. Then the store is full, and `clicks` is deleted. */
+async function fillStore(bytesPerPartition: number, ...properties: string[]): Promise<void> {
+  await start('server.properties', ['server.properties'], ...properties);
+  await ask('topic create clicks -p 10');
+  await ask('topic create orders -p 1');
   await untilBackedUp();
+  const endRound = await new Promise<(value?: unknown) => void>(onHeld => {
+    s3.fault = ({ operation, key }) =>
+      operation === 'PutObject' && key.includes('/manifests/') ? new Promise(onHeld) : undefined;
+  });
+  await ask('produce orders a');
+  const producer = new RecordProducer(site.connect(address), 'clicks');
+  for (let partition = 0; partition < 10; partition++)
+    await producer.send([
+      { partition, key: null, value: randomBytes(bytesPerPartition), timestamp: Date.now() },
+    ]);
+  s3.fault = () => undefined;
+  endRound();
+  await untilBackedUp();
+  await run('odradek cluster points server.properties --pin audit');
+  const quota = usedBytes() - 5 * bytesPerPartition;
+  s3.fault = ({ operation }) => (operation === 'PutObject' && usedBytes() > quota ? FULL : undefined);
   await ask('topic delete clicks');
-  const { stdout, stderr } = await ask('cluster purge-topic clicks server.properties --execute');
-  expect(stdout).toContain('Removed 0 objects');
-  expect(stderr).toMatch(/Records of clicks stay in [1-9]\d* objects/);
+}
+
+const releasePin = () => run('odradek cluster points server.properties --release audit');
+
+async function restoredOrders(options = ''): Promise<string[]> {
+  expect(await ask(`topic restore orders server.properties --as copy ${options}`)).toMatchObject({
+    exitCode: 0,
+  });
+  return (await readCommitted(site.connect(address), 'copy')).map(({ value }) => `${value}`);
+}
+
+test('a purge frees a topic of small partitions, and keeps the objects that another topic needs', async () => {
+  await fillStore(100_000);
+  await releasePin();
+  const before = new Date().toISOString();
+  expect((await ask(PURGE)).stderr).toMatch(/Records of clicks stay in [1-9]\d* objects/);
+  await untilBackedUp();
+  expect(await restoredOrders(`--until ${before}`)).toEqual(['a']);
+});
+
+test('where a purge frees nothing, the backup starts anew after the removal of its folder', async () => {
+  await fillStore(20_000, 'backup.history.ms=12000');
+  await releasePin();
+  expect((await ask(PURGE)).stdout).toContain('Removed 0 objects');
+  await ask('produce orders b');
+  for (const key of keysWith('odradek/backup/')) s3.objects.delete(key);
+  await expect
+    .poll(() => ask('cluster restore server.properties --rehearse'), SLOWLY)
+    .toMatchObject({ exitCode: 0 });
+  expect(await restoredOrders()).toEqual(['a', 'b']);
+});
+
+test('a purge removes nothing for a late pin, an unfinished restore, or a broker with old metadata', async () => {
+  await fillStore(100_000);
+  const objects = keysWith('/objects/');
+  const [pinKey] = keysWith('/pins/');
+  const pin = s3.objects.get(pinKey!)!;
+  await releasePin();
+  const whileFull = s3.fault;
+  let listings = 0;
+  s3.fault = request => {
+    if (request.query.get('prefix')?.endsWith('/pins/') && ++listings === 2) s3.objects.set(pinKey!, pin);
+    return whileFull(request);
+  };
+  expect((await ask(PURGE)).stderr).toContain('the pin audit keeps this topic');
+  await releasePin();
+
+  await ask('topic create half -c backup.restore.in.progress={"topic":"clicks","backup":"b"}');
+  expect((await ask(PURGE)).stderr).toContain('the restore of half needs these records');
+  await ask('topic delete half');
+
+  for (const key of keysWith('/manifests/')) {
+    const stored = s3.objects.get(key)!;
+    const ahead = { ...(await decodeManifest(stored.bytes, noPause)), metadataOffset: 1e9 };
+    s3.objects.set(key, { ...stored, bytes: await encodeManifest(ahead, noPause) });
+  }
+  expect((await ask(PURGE)).stderr).toContain('broker 1 has older metadata than the backup');
+  expect(keysWith('/objects/')).toEqual(objects);
 });
 
 test('no report claims a backup while one broker has not finished its first', async () => {
