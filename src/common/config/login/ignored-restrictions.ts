@@ -4,6 +4,7 @@ import type { KafkaConfig } from '../kafka-config.ts';
 import { BROKER_KEYS, type BrokerKeyName, listenerKey, recognizeBrokerKey } from '../keys/broker-keys.ts';
 import { MODULE_FOR } from '../keys/module-hints.ts';
 import { mechanismsAt, SASL_LOGIN_MODULES, saslListenerConfigOf } from './sasl-config.ts';
+import { mayRestrictTokens } from './strimzi-options.ts';
 
 /* Finds the settings that are meant to keep clients out, and would not. */
 
@@ -72,6 +73,21 @@ export function checkRestrictions(config: KafkaConfig, report: Report): void {
   }
   for (const { listenerName } of config.listeners) {
     if (asksForCertificates(config, listenerName)) checkJavaTrust(config, listenerName, report);
+  }
+  if (config.listeners.some(each => mechanismsAt(config, each.listenerName).includes('OAUTHBEARER')))
+    checkStrimziLines(config, report);
+}
+
+/** Strimzi does not read its options as keys either. Applying them could switch off a check of the JAAS entry. */
+function checkStrimziLines(config: KafkaConfig, report: Report): void {
+  for (const name of config.names()) {
+    const option = /^(?:listener\.name\.[^.]+\.(?:[^.]+\.)?)?oauth\.(.+)$/.exec(name)?.[1];
+    if (option === undefined || !mayRestrictTokens(option, config.unchecked.text(name) ?? '')) continue;
+    report(
+      name,
+      `is refused: it is not read as a key, so it would keep no client out. Move oauth.${option} into the ` +
+        "sasl.jaas.config of a listener with Strimzi's handler, or remove it",
+    );
   }
 }
 

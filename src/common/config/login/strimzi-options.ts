@@ -105,6 +105,12 @@ const CHECKS = [
   introspection.endpoint.uri userinfo.endpoint.uri username.prefix fallback.username.claim`.split(/\s+/),
 ];
 
+/** Whether an option, without `oauth.`, may keep a token out with this value. An unknown one may. */
+export function mayRestrictTokens(option: string, value: string): boolean {
+  if (value === '' || IS_FALSE.test(value)) return false;
+  return !KNOWN.has(option) || [...CHECKS, ...TLS_OPTIONS, 'check.issuer'].includes(option);
+}
+
 /** Returns a problem for each of Strimzi's checks that a listener without {@link STRIMZI_VALIDATOR} would skip. */
 export function unreadStrimziChecks(given: MechanismValues): KeyProblem[] {
   // Variables and system properties are for the listeners with that handler, if there are any.

@@ -524,6 +524,20 @@ test.each<[string, string, Row]>([
     'with an audience',
     refuses(TOKENS, entry('sasl.oauthbearer.expected.audience="other"'), 'line of its own'),
   ],
+  ...['', OWN, `${OWN}oauthbearer.`].flatMap((prefix): [string, string, Row][] => [
+    [`${prefix}oauth.check.audience`, "as a key, with Strimzi's handler", refuses(STRIMZI, 'true')],
+    [`${prefix}oauth.custom.claim.check`, 'as a key', refuses(TOKENS, '@.a')],
+  ]),
+  [
+    TOKEN_ENTRY,
+    'when such a key has moved into it',
+    keepsOut(
+      STRIMZI,
+      STRIMZI[TOKEN_ENTRY].replace(/;$/, ' oauth.check.audience="true";'),
+      token(),
+      BAD_TOKEN,
+    ),
+  ],
   [TOKEN_ENTRY, 'with a required scope', refuses(TOKENS, entry('unsecuredValidatorRequiredScope="a"'))],
   [
     'KAFKA_OPTS',
@@ -561,6 +575,13 @@ test("the general keys of another listener do not conflict with Strimzi's option
     userClaim: 'sub',
     audiences: [AUDIENCE],
   });
+});
+
+test("a node starts with Strimzi's options as keys if they would keep nobody out", () => {
+  expect(inspect({ ...STRIMZI, 'oauth.client.id': 'a', 'oauth.check.audience': 'false' }).problems).toEqual(
+    [],
+  );
+  expect(inspect({ ...PLAIN, 'oauth.check.audience': 'true' }).problems).toEqual([]);
 });
 
 test('a running node refuses a restriction with a prefix that it does not read', () => {
