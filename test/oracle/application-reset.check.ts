@@ -97,7 +97,7 @@ test.each([
   '--input-topics NAME-in --to-datetime 2001-01-01T00:00:00.000',
   '--input-topics NAME-in --by-duration PT0S',
   '--input-topics NAME-in --from-file FOLDER/NAME.csv',
-  '--input-topics NAME-in,nothing,NAME-counts-changelog --intermediate-topics NAME-through,nowhere',
+  '--input-topics NAME-in,nothing,NAME-counts-changelog --intermediate-topics NAME-through,nowhere --internal-topics NAME-by-key-repartition',
   '--input-topics NAME-in --to-latest --to-earliest',
 ])('a dry run: %s', async line => {
   const { state } = await same(`${line} --dry-run`.trim());

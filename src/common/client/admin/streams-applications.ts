@@ -3,10 +3,10 @@ import {
   StreamsGroupHeartbeatRequest,
   StreamsGroupHeartbeatResponse,
 } from '../../protocol/messages/88-streams-group-heartbeat.ts';
-import { Errors } from '../../protocol/errors.ts';
+import { Errors, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { type ClusterClient, type Failure, topLevel } from '../cluster/cluster-client.ts';
 import { askCoordinator } from '../cluster/coordinator.ts';
-import { committedOffsets } from '../cluster/group-offsets.ts';
+import { committedOffsets, commitOffsets, type CommittedOffset } from '../cluster/group-offsets.ts';
 import { type DescribedMember, describeGroup, isOfOtherType, listGroups } from './groups.ts';
 import { describeStreamsGroup, type StreamsGroup } from './streams-groups.ts';
 
@@ -37,11 +37,13 @@ export function hasInternalName(applicationId: string, topic: string): boolean {
 /**
  * Decides which of `topics`, the names of all topics, belong to an application. Names alone cannot tell:
  * `shop-eu-carts-changelog` fits both `shop` and `shop-eu`. So the topologies and offsets of groups count first.
+ * `inputs` are the topics that the user has named as input.
  */
 export async function internalTopics(
   client: ClusterClient,
   id: string,
   topics: readonly string[],
+  inputs: readonly string[] = [],
 ): Promise<InternalTopic[]> {
   const names = topics.filter(topic => hasInternalName(id, topic));
   if (names.length === 0) return [];
@@ -68,6 +70,15 @@ export async function internalTopics(
   return names.map((name): InternalTopic => {
     if (group?.inputTopics.has(name)) return { name, verdict: 'foreign', reason: 'it is an input topic' };
     if (users.has(name)) return { name, verdict: 'foreign', reason: `group '${users.get(name)}' uses it` };
+    if (inputs.includes(name)) {
+      return readers.get(name) === id && !ownTopics.includes(name)
+        ? { name, verdict: 'foreign', reason: 'it is an input topic' }
+        : {
+            name,
+            verdict: 'doubtful',
+            reason: 'you have named it as input, but it may hold state of the application',
+          };
+    }
     if (ownTopics.includes(name)) return { name, verdict: 'own' };
     if (readers.has(name))
       return {
@@ -99,6 +110,22 @@ function ignoreMissing(error: unknown): undefined {
 /** The members of an application's group, of either protocol; none if there is no group. */
 export async function activeMembers(client: ClusterClient, id: string): Promise<readonly DescribedMember[]> {
   return (await describeGroup(client, id).catch(ignoreMissing))?.members ?? [];
+}
+
+/** Rejects if the user may not commit `offsets`. It commits as a member that cannot exist, and so changes nothing. */
+export async function requireCommitRights(
+  client: ClusterClient,
+  id: string,
+  offsets: readonly CommittedOffset[],
+): Promise<void> {
+  const nobody = { memberId: 'permission-check', generation: 0x7fff_ffff };
+  const denials: number[] = [Errors.GROUP_AUTHORIZATION_FAILED, Errors.TOPIC_AUTHORIZATION_FAILED];
+  for (const offset of new Map(offsets.map(each => [each.topic, each])).values()) {
+    await commitOffsets(client, id, [offset], nobody).catch((error: unknown) => {
+      if (!(error instanceof KafkaError) || denials.includes(error.code) || isRetriable(error.code))
+        throw error;
+    });
+  }
 }
 
 /** Removes members from an application's group. A member that has left meanwhile is no error. */

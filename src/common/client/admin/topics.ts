@@ -71,6 +71,22 @@ export async function listTopics(client: ClusterClient, from?: HostAndPort): Pro
   return answer.topics.map(topicOfMetadata).sort(byName);
 }
 
+/** The existing topics on which the ACLs allow `operation`, an `AclOperationCode`. It leaves no denial in the audit log. */
+export async function topicsAllowing(client: ClusterClient, operation: number): Promise<Set<string>> {
+  const { topics } = await client.ask(
+    'ask for your permissions on topics',
+    { request: MetadataRequest, response: MetadataResponse },
+    version => ({
+      topics: null,
+      allowAutoTopicCreation: false,
+      includeTopicAuthorizedOperations: version >= 8,
+    }),
+    topLevel,
+  );
+  const allowed = topics.filter(each => (each.topicAuthorizedOperations & (1 << operation)) !== 0);
+  return new Set(allowed.map(({ name }) => name!));
+}
+
 /** Lists the partitions of all topics, sorted by topic and number. Asks the broker at `from`, or any broker. */
 export async function listPartitions(
   client: ClusterClient,

@@ -4,8 +4,9 @@ import {
   activeMembers,
   internalTopics,
   removeMembers,
+  requireCommitRights,
 } from '../../../../common/client/admin/streams-applications.ts';
-import { deleteTopics, listTopics } from '../../../../common/client/admin/topics.ts';
+import { deleteTopics, listTopics, topicsAllowing } from '../../../../common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { commitOffsets, committedOffsets } from '../../../../common/client/cluster/group-offsets.ts';
 import {
@@ -29,6 +30,7 @@ import { kafkaTool } from '../common/kafka-tool.ts';
 import type { ParsedOptions } from '../common/option-parser.ts';
 import { refuseSeveral, RESET_OPTIONS, RESET_SCENARIOS, resetTargetOf } from './offset-reset.ts';
 import { positionsInFile } from './offsets-file.ts';
+import { AclOperationCode } from '../../../../common/security/acl/acl.ts';
 
 const { 'to-current': _current, execute: _execute, export: _export, ...TARGET_OPTIONS } = RESET_OPTIONS;
 
@@ -60,7 +62,7 @@ interface OffsetPlan {
   readonly lines: readonly string[];
 }
 
-/** `kafka-streams-application-reset.sh`. It checks all arguments against the cluster before it changes an offset. */
+/** `kafka-streams-application-reset.sh`. It checks all arguments against the cluster before it changes anything. */
 export const streamsApplicationResetTool = kafkaTool({
   about:
     'Resets the offsets of a stopped Kafka Streams application and deletes its internal topics, which cannot be ' +
@@ -92,6 +94,7 @@ async function reset(context: ToolContext, client: ClusterClient, options: Optio
   const topics = (await listTopics(client)).map(({ name }) => name);
   const offsets = await planOffsets(context, client, options, topics);
   const doomed = await topicsToDelete(context, client, options, topics);
+  await requireCommitRights(client, id, offsets.positions);
   const members = options.has('force') ? await activeMembers(client, id) : [];
   if (members.length > 0) {
     context.print(`Force deleting all active members in the group: ${id}`);
@@ -101,25 +104,41 @@ async function reset(context: ToolContext, client: ClusterClient, options: Optio
     context.print(
       '----Dry run displays the actions which will be performed when running Streams Reset Tool----',
     );
+  else await change(context, client, id, [...new Set(doomed)], offsets.positions);
   printLines(context, offsets.lines);
-  if (!isDry) await commitOffsets(client, id, offsets.positions);
   if (offsets.positions.length > 0) context.print('Done.');
   const kind = options.has('internal-topics') ? 'specified' : 'inferred';
   context.print(`Deleting ${kind} internal topics ${javaList(doomed)}`);
-  try {
-    // An instance may have started, or joined again after --force.
-    if (!isDry) await refuseActive(client, id);
-    if (!isDry && doomed.length > 0) await deleteTopics(client, [...new Set(doomed)]);
-  } catch (error) {
-    if (offsets.positions.length > 0)
-      context.complain(
-        'WARN The offsets are reset, but the state is not, so the application would count its input twice. ' +
-          'Keep it stopped until this command has succeeded.',
-      );
-    throw error;
-  }
   context.print('Done.');
   return userTopics(options).every(topic => topics.includes(topic)) ? 0 : 1;
+}
+
+/** Deletes first, because DeleteTopics has no dry run. A refused deletion then changes nothing. */
+async function change(
+  context: ToolContext,
+  client: ClusterClient,
+  id: string,
+  doomed: readonly string[],
+  positions: readonly Position[],
+): Promise<void> {
+  // Only a permission on the cluster can delete the other topics, so those are tried first.
+  const allowed = await topicsAllowing(client, AclOperationCode.DELETE);
+  const parts = [doomed.filter(name => !allowed.has(name)), doomed.filter(name => allowed.has(name))];
+  // An instance may have started, or joined again after --force.
+  await refuseActive(client, id);
+  let state = 'No offset was changed, but some internal topics may be deleted.';
+  try {
+    for (const part of parts) if (part.length > 0) await deleteTopics(client, part);
+    state =
+      'The internal topics are deleted, but only some of the offsets may be reset. --shift-by would move those again.';
+    await commitOffsets(client, id, positions);
+  } catch (error) {
+    context.complain(
+      `WARN ${state} Keep the application stopped, remove the cause, and run this command again. ` +
+        'Leave the deleted topics out of --internal-topics.',
+    );
+    throw error;
+  }
 }
 
 async function refuseActive(client: ClusterClient, id: string): Promise<void> {
@@ -151,9 +170,7 @@ async function topicsToDelete(
   topics: readonly string[],
 ): Promise<string[]> {
   const ofUser = userTopics(options);
-  const found = (await internalTopics(client, options.value('application-id')!, topics)).filter(
-    ({ name }) => !ofUser.includes(name),
-  );
+  const found = await internalTopics(client, options.value('application-id')!, topics, ofUser);
   if (!options.has('internal-topics')) {
     for (const { name, verdict, reason } of found)
       if (verdict !== 'own') context.complain(`WARN Topic ${name} is kept: ${reason}.`);
@@ -168,6 +185,10 @@ async function topicsToDelete(
   }
   const named = listOf(options, 'internal-topics');
   for (const name of named) {
+    if (ofUser.includes(name))
+      throw new ToolError(
+        `java.lang.IllegalArgumentException: ${name} is named both as internal and as input. Nothing was changed. Remove it from one of the lists.`,
+      );
     const topic = found.find(each => each.name === name);
     if (topic !== undefined && topic.verdict !== 'foreign') continue;
     throw new ToolError(
@@ -177,8 +198,8 @@ async function topicsToDelete(
     );
   }
   for (const { name, verdict } of found)
-    if (verdict === 'own' && !named.includes(name))
-      context.complain(`WARN Topic ${name} is kept, so the application keeps that part of its state.`);
+    if (verdict !== 'foreign' && !named.includes(name))
+      context.complain(`WARN Topic ${name} is kept, with any state of the application in it.`);
   return named;
 }
 

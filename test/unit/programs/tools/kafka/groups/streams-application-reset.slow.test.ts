@@ -4,6 +4,7 @@ import { StreamsBeats } from '../../../../../oracle/streams-beats.ts';
 import { WireClient } from '../../../../../oracle/wire-client.ts';
 import { runTool } from '../../../../../support/tool-runner.ts';
 import { subtopology } from '../../../../broker/coordinator/group/streams/streams-members.ts';
+import { TestBroker, type TestBrokerOptions } from '../../../../../support/test-broker.ts';
 
 let cluster: Cluster;
 
@@ -89,15 +90,71 @@ test('never deletes a topic that an application with a shorter id uses, and then
   expect(await topicsOf('mail')).toEqual(['mail-eu-boxes-changelog', 'mail-eu-sent-repartition']);
 });
 
-test('warns that the state is kept if the topics cannot be deleted after the rewind', async () => {
-  const topics = { in: 1, 'app-sums-changelog': 1 };
-  const locked = await createCluster({ brokers: 1, topics, properties: { 'delete.topic.enable': false } });
-  onTestFinished(() => locked.close());
-  const line = `kafka-streams-application-reset --application-id app --input-topics in --bootstrap-server ${locked.bootstrapServers}`;
-  expect(await runTool(line.split(' '))).toMatchObject({
+test('refuses a changelog that is named as input, unless the application reads it', async () => {
+  await create('sum-all-changelog');
+  await commit('sum', 'in');
+  const line = 'sum --input-topics in,sum-all-changelog';
+  const { exitCode, stderr } = await reset(line);
+  expect([exitCode, stderr]).toEqual([1, expect.stringContaining('you have named it as input')]);
+  expect((await reset(`${line} --internal-topics sum-all-changelog`)).stderr).toContain('is named both');
+  expect((await reset(`${line} --shift-by -1 ${adviceIn(stderr)}`)).stdout).toContain('Offset: 2');
+  expect(await reset(line)).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('is kept') });
+  expect(await topicsOf('sum')).toHaveLength(1);
+});
+
+/** The application `app` on a broker of its own, with two inputs and two changelogs. */
+async function startApplication(options: TestBrokerOptions) {
+  const broker = await TestBroker.start(options);
+  onTestFinished(() => broker.close());
+  const ask = (line: string) => runTool([...line.split(' '), '--bootstrap-server', broker.bootstrap]);
+  await ask('topic create in more app-a-changelog app-b-changelog');
+  await ask('produce in a b c');
+  await ask('kafka-consumer-groups --group app --topic in --reset-offsets --to-latest --execute');
+  return {
+    ask,
+    reset: () => ask('kafka-streams-application-reset --application-id app --input-topics in,more'),
+    state: async () => ({
+      changelogs: (await ask('topic list')).stdout.split('-changelog').length - 1,
+      offset: /in +0 +(\d+)/.exec((await ask('kafka-consumer-groups --describe --group app')).stdout)?.[1],
+    }),
+  };
+}
+
+test('changes nothing if the cluster deletes no topics', async () => {
+  const app = await startApplication({ properties: { 'delete.topic.enable': 'false' } });
+  expect((await app.reset()).stderr).toContain('TopicDeletionDisabledException');
+  expect(await app.state()).toEqual({ changelogs: 2, offset: '3' });
+});
+
+test.each(['Delete --topic app-b-changelog', 'Read --topic more', 'Read --group app'])(
+  'changes nothing without the permission %s',
+  async denied => {
+    const properties = {
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'allow.everyone.if.no.acl.found': 'true',
+    };
+    const app = await startApplication({ properties });
+    for (const acl of [
+      'allow-principal User:* --operation All --topic * --group *',
+      'allow-principal User:* --operation Alter --operation ClusterAction --cluster',
+      `deny-principal User:* --operation ${denied}`,
+    ])
+      expect(await app.ask(`kafka-acls --add --${acl}`)).toMatchObject({ exitCode: 0 });
+    expect((await app.reset()).stderr).toContain('AuthorizationException');
+    expect(await app.state()).toEqual({ changelogs: 2, offset: '3' });
+  },
+);
+
+test('reports a commit that fails after the deletion, and the next run completes the reset', async () => {
+  const app = await startApplication({});
+  await app.ask('topic alter __consumer_offsets -c max.message.bytes=70');
+  expect(await app.reset()).toMatchObject({
     exitCode: 1,
-    stderr: expect.stringContaining('Keep it stopped'),
+    stderr: expect.stringContaining('only some of the offsets may be reset'),
   });
+  await app.ask('topic alter __consumer_offsets --delete-config max.message.bytes');
+  expect(await app.reset()).toMatchObject({ exitCode: 0 });
+  expect(await app.state()).toEqual({ changelogs: 0, offset: '0' });
 });
 
 test('refuses an active streams group; --force removes its members, but not in a dry run', async () => {
