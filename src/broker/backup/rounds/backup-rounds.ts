@@ -1,4 +1,5 @@
 import { mapLimited } from '../../../common/base/slots.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { within } from '../../../common/runtime/waits.ts';
 import type { BackupContext } from '../backup-context.ts';
@@ -43,12 +44,13 @@ export class BackupRounds {
   readonly uploads: Uploads;
   /** A sentence while the last manifest needs objects that the store has lost, and that this broker can replace. */
   damage: string | undefined;
-  /** The store has the partitions of this broker up to this time, on the monotonic clock. */
-  completeAtMs = -Infinity;
   readonly lostRecords: LostRecords;
   private readonly context: BackupContext;
   private readonly leaderships: Leaderships;
   private readonly unpublished = new UnpublishedPieces();
+  private coveredAtMs = -Infinity;
+  /** The ids of the topics that the last complete round has left out, because they were being restored. */
+  private restoring: readonly Uuid[] = [];
   /** The last round that this broker has begun; `undefined` until the folder was read. */
   private round: number | undefined;
   /** While a round runs: the objects of earlier rounds that it may use. */
@@ -71,6 +73,19 @@ export class BackupRounds {
     this.leaderships = leaderships;
     this.lostRecords = new LostRecords(context);
     this.uploads = new Uploads(context);
+  }
+
+  /** The store has the partitions of this broker up to this time, on the monotonic clock. */
+  get completeAtMs(): number {
+    const image = this.context.metadata();
+    const lacksTopic = this.restoring.some(id => {
+      const topic = image.topics.topicById(id);
+      return (
+        topic?.partitions.some(({ leader }) => leader === this.context.brokerId) &&
+        !isMarked(image, topic.name)
+      );
+    });
+    return lacksTopic ? -Infinity : this.coveredAtMs;
   }
 
   /** One round. Call it again only when it has ended. Rejects if it has written no manifest. */
@@ -217,7 +232,12 @@ export class BackupRounds {
       (sum, each) => sum + sizeOfPieces(entries.get(entryKey(each))?.pieces ?? []),
       0,
     );
-    if (gaps.length === 0) this.completeAtMs = capturedAtMs;
+    if (gaps.length === 0) {
+      this.coveredAtMs = capturedAtMs;
+      this.restoring = [...image.topics.topics()].flatMap(({ name, id }) =>
+        isMarked(image, name) ? [id] : [],
+      );
+    }
     return { sizeInBytes, gap: gaps.find(({ isUsual }) => !isUsual) ?? gaps[0] };
   }
 
@@ -272,7 +292,7 @@ export class BackupRounds {
     this.round = own.reduce((highest, { round }) => Math.max(highest, round), 0);
     const manifest = survey.manifests.find(({ object }) => object.brokerId === brokerId);
     this.entries = new Map(manifest?.entries.map(entry => [entryKey(entry), entry]));
-    this.completeAtMs = this.monotonicOf(Math.max(...survey.manifests.map(({ capturedMs }) => capturedMs)));
+    this.coveredAtMs = this.monotonicOf(Math.max(...survey.manifests.map(({ capturedMs }) => capturedMs)));
   }
 
   /** A partition that this process has not backed up yet is as old as its entry in the store. */
@@ -280,12 +300,10 @@ export class BackupRounds {
     const known = this.metadata?.image.topics;
     for (const each of led) {
       const isCopied = this.entries.get(entryKey(each))?.leaderEpoch === each.leaderEpoch;
-      const isYoung =
-        known?.topicById(each.topicId)?.partitions[each.partition] === undefined ||
-        this.metadata?.image.configs.topic(each.log.topicPartition.topic).has(RESTORE_MARK_KEY);
+      const isYoung = known?.topicById(each.topicId)?.partitions[each.partition] === undefined;
       if (known !== undefined && (isCopied || isYoung)) continue;
       const capturedMs = realEntry(survey.entries.get(entryKey(each)))?.capturedMs ?? -Infinity;
-      this.completeAtMs = Math.min(this.completeAtMs, this.monotonicOf(capturedMs));
+      this.coveredAtMs = Math.min(this.coveredAtMs, this.monotonicOf(capturedMs));
     }
   }
 
@@ -293,6 +311,10 @@ export class BackupRounds {
     const { clock } = this.context.runtime;
     return clock.monotonicMs() - Math.max(0, clock.wallMs() - wallMs);
   }
+}
+
+function isMarked({ configs }: MetadataImage, topic: string): boolean {
+  return configs.topic(topic).has(RESTORE_MARK_KEY);
 }
 
 function piecesOf(entries: ReadonlyMap<string, PartitionEntry>): (readonly ObjectPart[])[] {

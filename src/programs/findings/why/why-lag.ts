@@ -16,6 +16,7 @@ import { mayLag, notesOnLag, type Progress, withRecordLags } from '../record-lag
 import type { Suggest } from '../suggest.ts';
 import { historyOf } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';
+import { FINISH_RESTORE, incompleteTopics } from '../incomplete-topics.ts';
 
 /** The reason why a partition lags, with advice. */
 interface Reason {
@@ -61,6 +62,10 @@ export async function whyLag(
   });
   const committed = await findCommitted(client, doubtful);
   const throttled = await throttledClients(client, group);
+  const incomplete = await incompleteTopics(
+    client,
+    behind.filter(({ end }) => end === undefined).map(({ topic }) => topic),
+  );
   const reasons = behind.map(position =>
     reasonFor(
       group,
@@ -69,6 +74,7 @@ export async function whyLag(
         before: before.get(keyOf(position)),
         lastStable: lastStableOf(position),
         committed: committed.get(keyOf(position)),
+        isBeingRestored: incomplete.has(position.topic),
         throttled,
         watchMs,
       },
@@ -134,6 +140,7 @@ interface Observations {
   readonly lastStable: Int64 | undefined;
   /** Whether committed records lie between the group's offset and `lastStable`; `undefined` if that is not known. */
   readonly committed: Committed | undefined;
+  readonly isBeingRestored: boolean;
   /** The client ids that are throttled by a quota. */
   readonly throttled: ReadonlySet<string>;
   readonly watchMs: number;
@@ -150,6 +157,8 @@ function reasonFor(
   const state = group.state.toLowerCase();
   const see = (question: string, subject: string): string =>
     `To see why, run: ${suggest(`odradek why ${question}`, [subject])}`;
+  if (seen.isBeingRestored)
+    return { text: 'the restore of its topic is not complete', advice: FINISH_RESTORE };
   if (end === undefined) {
     return { text: 'it has no leader', advice: see('isr', `${topic}/${partition}`) };
   }

@@ -12,6 +12,7 @@ import { REFUSED_RECORDS_CAUSE, UNCHECKED_RECORDS_CAUSE } from '../../../common/
 import { historyOf, type ToldCause } from './causes.ts';
 import { distinct, type Explanation } from './explanation.ts';
 import { explainOpen, healingOf } from './why-healing.ts';
+import { FINISH_RESTORE, incompleteTopics } from '../incomplete-topics.ts';
 
 const PRODUCERS_SHOWN = 5;
 const REFUSAL_ADVICE: ReadonlyMap<string, string> = new Map([
@@ -51,6 +52,10 @@ export async function whyTopic(client: ClusterClient, name: string): Promise<Exp
   const advice = /on demand/.test(last?.message ?? '')
     ? ['auto.create.topics.enable=false in the configuration of the brokers ends the creation on demand.']
     : [];
+  if (exists && (await incompleteTopics(client, [name])).has(name)) {
+    answers[0] = `Topic ${name} exists, but its restore is not complete. Clients cannot use it, and it is not backed up.`;
+    advice.push(FINISH_RESTORE);
+  }
   const refusals = explainRefusals(causes);
   const open = explainOpen(healing);
   const controllers = healing.history.journals.filter(({ isController }) => isController);

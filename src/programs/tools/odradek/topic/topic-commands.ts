@@ -20,6 +20,7 @@ import { ToolError } from '../../frame/tool-context.ts';
 import { keyValues, OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { checkLimits, MOVE_OPTIONS } from '../cluster/move-limits.ts';
 import { printTier } from './print-tier.ts';
+import { incompleteTopics } from '../../../findings/incomplete-topics.ts';
 
 const TOPICS = { topics: { type: 'string', array: true, demandOption: true, describe: 'Names' } } as const;
 
@@ -39,7 +40,16 @@ const list = command({
     internal: { type: 'boolean', default: false, describe: "Show the cluster's own topics too" },
   },
   async run(context, args) {
-    const all = await withCluster(context, args, listTopics);
+    const { all, incomplete } = await withCluster(context, args, async client => {
+      const all = await listTopics(client);
+      return {
+        all,
+        incomplete: await incompleteTopics(
+          client,
+          all.map(({ name }) => name),
+        ),
+      };
+    });
     // Brokers do not flag the catalog of the tier as internal.
     const isOwn = ({ name, isInternal }: TopicState) =>
       isInternal || name === InternalTopic.REMOTE_LOG_METADATA;
@@ -48,6 +58,7 @@ const list = command({
       name,
       id,
       isInternal,
+      isBeingRestored: incomplete.has(name),
       partitions: partitions.length,
       replicationFactor: partitions[0]?.replicas.length ?? 0,
       withoutLeader: partitions.filter(({ leader }) => leader < 0).length,
@@ -68,8 +79,13 @@ const list = command({
   },
 });
 
-function stateOf(topic: { readonly withoutLeader: number; readonly underReplicated: number }): string {
+function stateOf(topic: {
+  readonly isBeingRestored: boolean;
+  readonly withoutLeader: number;
+  readonly underReplicated: number;
+}): string {
   if (topic.withoutLeader > 0) return `${topic.withoutLeader} without a leader`;
+  if (topic.isBeingRestored) return 'restore not complete';
   return topic.underReplicated > 0 ? `${topic.underReplicated} not in sync` : 'ok';
 }
 

@@ -6,6 +6,7 @@ import { brokerConfig } from '../../../../support/broker-config.ts';
 import type { StoreRequest } from '../../../../support/memory-store.ts';
 import { ledBy } from '../backup-samples.ts';
 import { BackupSite, numbered } from '../writer-fixture.ts';
+import { metadataRecord } from '../../../../../src/broker/metadata/records/metadata-record.ts';
 
 let site: BackupSite;
 
@@ -46,6 +47,25 @@ describe('a complete backup', () => {
     await site.pass(10);
     expect(writer.status.ageMs).toBeGreaterThan(300_000);
     expect(writer.status.ageMs).toBeLessThan(320_000);
+  });
+
+  test('is not claimed from the end of a restore until its topic is uploaded', async () => {
+    const mark = {
+      resourceType: 2,
+      resourceName: 'orders',
+      name: 'backup.restore.in.progress',
+      value: 'mine',
+    };
+    site.setMetadata(ledBy(1), metadataRecord('ConfigRecord', mark));
+    const replica = await site.replica();
+    const { writer } = site.start(1, [replica]);
+    await site.pass(40);
+    expect(writer.status.ageMs).toBeLessThan(31_000);
+    replica.lead(3).write(['a']);
+    site.setMetadata(ledBy(1));
+    expect(writer.status.ageMs).toBe(Infinity);
+    await site.pass(40);
+    expect(writer.status.ageMs).toBeLessThan(31_000);
   });
 
   test('is not claimed while a led partition has no open log', async () => {

@@ -40,6 +40,7 @@ import { batchRuns } from '../../../../../../src/programs/nodes/restore/topic/ba
 import { RestoreTarget } from '../../../../../../src/programs/nodes/restore/topic/restore-target.ts';
 import { fetchBatch } from '../../../../../../src/programs/nodes/restore/rehearsal/fetch-batch.ts';
 import { batchOf } from '../../../../../support/schema-records.ts';
+import { whyLag } from '../../../../../../src/programs/findings/why/why-lag.ts';
 
 const site = new RestoreSite();
 const store = join(site.root, 'store');
@@ -314,6 +315,10 @@ test('an incomplete topic is closed and not backed up, and the next run continue
   const points = async () => (await site.run('odradek cluster points server.properties')).stdout;
   expect(await points()).toContain('pinned as restore-half-');
   expect(await succeed('topic describe half')).toContain('backup.restore.in.progress');
+  expect(await succeed('topic list')).toMatch(/big .* ok\nhalf .* restore not complete/);
+  expect((await run('why topic half')).stdout).toContain('its restore is not complete');
+  await commitOffsets(client, 'waiting', [{ topic: 'half', partition: 0, offset: 1 }]);
+  expect((await whyLag(client, 'waiting', 0, String)).answers[0]).toContain('the restore of its topic');
 
   expect(await succeed('topic restore big server.properties --as half')).toContain(
     '3, continued at offset 2',
