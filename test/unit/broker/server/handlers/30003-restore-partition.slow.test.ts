@@ -2,22 +2,29 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { endTopicRestore } from '../../../../../src/common/client/admin/configs.ts';
 import { ClusterClient } from '../../../../../src/common/client/cluster/cluster-client.ts';
 import { RestoreTarget } from '../../../../../src/programs/nodes/restore/topic/restore-target.ts';
 import { TestBroker, type TestBrokerOptions } from '../../../../support/test-broker.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
+import { createTopics } from '../../../../../src/common/client/admin/topics.ts';
+import { batchOf } from '../../../../support/schema-records.ts';
+import { TestCluster } from '../../../../support/test-cluster.ts';
 
 const MARKED = '-c backup.restore.in.progress=mine';
 
+function connect({ runtime }: BrokerServices, port: number): ClusterClient {
+  const client = new ClusterClient(runtime, silentLogger, [{ host: '127.0.0.1', port }], {});
+  onTestFinished(() => client.close());
+  return client;
+}
+
 async function start(options: TestBrokerOptions) {
   const broker = await TestBroker.start(options);
-  const client = new ClusterClient(broker.services.runtime, silentLogger, [{ host: broker.host, port: broker.port }], {});
-  onTestFinished(async () => {
-    client.close();
-    await broker.close();
-  });
+  onTestFinished(() => broker.close());
+  const client = connect(broker.services, broker.port);
   const run = (line: string) => runTool([...line.split(' '), '--bootstrap-server', broker.bootstrap]);
   return { broker, client, run, target: new RestoreTarget(client, 'jobs', 'mine') };
 }
@@ -30,7 +37,9 @@ test("a restore needs an administrator's permission", async () => {
   const { run, target } = await start({ properties });
   await run(`topic create jobs ${MARKED}`);
   await target.send(0, {});
-  await run('kafka-acls --add --allow-principal User:* --operation ClusterAction --operation Describe --cluster');
+  await run(
+    'kafka-acls --add --allow-principal User:* --operation ClusterAction --operation Describe --cluster',
+  );
   await expect(target.send(0, {})).rejects.toThrow('Alter Cluster');
   expect((await run(`topic create other ${MARKED}`)).stderr).toContain('Alter Cluster');
   expect(await run('topic create other')).toMatchObject({ exitCode: 0 });
@@ -47,5 +56,48 @@ test('policies that refuse everything let the steps of a restore pass, and nothi
   expect(await run(`topic create jobs -c retention.ms=-1 ${MARKED}`)).toMatchObject({ exitCode: 0 });
   expect((await run(`topic alter jobs -c retention.ms=5 ${MARKED}`)).stderr).toContain('never');
   await endTopicRestore(client, 'jobs', 'mine', true);
-  expect(await run('topic alter jobs --delete-config backup.retention.paused')).toMatchObject({ exitCode: 0 });
+  expect(await run('topic alter jobs --delete-config backup.retention.paused')).toMatchObject({
+    exitCode: 0,
+  });
+});
+
+test('a request that waits for its coordinator writes no share state after the topic has opened', async () => {
+  const properties = {
+    'share.coordinator.state.topic.num.partitions': '1',
+    'broker.session.timeout.ms': '30000',
+  };
+  const cluster = await TestCluster.start({ roles: ['broker,controller', 'broker'], properties });
+  onTestFinished(() => cluster.close());
+  const [leader, coordinator] = cluster.nodes;
+  const services = leader!.server.services!;
+  const { metadata, replicaManager, shareStatePersister } = services;
+  const client = connect(services, leader!.port);
+  await createTopics(client, [
+    { name: 'jobs', assignment: [[1]], configs: new Map([['backup.restore.in.progress', 'mine']]) },
+    { name: '__share_group_state', assignment: [[2]] },
+  ]);
+  // Other requests on its connection would wait for the late one.
+  const target = new RestoreTarget(connect(services, leader!.port), 'jobs', 'mine');
+  await target.send(0, {});
+  const partitions = [{ partition: 0, leaderEpoch: 0, stateEpoch: 1, startOffset: 0 }];
+  const state = {
+    groupId: 'workers',
+    topics: [{ topicId: metadata().topics.topic('jobs')!.id, partitions }],
+  };
+  await shareStatePersister.initialize(state);
+  await coordinator!.server.stop();
+
+  const late = target
+    .send(0, { records: batchOf([Buffer.from('job')]), groupId: 'workers', startOffset: 1 })
+    .catch(String);
+  const log = replicaManager.partitionOrThrow({ topic: 'jobs', partition: 0 }).leaderLog();
+  await expect.poll(() => log.highWatermark).toBe(1);
+  await endTopicRestore(client, 'jobs', 'mine', false);
+  await expect.poll(() => log.config.restoreMark).toBe('');
+  await coordinator!.restart();
+  const outcome = await late;
+  expect((await shareStatePersister.readSummary(state)).results[0]!.partitions).toMatchObject([
+    { errorCode: 0, startOffset: 0 },
+  ]);
+  expect(outcome).toContain('jobs is complete');
 });
