@@ -59,6 +59,7 @@ import { recordChecksFeature } from './features/record-checks-feature.ts';
 import { ShareDeliveryFeature } from './features/share-delivery-feature.ts';
 import { TierFeature } from './features/tier-feature.ts';
 import { createCoordinators } from './broker-coordinators.ts';
+import { rightsOf } from './handlers/rights.ts';
 
 /** The time that requests in progress have to complete when the broker stops. */
 const STOP_GRACE_MS = 2_000;
@@ -406,6 +407,11 @@ export class BrokerServer {
       forwarding: new ForwardingManager(channels.forwarding, controllerServer?.services, {
         defaultTimeoutMs: requestTimeoutMs,
         authorizer: shared.authorizer,
+        mayCreate: (context, name) =>
+          metadata().topics.topic(name) === undefined &&
+          rightsOf(context, shared.authorizer)
+            .coveredBy('Create Cluster')
+            .allowsQuietly('Create Topic', name),
         checksOf: (apiKey, request) => [
           configCheck.of(apiKey, request),
           recordChecks.checks.checkOfDemands(resourcesOf(apiKey, request)),

@@ -3,7 +3,10 @@ import type { ResourceResult } from '../../controller/configs/configuration-cont
 import { ConfigResourceType, configResourceKey } from '../../metadata/config-resource.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
 import { ApiKeys } from '../../../common/protocol/api-keys.ts';
-import type { CreateTopicsRequest } from '../../../common/protocol/messages/19-create-topics.ts';
+import type {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from '../../../common/protocol/messages/19-create-topics.ts';
 import type { AlterConfigsRequest } from '../../../common/protocol/messages/33-alter-configs.ts';
 import { EnvelopeRequest, EnvelopeResponse } from '../../../common/protocol/messages/58-envelope.ts';
 import type { Authorizer } from '../authorizer.ts';
@@ -21,6 +24,7 @@ const ENVELOPE = { request: EnvelopeRequest, response: EnvelopeResponse };
 export type ResourceCheck = (resource: Resource) => Promise<void>;
 
 type ResourceName = Pick<ResourceResult, 'resourceType' | 'resourceName'>;
+type SendPart = (part: object) => Promise<unknown>;
 type Resource = AlterConfigsRequest['resources'][number];
 
 /** The resources that a request configures. The new topics of CreateTopics count too. */
@@ -28,17 +32,19 @@ export function resourcesOf(apiKey: number, request: unknown): readonly Resource
   if (apiKey === ApiKeys.ALTER_CONFIGS || apiKey === ApiKeys.INCREMENTAL_ALTER_CONFIGS)
     return (request as AlterConfigsRequest).resources;
   const topics = apiKey === ApiKeys.CREATE_TOPICS ? (request as CreateTopicsRequest).topics : [];
-  return topics.map(({ name, configs }) => ({ ...topicResource(name), configs }));
-}
-
-function topicResource(resourceName: string): ResourceName {
-  return { resourceType: ConfigResourceType.TOPIC, resourceName };
+  return topics.map(({ name, configs }) => ({
+    resourceType: ConfigResourceType.TOPIC,
+    resourceName: name,
+    configs,
+  }));
 }
 
 export interface ForwardingOptions {
   /** The timeout for requests that have none of their own, in ms. */
   readonly defaultTimeoutMs: number;
   readonly authorizer?: Authorizer | undefined;
+  /** Whether a topic is new, and the client has the right to create it. */
+  readonly mayCreate?: (context: RequestContext, name: string) => boolean;
   /** Returns the checks that this broker must run before the controller executes a request. */
   readonly checksOf?: (apiKey: number, request: unknown) => (ResourceCheck | undefined)[];
   /** Called with each answer of the controller that is not an error as a whole. */
@@ -78,9 +84,13 @@ export class ForwardingManager {
     frame = () => context.frame,
   ): Promise<unknown> {
     const checks = this.options.checksOf?.(handler.apiKey, request).filter(each => each !== undefined) ?? [];
-    const answer = await (checks.length === 0
-      ? this.send(context, request, handler, frame)
-      : this.sendChecked(context, request as Record<string, object[]>, handler, checks));
+    const sendPart = (part: object) =>
+      this.send(context, part, handler, () => encodeRequest(handler, context, part));
+    let answer: unknown;
+    if (checks.length === 0) answer = await this.send(context, request, handler, frame);
+    else if (handler.apiKey === ApiKeys.CREATE_TOPICS)
+      answer = await this.createChecked(context, request as CreateTopicsRequest, checks, sendPart);
+    else answer = await alterChecked(request as AlterConfigsRequest, checks, sendPart);
     this.options.onAnswer?.(context, handler.name, request, answer);
     return answer;
   }
@@ -94,44 +104,27 @@ export class ForwardingManager {
     return this.forward(context, part, handler, () => encodeRequest(handler, context, part));
   }
 
-  /** Sends the resources that pass `checks`, and adds the refusals of the others to the answer. */
-  private async sendChecked(
+  /**
+   * Sends the topics that pass `checks`, and adds the refusals of the others to the answer. A trial would use up the
+   * client's quota of mutations, so this broker decides which topics the controller is to refuse unchecked.
+   */
+  private async createChecked(
     context: RequestContext,
-    request: Record<string, object[]>,
-    handler: Handler<ControllerServices>,
+    request: CreateTopicsRequest,
     checks: readonly ResourceCheck[],
+    send: SendPart,
   ): Promise<object> {
-    const isCreation = handler.apiKey === ApiKeys.CREATE_TOPICS;
-    const [asked, answered] = isCreation ? ['topics', 'topics'] : ['resources', 'responses'];
-    const ask = async (changes: object) => {
-      const part = { ...request, ...changes };
-      const answer = await this.send(context, part, handler, () => encodeRequest(handler, context, part));
-      return answer as Record<string, (ResourceResult & { readonly name: string })[]>;
-    };
-    const keyOf = (each: ResourceName): string => configResourceKey(each.resourceType, each.resourceName);
-    // Let the controller refuse resources first: a check must not tell an unauthorized client about files or schemas.
-    // It gets new topics without partitions, because even a trial would use up the client's quota of mutations.
-    const topics = request['topics']?.map(each => ({ ...each, numPartitions: 0, assignments: [] }));
-    const trial = await ask({ validateOnly: true, topics });
-    const expected = isCreation ? Errors.INVALID_PARTITIONS : Errors.NONE;
-    const failed = trial[answered]!.filter(({ errorCode }) => errorCode !== expected);
-    const refused = new Set(failed.map(each => keyOf(isCreation ? topicResource(each.name) : each)));
-    const refusals: object[] = [...failed];
-    const passed: unknown[] = [];
-    for (const [index, resource] of resourcesOf(handler.apiKey, request).entries()) {
-      if (refused.has(keyOf(resource))) continue;
-      try {
-        for (const check of checks) await check(resource);
-        passed.push(request[asked]![index]);
-      } catch (error) {
-        if (!(error instanceof KafkaError)) throw error;
-        const { resourceType, resourceName } = resource;
-        const named = isCreation ? { name: resourceName, configs: [] } : { resourceType, resourceName };
-        refusals.push({ ...named, errorCode: error.code, errorMessage: error.message });
-      }
+    const refusals = new Map<string, object>();
+    for (const resource of resourcesOf(ApiKeys.CREATE_TOPICS, request)) {
+      const name = resource.resourceName;
+      // A check must not tell an unauthorized client about schemas.
+      if (!this.options.mayCreate?.(context, name)) continue;
+      const refusal = await refusalOf(resource, checks);
+      if (refusal !== undefined) refusals.set(name, { name, configs: [], ...refusal });
     }
-    const answer = passed.length === 0 ? { ...trial, [answered]: [] } : await ask({ [asked]: passed });
-    return { ...answer, [answered]: [...answer[answered]!, ...refusals] };
+    const topics = request.topics.filter(({ name }) => !refusals.has(name));
+    const answer = (await send({ ...request, topics })) as CreateTopicsResponse;
+    return { ...answer, topics: [...answer.topics, ...refusals.values()] };
   }
 
   private async send(
@@ -172,5 +165,39 @@ export class ForwardingManager {
   private timeoutOf(request: unknown): number {
     const { timeoutMs } = request as { readonly timeoutMs?: unknown };
     return typeof timeoutMs === 'number' && timeoutMs > 0 ? timeoutMs : this.options.defaultTimeoutMs;
+  }
+}
+
+/** Sends the resources that pass `checks`, and adds the refusals of the others to the answer. */
+async function alterChecked(
+  request: AlterConfigsRequest,
+  checks: readonly ResourceCheck[],
+  send: SendPart,
+): Promise<object> {
+  const ask = async (changes: object) =>
+    (await send({ ...request, ...changes })) as { responses: ResourceResult[] };
+  const keyOf = (each: ResourceName): string => configResourceKey(each.resourceType, each.resourceName);
+  // Let the controller refuse resources first: a check must not tell an unauthorized client about files or schemas.
+  const trial = await ask({ validateOnly: true });
+  const refusals = trial.responses.filter(({ errorCode }) => errorCode !== Errors.NONE);
+  const refused = new Set(refusals.map(keyOf));
+  const resources: Resource[] = [];
+  for (const resource of request.resources.filter(each => !refused.has(keyOf(each)))) {
+    const { resourceType, resourceName } = resource;
+    const refusal = await refusalOf(resource, checks);
+    if (refusal === undefined) resources.push(resource);
+    else refusals.push({ resourceType, resourceName, ...refusal });
+  }
+  const answer = resources.length === 0 ? { ...trial, responses: [] } : await ask({ resources });
+  return { ...answer, responses: [...answer.responses, ...refusals] };
+}
+
+async function refusalOf(resource: Resource, checks: readonly ResourceCheck[]) {
+  try {
+    for (const check of checks) await check(resource);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error;
+    return { errorCode: error.code, errorMessage: error.message };
   }
 }
