@@ -12,11 +12,13 @@ const CLASSES: Readonly<Record<string, string>> = {
 };
 const DOT = `[^${ranges('a d 2028-2029')}]`;
 const PIECES = /\\.|\[(?:\\.|\[:\w{1,6}:\]|[^\]\\])*\]?|\./gs;
+/** As `^[a-z]{1,255}$`. JavaScript runs it in linear time, while RE2 keeps a copy of the class for each repeat. */
+const COUNTED_CLASS = /^\^(\.|\\\w|\\p\{\w+\}|\[(\\.|[^\]\\])+\])\{\d+(,\d+)?\}\$$/;
 
 /** RE2 runs in linear time, and has no look-ahead. Returns `undefined` for a pattern that it cannot run. */
 export function compiledPattern(pattern: string): RE2JS | undefined {
-  // The library would take a named back-reference for plain text.
-  if (pattern.includes('\\k<')) return undefined;
+  // The library would take a named back-reference, and these escapes of Java and Python, for plain text.
+  if (/\\(k<|[eGhHRVXZ])/.test(pattern.replaceAll('\\\\', ''))) return undefined;
   const regexes = requiredModule<typeof import('re2js')>('re2js').RE2JS;
   const dot = /\(\?[a-z]{0,3}s/.test(pattern) ? '.' : DOT;
   try {
@@ -34,17 +36,27 @@ export function compiledPattern(pattern: string): RE2JS | undefined {
 
 export type Pattern = Pick<RegExp, 'test'>;
 
-/** JavaScript's engine can take exponential time, so it runs only the patterns that RE2 cannot, within a time limit. */
-export function backtrackingPattern(pattern: string): Pattern | undefined {
+/**
+ * A pattern with an estimate of its memory. JavaScript's engine, which runs what RE2 cannot, can take exponential time,
+ * so callers must set a limit.
+ */
+export function runnablePattern(source: string): [pattern: Pattern | undefined, bytes: number] {
+  const native = nativePattern(source, 'u');
+  const linear = native && COUNTED_CLASS.test(source) ? undefined : compiledPattern(source);
+  const size = linear?.programSize() ?? 0;
+  // In a program of up to 1,000 instructions, each has its own table of a Unicode class.
+  if (linear) return [linear, size * 500 + (/\\p/i.test(source) ? Math.min(size, 1_000) * 12_000 : 0)];
   // Without the flag, JavaScript allows escapes such as `\-`, but takes those of Java and Python for plain letters.
-  for (const flags of /\\[AGhHpPQRzZ]/.test(pattern.replaceAll('\\\\', '')) ? ['u'] : ['u', '']) {
-    try {
-      return new RegExp(pattern, flags);
-    } catch {
-      // The pattern is not valid with these flags.
-    }
+  const isForeign = /\\[AeGhHpPQRVXzZ]/.test(source.replaceAll('\\\\', ''));
+  return [native ?? (isForeign ? undefined : nativePattern(source, '')), 0];
+}
+
+function nativePattern(source: string, flags: string): Pattern | undefined {
+  try {
+    return new RegExp(source, flags);
+  } catch {
+    return undefined;
   }
-  return undefined;
 }
 
 function ranges(list: string): string {

@@ -1,6 +1,7 @@
 import type * as Ajv from 'ajv/dist/2020.js';
 import { MalformedError } from '../base/bytes/byte-reader.ts';
 import { requiredModule } from '../base/optional-module.ts';
+import { correctKeywords } from './ajv-corrections.ts';
 import { parseJson } from './exact-json.ts';
 import { memberOf, pointerKeys } from './json-documents.ts';
 import type { ExactRule } from './json-exact-rules.ts';
@@ -12,7 +13,8 @@ import type { SchemaSource } from './schema-source.ts';
 /** The most references and choices that the check of one value follows. */
 const STEPS_MAX = 500_000;
 const CODE_CHARACTERS_MAX = 32 * 1024 * 1024;
-const OPTIONS = { strict: false, meta: false, validateSchema: false, inlineRefs: false, loopRequired: 50 };
+/** Without `loopRequired`, ajv does not notice that a property with an empty name is missing. */
+const OPTIONS = { strict: false, meta: false, validateSchema: false, inlineRefs: false, loopRequired: 1 };
 
 /** Call it before a time limit begins, which could leave a library half loaded. */
 export function loadJsonLibraries(): typeof Ajv {
@@ -27,6 +29,7 @@ export function loadJsonLibraries(): typeof Ajv {
 export class JsonSchema {
   /** Names a rule that cannot be checked. A value that reaches such a rule never passes. */
   readonly uncheckable: string | undefined;
+  readonly patternBytes: number;
   private readonly exactRules: readonly ExactRule[];
   private readonly validate: Ajv.ValidateFunction;
   /** The running check. `twins` has the lists and objects of the value, parsed again with all digits. */
@@ -39,8 +42,9 @@ export class JsonSchema {
     const { root, patterns, exactRules, uncheckable, ...traits } = new JsonTranslation(sources);
     const refusals = uncheckable.map(rule => `the schema has ${rule}, which Odradek cannot check`);
     this.uncheckable = refusals[0];
+    this.patternBytes = traits.patternBytes;
     this.exactRules = exactRules;
-    const { Ajv2020, Name, _ } = loadJsonLibraries();
+    const { Ajv2020, _ } = loadJsonLibraries();
     const size = new WorkLimit(CODE_CHARACTERS_MAX, 'characters of generated code');
     const measured = (code: string): string => {
       size.spend(code.length);
@@ -53,7 +57,6 @@ export class JsonSchema {
       ownProperties: traits.hasInheritedNames,
       code: { regExp, process: measured, optimize: false },
     });
-    // Without this, ajv tries all choices of an `anyOf`.
     ajv.opts.unevaluated = traits.hasUnevaluated;
     const define = (
       keyword: string,
@@ -75,23 +78,11 @@ export class JsonSchema {
     );
     define('exact', (index, data, parent, key) => exactRules[index]!.holds(this.exact(data, parent, key)));
     define('uncheckable', index => fail(refusals[index]!));
-    // ajv compares the length of a list with `true` if all items were evaluated, and with `undefined` if none was.
-    const items = ajv.getKeyword('unevaluatedItems') as Ajv.CodeKeywordDefinition;
-    const { code } = items;
-    items.code = rule => {
-      const { it, gen } = rule;
-      if (it.items instanceof Name)
-        it.items = gen.const('count', _`${it.items} === true ? Infinity : ${it.items} ?? 0`);
-      code(rule);
-    };
+    correctKeywords(ajv, loadJsonLibraries());
     try {
       this.validate = ajv.compile(root);
     } catch (error) {
-      fail(
-        error instanceof RangeError
-          ? 'it has too many choices or chained references'
-          : (error as Error).message,
-      );
+      fail(error instanceof RangeError ? 'it has too many chained rules' : (error as Error).message);
     }
   }
 

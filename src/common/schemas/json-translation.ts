@@ -1,6 +1,7 @@
+import { MalformedError } from '../base/bytes/byte-reader.ts';
 import { JsonDocuments, type Scope, SINCE, type Target } from './json-documents.ts';
 import { type ExactRule, exactRuleOf } from './json-exact-rules.ts';
-import { backtrackingPattern, compiledPattern, type Pattern } from './json-patterns.ts';
+import { type Pattern, runnablePattern } from './json-patterns.ts';
 import { clipped, WorkLimit } from './limits.ts';
 import type { SchemaSource } from './schema-source.ts';
 import { isList, isObject, type JsonInput, JsonNumber, type JsonObject } from './json-input.ts';
@@ -14,6 +15,7 @@ const SUBSCHEMA = /^(not|propertyNames|additionalProperties|unevaluated(Properti
 const PATH_LENGTH_MAX = 200;
 /** ajv nests the code of each rule in that of the rule before it, so longer lists are split. */
 const WIDTH_MAX = 50;
+const PATTERN_MIB_MAX = 256;
 
 type Rules = boolean | Record<string, unknown>;
 
@@ -36,6 +38,7 @@ export class JsonTranslation {
   readonly root: object;
   readonly exactRules: ExactRule[] = [];
   readonly patterns = new Map<string, Pattern>();
+  patternBytes = 0;
   /** The rules that cannot be checked, as "the $ref other.json". */
   readonly uncheckable: string[] = [];
   readonly hasUnevaluated: boolean;
@@ -181,7 +184,10 @@ export class JsonTranslation {
   }
 
   private runs(source: string, all: Rules[]): boolean {
-    const pattern = this.patterns.get(source) ?? compiledPattern(source) ?? backtrackingPattern(source);
+    if (this.patterns.has(source)) return true;
+    const [pattern, bytes] = runnablePattern(source);
+    if ((this.patternBytes += bytes) > PATTERN_MIB_MAX * 2 ** 20)
+      throw new MalformedError(`it needs over ${PATTERN_MIB_MAX} MiB for its patterns: lower their counts`);
     if (pattern === undefined) all.push(this.refused(`the pattern ${clipped(source)}`));
     else this.patterns.set(source, pattern);
     return pattern !== undefined;

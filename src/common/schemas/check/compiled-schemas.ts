@@ -17,6 +17,7 @@ const CHARACTERS_MAX = 8 * 1024 * 1024;
 const CHARACTERS_MIN = 1024;
 /** The code for a JSON Schema takes more memory than the types of the other formats. */
 const JSON_WEIGHT = 4;
+const BYTES_PER_CHARACTER = 16;
 
 /** All that is needed to compile a schema, as plain data for a worker. */
 export interface SchemaTexts {
@@ -40,6 +41,8 @@ export interface CompiledSchema extends RecordNames {
   readonly check: BytesCheck;
   /** Why the check would refuse valid records. */
   readonly uncheckable?: string | undefined;
+  /** The characters that it counts as in the cache, if they differ from those of its text. */
+  readonly weight?: number;
 }
 
 export function schemaTexts(schemaType: string, sources: readonly SchemaSource[]): SchemaTexts {
@@ -63,11 +66,9 @@ export class CompiledSchemas {
   get(texts: SchemaTexts): CompiledSchema {
     let entry = this.byDigest.get(texts.digest);
     if (entry === undefined) {
-      let total = Math.max(
-        texts.characters * (texts.schemaType === 'JSON' ? JSON_WEIGHT : 1),
-        CHARACTERS_MIN,
-      );
-      entry = { schema: orUnreadable(() => compile(texts)), characters: total };
+      const schema = orUnreadable(() => compile(texts));
+      let total = Math.max(schema.weight ?? texts.characters, CHARACTERS_MIN);
+      entry = { schema, characters: total };
       for (const [digest, { characters }] of [...this.byDigest].reverse())
         if ((total += characters) > CHARACTERS_MAX) this.byDigest.delete(digest);
     }
@@ -104,7 +105,8 @@ function compile(texts: SchemaTexts): CompiledSchema {
   }
   if (schemaType !== 'JSON') throw new MalformedError(`its format is ${schemaType}`);
   const schema = new JsonSchema(sources);
-  return { ...titleOf(texts), check: jsonCheck(schema), uncheckable: schema.uncheckable };
+  const weight = texts.characters * JSON_WEIGHT + schema.patternBytes / BYTES_PER_CHARACTER;
+  return { ...titleOf(texts), check: jsonCheck(schema), uncheckable: schema.uncheckable, weight };
 }
 
 function orUnreadable<Result>(read: () => Result): Result | CompiledSchema {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { CompiledSchemas, schemaTexts } from '../../../../src/common/schemas/check/compiled-schemas.ts';
 import { Misfit } from '../../../../src/common/schemas/json-input.ts';
 import { JsonSchema } from '../../../../src/common/schemas/json-schema.ts';
 
@@ -8,6 +9,7 @@ const numbered = (count: number, rule: (index: number) => unknown) =>
   Object.fromEntries(Array.from({ length: count }, (_, index) => [`p${index}`, rule(index)]));
 const TEXT = { type: 'string' };
 const CLOSED = { unevaluatedProperties: false };
+const CHOICES = Array.from({ length: 2_500 }, (_, index) => ({ const: index }));
 const CODE = '"\'`${a}*/\\\u2028';
 
 test.each<[string, unknown, string, string]>([
@@ -18,6 +20,9 @@ test.each<[string, unknown, string, string]>([
   ['a named back-reference', { pattern: '^(?<c>.)\\k<c>$' }, '"aa"', '"ab"'],
   ["Java's flags", { pattern: '(?i)^a$' }, '"A"', '"b"'],
   ['nested repeats', { pattern: '^(a+)+$' }, '"aa"', `"${'a'.repeat(99)}b"`],
+  ['an empty name', { required: [''] }, '{"":1}', '{}'],
+  ['thousands of choices', { anyOf: CHOICES }, '2499', '2500'],
+  ['thousands of exclusive choices', { oneOf: [...CHOICES, { const: 0 }] }, '2499', '0'],
   ['cents', { multipleOf: 0.01 }, '19.99', '19.999'],
   ['long ids', { uniqueItems: true }, '[{"a":9007199254740992},{"a":9007199254740993}]', '[1e30,10e29]'],
   ['a long bound', '{"maximum":9223372036854775807}', '9223372036854775807', '9223372036854775808'],
@@ -33,6 +38,26 @@ test.each<[string, unknown, string, string]>([
     '{"constructor":1}',
   ],
   ['a closed condition', { if: { properties: { a: TEXT } }, ...CLOSED }, '{"a":""}', '{"a":1}'],
+  [
+    'closed choices in a list',
+    {
+      items: {
+        oneOf: [
+          { properties: { a: TEXT }, required: ['a'] },
+          { properties: { b: TEXT }, required: ['b'] },
+        ],
+        ...CLOSED,
+      },
+    },
+    '[{"a":""},{"b":""}]',
+    '[{"a":""},{"b":"","a":1}]',
+  ],
+  [
+    'a closed dependency',
+    { allOf: [{ properties: { a: TEXT } }], dependentSchemas: { b: { properties: { b: TEXT } } }, ...CLOSED },
+    '{"a":""}',
+    '{"c":""}',
+  ],
   ['closed items', { anyOf: [{ items: TEXT }, true], unevaluatedItems: false }, '["a","b"]', '[1]'],
   ['many properties', { properties: numbered(300, () => TEXT), ...CLOSED }, '{"p299":""}', '{"p0":1}'],
   [
@@ -57,6 +82,8 @@ test.each<[string, unknown, string, string]>([
 test.each([
   { pattern: 'a++' },
   { pattern: '\\A(?!a)' },
+  { pattern: '^a\\Z' },
+  { pattern: '^\\h$' },
   { $ref: 'other.json' },
   { contains: TEXT, unevaluatedItems: false },
 ])('%j is known to be uncheckable, and refuses only the values that reach it', rule => {
@@ -64,6 +91,23 @@ test.each([
   expect(schema.uncheckable).toContain('cannot check');
   schema.check('[]', 'value');
   expect(() => schema.check('["a"]', 'value')).toThrow('cannot check');
+});
+
+test('hundreds of counted classes are checked', () => {
+  const schema = compiled({ properties: numbered(200, at => ({ pattern: `^[\\p{L} ]{1,${at + 200}}$` })) });
+  schema.check('{"p199":"Zoë"}', 'value');
+  expect(() => schema.check('{"p199":"1"}', 'value')).toThrow(Misfit);
+});
+
+test('the memory of patterns is limited in a schema, and in the cache', () => {
+  const schemas = new CompiledSchemas();
+  const [first, second, large] = [7, 8, 30].map(count => {
+    const properties = numbered(count, at => ({ pattern: `(\\p{L}{900})${at}` }));
+    return schemaTexts('JSON', [{ name: 'schema', text: JSON.stringify({ properties }) }]);
+  });
+  for (const each of [first!, second!]) expect(schemas.get(each).uncheckable).toBeUndefined();
+  expect(schemas.has(first!)).toBe(false);
+  expect(schemas.get(large!).uncheckable).toContain('MiB for its patterns');
 });
 
 test('references that multiply the work end at a limit', () => {
