@@ -7,7 +7,7 @@ import type { EpochEntry } from './state/leader-epoch-file-cache.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
 import { type DeletionCause, reportDeletion, reportRemovedStart } from './segment/deletion-report.ts';
 import type { LogSegment, SegmentCutPoint, SegmentFiles } from './segment/log-segment.ts';
-
+import { needsOldestSegments } from './state/log-state.ts';
 import { checkedSteps, type ReadSteps } from './segment/read-steps.ts';
 
 /** Why a log start offset moves. `'removal'`: the files are gone. `'other'` includes unknown causes, as on a follower. */
@@ -212,7 +212,7 @@ export class LogCutter {
   forgetRemovedSegments(): void {
     const { log } = this;
     const { all } = log.segments;
-    if (log.environment.damage === undefined) return;
+    if (log.environment.damage === undefined || needsOldestSegments(log)) return;
     if (all.length < 2 || log.isClosed || log.dir.isOffline || log.diskState.defers) return;
     try {
       const count = all.findIndex(

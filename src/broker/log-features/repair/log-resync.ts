@@ -1,5 +1,6 @@
 import { countWhile } from '../../../common/base/collections/count-while.ts';
 import { add64, INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { firstOffsetOf, storedBatchAt } from '../../../common/record/stored-batch.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
@@ -45,8 +46,10 @@ export async function resyncLog(
   const damages = log.damage.all.filter(damage => hasRecords(log, damage));
   if (damages.length === 0 || log.localLogStartOffset > log.logStartOffset) return;
   for (const damage of damages) {
-    if (await attempt.read(copies, startOf(log, damage), damage, read => read.batches)) continue;
-    const first = new RepairRefusedError(`offset ${startOf(log, damage)} must be repaired first`);
+    const start = startOf(log, damage);
+    if (await attempt.read(copies, start, damage, read => read.batches)) continue;
+    if (isLost(damage) && (await absentUpTo(attempt, start, damage.endOffset)) > start) continue;
+    const first = new RepairRefusedError(`offset ${start} must be repaired first`);
     for (const other of damages)
       if (other !== damage && !other.isUnsynced && copies.length > 0)
         attempt.refusalsOf(other).set(THIS_BROKER, first);
@@ -82,8 +85,14 @@ async function readOwn(log: UnifiedLog, offset: Offset): Promise<Copy> {
   const [range] = log.damage.overlapping(offset, add64(offset, 1));
   if (range !== undefined)
     throw new NoCopyError(`its copy of offset ${offset} is corrupt`, isLost(range) ? range.endOffset : -1);
-  const { slices } = log.read(offset, CHUNK_BYTES, 'logEnd', true);
-  return { records: Buffer.concat(await Promise.all(slices.map(slice => slice.load()))), removals };
+  try {
+    const { slices } = log.read(offset, CHUNK_BYTES, 'logEnd', true);
+    return { records: Buffer.concat(await Promise.all(slices.map(slice => slice.load()))), removals };
+  } catch (error) {
+    // The corruption lies behind a gap.
+    const isCorrupt = error instanceof KafkaError && error.code === Errors.CORRUPT_MESSAGE;
+    throw isCorrupt ? new NoCopyError(error.message) : error;
+  }
 }
 
 /** The next sound batches of `segment` from `offset` on, also behind corruption. */

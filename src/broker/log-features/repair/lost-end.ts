@@ -40,7 +40,8 @@ export async function acceptLoss(
   if (lost === undefined || !isLost(lost) || !hasRecords(log, lost)) return undefined;
   const start = startOf(log, lost);
   const endOffset = await absentUpTo(attempt, start, lost.endOffset);
-  if (endOffset <= start) return undefined;
+  // The rest of a compacted log's range needs a resync, which leaves the gap itself.
+  if (endOffset <= start || (endOffset < lost.endOffset && log.local.mayBeCompacted)) return undefined;
   // A snapshot behind the lost end of the log may have ended transactions whose outcome is now unknown.
   if (lost.foundBy === 'start' && segment.undecidedOffset !== undefined) await rebuild.run(segment, true);
   attempt.check(!segment.deleted && segment.damage.at(-1) === lost);

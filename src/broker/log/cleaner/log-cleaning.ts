@@ -133,17 +133,8 @@ export class LogCleaning {
     this.transactions = NO_TRANSACTIONS;
     const endOffset = add64(map.latestOffset, 1);
     const segments = log.segments.overlapping(log.segments.first!.baseOffset, endOffset);
-    const { manifest } = log.local;
-    manifest.compactingUpTo = max64(manifest.compactingUpTo, endOffset);
-    if (!(await manifest.write())) throw new CleaningAbortedError('the manifest cannot be written');
-    this.check();
     for (const group of groupSegments(segments, range.firstUncleanableOffset, log.config))
       await this.cleanGroup(group, { map, lastBatches });
-    // Sync the new names before the checkpoint is written. If a power failure restored old segments below the
-    // checkpoint, their superseded records would never be removed.
-    await this.step({ kind: 'syncNames', directory: log.directory });
-    manifest.compactingUpTo = 0;
-    void manifest.write();
     const { bytesBefore, bytesAfter, recordsRead, recordsKept } = this;
     return { endOffset, bytesBefore, bytesAfter, recordsRead, recordsKept };
   }
@@ -330,6 +321,7 @@ export class LogCleaning {
 
   private async cleanGroup(group: readonly LogSegment[], tables: Tables): Promise<void> {
     const { log } = this;
+    const { manifest } = log.local;
     if (group.length === 1 && group[0]!.writtenBytes === 0) return;
     let target: StepTarget = {
       directory: log.directory,
@@ -343,12 +335,18 @@ export class LogCleaning {
       for (const segment of group) target = await this.copy(segment, tables, target);
       await this.step({ kind: 'finish', target });
       if (this.removedEnd > 0) await log.local.removals.announce(this.removedEnd);
+      manifest.replacing = [...new Set([...manifest.replacing, ...group.map(each => each.baseOffset)])];
+      if (!(await manifest.write())) throw new CleaningAbortedError('the manifest cannot be written');
       this.check();
       this.replace(group, target);
     } catch (error) {
       this.removeCleaned(target);
       throw error;
     }
+    // If a power failure restored old segments below the checkpoint, their superseded records would never be removed.
+    await this.step({ kind: 'syncNames', directory: log.directory });
+    manifest.replacing = [];
+    void manifest.write();
   }
 
   private async copy(segment: LogSegment, tables: Tables, before: StepTarget): Promise<StepTarget> {

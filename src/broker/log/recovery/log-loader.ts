@@ -105,7 +105,7 @@ class LogLoader {
     yield* this.removeLeftovers();
     yield* this.findSegments();
     yield* recovery.setAsideCovered(this.pause, this.hasSwapped);
-    yield* recovery.applyFacts();
+    yield* recovery.applyFacts(deleted);
     this.findRollMarks();
     try {
       epochs.load();

@@ -8,7 +8,7 @@ import type { EpochEntry, LeaderEpochFileCache } from '../state/leader-epoch-fil
 import type { LogEnvironment } from '../state/log-environment.ts';
 import { offsetFromFileName } from '../format/log-file-names.ts';
 import { replaySteps, updateProducerState } from '../producers/log-replay.ts';
-import { type LogFacts, parseFacts } from '../state/log-manifest.ts';
+import { type LogFacts, parseFacts, type SegmentFacts } from '../state/log-manifest.ts';
 import { confirmedEnd, judgeSegment, type SegmentWalk, walkSegment } from '../segment/segment-walk.ts';
 import { type DamagedRange, type DamageFinder, isFramed, lostEnd } from '../segment/damaged-range.ts';
 import { reportRemovedStart, offsetFields, reportHealing } from '../segment/deletion-report.ts';
@@ -16,7 +16,7 @@ import type { LogSegment } from '../segment/log-segment.ts';
 import { type LogSegments, openSegment } from '../segment/log-segments.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import type { ReadSteps, WaitStep } from '../segment/read-steps.ts';
-import { allowsGaps } from '../state/log-state.ts';
+import { allowsGaps, needsOldestSegments } from '../state/log-state.ts';
 
 export const NO_COPY = 'segments have lost records that have no other copy: consumers skip them';
 
@@ -115,20 +115,19 @@ export class LogRecovery {
     const recorded = facts?.segments[0]?.baseOffset ?? epochs[0]?.startOffset ?? baseOffset;
     const start = max64(recorded, options.logStartOffset);
     if (start >= baseOffset || options.config.remoteStorageEnable || this.isMetadata) return undefined;
-    if (!options.hadCleanShutdown && deleted.some(name => offsetFromFileName(name) === recorded))
-      return undefined;
+    if (this.wasDeleted(recorded, deleted)) return undefined;
     if (options.hadCleanShutdown || facts !== undefined)
       reportRemovedStart(environment, options.topicPartition, start, baseOffset);
     return start;
   }
 
   /** Rule 5: finds the closed segments that are shorter than recorded, or gone. Also restores the suspects. */
-  *applyFacts(): ReadSteps<void> {
+  *applyFacts(deleted: readonly string[]): ReadSteps<void> {
     const { segments, mayBeCompacted, shortened } = this;
     const earlier = this.options.suspects?.map(each => ({ ...each, hasLostEnd: !mayBeCompacted }));
     for (const segment of yield* this.restoreEnd()) shortened.set(segment, 'start');
+    this.restoreStart(deleted);
     const listed = this.facts?.segments ?? earlier ?? [];
-    const compactingUpTo = this.facts?.compactingUpTo ?? (mayBeCompacted ? INT64_MAX : 0);
     for (const { baseOffset, bytes = 0, foundBy, undecidedOffset, hasLostEnd } of listed) {
       const segment = segments.floor(baseOffset);
       if (segment === undefined) continue;
@@ -137,16 +136,22 @@ export class LogRecovery {
         this.suspects.set(segment, foundBy);
       const isShorter =
         bytes > (segment.baseOffset === baseOffset ? segment.writtenBytes : 0) &&
-        baseOffset >= compactingUpTo;
+        this.isSizeKnown(baseOffset);
       const finder = foundBy === 'start' ? foundBy : (shortened.get(segment) ?? 'load');
       if (isShorter || hasLostEnd) shortened.set(segment, finder);
       // A repair continues a lost end in a new segment, which is empty until the manifest has it.
       const next = hasLostEnd ? segments.higher(baseOffset) : undefined;
       if (next?.writtenBytes === 0) shortened.set(next, finder);
     }
-    for (const [segment, finder] of shortened) {
+    if (shortened.size > 0) yield* this.registerLosses(listed);
+  }
+
+  private *registerLosses(listed: readonly SegmentFacts[]): ReadSteps<void> {
+    const { segments, shortened } = this;
+    for (const [slot, segment] of [...segments.all.entries()].reverse()) {
+      const finder = shortened.get(segment);
       const end = segments.higher(segment.baseOffset)?.baseOffset ?? 0;
-      if (end <= this.options.logStartOffset) continue;
+      if (finder === undefined || end <= this.options.logStartOffset) continue;
       let { ranges, next } = yield* judgeSegment(segment, end);
       const rest = ranges.at(-1);
       const isCut = listed.some(
@@ -161,11 +166,53 @@ export class LogRecovery {
         ranges = ranges.slice(0, -1);
         next = { position: rest.position, offset: rest.firstOffset };
       }
+      // A lost range begins behind the last batch, so that a repair's read cannot run into it through a gap.
+      const before = segments.all[slot - 1];
+      if (before !== undefined && segment.writtenBytes === 0 && this.mayBeCompacted) {
+        if (shortened.get(before) !== 'start') shortened.set(before, finder);
+        before.noteUndecided(segment.undecidedOffset);
+        this.suspects.delete(segment);
+        this.drop(segment);
+        continue;
+      }
       for (const range of ranges) this.register(segment, range, finder);
       if (next.offset >= end || ranges.at(-1)?.endPosition === next.position) continue;
       if (this.hasCopies) this.register(segment, lostEnd(next, end), finder);
       else reportLoss(this.environment, this.options, NO_COPY, next.offset, end);
     }
+  }
+
+  /** Whether compaction cannot have changed a segment since the manifest, which may be left from an earlier copy. */
+  private isSizeKnown(baseOffset: Offset): boolean {
+    const { replacing, syncedOffset = 0 } = this.facts ?? {};
+    const { hadCleanShutdown, recoveryPoint } = this.options;
+    const recordedUpTo = hadCleanShutdown
+      ? recoveryPoint
+      : (this.segments.floor(recoveryPoint)?.baseOffset ?? 0);
+    if (replacing === undefined || syncedOffset < recordedUpTo) return !this.mayBeCompacted;
+    return !replacing.includes(baseOffset);
+  }
+
+  /** Rule 5, for a log that {@link needsOldestSegments}: an empty segment keeps its start. */
+  private restoreStart(deleted: readonly string[]): void {
+    const { environment, options, segments } = this;
+    const listed = this.facts?.segments.map(each => each.baseOffset) ?? [];
+    const [baseOffset = 0, first] = [listed[0], segments.first?.baseOffset ?? 0];
+    if (!listed.includes(first) || max64(baseOffset, options.logStartOffset) >= first) return;
+    if (!needsOldestSegments({ ...options, environment }) || this.wasDeleted(baseOffset, deleted)) return;
+    if (!options.isFuture && this.isSizeKnown(baseOffset)) this.addEmpty(baseOffset);
+  }
+
+  private wasDeleted(baseOffset: Offset, deleted: readonly string[]): boolean {
+    return !this.options.hadCleanShutdown && deleted.some(name => offsetFromFileName(name) === baseOffset);
+  }
+
+  private addEmpty(baseOffset: Offset): void {
+    const { environment, options } = this;
+    const segment = openSegment(environment, options.directory, options.config, baseOffset);
+    this.segments.add(segment);
+    segment.log.open();
+    environment.disk.syncDirectorySync(options.directory);
   }
 
   /**
@@ -183,11 +230,8 @@ export class LogRecovery {
     if (lost === undefined) return [];
     const end = last === undefined ? lost.baseOffset : (yield* judgeSegment(last, INT64_MAX)).next.offset;
     if (max64(end, options.logStartOffset) >= syncedOffset) return [];
-    for (const baseOffset of last === undefined ? [end, syncedOffset] : [syncedOffset]) {
-      segments.add(openSegment(environment, options.directory, options.config, baseOffset));
-      segments.active.log.open();
-      environment.disk.syncDirectorySync(options.directory);
-    }
+    for (const baseOffset of last === undefined ? [end, syncedOffset] : [syncedOffset])
+      this.addEmpty(baseOffset);
     return [segments.all.at(-2)!];
   }
 

@@ -29,8 +29,8 @@ export interface LogFacts {
   readonly syncsAppends?: boolean | undefined;
   /** The log has copied a gap from its leader. */
   readonly hasGaps?: boolean | undefined;
-  /** See {@link LogManifest.compactingUpTo}. Earlier releases do not record it. */
-  readonly compactingUpTo?: Offset | undefined;
+  /** See {@link LogManifest.replacing}. Earlier releases do not record it. */
+  readonly replacing?: readonly Offset[] | undefined;
   /** See {@link LogDamage.unsyncedFrom}. */
   readonly unsyncedFrom?: Offset | undefined;
   /** See {@link LogManifest.keptStart}. */
@@ -68,8 +68,8 @@ export class LogManifest {
    * that they keep their copies. It ends when retention or DeleteRecords passes the removed records.
    */
   keptStart: Offset | undefined;
-  /** The cleaner may replace the segments that begin below this offset, so their recorded sizes show no loss. */
-  compactingUpTo: Offset = 0;
+  /** The base offsets of the segments that the cleaner may have replaced, so that their recorded sizes show no loss. */
+  replacing: readonly Offset[] = [];
   private readonly log: ManifestOwner;
   private file: ReplacedFile | undefined;
   private lowering: Promise<void> | undefined;
@@ -152,7 +152,7 @@ export class LogManifest {
     const { log } = this;
     const { environment, damage } = log;
     this.syncedOffset = log.logEndOffset;
-    this.compactingUpTo = 0;
+    this.replacing = [];
     const content = this.changedContent();
     if (content === undefined) return;
     const write = (): void => environment.disk.replaceFileSync(`${log.directory}/${MANIFEST}`, content);
@@ -162,7 +162,7 @@ export class LogManifest {
   }
 
   private changedContent(): Buffer | undefined {
-    const { log, keptStart, stored, syncsAppends, hasGaps, learnedUpTo, compactingUpTo } = this;
+    const { log, keptStart, stored, syncsAppends, hasGaps, learnedUpTo, replacing } = this;
     const { environment, damage } = log;
     if (environment.damage === undefined || (log.stagedEndOffset === 0 && stored === undefined))
       return undefined;
@@ -176,7 +176,7 @@ export class LogManifest {
       syncedOffset,
       syncsAppends,
       hasGaps,
-      compactingUpTo,
+      replacing,
       unsyncedFrom,
       keptStart,
       learnedUpTo,

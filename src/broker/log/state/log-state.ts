@@ -281,3 +281,15 @@ export class LogState {
 export function allowsGaps({ cleanupPolicy, unreadableKeys }: LogConfig): boolean {
   return cleanupPolicy.has('compact') || unreadableKeys.includes('cleanup.policy');
 }
+
+/** Without retention, the oldest segments of a compacted log have current values. Other replicas bring lost ones back. */
+export function needsOldestSegments(
+  log: Pick<LogState, 'environment' | 'topicPartition' | 'config'>,
+): boolean {
+  const { environment, topicPartition, config } = log;
+  if (config.cleanupPolicy.has('delete') || !config.cleanupPolicy.has('compact')) return false;
+  return (
+    environment.damage?.hasCopies(topicPartition) === true &&
+    !environment.damage.isOnlyReplica(topicPartition)
+  );
+}

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { COMPACT, keyedBatch, readCommitted } from '../../log/cleaner/cleaner-fixture.ts';
@@ -63,6 +64,63 @@ test.each([
     expect(await keysOf(replica)).toBe(keys);
   }
   expect(own.logger.entries.map(each => each.message).join()).toContain('no other copy');
+});
+
+test.each(Array.from({ length: 30 }, (_, seed) => seed))(
+  'three replicas with removed or shortened segments serve all that any of them has (seed %i)',
+  async seed => {
+    const draws = [...hash('sha256', `${seed}`, 'buffer')];
+    const kept = new Set('e');
+    const replicas: Replica[] = [];
+    while (replicas.length < 3) {
+      const before = await filled();
+      const { disk } = before.runtime;
+      const lose = () => {
+        for (const [slot, path] of before.filesLike(/00[0246]\.log$/).entries()) {
+          const draw = draws.pop()! % 4;
+          if (draw === 0) kept.add('abcd'[slot]!);
+          else if (draw === 1) disk.removeFileSync(path);
+          else
+            disk.replaceFileSync(path, Buffer.from(disk.contentOf(path).subarray(0, draw === 2 ? 0 : 500)));
+        }
+      };
+      replicas.push(await before.restart('stop', lose));
+    }
+    const sources = replicas.map(({ source }, id) => ({ ...source, name: `broker ${id}` }));
+    for (const [id, replica] of replicas.entries()) await replica.repairFrom(...sources.toSpliced(id, 1));
+    for (const replica of replicas) {
+      await replica.pass(5_000);
+      expect(rangesOf(replica.log), replica.reasons).toEqual([]);
+      expect(await keysOf(replica)).toBe([...kept].sort().join(''));
+    }
+  },
+);
+
+test('a log with corruption behind a gap still gives its later batches to the copy', async () => {
+  const [own, other] = await Promise.all([filled(), without(/006\./)]);
+  own.flip(2);
+  await own.repairFrom(other.source);
+  expect(await keysOf(own)).toBe('abcde');
+});
+
+test('the oldest segment is copied back if it is removed under a running broker', async () => {
+  const own = await filled();
+  for (const path of own.filesLike(/000\./)) own.runtime.disk.removeFileSync(path);
+  own.log.deleteOldSegments();
+  await own.repairFrom((await filled()).source);
+  expect(await keysOf(await own.restart('stop'))).toBe('abcde');
+});
+
+test('a manifest from before a cleaning shows no loss', async () => {
+  const before = await (await filled(false)).restart('stop');
+  const { disk } = before.runtime;
+  const [path] = before.filesLike(/manifest/);
+  const old = Buffer.from(disk.contentOf(path!));
+  before.append([keyedBatch([['f', '1']])]);
+  before.opened.manager.startCleanup();
+  await before.pass(60_000);
+  const own = await before.restart('stop', () => disk.replaceFileSync(path!, old));
+  expect([rangesOf(own.log), await keysOf(own)]).toEqual([[], 'abcdef']);
 });
 
 test('the loss is not accepted while a source is away', async () => {
