@@ -108,7 +108,7 @@ test('a damaged replica, a dead broker and a static voter are replaced', async (
 
   const { dataDirectory } = cluster.node(4).process;
   flipBit(join(dataDirectory, 'orders-0'));
-  await run(snippetWith('# Replace a damaged replica\n'), 4, {
+  await run(snippetWith('# Replace a corrupt replica\n'), 4, {
     '/var/lib/odradek/data/node-1': dataDirectory,
     '/var/lib/odradek': folder.path,
   });

@@ -11,10 +11,10 @@ test.each([1, 2])(
     expect([...reached.keys()]).toEqual(
       expect.arrayContaining([
         'retention deleted records',
-        'a stopped broker was damaged',
-        'a damaged replica was truncated',
+        'a stopped broker was corrupted',
+        'a corrupt replica was truncated',
         'valid batches were set aside',
-        'three killed brokers were damaged',
+        'three killed brokers were corrupted',
         'the last batch of a killed broker was moved',
         'a digit of the leader epochs was changed',
       ]),

@@ -647,7 +647,7 @@ export class FaultScenarios {
     const { node, partition } = led;
     const reader = random.pick(readers(led));
     const { incarnation } = node.process;
-    world.note(`${reader.process.name} falls behind ${node.process.name}, whose disk will be damaged`);
+    world.note(`${reader.process.name} falls behind ${node.process.name}, whose disk will be corrupted`);
     steps.node = node;
     steps.onEnd(node.limitTailCache(0));
     steps.blockBoth(node.host, reader.host);
@@ -666,7 +666,7 @@ export class FaultScenarios {
       steps.onEnd(() => {
         if (reader.isUp && reader.process.incarnation === life) this.checkCopy(reader, partition, end);
       });
-      world.sometimes('a follower fetched from a damaged log');
+      world.sometimes('a follower fetched from a corrupt log');
       steps.unblock();
       steps.later(random.scaled(300, 2_000), () => steps.finish());
       return true;
@@ -680,7 +680,7 @@ export class FaultScenarios {
       if (!path.endsWith('.log') || !path.includes(`/${name}/`)) continue;
       for (const batch of batchesIn(disk, path)) {
         if (batch.baseOffset < offset || batch.isValid()) continue;
-        const text = `a batch at ${batch.baseOffset} with a wrong CRC, from a damaged disk`;
+        const text = `a batch at ${batch.baseOffset} with a wrong CRC, from a corrupt disk`;
         this.world.violation({ invariant: 'S2', message: `${name}: ${process.name} took ${text}` });
       }
     }

@@ -337,7 +337,7 @@ export class Faults {
         return;
       }
       world.wipe(node);
-      world.sometimes('a replica was filled from a damaged disk');
+      world.sometimes('a replica was filled from a corrupt disk');
     };
     look();
   }

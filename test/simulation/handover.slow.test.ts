@@ -124,7 +124,7 @@ describe('a leader that is not sick', { timeout: 120_000 }, () => {
     const { unfit } = victim.server!.services!.replicaManager;
     const topicId = world.metadata()!.topics.topic('watched')!.id;
     const partition = victim.id - 1;
-    unfit.declare(topicId, partition, 'it is damaged');
+    unfit.declare(topicId, partition, 'it is corrupt');
     expect(await trial.timeUntil(() => !trial.leads(victim))).toBeLessThan(2_000);
     const election = trial.controller.electLeaders({
       electionType: 0,

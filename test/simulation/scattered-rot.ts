@@ -125,7 +125,7 @@ export class ScatteredRot {
       this.flips.push({ node, name, bytes, baseOffset, isOfCompacted });
     }
     if (this.flips.filter(each => each.name === name).length >= 3)
-      world.sometimes('three replicas were damaged');
+      world.sometimes('three replicas were corrupted');
   }
 
   /** The node is killed soon after it has begun to set damaged bytes aside. */
@@ -164,7 +164,7 @@ export class ScatteredRot {
       if (this.badCopies.some(bytes => isOnDisk(gone, bytes)))
         world.violation({
           invariant: 'bad-repair',
-          message: `${name} of ${node.process.name} has a copy that arrived damaged`,
+          message: `${name} of ${node.process.name} has a copy that arrived corrupt`,
         });
       world.note(`${name} of ${node.process.name} is whole again`);
       world.sometimes(gone.isOfCompacted ? 'a compacted log lost its damage' : 'a log lost its damage');
@@ -190,7 +190,7 @@ export class ScatteredRot {
       const start = bytes.indexOf(batch.bytes);
       bytes[start + at]! ^= 1;
       this.badCopies.push(Buffer.from(bytes.subarray(start, start + batch.sizeInBytes)));
-      this.world.sometimes('a repair got a damaged copy');
+      this.world.sometimes('a repair got a corrupt copy');
     } catch (error) {
       // The bytes are a part of an answer.
       if (!(error instanceof MalformedError)) throw error;

@@ -253,7 +253,7 @@ export class World implements WorldView {
 
   /** Bytes of a file of a log change by themselves. The disk has to be replaced. */
   damage(node: ClusterNode, path: string, position: number, bytes: Uint8Array): void {
-    this.note(`${bytes.length} bytes of ${path} of ${node.process.name} are damaged at ${position}`);
+    this.note(`${bytes.length} bytes of ${path} of ${node.process.name} are corrupt at ${position}`);
     node.isRotten = true;
     node.disk.storage.damage(path, position, bytes);
     this.changed(node, 'damaged');
@@ -300,7 +300,7 @@ export class World implements WorldView {
     const down = this.nodes.find(node => !node.isUp);
     if (down !== undefined) return `${down.process.name} is not up`;
     const rotten = this.options.isRotScattered === true && this.nodes.find(node => node.isRotten);
-    if (rotten) return `${rotten.process.name} still has damaged records`;
+    if (rotten) return `${rotten.process.name} still has corrupt records`;
     const image = this.metadata();
     if (image === undefined) return 'there is no active controller';
     for (const node of this.nodes)

@@ -156,7 +156,7 @@ describe.each(RELEASES.slice(EARLY_RELEASES.length))(
       expect(JSON.parse(rehearsal.stdout)).toMatchObject({ isGood: true, live: { offsetsBehind: 0 } });
       await site.stop();
       await current.stop();
-      expect(readFileSync(current.logFile, 'utf8')).not.toMatch(/cannot be read|damaged/);
+      expect(readFileSync(current.logFile, 'utf8')).not.toMatch(/cannot be read|corrupt/);
 
       for (const path of [dataDirectory, store]) rmSync(path, { recursive: true });
       renameSync(saved, store);

@@ -28,7 +28,7 @@ export function backupCopy(
       const bytes = Buffer.allocUnsafeSlow(piece.sizeInBytes);
       await folder.store.readRange(key, piece.position, bytes);
       if (crc32c(bytes, 0, bytes.length) !== piece.crc)
-        throw new NoCopyError(`${folder.placeOf(key)} is damaged`);
+        throw new NoCopyError(`${folder.placeOf(key)} is corrupt`);
       return { records: bytes };
     },
   };

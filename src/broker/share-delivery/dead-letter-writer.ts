@@ -275,7 +275,7 @@ export class DeadLetterWriter {
     if (offsets.length === 0) return;
     const { queue, groupId, source } = this.options;
     queue.countLoss(groupId, source.topic, offsets.length);
-    const message = 'dead letters were written without key and value: their records are gone or damaged';
+    const message = 'dead letters were written without key and value: their records are gone or corrupt';
     this.warn(message, { count: offsets.length, offset: String(offsets[0]) });
   }
 

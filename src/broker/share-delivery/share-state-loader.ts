@@ -225,7 +225,7 @@ function relativeBatch(batch: StoredBatch, origin: Offset): StateBatch {
   const last = diff64(lastOffset, origin);
   const isKnown = Object.values<number>(RecordState).includes(deliveryState);
   if (!isKnown || first < 0 || last < first) {
-    throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the stored state of the share partition is damaged');
+    throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the stored state of the share partition is corrupt');
   }
   return { first, last, state: deliveryState as RecordState, deliveryCount };
 }

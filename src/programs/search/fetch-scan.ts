@@ -142,7 +142,7 @@ export class FetchScan {
       return isBatch ? RecordBatch.at(bytes, position) : LegacyMessage.at(bytes, position);
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error;
-      this.obstacle = `the log is damaged: ${error.message}`;
+      this.obstacle = `the log is corrupt: ${error.message}`;
       return undefined;
     }
   }

@@ -338,7 +338,7 @@ class Comparison {
       message: `the report has ${field} ${JSON.stringify(report[field])}, but ${reason}`,
     });
     for (const field of ['damaged', 'gaps', 'missingStarts'] as const)
-      if (report[field].length > 0) yield alarm(field, 'nobody has damaged or removed an object');
+      if (report[field].length > 0) yield alarm(field, 'nobody has corrupted or removed an object');
     if (completeMs === undefined) return;
     for (const field of ['notCovered', 'stale', 'doubtfulTransactions', 'overCompacted'] as const)
       if (report[field].length > 0) yield alarm(field, 'the last rounds were undisturbed');

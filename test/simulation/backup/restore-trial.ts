@@ -77,7 +77,7 @@ async function restoreNodes(stage: Stage, world: World, order: RestoreOrder): Pr
     if (stage.random.chance(0.1)) await interrupt(stage, world, node, args);
     let result = await restoreNode(stage, world, node, args);
     if (isHarmed && result.refusal?.includes('--skip-damaged')) {
-      stage.sometimes('a restore stopped at a damaged object');
+      stage.sometimes('a restore stopped at a corrupt object');
       args.push('--skip-damaged');
       result = await restoreNode(stage, world, node, args);
     }

@@ -297,7 +297,7 @@ export class SimShareConsumer extends SimWorker<ShareMemberSettings> {
       const firstOffset = batch.baseOffset;
       const { lastOffset } = batch;
       if (!settings.meetsDamage) {
-        const text = `the batch ${firstOffset} to ${lastOffset} of ${partition} is damaged`;
+        const text = `the batch ${firstOffset} to ${lastOffset} of ${partition} is corrupt`;
         history.record(name, { kind: 'protocolError', text });
       }
       history.record(name, { kind: 'shareDamaged', partition, firstOffset, lastOffset });

@@ -58,7 +58,7 @@ export class DamageEpisodes {
 
   get lack(): string | undefined {
     const [first] = this.spoilt;
-    return first && `offset ${first.offset} of ${first.node.process.name} is still damaged`;
+    return first && `offset ${first.offset} of ${first.node.process.name} is still corrupt`;
   }
 
   private *run(): Steps {
@@ -105,7 +105,7 @@ export class DamageEpisodes {
     );
     if (random.chance(0.5)) this.changeEpochDigit(node);
     yield* this.restart([node], Number(log.logEndOffset));
-    world.sometimes('a stopped broker was damaged');
+    world.sometimes('a stopped broker was corrupted');
   }
 
   /** The corruption is in unsynced bytes. A second kill follows before it is repaired. */
@@ -122,7 +122,7 @@ export class DamageEpisodes {
     yield () => brokers.every(({ server }) => server?.services !== undefined);
     for (const node of brokers) world.kill(node);
     yield* this.restart(brokers, endOffset);
-    world.sometimes('three killed brokers were damaged');
+    world.sometimes('three killed brokers were corrupted');
   }
 
   /** No batch behind it shows that its base offset is too high. */
@@ -158,7 +158,7 @@ export class DamageEpisodes {
     );
     reconnect();
     yield () => log.life !== life;
-    world.sometimes('a damaged replica was truncated');
+    world.sometimes('a corrupt replica was truncated');
   }
 
   /** No other replica has the torn batch, nor the valid ones behind it. */

@@ -12,7 +12,7 @@ export const repairMutants: readonly Mutant[] = [
   },
   {
     name: 'repair-cuts-damage',
-    description: 'A repair removes the damaged batches, and puts nothing in their place.',
+    description: 'A repair removes the corrupt batches, and puts nothing in their place.',
     caughtBy: ['S1', 'R4', 'R11'],
     apply: () =>
       patch(

@@ -267,7 +267,7 @@ export class PartitionCopier {
         if (batch.baseOffset >= limit) break;
         // A merge must not replace good records in the store by damaged ones from the disk.
         if (!batch.isValid())
-          throw new KafkaError(Errors.CORRUPT_MESSAGE, `the batch at offset ${batch.baseOffset} is damaged`);
+          throw new KafkaError(Errors.CORRUPT_MESSAGE, `the batch at offset ${batch.baseOffset} is corrupt`);
         hasGap ||= followsGap(batch, endOffset);
         end = batch.end;
         endOffset = batch.nextOffset;

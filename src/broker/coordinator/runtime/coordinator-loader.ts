@@ -81,7 +81,7 @@ export async function loadShard<R>(
       if (next > offset) {
         counts.unreadable++;
         abortAll(open, target.shard);
-        target.onUnreadable(offset, `the offsets below ${next} are damaged, and were not repaired`);
+        target.onUnreadable(offset, `the offsets below ${next} are corrupt, and were not repaired`);
       } else if (waitOffset !== offset) {
         waitOffset = offset;
         target.onWait(offset);

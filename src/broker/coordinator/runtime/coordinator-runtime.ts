@@ -95,7 +95,7 @@ export class CoordinatorRuntime<S extends CoordinatorShard<R>, R> {
         },
         onWait: offset => {
           const message =
-            'a coordinator shard waits for the repair of damaged records: see odradek why healing';
+            'a coordinator shard waits for the repair of corrupt records: see odradek why healing';
           this.logger.warn(message, { topic, partition, offset });
         },
       });

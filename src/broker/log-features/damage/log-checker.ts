@@ -227,7 +227,7 @@ export class LogChecker implements DamageChecker {
       this.environment,
       'damage',
       hasRecords
-        ? 'records are damaged on this disk: they are not served from here, and nothing is cut'
+        ? 'records are corrupt on this disk: they are not served from here, and nothing is cut'
         : 'a segment has stray bytes, or has lost its name: no record is affected',
       { ...this.log.topicPartition, ...offsets, kind, evidence, foundBy, ...place },
       hasRecords ? 'error' : 'warn',
@@ -241,7 +241,7 @@ export class LogChecker implements DamageChecker {
     this.isTending = true;
     this.work().catch(error => {
       this.isTending = false;
-      logger.error('a damaged log could not be checked', { log: this.log.directory, error });
+      logger.error('a corrupt log could not be checked', { log: this.log.directory, error });
     });
   }
 

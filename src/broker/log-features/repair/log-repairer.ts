@@ -37,7 +37,7 @@ export const BLOCKED_AFTER_MS = 60_000;
 const HELD_LANES = 4;
 const HELD_RETRIES = new Backoff(250, 1_000);
 const NO_SOURCE = 'the partition has no other replica, no tier and no backup';
-const NOT_REPAIRED = 'damaged records cannot be repaired now';
+const NOT_REPAIRED = 'corrupt records cannot be repaired now';
 
 export interface LogRepairerOptions {
   readonly damage: DamageWatch;
@@ -217,12 +217,12 @@ export class LogRepairer {
         const subject = { type: 'topic', name: log.topicPartition.topic } as const;
         const open = { act: 'repair', subject, evidence: evidenceOf(log, damage) } as const;
         if (!this.options.isEnabled()) {
-          const message = 'records are damaged, and repairs are switched off';
+          const message = 'records are corrupt, and repairs are switched off';
           const advice =
-            'Set healing.repair.enable=true, or follow "Replace a damaged replica" in OPERATIONS.md.';
+            'Set healing.repair.enable=true, or follow "Replace a corrupt replica" in OPERATIONS.md.';
           yield { ...open, state: 'blocked', message, advice };
         } else if (refusals === undefined) {
-          yield { ...open, state: 'working', message: 'damaged records are being repaired' };
+          yield { ...open, state: 'working', message: 'corrupt records are being repaired' };
         } else {
           const endsByItself = damage.isUnsynced === true && !refusals.has(THIS_BROKER);
           const state =
@@ -236,7 +236,7 @@ export class LogRepairer {
   }
 
   private adviceFor(log: UnifiedLog, damage: Damage, refusals: Refusals): string {
-    const replace = 'If another replica is whole, follow "Replace a damaged replica" in OPERATIONS.md.';
+    const replace = 'If another replica is whole, follow "Replace a corrupt replica" in OPERATIONS.md.';
     if (!hasRecords(log, damage)) return `No offset is missing, and the bytes are kept. ${replace}`;
     if (damage.isUnsynced)
       return (

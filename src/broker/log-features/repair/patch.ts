@@ -63,7 +63,7 @@ export async function writePatch(
       return { ...patch, endPosition: damage.position + (bytes < oldBytes ? bytes : 0) };
     }
     const [first] = patch.sources;
-    attempt.refusalsOf(damage).set(first!, new NoCopyError('its batches are not those that were damaged'));
+    attempt.refusalsOf(damage).set(first!, new NoCopyError('its batches are not those that were corrupt'));
     left = left.filter(({ name }) => name !== first);
   }
   return undefined;
@@ -92,7 +92,7 @@ async function fill(
           isWholeFrom(from, batch) && batch.baseOffset >= damage.firstOffset && batch.lastOffset < endOffset,
       );
       if (whole.length > 0) return whole;
-      throw new CorruptCopyError('its batches are not those that were damaged');
+      throw new CorruptCopyError('its batches are not those that were corrupt');
     });
     if (read === undefined) return;
     let end = borders.at(-1)!;

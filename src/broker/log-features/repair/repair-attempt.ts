@@ -109,8 +109,8 @@ export class RepairAttempt {
   report(log: UnifiedLog, range: Damage, sources: ReadonlySet<string>, file: string | undefined): void {
     const isCopied = hasRecords(log, range);
     const message = isCopied
-      ? 'damaged records were repaired from a verified copy'
-      : 'damaged bytes without needed records were removed';
+      ? 'corrupt records were repaired from a verified copy'
+      : 'corrupt bytes without needed records were removed';
     const { logger, healing } = this.environment;
     reportHealing({ logger: logger.child('repair'), healing }, 'repair', message, {
       ...(isCopied ? { ...offsetsOf(log, range), source: [...sources].join(', ') } : log.topicPartition),

@@ -15,7 +15,7 @@ const COPY_SUFFIX = `.repair${DELETED_SUFFIX}`;
 const CHUNK_BYTES = 1024 * 1024;
 /** An index entry has 32 bits for a position. */
 const SEGMENT_BYTES_MAX = 0x7fff_ffff;
-const DAMAGED_AGAIN = 'the repaired records were damaged again at once: replace the disk';
+const DAMAGED_AGAIN = 'the repaired records were corrupted again at once: replace the disk';
 
 /**
  * Repairs the corrupt ranges of one segment. The .log is never changed in place, so a crash leaves the old bytes or the

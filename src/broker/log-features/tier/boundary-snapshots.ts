@@ -54,7 +54,7 @@ export function checkedSnapshot(content: Buffer | undefined, offset: Offset): Bu
     if (!(error instanceof CorruptSnapshotError)) throw error;
     throw new KafkaError(
       Errors.KAFKA_STORAGE_ERROR,
-      `the producer snapshot at offset ${offset} in the tier is damaged: ${error.message}`,
+      `the producer snapshot at offset ${offset} in the tier is corrupt: ${error.message}`,
     );
   }
 }

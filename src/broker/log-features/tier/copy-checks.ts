@@ -101,7 +101,7 @@ function refuseDamage(
   damage.suspect(segment, position, 'upload');
   throw new KafkaError(
     Errors.CORRUPT_MESSAGE,
-    `${segment.log.path} is damaged at position ${position}, so it is not copied: let another replica lead the ` +
+    `${segment.log.path} is corrupt at position ${position}, so it is not copied: let another replica lead the ` +
       'partition. If there is none, see docs/operators/TIERED-STORAGE.md',
   );
 }

@@ -38,7 +38,7 @@ class DamagedSegmentError extends Error {
   readonly failure: StepFailure;
 
   constructor(reason: StepFailure['reason'], path: string, position: number, evidence: string) {
-    super(`${path} is damaged at ${position}: ${evidence}`);
+    super(`${path} is corrupt at ${position}: ${evidence}`);
     this.failure = { kind: 'failed', reason, position, message: this.message, code: undefined };
   }
 }

@@ -401,7 +401,7 @@ function soundEnd(segment: LogSegment, position: number, offset: Offset): number
   if (damage === undefined) return segment.writtenBytes;
   if (damage.firstOffset > offset && damage.position > position) return damage.position;
   const offsets = `${damage.firstOffset} to ${sub64(damage.endOffset, 1)}`;
-  throw new KafkaError(Errors.CORRUPT_MESSAGE, `the offsets ${offsets} are damaged on this disk`);
+  throw new KafkaError(Errors.CORRUPT_MESSAGE, `the offsets ${offsets} are corrupt on this disk`);
 }
 
 /** Whether the segment still exists and has room for a batch between the position and its end. */

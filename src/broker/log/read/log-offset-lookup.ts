@@ -118,7 +118,7 @@ function* searchSegment(
   });
   if (fault === undefined) return found;
   log.damage.suspect(segment, position, 'lookup');
-  const message = `${segment.log.path} is damaged at position ${position}: ${fault.evidence}`;
+  const message = `${segment.log.path} is corrupt at position ${position}: ${fault.evidence}`;
   throw new KafkaError(Errors.CORRUPT_MESSAGE, message);
 }
 

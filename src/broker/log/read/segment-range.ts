@@ -11,12 +11,12 @@ export function damageIn(log: LogState, segment: LogSegment, position: number, r
   log.damage.suspect(segment, position, 'read');
   if (segment.deleted && reason === SHORTER_FILE)
     return new KafkaError(Errors.OFFSET_OUT_OF_RANGE, 'the segment was removed');
-  log.environment.logger.error('a segment contains damaged data', {
+  log.environment.logger.error('a segment contains corrupt data', {
     path: segment.log.path,
     position,
     reason,
   });
-  return new KafkaError(Errors.CORRUPT_MESSAGE, `a batch on disk is damaged: ${reason}`);
+  return new KafkaError(Errors.CORRUPT_MESSAGE, `a batch on disk is corrupt: ${reason}`);
 }
 
 /**

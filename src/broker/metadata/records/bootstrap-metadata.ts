@@ -53,7 +53,7 @@ function readRecords(disk: Disk, path: string): MetadataRecord[] {
   } catch (error) {
     if (!(error instanceof MalformedError)) throw error;
     const text =
-      `${path} is damaged: ${error.message}. It holds the feature levels of a new cluster, and this node has no metadata ` +
+      `${path} is corrupt: ${error.message}. It holds the feature levels of a new cluster, and this node has no metadata ` +
       'yet: copy the file from another controller, or remove it to begin with the newest levels, and start again';
     throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, text);
   }

@@ -24,7 +24,7 @@ export class MessageReceiver {
     if (problem === undefined) return { type: 'receive', message: { ...response, entries } };
     const { from, correlationId } = response;
     this.logger.error(
-      `damaged ${from}`,
+      `corrupt ${from}`,
       'the leader sent invalid records. This node keeps the valid batches before them and fetches the rest again. If ' +
         'this goes on, the disk of the leader or the network to it damages data',
       { from, offset: core.log.endOffset, problem },

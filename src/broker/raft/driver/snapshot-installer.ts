@@ -33,8 +33,8 @@ export class SnapshotInstaller {
     if (problem !== undefined) {
       writer?.close();
       this.logger.error(
-        'damaged snapshot',
-        'the leader sent a damaged snapshot, and this node fetches it again. If this goes on, the disk of the leader or ' +
+        'corrupt snapshot',
+        'the leader sent a corrupt snapshot, and this node fetches it again. If this goes on, the disk of the leader or ' +
           'the network to it damages data',
         { leaderId, ...chunk.id, problem },
       );

@@ -38,7 +38,7 @@ export class FileQuorumStateStore implements QuorumStateStore {
       return parseElectionState(text);
     } catch (error) {
       const text =
-        `${this.path} is damaged: ${error instanceof Error ? error.message : String(error)}. It says how this node has ` +
+        `${this.path} is corrupt: ${error instanceof Error ? error.message : String(error)}. It says how this node has ` +
         'voted, which nobody else knows: restore it from a backup, or take the node out of the quorum, empty its ' +
         'directory and format it as a new one';
       throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, text);

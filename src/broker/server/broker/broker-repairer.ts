@@ -131,7 +131,7 @@ export class BrokerRepairer {
     const address = brokerEndPoint(metadata(), brokerId, config.interBrokerListenerName);
     if (address === undefined || metadata().cluster.broker(brokerId)?.fenced !== false)
       throw new Error('it is not running');
-    if (topicId === undefined) throw new Error('the damaged log has no topic id');
+    if (topicId === undefined) throw new Error('the corrupt log has no topic id');
     const request = fetchRequestOf({
       positions: [{ ...log.topicPartition, topicId, offset }],
       maxWaitMs: FETCH_WAIT_MS,

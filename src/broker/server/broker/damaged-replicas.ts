@@ -25,7 +25,7 @@ export function declareDamagedUnfit(logManager: BrokerLogManager, unfit: UnfitRe
       unfit.withdraw(topicId, topicPartition.partition);
       return;
     }
-    const reason = `offsets ${damage.firstOffset} to ${sub64(damage.endOffset, 1)} are damaged`;
+    const reason = `offsets ${damage.firstOffset} to ${sub64(damage.endOffset, 1)} are corrupt`;
     unfit.declare(topicId, topicPartition.partition, reason);
   };
   for (const log of logManager.damage.logs) update(log);

@@ -12,7 +12,7 @@ export function damageMetrics(clock: Clock, { damage, scrubbers }: BrokerLogMana
       for (const { firstOffset, endOffset } of ofLog.overlapping(logStartOffset, stagedEndOffset))
         total += diff64(endOffset, max64(firstOffset, logStartOffset));
     }
-    page.gauge('odradek_damaged_offsets', 'Offsets whose records are damaged on this broker.', total);
+    page.gauge('odradek_damaged_offsets', 'Offsets whose records are corrupt on this broker.', total);
     yield;
     page.counter('odradek_scrub_bytes_total', 'Bytes checked on the disks.', damage.checkedBytes);
     page.open(

@@ -77,7 +77,7 @@ export function deadLetterMetrics(partitions: SharePartitionManager): MetricSour
     page.open(
       'odradek_sharegroup_dead_letters_lost_total',
       'counter',
-      'Records of a topic that were deleted or damaged before a share group wrote their dead letters.',
+      'Records of a topic that were deleted or corrupt before a share group wrote their dead letters.',
     );
     for (const { groupId, topic, count } of partitions.lostDeadLetters())
       page.add(count, metricLabels({ sharegroup: groupId, topic }));

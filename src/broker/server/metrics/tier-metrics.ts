@@ -78,7 +78,7 @@ function writeHealth(page: MetricPage, tier: BrokerTier): void {
   );
   page.gauge(
     'odradek_tier_fenced',
-    'Whether the store names another owner, or its owner is damaged.',
+    'Whether the store names another owner, or its owner is corrupt.',
     tier.ownership.problem !== undefined,
   );
   page.gauge('odradek_tier_cache_bytes', 'Remote records and indexes in memory.', readerStats.cacheBytes);

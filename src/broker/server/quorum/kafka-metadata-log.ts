@@ -357,19 +357,19 @@ export class KafkaMetadataLog implements ReplicatedLog {
         start <= (snapshots.ids.at(-2)?.offset ?? 0);
       if (!isCovered && !options.isObserver) {
         if (log.logEndOffset === 0 && latest.offset === 0) throw neverUsed(path, problem);
-        throw metadataLost(`${path} is damaged: ${problem}`, latest.offset);
+        throw metadataLost(`${path} is corrupt: ${problem}`, latest.offset);
       }
       snapshots.setAside(latest);
       const fields = { path, problem };
       if (isCovered) {
         this.logger.error(
-          'a metadata snapshot is damaged and was set aside; the log has its records',
+          'a metadata snapshot is corrupt and was set aside; the log has its records',
           fields,
         );
         continue;
       }
       this.logger.error(
-        'a metadata snapshot is damaged and was set aside; fetching the metadata again',
+        'a metadata snapshot is corrupt and was set aside; fetching the metadata again',
         fields,
       );
       for (const id of [...snapshots.ids]) snapshots.setAside(id);
@@ -415,7 +415,7 @@ export class KafkaMetadataLog implements ReplicatedLog {
 
 function neverUsed(path: string, problem: string): KafkaError {
   const text =
-    `${path} is damaged: ${problem}. It says how the cluster begins, and this controller has no metadata yet: empty the ` +
+    `${path} is corrupt: ${problem}. It says how the cluster begins, and this controller has no metadata yet: empty the ` +
     'directory, format it as before, and start again';
   return new KafkaError(Errors.KAFKA_STORAGE_ERROR, text);
 }
@@ -424,7 +424,7 @@ function metadataLost(problem: string, offset: Offset): KafkaError {
   const text =
     `${problem}. The metadata log of this controller cannot be read without it. Copy the newest .checkpoint file from ` +
     `${METADATA_DIRECTORY} of another controller, whose name begins with ${offset} or a higher number, to the same ` +
-    'folder here, move the damaged file away, and start again. Leave quorum-state and the .log files as they are. ' +
+    'folder here, move the corrupt file away, and start again. Leave quorum-state and the .log files as they are. ' +
     'If there is no other controller, restore the folder from a backup';
   return new KafkaError(Errors.KAFKA_STORAGE_ERROR, text);
 }

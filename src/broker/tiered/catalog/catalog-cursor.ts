@@ -93,7 +93,7 @@ export class CatalogCursor implements CatalogPosition, StoredPosition {
   /** Throws `MalformedError` for a damaged batch, and stays before it. */
   apply(batch: RecordBatch): void {
     if (batch.nextOffset <= this.offset) return;
-    if (!batch.isValid()) throw new MalformedError(`the batch at offset ${batch.baseOffset} is damaged`);
+    if (!batch.isValid()) throw new MalformedError(`the batch at offset ${batch.baseOffset} is corrupt`);
     if (!batch.isControlBatch) {
       for (const { offset, value } of batch.records(DECOMPRESSED_MAX_BYTES)) {
         if (offset >= this.offset && value !== null) this.applyValue(offset, value);

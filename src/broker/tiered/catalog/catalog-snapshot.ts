@@ -141,7 +141,7 @@ async function* blocksIn(file: DiskFile): AsyncGenerator<ByteReader> {
     await read(size);
     // Zeros in the middle of the file would look like the last block.
     if (crc32c(buffer, 0, size) !== checksum || (size === 0) !== (position === fileSize))
-      throw new MalformedError(`the block before byte ${position} is damaged`);
+      throw new MalformedError(`the block before byte ${position} is corrupt`);
     if (size === 0) return;
     yield new ByteReader(buffer, 0, size);
   }

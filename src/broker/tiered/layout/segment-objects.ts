@@ -56,7 +56,7 @@ export async function listSegments(
 }
 
 export function damagedObject(objects: ObjectStore, key: string, reason: string): StoreError {
-  return new StoreError('damaged', `${objects.name}/${key} is damaged: ${reason}`);
+  return new StoreError('damaged', `${objects.name}/${key} is corrupt: ${reason}`);
 }
 
 /** Runs a parser of the object `key`, and reports its `MalformedError` as damage to that object. */

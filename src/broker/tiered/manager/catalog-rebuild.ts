@@ -119,7 +119,7 @@ export class CatalogRebuild {
         if (difference === undefined) continue;
         return (
           `The segments ${segmentName(one)} and ${segmentName(other)} in the store disagree (${difference}). ` +
-          'Move damaged segments, and those that another restored cluster has written, out of the store.'
+          'Move corrupt segments, and those that another restored cluster has written, out of the store.'
         );
       }
     }

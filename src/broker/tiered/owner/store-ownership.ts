@@ -233,7 +233,7 @@ export class StoreOwnership {
       claim: other?.topicIds && `the cluster ${other.holder} has taken the store over`,
       damage:
         other !== undefined && other.topicIds === undefined
-          ? `the owner of the store is not known, because ${records.placeOf(other)} is damaged`
+          ? `the owner of the store is not known, because ${records.placeOf(other)} is corrupt`
           : undefined,
       ...(this.chain === undefined ? {} : this.judgeTokens(this.chain)),
     };

@@ -197,7 +197,7 @@ export class RemoteReader implements IndexPages {
     const { startOffset, endOffset } = segment;
     return new StoreError(
       'damaged',
-      `${name}, with the offsets ${startOffset} to ${endOffset}, is damaged and is not served: ${problem}. ` +
+      `${name}, with the offsets ${startOffset} to ${endOffset}, is corrupt and is not served: ${problem}. ` +
         `Put back a good copy of its objects, or let consumers continue at offset ${add64(endOffset, 1)}`,
     );
   }

@@ -311,7 +311,7 @@ export class DirectoryStore implements ObjectStore {
   }
 
   private damaged(key: string, reason: string): StoreError {
-    return new StoreError('damaged', `${join(this.name, key)} is damaged: ${reason}`);
+    return new StoreError('damaged', `${join(this.name, key)} is corrupt: ${reason}`);
   }
 
   private async call<T>(

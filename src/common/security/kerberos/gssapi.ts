@@ -94,7 +94,7 @@ export class GssapiServer implements SaslServer {
       return this.answer(await kerberosOf(this.runtime, service.configFile), service, message);
     } catch (error) {
       if (!(error instanceof KerberosError)) throw error;
-      if (this.accepted !== undefined) throw new SaslError(`the last message is damaged: ${error.message}`);
+      if (this.accepted !== undefined) throw new SaslError(`the last message is corrupt: ${error.message}`);
       throw ticketRefusal(error, service.key.principal);
     }
   }

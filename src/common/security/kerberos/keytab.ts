@@ -22,7 +22,7 @@ export function keyVersionsOf(
     return { problem: `the keytab ${keytab} cannot be read (${reason})`, isUnreadable: true };
   }
   const all = parseKeytab(content);
-  if (all === undefined) return { problem: `${keytab} is not a keytab, or is damaged`, isUnreadable: false };
+  if (all === undefined) return { problem: `${keytab} is not a keytab, or is corrupt`, isUnreadable: false };
   const name = principal.includes('@') ? principal : `${principal}@${defaultRealm}`;
   const versions = all.get(name);
   if (versions !== undefined) return { versions: [...versions].sort((a, b) => a - b) };

@@ -76,7 +76,7 @@ function checkIntegrity(content: Buffer, end: number, password: string): void {
     .update(content.subarray(0, end))
     .digest();
   if (!timingSafeEqual(digest, content.subarray(end))) {
-    throw new StoreError('cannot be opened: its password is another one, or the file is damaged');
+    throw new StoreError('cannot be opened: its password is another one, or the file is corrupt');
   }
 }
 

@@ -315,7 +315,7 @@ class ListenerStores {
       return read();
     } catch (error) {
       if (error instanceof DerError)
-        throw this.problem(`cannot use ${origin}: a certificate in it is damaged`);
+        throw this.problem(`cannot use ${origin}: a certificate in it is corrupt`);
       if (!(error instanceof StoreError)) throw error;
       throw this.problem(`cannot use ${origin}: it ${error.message}`);
     }
@@ -336,7 +336,7 @@ class ListenerStores {
     try {
       return new X509Certificate(certificate);
     } catch {
-      throw this.problem(`cannot use ${origin}: a certificate in it is damaged`);
+      throw this.problem(`cannot use ${origin}: a certificate in it is corrupt`);
     }
   }
 

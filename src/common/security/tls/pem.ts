@@ -12,7 +12,7 @@ const CERTIFICATE_LABELS: ReadonlySet<string> = new Set([
 ]);
 
 const WRONG_PASSWORD =
-  'does not give its key: the password is another one (ssl.key.password), or the key is damaged';
+  'does not give its key: the password is another one (ssl.key.password), or the key is corrupt';
 const OLD_ENCRYPTION =
   'holds a key with an encryption that is not supported. Encrypt the key with AES, and put the result in place of the ' +
   'old key: openssl pkcs8 -topk8 -provider legacy -provider default -in OLD_FILE -out NEW_KEY';

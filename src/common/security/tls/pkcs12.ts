@@ -80,7 +80,7 @@ function checkMac(mac: DerValue, safes: Buffer, password: string): void {
   });
   const digest = createHmac(hash, key).update(safes).digest();
   if (digest.length !== expected.length || !timingSafeEqual(digest, expected)) {
-    throw new StoreError('cannot be opened: its password is another one, or the file is damaged');
+    throw new StoreError('cannot be opened: its password is another one, or the file is corrupt');
   }
 }
 

@@ -46,6 +46,6 @@ function parsing<T>(read: () => T): T {
     return read();
   } catch (error) {
     if (!(error instanceof DerError)) throw error;
-    throw new StoreError(`is damaged, or no key store: ${error.message}`);
+    throw new StoreError(`is corrupt, or no key store: ${error.message}`);
   }
 }

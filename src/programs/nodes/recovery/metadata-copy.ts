@@ -69,7 +69,7 @@ function readBatches(
   for (const batch of batches) {
     if (batch.baseOffset !== next || !batch.isValid()) {
       throw new ToolError(
-        `${folder}: the metadata at offset ${next} is damaged or missing, so this log cannot be compared with the ` +
+        `${folder}: the metadata at offset ${next} is corrupt or missing, so this log cannot be compared with the ` +
           'others. Restore the folder from a backup, or treat this node as lost',
       );
     }

@@ -112,7 +112,7 @@ export function readSavedNodes(disk: Disk, folder: string): SavedNode[] {
 }
 
 function readSavedNode(disk: Disk, folder: string): SavedNode {
-  const incomplete = new ToolError(`${folder} is incomplete or damaged: copy it from its node again`);
+  const incomplete = new ToolError(`${folder} is incomplete or corrupt: copy it from its node again`);
   const path = join(folder, DESCRIPTION_FILE);
   if (disk.statSync(path) === undefined) throw incomplete;
   const log = readMetadataCopy(disk, folder);

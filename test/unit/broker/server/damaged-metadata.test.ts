@@ -37,7 +37,7 @@ describe('a controller with damaged files', () => {
     const path = join(cluster.node(1).directory, FIRST_SNAPSHOT);
     damage(path);
     const started = cluster.node(1).server.start();
-    await expect(started).rejects.toThrow(`${path} is damaged`);
+    await expect(started).rejects.toThrow(`${path} is corrupt`);
     await expect(started).rejects.toThrow('format it as before');
   });
 
@@ -91,7 +91,7 @@ describe('storage that was formatted before Kafka 4.4', () => {
     const { cluster, bootstrap } = await formattedBefore();
     damage(bootstrap);
     const started = cluster.node(1).server.start();
-    await expect(started).rejects.toThrow(`${bootstrap} is damaged`);
+    await expect(started).rejects.toThrow(`${bootstrap} is corrupt`);
     await expect(started).rejects.toThrow('copy the file from another controller, or remove it');
   });
 });

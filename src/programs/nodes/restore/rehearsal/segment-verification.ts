@@ -95,7 +95,7 @@ function sampleOf<Item extends { readonly segment: RemoteSegment }>(left: Item[]
 async function readSegment(store: SegmentStore, segment: RemoteSegment): Promise<void> {
   const open = await store.open(segment);
   const wrong = (kind: IndexKind): StoreError =>
-    new StoreError('damaged', `the index '${kind}' of ${open.name} is damaged: it does not fit the records`);
+    new StoreError('damaged', `the index '${kind}' of ${open.name} is corrupt: it does not fit the records`);
   const read = async (kind: IndexKind, parse?: (index: Buffer) => unknown): Promise<Buffer> => {
     const index = (await open.index(kind)) ?? NO_INDEX;
     if (!isPlausibleIndex(kind, index, segment)) throw wrong(kind);

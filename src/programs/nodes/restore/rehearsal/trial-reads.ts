@@ -47,7 +47,7 @@ export async function readRestoredNode(
       const answer = await fetchBatch(client, node!, partition, offset, true);
       if (answer !== undefined && !(answer instanceof KafkaError)) {
         lastBatchMs = clock.monotonicMs();
-        return answer.isValid() ? answer : `has a damaged batch at offset ${offset}`;
+        return answer.isValid() ? answer : `has a corrupt batch at offset ${offset}`;
       }
       const isFinal =
         answer !== undefined && (answer.code === Errors.KAFKA_STORAGE_ERROR || !isRetriable(answer.code));

@@ -18,7 +18,7 @@ export async function* checkedBatchesOf(
 ): AsyncGenerator<RecordBatch, void, undefined> {
   const open = await store.open(segment);
   const damaged = async (_: RemoteSegment, problem: string): Promise<StoreError> =>
-    new StoreError('damaged', `${open.name} is damaged: ${problem}`);
+    new StoreError('damaged', `${open.name} is corrupt: ${problem}`);
   const bytesOf = async (_: RemoteSegment, position: number, length: number): Promise<MemoryReference> => {
     const bytes = Buffer.allocUnsafeSlow(length);
     await open.read(bytes, position);

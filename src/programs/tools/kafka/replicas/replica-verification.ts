@@ -112,7 +112,7 @@ function textOf(finding: ReplicaFinding): string {
     return `${partition} is not compared while replica ${finding.replica} cannot be read: ${finding.reason}`;
   if (finding.kind === 'damaged') {
     const { replica, lastOffset } = finding.batch;
-    return `${partition}: replica ${replica} has a damaged batch at offset ${lastOffset}`;
+    return `${partition}: replica ${replica} has a corrupt batch at offset ${lastOffset}`;
   }
   const { first, other } = finding;
   return finding.kind === 'offset'

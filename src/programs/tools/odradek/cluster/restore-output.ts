@@ -83,7 +83,7 @@ export function printReport(context: ToolContext, report: RestoreReport): void {
   printList(context, 'Damaged, and not used', report.damaged);
   printList(
     context,
-    'Only damaged objects have these offsets',
+    'Only corrupt objects have these offsets',
     report.lost.filter(({ reason }) => reason === 'damaged').map(rangeText),
   );
   if (unusedSegments > 0)

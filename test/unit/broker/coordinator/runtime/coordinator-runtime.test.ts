@@ -426,7 +426,7 @@ describe('a shard', () => {
         topic: 'state',
         partition: 0,
         offset: 1,
-        reason: 'the offsets below 2 are damaged, and were not repaired',
+        reason: 'the offsets below 2 are corrupt, and were not repaired',
       },
       { topic: 'state', partition: 0, offset: 2, reason: 'Error: poisoned' },
     ]);

@@ -77,8 +77,8 @@ test('a start rebuilds a leader-epoch-checkpoint whose checksum is wrong', async
 
 test.each([
   ['alone', () => {}],
-  ['behind a damaged batch', (own: Replica) => own.flip(10)],
-  ['before a damaged length', (own: Replica) => own.flip(14, 9)],
+  ['behind a corrupt batch', (own: Replica) => own.flip(10)],
+  ['before a corrupt length', (own: Replica) => own.flip(14, 9)],
 ])('a source that agrees with a wrong entry replaces no sound batch %s', async (_, damage) => {
   const [own, other] = await Promise.all([withEntry('4 12', '4 14'), filled()]);
   damage(own);
@@ -123,8 +123,8 @@ function flippedAt16(replica: Replica, at: number): CopySource {
 
 test.each<[string, (other: Replica) => CopySource]>([
   ['is down', other => ({ ...other.source, read: () => Promise.reject(new Error('it is not running')) })],
-  ['is damaged there', other => flippedAt16(other, 70)],
-  ['has a damaged epoch there', other => flippedAt16(other, 15)],
+  ['is corrupt there', other => flippedAt16(other, 70)],
+  ['has a corrupt epoch there', other => flippedAt16(other, 15)],
 ])('a stale batch stays damaged while the other copy %s', async (_, sourceOf) => {
   const other = await filled();
   const own = await withStaleBatch(1);
@@ -197,7 +197,7 @@ test('damage that hides the start of an epoch from a recovery is repaired', asyn
 describe('the recorded epochs stay', () => {
   test.each([
     ['has another history', [5, 5, 5]],
-    ['has a damaged epoch', [4, 1, 4]],
+    ['has a corrupt epoch', [4, 1, 4]],
   ])('if the source %s', async (_, epochs) => {
     const own = await filled();
     const copy = own.bytes;

@@ -133,7 +133,7 @@ describe('a copy is refused, and the log stays as it is,', () => {
     const damaged = own.bytes;
     await own.repairFrom(uncheckedSource(without), other.source);
     expect(own.bytes).toEqual(damaged);
-    expect(own.reasons.match(/not those that were damaged/g)).toHaveLength(2);
+    expect(own.reasons.match(/not those that were corrupt/g)).toHaveLength(2);
   });
 });
 

@@ -438,7 +438,7 @@ describe('a log that starts after a remote segment', () => {
     const { log } = await filled();
     const state = { nextOffset: 20, epochs: HISTORY, producerSnapshot: Buffer.alloc(56, 1) };
     await expect(tierOf(log).startAfter(state, 0, () => true)).rejects.toThrow(
-      /snapshot at offset 20 in the tier is damaged/,
+      /snapshot at offset 20 in the tier is corrupt/,
     );
     expect(log.logEndOffset).toBe(8);
   });

@@ -366,7 +366,7 @@ describe('LogCleaner', () => {
     await clean(opened);
     expect(opened.log.local.cleanerCheckpoint).toBe(0);
     expect(JSON.stringify(logger.entries)).toMatch(
-      /orders-0.*is damaged at .*contradicts the batches around it/,
+      /orders-0.*is corrupt at .*contradicts the batches around it/,
     );
   });
 

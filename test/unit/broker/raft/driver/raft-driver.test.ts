@@ -416,7 +416,7 @@ describe('RaftDriver among three voters', () => {
   const snapshot = encodeSnapshot(1, header, [[value('a')]], () => 0);
 
   it.each([
-    ['with a damaged byte', Buffer.from(snapshot.map((byte, index) => (index === 70 ? byte ^ 1 : byte)))],
+    ['with a corrupt byte', Buffer.from(snapshot.map((byte, index) => (index === 70 ? byte ^ 1 : byte)))],
     ['that is cut', snapshot.subarray(0, -3)],
     ['without a footer', snapshot.subarray(0, new RecordBatch(snapshot).end)],
     ['without a header', snapshot.subarray(new RecordBatch(snapshot).end)],

@@ -20,7 +20,7 @@ test('a replica is unfit to lead, and its offsets are counted, for as long as it
   await afterFlip(5);
   declareDamagedUnfit(manager, unfit);
   expect([...unfit.all()]).toHaveLength(1);
-  expect(await afterFlip(1)).toEqual(['4', 'offsets 2 to 3 are damaged']);
-  expect(await afterFlip(1)).toEqual(['2', 'offsets 10 to 11 are damaged']);
+  expect(await afterFlip(1)).toEqual(['4', 'offsets 2 to 3 are corrupt']);
+  expect(await afterFlip(1)).toEqual(['2', 'offsets 10 to 11 are corrupt']);
   expect(await afterFlip(5)).toEqual(['0']);
 });

@@ -283,7 +283,7 @@ describe('KafkaMetadataLog', () => {
       log.deleteBeforeSnapshot({ offset: 3, epoch: 1 });
       await log.close();
       const path = damage({ offset: 3, epoch: 1 });
-      expect(() => open()).toThrow(`${path} is damaged`);
+      expect(() => open()).toThrow(`${path} is corrupt`);
       expect(() => open()).toThrow('Copy the newest .checkpoint file');
       expect(existsSync(path)).toBe(true);
       // To remove the file is no remedy: the metadata would be read without its beginning.

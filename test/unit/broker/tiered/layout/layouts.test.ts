@@ -136,7 +136,7 @@ describe.each([
     objects.objects.set(key, LOG.subarray(0, -1));
     expect(await listed(store)).toEqual({
       segments: [],
-      damaged: [expect.stringContaining(`${key} is damaged`)],
+      damaged: [expect.stringContaining(`${key} is corrupt`)],
     });
     objects.objects.delete(key);
     expect(await listed(store)).toEqual({
@@ -282,7 +282,7 @@ describe("Aiven's objects", () => {
     const { objects, open } = ofPlugIn(LOG, 100);
     const opened = await open();
     objects.damage(`${STEM}.log`, 0);
-    expect(await failureOf(opened.read(Buffer.alloc(1), 0))).toMatch(/^damaged: .*\.log is damaged/);
+    expect(await failureOf(opened.read(Buffer.alloc(1), 0))).toMatch(/^damaged: .*\.log is corrupt/);
     objects.damage(`${STEM}.log`, 0);
     await opened.read(Buffer.alloc(1), 0);
   });

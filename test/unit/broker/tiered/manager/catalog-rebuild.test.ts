@@ -126,7 +126,7 @@ describe('the rebuild leaves out', () => {
     await cluster.rounds(3);
     expect([cluster.finished, cluster.broker(1).log.logStartOffset]).toEqual([ALL.toSpliced(slot, 1), 0]);
     expect(cluster.status(1).problem).toMatch(
-      /lacks the offsets 1?0 to 1?9.*\.log is damaged.*Put that object back/,
+      /lacks the offsets 1?0 to 1?9.*\.log is corrupt.*Put that object back/,
     );
     expect(cluster.status(1).problem).not.toMatch(/delet/);
     objects.set(key, bytes);

@@ -112,7 +112,7 @@ describe('the objects of a topic', () => {
       101,
     ],
     [
-      'the file of seen topics is damaged',
+      'the file of seen topics is corrupt',
       cluster => cluster.broker(1).disk.replaceFileSync(`/data/${SEEN_TOPICS_FILE}`, Buffer.from('0\n2\nx')),
       101,
     ],

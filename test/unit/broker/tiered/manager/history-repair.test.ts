@@ -37,7 +37,7 @@ describe('the history is read back from the tier, and nothing is deleted before'
   test.each<[string, Record<string, string | undefined>]>([
     ['the epoch file is lost', { [EPOCHS]: undefined }],
     ['the epoch file is cut', { [EPOCHS]: '0\n1\n3 40\n' }],
-    ['the epoch file is damaged', { [EPOCHS]: '0\n4\n0 1' }],
+    ['the epoch file is corrupt', { [EPOCHS]: '0\n4\n0 1' }],
     ['the log start is lost too', { [EPOCHS]: undefined, [STARTS]: undefined }],
   ])('%s', async (_name, damage) => {
     const cluster = await threeEpochs();

@@ -267,7 +267,7 @@ describe('switching the tier off and on again', () => {
     publish(cluster, { 'remote.storage.enable': 'true', ...configs });
   }
 
-  test.each(['has seen the switch', 'has missed the switch', 'has a damaged file'])(
+  test.each(['has seen the switch', 'has missed the switch', 'has a corrupt file'])(
     'keeps the local segments of a replica that %s and restarts',
     async what => {
       const cluster = await copied();
@@ -283,7 +283,7 @@ describe('switching the tier off and on again', () => {
       }
       await cluster.rounds(2);
       for (const id of [1, 2]) cluster.stopManager(id);
-      for (const id of what === 'has a damaged file' ? [1, 2] : [])
+      for (const id of what === 'has a corrupt file' ? [1, 2] : [])
         cluster.broker(id).disk.replaceFileSync('/data/tier-switches-checkpoint', Buffer.from('x'));
       cluster.catalog.isLoaded = false;
       for (const id of [1, 2]) cluster.startManager(id);

@@ -209,7 +209,7 @@ describe('an owner that cannot be read', () => {
     await pass(INTERVAL_MS);
     expect([await original.write(), await original.remove()]).toEqual([
       'done',
-      expect.stringContaining('claims/4.copy is damaged'),
+      expect.stringContaining('claims/4.copy is corrupt'),
     ]);
     expect(original.ownership.trustsCopies).toBe(false);
     await takeOver(original);

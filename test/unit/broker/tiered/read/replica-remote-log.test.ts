@@ -270,7 +270,7 @@ describe('a damaged object', () => {
         const good = whole.subarray((from / 2) * (whole.length / 3));
         expect(bytes, `byte ${at}`).toEqual(good.subarray(0, bytes.length));
         if (bytes.length < good.length)
-          expect(String(error), `byte ${at}`).toMatch(/store\/0.log.* is damaged/);
+          expect(String(error), `byte ${at}`).toMatch(/store\/0.log.* is corrupt/);
       }
     }
   });

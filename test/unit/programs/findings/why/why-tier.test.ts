@@ -56,7 +56,7 @@ test.each<[Partial<DescribeTierResponse>, RegExp]>([
     { catalogProblem: 'no leader' },
     /^Brokers 1, 2: the catalog .* no leader\..*why isr __remote_log_metadata$/s,
   ],
-  [{ readProblem: 'x.log is damaged' }, /x\.log is damaged/],
+  [{ readProblem: 'x.log is corrupt' }, /x\.log is corrupt/],
   [{ isReadOnly: true, backupAgeMs: -1 }, /was restored.*No backup is made.*odradek cluster take-over/s],
   [{ ownerProblem: 'b has it' }, /fenced off the store.*b has it.*odradek cluster take-over/s],
   [{ backupAgeMs: Number.MAX_SAFE_INTEGER }, /may lose whole partitions.*No complete backup is known/s],
@@ -98,6 +98,6 @@ test('a partition without a leader is named, although no broker reports a proble
 });
 
 test('a broker that reports one problem twice is named once', () => {
-  const state = { ...WELL, backupWarnings: ['a point is damaged', 'a point is damaged'] };
-  expect(textOf({ broker: 1, state })).toMatch(/^Broker 1: a point is damaged\./);
+  const state = { ...WELL, backupWarnings: ['a point is corrupt', 'a point is corrupt'] };
+  expect(textOf({ broker: 1, state })).toMatch(/^Broker 1: a point is corrupt\./);
 });
