@@ -151,9 +151,6 @@ const NOT_ASKED_FOR = new Map([
   ['IncrementalAlterConfigs', ['ClusterAction Cluster changes nothing']],
   ['ControllerIncrementalAlterConfigs', ['ClusterAction Cluster changes nothing']],
   ['ConsumerGroupDescribe', ['Describe Topic changes nothing']],
-  // Only for the topic of a restore.
-  ['CreateTopics', ['Alter Cluster changes nothing']],
-  ['ControllerCreateTopics', ['Alter Cluster changes nothing']],
   // Either is enough, and only for topics that are missing.
   ['StreamsGroupHeartbeat', ['Create Topic changes nothing', 'Create Cluster changes nothing']],
   // Controllers of Apache Kafka answer it with an error, whoever asks.

@@ -8,7 +8,6 @@ import {
   RESTORED_FROM_KEY,
   RETENTION_PAUSED_KEY,
   TAKE_OVER_VALUE,
-  hasRestoreMark,
 } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
@@ -153,7 +152,8 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
         checkRetentionPause(old, values);
       }
     }
-    if (isForPolicy(resource, alterations, isNewTopic)) {
+    // As in Kafka, creating a topic without configs does not invoke the alter-config policy.
+    if (alterations.length > 0 || !isNewTopic) {
       this.policies.checkAlterConfig(resource, askedOf(resource, alterations, values, old));
     }
     const records: MetadataRecord[] = [];
@@ -345,20 +345,6 @@ export class ConfigurationControlManager implements TopicElectionConfigs {
 }
 
 const NO_VALUES: ReadonlyMap<string, string> = new Map();
-
-/** A restore brings back settings that the cluster has had, so the policy judges none of its steps. */
-function isForPolicy(
-  { type }: ConfigResource,
-  alterations: readonly ConfigAlteration[],
-  isNewTopic: boolean,
-): boolean {
-  // As in Kafka, creating a topic without configs does not invoke the policy.
-  if (alterations.length === 0) return !isNewTopic;
-  if (isNewTopic) return !hasRestoreMark(alterations);
-  const isOfRestore = ({ name }: ConfigAlteration) =>
-    name === RESTORE_MARK_KEY || name === RETENTION_PAUSED_KEY;
-  return type !== ConfigResourceType.TOPIC || !alterations.every(isOfRestore);
-}
 
 /** The configs passed to the policy, as in Kafka: the changed keys, and for a broker all keys in the request. */
 function askedOf(

@@ -35,7 +35,6 @@ import {
   type PartitionAssignment,
   ReplicaPlacer,
 } from '../partitions/replica-placer.ts';
-import { hasRestoreMark } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 
 /** How many partitions one request may create, and about how many records one operation may write. */
 const MAX_PARTITIONS_PER_REQUEST = 10_000;
@@ -109,11 +108,9 @@ export class TopicControlManager {
         return plan;
       }),
     );
-    const judged = plans.filter(
-      (plan): plan is TopicPlan => !(plan instanceof KafkaError) && !hasRestoreMark(plan.topic.configs),
-    );
-    const refusals = this.policies.checkCreateTopics(judged.map(policyMetadata));
-    const refused = new Map(judged.map((plan, i) => [plan, refusals[i]]));
+    const sound = plans.filter((plan): plan is TopicPlan => !(plan instanceof KafkaError));
+    const refusals = this.policies.checkCreateTopics(sound.map(policyMetadata));
+    const refused = new Map(sound.map((plan, i) => [plan, refusals[i]]));
     const records: MetadataRecord[] = [];
     const results = [...byName.keys()].map((name, i) => {
       const outcome = attempt(() => {

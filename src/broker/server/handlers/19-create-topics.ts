@@ -8,7 +8,6 @@ import {
 import { allowedTopics } from './allowed-topics.ts';
 import { defineControllerHandler } from './handler.ts';
 import { authorizationError } from './rights.ts';
-import { hasRestoreMark } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 
 const FIRST_STRICT_VERSION = 6;
 
@@ -19,10 +18,8 @@ const FIRST_STRICT_VERSION = 6;
 export const createTopics = defineControllerHandler({
   request: CreateTopicsRequest,
   response: CreateTopicsResponse,
-  authorize: ['Create Cluster', 'Create Topic', 'DescribeConfigs Topic', 'Alter Cluster'],
+  authorize: ['Create Cluster', 'Create Topic', 'DescribeConfigs Topic'],
   async handle(context, request, { controller, quotas }, rights) {
-    // Policies do not judge the topic of a restore.
-    if (request.topics.some(({ configs }) => hasRestoreMark(configs))) rights.require('Alter Cluster');
     const quota = quotas.mutationQuota(context, FIRST_STRICT_VERSION);
     const onTopics = rights.coveredBy('Create Cluster');
     const { allowed, refused } = allowedTopics(

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { hasRestoreMark } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
+import { RESTORE_MARK_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 import { type MetricPage, metricLabels } from '../../../common/base/metrics/metric-page.ts';
 import { RECORD_CHECK_KEY_NAMES } from '../../../common/config/keys/topic-keys.ts';
 import { demandOf } from '../../../common/config/topic/topic-config.ts';
@@ -90,7 +90,7 @@ export class RecordChecks {
       const changes = configs.filter(each => RECORD_CHECK_KEY_NAMES.has(each.name));
       if (resourceType !== ConfigResourceType.TOPIC || changes.length === 0) return undefined;
       // A restore brings a topic back with the settings that it had.
-      if (hasRestoreMark(configs)) return undefined;
+      if (configs.some(each => each.name === RESTORE_MARK_KEY)) return undefined;
       const own = new Map([
         ...image.configs.topic(name),
         ...changes.map(each => [each.name, each.value ?? ''] as const),

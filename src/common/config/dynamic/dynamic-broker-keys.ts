@@ -15,11 +15,6 @@ export const REPLACES_KEY = 'backup.replaces';
 /** The key of a topic whose restore is not complete. Only a deletion that repeats its value removes it. */
 export const RESTORE_MARK_KEY = 'backup.restore.in.progress';
 
-/** Whether the settings of a request name {@link RESTORE_MARK_KEY}. */
-export function hasRestoreMark(configs: readonly { readonly name: string }[]): boolean {
-  return configs.some(({ name }) => name === RESTORE_MARK_KEY);
-}
-
 /** The key with which a restore pauses retention, in the whole cluster or in one topic. */
 export const RETENTION_PAUSED_KEY = 'backup.retention.paused';
 

@@ -26,7 +26,7 @@ async function start(options: TestBrokerOptions) {
   onTestFinished(() => broker.close());
   const client = connect(broker.services, broker.port);
   const run = (line: string) => runTool([...line.split(' '), '--bootstrap-server', broker.bootstrap]);
-  return { broker, client, run, target: new RestoreTarget(client, 'jobs', 'mine') };
+  return { run, target: new RestoreTarget(client, 'jobs', 'mine') };
 }
 
 test("a restore needs an administrator's permission", async () => {
@@ -41,24 +41,16 @@ test("a restore needs an administrator's permission", async () => {
     'kafka-acls --add --allow-principal User:* --operation ClusterAction --operation Describe --cluster',
   );
   await expect(target.send(0, {})).rejects.toThrow('Alter Cluster');
-  expect((await run(`topic create other ${MARKED}`)).stderr).toContain('Alter Cluster');
-  expect(await run('topic create other')).toMatchObject({ exitCode: 0 });
 });
 
-test('policies that refuse everything let the steps of a restore pass, and nothing beside them', async () => {
+test('the mark of a restore is no way around a policy', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'odradek-policy-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const policy = join(folder, 'never.mjs');
   writeFileSync(policy, "export default { validate() { throw new Error('never'); } };");
-  const properties = { 'create.topic.policy': policy, 'alter.config.policy': policy };
-  const { client, run } = await start({ properties, environment: {} });
-  expect((await run('topic create jobs')).stderr).toContain('never');
-  expect(await run(`topic create jobs -c retention.ms=-1 ${MARKED}`)).toMatchObject({ exitCode: 0 });
-  expect((await run(`topic alter jobs -c retention.ms=5 ${MARKED}`)).stderr).toContain('never');
-  await endTopicRestore(client, 'jobs', 'mine', true);
-  expect(await run('topic alter jobs --delete-config backup.retention.paused')).toMatchObject({
-    exitCode: 0,
-  });
+  const properties = { 'create.topic.policy': policy };
+  const { run } = await start({ properties, environment: {} });
+  expect((await run(`topic create jobs ${MARKED}`)).stderr).toContain('never');
 });
 
 test('a request that waits for its coordinator writes no share state after the topic has opened', async () => {
