@@ -33,7 +33,11 @@ async function startCluster() {
   const cluster = await createCluster({ brokers: 1 });
   onTestFinished(() => cluster.close());
   const address = cluster.bootstrapServers;
-  return { address, run: (line: string) => runTool([...line.split(' '), '--bootstrap-server', address]) };
+  return {
+    address,
+    run: (line: string) => runTool([...line.split(' '), '--bootstrap-server', address]),
+    doctor: async () => (await runTool(['doctor', address, '--json'])).stdout,
+  };
 }
 
 test("the manual's recipe mirrors topics with Odradek's own keys, and doctor prints its list", async () => {
@@ -45,7 +49,7 @@ test("the manual's recipe mirrors topics with Odradek's own keys, and doctor pri
       `topic alter ${topic} -c ${key}`,
     ])
       expect(await east.run(line)).toMatchObject({ exitCode: 0 });
-  expect((await east.run('doctor --json')).stdout).not.toContain('MirrorMaker');
+  expect(await east.doctor()).not.toContain('MirrorMaker');
 
   const recipe = snippetWith('east->west.enabled');
   expect(recipe).toContain(`${MIRROR_EXCLUSION}\n`);
@@ -67,6 +71,6 @@ test("the manual's recipe mirrors topics with Odradek's own keys, and doctor pri
   await expect
     .poll(ends, { timeout: 240_000, interval: 1_000 })
     .toBe('east.checked:0:3\neast.delayed:0:3\neast.plain:0:3\n');
-  expect((await west.run('doctor --json')).stdout).not.toContain('MirrorMaker');
-  expect((await east.run('doctor --json')).stdout).toContain(MIRROR_EXCLUSION);
+  expect(await west.doctor()).not.toContain('MirrorMaker');
+  expect(await east.doctor()).toContain(MIRROR_EXCLUSION);
 }, 600_000);
