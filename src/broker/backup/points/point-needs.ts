@@ -1,5 +1,6 @@
 import { max64, type Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
+import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { DeletionNote } from '../../tiered/layout/deletion-notes.ts';
 import type { BackupState } from '../format/backup-folder.ts';
 import { entryKey, type PartitionEntry, realEntry } from '../format/backup-format.ts';
@@ -14,12 +15,14 @@ export class PointNeeds {
   /** The hidden entries that wait for their pin. See entry-losses.ts. */
   readonly unpinned: readonly PartitionEntry[];
   readonly state: BackupState;
+  private readonly point: PointContent | undefined;
   private readonly uncoveredTopics: ReadonlySet<Uuid>;
   private readonly segmentIds = new Map<PartitionEntry, ReadonlySet<Uuid>>();
 
   /** `point` is the point of the state, or the last one before it. */
   constructor(state: BackupState, point: PointContent | undefined) {
     this.state = state;
+    this.point = point;
     this.uncoveredTopics = new Set(point?.uncoveredTopics);
     // The last manifest of a broker that is gone keeps its entries of topics that are deleted later.
     const offset = state.manifests.reduce<Offset>((highest, each) => max64(highest, each.metadataOffset), -1);
@@ -30,6 +33,12 @@ export class PointNeeds {
     this.unpinned = state.manifests
       .flatMap(({ entries }) => entries)
       .filter(entry => isUnpinnedLoss(this.entries.get(entryKey(entry)) ?? entry, entry));
+  }
+
+  /** The needs of the topics in the state's own metadata. A point can lack the latest deletions; the metadata cannot. */
+  within({ topics }: MetadataImage): PointNeeds {
+    const entries = [...this.entries].filter(([, { topicId }]) => topics.topicById(topicId) !== undefined);
+    return new PointNeeds({ ...this.state, entries: new Map(entries) }, this.point);
   }
 
   /** The names of the objects with the metadata and the pieces. */

@@ -1,4 +1,5 @@
 import type { Uuid } from '../../../common/base/uuid.ts';
+import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { BackupFolder, BackupState } from '../format/backup-folder.ts';
 import { realEntry } from '../format/backup-format.ts';
 import { BackupHistory, DamagedPointError } from './backup-history.ts';
@@ -81,12 +82,12 @@ export async function pinState(
 
 /**
  * Lists the restore points of a backup, and checks that the store has their objects. `storedSegments` returns the ids
- * of the remote segments in the store. It is called only if a point names any. `coverageOf` reads the metadata.
+ * of the remote segments in the store. It is called only if a point names any. `topicsOf` reads the metadata.
  */
 export async function listRestorePoints(
   folder: BackupFolder,
   storedSegments: () => Promise<ReadonlySet<Uuid>>,
-  coverageOf?: (state: BackupState) => Promise<TopicCoverage | undefined>,
+  topicsOf?: (state: BackupState) => Promise<{ image: MetadataImage; coverage: TopicCoverage } | undefined>,
 ): Promise<PointList> {
   const history = await BackupHistory.read(folder);
   const { points, pins, survey, lastContent } = history;
@@ -108,10 +109,12 @@ export async function listRestorePoints(
     const id = ids.find(each => !stored!.has(each));
     return id && `the remote segment with the id ${id} is missing`;
   };
-  const factsOf = async (timeMs: number, needs: PointNeeds) => {
+  const factsOf = async (timeMs: number, all: PointNeeds) => {
+    const topics = await topicsOf?.(all.state);
+    const needs = topics === undefined ? all : all.within(topics.image);
     const times = [...needs.entries.values()].flatMap(entry => realEntry(entry)?.capturedMs ?? []);
     const oldestMs = times.reduce((a, b) => Math.min(a, b), timeMs);
-    return { timeMs, oldestMs, problem: await lackOf(needs), ...(await coverageOf?.(needs.state)) };
+    return { timeMs, oldestMs, problem: await lackOf(needs), ...topics?.coverage };
   };
   const describe = async (point: Point | Pin) => {
     const { timeMs } = point;

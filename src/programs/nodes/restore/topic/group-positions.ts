@@ -31,9 +31,10 @@ const NOT_WANTED: Outcome = { isCommitted: false };
 
 /** Commits the offsets of the consumer groups that do not have them yet. */
 export async function restoreConsumerGroups(
-  { client, name: topic }: RestoreTarget,
+  target: RestoreTarget,
   plan: TopicPlan,
 ): Promise<RestoredPosition[]> {
+  const { client, name: topic } = target;
   const restored: RestoredPosition[] = [];
   for (const [group, own] of groupBy(plan.positions, each => each.group)) {
     const offsets = own.map(each => ({
@@ -49,7 +50,7 @@ export async function restoreConsumerGroups(
           ({ partition, offset }) => present.get(partitionKey(topic, partition))?.offset !== offset,
         )
       )
-        await commitOffsets(client, group, offsets);
+        await target.whileMarked(() => commitOffsets(client, group, offsets));
     };
     const outcome = topic === plan.topic ? await outcomeOf(commit()) : NOT_WANTED;
     for (const { partition, oldOffset, offset } of offsets)
@@ -85,7 +86,7 @@ export async function restoreShareGroups(
     // The reset creates the states. A group with members refuses it, but creates them at a subscriber's next heartbeat.
     const restore = async (): Promise<Outcome> => {
       for (const retry = new RetryTimer(client.runtime, HEARTBEAT_WAIT_MS); ; await retry.pause()) {
-        const reset = await outcomeOf(setShareOffsets(client, group, starts));
+        const reset = await outcomeOf(target.whileMarked(() => setShareOffsets(client, group, starts)));
         const written = await outcomeOf(writeStates());
         if (written.isCommitted || reset.isCommitted) return written;
         if (reset.problem !== HAS_MEMBERS || retry.isExpired) return reset;

@@ -28,6 +28,12 @@ export class RestoreTarget {
     this.leaders = new TopicLeaders(client, [name]);
   }
 
+  /** Runs a change whose request has no mark, unless another run has opened the topic. Rejects with `KafkaError`. */
+  async whileMarked(change: () => Promise<void>): Promise<void> {
+    await this.send(0, {});
+    await change();
+  }
+
   /** Sends a request to the partition's leader, and repeats it across elections. Rejects with `KafkaError`. */
   async send(
     partition: number,

@@ -76,17 +76,14 @@ async function list(context: ToolContext, store: BackupStore, names: readonly st
     return new Set(stored.flatMap(({ key }) => /\d-([\w-]{22})\.log$/.exec(key)?.[1] ?? []));
   };
   const unreadable = new Set<string>();
-  const coverageOf = async (
-    folder: BackupFolder,
-    survey: BackupState,
-  ): Promise<TopicCoverage | undefined> => {
+  const topicsOf = async (folder: BackupFolder, survey: BackupState) => {
     try {
       const state = { survey, ...(await readMetadata(folder, survey, keyOf(store), false)) };
       const [uncoveredTopics, excludedTopics] = [
         countTopics(state, 'not-covered'),
         countTopics(state, 'left-out'),
       ];
-      return { uncoveredTopics, excludedTopics, isCoverageKnown: true };
+      return { image: state.image, coverage: { uncoveredTopics, excludedTopics, isCoverageKnown: true } };
     } catch (error) {
       if (error instanceof StoreError) throw error;
       if (!unreadable.has(folder.name))
@@ -103,7 +100,7 @@ async function list(context: ToolContext, store: BackupStore, names: readonly st
     const found = await listRestorePoints(
       folder,
       () => (ids ??= listSegmentIds()),
-      state => coverageOf(folder, state),
+      state => topicsOf(folder, state),
     );
     backups.push(asJson(name, found));
     if (!isJson) printBackup(context, name, found, name === names[0]);

@@ -16,6 +16,7 @@ import {
   type BackupStore,
   decrypt,
   keyOf,
+  readMetadata,
   withBackupStore,
 } from '../../../nodes/restore/source/restore-source.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
@@ -59,7 +60,7 @@ export async function purgeTopic(context: ToolContext, args: PurgeArguments): Pr
     const harmlessPins = new Set<string>();
     const refuseNeeded = async (): Promise<void> => {
       await requireOwner(client);
-      for (const backup of backups) await refusePinned(backup, ids, harmlessPins);
+      for (const backup of backups) await refusePinned(store, backup, ids, harmlessPins);
     };
     await refuseNeeded();
     const isPurged = (id: Uuid): boolean => ids.includes(id);
@@ -178,6 +179,7 @@ async function refuseRestoring(client: ClusterClient, topic: string): Promise<vo
  * keys of the pins that were read.
  */
 async function refusePinned(
+  store: BackupStore,
   backup: BackupFolder,
   ids: readonly Uuid[],
   harmless: Set<string>,
@@ -185,11 +187,17 @@ async function refusePinned(
   if ((await backup.listPins()).every(({ key }) => harmless.has(key))) return;
   const history = await BackupHistory.read(backup);
   for (const pin of history.pins) {
-    const { entries } = await history.needsOf(pin);
+    const { entries, state } = await history.needsOf(pin);
     const kept = Array.from(entries.values(), ({ topicId }) => topicId).concat(
       history.soundContentOf(pin).uncoveredTopics,
     );
-    if (kept.some(id => ids.includes(id)))
+    // The last manifest of a broker that is down also has topics that were deleted before the pin.
+    const mayHaveTopic = () =>
+      readMetadata(backup, state, keyOf(store), false).then(
+        ({ image, damaged }) => damaged.size > 0 || ids.some(id => image.topics.topicById(id) !== undefined),
+        () => true,
+      );
+    if (kept.some(id => ids.includes(id)) && (await mayHaveTopic()))
       throw new ToolError(
         `the pin ${pin.label} keeps this topic. If you do not need it, release it first with odradek cluster points ` +
           `--from=${backup.name} --release ${pin.label}`,

@@ -96,9 +96,11 @@ async function run(job: Job): Promise<number> {
   const exists = (await listTopics(client)).some(each => each.name === name);
   const { target, plan } = await (exists ? resume(job) : begin(job));
   const onOffsets = (done: number, total: number) => job.onProgress({ step: 'offsets', done, total });
-  const restored = await restoreTopic(target, plan, onOffsets).catch((error: Error) => {
-    throw new ToolError(
-      `${error.message}\nThe topic ${name} is not complete, and clients cannot use it. Remove the cause and run this ` +
+  const restored = await restoreTopic(target, plan, onOffsets).catch(async (error: Error) => {
+    throw await withAdvice(
+      target,
+      error,
+      `The topic ${name} is not complete, and clients cannot use it. Remove the cause and run this ` +
         'command again to continue. To restore with other options, delete the topic first',
     );
   });
@@ -118,6 +120,22 @@ async function run(job: Job): Promise<number> {
     printRestored(job, plan, restored);
   }
   return restored.positions.some(({ problem }) => problem !== undefined) ? 1 : 0;
+}
+
+/** `advice` may be to delete the topic, so it is given only while the topic is known to be incomplete. */
+async function withAdvice(
+  { client, name, mark }: RestoreTarget,
+  error: Error,
+  advice: string,
+): Promise<ToolError> {
+  const ended =
+    `The restore of ${name} has ended meanwhile: another run may have completed it, or the topic was deleted. ` +
+    "'odradek topic list' shows its state";
+  const text = await restoreMarks(client, [name]).then(
+    marks => (marks.get(name) === mark ? advice : ended),
+    () => `The topic ${name} may be incomplete. Run this command again when the cluster responds`,
+  );
+  return new ToolError(`${error.message}\n${text}`);
 }
 
 /** Chooses and pins the restore point, and creates the topic. */
@@ -170,13 +188,14 @@ async function resume(job: Job) {
     );
   }
   context.complain(`Continuing the interrupted restore of ${name}.`);
+  const target = new RestoreTarget(client, name, text);
   try {
     const plan = await planAt(job, mark);
     if (checksumOf(plan) !== mark.checksum) throw new ToolError('the restore point has changed or expired');
-    return { target: new RestoreTarget(client, name, text), plan };
+    return { target, plan };
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;
-    throw new ToolError(`${error.message}\nThe restore of ${name} cannot continue. ${anew}`);
+    throw await withAdvice(target, error, `The restore of ${name} cannot continue. ${anew}`);
   }
 }
 

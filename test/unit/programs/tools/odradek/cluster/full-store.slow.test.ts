@@ -1,6 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { endTopicRestore, restoreMarks } from '../../../../../../src/common/client/admin/configs.ts';
+import { awaitPropagation } from '../../../../../../src/common/client/admin/metadata-propagation.ts';
+import {
+  commitOffsets,
+  committedOffsets,
+} from '../../../../../../src/common/client/cluster/group-offsets.ts';
 import { RecordProducer } from '../../../../../../src/common/client/producer/record-producer.ts';
 import { atBroker, snippetWith } from '../../../../../support/document-snippets.ts';
 import { MockS3, s3Error } from '../../../../../support/mock-s3.ts';
@@ -38,9 +44,10 @@ async function start(path: string, files: string[], ...more: string[]): Promise<
   await site.start(path);
 }
 
-async function untilBackedUp(): Promise<void> {
+async function untilBackedUp(broker = 1): Promise<void> {
   const nowMs = Date.now();
-  const isNew = (key: string) => key.includes('/manifests/') && Number(key.split('-').at(-1)) > nowMs;
+  const isNew = (key: string) =>
+    key.includes(`/manifests/${broker}-`) && Number(key.split('-').at(-1)) > nowMs;
   await expect.poll(() => [...s3.objects.keys()].some(isNew)).toBe(true);
 }
 
@@ -195,4 +202,61 @@ test('no report claims a backup while one broker has not finished its first', as
   await expect.poll(points, SLOWLY).toMatch(/newest .* {2}1 excluded\n/);
   expect(await points()).toMatch(/pinned as early .* 2 not covered/);
   expect(await points(`--override backup.key=${'x'.repeat(32)}`)).toMatch(/newest .* unknown\n/);
+});
+
+test("a deleted topic in one broker's old backup is no part of later points and pins", async () => {
+  await start('nodes', ['nodes/1.properties', 'nodes/2.properties']);
+  await ask('topic create clicks -p 2 -r 1');
+  const producer = new RecordProducer(site.connect(address), 'clicks');
+  for (const partition of [0, 1])
+    await producer.send([{ partition, key: null, value: randomBytes(600_000), timestamp: Date.now() }]);
+  const large = () => keysWith('/objects/').filter(key => s3.objects.get(key)!.bytes.length > 600_000);
+  await expect.poll(large).toHaveLength(2);
+  await untilBackedUp(2);
+  s3.fault = ({ operation, key }) =>
+    operation === 'PutObject' && /\/(manifests\/2-|points\/)/.test(key) ? FULL : undefined;
+  await ask('topic delete clicks');
+  await untilBackedUp(1);
+  const purge = () => ask('cluster purge-topic clicks nodes --execute');
+  await purge();
+  expect(large()).toEqual([]);
+  await run('odradek cluster points nodes --pin later');
+  const { stdout } = await run('odradek cluster points nodes');
+  for (const kind of ['newest', 'pinned as later']) expect.soft(stdout).toContain(kind);
+  expect(await purge()).toMatchObject({ exitCode: 0 });
+});
+
+test('a restore that another run has overtaken moves no group, and does not advise a deletion', async () => {
+  await start('server.properties', ['server.properties']);
+  const client = site.connect(address);
+  const commit = (offset: number) =>
+    commitOffsets(client, 'billing', [{ topic: 'orders', partition: 0, offset }]);
+  await ask('topic create orders -p 1');
+  for (const value of 'ab') await ask(`produce orders ${value}`);
+  await commit(1);
+  await untilBackedUp();
+  await ask('topic delete orders');
+  await untilBackedUp();
+  const restoreWith = (beforeDownload: () => Promise<void>) => {
+    s3.fault = ({ operation, key }) =>
+      operation === 'GetObject' && key.includes('/objects/') ? beforeDownload() : undefined;
+    return ask('topic restore orders server.properties');
+  };
+  // A topic with the mark of a real run stands for that run's unfinished restore.
+  let mark: string | undefined;
+  await restoreWith(async () => {
+    mark = (await restoreMarks(client, ['orders'])).get('orders') ?? mark;
+  });
+  await ask('topic delete orders');
+  await ask(`topic create orders -p 1 -c backup.restore.in.progress=${mark}`);
+  const overtake = async () => {
+    await endTopicRestore(client, 'orders', mark!, false);
+    await awaitPropagation(client);
+    await commit(2);
+  };
+  let overtaking: Promise<void> | undefined;
+  const { stderr } = await restoreWith(() => (overtaking ??= overtake()));
+  expect.soft((await committedOffsets(client, 'billing')).get('orders-0')?.offset).toBe(2);
+  expect(stderr).not.toMatch(/not complete|delete the topic|topic delete/);
+  expect(stderr).toContain('The restore of orders has ended meanwhile');
 });
