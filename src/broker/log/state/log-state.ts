@@ -282,7 +282,7 @@ export function allowsGaps({ cleanupPolicy, unreadableKeys }: LogConfig): boolea
   return cleanupPolicy.has('compact') || unreadableKeys.includes('cleanup.policy');
 }
 
-/** Without retention, the oldest segments of a compacted log have current values. Other replicas bring lost ones back. */
+/** The oldest segments of a log that is only compacted have current values, so other replicas bring them back. */
 export function needsOldestSegments(
   log: Pick<LogState, 'environment' | 'topicPartition' | 'config'>,
 ): boolean {

@@ -117,7 +117,7 @@ describe('batches that are left in their file', () => {
     const range = rangeAt(log, 0)!;
     log.segments.first!.log.open().truncateSync(100 * KIB);
     await runtime.settle();
-    await expect(bytesOfRange(range)).rejects.toThrow(/damaged: the file is shorter/);
+    await expect(bytesOfRange(range)).rejects.toThrow(/corrupt: the file is shorter/);
   });
 
   test('cannot be read after a truncation, even if the file has grown again', async () => {
