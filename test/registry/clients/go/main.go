@@ -111,7 +111,8 @@ func write(r record) any {
 		descriptor := protoOf(stored.Schema).Messages().ByName(protoreflect.Name(kind.Message))
 		message := dynamicpb.NewMessage(descriptor)
 		check(protojson.Unmarshal(r.Value, message))
-		data, index = must(proto.Marshal(message)), []int{descriptor.Index()}
+		// Otherwise the fields come in any order, and kafkajs misreads some orders without an error.
+		data, index = must(proto.MarshalOptions{Deterministic: true}.Marshal(message)), []int{descriptor.Index()}
 	}
 	out := &kgo.Record{Topic: r.Topic, Value: data}
 	if r.InHeader {
