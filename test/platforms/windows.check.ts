@@ -53,3 +53,28 @@ test('the files of security init start a cluster, which Ctrl-C stops cleanly', a
   cluster.child.kill('SIGINT');
   expect((await cluster.ended).output).toContain('ended with exit code 0');
 });
+
+test('cluster restore fills an empty directory from a backup', async () => {
+  const there = installation();
+  fs.mkdirSync(there.path('store'));
+  fs.writeFileSync(there.path('backup.key'), Buffer.alloc(32, 'key').toString('base64'));
+  const backup = [
+    'remote.log.storage.system.enable=true',
+    'remote.log.storage.url=store',
+    'backup.key.file=backup.key',
+    'backup.interval.ms=1000',
+  ];
+  for (const name of ['original', 'restored']) {
+    await configure(there, `${name}.properties`, name);
+    fs.appendFileSync(there.path(`${name}.properties`), ['', ...backup].join('\r\n'));
+  }
+  const original = there.odradek('server', 'start', 'original.properties', '--format-if-new');
+  await original.printed(STARTED);
+  const points = async () =>
+    (await there.odradek('cluster', 'points', 'original.properties', '--json').ended).output;
+  await expect.poll(points, { timeout: 200_000 }).toContain('"oldestPartition"');
+  await original.kill();
+  const { exitCode, output } = await there.odradek('cluster', 'restore', 'restored.properties').ended;
+  expect(exitCode, output).toBe(0);
+  await there.odradek('server', 'start', 'restored.properties').printed(STARTED);
+});

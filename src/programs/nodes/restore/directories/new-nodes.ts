@@ -17,6 +17,8 @@ import type { SupervisedNode } from '../../supervised-node.ts';
 /** An empty directory may have these. The `.tmp` files are from an interrupted first step. */
 const NO_DATA: ReadonlySet<string> = new Set([
   LOCK_FILE,
+  // On Windows the lock has a second file.
+  `${LOCK_FILE}.held`,
   'lost+found',
   RESTORE_MARKER,
   `${RESTORE_MARKER}.tmp`,
