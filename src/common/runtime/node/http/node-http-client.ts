@@ -4,6 +4,7 @@ import { checkServerIdentity } from 'node:tls';
 import type { HttpAnswer, HttpClient, HttpRequest, TlsSettings } from '../../runtime.ts';
 import { freeBuffer } from './free-buffer.ts';
 import { contextOptions } from '../network/node-tls.ts';
+import { sharedLookup } from '../network/shared-lookup.ts';
 import { askProxy, TunnelAgent, type TunnelOptions } from './proxy-tunnel.ts';
 import { StallTimer } from './stall-timer.ts';
 import { TransferTurns, TURN_BYTES } from './transfer-turns.ts';
@@ -19,6 +20,7 @@ export class NodeHttpClient implements HttpClient {
   private readonly secure = new https.Agent({ keepAlive: true, timeout: IDLE_MS });
   private readonly tunnels = new TunnelAgent({ keepAlive: true, timeout: IDLE_MS });
   private readonly turns = new TransferTurns();
+  private readonly lookup = sharedLookup();
 
   async ask(question: HttpRequest): Promise<HttpAnswer> {
     const { timeoutMs, stallMs = Infinity, unseenMs = 0, signal } = question;
@@ -77,13 +79,17 @@ export class NodeHttpClient implements HttpClient {
       bodyBytes === undefined ? question.headers : { ...question.headers, 'content-length': bodyBytes };
     // An agent cannot tell connections with a checked server name from others.
     const isPooled = keepsAlive && tls?.checksServerName !== false;
+    const { lookup } = this;
     const optionsFor = (hop: string): https.RequestOptions =>
       hop.startsWith('https:')
-        ? { method, headers, agent: isPooled ? this.secure : false, ...tlsOptions(tls) }
-        : { method, headers, agent: keepsAlive ? this.plain : false };
+        ? { method, headers, lookup, agent: isPooled ? this.secure : false, ...tlsOptions(tls) }
+        : { method, headers, lookup, agent: keepsAlive ? this.plain : false };
     if (proxy === undefined) return (url.startsWith('https:') ? https : http).request(url, optionsFor(url));
     if (!url.startsWith('https:')) return askProxy(proxy, url, new URL(url).host, optionsFor(proxy.url));
-    const tunnel: TunnelOptions['tunnel'] = { proxy, options: { ...tlsOptions(tls), signal: failed } };
+    const tunnel: TunnelOptions['tunnel'] = {
+      proxy,
+      options: { ...tlsOptions(tls), lookup, signal: failed },
+    };
     const options = { ...optionsFor(url), agent: isPooled ? this.tunnels : new TunnelAgent(), tunnel };
     return https.request(url, options);
   }

@@ -14,6 +14,7 @@ import type { NodeTls } from './node-tls.ts';
 import { receiveDecrypted } from './receive-decrypted.ts';
 import { clearTimeout, setImmediate, setTimeout } from '../real-time.ts';
 import { addressesOf, listenOnAll } from './listen-on-all.ts';
+import { sharedLookup } from './shared-lookup.ts';
 
 /** One read takes up to this much. */
 const RECEIVE_BUFFER_BYTES = 256 * 1024;
@@ -25,6 +26,7 @@ export class NodeNetwork implements Network {
   private readonly onAcceptError: (error: Error) => void;
   /** The read buffer shared by all sockets. This is safe because a read and its callback run in one step. */
   private readonly receiveBuffer = Buffer.allocUnsafeSlow(RECEIVE_BUFFER_BYTES);
+  private readonly lookup = sharedLookup();
   private tls: Promise<NodeTls> | undefined;
 
   /**
@@ -92,7 +94,8 @@ export class NodeNetwork implements Network {
         return true;
       },
     };
-    const socket = net.connect({ host: options.host, port: options.port, noDelay: true, onread });
+    const { host, port } = options;
+    const socket = net.connect({ host, port, lookup: this.lookup, noDelay: true, onread });
     return whenReady(socket, 'connect', options, () => {
       connected = new NodeSocket(socket);
       return connected;
@@ -100,7 +103,7 @@ export class NodeNetwork implements Network {
   }
 
   private async connectTls(options: ConnectOptions): Promise<Socket> {
-    const socket = (await this.loadTls()).connect(options);
+    const socket = (await this.loadTls()).connect(options, this.lookup);
     return whenReady(socket, 'secureConnect', options, () => {
       const connected = new NodeSocket(socket);
       receiveDecrypted(socket, this.receiveBuffer, chunk => connected.receive(chunk));

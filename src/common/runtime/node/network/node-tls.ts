@@ -1,5 +1,5 @@
 import { constants } from 'node:crypto';
-import { isIP, type Socket as TcpSocket } from 'node:net';
+import { isIP, type LookupFunction, type Socket as TcpSocket } from 'node:net';
 import * as tls from 'node:tls';
 import { ClosedByPeerError } from '../../closed-by-peer.ts';
 import type { ConnectOptions, SocketHandlers, TlsPeer, TlsSettings } from '../../runtime.ts';
@@ -192,11 +192,12 @@ export class NodeTls {
     });
   }
 
-  connect({ host, port, tls: settings, serverName }: ConnectOptions): tls.TLSSocket {
+  connect({ host, port, tls: settings, serverName }: ConnectOptions, lookup: LookupFunction): tls.TLSSocket {
     const name = serverName ?? host;
     const socket = tls.connect({
       host,
       port,
+      lookup,
       secureContext: this.contextOf(settings!),
       // SNI allows host names only. The certificate is checked for IP addresses too.
       ...(isIP(name) === 0 ? { servername: name } : {}),
