@@ -8,6 +8,9 @@ echo "127.0.0.1 localhost $HOSTNAME" >/run/hosts
 echo 'nameserver 127.0.0.1' >/run/resolv.conf
 for name in hosts resolv.conf; do mount --bind /run/$name /etc/$name; done
 ip link set lo up
+# Netavark 1.4 lets the MAC address of a bridge change when a container joins or leaves. Unless the bridge announces
+# that, the other containers lose their gateway, and with it DNS, until their ARP entries expire.
+echo 1 >/proc/sys/net/ipv4/conf/all/arp_notify
 
 # The limits must not exceed those of this process. Debian 12's crun does not work with hybrid cgroups.
 files=$(ulimit -Hn) tasks=$(ulimit -Hu | sed s/unlimited/-1/)

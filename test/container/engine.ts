@@ -1,5 +1,7 @@
 import { cpSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
+import { get, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
 import { temporaryFolder } from '../support/broker-target.ts';
@@ -97,6 +99,17 @@ export class Engine {
 
   podman(args: readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
     return this.spawn(['podman', ...args], options).result;
+  }
+
+  /** Reads a path of Docker's API. That is much cheaper than a `podman` command, so loops that wait use it. */
+  async read(path: string): Promise<Buffer> {
+    const socketPath = `/proc/${this.firstPid}/root/run/engine.sock`;
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      get({ socketPath, path, agent: false }, resolve).on('error', reject);
+    });
+    const body = await buffer(response);
+    if (response.statusCode !== 200) throw new Error(`${path}: ${body}`);
+    return body;
   }
 
   async compose(args: readonly string[], options: CommandOptions): Promise<CommandResult> {

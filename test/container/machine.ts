@@ -22,7 +22,15 @@ export async function parseYaml<T>(text: string): Promise<T[]> {
 }
 
 const PROJECT = 'check';
-const PATIENCE = { timeout: 200_000, interval: 500 };
+const PATIENCE = { timeout: 200_000, interval: 250 };
+/** Each frame of a log begins with four bytes for its stream and four for its length. */
+const FRAME_HEADER_BYTES = 8;
+
+interface Inspection {
+  readonly State: { Running: boolean };
+  readonly GraphDriver: { Data: { UpperDir: string } };
+  readonly Mounts: readonly { Name?: string; Source: string }[];
+}
 
 export class Container {
   /** Both outputs, as of the last wait. */
@@ -43,7 +51,7 @@ export class Container {
   /** Waits until the log matches. Fails if the container ends before. */
   async logs(pattern: RegExp): Promise<this> {
     await vi.waitUntil(async () => {
-      const isRunning = (await this.inspect('{{.State.Running}}')) === 'true';
+      const isRunning = (await this.inspect()).State.Running;
       return pattern.test(await this.readLog()) || !isRunning;
     }, PATIENCE);
     expect(this.log).toMatch(pattern);
@@ -83,10 +91,9 @@ export class Container {
   /** Fails if a secret is in the log, or in a file that the container has written and that every user can read. */
   async expectHidden(secret: string): Promise<void> {
     expect(await this.readLog()).not.toContain(secret);
-    const folders = await this.inspect(
-      '{{.GraphDriver.Data.UpperDir}}{{range .Mounts}}{{if .Name}}|{{.Source}}{{end}}{{end}}',
-    );
-    const readable = [...folders.split('|'), '-type', 'f', '-perm', '-o=r', '-size', '-2M'];
+    const { GraphDriver, Mounts } = await this.inspect();
+    const volumes = Mounts.filter(each => each.Name).map(each => each.Source);
+    const readable = [GraphDriver.Data.UpperDir, ...volumes, '-type', 'f', '-perm', '-o=r', '-size', '-2M'];
     const args = [...readable, '-exec', 'grep', '-lF', secret, '{}', '+'];
     expect(await runCommand('find', args, { allowedExitCodes: [1] })).toMatchObject({
       stdout: '',
@@ -95,13 +102,18 @@ export class Container {
   }
 
   async readLog(): Promise<string> {
-    const { stdout, stderr } = await this.engine.podman(['logs', this.id]);
-    this.log = stdout + stderr;
+    let rest = await this.engine.read(`/containers/${this.id}/logs?stdout=true&stderr=true`);
+    this.log = '';
+    while (rest.length > 0) {
+      const end = FRAME_HEADER_BYTES + rest.readUInt32BE(4);
+      this.log += rest.subarray(FRAME_HEADER_BYTES, end);
+      rest = rest.subarray(end);
+    }
     return this.log;
   }
 
-  private async inspect(format: string): Promise<string> {
-    return (await this.engine.podman(['container', 'inspect', '--format', format, this.id])).stdout.trim();
+  private async inspect(): Promise<Inspection> {
+    return JSON.parse(String(await this.engine.read(`/containers/${this.id}/json`)));
   }
 }
 

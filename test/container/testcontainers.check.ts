@@ -88,17 +88,15 @@ test.for([
   const options = { cwd: machine.folder, keepInputOpen: true, timeoutMs: 280_000, onLine };
   const program = engine.spawn([...(await PROGRAMS[language]()), variant], options);
   try {
-    const [, id, address] = await engine.withHealthChecks(
-      Promise.race([started, program.result.then((): string[] => [])]),
-    );
+    const [, id, address] = await Promise.race([started, program.result.then((): string[] => [])]);
     const client = variant === 'sasl' ? `${address} ${LOGIN}` : address!;
     const container = new Container(engine, id!);
     // Node's module waits only for the first line of its own script, whatever the image.
-    if (language === 'Node') await container.healthy();
+    if (language === 'Node') await container.ready();
     await machine.produce(client, 'first');
-    const args = ['-G', 'group', '-o', 'beginning', '-e', '-q', 'orders'];
+    const args = ['-G', 'group', '-o', 'beginning', '-e', '-q', '-X', 'fetch.wait.max.ms=10', 'orders'];
     expect((await machine.kcat(client, args)).stdout).toBe('first\n');
-    await container.ready();
+    await (await container.ready()).healthy();
     // The modules go on after an error in their scripts.
     expect(container.log).not.toMatch(/denied|not found|No such file|"level":"error"/);
     await container.expectHidden(SECRET);

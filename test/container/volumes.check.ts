@@ -1,6 +1,6 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, describe, expect, test, vi } from 'vitest';
 import { apacheKafka } from '../support/apache-kafka.ts';
 import { fetchCondaProgram } from '../support/conda.ts';
 import { projectRoot } from '../support/project.ts';
@@ -87,7 +87,9 @@ describe('a single node', () => {
       timeoutMs: 250_000,
     });
     try {
-      await machine.kcat(CLIENT, ['-L', '-m', '200'], { timeoutMs: 210_000 });
+      const isUp = async (): Promise<boolean> =>
+        (await machine.kcat(CLIENT, ['-L', '-m', '2'], { allowedExitCodes: [1] })).exitCode === 0;
+      await vi.waitUntil(() => apache.child.exitCode !== null || isUp(), 200_000);
       await machine.produce(CLIENT, 'of Apache Kafka');
     } finally {
       apache.child.kill('SIGTERM');
