@@ -8,6 +8,8 @@ echo "127.0.0.1 localhost $HOSTNAME" >/run/hosts
 echo 'nameserver 127.0.0.1' >/run/resolv.conf
 for name in hosts resolv.conf; do mount --bind /run/$name /etc/$name; done
 ip link set lo up
+# With no IPv4 address but 127.0.0.1, kcat could not resolve localhost until a container runs (AI_ADDRCONFIG).
+ip address add 127.0.0.2/8 dev lo
 # Netavark 1.4 lets the MAC address of a bridge change when a container joins or leaves. Unless the bridge announces
 # that, the other containers lose their gateway, and with it DNS, until their ARP entries expire.
 echo 1 >/proc/sys/net/ipv4/conf/all/arp_notify

@@ -1,6 +1,6 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, describe, expect, test } from 'vitest';
 import { apacheKafka } from '../support/apache-kafka.ts';
 import { fetchCondaProgram } from '../support/conda.ts';
 import { projectRoot } from '../support/project.ts';
@@ -87,9 +87,7 @@ describe('a single node', () => {
       timeoutMs: 250_000,
     });
     try {
-      const isUp = async (): Promise<boolean> =>
-        (await machine.kcat(CLIENT, ['-L', '-m', '2'], { allowedExitCodes: [1] })).exitCode === 0;
-      await vi.waitUntil(() => apache.child.exitCode !== null || isUp(), 200_000);
+      await machine.kcat(CLIENT, ['-L', '-m', '200'], { timeoutMs: 210_000 });
       await machine.produce(CLIENT, 'of Apache Kafka');
     } finally {
       apache.child.kill('SIGTERM');
@@ -249,7 +247,8 @@ describe('three voters', () => {
     const empty = await allReady(machine.up({ a: one }));
     await context.expect.poll(logsOfOthers).toMatch(/begun the cluster anew/);
     await empty.a.kill();
-    expect(await machine.consume(CLIENT)).toBe('kept\n');
+    // The high watermark of a new leader can lag until the killed broker has left the ISR.
+    await context.expect.poll(() => machine.consume(CLIENT)).toBe('kept\n');
 
     machine.emptyVolume('data-1');
     const all = 'kafka-1:9001,kafka-2:9001,kafka-3:9001';
