@@ -77,7 +77,13 @@ test('a browser logs in, moves about, watches live and exports, and never leaves
   await tab.button('Produce').click();
   await tab
     .field('Value')
-    .evaluate((field, length) => Object.assign(field, { value: 'x'.repeat(length) }), 1_100_000);
+    .evaluate(
+      (field, length) =>
+        Object.assign(field, { value: 'x'.repeat(length) }).dispatchEvent(
+          new Event('input', { bubbles: true }),
+        ),
+      1_100_000,
+    );
   await tab.button('Produce').click();
   await tab.sees('larger than the proxy allows');
   await tab.button('Cancel').click();
