@@ -17,6 +17,9 @@ export interface CheckedBatches extends Copy {
 const READS_MAX = 6;
 export const OTHER_HISTORY = 'it has another history';
 
+/** A copy contradicts the recorded leader epoch, and was not allowed to correct it. */
+export class OtherEpochError extends Error {}
+
 /**
  * Reads a {@link CopySource} for one attempt to repair `log`. It returns only batches with the right framing, checksum
  * and order, and with the leader epoch that `log` has at their offset. Two logs with the same epoch at one offset have
@@ -39,10 +42,11 @@ export class CheckedCopy {
   }
 
   /** The batches from the one that holds or follows `offset`. Rejects with `RepairRefusedError`. */
-  async read(offset: Offset, isLastResort = false): Promise<CheckedBatches> {
+  async read(offset: Offset, isLastResort = false, mayCorrect = true): Promise<CheckedBatches> {
     let copy = await this.readSound(offset);
     const { bytes } = copy.batches[0]!;
     if (!this.fits(copy.batches[0]!)) {
+      if (!mayCorrect) throw new OtherEpochError();
       // No checksum covers an epoch, so the difference must show twice.
       copy = await this.readSound(offset);
       if (!bytes.equals(copy.batches[0]!.bytes)) throw new RepairRefusedError('two reads of it differ');

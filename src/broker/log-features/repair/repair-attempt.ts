@@ -7,7 +7,7 @@ import type { LogEnvironment } from '../../log/state/log-environment.ts';
 import type { Damage } from '../../log/segment/log-segment.ts';
 import { checkedSteps, runInTurns } from '../../log/segment/read-steps.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
-import { type CheckedBatches, CheckedCopy } from './checked-copy.ts';
+import { type CheckedBatches, CheckedCopy, OtherEpochError } from './checked-copy.ts';
 import { type CopySource, NoCopyError, RepairRefusedError } from './copy-source.ts';
 
 /** Why a range was not repaired, by the name of the source, or {@link THIS_BROKER}. */
@@ -79,15 +79,18 @@ export class RepairAttempt {
     select: (read: CheckedBatches, copy: CheckedCopy) => CheckedBatches['batches'],
     isLastResort = false,
   ): Promise<(CheckedBatches & { readonly copy: CheckedCopy }) | undefined> {
-    for (const copy of new Set(copies)) {
+    const order = [...new Set(copies)];
+    for (const [turn, copy] of order.entries()) {
       try {
-        const read = await copy.read(offset, isLastResort);
+        const read = await copy.read(offset, isLastResort, turn > order.indexOf(copy));
         if (read.batches[0]!.baseOffset < offset && offset > this.log.logStartOffset)
           throw new NoCopyError(`it has another history: no batch begins at offset ${offset}`);
         return { ...read, batches: select(read, copy), copy };
       } catch (error) {
-        if (this.isOver || !(error instanceof RepairRefusedError)) throw error;
-        this.refusalsOf(damage).set(copy.name, error);
+        // Its own epoch may be the corrupt one, so the sources that agree with the log come first.
+        if (error instanceof OtherEpochError) order.push(copy);
+        else if (this.isOver || !(error instanceof RepairRefusedError)) throw error;
+        else this.refusalsOf(damage).set(copy.name, error);
       }
     }
     if (isLastResort || !damage.isUnsynced || !this.isFinal(damage)) return undefined;

@@ -216,14 +216,20 @@ describe('the recorded epochs stay', () => {
   });
 });
 
-test('a copy with a lowered epoch does not overrule the recorded one', async () => {
-  const [own, other] = await Promise.all([filled(), filled()]);
-  own.flip(12);
-  const lowered = other.bytes;
-  new RecordBatch(lowered, 6 * SIZE).setPartitionLeaderEpoch(3);
-  await own.repairFrom(uncheckedSource(lowered), other.source);
-  expect([own.bytes, own.log.epochEntries]).toEqual([other.bytes, EPOCHS]);
-});
+test.each([
+  [12, 3],
+  [10, 4],
+])(
+  'a copy of offset %i with the wrong epoch %i does not overrule the recorded one',
+  async (offset, epoch) => {
+    const [own, other] = await Promise.all([filled(), filled()]);
+    own.flip(offset);
+    const wrong = other.bytes;
+    new RecordBatch(wrong, (offset / 2) * SIZE).setPartitionLeaderEpoch(epoch);
+    await own.repairFrom(uncheckedSource(wrong), other.source);
+    expect([own.bytes, own.log.epochEntries]).toEqual([other.bytes, EPOCHS]);
+  },
+);
 
 test('a recovery without a leader-epoch-checkpoint also learns the epochs below the recovery point', async () => {
   const before = await filled();
