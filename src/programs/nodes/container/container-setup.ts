@@ -25,6 +25,8 @@ import { refuseZookeeperCluster, translateAddress, translateAuthorizer } from '.
 /** The image's own configuration file. It counts only if another file is mounted over it. */
 export const OWN_FILE = '/etc/odradek/server.properties';
 const SHIPPED_FILE = '/opt/odradek/config/docker/server.properties';
+/** A link to {@link OWN_FILE}, unless a folder is mounted over it. */
+const LINKED_FILE = '/opt/kafka/config/server.properties';
 /** The places at which the images of Apache Kafka and Bitnami take a configuration file. */
 const OTHER_FILES = [
   '/mnt/shared/config/server.properties',
@@ -151,9 +153,15 @@ function clusterIdOf(variables: Variables): ContainerSetup['clusterId'] {
 
 function mountedFile(context: NodeContext): PropertiesFile | undefined {
   const has = (path: string): boolean => context.runtime.disk.statSync(path) !== undefined;
-  const isShipped = (): boolean =>
-    has(SHIPPED_FILE) && readFile(context, OWN_FILE).equals(readFile(context, SHIPPED_FILE));
-  const paths = [...(has(OWN_FILE) && !isShipped() ? [OWN_FILE] : []), ...OTHER_FILES.filter(has)];
+  const ifChanged = (path: string, original: string): string[] =>
+    has(path) && !(has(original) && readFile(context, path).equals(readFile(context, original)))
+      ? [path]
+      : [];
+  const paths = [
+    ...ifChanged(OWN_FILE, SHIPPED_FILE),
+    ...ifChanged(LINKED_FILE, OWN_FILE),
+    ...OTHER_FILES.filter(has),
+  ];
   if (paths.length > 1)
     throw new ToolError(`${paths.join(' and ')} are mounted, but a node has one file: remove the others`);
   return paths.length === 0 ? undefined : readPropertiesFile(context, paths[0]!);

@@ -43,7 +43,7 @@ export function usedDirectories(disk: Disk): string[] {
 /**
  * Chooses the directory of a node whose configuration names none: the default directory of any image that has data,
  * or else the first one that is on a volume. `passedOver` has the other mounts that may be meant for a new node's data.
- * Throws {@link ToolError} if several have data.
+ * Throws {@link ToolError} if several have data, or if the data is not on the volume that was mounted for it.
  */
 export function defaultDataDirectory(
   disk: Disk,
@@ -55,12 +55,24 @@ export function defaultDataDirectory(
       `${used.join(' and ')} each hold the data of a node, so nothing is started. Name the right one in KAFKA_LOG_DIRS`,
     );
   }
-  if (used.length === 1) return { directory: used[0]!, passedOver: [] };
-  const mounted = namedMounts(disk);
-  if (!hasZookeeper) mounted.delete(ZOOKEEPER_VOLUME);
+  const named = namedMounts(disk);
+  const mounted = new Set(named);
+  if (!hasZookeeper && (mounted.has(OWN_DIRECTORY) || !isFreeForData(disk, ZOOKEEPER_VOLUME)))
+    mounted.delete(ZOOKEEPER_VOLUME);
   const [directory, paths] = [...OTHER_DIRECTORIES].find(([, each]) =>
     each.some(path => mounted.has(path)),
   ) ?? [OWN_DIRECTORY, [OWN_DIRECTORY]];
+  const [found] = used;
+  if (found !== undefined) {
+    const isMounted = (each: string): boolean => [...named].some(path => `${each}/`.startsWith(`${path}/`));
+    if (isMounted(found) || !isMounted(directory)) return { directory: found, passedOver: [] };
+    throw new ToolError(
+      `the volume for ${directory} has no data, while ${found} has the data of a node and would lose it with the ` +
+        `container, so nothing is started. Do not remove the container. Set KAFKA_LOG_DIRS=${found} to leave the ` +
+        'data there, or move it and start again:\n' +
+        `  docker run --rm --volumes-from CONTAINER IMAGE sh -c 'mkdir -p ${directory} && mv ${found}/* ${directory}'`,
+    );
+  }
   // Many containers have a /tmp that does not last, so it is never chosen.
   const others = [OWN_DIRECTORY, ...[...OTHER_DIRECTORIES.values()].flat(), '/tmp'];
   const isNamed = directory === OWN_DIRECTORY && mounted.has(OWN_DIRECTORY);
@@ -68,6 +80,14 @@ export function defaultDataDirectory(
     directory,
     passedOver: isNamed ? [] : others.filter(path => mounted.has(path) && !paths.includes(path)),
   };
+}
+
+function isFreeForData(disk: Disk, path: string): boolean {
+  try {
+    return disk.readDirectorySync(path).every(({ name }) => /^(kafka-logs|lost\+found$)/.test(name));
+  } catch {
+    return false;
+  }
 }
 
 /** The mount points, without the image's own volumes if they are anonymous. */

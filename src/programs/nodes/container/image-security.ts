@@ -92,15 +92,26 @@ export function applyBitnamiTls(context: NodeContext, variables: Variables, sett
   const listeners = settings.listenersWith(/SSL$/);
   const isPem = context.environment['KAFKA_TLS_TYPE']?.toUpperCase() === 'PEM';
   const ending = isPem ? 'pem' : 'jks';
-  const keyStore = listeners.length > 0 ? find(`kafka.keystore.${ending}`) : undefined;
+  if (listeners.length === 0) return;
+  const keyStore = find(`kafka.keystore.${ending}`);
+  // The demand for client certificates also holds for stores with other names.
+  const clientAuth = variables.take('KAFKA_TLS_CLIENT_AUTH') ?? (keyStore && 'required');
+  if (clientAuth !== undefined) settings.setIfMissing('ssl.client.auth', clientAuth, 'KAFKA_TLS_*');
+  for (const listener of listeners) {
+    const name = `KAFKA_TLS_${listener}_CLIENT_AUTH`;
+    const value = variables.take(name);
+    if (value !== undefined)
+      settings.set(`listener.name.${listener.toLowerCase()}.ssl.client.auth`, value, name);
+  }
+  const trustStore =
+    variables.take('KAFKA_TLS_TRUSTSTORE_FILE') ??
+    ((keyStore ?? clientAuth) && find(`kafka.truststore.${ending}`));
+  if (trustStore) settings.setIfMissing('ssl.truststore.location', trustStore, 'KAFKA_TLS_*');
   if (keyStore === undefined) return;
   variables.take('KAFKA_TLS_TYPE');
-  const trustStore = variables.take('KAFKA_TLS_TRUSTSTORE_FILE') ?? find(`kafka.truststore.${ending}`);
   const password = secretOf(context, variables, 'KAFKA_CERTIFICATE_PASSWORD');
   const values = {
-    'ssl.client.auth': variables.take('KAFKA_TLS_CLIENT_AUTH') ?? 'required',
     'ssl.key.password': password,
-    'ssl.truststore.location': trustStore,
     ...(isPem
       ? {
           'ssl.keystore.type': 'PEM',
@@ -116,12 +127,6 @@ export function applyBitnamiTls(context: NodeContext, variables: Variables, sett
   };
   for (const [key, value] of Object.entries(values)) {
     if (value !== undefined) settings.setIfMissing(key, value, 'KAFKA_TLS_*');
-  }
-  for (const listener of listeners) {
-    const name = `KAFKA_TLS_${listener}_CLIENT_AUTH`;
-    const value = variables.take(name);
-    if (value !== undefined)
-      settings.set(`listener.name.${listener.toLowerCase()}.ssl.client.auth`, value, name);
   }
 }
 

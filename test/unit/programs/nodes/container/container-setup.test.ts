@@ -226,6 +226,28 @@ describe('a broker that was written for ZooKeeper', () => {
   });
 });
 
+test('a folder that is mounted at /opt/kafka/config is read', () => {
+  const files = { '/opt/kafka/config/server.properties': 'super.users=User:admin' };
+  expect(configOf(NODE, files).text('super.users')).toBe('User:admin');
+});
+
+test.each([
+  ['KAFKA_TLS_CLIENT_AUTH', 'ssl.client.auth'],
+  ['KAFKA_TLS_SSL_CLIENT_AUTH', 'listener.name.ssl.ssl.client.auth'],
+])('%s also holds for a key store with another name', (name, key) => {
+  const { settings } = setupOf({
+    KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://kafka:9092,SSL://kafka:9094',
+    KAFKA_CFG_SSL_KEYSTORE_LOCATION: '/certs/own.jks',
+    KAFKA_CFG_SSL_KEYSTORE_PASSWORD: 'secret',
+    KAFKA_TLS_TRUSTSTORE_FILE: '/certs/trust.jks',
+    [name]: 'required',
+  });
+  expect([key, 'ssl.truststore.location'].map(each => settings.get(each))).toEqual([
+    'required',
+    '/certs/trust.jks',
+  ]);
+});
+
 describe('the data directory', () => {
   const mounts = (...paths: string[]): Texts => ({
     '/proc/self/mountinfo': ['/', '/var/lib/odradek', '/var/lib/kafka', '/kafka', ...paths]
@@ -244,6 +266,23 @@ describe('the data directory', () => {
     ],
   ])('is named in a warning if it leaves out one of the mounts %j', (paths, text) => {
     expect(warningsOf(NODE, mounts(...paths))).toEqual([expect.stringMatching(text)]);
+  });
+
+  test('is not left on an anonymous volume when a named one is added', () => {
+    const data = { '/var/lib/odradek/meta.properties': '' };
+    const files = { ...mounts('/var/lib/kafka/data'), ...data };
+    expect(() => setupOf(NODE, files)).toThrow('mv /var/lib/odradek/* /var/lib/kafka/data');
+    expect(configOf({ ...NODE, KAFKA_LOG_DIRS: '/var/lib/odradek' }, files).logDirs).toEqual([
+      '/var/lib/odradek',
+    ]);
+    expect(warningsOf(NODE, { ...mounts('/var/lib/kafka/data', '/var/lib/odradek'), ...data })).toEqual([]);
+  });
+
+  test.each([
+    ['/kafka/kafka-logs-old/file', '/kafka/kafka-logs'],
+    ['/kafka/create-topics.sh', '/var/lib/odradek'],
+  ])('without ZooKeeper and with a volume that has %s is %s', (path, directory) => {
+    expect(configOf(NODE, { ...mounts('/kafka'), [path]: '' }).logDirs).toEqual([directory]);
   });
 
   test.each([[[]], [['/bitnami']], [['/var/lib/odradek', '/tmp']]])(
@@ -267,9 +306,9 @@ describe('the data directory', () => {
     '/tmp/kraft-combined-logs',
     '/tmp/kafka-logs',
   ])('is %s if that has data', path =>
-    expect(configOf(NODE, { [`${path}/meta.properties`]: META, ...mounts('/bitnami') }).logDirs).toEqual([
-      path,
-    ]),
+    expect(
+      configOf(NODE, { [`${path}/meta.properties`]: META, ...mounts('/bitnami', directory) }).logDirs,
+    ).toEqual([path]),
   );
 
   test.each([
