@@ -307,7 +307,7 @@ describe('the data directory', () => {
     '/tmp/kafka-logs',
   ])('is %s if that has data', path =>
     expect(
-      configOf(NODE, { [`${path}/meta.properties`]: META, ...mounts('/bitnami', directory) }).logDirs,
+      configOf(NODE, { [`${path}/meta.properties`]: META, ...mounts('/bitnami', path) }).logDirs,
     ).toEqual([path]),
   );
 
