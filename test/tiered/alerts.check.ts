@@ -95,7 +95,12 @@ function trouble(
     };
     await expect.poll(look, { interval: 100 }).toEqual(alerts);
     const entries = alerts.map(alert => new TroubleshootingEntry(alert));
-    for (const entry of entries) await entry.diagnose(terminal);
+    // A broker checks at most one suspected segment a second, so a single failed read may leave no diagnosis.
+    const meanwhile: typeof terminal = async command => {
+      if (lasts) await goOn?.();
+      return terminal(command);
+    };
+    for (const entry of entries) await entry.diagnose(meanwhile);
     await mend?.();
     for (const entry of entries) await entry.fix(terminal);
     if (!lasts) await prometheus.expectFalse(alerts, running);
