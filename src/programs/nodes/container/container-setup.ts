@@ -210,19 +210,21 @@ function chooseDirectory(disk: Disk, variables: Variables, settings: Settings): 
   return directory;
 }
 
-/** Refuses a variable that leads away from the data in a default directory, to directories without any. */
+/** Refuses a setting that leads away from the data in a default directory, to directories without any. */
 function refuseForsakenVolume(
   { runtime: { disk } }: NodeContext,
   settings: Settings,
   config: KafkaConfig,
 ): void {
-  const variable = settings.originOf('log.dirs') ?? settings.originOf('log.dir');
-  if (variable === undefined || directoriesOf(config).some(directory => hasData(disk, directory))) return;
+  // Earlier releases did not read that file, and put their data into a default directory.
+  const inFile = settings.file?.name === LINKED_FILE ? LINKED_FILE : undefined;
+  const origin = settings.originOf('log.dirs') ?? settings.originOf('log.dir') ?? inFile;
+  if (origin === undefined || directoriesOf(config).some(directory => hasData(disk, directory))) return;
   const [used] = usedDirectories(disk);
   if (used === undefined) return;
   throw new ToolError(
-    `${variable} names ${config.logDirs.join(', ')} without data, while ${used} has the data of a node, so ` +
-      'nothing is started. Remove the variable to go on with that data, or the volume to begin anew',
+    `${origin} names ${config.logDirs.join(', ')} without data, while ${used} has the data of a node, so ` +
+      'nothing is started. Remove that setting to go on with that data, or the volume to begin anew',
   );
 }
 

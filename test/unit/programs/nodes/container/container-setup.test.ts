@@ -231,6 +231,14 @@ test('a folder that is mounted at /opt/kafka/config is read', () => {
   expect(configOf(NODE, files).text('super.users')).toBe('User:admin');
 });
 
+test('a file in that folder does not lead away from existing data', () => {
+  const files = {
+    '/opt/kafka/config/server.properties': 'log.dirs=/tmp/new',
+    '/var/lib/odradek/meta.properties': META,
+  };
+  expect(() => setupOf(NODE, files)).toThrow('names /tmp/new without data');
+});
+
 test.each([
   ['KAFKA_TLS_CLIENT_AUTH', 'ssl.client.auth'],
   ['KAFKA_TLS_SSL_CLIENT_AUTH', 'listener.name.ssl.ssl.client.auth'],
