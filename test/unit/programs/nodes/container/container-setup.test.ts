@@ -335,7 +335,7 @@ describe('the data directory', () => {
     expect(configOf({ ...NODE, KAFKA_LOG_DIRS: '/var/lib/odradek' }, both).logDirs).toEqual([
       '/var/lib/odradek',
     ]);
-    expect(() => setupOf({ ...NODE, KAFKA_LOG_DIRS: '/tmp/new' }, own)).toThrow('Remove the variable');
+    expect(() => setupOf({ ...NODE, KAFKA_LOG_DIRS: '/tmp/new' }, own)).toThrow('Remove that setting');
   });
 });
 
