@@ -7,7 +7,7 @@ import { ifGiven } from './refusals.ts';
 export const FINISH_RESTORE =
   "If 'odradek topic restore' is not running any more, run it again. To give the restore up, delete the topic.";
 
-/** Those of `topics` whose restore has not finished, as far as the user may describe their configurations. */
+/** Returns the topics whose restore has not finished. It omits topics whose configuration the user may not describe. */
 export async function incompleteTopics(
   client: ClusterClient,
   topics: readonly string[],
