@@ -78,7 +78,7 @@ test('three replicas with damage in three places of one segment end whole, and s
   expect([2, 3].map(id => bytesOn(id).equals(bytesOn(1)))).toEqual([true, true]);
 });
 
-test('without a copy nothing is cut, and the advice ends the damage', async () => {
+test('without a copy nothing is cut, and the advice ends the corruption', async () => {
   await start([odradek()], { 'healing.scrub.interval.ms': '1000', 'min.insync.replicas': '1' });
   await writeTopic(cluster.bootstrap, 'orders', RECORDS);
   const { process } = cluster.node(1);

@@ -24,7 +24,7 @@ export function applyRetention(log: LocalLog, holds: LogHolds, cutter: LogCutter
   const undecided = deletable.find(segment => log.damage.mayHideMarker(segment));
   if (undecided !== undefined) {
     logger.warn(
-      'retention deletes damage that may hide the end of a transaction: if read_committed consumers wait, find ' +
+      'retention deletes corruption that may hide the end of a transaction: if read_committed consumers wait, find ' +
         'the transaction with odradek txn hanging, and end it with odradek txn abort',
       { log: log.directory, undecidedOffset: undecided.undecidedOffset },
     );

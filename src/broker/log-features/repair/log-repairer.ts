@@ -258,10 +258,10 @@ export class LogRepairer {
     const undecided =
       undecidedOffset === undefined
         ? ''
-        : ` The damage may hide a transaction's end, so read_committed consumers stop at offset ${undecidedOffset}.` +
-          ' If they also wait behind the damage, look for an open transaction with odradek txn hanging.';
+        : ` The corruption may hide a transaction's end, so read_committed consumers stop at offset ${undecidedOffset}.` +
+          ' If they also wait behind the corruption, look for an open transaction with odradek txn hanging.';
     const giveUp = log.config.cleanupPolicy.has('delete')
-      ? ` kafka-delete-records.sh with offset ${endOffset} ends the damage, and deletes all earlier records too.`
+      ? ` kafka-delete-records.sh with offset ${endOffset} ends the corruption, and deletes all earlier records too.`
       : '';
     return `${lost} let consumers continue at offset ${endOffset}.${undecided}${giveUp}`;
   }

@@ -16,6 +16,7 @@ import type { UnifiedLog } from '../../log/unified-log.ts';
 import { type CheckedBatches, CheckedCopy, isWholeFrom, leading } from './checked-copy.ts';
 import { type Copy, NoCopyError, RepairRefusedError } from './copy-source.ts';
 import { absentUpTo, isLost } from './lost-end.ts';
+import { CopiedTransactions } from './lost-markers.ts';
 import { compactedEnd, hasRecords, type RepairAttempt, startOf, THIS_BROKER } from './repair-attempt.ts';
 
 const CHUNK_BYTES = 1024 * 1024;
@@ -60,13 +61,17 @@ export async function resyncLog(
     { name: THIS_BROKER, read: offset => readOwn(log, offset) },
     attempt.pause,
   );
+  let reason = 'no source is whole, and parts of several could bring back deleted keys';
   for (const first of [own, ...copies]) {
     attempt.check(replacements.of(log) === undefined);
     if (replacements.roomBeside(log) < log.sizeInBytes)
       throw new RepairRefusedError(`the repair needs ${log.sizeInBytes} free bytes in ${log.logDirectory}`);
     const copy = replacements.create(log, log.logStartOffset);
     try {
-      if (await new LogResync(attempt, replacements, own, damages.at(-1)!).run(first, adopt)) return;
+      const resync = new LogResync(attempt, replacements, own, damages.at(-1)!);
+      if (await resync.run(first, adopt)) return;
+      if (resync.doubtfulOffset !== undefined)
+        reason = `no source is whole, and a new copy could abort a committed transaction at offset ${resync.doubtfulOffset}`;
     } catch (error) {
       // A file that has gone with the copy is no failure of the disk.
       attempt.check(replacements.of(log) === copy);
@@ -75,7 +80,6 @@ export async function resyncLog(
       if (replacements.of(log) === copy) replacements.discard(log);
     }
   }
-  const reason = 'no source is whole, and parts of several could bring back deleted keys';
   const refusals = attempt.refusalsOf(damages.at(-1)!).set(THIS_BROKER, new NoCopyError(reason));
   for (const { endOffset } of damages) attempt.refusals.set(endOffset, refusals);
 }
@@ -114,6 +118,9 @@ function* soundFrom(segment: LogSegment, offset: Offset): ReadSteps<RecordBatch[
 
 /** Fills one replacement of a log, and swaps it in. */
 class LogResync {
+  /** The start of a transaction whose marker may be lost, if the copy has ended for that reason. */
+  doubtfulOffset: Offset | undefined;
+  private readonly transactions: CopiedTransactions;
   private readonly attempt: RepairAttempt;
   private readonly replacements: ReplacementLogs;
   private readonly own: CheckedCopy;
@@ -137,6 +144,7 @@ class LogResync {
     this.own = own;
     this.damage = damage;
     this.copy = replacements.of(attempt.log)!;
+    this.transactions = new CopiedTransactions(attempt.log);
   }
 
   /** Resolves with `false` if no source can continue a copy that begins with `first`. */
@@ -208,6 +216,7 @@ class LogResync {
         return false;
       }
       const batches = read.copy === own ? read.batches : await this.withOwn(read);
+      if (this.doubts(await this.transactions.findWrongAbort(offset, batches))) return false;
       if (copy.isShortOfSpace) throw new RepairRefusedError('the disk is full');
       // Retention and compaction go by segments, so the copy keeps their borders.
       const { baseOffset } = log.segments.floor(batches[0]!.baseOffset) ?? copy.segments.active;
@@ -218,7 +227,13 @@ class LogResync {
         batches.map(batch => batch.bytes),
       );
     }
-    return true;
+    return !this.doubts(await this.transactions.findWronglyOpen(copy.logEndOffset));
+  }
+
+  private doubts(offset: Offset | undefined): boolean {
+    this.check();
+    this.doubtfulOffset = offset;
+    return offset !== undefined;
   }
 
   /** Leaves a gap in the copy, as far as neither the log nor any source has bytes from `offset` on. */
@@ -229,6 +244,7 @@ class LogResync {
     this.check();
     if (next <= offset) return false;
     if (log.damage.overlapping(offset, next).length > 0) this.losses.set(offset, next);
+    this.transactions.onGap(next);
     copy.roll(next);
     copy.local.skipToActiveSegment();
     return true;

@@ -62,7 +62,8 @@ export async function absentUpTo(
   for (const copy of copies) {
     for (let offset = from; offset < end; ) {
       try {
-        const { batches, removals } = await copy.read(offset);
+        // Only at `from` have the other sources been asked, which must come before an epoch is corrected.
+        const { batches, removals } = await copy.read(offset, false, offset === from);
         const isCompacted =
           removals === undefined || offset < max64(removals.endOffset, removals.cleanOffset);
         end = log.local.mayBeCompacted && isCompacted ? offset : min64(end, firstOffsetOf(batches[0]!));

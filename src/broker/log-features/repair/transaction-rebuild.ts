@@ -1,3 +1,4 @@
+import type { Offset } from '../../../common/base/int64.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { DiskFile } from '../../../common/runtime/runtime.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
@@ -11,6 +12,7 @@ import { syncSnapshot } from '../tier/boundary-snapshots.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { RepairRefusedError } from './copy-source.ts';
 import { furtherDamage } from './local-bytes.ts';
+import { endAtGap } from './lost-markers.ts';
 import type { Patch } from './patch.ts';
 
 /** The end of the log is replayed on the event loop once it is this short, so that no append comes in between. */
@@ -18,7 +20,7 @@ const REPLAY_NOW_BYTES = 1024 * 1024;
 const STAGED_RETRY_MS = 5;
 
 /**
- * Replays the log with the patches of one closed segment. A recovery that skips a damaged batch leaves it out of the
+ * Replays the log with the patches of one closed segment. A recovery that skips a corrupt batch leaves it out of the
  * producer state, of the later snapshots and of the transaction indexes. All three are put right, also on disk, before
  * the segment is replaced: the damage, which is the only sign of their fault, outlasts a crash until then.
  */
@@ -35,6 +37,8 @@ export class TransactionRebuild {
   private scratch!: Pick<LogSegment, 'indexes'>;
   /** The position up to which that segment is replayed. */
   private position = 0;
+  /** The offset behind the last batch of that part. */
+  private endOffset: Offset = 0;
 
   constructor(log: UnifiedLog, patches: readonly Patch[], file: DiskFile, check: () => void) {
     this.log = log;
@@ -52,9 +56,8 @@ export class TransactionRebuild {
     let segment = segments.findLast(each => each.baseOffset <= this.state.mapEndOffset) ?? segments[0]!;
     for (;;) {
       await this.replay(segment, isWhole);
-      const isAffected = segment.baseOffset >= baseOffset;
-      const next = await this.finish(segment, isAffected, isWhole);
-      if (next === undefined || (isAffected && !isWhole)) break;
+      const next = await this.finish(segment, baseOffset, isWhole);
+      if (next === undefined || (segment.baseOffset >= baseOffset && !isWhole)) break;
       segment = next;
     }
     await log.local.environment.disk.syncDirectory(log.directory);
@@ -63,6 +66,7 @@ export class TransactionRebuild {
   private async replay(segment: LogSegment, isWhole: boolean): Promise<void> {
     this.scratch = { indexes: segment.indexes.scratch() };
     this.position = 0;
+    this.endOffset = segment.baseOffset;
     for (const damage of segment.damage) {
       await this.replayUpTo(segment, damage.position);
       this.position = damage.endPosition;
@@ -73,7 +77,7 @@ export class TransactionRebuild {
       const isLeft = (patch?.endOffset ?? damage.firstOffset) < damage.endOffset;
       // The state may already have this batch. A replay without it would take it away.
       if (isLeft && !isLast && damage.foundBy !== 'start' && damage.endOffset > this.state.mapEndOffset)
-        throw new RepairRefusedError(`the damage at offset ${damage.firstOffset} must be repaired first`);
+        throw new RepairRefusedError(`the corruption at offset ${damage.firstOffset} must be repaired first`);
       if (isLeft) segment.noteUndecided(this.state.firstUndecidedOffset);
     }
     await runInTurns(segment.indexes.prepareSteps(), 0);
@@ -105,14 +109,15 @@ export class TransactionRebuild {
 
   private readonly take = (batch: RecordBatch): boolean => {
     if (batch.lastOffset >= this.state.mapEndOffset) updateProducerState(this.state, batch, this.scratch);
+    this.endOffset = batch.nextOffset;
     if (batch.isControlBatch) this.state.onHighWatermarkUpdated(this.log.highWatermark);
     return true;
   };
 
-  /** Replays the rest of `segment`, and stores the results if `isAffected`. Returns the next segment. */
+  /** Replays the rest of `segment`, and stores the results from `baseOffset` on. Returns the next segment. */
   private async finish(
     segment: LogSegment,
-    isAffected: boolean,
+    baseOffset: Offset,
     isWhole: boolean,
   ): Promise<LogSegment | undefined> {
     const { log, state } = this;
@@ -127,7 +132,13 @@ export class TransactionRebuild {
     }
     runNow(this.stepsUpTo(segment, segment.writtenBytes));
     const next = log.segments.higher(segment.baseOffset);
-    if (!isAffected) return next;
+    const border = next?.baseOffset ?? log.stagedEndOffset;
+    // Without patches, the lost end of the first segment is about to become a gap.
+    const isGivenUp = segment.baseOffset === baseOffset && this.patches.length === 0;
+    const isGap = this.endOffset < border && (isGivenUp || segment.damage.at(-1)?.endOffset !== border);
+    if (isGap && border < log.stagedEndOffset)
+      await endAtGap(log, state, this.endOffset, border).finally(() => this.checkSegment(segment));
+    if (segment.baseOffset < baseOffset) return next;
     const rebuilt = this.scratch.indexes.transactions;
     const { transactions } = segment.indexes;
     if (!transactions.isKnownToEqual(rebuilt) && !transactions.replace(rebuilt))

@@ -53,7 +53,7 @@ export async function checkBeforeCopy(
   if (isAudited && indexes.needsAudit && !indexes.transactions.isLost)
     throw new KafkaError(
       Errors.CORRUPT_MESSAGE,
-      `${indexes.transactions.file.path} is wrong, or cannot be checked while the partition has damage, so its ` +
+      `${indexes.transactions.file.path} is wrong, or cannot be checked while the partition has corruption, so its ` +
         'segment is not copied: let another replica lead the partition, or see odradek why healing',
     );
 }
@@ -115,7 +115,7 @@ function refuseHiddenTransactions({ damage }: UnifiedLog, { baseOffset }: LogSeg
   if (hiding === undefined) return;
   throw new KafkaError(
     Errors.CORRUPT_MESSAGE,
-    `damage in ${hiding.segment.log.path} may hide a part of a transaction, so no later segment is copied until ` +
+    `corruption in ${hiding.segment.log.path} may hide a part of a transaction, so no later segment is copied until ` +
       'it is repaired: see odradek why healing',
   );
 }

@@ -67,9 +67,15 @@ export class CleanedTransactions {
       const txn = this.aborted[this.next]!;
       if (txn.firstOffset > offset) return;
       // A transaction that started in an earlier segment is already known.
-      if (!this.ongoingAborted.has(txn.producerId))
+      if (this.abortedAt(txn.producerId, offset) === undefined)
         this.ongoingAborted.set(txn.producerId, { txn, hasBatches: false });
     }
+  }
+
+  /** An aborted transaction ends at the offset of its marker, also if the log has lost that batch. */
+  private abortedAt(producerId: ProducerId, offset: Offset): OngoingAborted | undefined {
+    const ongoing = this.ongoingAborted.get(producerId);
+    return ongoing !== undefined && ongoing.txn.lastOffset >= offset ? ongoing : undefined;
   }
 
   /** Handles a data batch. Returns whether it belongs to an aborted transaction, so that it can be removed. */
@@ -77,7 +83,7 @@ export class CleanedTransactions {
     this.meetUpTo(batch.lastOffset);
     if (!batch.isTransactional) return false;
     const { producerId } = batch;
-    const ongoing = this.ongoingAborted.get(producerId);
+    const ongoing = this.abortedAt(producerId, batch.baseOffset);
     if (ongoing === undefined) {
       this.ongoingCommitted.add(producerId);
       return false;
@@ -95,7 +101,7 @@ export class CleanedTransactions {
     const { producerId } = batch;
     switch (controlRecordTypeId(record.key)) {
       case ControlRecordType.ABORT: {
-        const ongoing = this.ongoingAborted.get(producerId);
+        const ongoing = this.abortedAt(producerId, batch.baseOffset);
         this.ongoingAborted.delete(producerId);
         if (ongoing === undefined || !ongoing.hasBatches) return true;
         this.retained.push(ongoing.txn);

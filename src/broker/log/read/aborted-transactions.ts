@@ -111,7 +111,7 @@ async function rebuild(log: LogState, segment: LogSegment): Promise<void> {
     if (fault === undefined || hasChanged()) return;
     // The index would lack all later entries. Once the damage is confirmed, the read passes over it.
     log.damage.suspect(segment, position, 'read');
-    throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${segment.log.path} is being checked for damage`);
+    throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${segment.log.path} is being checked for corruption`);
   }
   try {
     while (segment.writtenBytes < stagedBytes && !hasChanged())
@@ -127,5 +127,5 @@ async function rebuild(log: LogState, segment: LogSegment): Promise<void> {
   unlessFull(() => transactions.replace(rebuilt));
   // The waiting reads were planned before the transaction was known to be undecided.
   if (isUndecided)
-    throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `damage in ${segment.log.path} may hide a marker`);
+    throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `corruption in ${segment.log.path} may hide a marker`);
 }

@@ -85,7 +85,7 @@ export class LogDamage {
       if (undecidedOffset === undefined || offset >= endOffset) continue;
       if (offset >= undecidedOffset) {
         const code = slot < known.length ? Errors.CORRUPT_MESSAGE : Errors.KAFKA_STORAGE_ERROR;
-        const message = `damage below offset ${endOffset} may hide the end of the transaction at ${undecidedOffset}`;
+        const message = `corruption below offset ${endOffset} may hide the end of the transaction at ${undecidedOffset}`;
         throw new KafkaError(code, message);
       }
       decided = min64(decided, undecidedOffset);

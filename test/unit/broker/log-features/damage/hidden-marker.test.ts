@@ -115,7 +115,7 @@ test('a truncation over a damaged marker gives read_committed no aborted record'
   await expect(committedFrom(own, 4)).rejects.toThrow('transaction');
 });
 
-test('the deletion of the records up to the lost marker ends the damage', async () => {
+test('the deletion of the records up to the lost marker ends the corruption', async () => {
   const own = await killedWithDamage(5);
   own.log.maybeIncrementLogStartOffset(6, 'DeleteRecords');
   await own.repairFrom();

@@ -262,7 +262,7 @@ test('without a copy the operator is told the offsets, and a later copy is taken
 });
 
 test.each([12, 11])(
-  'the deletion of the records below offset %i ends the damage of offsets 10 and 11',
+  'the deletion of the records below offset %i ends the corruption of offsets 10 and 11',
   async start => {
     const [own, other] = await pair();
     own.flip(10, 11);
@@ -333,7 +333,7 @@ describe('the advice holds:', () => {
     expect(own.filesLike(/./)).toEqual([]);
   });
 
-  test('consumers can continue at the named offset, and a deletion up to it ends the damage', async () => {
+  test('consumers can continue at the named offset, and a deletion up to it ends the corruption', async () => {
     const own = await filled();
     own.flip(10);
     await own.repairFrom();

@@ -79,5 +79,5 @@ test('an index of an earlier process is not copied while damage prevents its che
   const own = await (await filled()).restart('stop', undefined, CONFIG, { hasTier: true });
   own.flip(0);
   await own.scrub();
-  await expect(copyOf(own, 3)).rejects.toThrow('cannot be checked while the partition has damage');
+  await expect(copyOf(own, 3)).rejects.toThrow('cannot be checked while the partition has corruption');
 });
