@@ -125,7 +125,7 @@ export class Handovers {
         subject,
         message: 'an unhealthy broker keeps partitions, because they have no healthy replica in sync',
         evidence: { ...evidence, partitions },
-        advice: "Repair the broker's network or disk. It needs no restart.",
+        advice: "Repair the broker's network or disk, or free disk space. It needs no restart.",
       };
     }
   }

@@ -61,10 +61,8 @@ export async function whyDisk(
   broker: number | undefined,
   suggest: Suggest,
 ): Promise<Explanation> {
-  const { answers, advice, held, topicBytes, figures } = explainHolds(
-    await reportsOf(client, broker),
-    suggest,
-  );
+  const reports = await reportsOf(client, broker);
+  const { answers, advice, held, topicBytes, figures } = explainHolds(reports, suggest);
   const largestTopics = await largestOf(client, topicBytes);
   const isTiered = largestTopics.some(({ configs }) => configs['remote.storage.enable'] === 'true');
   const keys = isTiered ? [...KEYS, ...TIER_KEYS] : KEYS;
@@ -77,8 +75,23 @@ export async function whyDisk(
       ...keys.map(key => configs[key] ?? 'unknown'),
     ]),
   };
-  const tables = [held, largest].filter(({ rows }) => rows.length > 0);
+  const tables = [held, spaceOf(reports), largest].filter(({ rows }) => rows.length > 0);
   return { answers, advice, tables, figures: { ...figures, largestTopics } };
+}
+
+function spaceOf(reports: readonly DiskReport[]): ToldTable {
+  const rows = reports.flatMap(([broker, answer]) =>
+    (typeof answer === 'string' ? [] : answer.results)
+      .filter(({ totalBytes }) => totalBytes > 0)
+      .map(({ logDir, topics, totalBytes, usableBytes }) => {
+        const own = topics
+          .flatMap(each => each.partitions)
+          .reduce((sum, each) => sum + Number(each.partitionSize), 0);
+        const other = Math.max(0, Number(totalBytes) - Number(usableBytes) - own);
+        return [broker, logDir, bytesText(Number(usableBytes)), bytesText(own), bytesText(other)];
+      }),
+  );
+  return { title: 'Disk space', head: ['broker', 'directory', 'free', 'replicas', 'other uses'], rows };
 }
 
 /** Each reason gets an answer with its total, also if the table has no room for its topics. */

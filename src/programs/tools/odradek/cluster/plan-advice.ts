@@ -27,8 +27,9 @@ function adviceFor(obstacle: PlanObstacle): string {
       return `. Lower that first: odradek topic alter ${obstacle.topic} -c min.insync.replicas=${obstacle.factor}`;
     case 'partition-offline':
       return (
-        '. Start it, then run this again. If its disk is gone for good, so are records of the partition: then delete ' +
-        'the topic, or have another replica elected with kafka-leader-election.sh --election-type unclean if there is one'
+        '. Start it, then run this again. If its disk is gone for good, so are the records that only it had. ' +
+        'Then have another replica elected with kafka-leader-election.sh --election-type unclean. If there is none, ' +
+        'follow "Replace a dead broker" in OPERATIONS.md with the same node.id: the partition starts empty'
       );
     case 'already-moving':
       return ': wait for the end of that, then ask again';

@@ -1,11 +1,12 @@
 import { bytesText } from '../../../../common/base/text/bytes-text.ts';
+import { KafkaError } from '../../../../common/protocol/errors.ts';
 import { textTable } from '../../frame/text-table.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { isSilent } from '../../../../common/client/admin/quorum-health.ts';
 import type { PartitionDescription } from '../../../../common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { partitionKey } from '../../../../common/client/cluster/topic-partition.ts';
-import { clusterStatus } from '../../../../common/client/admin/cluster-status.ts';
+import { clusterStatus, minInsyncReplicasOf } from '../../../../common/client/admin/cluster-status.ts';
 
 /** The most partitions that are listed one by one. */
 const LISTED_MAX = 20;
@@ -68,8 +69,7 @@ export async function printStatus(context: ToolContext, client: ClusterClient, j
     `${total} partitions: ${offline.length} without a leader, ${underReplicated.length} with ` +
       `replicas that are not in sync, ${reassigning.length} being moved`,
   );
-  for (const each of underReplicated.slice(0, LISTED_MAX)) context.print(`  ${lineOf(each)}`);
-  if (underReplicated.length > LISTED_MAX) context.print(`  and ${underReplicated.length - LISTED_MAX} more`);
+  print(await troubleLines(client, [...new Set([...offline, ...underReplicated])]));
   for (const { host, partitions } of hostRisks) {
     context.print(
       `If host ${host} fails, ${partitions.length} partitions have fewer replicas than min.insync.replicas ` +
@@ -78,8 +78,32 @@ export async function printStatus(context: ToolContext, client: ClusterClient, j
   }
 }
 
+/** Lists offline partitions first, then those that refuse `acks=all`. Low numbers come first, to show many topics. */
+async function troubleLines(
+  client: ClusterClient,
+  partitions: readonly PartitionDescription[],
+): Promise<string[]> {
+  if (partitions.length === 0) return [];
+  const notes: string[] = [];
+  const minimums = await minInsyncReplicasOf(client, partitions).catch(error => {
+    if (!(error instanceof KafkaError)) throw error;
+    notes.push(`min.insync.replicas was not checked: ${error.message}`);
+    return undefined;
+  });
+  const isBelow = ({ topic, leader, isr }: PartitionDescription): boolean =>
+    leader >= 0 && isr.length < (minimums?.get(topic) ?? 1);
+  const rank = (each: PartitionDescription): number => (each.leader < 0 ? 2 : Number(isBelow(each)));
+  if (partitions.length > LISTED_MAX)
+    notes.unshift(`and ${partitions.length - LISTED_MAX} more: --json lists all`);
+  const listed = partitions
+    .toSorted((a, b) => rank(b) - rank(a) || a.partition - b.partition)
+    .slice(0, LISTED_MAX);
+  const lines = listed.map(each => lineOf(each) + (isBelow(each) ? ' (below min.insync.replicas)' : ''));
+  return [...lines, ...notes].map(line => `  ${line}`);
+}
+
 function lineOf({ topic, partition, leader, replicas, isr }: PartitionDescription): string {
   const leads = leader < 0 ? 'no leader' : `leader ${leader}`;
   const missing = replicas.filter(id => !isr.includes(id));
-  return `${partitionKey(topic, partition)}: ${leads}, not in sync: ${missing.join(', ')}`;
+  return `${partitionKey(topic, partition)}: ${leads}${missing.length > 0 ? `, not in sync: ${missing.join(', ')}` : ''}`;
 }

@@ -353,7 +353,8 @@ describe('assignReplicasToDirs', () => {
   });
 
   it('does not elect a broker whose disk is another one, until it says where its replicas are', async () => {
-    harness = await ControllerHarness.started([1, 2]);
+    const logger = new MemoryLogger();
+    harness = await ControllerHarness.started([1, 2], { logger });
     await withReplicas(harness, 't', [[2]]);
     await harness.controller.processBrokerHeartbeat(
       heartbeat(2, epochOf(harness, 2), { wantShutDown: true }),
@@ -367,6 +368,7 @@ describe('assignReplicasToDirs', () => {
     await harness.join(2, { previousBrokerEpoch, logDirs: [A!] });
     expect(partitionOf(harness, 't')).toMatchObject({ leader: -1, elr: [2] });
     expect(await assign(A!)).toBe('NONE');
+    expect(logger.entries.filter(({ message }) => message.includes('on a new disk'))).toHaveLength(1);
     // It was the only replica: what it had is gone, and the partition goes on without.
     expect(partitionOf(harness, 't')).toMatchObject({
       elr: [],

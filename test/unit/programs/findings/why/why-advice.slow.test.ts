@@ -131,7 +131,7 @@ describe('why disk', () => {
       .poll(() => answers(own))
       .toMatch(/retention for up to 7.2 MB in 3 replicas. Retention is paused/);
     expect((await odradek('why disk 2', own)).stdout).toMatch(
-      /1 +orders +1 +2.4 MB +2 .*orders +2.4 MB +delete +1 +-1/s,
+      /1 +orders +1 +2.4 MB +2 .*Disk space.*B +2.4 MB .*orders +2.4 MB +delete +1 +-1/s,
     );
     await follow((await why('disk', own)).advice[0]);
     await expectFreed(own);

@@ -322,4 +322,32 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     await printStatus(context, tool, false);
     expect(printed.at(-1)).toBe('  orders-0: leader 1, not in sync: 3');
   });
+
+  test('status names the partitions that are out of service among many others', async () => {
+    const { cluster, admin, tool, context, printed } = await start({ brokers: 2 });
+    const topics = [
+      {
+        topic: 'audit',
+        numPartitions: 30,
+        replicationFactor: 2,
+        configEntries: [{ name: 'min.insync.replicas', value: '1' }],
+      },
+      {
+        topic: 'pay',
+        numPartitions: 1,
+        replicationFactor: 2,
+        configEntries: [{ name: 'min.insync.replicas', value: '2' }],
+      },
+      { topic: 'solo', replicaAssignment: [{ partition: 0, replicas: [2] }] },
+    ];
+    await admin.createTopics({ topics, waitForLeaders: false });
+    await cluster.brokers[1]!.kill();
+    const status = async () => {
+      await printStatus(context, tool, false);
+      return printed.splice(0).join('\n');
+    };
+    await expect
+      .poll(status)
+      .toMatch(/moved\n +solo-0: no leader.*\n +pay-0: .*below min.insync.replicas[\s\S]*12 more/);
+  });
 });
