@@ -30,8 +30,11 @@ export default defineConfig({
       {
         test: {
           name: 'two at a time',
-          include: ['test/{clients,console,oracle,registry,released,tiered}/**/*.check.ts'],
-          exclude: ALONE,
+          // The key `exclude` would override the option --exclude.
+          include: [
+            'test/{clients,console,oracle,registry,released,tiered}/**/*.check.ts',
+            ...ALONE.map(pattern => `!${pattern}`),
+          ],
           // Most of them wait for a client or for a virtual machine to start.
           maxWorkers: 2,
           sequence: { groupOrder: 0 },

@@ -112,7 +112,9 @@ export async function whyIsr(
   );
   const missing = [...new Set(lagging.flatMap(missingOf))].sort((a, b) => a - b);
   const down = missing.filter(id => !running.has(id));
-  const slow = missing.filter(id => running.has(id));
+  const behind = new Set(lagging.filter(({ leader }) => leader >= 0).flatMap(missingOf));
+  const slow = missing.filter(id => running.has(id) && behind.has(id));
+  const isStuck = lagging.some(({ leader, replicas }) => leader < 0 && replicas.every(id => running.has(id)));
   const canMove = state!.partitions.every(
     ({ leader, replicas }) => leader >= 0 && replicas.length <= running.size,
   );
@@ -124,6 +126,9 @@ export async function whyIsr(
         id =>
           `If broker ${id} is gone for good, move its replicas: ${suggest('odradek cluster decommission', [id])}`,
       ),
+      isStuck
+        ? 'A partition has no leader although all its brokers run. Follow "KafkaPartitionsWithoutLeader" in TROUBLESHOOTING.md.'
+        : undefined,
       slow.length > 0
         ? `Broker ${slow.join(', ')} runs and is behind: look at its disks and its network, and whether replication is throttled.`
         : undefined,

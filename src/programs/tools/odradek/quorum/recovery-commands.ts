@@ -84,6 +84,7 @@ function printSummary(context: ToolContext, summary: RecoverySummary): void {
     `Every node gets the metadata of node ${sourceNodeId}. The voters are ${voters.join(', ')}.`,
     `The new cluster id is ${clusterId}. It must be the same on every node.`,
     `Changes to topics, configurations, users and ACLs after ${timeText(lastRecordMs)} may be lost.`,
+    "A backup may have newer metadata and records. If the cluster has one, check it with 'odradek cluster points'.",
   ];
   if (lostBrokers.length > 0) {
     lines.push(
@@ -91,7 +92,12 @@ function printSummary(context: ToolContext, summary: RecoverySummary): void {
     );
   }
   const warn = (partitions: typeof partitionsAtRisk, what: string): void => {
-    const names = partitions.slice(0, PARTITIONS_SHOWN).map(({ name }) => name);
+    const internalLast = (a: string, b: string): number =>
+      Number(a.startsWith('__')) - Number(b.startsWith('__'));
+    const names = partitions
+      .map(({ name }) => name)
+      .sort(internalLast)
+      .slice(0, PARTITIONS_SHOWN);
     const more =
       partitions.length > names.length ? ` and ${partitions.length - names.length} more (see --json)` : '';
     if (names.length > 0) lines.push(`${what}: ${names.join(', ')}${more}`);
