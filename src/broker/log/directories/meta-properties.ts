@@ -34,8 +34,13 @@ export class MetaPropertiesError extends Error {
 export function readMetaProperties(disk: Disk, logDir: string): MetaProperties | undefined {
   const path = join(logDir, META_PROPERTIES_FILE);
   if (disk.statSync(path) === undefined) return undefined;
-  const file = parsePropertiesFile(path, disk.readFileSync(path));
+  const bytes = disk.readFileSync(path);
+  const file = parsePropertiesFile(path, bytes);
   const values = new Map(file.entries.map(({ key, value }) => [key, value.trim()]));
+  // Apache Kafka keeps the blanks at the end of an id. Here only escaped ones count: running clusters keep their ids.
+  if (/^cluster\.id=.*\\u00[2a]0$/im.test(bytes.toString('latin1'))) {
+    for (const { key, value } of file.entries) if (key === 'cluster.id') values.set(key, value.trimStart());
+  }
   const given = (key: string): string => {
     const value = values.get(key);
     if (value === undefined || value === '') throw new MetaPropertiesError(`${path}: ${key} is missing`);

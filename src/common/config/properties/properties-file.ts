@@ -91,5 +91,5 @@ function lineCounter(text: string): (position: number) => number {
 export function propertyLine(key: string, value: string): string {
   const escaped = (character: string): string =>
     character === '\\' ? '\\\\' : `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return `${key.replace(/[^\w.-]/g, escaped)}=${value.replace(/^ |[^ -[\]-~]/g, escaped)}`;
+  return `${key.replace(/[^\w.-]/g, escaped)}=${value.replace(/^ | $|[^ -[\]-~]/g, escaped)}`;
 }

@@ -2,6 +2,7 @@ import { isDiskError } from '../../../broker/log/disk/log-directory-state.ts';
 import type { ConfigReport } from '../../../common/config/loader/config-loader.ts';
 import { type ConfigMessage, formatConfigMessage } from '../../../common/config/config-message.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
+import { propertyLine } from '../../../common/config/properties/properties-file.ts';
 import { loadMetaProperties, MetaPropertiesError } from '../../../broker/log/directories/meta-properties.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
 import { adviceFor } from './broker-findings.ts';
@@ -49,6 +50,16 @@ export function fileFindings(disk: Disk, report: CheckedFile, survey: ClusterSur
   return [...findings, ...directoryFindings(disk, config, survey)];
 }
 
+/** Apache Kafka writes its id in UTF-8, reads it as Latin-1, and keeps the blanks at its end. */
+function clusterIdAdvice(stored: string, ofBrokers: string): string {
+  const readings = [ofBrokers, Buffer.from(ofBrokers, 'latin1').toString()];
+  if (!readings.some(each => each.trimEnd() === stored)) return 'Give -b and -c of the same cluster.';
+  return (
+    'Apache Kafka and Odradek read this id differently. In the meta.properties of each directory, replace its line ' +
+    `by this one, which both read alike: ${propertyLine('cluster.id', ofBrokers)}`
+  );
+}
+
 function directoryFindings(disk: Disk, config: KafkaConfig, survey: ClusterSurvey): MigrationFinding[] {
   const { nodeId, metadataLogDir, logDirs } = config;
   const subject = `node ${nodeId}`;
@@ -66,7 +77,7 @@ function directoryFindings(disk: Disk, config: KafkaConfig, survey: ClusterSurve
     const { clusterId, unformatted, unreadable } = loadMetaProperties(disk, directories, nodeId);
     if (clusterId !== survey.clusterId) {
       const detail = `the directories belong to cluster ${clusterId}, but the brokers to ${survey.clusterId}`;
-      return [{ result: 'blocker', subject, detail, advice: 'Give -b and -c of the same cluster.' }];
+      return [{ result: 'blocker', subject, detail, advice: clusterIdAdvice(clusterId, survey.clusterId) }];
     }
     const advice = 'Mount the disk of that directory, or correct log.dirs and metadata.log.dir.';
     const findings = [

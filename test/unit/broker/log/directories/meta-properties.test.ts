@@ -57,6 +57,17 @@ describe('meta.properties', () => {
     );
   });
 
+  test.each([
+    ['zürich ', 'zürich'],
+    ['z\\u00fcrich', 'zürich'],
+    ['z\\u00c3\\u00bcrich\\u0020', 'zÃ¼rich '],
+    ['citt\\u00c3\\u00a0', 'cittÃ\u00a0'],
+  ])('with the cluster id %j names %j, also after it is written again', (text, clusterId) => {
+    const path = directory('a', content(1, DIRECTORY_ID, text));
+    writeMetaProperties(disk, path, readMetaProperties(disk, path)!);
+    expect(readMetaProperties(disk, path)?.clusterId).toBe(clusterId);
+  });
+
   test('comes back as it was written', () => {
     const properties = { clusterId: CLUSTER_ID, nodeId: 7, directoryId: DIRECTORY_ID };
     const path = directory('a');
