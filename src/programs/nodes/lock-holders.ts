@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { ToolError } from '../../common/base/tool-error.ts';
 import { LOCK_FILE } from '../../broker/log/format/log-file-names.ts';
+import { checkLock } from '../../common/runtime/node/platform/directory-lock.ts';
 import { LockedError } from '../../common/runtime/runtime.ts';
 import type { NodeContext } from './node-context.ts';
 
@@ -34,7 +35,7 @@ export function isInUse(context: NodeContext, directory: string): boolean {
 function refusalOf({ runtime: { disk } }: NodeContext, path: string): LockedError | undefined {
   if (disk.statSync(path) === undefined) return undefined;
   try {
-    disk.lockSync(path).release();
+    checkLock(path);
     return undefined;
   } catch (error) {
     if (error instanceof LockedError) return error;

@@ -1,13 +1,14 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
+import { processExists } from '../../common/runtime/node/platform/processes.ts';
 import type { DiskLock } from '../../common/runtime/runtime.ts';
 import { holderOf } from './lock-holders.ts';
 import type { NodeContext } from './node-context.ts';
 
 /*
  * The user's running nodes, for systems without Linux's `/proc`. Each node holds a lock whose file is named
- * `<node id>-<roles>-<process id>`. The lock ends with the process, and the next look at the list removes its file.
+ * `<node id>-<roles>-<process id>`. The lock ends with the process, but after a crash its file stays.
  */
 
 export interface ListedNode {
@@ -33,8 +34,8 @@ export function listedNodes(context: NodeContext): ListedNode[] {
   const directory = listDirectory(context);
   if (disk.statSync(directory) === undefined) return [];
   return disk.readDirectorySync(directory).flatMap(({ name }) => {
-    const [, nodeId, roles] = /^(\d+)-([a-z,]+)-\d+$/.exec(name) ?? [];
-    const pid = roles === undefined ? undefined : holderOf(context, join(directory, name));
+    const [, nodeId, roles, id] = /^(\d+)-([a-z,]+)-(\d+)$/.exec(name) ?? [];
+    const pid = id && processExists(Number(id)) ? holderOf(context, join(directory, name)) : undefined;
     return pid === undefined
       ? []
       : [{ pid, nodeId: Number(nodeId), processRoles: new Set(roles!.split(',')) }];

@@ -2,22 +2,25 @@ import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { type DiskError, type DiskLock, LockedError } from '../../runtime.ts';
 import { removeFileSync } from './remove-files.ts';
-import { type KernelLocker, type LockedFile, listedLock, lockFile } from './kernel-lock.ts';
+import { type KernelLocker, type LockedFile, listedLock, lockFile, probeLock } from './kernel-lock.ts';
 import {
   type Claim,
   formatClaim,
   hadKernelLock,
   holderOfClaim,
   isInContainer,
+  mayBeOfOtherKernel,
   ownClaim,
   readClaim,
 } from './lock-claim.ts';
+import { answerPings, answersPing } from './lock-ping.ts';
 import { blockFor } from './refusals.ts';
 
 /*
  * The lock of a directory has two parts. The kernel's lock on the file keeps out Apache Kafka and the nodes of other
  * containers. The claim in the file names the holder, and keeps out the processes that cannot take the kernel's lock:
- * earlier versions, and installations that lack the means.
+ * earlier versions, and installations that lack the means. A claim from another kernel is dead only if its holder does
+ * not answer a ping.
  *
  * A dead process's claim is taken over, never removed: the successor links its claim to `<lock>.<token of the dead
  * claim>`, which only one process can do. It then checks that the lock still holds the dead claim, and puts its own
@@ -29,18 +32,33 @@ const ATTEMPTS_MAX = 100;
 const NAME_WAITS_MAX = 20;
 const NAME_WAIT_MS = 10;
 
+/** Throws {@link LockedError} if the lock is held. It leaves the file as it is, also if the holder seems dead. */
+export function checkLock(path: string, lockers?: readonly KernelLocker[]): void {
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    const claim = readClaim(path);
+    if (claim === undefined) return;
+    const state = probeLock(path, lockers);
+    if (state === 'held') {
+      refuseOrAwaitName(path, attempt);
+      continue;
+    }
+    if (state === 'unavailable') refuseHiddenKafka(path, claim);
+    refuseUnlessDead(path, claim, state === 'free');
+    if (mayBeOfOtherKernel(claim) && answersPing(path, claim)) throw new LockedError(path, undefined);
+    if (readClaim(path)?.token === claim.token) return;
+  }
+  throw new LockedError(path, undefined);
+}
+
 /** Takes the lock or throws {@link LockedError}. */
 export function takeLock(path: string, lockers?: readonly KernelLocker[]): DiskLock {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-    const mayBeOfApacheKafka = attempt === 0 && readClaim(path)?.pid === 0;
+    const claim = readClaim(path);
+    if (claim !== undefined && mayBeOfOtherKernel(claim)) checkLock(path, lockers);
     const file = lockFile(path, lockers);
-    // Apache Kafka writes no claim, and only the kernel's lock shows that it runs in another container.
-    if (file === 'unavailable' && mayBeOfApacheKafka && isInContainer())
-      throw new LockedError(path, undefined, true);
+    if (file === 'unavailable' && attempt === 0) refuseHiddenKafka(path, claim);
     if (file === 'held') {
-      const pid = visibleHolder(path);
-      if (pid !== undefined || attempt >= NAME_WAITS_MAX) throw new LockedError(path, pid);
-      blockFor(NAME_WAIT_MS);
+      refuseOrAwaitName(path, attempt);
       continue;
     }
     const locked = file === 'unavailable' ? undefined : file;
@@ -57,11 +75,13 @@ export function takeLock(path: string, lockers?: readonly KernelLocker[]): DiskL
 }
 
 function heldLock(path: string, own: Claim, file: LockedFile | undefined): DiskLock {
+  const stopAnswering = answerPings(path);
   let isReleased = false;
   return {
     release() {
       if (isReleased) return;
       isReleased = true;
+      stopAnswering();
       try {
         // The file goes first: after the close it may be the lock of another process.
         if (readClaim(path)?.token === own.token) removeFileSync(path);
@@ -70,6 +90,23 @@ function heldLock(path: string, own: Claim, file: LockedFile | undefined): DiskL
       }
     },
   };
+}
+
+/** Apache Kafka writes no claim, and only the kernel's lock shows that it runs in another container. */
+function refuseHiddenKafka(path: string, claim: Claim | undefined): void {
+  if (claim?.pid === 0 && isInContainer()) throw new LockedError(path, undefined, true);
+}
+
+function refuseOrAwaitName(path: string, attempt: number): void {
+  const pid = visibleHolder(path);
+  if (pid !== undefined || attempt >= NAME_WAITS_MAX) throw new LockedError(path, pid);
+  blockFor(NAME_WAIT_MS);
+}
+
+function refuseUnlessDead(path: string, claim: Claim, wasKernelLockFree: boolean, claimPath = path): void {
+  const holder = wasKernelLockFree && hadKernelLock(claim) ? 'ended' : holderOfClaim(claim);
+  if (holder === 'unknown') throw new LockedError(claimPath, undefined, true);
+  if (holder !== 'ended') throw new LockedError(path, holder);
 }
 
 /** The id that the holder of the kernel's lock has in this PID namespace. */
@@ -92,21 +129,16 @@ function tryClaim(path: string, own: Claim, fd: number | undefined): boolean {
 
 /** Takes over from a dead claim, or from a file without a claim. */
 function trySucceed(path: string, draft: string, fd: number | undefined): boolean {
-  const refuseUnlessDead = (claim: Claim, file: string): void => {
-    const holder = fd !== undefined && hadKernelLock(claim) ? 'ended' : holderOfClaim(claim);
-    if (holder === 'unknown') throw new LockedError(file, undefined, true);
-    if (holder !== 'ended') throw new LockedError(path, holder);
-  };
   const dead = readClaim(path);
   if (dead === undefined) return false;
-  refuseUnlessDead(dead, path);
+  refuseUnlessDead(path, dead, fd !== undefined);
 
   // A successor may have died between its two takeover steps. Then its claim is the one to take over.
   const steps = [`${path}.${dead.token}`];
   while (!tryLink(draft, steps.at(-1)!)) {
     const successor = readClaim(steps.at(-1)!);
     if (successor === undefined) return false;
-    refuseUnlessDead(successor, steps.at(-1)!);
+    refuseUnlessDead(path, successor, fd !== undefined, steps.at(-1)!);
     // A power loss can leave these files empty, and all empty files have the same token.
     const next = `${path}.${successor.token}`;
     steps.push(steps.includes(next) ? `${steps.at(-1)}.${successor.token}` : next);

@@ -90,14 +90,15 @@ export interface LockedFile {
   close(): void;
 }
 
-/** Creates the file if it is missing, and takes the kernel's lock. */
+/** Takes the kernel's lock. By default it creates the file if that is missing. */
 export function lockFile(
   path: string,
   lockers: readonly KernelLocker[] = KERNEL_LOCKERS,
+  flags = O_WRITABLE,
 ): LockedFile | 'held' | 'unavailable' {
   if (lockers.length > 0) {
     if (process.platform === 'win32') return lockOnWindows(path);
-    const fd = fs.openSync(path, O_WRITABLE, 0o644);
+    const fd = fs.openSync(path, flags, 0o644);
     let outcome: LockOutcome = 'unavailable';
     try {
       for (const locker of lockers) if (outcome === 'unavailable') outcome = locker(fd);
@@ -108,6 +109,23 @@ export function lockFile(
       return outcome === 'taken' ? { fd, close: () => fs.closeSync(fd) } : outcome;
   }
   return listedLock(path) === undefined ? 'unavailable' : 'held';
+}
+
+/** Finds out whether the kernel's lock is held. It creates and removes no file. */
+export function probeLock(path: string, lockers?: readonly KernelLocker[]): 'free' | 'held' | 'unavailable' {
+  try {
+    if (process.platform === 'win32') fs.closeSync(fs.openSync(`${path}.held`, 'r'));
+    else {
+      const file = lockFile(path, lockers, fs.constants.O_RDWR);
+      if (typeof file === 'string') return file;
+      file.close();
+    }
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'EBUSY') return 'held';
+    if (code !== 'ENOENT') throw error;
+  }
+  return 'free';
 }
 
 function lockOnWindows(path: string): LockedFile | 'held' {

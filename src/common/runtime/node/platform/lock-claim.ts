@@ -61,12 +61,23 @@ export function hadKernelLock({ token }: Claim): boolean {
   return token.startsWith(LOCKED_MARK);
 }
 
+/** Whether the claim is from another machine or an earlier boot. Outside Linux that can never be ruled out. */
+export function mayBeOfOtherKernel(claim: Claim): boolean {
+  return (
+    claim.pid !== 0 && (claim.startTime === '' || bootOf(claim.startTime) !== bootOf(startTimeOf('self')))
+  );
+}
+
+function bootOf(startTime: string): string | undefined {
+  return startTime.split('@')[1];
+}
+
 /** Judges a claim by the processes that are visible here. */
 export function holderOfClaim(claim: Claim): ClaimHolder {
   if (claim.pid === 0) return 'ended';
   const ownStart = startTimeOf('self');
   if (claim.startTime === '' || ownStart === '') return processExists(claim.pid) ? claim.pid : 'ended';
-  if (claim.startTime.split('@')[1] !== ownStart.split('@')[1]) return 'ended';
+  if (bootOf(claim.startTime) !== bootOf(ownStart)) return 'ended';
 
   const isMarked = hadKernelLock(claim) || claim.token.startsWith(UNLOCKED_MARK);
   const namespace = isMarked ? claim.token.slice(5, 10) : undefined;

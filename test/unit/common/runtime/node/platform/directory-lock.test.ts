@@ -1,13 +1,13 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
   type KernelLocker,
   lockWithKoffi,
 } from '../../../../../../src/common/runtime/node/platform/kernel-lock.ts';
-import { takeLock } from '../../../../../../src/common/runtime/node/platform/directory-lock.ts';
+import { checkLock, takeLock } from '../../../../../../src/common/runtime/node/platform/directory-lock.ts';
 import { LockedError } from '../../../../../../src/common/runtime/runtime.ts';
 
 const BUILT = new URL(
@@ -169,6 +169,47 @@ describe('the lock of the kernel', () => {
       lock.release();
       expect(readdirSync(directory)).toEqual([]);
     }
+  });
+});
+
+describe.skipIf(process.platform === 'win32')('a holder whose kernel shares no locks with this one', () => {
+  const otherSide: KernelLocker[] = [() => 'taken'];
+
+  async function startHolder(): Promise<{ child: ChildProcess; claim: string }> {
+    const { child, answer } = contend(path);
+    onTestFinished(() => void child.kill('SIGKILL'));
+    expect(await answer).toBe('won');
+    const claim = readFileSync(path, 'latin1').replace(/@\w+/, '@0therb00');
+    writeFileSync(path, claim);
+    return { child, claim };
+  }
+
+  test('keeps others out while it answers, and is succeeded after its crash', async () => {
+    const { child, claim } = await startHolder();
+    // Longer waits, so that a busy machine cannot make the holder seem silent.
+    const { wait } = Atomics;
+    const cell = new Int32Array(new SharedArrayBuffer(4));
+    const patience = vi.spyOn(Atomics, 'wait').mockImplementation(() => wait(cell, 0, 0, 1500));
+    onTestFinished(() => patience.mockRestore());
+    writeFileSync(`${path}.ping`, '');
+    expect(() => checkLock(path, otherSide)).toThrow('locked by another process');
+    expect(() => takeLock(path, otherSide)).toThrow('locked by another process');
+    expect(readFileSync(path, 'latin1')).toBe(claim);
+    patience.mockRestore();
+    child.kill('SIGKILL');
+    await exited(child);
+    takeLock(path, otherSide).release();
+    expect(readdirSync(directory)).toEqual([]);
+  });
+
+  test('keeps its lock through a check that it does not answer', async () => {
+    const { child, claim } = await startHolder();
+    const { ino } = statSync(path);
+    child.kill('SIGSTOP');
+    checkLock(path, otherSide);
+    expect(readdirSync(directory)).toEqual(['.lock']);
+    expect([statSync(path).ino, readFileSync(path, 'latin1')]).toEqual([ino, claim]);
+    expect(() => takeLock(path)).toThrow(LockedError);
   });
 });
 

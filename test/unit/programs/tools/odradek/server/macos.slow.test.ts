@@ -52,6 +52,9 @@ test('on macOS a lock ends with its node, and server stop ends no program that h
 
   const lock = join(cwd, 'data/.lock');
   const claim = fs.readFileSync(lock, 'latin1');
+  // A node that seems dead may run on another system, so only a start replaces its claim.
+  expect(await server('stop', 'data').ended).toBe('No odradek server to stop\n');
+  expect(fs.readFileSync(lock, 'latin1')).toBe(claim);
   const viewer = run('tail', '-f', join(projectRoot, 'bin/odradek.mjs'));
   // The claim of an earlier release counts as long as a process has its id.
   fs.writeFileSync(lock, `${viewer.pid} - 0123456789abcdef\n`);
