@@ -290,6 +290,7 @@ export class ProducerStateManager {
     });
     entry.currentTxnFirstOffset = undefined;
     this.store(entry, offset);
+    this.transactions.forgetBelow(this.highWatermark);
   }
 
   /** The markers below `highWatermark` are replicated, and only an unclean election can undo the batches there. */
