@@ -1,5 +1,6 @@
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { contentsOf, readReplica } from '../failover/replicas.ts';
@@ -121,6 +122,26 @@ test('a damaged replica, a dead broker and a static voter are replaced', async (
   await lose(3);
   await run(snippetWith('# Replace a static voter\n'), 3);
   await expectQuorumWithoutNode1();
+});
+
+test('an unclean election prefers a surviving replica to the empty successor of the last leader', async () => {
+  await startCluster('static');
+  await fill('orders', [4, 3]);
+  const { bootstrap } = cluster.node(1).process;
+  const ask = async (line: string) =>
+    (await runTool([...line.split(' '), '--bootstrap-server', bootstrap])).stdout;
+  await ask('config set topic orders min.insync.replicas=1');
+  await cluster.node(3).process.stop();
+  await cluster.node(4).process.kill();
+  await cluster.node(4).process.wipe();
+  await cluster.node(4).process.start();
+  await cluster.node(3).process.start();
+  await expect.poll(() => ask('why isr orders')).toContain('no leader although all its brokers run');
+  // The brokers report their logs with their next heartbeats.
+  await setTimeout(5_000);
+  await ask('kafka-leader-election --election-type unclean --topic orders --partition 0');
+  await expect.poll(() => ask('why isr orders')).toContain('All replicas are in sync');
+  expect([valuesOn(3, 'orders-0'), valuesOn(4, 'orders-0')]).toEqual([VALUES, VALUES]);
 });
 
 test('a dynamic voter is replaced, and a dead broker is given up', async () => {

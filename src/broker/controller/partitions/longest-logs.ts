@@ -119,12 +119,18 @@ export class LongestLogs {
   /** Returns the replica that is to lead, and logs the evidence; `undefined` while the election has to wait. */
   choose(image: MetadataImage, topic: TopicImage, resort: LastResort): number | undefined {
     const { partitionId: partition, lastLeader, replicas, isAcceptable } = resort;
-    if (replicas.length < 2 || !this.isEnabled || this.isMute(image, lastLeader)) return lastLeader;
+    const first = lastLeader ?? replicas[0];
+    if (replicas.length < 2 || !this.isEnabled || this.isMute(image, first!)) return first;
     const comparison = this.comparisonOf(topic, partition, resort.leaderEpoch);
     const epochOf = (id: number): BrokerEpoch | undefined => image.cluster.broker(id)?.epoch;
     const logs = replicas.flatMap(id => comparison.logs.get(id) ?? []);
     // A broker that has restarted since may have lost records again.
     const current = logs.filter(({ brokerId, brokerEpoch }) => brokerEpoch === epochOf(brokerId));
+    if (lastLeader === undefined) {
+      // The first replica may be the empty successor of a lost disk.
+      const own = current.find(({ brokerId }) => brokerId === first);
+      return own === undefined ? first : mostCompleteLog(own, current).brokerId;
+    }
     const { chosen, better } = bestOf(
       lastLeader,
       logs,
@@ -173,9 +179,10 @@ export class LongestLogs {
   review(image: MetadataImage): WantedLog[] {
     const due: WantedLog[] = [];
     for (const [key, comparison] of this.comparisons) {
-      const lastLeader = leaderlessIn(image, comparison)?.lastKnownElr[0];
-      if (lastLeader === undefined) this.comparisons.delete(key);
-      else if (!image.cluster.isActive(lastLeader)) comparison.wait = undefined;
+      const lastKnown = leaderlessIn(image, comparison)?.lastKnownElr;
+      const lastLeader = lastKnown?.length === 1 ? lastKnown[0] : undefined;
+      if (lastKnown === undefined) this.comparisons.delete(key);
+      else if (lastLeader === undefined || !image.cluster.isActive(lastLeader)) comparison.wait = undefined;
       else if (comparison.wait === undefined) continue;
       else if (this.isMute(image, lastLeader) || this.isOver(image, comparison.wait)) due.push(comparison);
     }
@@ -241,8 +248,8 @@ function bestOf(
 }
 
 /** The logs are asked for while the ELR still has members, so that they are known when the last one leaves it. */
-function mayNeedLastResort({ leader, isr, lastKnownElr, replicas }: PartitionRegistration): boolean {
-  return leader === NO_LEADER && isr.length === 0 && lastKnownElr.length === 1 && replicas.length > 1;
+function mayNeedLastResort({ leader, isr, replicas }: PartitionRegistration): boolean {
+  return leader === NO_LEADER && isr.length === 0 && replicas.length > 1;
 }
 
 /** The partition, if it is still without a leader in the epoch of `log`. */

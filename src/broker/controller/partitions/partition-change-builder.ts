@@ -25,11 +25,12 @@ import { completedReassignment } from './partition-reassignment.ts';
  */
 export type Election = 'ONLINE' | 'PREFERRED' | 'UNCLEAN';
 
-/** An election in which no replica is known to have all acknowledged records, and the last known leader is up. */
+/** An election in which no replica is known to have all acknowledged records. */
 export interface LastResort {
   readonly partitionId: number;
   readonly leaderEpoch: LeaderEpoch;
-  readonly lastLeader: number;
+  /** The last known leader, which is up. `undefined` in an unclean election among `replicas`. */
+  readonly lastLeader: number | undefined;
   readonly replicas: readonly number[];
   readonly isAcceptable: (brokerId: number) => boolean;
   /** False if the topic or an operator has asked for a leader at any price. */
@@ -49,7 +50,7 @@ export interface PartitionChangeOptions {
   readonly conditionOf?: (brokerId: number, partitionId: number, directory: Uuid | undefined) => number;
   /** Whether automatic replacement is adding this replica. Default: it is not. */
   readonly isReplacement?: (brokerId: number, topicId: Uuid, partitionId: number) => boolean;
-  /** Chooses the leader of a last resort; `undefined` for none yet. Default: the last known leader. */
+  /** Chooses the leader of a last resort; `undefined` for none yet. Default: the last leader or first replica. */
   readonly chooseLastResort?: ((resort: LastResort) => number | undefined) | undefined;
   /** The log directory of a replica that is new on a broker. */
   readonly defaultDirectory: (brokerId: number) => Uuid;
@@ -66,7 +67,7 @@ export interface PartitionChangeOptions {
  *                              ISR = that one
  * else the last resort         when ISR and ELR are empty because their disks may have lost records: the last known
  *                              leader, or a replica that continues its log. ISR = that one, recovery state RECOVERING
- * else unclean, if allowed     any acceptable replica: likewise
+ * else unclean, if allowed     the first acceptable replica, or one that continues its log: likewise
  * else nobody                  leader -1
  * ```
  *
@@ -261,26 +262,27 @@ export class PartitionChangeBuilder {
       this.targetReplicas.includes(lastKnown!) &&
       this.isAcceptable(lastKnown!)
     ) {
-      const leader = this.lastResort(lastKnown!);
+      const leader = this.lastResort(lastKnown, this.targetReplicas);
       if (leader !== undefined) return this.electedUncleanly(leader);
     }
     if (options.election === 'UNCLEAN') {
-      const any = this.targetReplicas.find(
+      const candidates = this.targetReplicas.filter(
         id => !this.uncleanShutdown.has(id) && this.isAcceptable(id) && !this.isUnfinishedCopy(id),
       );
+      const any = this.lastResort(undefined, candidates);
       if (any !== undefined) return this.electedUncleanly(any);
     }
     return { leader: NO_LEADER, unclean: false };
   }
 
-  private lastResort(lastLeader: number): number | undefined {
+  private lastResort(lastLeader: number | undefined, replicas: readonly number[]): number | undefined {
     const { chooseLastResort, election } = this.options;
-    if (chooseLastResort === undefined) return lastLeader;
+    if (chooseLastResort === undefined) return lastLeader ?? replicas[0];
     return chooseLastResort({
       partitionId: this.partitionId,
       leaderEpoch: this.partition.leaderEpoch,
       lastLeader,
-      replicas: this.targetReplicas,
+      replicas,
       isAcceptable: id => this.isAcceptable(id),
       mayWait: election !== 'UNCLEAN',
     });

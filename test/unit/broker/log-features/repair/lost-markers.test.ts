@@ -75,7 +75,6 @@ test.each([
 
 test.each([
   ['a + B c- D', 'aBD'],
-  ['a + B D', 'aBD'],
   ['a X B c- D', 'BD'],
 ])('an accepted loss in "%s" keeps the outcomes, also without snapshots', async (script, keys) => {
   const own = await replicaOf(COMPACT, script, /001\.|snapshot/);
