@@ -1,3 +1,4 @@
+import { RESTORE_MARK_KEY } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 import { whyNoTier } from '../../../common/config/tier/tier-config.ts';
 import {
   DescribeTierRequest,
@@ -6,6 +7,7 @@ import {
 } from '../../../common/protocol/messages/30001-describe-tier.ts';
 import type { Input } from '../../../common/protocol/schema.ts';
 import { tierOf } from '../../log-features/tier/log-tier.ts';
+import { ConfigResourceType } from '../../metadata/config-resource.ts';
 import { defineHandler } from './handler.ts';
 
 /** Replaces a problem for a client that must not learn the names and addresses of the store. */
@@ -20,7 +22,7 @@ export const describeTier = defineHandler({
   request: DescribeTierRequest,
   response: DescribeTierResponse,
   authorize: ['Describe Topic', 'Describe Cluster'],
-  async handle(_context, { topic: wanted }, { tier, config, replicaManager, runtime }, rights) {
+  async handle(_context, { topic: wanted }, { tier, config, metadata, replicaManager, runtime }, rights) {
     if (wanted === null) rights.require('Describe Cluster');
     else rights.require('Describe Topic', wanted);
     const seesCluster = rights.allowsQuietly('Describe Cluster');
@@ -44,6 +46,13 @@ export const describeTier = defineHandler({
       if (kept !== undefined) keptCopies.push({ ...topicPartition, ...kept });
       if (isOver()) await runtime.turns.answers.next();
     }
+    const restoringTopics: string[] = [];
+    for (const { resource, values } of wanted === null
+      ? metadata().configs.ofType(ConfigResourceType.TOPIC)
+      : []) {
+      if (values.has(RESTORE_MARK_KEY)) restoringTopics.push(isAsked(resource.name) ? resource.name : '');
+      if (isOver()) await runtime.turns.answers.next();
+    }
     const { backup } = tier;
     return {
       store: seesCluster ? tier.store.objects.name : '',
@@ -62,6 +71,7 @@ export const describeTier = defineHandler({
         : {}),
       unknownTopics: tier.unknownTopics.filter(({ topic }) => isAsked(topic)),
       keptCopies,
+      restoringTopics,
       partitions,
     };
   },

@@ -201,6 +201,13 @@ export async function restoreMarks(
   return new Map(settings.map(({ name, value }) => [name, value ?? '']));
 }
 
+/** Asks the controller, since a broker's metadata may be old. It refuses to set any mark but the present one. */
+export async function confirmRestoreMark(client: ClusterClient, topic: string, mark: string): Promise<void> {
+  const configs = [{ name: RESTORE_MARK_KEY, configOperation: SET, value: mark }];
+  const resource = { resourceType: ConfigType.topic, resourceName: topic, configs };
+  await alterOne(client, `confirm the restore of ${topic}`, resource, true);
+}
+
 /** The last step of a topic's restore, which opens it to clients. The controller refuses it if the topic has another mark. */
 export function endTopicRestore(
   client: ClusterClient,
@@ -221,11 +228,12 @@ async function alterOne(
   client: ClusterClient,
   what: string,
   resource: IncrementalAlterConfigsRequest['resources'][number],
+  validateOnly = false,
 ): Promise<void> {
   await client.ask(
     what,
     { request: IncrementalAlterConfigsRequest, response: IncrementalAlterConfigsResponse },
-    { resources: [resource], validateOnly: false },
+    { resources: [resource], validateOnly },
     ({ responses }) => responses[0],
   );
 }

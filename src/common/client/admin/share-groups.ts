@@ -138,6 +138,7 @@ export async function setShareOffsets(
   client: ClusterClient,
   id: string,
   positions: readonly Position[],
+  restoreMark = '',
 ): Promise<void> {
   if (positions.length === 0) return;
   const firstFailure = ({ responses }: AlterShareGroupOffsetsResponse): Failure | undefined =>
@@ -149,6 +150,7 @@ export async function setShareOffsets(
     { request: AlterShareGroupOffsetsRequest, response: AlterShareGroupOffsetsResponse },
     {
       groupId: id,
+      restoreMark,
       topics: Array.from(byTopic(positions), ([topicName, items]) => ({
         topicName,
         partitions: items.map(({ partition, offset }) => ({

@@ -62,8 +62,9 @@ export async function committedOffsets(
 export async function commitOffsets(
   client: ClusterClient,
   group: string,
-  offsets: readonly CommittedOffset[],
+  offsets: readonly (CommittedOffset & { readonly replacedOffset?: Offset })[],
   member: MemberIdentity = { memberId: '', generation: -1 },
+  restoreMark = '',
 ): Promise<void> {
   if (offsets.length === 0) return;
   const firstFailure = ({ topics }: OffsetCommitResponse): Failure | undefined =>
@@ -77,12 +78,14 @@ export async function commitOffsets(
       groupId: group,
       generationIdOrMemberEpoch: member.generation,
       memberId: member.memberId,
+      restoreMark,
       topics: Array.from(byTopic(offsets), ([name, items]) => ({
         name,
-        partitions: items.map(({ partition, offset, metadata }) => ({
+        partitions: items.map(({ partition, offset, metadata, replacedOffset = -1 }) => ({
           partitionIndex: partition,
           committedOffset: offset,
           committedMetadata: metadata ?? '',
+          replacedOffset,
         })),
       })),
     },

@@ -22,6 +22,8 @@ export const OffsetCommitRequest = message(
                 committedLeaderEpoch: f('int32', '6+', { default: -1, ignorable: true }),
                 commitTimestamp: f('int64', '1', { default: -1 }),
                 committedMetadata: f('string', '0+', { nullable: '0+' }),
+                /** Odradek's own field, for `restoreMark`: the offset that the restore has read; -1 for none. */
+                replacedOffset: f('int64', '8+', { default: -1, tag: 30_000, tagged: '8+', ignorable: true }),
               }),
             ),
             '0+',
@@ -30,6 +32,8 @@ export const OffsetCommitRequest = message(
       ),
       '0+',
     ),
+    /** Odradek's own field. A restore sets it to the topic's value of `backup.restore.in.progress`. */
+    restoreMark: f('string', '8+', { tag: 30_000, tagged: '8+', ignorable: true }),
   },
 );
 export type OffsetCommitRequest = Infer<typeof OffsetCommitRequest>;

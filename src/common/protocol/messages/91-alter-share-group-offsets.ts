@@ -22,6 +22,8 @@ export const AlterShareGroupOffsetsRequest = message(
       ),
       '0+',
     ),
+    /** Odradek's own field. A restore sets it to the topic's value of `backup.restore.in.progress`. */
+    restoreMark: f('string', '0+', { tag: 30_000, tagged: '0+', ignorable: true }),
   },
 );
 export type AlterShareGroupOffsetsRequest = Infer<typeof AlterShareGroupOffsetsRequest>;

@@ -37,6 +37,7 @@ import type { ClassicGroup } from '../classic/classic-group.ts';
 import type { ClassicGroupManager } from '../classic/classic-group-manager.ts';
 import type { GroupCoordinatorConfig } from '../common/group-coordinator-config.ts';
 import { groupOfOtherType } from '../common/group-type.ts';
+import { requireRestoreMark } from '../common/restore-fence.ts';
 import type { ConsumerGroup } from '../consumer/consumer-group.ts';
 import type { ConsumerGroupSurroundings } from '../consumer/consumer-group-manager.ts';
 import type { GroupRecord, OffsetCommitRecord } from '../records/group-records.ts';
@@ -118,14 +119,30 @@ export class OffsetManager {
   /**
    * Throws `KafkaError` where nothing can be committed: `ILLEGAL_GENERATION`, `STALE_MEMBER_EPOCH`,
    * `UNKNOWN_MEMBER_ID`, `FENCED_INSTANCE_ID`, `REBALANCE_IN_PROGRESS`, `GROUP_ID_NOT_FOUND`,
-   * `COORDINATOR_NOT_AVAILABLE`.
+   * `COORDINATOR_NOT_AVAILABLE`; for a restore also `INVALID_TOPIC_EXCEPTION`.
    */
   commit(
     request: OffsetCommitRequest,
     apiVersion: number,
   ): CoordinatorResult<OffsetCommitAnswer, GroupRecord> {
     this.validateCommit(request, apiVersion);
+    if (request.restoreMark !== '') this.validateRestore(request);
     return this.commitTopics(request, request.retentionTimeMs);
+  }
+
+  /** This broker may not know yet that the topic is open, so a restore replaces only the offset that it has read. */
+  private validateRestore({ groupId, topics, restoreMark }: OffsetCommitRequest): void {
+    for (const { name, partitions } of topics) {
+      requireRestoreMark(this.surroundings.metadata(), name, restoreMark);
+      for (const { partitionIndex, committedOffset, replacedOffset } of partitions) {
+        const present = this.offsets.get(groupId, name, partitionIndex)?.committedOffset;
+        if (present !== undefined && present !== replacedOffset && present !== committedOffset)
+          throw new KafkaError(
+            Errors.INVALID_TOPIC_EXCEPTION,
+            'the group has committed another offset meanwhile',
+          );
+      }
+    }
   }
 
   private validateCommit(request: OffsetCommitRequest, apiVersion: number): void {

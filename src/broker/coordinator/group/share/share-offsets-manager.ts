@@ -1,7 +1,7 @@
 import type { Offset } from '../../../../common/base/int64.ts';
 import { type Uuid, ZERO_UUID } from '../../../../common/base/uuid.ts';
 import type { TopicsImage } from '../../../metadata/image/topics-image.ts';
-import { errorCodeOf, Errors } from '../../../../common/protocol/errors.ts';
+import { errorCodeOf, Errors, KafkaError } from '../../../../common/protocol/errors.ts';
 import type { InitializeShareGroupStateRequest } from '../../../../common/protocol/messages/83-initialize-share-group-state.ts';
 import type {
   DeleteShareGroupStateRequest,
@@ -19,6 +19,7 @@ import type { Input } from '../../../../common/protocol/schema.ts';
 import type { CoordinatorResult } from '../../runtime/coordinator-shard.ts';
 import type { Assignment } from '../assignor/assignment.ts';
 import type { GroupsOfType } from '../common/groups-of-type.ts';
+import { requireRestoreMark } from '../common/restore-fence.ts';
 import { GroupEdit } from '../modern/group-edit.ts';
 import type { GroupRecord } from '../records/group-records.ts';
 import { ShareGroup } from './share-group.ts';
@@ -68,9 +69,11 @@ export class ShareOffsetsManager {
 
   /**
    * Creates the group if no group has the id and one of the partitions exists. Throws `GROUP_ID_NOT_FOUND`,
-   * `NON_EMPTY_GROUP`.
+   * `NON_EMPTY_GROUP`; for a restore also `INVALID_TOPIC_EXCEPTION`.
    */
-  alter({ groupId, topics }: AlterShareGroupOffsetsRequest): Result<OffsetsAlteration> {
+  alter({ groupId, topics, restoreMark }: AlterShareGroupOffsetsRequest): Result<OffsetsAlteration> {
+    if (restoreMark !== '' && topics.length > 1)
+      throw new KafkaError(Errors.INVALID_TOPIC_EXCEPTION, 'a restore has only one topic');
     const edit: GroupEdit<ShareGroup> = new GroupEdit(
       this.groups.getUnlessFree(groupId) ?? ShareGroup.create(groupId),
     );
@@ -81,11 +84,15 @@ export class ShareOffsetsManager {
     const offsets = new Map<Uuid, Map<number, Offset>>();
     const answers = topics.map(({ topicName, partitions }): AlteredTopic => {
       const topic = this.topics.topic(topicName);
+      const isRestore = restoreMark !== '' && topic !== undefined;
+      if (isRestore) requireRestoreMark(this.surroundings.metadata(), topicName, restoreMark);
+      // This broker may not know yet that the topic is open, so a restore only creates missing states.
+      const kept = new Set(isRestore ? edit.group.stateTopics.initialized.get(topic.id)?.partitions : []);
       const own = new Map<number, Offset>();
       const results = partitions.map(({ partitionIndex, startOffset }) => {
         if (topic?.partitions[partitionIndex] === undefined)
           return { partitionIndex, ...refusal(Errors.UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_PARTITION) };
-        own.set(partitionIndex, startOffset);
+        if (!kept.has(partitionIndex)) own.set(partitionIndex, startOffset);
         return { partitionIndex, errorCode: Errors.NONE };
       });
       if (topic !== undefined && own.size > 0) {

@@ -1,5 +1,6 @@
 import { groupBy } from '../../../../common/base/collections/lists.ts';
 import { min64, type Offset } from '../../../../common/base/int64.ts';
+import { ToolError } from '../../../../common/base/tool-error.ts';
 import { setShareOffsets } from '../../../../common/client/admin/share-groups.ts';
 import { commitOffsets, committedOffsets } from '../../../../common/client/cluster/group-offsets.ts';
 import { partitionKey } from '../../../../common/client/cluster/topic-partition.ts';
@@ -45,12 +46,12 @@ export async function restoreConsumerGroups(
     }));
     const commit = async (): Promise<void> => {
       const present = await committedOffsets(client, group);
-      if (
-        offsets.some(
-          ({ partition, offset }) => present.get(partitionKey(topic, partition))?.offset !== offset,
-        )
-      )
-        await target.whileMarked(() => commitOffsets(client, group, offsets));
+      const changes = offsets.map(each => ({
+        ...each,
+        replacedOffset: present.get(partitionKey(topic, each.partition))?.offset ?? -1,
+      }));
+      if (changes.some(({ offset, replacedOffset }) => offset !== replacedOffset))
+        await target.whileMarked(mark => commitOffsets(client, group, changes, undefined, mark));
     };
     const outcome = topic === plan.topic ? await outcomeOf(commit()) : NOT_WANTED;
     for (const { partition, oldOffset, offset } of offsets)
@@ -86,7 +87,9 @@ export async function restoreShareGroups(
     // The reset creates the states. A group with members refuses it, but creates them at a subscriber's next heartbeat.
     const restore = async (): Promise<Outcome> => {
       for (const retry = new RetryTimer(client.runtime, HEARTBEAT_WAIT_MS); ; await retry.pause()) {
-        const reset = await outcomeOf(target.whileMarked(() => setShareOffsets(client, group, starts)));
+        const reset = await outcomeOf(
+          target.whileMarked(mark => setShareOffsets(client, group, starts, mark)),
+        );
         const written = await outcomeOf(writeStates());
         if (written.isCommitted || reset.isCommitted) return written;
         if (reset.problem !== HAS_MEMBERS || retry.isExpired) return reset;
@@ -101,13 +104,15 @@ export async function restoreShareGroups(
   return restored;
 }
 
-/** Rejects after an outage, so that the topic stays closed until the next run. */
+/** Rejects after an outage or an outdated request, so that the topic stays closed until the next run. */
 async function outcomeOf(change: Promise<void>): Promise<Outcome> {
   try {
     await change;
     return { isCommitted: true };
   } catch (error) {
     if (!(error instanceof KafkaError) || isPassing(error)) throw error;
+    if (error.code === Errors.INVALID_TOPIC_EXCEPTION)
+      throw new ToolError(`the topic or a group has changed during this run: ${error.message}`);
     const hasMembers = error.code === Errors.UNKNOWN_MEMBER_ID || error.code === Errors.NON_EMPTY_GROUP;
     return { isCommitted: false, problem: hasMembers ? HAS_MEMBERS : error.message };
   }

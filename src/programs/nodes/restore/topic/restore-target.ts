@@ -1,9 +1,10 @@
 import { ToolError } from '../../../../common/base/tool-error.ts';
+import { confirmRestoreMark } from '../../../../common/client/admin/configs.ts';
 import { type ClusterClient, failOn } from '../../../../common/client/cluster/cluster-client.ts';
 import { RetryTimer } from '../../../../common/client/cluster/retry-timer.ts';
 import { TopicLeaders } from '../../../../common/client/cluster/topic-leaders.ts';
 import { partitionKey } from '../../../../common/client/cluster/topic-partition.ts';
-import { Errors, isRetriable, KafkaError } from '../../../../common/protocol/errors.ts';
+import { errorName, Errors, isRetriable, KafkaError } from '../../../../common/protocol/errors.ts';
 import {
   RestorePartitionRequest,
   RestorePartitionResponse,
@@ -28,10 +29,18 @@ export class RestoreTarget {
     this.leaders = new TopicLeaders(client, [name]);
   }
 
-  /** Runs a change whose request has no mark, unless another run has opened the topic. Rejects with `KafkaError`. */
-  async whileMarked(change: () => Promise<void>): Promise<void> {
+  /** Changes a group, unless the controller knows that the topic is open. The coordinator checks the mark again. */
+  async whileMarked(change: (mark: string) => Promise<void>): Promise<void> {
     await this.send(0, {});
-    await change();
+    await confirmRestoreMark(this.client, this.name, this.mark).catch((error: unknown) => {
+      if (!(error instanceof KafkaError) || isPassing(error)) throw error;
+      // A policy is asked only after the mark has passed.
+      if (error.code !== Errors.POLICY_VIOLATION)
+        throw new ToolError(
+          `the controller does not confirm the restore of ${this.name}: ${errorName(error.code)}`,
+        );
+    });
+    await change(this.mark);
   }
 
   /** Sends a request to the partition's leader, and repeats it across elections. Rejects with `KafkaError`. */

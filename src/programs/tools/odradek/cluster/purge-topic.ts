@@ -6,7 +6,7 @@ import {
 import { BackupHistory } from '../../../../broker/backup/points/backup-history.ts';
 import { bytesText } from '../../../../common/base/text/bytes-text.ts';
 import type { Uuid } from '../../../../common/base/uuid.ts';
-import { describeTier } from '../../../../common/client/admin/tier.ts';
+import { type BrokerTierReport, describeTier } from '../../../../common/client/admin/tier.ts';
 import { type ClusterClient, topLevel } from '../../../../common/client/cluster/cluster-client.ts';
 import { Errors } from '../../../../common/protocol/errors.ts';
 import { MetadataRequest, MetadataResponse } from '../../../../common/protocol/messages/03-metadata.ts';
@@ -23,13 +23,13 @@ import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
 import { max64, type Offset } from '../../../../common/base/int64.ts';
 import { askApiVersions } from '../../../../common/client/admin/features.ts';
-import { listTopics } from '../../../../common/client/admin/topics.ts';
 import { restoreMarks } from '../../../../common/client/admin/configs.ts';
 import { parseMark } from '../../../nodes/restore/topic/restore-mark.ts';
 
 const METADATA = { request: MetadataRequest, response: MetadataResponse };
-/** The owner and the pins are checked again after this many objects. */
+/** The pins, the owner and the restores are checked again after this many objects. */
 const REMOVALS_AT_ONCE = 1_000;
+const NO_BROKER = 'no broker is serving. Run this again when one is';
 
 export interface PurgeArguments extends AdminArguments {
   readonly topic: string;
@@ -45,7 +45,7 @@ export interface PurgeArguments extends AdminArguments {
 export async function purgeTopic(context: ToolContext, args: PurgeArguments): Promise<number> {
   const { topic } = args;
   const purge = async (client: ClusterClient, store: BackupStore): Promise<void> => {
-    await requireOwner(client);
+    requireOwner(await describeTier(client));
     const folder = new BackupFolder(store.segments.objects, store.root, await backupNameOf(client));
     context.complain(`Reading the manifests of ${folder.name}`);
     const { partitionCounts, knownAt, users } = await readUses(store, folder, topic);
@@ -59,8 +59,10 @@ export async function purgeTopic(context: ToolContext, args: PurgeArguments): Pr
     );
     const harmlessPins = new Set<string>();
     const refuseNeeded = async (): Promise<void> => {
-      await requireOwner(client);
       for (const backup of backups) await refusePinned(store, backup, ids, harmlessPins);
+      const reports = await describeTier(client);
+      requireOwner(reports);
+      await refuseRestoring(client, reports, topic);
     };
     await refuseNeeded();
     const isPurged = (id: Uuid): boolean => ids.includes(id);
@@ -73,7 +75,6 @@ export async function purgeTopic(context: ToolContext, args: PurgeArguments): Pr
         `Records of ${topic} stay in ${amountOf(shared)} that other topics need too, until their restore points ` +
           'expire. If the store stays full, see "When the store is full" in docs/operators/BACKUP.md.',
       );
-    await refuseRestoring(client, topic);
     const what = `${amountOf(objects)} of the backup and any remote segments of the deleted topic ${topic} (id ${ids.join(', ')})`;
     if (!args.execute) {
       context.print(`--execute would remove ${what}. No restore point could bring the topic back.`);
@@ -104,8 +105,9 @@ function amountOf(objects: readonly BackupObject[]): string {
 }
 
 /** A cluster that was restored from this one, or its original, may still have the topic. */
-async function requireOwner(client: ClusterClient): Promise<void> {
-  for (const { broker, state, error } of await describeTier(client)) {
+function requireOwner(reports: readonly BrokerTierReport[]): void {
+  if (reports.length === 0) throw new ToolError(NO_BROKER);
+  for (const { broker, state, error } of reports) {
     const problem = error?.message ?? (state!.isReadOnly ? 'the cluster was restored' : state!.ownerProblem);
     if (problem !== null)
       throw new ToolError(`broker ${broker} does not confirm that this cluster owns the store: ${problem}`);
@@ -146,7 +148,7 @@ async function readUses(store: BackupStore, folder: BackupFolder, topic: string)
 /** The ids that every broker calls unknown. A topic that ACLs hide has another error. */
 async function deletedAmong(client: ClusterClient, ids: readonly Uuid[], knownAt: Offset): Promise<Uuid[]> {
   const brokers = await client.brokers();
-  if (brokers.size === 0) throw new ToolError('no broker is serving. Run this again when one is');
+  if (brokers.size === 0) throw new ToolError(NO_BROKER);
   const body = { topics: ids.map(topicId => ({ topicId, name: null })), allowAutoTopicCreation: false };
   let deleted = [...ids];
   for (const [broker, address] of brokers) {
@@ -164,9 +166,26 @@ async function deletedAmong(client: ClusterClient, ids: readonly Uuid[], knownAt
 }
 
 /** A restore from a full store has no pin, because it could not write one. */
-async function refuseRestoring(client: ClusterClient, topic: string): Promise<void> {
-  const names = (await listTopics(client)).map(({ name }) => name);
-  for (const [name, mark] of await restoreMarks(client, names)) {
+async function refuseRestoring(
+  client: ClusterClient,
+  reports: readonly BrokerTierReport[],
+  topic: string,
+): Promise<void> {
+  const names = new Set<string>();
+  for (const { broker, state } of reports) {
+    if (!state?.restoringTopics)
+      throw new ToolError(
+        `broker ${broker} does not report unfinished restores: ${state?.noTierReason ?? 'upgrade it first'}`,
+      );
+    for (const name of state.restoringTopics) names.add(name);
+  }
+  for (const name of names) {
+    const mark = name === '' ? undefined : (await restoreMarks(client, [name])).get(name);
+    if (mark === undefined)
+      throw new ToolError(
+        `the restore of ${name || 'a topic that you may not describe'} may need these records. Run this again ` +
+          'when it has ended, or with the permissions Describe and DescribeConfigs on that topic',
+      );
     if (parseMark(mark)?.topic === topic)
       throw new ToolError(
         `the restore of ${name} needs these records. Finish it, or delete the topic ${name}`,

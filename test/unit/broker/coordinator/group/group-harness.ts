@@ -197,6 +197,7 @@ export class GroupHarness {
       memberId: options.memberId ?? '',
       groupInstanceId: options.instance ?? null,
       retentionTimeMs: options.retentionTimeMs ?? -1,
+      restoreMark: '',
       topics: [
         {
           name: options.topic ?? 't',
@@ -207,6 +208,7 @@ export class GroupHarness {
               committedOffset: offset,
               committedLeaderEpoch: options.leaderEpoch ?? -1,
               commitTimestamp: -1,
+              replacedOffset: -1,
               committedMetadata: options.metadata ?? '',
             },
           ],

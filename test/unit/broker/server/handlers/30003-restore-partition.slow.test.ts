@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { BrokerServices } from '../../../../../src/broker/server/broker-services.ts';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
-import { endTopicRestore } from '../../../../../src/common/client/admin/configs.ts';
+import { confirmRestoreMark, endTopicRestore } from '../../../../../src/common/client/admin/configs.ts';
 import { ClusterClient } from '../../../../../src/common/client/cluster/cluster-client.ts';
 import { RestoreTarget } from '../../../../../src/programs/nodes/restore/topic/restore-target.ts';
 import { TestBroker, type TestBrokerOptions } from '../../../../support/test-broker.ts';
@@ -12,6 +12,9 @@ import { runTool } from '../../../../support/tool-runner.ts';
 import { createTopics } from '../../../../../src/common/client/admin/topics.ts';
 import { batchOf } from '../../../../support/schema-records.ts';
 import { TestCluster } from '../../../../support/test-cluster.ts';
+import { awaitPropagation } from '../../../../../src/common/client/admin/metadata-propagation.ts';
+import { setShareOffsets } from '../../../../../src/common/client/admin/share-groups.ts';
+import { commitOffsets, committedOffsets } from '../../../../../src/common/client/cluster/group-offsets.ts';
 
 const MARKED = '-c backup.restore.in.progress=mine';
 
@@ -26,7 +29,7 @@ async function start(options: TestBrokerOptions) {
   onTestFinished(() => broker.close());
   const client = connect(broker.services, broker.port);
   const run = (line: string) => runTool([...line.split(' '), '--bootstrap-server', broker.bootstrap]);
-  return { run, target: new RestoreTarget(client, 'jobs', 'mine') };
+  return { run, client, services: broker.services, target: new RestoreTarget(client, 'jobs', 'mine') };
 }
 
 test("a restore needs an administrator's permission", async () => {
@@ -51,6 +54,49 @@ test('the mark of a restore is no way around a policy', async () => {
   const properties = { 'create.topic.policy': policy };
   const { run } = await start({ properties, environment: {} });
   expect((await run(`topic create jobs ${MARKED}`)).stderr).toContain('never');
+});
+
+const at = (offset: number, replacedOffset = -1) => [{ topic: 'jobs', partition: 0, offset, replacedOffset }];
+
+test('a late commit of a restore undoes no other commit, even where the topic still has its mark', async () => {
+  const { run, client } = await start({});
+  await run(`topic create jobs ${MARKED}`);
+  const restore = (replaced: number) => commitOffsets(client, 'billing', at(1, replaced), undefined, 'mine');
+  const offset = async () => (await committedOffsets(client, 'billing')).get('jobs-0')?.offset;
+  await restore(-1);
+  await restore(-1);
+  await commitOffsets(client, 'billing', at(2));
+  await expect(restore(-1)).rejects.toThrow('INVALID_TOPIC');
+  expect(await offset()).toBe(2);
+  await restore(2);
+  expect(await offset()).toBe(1);
+
+  await confirmRestoreMark(client, 'jobs', 'mine');
+  await endTopicRestore(client, 'jobs', 'mine', false);
+  await expect(confirmRestoreMark(client, 'jobs', 'mine')).rejects.toThrow('INVALID_CONFIG');
+  await awaitPropagation(client);
+  await commitOffsets(client, 'billing', at(2));
+  await expect(restore(2)).rejects.toThrow('INVALID_TOPIC');
+  expect(await offset()).toBe(2);
+});
+
+test('a late share reset of a restore undoes no other reset, even where the topic still has its mark', async () => {
+  const { run, client, services, target } = await start({});
+  await run(`topic create jobs ${MARKED}`);
+  await target.send(0, { records: batchOf([Buffer.from('job')]) });
+  const topicId = services.metadata().topics.topic('jobs')!.id;
+  const state = { groupId: 'workers', topics: [{ topicId, partitions: [{ partition: 0, leaderEpoch: 0 }] }] };
+  const offset = async () =>
+    (await services.shareStatePersister.readSummary(state)).results[0]!.partitions[0]!.startOffset;
+  const restore = () => setShareOffsets(client, 'workers', at(1), 'mine');
+  await restore();
+  expect(await offset()).toBe(1);
+  await setShareOffsets(client, 'workers', at(0));
+  await restore();
+  expect(await offset()).toBe(0);
+  await endTopicRestore(client, 'jobs', 'mine', false);
+  await awaitPropagation(client);
+  await expect(restore()).rejects.toThrow('INVALID_TOPIC');
 });
 
 test('a request that waits for its coordinator writes no share state after the topic has opened', async () => {

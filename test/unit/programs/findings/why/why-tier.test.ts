@@ -32,6 +32,7 @@ const WELL: DescribeTierResponse = {
   backupWarnings: [],
   unknownTopics: [],
   keptCopies: [],
+  restoringTopics: [],
   partitions: [PARTITION],
 };
 

@@ -112,7 +112,9 @@ export class ShareMembers {
       startOffset,
     }));
     const topics = [{ topicName, partitions }];
-    const answer = await this.answer(this.h.coordinator.shareGroups.alterOffsets({ groupId, topics }));
+    const answer = await this.answer(
+      this.h.coordinator.shareGroups.alterOffsets({ groupId, topics, restoreMark: '' }),
+    );
     if (typeof answer === 'string') return answer;
     return answer[0]!.partitions!.map(({ errorCode }) => errorName(errorCode ?? 0));
   }

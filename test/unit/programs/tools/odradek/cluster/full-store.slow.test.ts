@@ -187,6 +187,54 @@ test('a purge removes nothing for a late pin, an unfinished restore, or a broker
   expect(keysWith('/objects/')).toEqual(objects);
 });
 
+test('a purge removes nothing for a restore that begins late, or that ACLs hide', async () => {
+  await fillStore(
+    100_000,
+    'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'allow.everyone.if.no.acl.found=true',
+  );
+  await releasePin();
+  const objects = keysWith('/objects/');
+  const whileFull = s3.fault;
+  let listings = 0;
+  s3.fault = request =>
+    request.query.get('prefix')?.endsWith('/pins/') && ++listings === 2
+      ? ask('topic create half -c backup.restore.in.progress={"topic":"clicks","backup":"b"}').then(
+          () => undefined,
+        )
+      : whileFull(request);
+  expect.soft((await ask(PURGE)).stderr).toContain('the restore of half needs these records');
+  for (const [rule, name] of [
+    ['allow', 'half'],
+    ['deny', 'a topic that you may not describe'],
+  ]) {
+    const acl = `--${rule}-principal User:* --operation Describe --topic half`;
+    await site.run(`odradek kafka-acls --add ${acl} --bootstrap-server ${address}`);
+    expect
+      .soft((await ask(PURGE)).stderr)
+      .toMatch(new RegExp(`restore of ${name} may need .* Describe and DescribeConfigs`));
+  }
+  expect(keysWith('/objects/')).toEqual(objects);
+});
+
+test('a restore whose objects vanish fails, and leaves its topic closed', async () => {
+  await fillStore(100_000);
+  const client = site.connect(address);
+  const isClosed = async () => (await restoreMarks(client, ['clicks'])).has('clicks');
+  const whileFull = s3.fault;
+  s3.fault = request =>
+    request.operation === 'GetObject' && request.key.includes('/objects/')
+      ? isClosed().then(hasBegun => void (hasBegun && s3.objects.delete(request.key)))
+      : whileFull(request);
+  for (let attempt = 0; attempt < 2; attempt++) {
+    expect(await ask('topic restore clicks server.properties')).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringContaining('cannot be read'),
+    });
+    expect(await isClosed()).toBe(true);
+  }
+});
+
 test('no report claims a backup while one broker has not finished its first', async () => {
   s3.fault = ({ operation, key }) =>
     operation === 'PutObject' && key.includes('/manifests/2-') ? FULL : undefined;
