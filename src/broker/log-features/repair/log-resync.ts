@@ -128,7 +128,7 @@ class LogResync {
   private readonly damage: Damage;
   private readonly copy: UnifiedLog;
   private readonly sources = new Set<string>();
-  /** The segments of the log with valid batches that the copy lacks. */
+  /** The segments of the log with valid batches that the copy lacks, or may hide. */
   private readonly dropped = new Set<LogSegment>();
   /** The end of each range that no source has, by its first offset. */
   private readonly losses = new Map<Offset, Offset>();
@@ -268,7 +268,9 @@ class LogResync {
           batches[countWhile(batches.length, slot => batches[slot]!.nextOffset <= firstOffsetOf(batch))];
         if (next === undefined || firstOffsetOf(next) < batch.nextOffset || batch.count === 0) continue;
         if (batch.baseOffset >= removals.endOffset) kept.push(batch);
-        else this.dropped.add(segment);
+        const isObsolete = batch.isTransactional && batch.baseOffset < removals.cleanOffset;
+        if (isObsolete) this.transactions.obsolete.add(batch);
+        if (isObsolete || batch.baseOffset < removals.endOffset) this.dropped.add(segment);
       }
       if (kept.length === 0) continue;
       end = offset;

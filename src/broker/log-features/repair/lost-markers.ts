@@ -33,6 +33,8 @@ export async function endAtGap(
 
 /** Follows the transactions of a new copy of a log. Its gaps come from several sources, so it ends none of them. */
 export class CopiedTransactions {
+  /** Batches that a source has removed in compaction. They are aborted or superseded, so an abort does no harm. */
+  readonly obsolete = new WeakSet<RecordBatch>();
   private readonly log: UnifiedLog;
   /** The first batch with records of each open transaction. */
   private readonly open = new Map<ProducerId, Offset>();
@@ -49,6 +51,7 @@ export class CopiedTransactions {
       noteSteps(steps, batch, batches[slot - 1]?.nextOffset ?? offset);
       for (const step of steps) {
         if (step.kind === 'gap') this.onGap(batch.baseOffset);
+        else if (step.kind === 'data' && this.obsolete.has(batch)) continue;
         else if (step.kind === 'data')
           this.open.set(step.producerId, this.open.get(step.producerId) ?? step.offset);
         else if (step.kind === 'abort' && (await this.isDoubtful(step.producerId, step.offset)))

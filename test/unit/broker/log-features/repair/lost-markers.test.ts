@@ -58,6 +58,16 @@ test('a resync does not abort records before a gap that the source has accepted'
   expect(await keysOf(other)).toBe('aBD');
 });
 
+test('a resync takes the abort marker from a source that has removed the aborted records', async () => {
+  const own = await replicaOf(COMPACT, 'a b- C D', /001\./);
+  const other = await replicaOf(COMPACT, 'a b- C D', /nothing/);
+  other.opened.manager.startCleanup();
+  await other.pass(60_000);
+  await own.repairFrom(other.source);
+  expect(rangesOf(own.log), own.reasons).toEqual([]);
+  expect(await keysOf(own)).toBe('CD');
+});
+
 test.each([
   [COMPACT, 'a + B c+ d- E', 'aBcE'],
   [COMPACT, 'a X B c- D', 'BD'],

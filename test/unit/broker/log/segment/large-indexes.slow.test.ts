@@ -250,7 +250,9 @@ describe('a segment with long indexes', () => {
       garble(disk, '.txnindex');
       disk.damage(`${STEM}.log`, 10_000, Buffer.alloc(2_000));
     });
-    await expect(opened.log.queries.collectAbortedTxns(END / 2, END)).rejects.toThrow('checked for damage');
+    await expect(opened.log.queries.collectAbortedTxns(END / 2, END)).rejects.toThrow(
+      'checked for corruption',
+    );
     for (let step = 0; step < 20; step++) await opened.runtime.pass(100);
     await expectRightAt(opened, END / 2);
   });
