@@ -4,6 +4,7 @@ import {
   OffsetCommitResponse,
 } from '../../../common/protocol/messages/08-offset-commit.ts';
 import { commitKnownTopics, failedTopics } from '../broker/committed-topics.ts';
+import { awaitCurrentMetadata } from './55-describe-quorum.ts';
 import { defineHandler } from './handler.ts';
 
 /** The first version with topic ids in place of names. */
@@ -25,7 +26,8 @@ export const offsetCommit = defineHandler({
   overlap: {
     reason: 'a shard checks and applies commits in their order, and only the wait for replicas overlaps',
   },
-  handle({ apiVersion }, request, broker, rights) {
+  handle(context, request, broker, rights) {
+    const { apiVersion } = context;
     if (apiVersion === 0) {
       throw new KafkaError(Errors.UNSUPPORTED_VERSION, 'offsets of version 0 were kept in ZooKeeper');
     }
@@ -33,7 +35,11 @@ export const offsetCommit = defineHandler({
     const byId = apiVersion >= TOPIC_ID_MIN_VERSION;
     const checks = { byId, image: broker.metadata(), mayCommit: rights.filter('Read Topic') };
     return commitKnownTopics(request, checks, known =>
-      broker.groupCoordinator.commitOffsets(known, apiVersion),
+      request.restoreMark === ''
+        ? broker.groupCoordinator.commitOffsets(known, apiVersion)
+        : awaitCurrentMetadata(context, broker).then(() =>
+            broker.groupCoordinator.commitOffsets(known, apiVersion),
+          ),
     );
   },
   failure: (request, errorCode) => ({ topics: failedTopics(request.topics, errorCode) }),

@@ -4,11 +4,13 @@ import {
   RestorePartitionRequest,
   RestorePartitionResponse,
 } from '../../../common/protocol/messages/30003-restore-partition.ts';
+import { requireRestoreMark } from '../../coordinator/group/common/restore-fence.ts';
 import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
 import { isRestoring } from '../../log-features/restore/restoring-log.ts';
 import { installBatches } from '../../replication/append/install-batches.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
 import { succeeded } from '../../share-delivery/share-state-loader.ts';
+import { awaitCurrentMetadata } from './55-describe-quorum.ts';
 import { defineHandler } from './handler.ts';
 
 /** RestorePartition, 0: installs batches, the log start and the state of a share group in an incomplete topic. */
@@ -16,7 +18,8 @@ export const restorePartition = defineHandler({
   request: RestorePartitionRequest,
   response: RestorePartitionResponse,
   authorize: ['Alter Cluster', 'Write Topic', 'Read Group'],
-  async handle(context, request, { runtime, replicaManager, quotas, shareStatePersister }, rights) {
+  async handle(context, request, broker, rights) {
+    const { runtime, replicaManager, quotas, shareStatePersister } = broker;
     const { topic, mark, groupId } = request;
     rights.require('Alter Cluster');
     rights.require('Write Topic', topic);
@@ -40,7 +43,9 @@ export const restorePartition = defineHandler({
     if (groupId !== null) {
       // Once the topic is open, the group may be reset. A late write would then make it skip records.
       const persister = shareStatePersister.asLongAs(hasMark);
-      await writeShareState(persister, partition, groupId, request).finally(restoringLog);
+      const confirm = () =>
+        awaitCurrentMetadata(context, broker).then(() => requireRestoreMark(broker.metadata(), topic, mark));
+      await writeShareState(persister, partition, groupId, request, confirm).finally(restoringLog);
     } else if (records.length === 0 && endOffset > 0) {
       await log.flush();
       await log.cutter.persistLogStartOffset();
@@ -58,12 +63,15 @@ async function writeShareState(
   { topicId, leaderEpoch }: Partition,
   groupId: string,
   { partition, startOffset, deliveryCompleteCount, stateBatches }: RestorePartitionRequest,
+  confirmMark: () => Promise<void>,
 ): Promise<void> {
   const requestWith = <Fields>(fields: Fields) => ({
     groupId,
     topics: [{ topicId, partitions: [{ partition, leaderEpoch, ...fields }] }],
   });
   const { stateEpoch } = succeeded((await persister.read(requestWith({}))).results[0]?.partitions[0]);
+  // The coordinator refuses the write if the group is reset after the read.
+  await confirmMark();
   const state = { stateEpoch, startOffset, deliveryCompleteCount, stateBatches };
   succeeded((await persister.write(requestWith(state))).results[0]?.partitions[0]);
 }

@@ -139,3 +139,37 @@ test('a request that waits for its coordinator writes no share state after the t
   ]);
   expect(outcome).toContain('jobs is complete');
 });
+
+test('a broker changes no group for a restore while it cannot know whether the topic is open', async () => {
+  const cluster = await TestCluster.start({
+    roles: ['controller', 'broker'],
+    properties: { 'broker.session.timeout.ms': '30000' },
+  });
+  onTestFinished(() => cluster.close());
+  const [controller, broker] = cluster.nodes;
+  const services = broker!.server.services!;
+  const [client, committer, writer] = [0, 1, 2].map(() => connect(services, broker!.port));
+  await createTopics(client!, [
+    { name: 'jobs', assignment: [[2]], configs: new Map([['backup.restore.in.progress', 'mine']]) },
+  ]);
+  const target = new RestoreTarget(writer!, 'jobs', 'mine');
+  await target.send(0, { records: batchOf([Buffer.from('job')]) });
+  await commitOffsets(committer!, 'billing', at(0));
+  await setShareOffsets(client!, 'workers', at(0));
+  const topicId = services.metadata().topics.topic('jobs')!.id;
+  const state = { groupId: 'workers', topics: [{ topicId, partitions: [{ partition: 0, leaderEpoch: 0 }] }] };
+  const offsets = async () => [
+    (await committedOffsets(client!, 'billing')).get('jobs-0')?.offset,
+    (await services.shareStatePersister.readSummary(state)).results[0]!.partitions[0]!.startOffset,
+  ];
+  await controller!.server.stop();
+  const changes = Promise.all([
+    commitOffsets(committer!, 'billing', at(1, 0), undefined, 'mine'),
+    target.send(0, { groupId: 'workers', startOffset: 1 }),
+  ]);
+  await Promise.race([changes, client!.pause(500)]);
+  expect(await offsets()).toEqual([0, 0]);
+  await controller!.restart();
+  await changes;
+  expect(await offsets()).toEqual([1, 1]);
+});
