@@ -90,7 +90,7 @@ function explained(
       (name, at): Column<(string | number)[]> => ({
         title: name,
         ...(name === 'topic' && { kind: 'text' }),
-        wide: at > 3 || name.includes('.'),
+        wide: at > 3 || name === 'directory' || name.includes('.'),
         cell: row => row[at],
       }),
     );
