@@ -38,7 +38,7 @@ export class Ledger {
   private readonly bootstrap: string;
   private readonly writer: RunningCommand;
   private readonly reader: TopicReader;
-  private lastFailure = '';
+  private readonly failures: string[] = [];
 
   private constructor(program: string, bootstrap: string) {
     this.program = program;
@@ -47,7 +47,7 @@ export class Ledger {
       const [outcome, number, failure] = words;
       this.outcomes.set(Number(number), outcome as TransactionOutcome);
       if (outcome === 'committed') this.lastCommitted = Number(number);
-      this.lastFailure = failure ?? this.lastFailure;
+      if (failure !== undefined) this.failures.push(`${number} at ${new Date().toISOString()}: ${failure}`);
     });
     this.reader = this.read(LEDGER_TOPIC);
   }
@@ -73,7 +73,7 @@ export class Ledger {
   /** The progress of writer and reader, for the message of a failure. */
   describe(): string {
     const read = this.reader.numbers.map(numbers => numbers.at(-1));
-    return `${this.outcomes.size} transactions, last committed ${this.lastCommitted}, read ${read} (${this.lastFailure})`;
+    return `${this.outcomes.size} transactions, last committed ${this.lastCommitted}, read ${read} (${this.failures.slice(-10).join('; ')})`;
   }
 
   /** Ends the writer after one more committed transaction. */

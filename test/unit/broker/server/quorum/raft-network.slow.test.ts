@@ -1,4 +1,6 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { randomUuid, ZERO_UUID } from '../../../../../src/common/base/uuid.ts';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { NetworkClient } from '../../../../../src/common/client/connection/network-client.ts';
@@ -401,7 +403,11 @@ describe('a quorum whose voters are records', () => {
     expect(await add({ voterDirectoryId: ZERO_UUID })).toMatchObject({ errorCode: Errors.INVALID_REQUEST });
     // It answers, and never fetches.
     expect(await add({})).toMatchObject({ errorCode: Errors.REQUEST_TIMED_OUT });
-    const nobody = [{ name: 'CONTROLLER', host: '127.0.0.1', port: await freePort() }];
+    // A node of another test could take a port that is only free.
+    const deaf = createServer(socket => socket.destroy()).listen(0, '127.0.0.1');
+    onTestFinished(() => void deaf.close());
+    await once(deaf, 'listening');
+    const nobody = [{ name: 'CONTROLLER', host: '127.0.0.1', port: (deaf.address() as AddressInfo).port }];
     expect((await add({ listeners: nobody })).errorMessage).toContain('cannot be asked what it supports');
     expect(first.driver.voters.ids).toEqual([1]);
 
