@@ -3,6 +3,7 @@ import {
   AlterShareGroupOffsetsRequest,
   AlterShareGroupOffsetsResponse,
 } from '../../../common/protocol/messages/91-alter-share-group-offsets.ts';
+import { awaitCurrentMetadata } from './55-describe-quorum.ts';
 import { defineHandler } from './handler.ts';
 import { requireGroupProtocol } from './group-protocols.ts';
 
@@ -11,9 +12,10 @@ export const alterShareGroupOffsets = defineHandler({
   request: AlterShareGroupOffsetsRequest,
   response: AlterShareGroupOffsetsResponse,
   authorize: ['Read Group', 'Read Topic'],
-  async handle(_context, request, broker, rights) {
+  async handle(context, request, broker, rights) {
     requireGroupProtocol('share', broker);
     rights.require('Read Group', request.groupId);
+    if (request.restoreMark !== '') await awaitCurrentMetadata(context, broker);
     const mayRead = rights.filter('Read Topic');
     const topics = request.topics.filter(({ topicName }) => mayRead?.(topicName) !== false);
     const altered = await broker.groupCoordinator.shareGroups.alterOffsets({ ...request, topics });

@@ -167,9 +167,10 @@ test('a broker changes no group for a restore while it cannot know whether the t
     commitOffsets(committer!, 'billing', at(1, 0), undefined, 'mine'),
     target.send(0, { groupId: 'workers', startOffset: 1 }),
   ]);
-  await Promise.race([changes, client!.pause(500)]);
+  const reset = setShareOffsets(connect(services, broker!.port), 'others', at(1), 'mine').then(() => 'done');
+  expect(await Promise.race([changes, reset, client!.pause(500)])).toBeUndefined();
   expect(await offsets()).toEqual([0, 0]);
   await controller!.restart();
-  await changes;
+  await Promise.all([changes, reset]);
   expect(await offsets()).toEqual([1, 1]);
 });
