@@ -1,5 +1,6 @@
 import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
+import { takeLock } from '../../src/common/runtime/node/platform/directory-lock.ts';
 import { configure, STARTED, testEverydayUse } from './everyday.ts';
 import { windows } from './systems.ts';
 
@@ -34,6 +35,26 @@ test('a lock is free after a crash, even if another program has the id of its pr
   // An earlier release holds no lock of the system, so its claim counts as long as the process exists.
   expect(await stopWith('0d10000000abcdef')).toContain('is left alone');
   expect(other.child.exitCode).toBeNull();
+});
+
+test('Windows and Linux share no locks, and neither displaces a silent holder of the other', async () => {
+  const there = installation();
+  await configure(there, 'shared.properties', 'shared');
+  const start = () => there.odradek('server', 'start', 'shared.properties', '--format-if-new');
+  const path = there.path('shared/.lock');
+  const first = start();
+  await first.printed(STARTED);
+  first.child.kill('SIGSTOP');
+  expect(() => takeLock(path)).toThrow(/the Windows system ".+" took this lock.*remove it/);
+  await first.kill();
+  fs.rmSync(path);
+
+  const lock = takeLock(path);
+  const refusal = { exitCode: 1, output: expect.stringMatching(/the Linux system ".+" took this lock/) };
+  expect(await start().ended).toEqual(refusal);
+  expect(await there.odradek('server', 'stop', 'shared').ended).toEqual(refusal);
+  lock.release();
+  await start().printed(STARTED);
 });
 
 test('odradek dev runs a batch file with its arguments, and gives its exit code', async () => {

@@ -203,14 +203,17 @@ export class LockedError extends Error {
   readonly path: string;
   /** The holder's process id; `undefined` if it is not visible here, as in another container. */
   readonly holderPid: number | undefined;
-  /** Whether the holder may have ended: it has no lock of the kernel, and is not visible here. */
+  /** Whether the holder may have ended: neither its process nor a kernel's lock of it would show here. */
   readonly isInDoubt: boolean;
 
-  constructor(path: string, holderPid: number | undefined, isInDoubt = false) {
+  /** `hiddenIn` names the container or system of a holder that is in doubt. */
+  constructor(path: string, holderPid: number | undefined, hiddenIn?: string) {
+    const isInDoubt = hiddenIn !== undefined;
     super(
       isInDoubt
-        ? `${path}: a process of another container took this lock, and whether it still runs cannot be seen from ` +
-            'here. Stop every other container that uses the directory; if this file is still there then, remove it'
+        ? `${path}: a process of ${hiddenIn} took this lock, and whether it still runs cannot be seen from here. ` +
+            'Stop every node and container that uses the directory, also a paused one; if this file is still there ' +
+            'then, remove it'
         : `${path} is locked by ${holderPid === undefined ? 'another process' : `process ${holderPid}`}`,
     );
     this.isInDoubt = isInDoubt;

@@ -2,14 +2,17 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import { processExists } from '../../common/runtime/node/platform/processes.ts';
-import type { DiskLock } from '../../common/runtime/runtime.ts';
+import type { Disk, DiskLock } from '../../common/runtime/runtime.ts';
 import { holderOf } from './lock-holders.ts';
 import type { NodeContext } from './node-context.ts';
 
 /*
  * The user's running nodes, for systems without Linux's `/proc`. Each node holds a lock whose file is named
- * `<node id>-<roles>-<process id>`. The lock ends with the process, but after a crash its file stays.
+ * `<node id>-<roles>-<process id>`. The lock ends with the process, but after a crash its file stays until
+ * the next node starts.
  */
+
+const ENTRY_NAME = /^(\d+)-([a-z,]+)-(\d+)$/;
 
 export interface ListedNode {
   readonly pid: number;
@@ -26,7 +29,20 @@ export function enlistNode(context: NodeContext, { nodeId, processRoles }: Kafka
   const { disk } = context.runtime;
   const directory = listDirectory(context);
   disk.makeDirectorySync(directory);
+  removeCrashedNodes(disk, directory);
   return disk.lockSync(join(directory, `${nodeId}-${[...processRoles].join()}-${process.pid}`));
+}
+
+function removeCrashedNodes(disk: Disk, directory: string): void {
+  for (const { name } of disk.readDirectorySync(directory)) {
+    const pid = ENTRY_NAME.exec(name)?.[3];
+    if (pid === undefined || processExists(Number(pid))) continue;
+    try {
+      disk.lockSync(join(directory, name)).release();
+    } catch {
+      // Another node is removing the entry, or it belongs to another system or user.
+    }
+  }
 }
 
 export function listedNodes(context: NodeContext): ListedNode[] {
@@ -34,7 +50,7 @@ export function listedNodes(context: NodeContext): ListedNode[] {
   const directory = listDirectory(context);
   if (disk.statSync(directory) === undefined) return [];
   return disk.readDirectorySync(directory).flatMap(({ name }) => {
-    const [, nodeId, roles, id] = /^(\d+)-([a-z,]+)-(\d+)$/.exec(name) ?? [];
+    const [, nodeId, roles, id] = ENTRY_NAME.exec(name) ?? [];
     const pid = id && processExists(Number(id)) ? holderOf(context, join(directory, name)) : undefined;
     return pid === undefined
       ? []

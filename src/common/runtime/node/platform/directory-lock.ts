@@ -9,18 +9,23 @@ import {
   hadKernelLock,
   holderOfClaim,
   isInContainer,
-  mayBeOfOtherKernel,
   ownClaim,
   readClaim,
 } from './lock-claim.ts';
-import { answerPings, answersPing } from './lock-ping.ts';
+import {
+  foreignSystemOf,
+  formatSystem,
+  ownSystem,
+  removeEarlierSystems,
+  systemFileOf,
+} from './lock-system.ts';
 import { blockFor } from './refusals.ts';
 
 /*
  * The lock of a directory has two parts. The kernel's lock on the file keeps out Apache Kafka and the nodes of other
  * containers. The claim in the file names the holder, and keeps out the processes that cannot take the kernel's lock:
- * earlier versions, and installations that lack the means. A claim from another kernel is dead only if its holder does
- * not answer a ping.
+ * earlier versions, and installations that lack the means. The claim of a system whose locks and processes do not
+ * show here is never taken over: nothing tells a paused holder from a dead one.
  *
  * A dead process's claim is taken over, never removed: the successor links its claim to `<lock>.<token of the dead
  * claim>`, which only one process can do. It then checks that the lock still holds the dead claim, and puts its own
@@ -44,7 +49,6 @@ export function checkLock(path: string, lockers?: readonly KernelLocker[]): void
     }
     if (state === 'unavailable') refuseHiddenKafka(path, claim);
     refuseUnlessDead(path, claim, state === 'free');
-    if (mayBeOfOtherKernel(claim) && answersPing(path, claim)) throw new LockedError(path, undefined);
     if (readClaim(path)?.token === claim.token) return;
   }
   throw new LockedError(path, undefined);
@@ -54,37 +58,47 @@ export function checkLock(path: string, lockers?: readonly KernelLocker[]): void
 export function takeLock(path: string, lockers?: readonly KernelLocker[]): DiskLock {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const claim = readClaim(path);
-    if (claim !== undefined && mayBeOfOtherKernel(claim)) checkLock(path, lockers);
     const file = lockFile(path, lockers);
     if (file === 'unavailable' && attempt === 0) refuseHiddenKafka(path, claim);
     if (file === 'held') {
       refuseOrAwaitName(path, attempt);
       continue;
     }
-    const locked = file === 'unavailable' ? undefined : file;
-    let lock: DiskLock | undefined;
-    try {
-      const own = ownClaim(locked !== undefined);
-      if (tryClaim(path, own, locked?.fd)) lock = heldLock(path, own, locked);
-    } finally {
-      if (lock === undefined) locked?.close();
-    }
+    const lock = tryHold(path, file === 'unavailable' ? undefined : file);
     if (lock !== undefined) return lock;
   }
   throw new LockedError(path, undefined);
 }
 
-function heldLock(path: string, own: Claim, file: LockedFile | undefined): DiskLock {
-  const stopAnswering = answerPings(path);
+/** Closes `file` unless it returns the lock. */
+function tryHold(path: string, file: LockedFile | undefined): DiskLock | undefined {
+  const own = ownClaim(file !== undefined);
+  const lock = lockOf(path, own, file);
+  let isHeld = false;
+  try {
+    const system = ownSystem(path);
+    fs.writeFileSync(systemFileOf(path, own), formatSystem(system), { mode: 0o644 });
+    if (!tryClaim(path, own, file?.fd)) return undefined;
+    // The file stays open, so other machines would not see the claim until the cache is written back.
+    if (file !== undefined && system.fileSystem !== 'local') fs.fdatasyncSync(file.fd);
+    removeEarlierSystems(path, own);
+    isHeld = true;
+    return lock;
+  } finally {
+    if (!isHeld) lock.release();
+  }
+}
+
+function lockOf(path: string, own: Claim, file: LockedFile | undefined): DiskLock {
   let isReleased = false;
   return {
     release() {
       if (isReleased) return;
       isReleased = true;
-      stopAnswering();
       try {
         // The file goes first: after the close it may be the lock of another process.
         if (readClaim(path)?.token === own.token) removeFileSync(path);
+        removeFileSync(systemFileOf(path, own));
       } finally {
         file?.close();
       }
@@ -94,7 +108,7 @@ function heldLock(path: string, own: Claim, file: LockedFile | undefined): DiskL
 
 /** Apache Kafka writes no claim, and only the kernel's lock shows that it runs in another container. */
 function refuseHiddenKafka(path: string, claim: Claim | undefined): void {
-  if (claim?.pid === 0 && isInContainer()) throw new LockedError(path, undefined, true);
+  if (claim?.pid === 0 && isInContainer()) throw new LockedError(path, undefined, 'another container');
 }
 
 function refuseOrAwaitName(path: string, attempt: number): void {
@@ -104,15 +118,19 @@ function refuseOrAwaitName(path: string, attempt: number): void {
 }
 
 function refuseUnlessDead(path: string, claim: Claim, wasKernelLockFree: boolean, claimPath = path): void {
-  const holder = wasKernelLockFree && hadKernelLock(claim) ? 'ended' : holderOfClaim(claim);
-  if (holder === 'unknown') throw new LockedError(claimPath, undefined, true);
+  const isLockFree = wasKernelLockFree && hadKernelLock(claim);
+  const system = foreignSystemOf(path, claim, isLockFree);
+  if (system !== undefined) throw new LockedError(claimPath, undefined, system);
+  const holder = isLockFree ? 'ended' : holderOfClaim(claim);
+  if (holder === 'unknown') throw new LockedError(claimPath, undefined, 'another container');
   if (holder !== 'ended') throw new LockedError(path, holder);
 }
 
 /** The id that the holder of the kernel's lock has in this PID namespace. */
 function visibleHolder(path: string): number | undefined {
   const claim = readClaim(path);
-  const holder = listedLock(path)?.pid ?? (claim && holderOfClaim(claim));
+  const isOfThisSystem = claim !== undefined && foreignSystemOf(path, claim, false) === undefined;
+  const holder = listedLock(path)?.pid ?? (isOfThisSystem && holderOfClaim(claim));
   return typeof holder === 'number' ? holder : undefined;
 }
 

@@ -41,38 +41,40 @@ export function formatClaim({ pid, startTime, token }: Claim): string {
   return `${pid} ${startTime || '-'} ${token}\n`;
 }
 
-/** Reads the claim in the file; `undefined` if there is no file. */
-export function readClaim(path: string): Claim | undefined {
-  let text: string;
+export function readIfPresent(path: string): string | undefined {
   try {
-    text = fs.readFileSync(path, 'latin1');
+    return fs.readFileSync(path, 'latin1');
   } catch (error) {
     if ((error as DiskError).code === 'ENOENT') return undefined;
     throw error;
   }
+}
+
+/** Reads the claim in the file; `undefined` if there is no file. */
+export function readClaim(path: string): Claim | undefined {
+  const text = readIfPresent(path);
+  if (text === undefined) return undefined;
   // While a holder overwrites a longer claim, the end of that claim follows the line.
   const [, pid, startTime, token] = /^(\d{1,10}) (\S{1,40}) ([0-9a-f]{16})\n/.exec(text) ?? [];
   if (pid === undefined) return { pid: 0, startTime: '', token: 'none' };
   return { pid: Number(pid), startTime: startTime === '-' ? '' : startTime!, token: token! };
 }
 
-/** Whether the claim's process took the kernel's lock too. Such a claim is void once that lock is free. */
+/** Whether the claim's process took the kernel's lock too. */
 export function hadKernelLock({ token }: Claim): boolean {
   return token.startsWith(LOCKED_MARK);
 }
 
-/** Whether the claim is from another machine or an earlier boot. Outside Linux that can never be ruled out. */
-export function mayBeOfOtherKernel(claim: Claim): boolean {
-  return (
-    claim.pid !== 0 && (claim.startTime === '' || bootOf(claim.startTime) !== bootOf(startTimeOf('self')))
-  );
+/** `undefined` outside Linux. */
+export function ownBoot(): string | undefined {
+  return bootOf(startTimeOf('self'));
 }
 
-function bootOf(startTime: string): string | undefined {
+export function bootOf(startTime: string): string | undefined {
   return startTime.split('@')[1];
 }
 
-/** Judges a claim by the processes that are visible here. */
+/** Judges a claim by the processes that are visible here. The caller has ruled out a foreign system. */
 export function holderOfClaim(claim: Claim): ClaimHolder {
   if (claim.pid === 0) return 'ended';
   const ownStart = startTimeOf('self');

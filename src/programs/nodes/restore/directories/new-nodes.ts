@@ -17,13 +17,16 @@ import type { SupervisedNode } from '../../supervised-node.ts';
 /** An empty directory may have these. The `.tmp` files are from an interrupted first step. */
 const NO_DATA: ReadonlySet<string> = new Set([
   LOCK_FILE,
-  // On Windows the lock has a second file.
-  `${LOCK_FILE}.held`,
   'lost+found',
   RESTORE_MARKER,
   `${RESTORE_MARKER}.tmp`,
   `${META_PROPERTIES_FILE}.tmp`,
 ]);
+
+/** The lock has further files, whose names begin with its own. */
+function isData(name: string): boolean {
+  return !NO_DATA.has(name) && !name.startsWith(`${LOCK_FILE}.`);
+}
 
 /** A node of the restored cluster. */
 export interface NewNode {
@@ -163,12 +166,12 @@ export class NodeDirectories {
   /** The directory of the metadata log may contain a log directory, which is no data by itself. */
   private dataIn(path: string): string[] {
     const names = this.disk.readDirectorySync(path).map(({ name }) => name);
-    return names.filter(name => !NO_DATA.has(name) && !this.paths.includes(join(path, name))).sort();
+    return names.filter(name => isData(name) && !this.paths.includes(join(path, name))).sort();
   }
 
   private async syncTree(path: string): Promise<void> {
     for (const { name, isDirectory } of this.disk.readDirectorySync(path)) {
-      if (NO_DATA.has(name)) continue;
+      if (!isData(name)) continue;
       if (isDirectory) await this.syncTree(join(path, name));
       else {
         const file = await this.disk.open(join(path, name), 'existing');

@@ -1,13 +1,13 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
   type KernelLocker,
   lockWithKoffi,
 } from '../../../../../../src/common/runtime/node/platform/kernel-lock.ts';
-import { checkLock, takeLock } from '../../../../../../src/common/runtime/node/platform/directory-lock.ts';
+import { takeLock } from '../../../../../../src/common/runtime/node/platform/directory-lock.ts';
 import { LockedError } from '../../../../../../src/common/runtime/runtime.ts';
 
 const BUILT = new URL(
@@ -54,8 +54,7 @@ describe('the lock of a directory', () => {
   test('is held by another process as long as that lives', async () => {
     const child = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)']);
     try {
-      const stat = process.platform === 'linux' ? startTime(child.pid!) : '-';
-      writeFileSync(path, `${child.pid} ${stat} 0123456789abcdef\n`);
+      writeFileSync(path, `${running(child.pid!)} 0123456789abcdef\n`);
       expect(holderOf(path)).toBe(child.pid);
     } finally {
       child.kill('SIGKILL');
@@ -77,10 +76,10 @@ describe('the lock of a directory', () => {
   });
 
   test('is taken over when a process died in the middle of taking it over', () => {
-    const dead = deadPid();
-    writeFileSync(path, `${dead} - aaaaaaaaaaaaaaaa\n`);
-    writeFileSync(`${path}.aaaaaaaaaaaaaaaa`, `${dead} - bbbbbbbbbbbbbbbb\n`);
-    writeFileSync(`${path}.bbbbbbbbbbbbbbbb`, `${dead} - cccccccccccccccc\n`);
+    const dead = ended();
+    writeFileSync(path, `${dead} aaaaaaaaaaaaaaaa\n`);
+    writeFileSync(`${path}.aaaaaaaaaaaaaaaa`, `${dead} bbbbbbbbbbbbbbbb\n`);
+    writeFileSync(`${path}.bbbbbbbbbbbbbbbb`, `${dead} cccccccccccccccc\n`);
     const lock = takeLock(path);
     expect(readFileSync(path, 'latin1')).toMatch(new RegExp(`^${process.pid} `));
     lock.release();
@@ -94,29 +93,29 @@ describe('the lock of a directory', () => {
   });
 
   test('is held by a process that has not yet cut off the end of the claim before its own', () => {
-    writeFileSync(path, `${process.pid} - aaaaaaaaaaaaaaaa\nbb\n`);
+    writeFileSync(path, `${running(process.pid)} aaaaaaaaaaaaaaaa\nbb\n`);
     expect(() => takeLock(path, [])).toThrow(`locked by process ${process.pid}`);
   });
 
   test('is not taken while another process is taking it over', () => {
-    writeFileSync(path, `${deadPid()} - aaaaaaaaaaaaaaaa\n`);
-    writeFileSync(`${path}.aaaaaaaaaaaaaaaa`, `${process.pid} - bbbbbbbbbbbbbbbb\n`);
+    writeFileSync(path, `${ended()} aaaaaaaaaaaaaaaa\n`);
+    writeFileSync(`${path}.aaaaaaaaaaaaaaaa`, `${running(process.pid)} bbbbbbbbbbbbbbbb\n`);
     expect(holderOf(path)).toBe(process.pid);
   });
 
   test('is taken by one of many that find the same dead claim at once', async () => {
-    writeFileSync(path, `${deadPid()} - aaaaaaaaaaaaaaaa\n`);
+    writeFileSync(path, `${ended()} aaaaaaaaaaaaaaaa\n`);
     const contenders = Array.from({ length: 6 }, () => contend(path));
     const answers = await Promise.all(contenders.map(each => each.answer));
     expect(answers.sort()).toEqual(['lost', 'lost', 'lost', 'lost', 'lost', 'won']);
     for (const { child } of contenders) child.stdin!.end();
     await Promise.all(contenders.map(({ child }) => exited(child)));
-    expect(readdirSync(directory)).toEqual(['.lock']);
+    expect(readdirSync(directory).sort()).toEqual(['.lock', expect.stringMatching(/\.system$/)]);
   });
 
   test('is not removed by one who no longer holds it', () => {
     const lock = takeLock(path);
-    writeFileSync(path, `${process.pid} - 0123456789abcdef\n`);
+    writeFileSync(path, `${running(process.pid)} 0123456789abcdef\n`);
     lock.release();
     expect(existsSync(path)).toBe(true);
   });
@@ -125,7 +124,7 @@ describe('the lock of a directory', () => {
 describe('the lock of the kernel', () => {
   test('holds whatever the claim in the file says, and then names no process', () => {
     const lock = takeLock(path);
-    writeFileSync(path, `${deadPid()} - aaaaaaaaaaaaaaaa\n`);
+    writeFileSync(path, `${ended()} aaaaaaaaaaaaaaaa\n`);
     expect(holderOf(path)).toBeUndefined();
     lock.release();
     expect(holderOf(path)).toBe('free');
@@ -172,47 +171,6 @@ describe('the lock of the kernel', () => {
   });
 });
 
-describe.skipIf(process.platform === 'win32')('a holder whose kernel shares no locks with this one', () => {
-  const otherSide: KernelLocker[] = [() => 'taken'];
-
-  async function startHolder(): Promise<{ child: ChildProcess; claim: string }> {
-    const { child, answer } = contend(path);
-    onTestFinished(() => void child.kill('SIGKILL'));
-    expect(await answer).toBe('won');
-    const claim = readFileSync(path, 'latin1').replace(/@\w+/, '@0therb00');
-    writeFileSync(path, claim);
-    return { child, claim };
-  }
-
-  test('keeps others out while it answers, and is succeeded after its crash', async () => {
-    const { child, claim } = await startHolder();
-    // Longer waits, so that a busy machine cannot make the holder seem silent.
-    const { wait } = Atomics;
-    const cell = new Int32Array(new SharedArrayBuffer(4));
-    const patience = vi.spyOn(Atomics, 'wait').mockImplementation(() => wait(cell, 0, 0, 1500));
-    onTestFinished(() => patience.mockRestore());
-    writeFileSync(`${path}.ping`, '');
-    expect(() => checkLock(path, otherSide)).toThrow('locked by another process');
-    expect(() => takeLock(path, otherSide)).toThrow('locked by another process');
-    expect(readFileSync(path, 'latin1')).toBe(claim);
-    patience.mockRestore();
-    child.kill('SIGKILL');
-    await exited(child);
-    takeLock(path, otherSide).release();
-    expect(readdirSync(directory)).toEqual([]);
-  });
-
-  test('keeps its lock through a check that it does not answer', async () => {
-    const { child, claim } = await startHolder();
-    const { ino } = statSync(path);
-    child.kill('SIGSTOP');
-    checkLock(path, otherSide);
-    expect(readdirSync(directory)).toEqual(['.lock']);
-    expect([statSync(path).ino, readFileSync(path, 'latin1')]).toEqual([ino, claim]);
-    expect(() => takeLock(path)).toThrow(LockedError);
-  });
-});
-
 /** A process that tries to take the lock, says how it went, and keeps it until its input ends. */
 function contend(lockPath: string): { child: ChildProcess; answer: Promise<string> } {
   const program = `
@@ -225,12 +183,14 @@ function contend(lockPath: string): { child: ChildProcess; answer: Promise<strin
   return { child, answer };
 }
 
-function startTime(pid: number): string {
+/** The id and the start time of a process, as a claim has them. */
+function running(pid: number): string {
+  if (process.platform !== 'linux') return `${pid} -`;
   const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
   const ticks = stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19];
-  return `${ticks}@${readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').slice(0, 8)}`;
+  return `${pid} ${ticks}@${readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').slice(0, 8)}`;
 }
 
-function deadPid(): number {
-  return spawnSync(process.execPath, ['-e', '']).pid;
+function ended(): string {
+  return running(process.pid).replace(/^\d+/, String(spawnSync(process.execPath, ['-e', '']).pid));
 }

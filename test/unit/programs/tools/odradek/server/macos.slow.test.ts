@@ -52,7 +52,7 @@ test('on macOS a lock ends with its node, and server stop ends no program that h
 
   const lock = join(cwd, 'data/.lock');
   const claim = fs.readFileSync(lock, 'latin1');
-  // A node that seems dead may run on another system, so only a start replaces its claim.
+  // Only a start replaces the claim of a crashed node.
   expect(await server('stop', 'data').ended).toBe('No odradek server to stop\n');
   expect(fs.readFileSync(lock, 'latin1')).toBe(claim);
   const viewer = run('tail', '-f', join(projectRoot, 'bin/odradek.mjs'));
@@ -64,4 +64,5 @@ test('on macOS a lock ends with its node, and server stop ends no program that h
   const second = start();
   await expect.poll(second.output).toContain('"started"');
   expect(await server('stop', '--node-id', String(port)).ended).toBe(`Stopped process ${second.pid}\n`);
+  expect(fs.readdirSync(join(cwd, 'odradek/nodes')).join()).not.toContain(`controller-${first.pid}`);
 });

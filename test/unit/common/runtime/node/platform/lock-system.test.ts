@@ -1,0 +1,146 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+
+const BUILT = new URL(
+  '../../../../../../dist/common/runtime/node/platform/directory-lock.js',
+  import.meta.url,
+);
+
+/** What a process sees of its system. Each process has a boot id of its own, and sees no lock of another. */
+interface System {
+  /** The type and the options of the directory's file system. */
+  readonly mount?: string;
+  readonly platform?: string;
+  readonly host?: string;
+  /** The release of the kernel, if the process is in a container. */
+  readonly containerOn?: string;
+  readonly locking?: 'taken' | 'held' | 'unavailable';
+}
+
+const PROGRAM = String.raw`
+const [directory, system, call] = process.argv.slice(1);
+const { mount, platform = 'linux', host = 'one', containerOn, locking = 'taken' } = JSON.parse(system);
+const files = {
+  '/proc/sys/kernel/random/boot_id': platform === 'linux' ? crypto.randomUUID() : '',
+  '/proc/self/mounts': 'a ' + directory.replaceAll(' ', '\\040') + ' ' + mount + ' 0 0\nb / ext4 rw 0 0\n',
+};
+const { readFileSync, statSync } = fs;
+fs.readFileSync = (path, options) => files[path] ?? readFileSync(path, options);
+fs.statSync = (path, options) =>
+  path === '/proc/self/ns/pid' ? { ino: containerOn ? 0xf0000123 : 0xeffffffc } : statSync(path, options);
+fs.statfsSync = path => ({ type: path === '/' ? 'apfs' : mount });
+Object.assign(os, { hostname: () => host, release: () => containerOn });
+Object.defineProperty(process, 'platform', { value: platform });
+require('node:module').syncBuiltinESMExports();
+import('${BUILT.href}')
+  .then(lock => lock[call](directory + '/.lock', [() => locking]))
+  .then(() => console.log('free'), error => console.log(error.message));
+process.stdin.resume();`;
+
+const MAC = { platform: 'darwin', mount: 'apfs' };
+const DISK = { mount: 'ext4 rw' };
+const NFS = { mount: 'nfs4 rw,local_lock=none' };
+const NO_LOCKS = { mount: 'nfs rw,nolock' };
+const DESKTOP = { mount: 'fakeowner rw', containerOn: '6.10.14-linuxkit' };
+const inContainer = (system: System): System => ({ ...system, containerOn: '6.8.0-generic' });
+const renamed = (system: System): System => ({ ...system, host: 'two' });
+
+let directory: string;
+
+beforeEach(() => {
+  directory = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'odradek lock-')));
+  return () => fs.rmSync(directory, { recursive: true });
+});
+
+async function runOn(system: System, call = 'takeLock') {
+  const child = spawn(process.execPath, ['-e', PROGRAM, directory, JSON.stringify(system), call]);
+  const exited = once(child, 'exit');
+  const kill = async (): Promise<void> => {
+    child.kill('SIGKILL');
+    await exited;
+  };
+  onTestFinished(kill);
+  return { child, kill, answer: String((await once(child.stdout, 'data'))[0]).trim() };
+}
+
+async function holdOn(system: System) {
+  const holder = await runOn(system);
+  expect(holder.answer).toBe('free');
+  return holder;
+}
+
+const paths = (): string[] =>
+  fs
+    .readdirSync(directory)
+    .sort()
+    .map(name => join(directory, name));
+const contents = (): string[] => paths().map(path => fs.readFileSync(path, 'latin1'));
+
+describe.runIf(process.platform === 'linux')('the lock of another kernel', () => {
+  test.each<[string, System, System]>([
+    ['a container of Docker Desktop and its Mac', DESKTOP, MAC],
+    ['a Mac and its container', MAC, DESKTOP],
+    ['a Linux host and its virtual machine', DISK, DESKTOP],
+    ['a virtual machine and its Linux host', DESKTOP, DISK],
+    ['two virtual machines', DESKTOP, inContainer({ mount: 'virtiofs rw' })],
+    ['NFS with nolock and with locks', NO_LOCKS, renamed(NFS)],
+    ['NFS with locks and with local_lock', NFS, renamed({ mount: 'nfs4 rw,local_lock=all' })],
+    ['two containers of one name on NFS with nolock', inContainer(NO_LOCKS), inContainer(NO_LOCKS)],
+    ['a node that cannot lock and another machine', { ...NFS, locking: 'unavailable' }, renamed(NFS)],
+    ['two Macs', MAC, renamed({ ...MAC, mount: 'smbfs' })],
+  ])('stays with a paused holder between %s', async (_, first, second) => {
+    (await holdOn(first)).child.kill('SIGSTOP');
+    const before = contents();
+    expect((await runOn(second)).answer).toMatch(/the (Linux|macOS) system "one" took this lock/);
+    expect(contents()).toEqual(before);
+  });
+
+  test.each<[string, System, System]>([
+    ['a disk that has moved', inContainer(DISK), renamed(inContainer({ mount: 'xfs rw' }))],
+    ['NFS with locks', inContainer(NFS), renamed(inContainer(NFS))],
+    ['a restarted machine without locks', NO_LOCKS, NO_LOCKS],
+    ['an updated Docker Desktop', DESKTOP, renamed({ ...DESKTOP, containerOn: '6.12.5-linuxkit' })],
+    ['a Mac that has a new name', MAC, renamed(MAC)],
+  ])('is taken over after a crash on %s', async (_, first, second) => {
+    await (await holdOn(first)).kill();
+    await holdOn(second);
+    expect(paths()).toHaveLength(2);
+  });
+
+  test('is refused by a check too, until the file of the message is removed', async () => {
+    await (await holdOn(DESKTOP)).kill();
+    const { answer } = await runOn(MAC, 'checkLock');
+    fs.rmSync(/^(.+): a process of .*remove it$/.exec(answer)![1]!);
+    await holdOn(MAC);
+    expect(paths()).toHaveLength(2);
+  });
+
+  test('names no process, because its id means another one here', async () => {
+    await holdOn(MAC);
+    expect((await runOn({ ...NFS, locking: 'held' })).answer).toMatch(/locked by another process$/);
+  });
+
+  test.each<[System, System, RegExp]>([
+    [DISK, DISK, /^free$/],
+    [DESKTOP, DESKTOP, /^free$/],
+    [MAC, DESKTOP, /a macOS or Windows system took/],
+    [DESKTOP, MAC, /a Linux system took/],
+    [NO_LOCKS, NO_LOCKS, /a Linux system took/],
+  ])(
+    'is judged by its claim alone if the description is torn: %j, then %j',
+    async (first, second, answer) => {
+      await (await holdOn(first)).kill();
+      fs.truncateSync(paths()[1]!, 15);
+      expect((await runOn(second)).answer).toMatch(answer);
+    },
+  );
+
+  test('is the single line that earlier versions require', async () => {
+    await holdOn(DISK);
+    expect(contents()[0]).toMatch(/^\d{1,10} \S{1,40} [0-9a-f]{16}\n$/);
+  });
+});
