@@ -90,6 +90,12 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     });
   }
 
+  /** Forgets what is recorded about the offsets beyond the end of the log, because other records will get them. */
+  forgetBeyondEnd(): void {
+    this.removals.truncateTo(this.stagedEndOffset);
+    this.manifest.limitDoubtful(this.stagedEndOffset);
+  }
+
   // Appending.
 
   /** Whether a new segment must begin before an append of `bytes` that ends at `lastOffset`. */

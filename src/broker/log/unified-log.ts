@@ -331,7 +331,7 @@ export class UnifiedLog {
    */
   *truncationSteps(offset: Offset, isWanted: () => boolean): ReadSteps<boolean> {
     const isCut = yield* this.cutter.truncationSteps(offset, isWanted);
-    if (isCut) this.local.removals.truncateTo(this.stagedEndOffset);
+    if (isCut) this.local.forgetBeyondEnd();
     return isCut;
   }
 

@@ -8,6 +8,7 @@ import { reportHealing } from '../../log/segment/deletion-report.ts';
 import { checkerOf } from '../damage/log-checker.ts';
 import { appendCopied, copyRestNow } from '../../log/directories/log-copying.ts';
 import type { ReplacementLogs } from '../../log/directories/replacement-logs.ts';
+import { doubtfulIn } from '../../log/producers/doubtful-transactions.ts';
 import { NO_COPY, reportLoss } from '../../log/recovery/log-recovery.ts';
 import { type Removals, removalsOf } from '../../log/state/removal-history.ts';
 import type { Damage, LogSegment } from '../../log/segment/log-segment.ts';
@@ -16,7 +17,7 @@ import type { UnifiedLog } from '../../log/unified-log.ts';
 import { type CheckedBatches, CheckedCopy, isWholeFrom, leading } from './checked-copy.ts';
 import { type Copy, NoCopyError, RepairRefusedError } from './copy-source.ts';
 import { absentUpTo, isLost } from './lost-end.ts';
-import { CopiedTransactions } from './lost-markers.ts';
+import { CopiedTransactions, LostMarkerError } from './lost-markers.ts';
 import { compactedEnd, hasRecords, type RepairAttempt, startOf, THIS_BROKER } from './repair-attempt.ts';
 
 const CHUNK_BYTES = 1024 * 1024;
@@ -61,7 +62,7 @@ export async function resyncLog(
     { name: THIS_BROKER, read: offset => readOwn(log, offset) },
     attempt.pause,
   );
-  let reason = 'no source is whole, and parts of several could bring back deleted keys';
+  let refusal = new NoCopyError('no source is whole, and parts of several could bring back deleted keys');
   for (const first of [own, ...copies]) {
     attempt.check(replacements.of(log) === undefined);
     if (replacements.roomBeside(log) < log.sizeInBytes)
@@ -70,8 +71,7 @@ export async function resyncLog(
     try {
       const resync = new LogResync(attempt, replacements, own, damages.at(-1)!);
       if (await resync.run(first, adopt)) return;
-      if (resync.doubtfulOffset !== undefined)
-        reason = `no source is whole, and a new copy could abort a committed transaction at offset ${resync.doubtfulOffset}`;
+      if (resync.doubtfulOffset !== undefined) refusal = new LostMarkerError(resync.doubtfulOffset);
     } catch (error) {
       // A file that has gone with the copy is no failure of the disk.
       attempt.check(replacements.of(log) === copy);
@@ -80,7 +80,7 @@ export async function resyncLog(
       if (replacements.of(log) === copy) replacements.discard(log);
     }
   }
-  const refusals = attempt.refusalsOf(damages.at(-1)!).set(THIS_BROKER, new NoCopyError(reason));
+  const refusals = attempt.refusalsOf(damages.at(-1)!).set(THIS_BROKER, refusal);
   for (const { endOffset } of damages) attempt.refusals.set(endOffset, refusals);
 }
 
@@ -243,7 +243,12 @@ class LogResync {
     const next = await absentUpTo({ log, copies: [own, ...copies] }, offset, end);
     this.check();
     if (next <= offset) return false;
-    if (log.damage.overlapping(offset, next).length > 0) this.losses.set(offset, next);
+    if (log.damage.overlapping(offset, next).length > 0) {
+      this.losses.set(offset, next);
+      const steps = checkedSteps(doubtfulIn(log, copy.producerState, next), () => this.check());
+      copy.local.manifest.addDoubtful(await runInTurns(steps));
+      this.check();
+    }
     this.transactions.onGap(next);
     copy.roll(next);
     copy.local.skipToActiveSegment();
@@ -314,6 +319,7 @@ class LogResync {
     });
     if (admitted.length === 0) throw new NoCopyError(`it is compacted otherwise at offset ${offset}`);
     this.last = run;
+    copy.local.manifest.addDoubtful(removals.doubtful);
     this.cleanOffset = min64(this.cleanOffset, removals.cleanOffset);
     if (source !== this.own) this.sources.add(source.name);
     return admitted;

@@ -3,11 +3,18 @@ import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { noteSteps, type TransactionStep } from '../../log/audit/transaction-steps.ts';
 import type { ProducerStateManager } from '../../log/producers/producer-state-manager.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
+import { NoCopyError } from './copy-source.ts';
 
 /*
  * A gap may stand for a commit marker that every copy has lost. A replay would give those records the outcome of their
  * producer's next transaction. So a repair hides the records before a gap only if the log already does.
  */
+
+export class LostMarkerError extends NoCopyError {
+  constructor(offset: Offset) {
+    super(`no source is whole, and a new copy could abort a committed transaction at offset ${offset}`);
+  }
+}
 
 /** Whether `log` knows an open or aborted transaction of the producer that has both offsets. */
 async function hides(log: UnifiedLog, producerId: ProducerId, from: Offset, to: Offset): Promise<boolean> {
@@ -33,11 +40,11 @@ export async function endAtGap(
 
 /** Follows the transactions of a new copy of a log. Its gaps come from several sources, so it ends none of them. */
 export class CopiedTransactions {
-  /** Batches that a source has removed in compaction. They are aborted or superseded, so an abort does no harm. */
+  /** The log's own batches that the compacted part of a source lacks. Their segments are set aside. */
   readonly obsolete = new WeakSet<RecordBatch>();
   private readonly log: UnifiedLog;
-  /** The first batch with records of each open transaction. */
-  private readonly open = new Map<ProducerId, Offset>();
+  /** The first batch with records of each open transaction, and the first one that is not {@link obsolete}. */
+  private readonly open = new Map<ProducerId, { readonly first: Offset; needed?: Offset }>();
   private gapEnd: Offset = 0;
 
   constructor(log: UnifiedLog) {
@@ -51,11 +58,12 @@ export class CopiedTransactions {
       noteSteps(steps, batch, batches[slot - 1]?.nextOffset ?? offset);
       for (const step of steps) {
         if (step.kind === 'gap') this.onGap(batch.baseOffset);
-        else if (step.kind === 'data' && this.obsolete.has(batch)) continue;
-        else if (step.kind === 'data')
-          this.open.set(step.producerId, this.open.get(step.producerId) ?? step.offset);
-        else if (step.kind === 'abort' && (await this.isDoubtful(step.producerId, step.offset)))
-          return this.open.get(step.producerId);
+        else if (step.kind === 'data') {
+          const open = this.open.get(step.producerId) ?? { first: step.offset };
+          if (!this.obsolete.has(batch)) open.needed ??= step.offset;
+          this.open.set(step.producerId, open);
+        } else if (step.kind === 'abort' && (await this.isDoubtful(step.producerId, step.offset)))
+          return this.open.get(step.producerId)!.first;
         else this.open.delete(step.producerId);
       }
     }
@@ -64,7 +72,7 @@ export class CopiedTransactions {
 
   /** Resolves with the start of a transaction that a copy up to `endOffset` may leave open wrongly. */
   async findWronglyOpen(endOffset: Offset): Promise<Offset | undefined> {
-    for (const [producerId, first] of this.open)
+    for (const [producerId, { first }] of this.open)
       if (await this.isDoubtful(producerId, endOffset)) return first;
     return undefined;
   }
@@ -74,7 +82,10 @@ export class CopiedTransactions {
   }
 
   private async isDoubtful(producerId: ProducerId, offset: Offset): Promise<boolean> {
-    const first = this.open.get(producerId);
+    const open = this.open.get(producerId);
+    // The source decides only about a marker that the log cannot read. The log's index knows the start of any other.
+    const first =
+      this.log.damage.overlapping(offset, add64(offset, 1)).length > 0 ? open?.needed : open?.first;
     return first !== undefined && first < this.gapEnd && !(await hides(this.log, producerId, first, offset));
   }
 }

@@ -46,6 +46,7 @@ export interface RetentionRules {
  *   of the attributes. The first cleaning after that time removes the tombstone.
  * - Batches of aborted transactions are removed. A marker whose transaction has no batches left gets a delete horizon,
  *   and is removed after it.
+ * - Unlike in Kafka, a record whose marker may be lost replaces nothing, and stays until a later one replaces it.
  * - The last batch of a producer is kept, if necessary without records, because it has the last sequence. The last
  *   batch of the cleaned part is kept too, because it has the last offset.
  * - Offsets, order and all other batch fields stay the same. A batch that loses no record is copied byte for byte.
@@ -80,10 +81,11 @@ export class BatchFilter {
     const { isControlBatch, deleteHorizonMs } = batch;
     const isUseless = isControlBatch
       ? rules.transactions.onControlBatch(batch)
-      : rules.transactions.onDataBatch(batch);
+      : rules.transactions.onDataBatch(batch) && !rules.transactions.isInDoubt(batch);
     const isOver =
       deleteHorizonMs !== undefined &&
       deleteHorizonMs <= rules.nowMs &&
+      !rules.transactions.isInDoubt(batch) &&
       (rules.removalLimit === undefined || batch.lastOffset < rules.removalLimit);
     const staysEmpty = isLast || this.rules.lastBatches.has(batch);
     this.recordsRead += batch.count;

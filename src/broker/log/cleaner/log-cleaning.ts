@@ -273,7 +273,7 @@ export class LogCleaning {
     }
     const end = await this.lookUp(segment, withTransactionIndex(log.local, segment, findEnd));
     const aborted = await log.queries.collectAbortedTxns(from, end).finally(() => this.check());
-    this.transactions = withAborted(this.transactions, aborted);
+    this.transactions = { ...withAborted(this.transactions, aborted), doubtful: log.local.manifest.doubtful };
     return end;
   }
 

@@ -109,6 +109,7 @@ export class FutureLogs {
     const swap = (): UnifiedLog => {
       future.local.removals.copyNow(current.local.removals);
       future.local.manifest.keptStart = current.local.manifest.keptStart;
+      future.local.manifest.addDoubtful(current.local.manifest.doubtful);
       future.local.closeNow();
       disk.renameSync(future.directory, path);
       disk.syncDirectorySync(target.path);

@@ -139,6 +139,7 @@ export class ReplacementLogs {
       for (const { epoch, startOffset } of current.epochEntries)
         copy.local.leaderEpochCache.assign(epoch, startOffset);
       copy.local.manifest.keptStart = current.local.manifest.keptStart;
+      copy.local.manifest.addDoubtful(current.local.manifest.doubtful);
       copy.producerState.recall(current.producerState.activeProducers, current.logStartOffset);
     }
     const swap = (): UnifiedLog => {

@@ -118,6 +118,7 @@ class LogLoader {
       });
     }
     const producers = this.openProducerState();
+    yield* recovery.noteDoubtful(producers);
     const from = yield* recovery.startSteps();
     if (from !== undefined) yield* this.recover(producers, from);
     let end = yield* this.readEnd(producers);
@@ -162,6 +163,7 @@ class LogLoader {
       recoveryPoint: min64(this.recoveredFrom ?? nextOffset, nextOffset),
       facts: {
         ...recovery.facts,
+        doubtful: recovery.doubtful,
         syncedOffset: max64(
           recovery.facts?.syncedOffset ?? 0,
           options.hadCleanShutdown ? nextOffset : min64(recovery.syncedOffset, nextOffset),

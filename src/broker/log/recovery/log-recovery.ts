@@ -7,7 +7,13 @@ import { EpochLearner } from './epoch-learner.ts';
 import type { EpochEntry, LeaderEpochFileCache } from '../state/leader-epoch-file-cache.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
 import { offsetFromFileName } from '../format/log-file-names.ts';
-import { replaySteps, updateProducerState } from '../producers/log-replay.ts';
+import {
+  type DoubtfulTxn,
+  doubtfulIn,
+  type LostRange,
+  producersBefore,
+} from '../producers/doubtful-transactions.ts';
+import { updateProducerState } from '../producers/log-replay.ts';
 import { type LogFacts, parseFacts, type SegmentFacts } from '../state/log-manifest.ts';
 import { confirmedEnd, judgeSegment, type SegmentWalk, walkSegment } from '../segment/segment-walk.ts';
 import { type DamagedRange, type DamageFinder, isFramed, lostEnd } from '../segment/damaged-range.ts';
@@ -26,11 +32,14 @@ export class LogRecovery {
   readonly suspects = new Map<LogSegment, DamageFinder>();
   /** The content of the manifest. Rule 1: it is `undefined` if the file is missing or corrupt. */
   readonly facts: LogFacts | undefined;
+  doubtful: readonly DoubtfulTxn[];
   private readonly environment: LogEnvironment;
   private readonly options: LoadOptions;
   private readonly segments: LogSegments;
   /** The closed segments that may lack batches at their end, each with the finder of its damage. */
   private readonly shortened = new Map<LogSegment, DamageFinder>();
+  /** The lost ranges that have become gaps, because the log has no copies. */
+  private readonly gaps: (LostRange & { readonly endOffset: Offset })[] = [];
   private hasTruncated = false;
 
   constructor(environment: LogEnvironment, options: LoadOptions, segments: LogSegments, manifest?: Buffer) {
@@ -38,6 +47,7 @@ export class LogRecovery {
     this.options = options;
     this.segments = segments;
     this.facts = manifest && parseFacts(manifest);
+    this.doubtful = this.facts?.doubtful ?? [];
   }
 
   private get mayBeCompacted(): boolean {
@@ -178,7 +188,10 @@ export class LogRecovery {
       for (const range of ranges) this.register(segment, range, finder);
       if (next.offset >= end || ranges.at(-1)?.endPosition === next.position) continue;
       if (this.hasCopies) this.register(segment, lostEnd(next, end), finder);
-      else reportLoss(this.environment, this.options, NO_COPY, next.offset, end);
+      else {
+        reportLoss(this.environment, this.options, NO_COPY, next.offset, end);
+        this.gaps.push({ ...lostEnd(next, end), segment });
+      }
     }
   }
 
@@ -235,14 +248,25 @@ export class LogRecovery {
     return [segments.all.at(-2)!];
   }
 
-  /** Rule 12, for lost batches. A later snapshot does not show the transactions whose aborts were lost with them. */
-  *noteUndecided(producers: ProducerStateManager, logStartOffset: Offset): ReadSteps<void> {
+  /** Rule 12, for lost batches that wait for a repair, and for the lost end of a log. */
+  *noteUndecided(producerState: ProducerStateManager, logStartOffset: Offset): ReadSteps<void> {
+    const log = { producerState, segments: this.segments, logStartOffset };
     for (const segment of this.shortened.keys()) {
       const lost = segment.damage.at(-1);
       if (segment.deleted || lost?.endPosition !== segment.writtenBytes) continue;
-      const state = yield* producers.scratchSteps(logStartOffset, segment.baseOffset);
-      yield* replaySteps(state, this.segments, lost.firstOffset, lost.position);
-      segment.noteUndecided(state.firstUndecidedOffset);
+      segment.noteUndecided((yield* producersBefore(log, lost)).firstUndecidedOffset);
+    }
+    const { mapEndOffset } = producerState;
+    if (!this.hasCopies && mapEndOffset < (this.facts?.syncedOffset ?? 0))
+      this.doubtful = this.doubtful.concat(yield* doubtfulIn(log, producerState, mapEndOffset));
+  }
+
+  /** Rule 12, for {@link gaps}. Call it before a recovery, which replaces the snapshots behind them. */
+  *noteDoubtful(producerState: ProducerStateManager): ReadSteps<void> {
+    const log = { producerState, segments: this.segments, logStartOffset: this.options.logStartOffset };
+    for (const gap of this.gaps) {
+      const before = yield* producersBefore(log, gap);
+      this.doubtful = this.doubtful.concat(yield* doubtfulIn(log, before, gap.endOffset));
     }
   }
 

@@ -3,6 +3,7 @@ import { max64, min64, type Offset, sub64 } from '../../../common/base/int64.ts'
 import { unlessFull } from '../disk/log-dir-space.ts';
 import { ReplacedFile } from '../disk/replaced-file.ts';
 import { MANIFEST } from '../format/log-file-names.ts';
+import type { DoubtfulTxn } from '../producers/doubtful-transactions.ts';
 import type { DamageFinder } from '../segment/damaged-range.ts';
 import type { Damage, LogSegment } from '../segment/log-segment.ts';
 import type { IndexFacts } from '../segment/segment-indexes.ts';
@@ -37,6 +38,7 @@ export interface LogFacts {
   readonly keptStart?: Offset | undefined;
   /** Up to this offset, a startup has read the starts of leader epochs from a log with corruption. */
   readonly learnedUpTo?: Offset | undefined;
+  readonly doubtful?: readonly DoubtfulTxn[] | undefined;
   readonly segments: readonly SegmentFacts[];
 }
 
@@ -70,6 +72,8 @@ export class LogManifest {
   keptStart: Offset | undefined;
   /** The base offsets of the segments that the cleaner may have replaced, so that their recorded sizes show no loss. */
   replacing: readonly Offset[] = [];
+  /** Compaction draws no conclusion from the outcome of these. Every copy of the log inherits them. */
+  doubtful: readonly DoubtfulTxn[];
   private readonly log: ManifestOwner;
   private file: ReplacedFile | undefined;
   private lowering: Promise<void> | undefined;
@@ -87,6 +91,7 @@ export class LogManifest {
     this.hasGaps = facts.hasGaps === true;
     this.keptStart = facts.keptStart;
     this.learnedUpTo = facts.learnedUpTo;
+    this.doubtful = facts.doubtful ?? [];
     this.stored = facts.stored;
   }
 
@@ -103,6 +108,26 @@ export class LogManifest {
     const { environment, topicPartition } = this.log;
     if (endOffset > (this.learnedUpTo ?? 0) || kind === 'epoch' || isUnsynced) return false;
     return environment.damage?.isOnlyReplica(topicPartition) === true;
+  }
+
+  /** Returns whether any is new. The next write stores them. */
+  addDoubtful(more: readonly DoubtfulTxn[] = []): boolean {
+    if (more.length === 0) return false;
+    const keyOf = (txn: DoubtfulTxn): string =>
+      `${txn.producerId} ${txn.firstOffset} ${txn.endOffset} ${txn.hasEnded}`;
+    const known = new Set(this.doubtful.map(keyOf));
+    const added = more.filter(txn => txn.endOffset > this.log.logStartOffset && !known.has(keyOf(txn)));
+    this.doubtful = [...this.doubtful, ...added];
+    return added.length > 0;
+  }
+
+  /** Other records will get the offsets from `offset` on, so no transaction is known to have ended there. */
+  limitDoubtful(offset: Offset): void {
+    if (this.doubtful.every(({ endOffset }) => endOffset <= offset)) return;
+    this.doubtful = this.doubtful
+      .filter(({ firstOffset }) => firstOffset < offset)
+      .map(txn => (txn.endOffset > offset ? { ...txn, endOffset: offset, hasEnded: false } : txn));
+    void this.write();
   }
 
   onGapCopied(): void {
@@ -172,6 +197,7 @@ export class LogManifest {
       this.factsOf(segment, (all[slot + 1]?.baseOffset ?? log.stagedEndOffset) <= syncedOffset),
     );
     const { unsyncedFrom } = damage;
+    const doubtful = this.doubtful.filter(({ endOffset }) => endOffset > log.logStartOffset);
     const content = formatFacts({
       syncedOffset,
       syncsAppends,
@@ -180,6 +206,7 @@ export class LogManifest {
       unsyncedFrom,
       keptStart,
       learnedUpTo,
+      doubtful: doubtful.length > 0 ? doubtful : undefined,
       segments,
     });
     return crc32c(content) === stored ? undefined : content;

@@ -2,6 +2,8 @@ import { type LeaderEpoch, max64, min64, type Offset, parseInt64 } from '../../.
 import { CheckpointFile, CorruptCheckpointError } from '../disk/checkpoint-file.ts';
 import { ReplacedFile } from '../disk/replaced-file.ts';
 import { REMOVAL_CHECKPOINT } from '../format/log-file-names.ts';
+import type { DoubtfulTxn } from '../producers/doubtful-transactions.ts';
+import type { LogManifest } from './log-manifest.ts';
 import type { LogState } from './log-state.ts';
 
 /** The effect of compaction on a log, when its records were read for another replica. */
@@ -12,14 +14,17 @@ export interface Removals {
   readonly cleanOffset: Offset;
   /** Changes with every removal. It can be compared within one leader epoch. */
   readonly count: number;
+  /** The exception to {@link cleanOffset}: the records of these transactions replace nothing. */
+  readonly doubtful?: readonly DoubtfulTxn[];
 }
 
 export function removalsOf(log: {
   removals: RemovalHistory;
+  manifest: LogManifest;
   cleanerCheckpoint: Offset | undefined;
 }): Removals {
   const { endOffset, count } = log.removals;
-  return { endOffset, cleanOffset: log.cleanerCheckpoint ?? 0, count };
+  return { endOffset, cleanOffset: log.cleanerCheckpoint ?? 0, count, doubtful: log.manifest.doubtful };
 }
 
 /**

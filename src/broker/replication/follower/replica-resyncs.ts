@@ -97,8 +97,10 @@ export class ReplicaResyncs {
     // This log will lack the same tombstones and markers, and may lead later.
     const endOffset = leader.endOffset > log.logEndOffset ? leader.endOffset : 0;
     const cleanOffset = cleanOffsetFor(log.local, leader);
-    if (endOffset <= removals.endOffset && cleanOffset === removals.cleanOffset) return undefined;
-    return removals.store(endOffset, cleanOffset);
+    if (endOffset > removals.endOffset || cleanOffset !== removals.cleanOffset)
+      return removals.store(endOffset, cleanOffset);
+    if (log.local.manifest.addDoubtful(leader.doubtful)) void log.local.manifest.write();
+    return undefined;
   }
 
   /** A tiered log is not compacted, and its follower starts from the tier. */

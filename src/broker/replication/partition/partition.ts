@@ -205,7 +205,7 @@ export class Partition implements LogOffsetsListener {
       if (isNewLeader) {
         this.noteLoss(log);
         // An unclean election can choose a replica that has not reached the removals of its source.
-        log.local.removals.truncateTo(log.stagedEndOffset);
+        log.local.forgetBeyondEnd();
         this.firstLeaderEpoch = leaderEpoch;
         this.waits.onRole(() => this.movedError());
       } else this.waits.onLeaderEpoch();

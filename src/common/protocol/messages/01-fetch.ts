@@ -121,6 +121,18 @@ export const FetchResponse = message(
                     endOffset: f('int64', '12+'),
                     cleanOffset: f('int64', '12+'),
                     count: f('int32', '12+'),
+                    doubtful: f(
+                      array(
+                        struct('DoubtfulTxn', {
+                          producerId: f('int64', '12+', { entityType: 'producerId' }),
+                          firstOffset: f('int64', '12+'),
+                          endOffset: f('int64', '12+'),
+                          hasEnded: f('bool', '12+'),
+                        }),
+                      ),
+                      '12+',
+                      { tag: 0, tagged: '12+' },
+                    ),
                   }),
                   '12+',
                   { tag: 30_000, tagged: '12+', nullable: '12+', default: null, ignorable: true },

@@ -44,6 +44,7 @@ test.each(['a + B c- D', 'a + c- D', 'a + B D', 'a + B c'])(
     await own.repairFrom((await replicaOf(COMPACT, script, /001\./)).source);
     expect(own.reasons).toContain('could abort a committed transaction at offset 0');
     expect(own.log).toBe(log);
+    expect(own.open[0]!.advice).toMatch(/^Do not replace or move .* continue at offset/);
   },
 );
 
@@ -56,6 +57,18 @@ test('a resync does not abort records before a gap that the source has accepted'
   await own.repairFrom(other.source);
   expect(await own.log.queries.collectAbortedTxns(0, 1)).toEqual([]);
   expect(await keysOf(other)).toBe('aBD');
+});
+
+test('a resync does not abort records that a compacted source has lost', async () => {
+  const script = 'Z a + B c- D';
+  const own = await replicaOf(COMPACT, script, /002\./);
+  const other = await replicaOf(COMPACT, script, /00[12]\./);
+  await other.repairFrom((await replicaOf(COMPACT, script, /00[12]\./)).source);
+  other.opened.manager.startCleanup();
+  await other.pass(60_000);
+  await own.repairFrom(other.source);
+  expect(own.reasons).toContain('could abort a committed transaction at offset 1');
+  expect(await own.log.queries.collectAbortedTxns(1, 2)).toEqual([]);
 });
 
 test('a resync takes the abort marker from a source that has removed the aborted records', async () => {

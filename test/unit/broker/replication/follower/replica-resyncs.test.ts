@@ -211,6 +211,45 @@ describe('a replica that was away', () => {
   });
 });
 
+describe('a transaction whose commit marker is lost', () => {
+  it('stays committed in a follower and in another log directory, although an abort follows', async () => {
+    const absence = new Absence();
+    const { cluster } = absence;
+    cluster.repairPolicy = { hasCopies: () => false };
+    cluster.cleanerConfig = () => ({ ...CLEANER_CONFIG, threads: 0 });
+    absence.messages = 0;
+    await cluster.start({ replicas: [1, 3], isr: [1] });
+    const { leader, away } = absence;
+    absence.put('committed', 'v', 7);
+    leader.log.roll();
+    absence.end(7, true);
+    leader.log.roll();
+    absence.put('aborted', 'v', 7, 1);
+    absence.end(7, false);
+    void leader.log.flush();
+    await cluster.run(500);
+    await leader.crash();
+    for (const path of leader.disk.paths()) if (/0001\./.test(path)) leader.disk.removeFileSync(path);
+    await leader.start();
+    await cluster.publish();
+    await absence.comeBack();
+    leader.replicaManager.alterReplicaLogDir(TP, '/other');
+    await cluster.run(500);
+    expect(leader.log.logDirectory).toBe('/other');
+    cluster.cleanerConfig = () => ({ ...CLEANER_CONFIG, backoffMs: 100 });
+    for (const broker of [leader, away]) {
+      expect((await answersOf(broker)).values).toEqual({ committed: 'v' });
+      await absence.restart(broker);
+    }
+    await absence.comeBack();
+    await absence.compact();
+    for (const broker of [leader, away]) {
+      expect(broker.log.local.cleanerCheckpoint).toBeGreaterThan(3);
+      expect((await answersOf(broker)).values).toEqual({ committed: 'v', filler: 'x' });
+    }
+  });
+});
+
 describe('the new copy of a replica', () => {
   it('keeps the leader from removing more, and so never begins again', async () => {
     const absence = await new Absence().stayAway();
