@@ -8,7 +8,7 @@ import { reportHealing } from '../../log/segment/deletion-report.ts';
 import { checkerOf } from '../damage/log-checker.ts';
 import { appendCopied, copyRestNow } from '../../log/directories/log-copying.ts';
 import type { ReplacementLogs } from '../../log/directories/replacement-logs.ts';
-import { doubtfulIn } from '../../log/producers/doubtful-transactions.ts';
+import { doubtfulIn, surelyCleanOffset } from '../../log/producers/doubtful-transactions.ts';
 import { NO_COPY, reportLoss } from '../../log/recovery/log-recovery.ts';
 import { type Removals, removalsOf } from '../../log/state/removal-history.ts';
 import type { Damage, LogSegment } from '../../log/segment/log-segment.ts';
@@ -279,7 +279,7 @@ class LogResync {
       }
       if (kept.length === 0) continue;
       end = offset;
-      this.cleanOffset = min64(this.cleanOffset, removalsOf(log.local).cleanOffset);
+      this.noteSource(removalsOf(log.local));
     }
     return [...kept, ...batches.filter(each => each.nextOffset <= end)].sort((a, b) =>
       a.baseOffset < b.baseOffset ? -1 : 1,
@@ -319,10 +319,14 @@ class LogResync {
     });
     if (admitted.length === 0) throw new NoCopyError(`it is compacted otherwise at offset ${offset}`);
     this.last = run;
-    copy.local.manifest.addDoubtful(removals.doubtful);
-    this.cleanOffset = min64(this.cleanOffset, removals.cleanOffset);
+    this.noteSource(removals);
     if (source !== this.own) this.sources.add(source.name);
     return admitted;
+  }
+
+  private noteSource({ cleanOffset, doubtful }: Removals): void {
+    this.copy.local.manifest.addDoubtful(doubtful);
+    this.cleanOffset = min64(this.cleanOffset, surelyCleanOffset(cleanOffset, doubtful));
   }
 
   /** Whether no batch before `run` needs a tombstone or marker below `removedEnd`. */

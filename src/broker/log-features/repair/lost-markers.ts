@@ -4,6 +4,7 @@ import { noteSteps, type TransactionStep } from '../../log/audit/transaction-ste
 import type { ProducerStateManager } from '../../log/producers/producer-state-manager.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { NoCopyError } from './copy-source.ts';
+import { endsBetween } from '../../log/producers/doubtful-transactions.ts';
 
 /*
  * A gap may stand for a commit marker that every copy has lost. A replay would give those records the outcome of their
@@ -57,6 +58,7 @@ export class CopiedTransactions {
       const steps: TransactionStep[] = [];
       noteSteps(steps, batch, batches[slot - 1]?.nextOffset ?? offset);
       for (const step of steps) {
+        if (step.kind !== 'gap') this.forgetEnded(step.producerId, step.offset);
         if (step.kind === 'gap') this.onGap(batch.baseOffset);
         else if (step.kind === 'data') {
           const open = this.open.get(step.producerId) ?? { first: step.offset };
@@ -79,6 +81,13 @@ export class CopiedTransactions {
 
   onGap(endOffset: Offset): void {
     this.gapEnd = endOffset;
+  }
+
+  /** The copy inherits the recorded ends, so a later abort does not reach the batches before them. */
+  private forgetEnded(producerId: ProducerId, offset: Offset): void {
+    const first = this.open.get(producerId)?.first ?? offset;
+    if (this.log.local.manifest.doubtful.some(txn => endsBetween(txn, producerId, first, offset)))
+      this.open.delete(producerId);
   }
 
   private async isDoubtful(producerId: ProducerId, offset: Offset): Promise<boolean> {

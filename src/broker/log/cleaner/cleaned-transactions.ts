@@ -120,7 +120,11 @@ export class CleanedTransactions {
       case ControlRecordType.ABORT: {
         const ongoing = this.abortedAt(producerId, batch.baseOffset);
         this.ongoingAborted.delete(producerId);
-        if (ongoing === undefined || !ongoing.hasBatches) return true;
+        // Without this marker, a transaction that has lost its own would stay open in a new replica.
+        const endsDoubtful =
+          this.doubtful.some(txn => txn.producerId === producerId) &&
+          this.ongoingCommitted.delete(producerId);
+        if (ongoing === undefined || !ongoing.hasBatches) return !endsDoubtful;
         this.retained.push(ongoing.txn);
         return false;
       }

@@ -1,4 +1,4 @@
-import { max64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
+import { max64, min64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
 import type { Damage } from '../segment/log-segment.ts';
 import type { LogSegments } from '../segment/log-segments.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
@@ -10,7 +10,8 @@ import type { ProducerStateManager } from './producer-state-manager.ts';
 export interface DoubtfulTxn {
   readonly producerId: ProducerId;
   readonly firstOffset: Offset;
-  /** The end of the lost range. */
+  /** The lost range is [`lostOffset`, `endOffset`). */
+  readonly lostOffset: Offset;
   readonly endOffset: Offset;
   /** The snapshot behind the range shows that the transaction ended inside it. */
   readonly hasEnded: boolean;
@@ -31,13 +32,14 @@ export function* doubtfulIn(
   endOffset: Offset,
 ): ReadSteps<DoubtfulTxn[]> {
   if (before.firstUndecidedOffset === undefined) return [];
+  const lostOffset = before.mapEndOffset;
   const after = yield* log.producerState.scratchSteps(log.logStartOffset, endOffset);
   return [...before.activeProducers.values()].flatMap(
-    ({ producerId, currentTxnFirstOffset: firstOffset, lastBatch }) => {
+    ({ producerId, currentTxnFirstOffset: firstOffset }) => {
       if (firstOffset === undefined) return [];
       const openFrom = after.activeProducers.get(producerId)?.currentTxnFirstOffset ?? endOffset;
-      const hasEnded = after.mapEndOffset === endOffset && openFrom > (lastBatch?.lastOffset ?? firstOffset);
-      return [{ producerId, firstOffset, endOffset, hasEnded }];
+      const hasEnded = after.mapEndOffset === endOffset && openFrom >= lostOffset;
+      return [{ producerId, firstOffset, lostOffset, endOffset, hasEnded }];
     },
   );
 }
@@ -45,10 +47,23 @@ export function* doubtfulIn(
 /** A copy or a replay joins a transaction without its marker to the next one. This takes them apart again. */
 export function withoutEnded(aborted: AbortedTxn, doubtful: readonly DoubtfulTxn[]): AbortedTxn {
   let { firstOffset } = aborted;
-  for (const { producerId, endOffset, hasEnded } of doubtful)
-    if (hasEnded && producerId === aborted.producerId && endOffset <= aborted.lastOffset)
-      firstOffset = max64(firstOffset, endOffset);
+  for (const txn of doubtful)
+    if (endsBetween(txn, aborted.producerId, aborted.firstOffset, aborted.lastOffset))
+      firstOffset = max64(firstOffset, txn.endOffset);
   return { ...aborted, firstOffset };
+}
+
+/** Whether `txn` shows that a marker of the producer is missing between two of its batches. */
+export function endsBetween(txn: DoubtfulTxn, producerId: ProducerId, from: Offset, to: Offset): boolean {
+  return txn.hasEnded && txn.producerId === producerId && from < txn.lostOffset && txn.endOffset <= to;
+}
+
+/**
+ * How far a log is compacted in the eyes of a cleaner or a copy that does not share its doubts. Otherwise those would
+ * drop a tombstone in doubt, and keep the value before it.
+ */
+export function surelyCleanOffset(cleanOffset: Offset, doubtful: readonly DoubtfulTxn[] = []): Offset {
+  return doubtful.reduce((lowest, { firstOffset }) => min64(lowest, firstOffset), cleanOffset);
 }
 
 /** The producers just before a lost range. A later snapshot does not show the transactions that ended inside it. */

@@ -257,7 +257,7 @@ export class LogRecovery {
       segment.noteUndecided((yield* producersBefore(log, lost)).firstUndecidedOffset);
     }
     const { mapEndOffset } = producerState;
-    if (!this.hasCopies && mapEndOffset < (this.facts?.syncedOffset ?? 0))
+    if (!this.hasCopies && mapEndOffset < this.syncedOffset)
       this.doubtful = this.doubtful.concat(yield* doubtfulIn(log, producerState, mapEndOffset));
   }
 

@@ -59,6 +59,8 @@ export class FetcherPartition {
     this.isCopy = log !== partition.log;
     this.leaderId = partition.leaderId;
     this.leaderEpoch = partition.leaderEpoch;
+    // An earlier leader may have reported losses in a history that this one does not share.
+    log.local.manifest.limitDoubtful(log.stagedEndOffset);
   }
 
   get index(): number {

@@ -1,6 +1,7 @@
 import { type LeaderEpoch, min64, type Offset } from '../../../common/base/int64.ts';
 import type { Removals, RemovalHistory } from '../../log/state/removal-history.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
+import { surelyCleanOffset } from '../../log/producers/doubtful-transactions.ts';
 
 /** The properties of a follower's log that decide whether it can take the leader's next records. */
 type FollowerLog = Pick<UnifiedLog, 'logStartOffset' | 'logEndOffset'> & {
@@ -26,8 +27,9 @@ export function mayHaveMissed(log: FollowerLog, leaderEpoch: LeaderEpoch, leader
 /** The `RemovalHistory.cleanOffset` that `log` must have before it takes records from this leader. */
 export function cleanOffsetFor(log: FollowerLog, leader: Removals): Offset {
   const { cleanOffset } = log.removals;
-  if (cleanOffset > log.logEndOffset) return min64(cleanOffset, leader.cleanOffset);
-  return isEmpty(log) && leader.cleanOffset > log.logEndOffset ? leader.cleanOffset : cleanOffset;
+  const ofLeader = surelyCleanOffset(leader.cleanOffset, leader.doubtful);
+  if (cleanOffset > log.logEndOffset) return min64(cleanOffset, ofLeader);
+  return isEmpty(log) && ofLeader > log.logEndOffset ? ofLeader : cleanOffset;
 }
 
 function isEmpty(log: FollowerLog): boolean {

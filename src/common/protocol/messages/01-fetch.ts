@@ -126,6 +126,7 @@ export const FetchResponse = message(
                         struct('DoubtfulTxn', {
                           producerId: f('int64', '12+', { entityType: 'producerId' }),
                           firstOffset: f('int64', '12+'),
+                          lostOffset: f('int64', '12+'),
                           endOffset: f('int64', '12+'),
                           hasEnded: f('bool', '12+'),
                         }),

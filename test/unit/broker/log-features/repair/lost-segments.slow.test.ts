@@ -113,3 +113,23 @@ test('a truncation before the loss lets a new marker decide', async () => {
   replica.append([keyedBatch([['x', '2']]), keyedBatch([['y', '3']]), markerOf(7, 0, false)]);
   expect(lastOf(await readCommitted(replica.log)).get('a')).toBe('0');
 });
+
+test('a deleted key does not return when the manifest is removed, as Apache Kafka removes it', async () => {
+  const replica = await cleaned(await replicaOf('A0+b+Y', [2], { hasCopies: false }));
+  const adopted = await replica.restart('stop', () =>
+    replica.runtime.disk.removeFileSync(replica.filesLike(/manifest/)[0]!),
+  );
+  expect([...lastOf(await readCommitted((await cleaned(adopted)).log)).keys()]).toEqual(['b', 'y', 'z']);
+});
+
+test('the next marker stays, and a resync copies the transaction as committed', async () => {
+  const compacted = async () => cleaned(await replicaOf('Aa+b-Y', [2], { hasCopies: false }));
+  const own = await (await compacted()).restart('stop');
+  expect(storedOf(own)).toEqual([0, 1, 4, 5, 7]);
+  const { log } = own;
+  own.append([keyedBatch([['y', 'new']]), keyedBatch([['y', 'new']])]);
+  own.flip(5);
+  await own.repairFrom((await cleaned(await compacted(), 'y')).source);
+  expect([rangesOf(own.log), own.log === log], own.reasons).toEqual([[], false]);
+  expect(lastOf(await readCommitted(own.log)).get('a')).toBe('1');
+});

@@ -212,6 +212,21 @@ describe('a replica that was away', () => {
 });
 
 describe('a transaction whose commit marker is lost', () => {
+  it('can be aborted by a leader whose log ends before the loss', async () => {
+    const absence = new Absence();
+    await absence.cluster.start({ replicas: [1, 2, 3] });
+    absence.put('aborted', 'v', 7);
+    await absence.cluster.run(200);
+    const txn = { producerId: 7, firstOffset: 0, lostOffset: 1, endOffset: 2, hasEnded: true };
+    for (const id of [2, 3]) absence.cluster.broker(id).log.local.manifest.addDoubtful([txn]);
+    await absence.cluster.elect(2);
+    absence.put('other', 'v');
+    absence.end(7, false);
+    await absence.cluster.run(2_000);
+    for (const broker of [absence.leader, absence.away])
+      expect((await answersOf(broker)).values).toEqual({ other: 'v' });
+  });
+
   it('stays committed in a follower and in another log directory, although an abort follows', async () => {
     const absence = new Absence();
     const { cluster } = absence;
