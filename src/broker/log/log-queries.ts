@@ -1,4 +1,4 @@
-import type { Offset, Timestamp } from '../../common/base/int64.ts';
+import { max64, type Offset, type Timestamp } from '../../common/base/int64.ts';
 import { type FetchIsolation, isReadCommitted } from './state/read-limit.ts';
 import { abortedSteps } from './read/aborted-transactions.ts';
 import type { FetchDataInfo } from './read/fetch-data-info.ts';
@@ -41,7 +41,7 @@ export class LogQueries {
     }
     return local.reader.plan(
       { startOffset, maxBytes, maxOffset, minOneMessage, isolation },
-      committed ? end => abortedSteps(local, startOffset, end) : undefined,
+      committed ? (start, end) => abortedSteps(local, max64(startOffset, start), end) : undefined,
     );
   }
 

@@ -17,8 +17,11 @@ import {
 } from './fetch-data-info.ts';
 import type { TailCacheOfLog } from '../segment/tail-cache.ts';
 
-/** Finds the aborted transactions of a read that ends below `end`. Returns `undefined` if the log changes meanwhile. */
-type AbortedSearch = (end: Offset) => ReadSteps<readonly AbortedTransaction[] | undefined>;
+/**
+ * Finds the aborted transactions of the batches in [`start`, `end`). Returns `undefined` if the log changes meanwhile.
+ * A gap before them is left out: a consumer would apply an abort whose marker is lost to the next transaction.
+ */
+type AbortedSearch = (start: Offset, end: Offset) => ReadSteps<readonly AbortedTransaction[] | undefined>;
 
 /** A planned read from disk. */
 interface ColdRead {
@@ -91,7 +94,7 @@ export class LogReader {
       entry = next;
       from = 0;
     }
-    const abortedTransactions = search && this.quickly(search(upperBound))?.map(forConsumer);
+    const abortedTransactions = search && this.quickly(search(startOffset, upperBound))?.map(forConsumer);
     if (search === undefined || abortedTransactions !== undefined)
       return { fetchOffset, slices, sizeInBytes: taken, abortedTransactions };
     for (const slice of slices) slice.release();
@@ -142,7 +145,7 @@ export class LogReader {
   private leaveInFile({ limits, segment, position, search, aborted }: ColdRead): FileRange | undefined {
     const run = position === undefined ? undefined : this.disk.leaveInFile(segment, position, limits);
     if (run === undefined || search === undefined) return run?.range;
-    return fill(aborted, this.quickly(search(run.nextOffset))) ? run.range : undefined;
+    return fill(aborted, this.quickly(search(segment.baseOffset, run.nextOffset))) ? run.range : undefined;
   }
 
   /** Has no batches if the log has changed since the read was planned: the reader then plans a new one. */
@@ -156,8 +159,12 @@ export class LogReader {
       records = await this.disk.load(segment, start, limits);
       if (search === undefined || records.bytes.length === 0) return records;
       let end = limits.startOffset;
-      for (const batch of storedBatchesOf(records.bytes)) end = batch.nextOffset;
-      const found = await runInTurns(search(end));
+      let first: Offset | undefined;
+      for (const batch of storedBatchesOf(records.bytes)) {
+        first ??= batch.baseOffset;
+        end = batch.nextOffset;
+      }
+      const found = await runInTurns(search(first ?? end, end));
       // Compaction and retention take the entries of the transaction indexes with them.
       if (this.changes === changes && !deleted && fill(aborted, found)) return records;
     } catch (error) {

@@ -261,7 +261,7 @@ export class ReplicaRemoteLog implements RemoteLog {
     const needsAborted = request.onlyCommitted && batches.some(batch => batch.isTransactional);
     const abortedTransactions = needsAborted
       ? await abortedTransactionsOf(reader, log, offset => this.segmentWith(offset, hasAborts), [
-          request.startOffset,
+          max64(request.startOffset, batches[0]!.baseOffset),
           nextOffset,
         ])
       : empty.abortedTransactions;

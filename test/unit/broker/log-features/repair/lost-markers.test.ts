@@ -110,3 +110,12 @@ test('compaction keeps the transaction behind a lost abort marker', async () => 
   await own.repairFrom((await replicaOf(COMPACT, 'a B- b+ c- D', /001\./)).source);
   expect(await keysAfterCleaning(own)).toBe('BbD');
 });
+
+test.each([
+  ['a B- b+ D', 'BbD'],
+  ['A Ba- b+ D', 'ABbD'],
+])('the index entry of a lost abort marker in "%s" hides no later transaction', async (script, keys) => {
+  const own = await replicaOf(PLAIN, script, /001\.log/, true);
+  await own.repairFrom((await replicaOf(PLAIN, script, /001\./)).source);
+  expect(await keysOf(own)).toBe(keys);
+});
