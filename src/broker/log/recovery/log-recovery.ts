@@ -10,6 +10,7 @@ import { offsetFromFileName } from '../format/log-file-names.ts';
 import {
   type DoubtfulTxn,
   doubtfulIn,
+  endsBetween,
   type LostRange,
   producersBefore,
 } from '../producers/doubtful-transactions.ts';
@@ -38,8 +39,10 @@ export class LogRecovery {
   private readonly segments: LogSegments;
   /** The closed segments that may lack batches at their end, each with the finder of its damage. */
   private readonly shortened = new Map<LogSegment, DamageFinder>();
-  /** The lost ranges that have become gaps, because the log has no copies. */
-  private readonly gaps: (LostRange & { readonly endOffset: Offset })[] = [];
+  /** The lost ends of segments. One is a gap at once if the log has no copies. */
+  private readonly losses: (LostRange & { readonly endOffset: Offset; readonly isGap: boolean })[] = [];
+  /** The transactions that were open at the other ones. */
+  private awaitingRepair: readonly DoubtfulTxn[] = [];
   private hasTruncated = false;
 
   constructor(environment: LogEnvironment, options: LoadOptions, segments: LogSegments, manifest?: Buffer) {
@@ -188,10 +191,8 @@ export class LogRecovery {
       for (const range of ranges) this.register(segment, range, finder);
       if (next.offset >= end || ranges.at(-1)?.endPosition === next.position) continue;
       if (this.hasCopies) this.register(segment, lostEnd(next, end), finder);
-      else {
-        reportLoss(this.environment, this.options, NO_COPY, next.offset, end);
-        this.gaps.push({ ...lostEnd(next, end), segment });
-      }
+      else reportLoss(this.environment, this.options, NO_COPY, next.offset, end);
+      this.losses.push({ ...lostEnd(next, end), segment, isGap: !this.hasCopies });
     }
   }
 
@@ -261,12 +262,22 @@ export class LogRecovery {
       this.doubtful = this.doubtful.concat(yield* doubtfulIn(log, producerState, mapEndOffset));
   }
 
-  /** Rule 12, for {@link gaps}. Call it before a recovery, which replaces the snapshots behind them. */
+  /** Rule 12, for {@link losses}. Call it before a recovery, which replaces the snapshots behind them. */
   *noteDoubtful(producerState: ProducerStateManager): ReadSteps<void> {
     const log = { producerState, segments: this.segments, logStartOffset: this.options.logStartOffset };
-    for (const gap of this.gaps) {
-      const before = yield* producersBefore(log, gap);
-      this.doubtful = this.doubtful.concat(yield* doubtfulIn(log, before, gap.endOffset));
+    for (const loss of this.losses) {
+      const found = yield* doubtfulIn(log, yield* producersBefore(log, loss), loss.endOffset);
+      if (loss.isGap) this.doubtful = this.doubtful.concat(found);
+      else this.awaitingRepair = this.awaitingRepair.concat(found);
+    }
+  }
+
+  /** Ends the transactions of a recovery whose markers were lost just before `offset`. */
+  private endLostBefore(offset: Offset, producers: ProducerStateManager): void {
+    for (const txn of [...this.doubtful, ...this.awaitingRepair]) {
+      const first = producers.activeProducers.get(txn.producerId)?.currentTxnFirstOffset ?? offset;
+      if (txn.endOffset === offset && endsBetween(txn, txn.producerId, first, offset))
+        producers.endWithoutMarker(txn.producerId, txn.lostOffset);
     }
   }
 
@@ -322,6 +333,7 @@ export class LogRecovery {
     let endOffset: Offset = 0;
     for (const segment of unflushed) {
       options.onRecovery?.(segment);
+      this.endLostBefore(segment.baseOffset, producers);
       producers.updateMapEndOffset(segment.baseOffset);
       if (segment !== unflushed[0]) producers.takeSnapshot();
       const nextBase = segments.higher(segment.baseOffset)?.baseOffset;
