@@ -1,6 +1,5 @@
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { contentsOf, readReplica } from '../failover/replicas.ts';
@@ -137,8 +136,6 @@ test('an unclean election prefers a surviving replica to the empty successor of 
   await cluster.node(4).process.start();
   await cluster.node(3).process.start();
   await expect.poll(() => ask('why isr orders')).toContain('no leader although all its brokers run');
-  // The brokers report their logs with their next heartbeats.
-  await setTimeout(5_000);
   await ask('kafka-leader-election --election-type unclean --topic orders --partition 0');
   await expect.poll(() => ask('why isr orders')).toContain('All replicas are in sync');
   expect([valuesOn(3, 'orders-0'), valuesOn(4, 'orders-0')]).toEqual([VALUES, VALUES]);

@@ -11,11 +11,13 @@ export interface ControllerResult<T> {
   readonly atomic: boolean;
 }
 
-/** One step of a non-atomic operation that is too large for one event loop turn. */
+/** One step of a non-atomic operation that is too large for one event loop turn, or that has to wait. */
 export interface ControllerStep<T> {
   readonly records: readonly MetadataRecord[];
   /** Computes the next step later, on the newest image. `nextOffset` is the offset of the next record. */
   readonly rest: (image: MetadataImage, nextOffset: Offset) => ControllerDecision<T>;
+  /** The pause before the next step, in ms. An operation whose timeout has passed does not go on after a pause. */
+  readonly pauseMs?: number;
 }
 
 export type ControllerDecision<T> = ControllerResult<T> | ControllerStep<T>;
@@ -42,6 +44,15 @@ export function inSteps<I, T>(
   if (items.length <= PARTITIONS_PER_STEP) return splittableResult(records, response);
   const others = items.slice(PARTITIONS_PER_STEP);
   return { records, rest: next => inSteps(next, others, decide, response) };
+}
+
+/** Runs all steps of `decision`, and lets `next` replace the last one. */
+export function andThen<T>(
+  decision: ControllerDecision<T>,
+  next: (result: ControllerResult<T>) => ControllerDecision<T>,
+): ControllerDecision<T> {
+  if (!('rest' in decision)) return next(decision);
+  return { ...decision, rest: (image, nextOffset) => andThen(decision.rest(image, nextOffset), next) };
 }
 
 /** Decides one entry of a request, which fails independently of the others. Returns the `KafkaError` if it is refused. */

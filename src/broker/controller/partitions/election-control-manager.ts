@@ -9,6 +9,7 @@ import type {
   ElectLeadersResponse,
 } from '../../../common/protocol/messages/43-elect-leaders.ts';
 import {
+  andThen,
   type ControllerDecision,
   type ControllerResult,
   inSteps,
@@ -22,7 +23,17 @@ const ElectionType = { PREFERRED: 0, UNCLEAN: 1 } as const;
 /** The most leader changes in one round of balancing or unclean elections. Other operations run between rounds. */
 export const MAX_ELECTIONS_PER_ROUND = 1_000;
 
+/** How often a request tries the elections that wait for the reports of logs, in ms. */
+const RETRY_MS = 100;
+
 type TopicResult = ElectLeadersResponse['replicaElectionResults'][number];
+type Answer = { readonly replicaElectionResults: TopicResult[] };
+
+interface AskedPartition {
+  readonly answer: TopicResult;
+  readonly id: number;
+  readonly hasWaited: boolean;
+}
 
 /** The result of one round of automatic elections. */
 export interface ElectionRound {
@@ -45,12 +56,9 @@ export class ElectionControlManager {
    * Throws INVALID_REQUEST for an unknown election type. Errors per partition: UNKNOWN_TOPIC_OR_PARTITION,
    * ELECTION_NOT_NEEDED if the preferred leader leads (for an unclean election: any leader),
    * PREFERRED_LEADER_NOT_AVAILABLE, ELIGIBLE_LEADERS_NOT_AVAILABLE. A request for all partitions gets no entry for
-   * partitions that need no election.
+   * partitions that need no election. The request is held while an unclean election waits for the reports of logs.
    */
-  electLeaders(
-    image: MetadataImage,
-    request: ElectLeadersRequest,
-  ): ControllerDecision<{ readonly replicaElectionResults: TopicResult[] }> {
+  electLeaders(image: MetadataImage, request: ElectLeadersRequest): ControllerDecision<Answer> {
     const { electionType, topicPartitions } = request;
     if (electionType !== ElectionType.PREFERRED && electionType !== ElectionType.UNCLEAN) {
       throw new KafkaError(Errors.INVALID_REQUEST, `there is no election of type ${electionType}`);
@@ -59,18 +67,26 @@ export class ElectionControlManager {
     const asked = topicPartitions ?? Array.from(image.topics.topics(), everyPartition);
     const results: TopicResult[] = asked.map(({ topic }) => ({ topic, partitionResult: [] }));
     const partitions = asked.flatMap((topic, index) =>
-      topic.partitions.map(id => ({ answer: results[index]!, id })),
+      topic.partitions.map(id => ({ answer: results[index]!, id, hasWaited: false })),
     );
-    const elect = (present: MetadataImage, part: Readonly<typeof partitions>): readonly MetadataRecord[] => {
+    const waiting: AskedPartition[] = [];
+    const elect = (present: MetadataImage, part: readonly AskedPartition[]): readonly MetadataRecord[] => {
       const changes = new PartitionChanges(present, this.configs, { election });
-      for (const { answer, id } of part) {
-        const result = electOne(changes, present.topics.topic(answer.topic), id, electionType);
-        const isNews = topicPartitions !== null || result.errorCode !== Errors.ELECTION_NOT_NEEDED;
-        if (isNews) answer.partitionResult.push(result);
+      for (const each of part) {
+        const result = electOne(changes, each, electionType);
+        if (result === undefined) waiting.push({ ...each, hasWaited: true });
+        else if (topicPartitions !== null || result.errorCode !== Errors.ELECTION_NOT_NEEDED)
+          each.answer.partitionResult.push(result);
       }
       return changes.records;
     };
-    return inSteps(image, partitions, elect, { replicaElectionResults: results });
+    const electAll = (present: MetadataImage, open: AskedPartition[]): ControllerDecision<Answer> =>
+      andThen<Answer>(inSteps(present, open, elect, { replicaElectionResults: results }), last =>
+        waiting.length === 0
+          ? last
+          : { records: last.records, pauseMs: RETRY_MS, rest: next => electAll(next, waiting.splice(0)) },
+      );
+    return electAll(image, partitions);
   }
 
   /** Whether {@link balanceLeaders} has anything to look at. */
@@ -138,12 +154,14 @@ function everyPartition({ name, partitions }: TopicImage): { topic: string; part
   return { topic: name, partitions: [...partitions.keys()] };
 }
 
+/** Returns `undefined` while the election waits for the reports of logs. */
 function electOne(
   changes: PartitionChanges,
-  topic: TopicImage | undefined,
-  partitionId: number,
+  { answer, id: partitionId, hasWaited }: AskedPartition,
   electionType: number,
-): TopicResult['partitionResult'][number] {
+): TopicResult['partitionResult'][number] | undefined {
+  const topic = changes.image.topics.topic(answer.topic);
+  const elected = { partitionId, errorCode: Errors.NONE, errorMessage: null };
   const refuse = (errorCode: number, errorMessage: string) => ({ partitionId, errorCode, errorMessage });
   if (topic === undefined) return refuse(Errors.UNKNOWN_TOPIC_OR_PARTITION, 'there is no such topic');
   const partition = changes.partition(topic, partitionId);
@@ -154,12 +172,15 @@ function electOne(
     return refuse(Errors.ELECTION_NOT_NEEDED, 'the preferred leader leads already');
   }
   if (!isPreferred && leader !== NO_LEADER) {
+    if (hasWaited) return elected;
     return refuse(Errors.ELECTION_NOT_NEEDED, `broker ${leader} leads: nobody need take over`);
   }
-  const change = changes.change(topic, partitionId, partition);
-  if (change !== undefined && change.leader !== NO_LEADER_CHANGE) {
-    return { partitionId, errorCode: Errors.NONE, errorMessage: null };
-  }
+  let hasCandidates = false;
+  const change = changes.change(topic, partitionId, partition, builder => {
+    hasCandidates = builder.uncleanCandidates().length > 0;
+  });
+  if (change !== undefined && change.leader !== NO_LEADER_CHANGE) return elected;
+  if (hasCandidates) return undefined;
   return isPreferred
     ? refuse(
         Errors.PREFERRED_LEADER_NOT_AVAILABLE,

@@ -7,14 +7,19 @@ import type { LogEnd } from '../../../common/protocol/broker-health.ts';
  * A later epoch alone is not enough, as it would be in Raft. A leader commits the records of earlier epochs without
  * writing one of its own, so a former leader can have a later epoch and lack committed records. The last leader had all
  * of them, and a crash leaves a prefix of its log (S4). So a log that continues it loses nothing that it would keep.
- *
- * Of several such logs, those come first that have all records below the high watermarks of the others. Then the latest
- * epoch wins, then the highest end, then the first in `others`.
  */
 export function mostCompleteLog<T extends LogEnd>(last: T, others: readonly T[]): T {
   const longer = others.filter(log => log.endOffset > last.endOffset && agrees(log, last, last.endOffset));
-  const whole = longer.filter(log => longer.every(other => agrees(log, other, other.highWatermark)));
-  return (whole.length > 0 ? whole : longer).sort((a, b) => compareEnds(b, a))[0] ?? last;
+  return bestLog(longer) ?? last;
+}
+
+/**
+ * Those logs come first that have all records below the high watermarks of the others. Then the latest epoch wins, then
+ * the highest end, then the first in `logs`.
+ */
+export function bestLog<T extends LogEnd>(logs: readonly T[]): T | undefined {
+  const whole = logs.filter(log => logs.every(other => agrees(log, other, other.highWatermark)));
+  return (whole.length > 0 ? whole : [...logs]).sort((a, b) => compareEnds(b, a))[0];
 }
 
 /** The leader epoch of the last record; `undefined` if the log has none. */

@@ -8,7 +8,7 @@ import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { NO_LEADER, type PartitionRegistration } from '../../metadata/image/partition-registration.ts';
 import type { TopicImage } from '../../metadata/image/topics-image.ts';
 import { PARTITIONS_PER_STEP } from '../controller-result.ts';
-import { lastEpochOf, mostCompleteLog } from './log-comparison.ts';
+import { bestLog, lastEpochOf, mostCompleteLog } from './log-comparison.ts';
 import type { LastResort } from './partition-change-builder.ts';
 import type { PartitionIndex } from './partition-index.ts';
 
@@ -26,7 +26,7 @@ interface ToldLog extends LogEnd {
 }
 
 interface Wait {
-  /** The broker epoch of the last leader. The wait begins anew when that broker returns. */
+  /** The broker epoch of the last leader, or of the awaited candidate. The wait begins anew when that broker returns. */
   readonly brokerEpoch: BrokerEpoch | undefined;
   /** Monotonic clock, ms. */
   readonly sinceMs: number;
@@ -40,6 +40,8 @@ interface Comparison extends WantedLog {
   readonly topic: string;
   readonly logs: Map<number, ToldLog>;
   wait: Wait | undefined;
+  /** The waits of an unclean election, by the live candidate that has not told of its log. */
+  readonly candidateWaits: Map<number, Wait>;
 }
 
 /**
@@ -47,6 +49,8 @@ interface Comparison extends WantedLog {
  * leader may have lost the end of its log, and the other replicas would truncate to it. So the controller asks all
  * replicas for the ends of their logs, in the answers to their heartbeats, and elects the most complete one (like the
  * unclean recovery of KIP-966). Nothing is stored: a new controller asks again, and waits anew.
+ *
+ * An unclean election compares the logs too, but waits only for the replicas that are up.
  */
 export class LongestLogs {
   private readonly clock: Clock;
@@ -118,19 +122,69 @@ export class LongestLogs {
 
   /** Returns the replica that is to lead, and logs the evidence; `undefined` while the election has to wait. */
   choose(image: MetadataImage, topic: TopicImage, resort: LastResort): number | undefined {
-    const { partitionId: partition, lastLeader, replicas, isAcceptable } = resort;
-    const first = lastLeader ?? replicas[0];
-    if (replicas.length < 2 || !this.isEnabled || this.isMute(image, first!)) return first;
-    const comparison = this.comparisonOf(topic, partition, resort.leaderEpoch);
-    const epochOf = (id: number): BrokerEpoch | undefined => image.cluster.broker(id)?.epoch;
-    const logs = replicas.flatMap(id => comparison.logs.get(id) ?? []);
-    // A broker that has restarted since may have lost records again.
-    const current = logs.filter(({ brokerId, brokerEpoch }) => brokerEpoch === epochOf(brokerId));
-    if (lastLeader === undefined) {
-      // The first replica may be the empty successor of a lost disk.
-      const own = current.find(({ brokerId }) => brokerId === first);
-      return own === undefined ? first : mostCompleteLog(own, current).brokerId;
+    const { lastLeader, replicas, candidates } = resort;
+    const first = lastLeader ?? candidates[0];
+    const rivals = lastLeader === undefined ? candidates : replicas;
+    if (rivals.length < 2 || !this.isEnabled || this.isMute(image, first!)) return first;
+    const comparison = this.comparisonOf(topic, resort.partitionId, resort.leaderEpoch);
+    if (candidates.length > 1 && this.awaitsCandidates(image, comparison, candidates)) return undefined;
+    const isOffline = currentLog(image, comparison, first!)?.endOffset === -1;
+    return lastLeader === undefined || (isOffline && candidates.length > 0)
+      ? this.chooseCandidate(image, comparison, resort)
+      : this.chooseAfter(lastLeader, image, comparison, resort);
+  }
+
+  /** Starts a wait for each candidate whose report is due. Returns whether any of these waits still lasts. */
+  private awaitsCandidates(
+    image: MetadataImage,
+    comparison: Comparison,
+    candidates: readonly number[],
+  ): boolean {
+    const { candidateWaits } = comparison;
+    const silent = candidates.filter(id => this.owesReport(image, comparison, id));
+    const sinceMs = this.clock.monotonicMs();
+    for (const id of silent) {
+      const brokerEpoch = image.cluster.broker(id)?.epoch;
+      if (candidateWaits.has(id) && candidateWaits.get(id)?.brokerEpoch === brokerEpoch) continue;
+      candidateWaits.set(id, { brokerEpoch, sinceMs, missing: [id], isLossKnown: false });
     }
+    return silent.some(id => !this.isOver(image, candidateWaits.get(id)!));
+  }
+
+  private owesReport(image: MetadataImage, comparison: Comparison, brokerId: number): boolean {
+    return !this.isMute(image, brokerId) && currentLog(image, comparison, brokerId) === undefined;
+  }
+
+  /** Prefers the best log with records, then an unknown log, then an empty one. Of equals, the healthiest leads. */
+  private chooseCandidate(
+    image: MetadataImage,
+    comparison: Comparison,
+    { candidates, conditionOf }: LastResort,
+  ): number {
+    const ids = [...candidates].sort((a, b) => conditionOf(a) - conditionOf(b));
+    const logs = ids.flatMap(id => currentLog(image, comparison, id) ?? []);
+    const missing = ids.filter(id => !logs.some(({ brokerId }) => brokerId === id));
+    const leader =
+      bestLog(logs.filter(({ endOffset }) => endOffset > 0))?.brokerId ??
+      missing[0] ??
+      logs.find(({ endOffset }) => endOffset === 0)?.brokerId ??
+      ids[0]!;
+    const { topic, partition } = comparison;
+    const evidence = { topic, partition, leader, logs: logs.map(describe), missing };
+    this.logger.info('compared the logs of the running replicas for an unclean election', evidence);
+    return leader;
+  }
+
+  /** Chooses the last leader, or a replica that continues its log. */
+  private chooseAfter(
+    lastLeader: number,
+    image: MetadataImage,
+    comparison: Comparison,
+    { replicas, candidates, isAcceptable }: LastResort,
+  ): number | undefined {
+    const { topic, partition } = comparison;
+    const logs = replicas.flatMap(id => comparison.logs.get(id) ?? []);
+    const current = replicas.flatMap(id => currentLog(image, comparison, id) ?? []);
     const { chosen, better } = bestOf(
       lastLeader,
       logs,
@@ -140,7 +194,7 @@ export class LongestLogs {
       id => id === better?.brokerId || !current.some(log => log.brokerId === id),
     );
     const nowMs = this.clock.monotonicMs();
-    const brokerEpoch = epochOf(lastLeader);
+    const brokerEpoch = image.cluster.broker(lastLeader)?.epoch;
     const earlier = comparison.wait?.brokerEpoch === brokerEpoch ? comparison.wait : undefined;
     const isCut = chosen?.isCut === true || comparison.logs.get(lastLeader)?.isCut === true;
     const wait = {
@@ -150,11 +204,11 @@ export class LongestLogs {
       isLossKnown: isCut || better !== undefined,
     };
     comparison.wait = wait;
-    if (resort.mayWait && !this.isOver(image, wait)) return undefined;
+    if (candidates.length === 0 && !this.isOver(image, wait)) return undefined;
     const leader = chosen?.brokerId ?? lastLeader;
     const waitedMs = Math.round(nowMs - wait.sinceMs);
     const evidence = {
-      topic: topic.name,
+      topic,
       partition,
       leader,
       lastLeader,
@@ -170,23 +224,29 @@ export class LongestLogs {
           ? 'elected a replica with a longer log than the last leader has'
           : 'elected a leader without the logs of some replicas: records that only they have are lost';
       const outputs = { logger: this.logger, healing: this.healing };
-      logHealing(outputs, 'election', { type: 'topic', name: topic.name }, message, evidence);
+      logHealing(outputs, 'election', { type: 'topic', name: topic }, message, evidence);
     }
     return leader;
   }
 
-  /** Forgets the partitions that have got a leader. Returns the partitions whose election need not wait any longer. */
+  /** Forgets the partitions that have got a leader. Returns the partitions whose election should be tried again. */
   review(image: MetadataImage): WantedLog[] {
-    const due: WantedLog[] = [];
+    const due = new Set<WantedLog>();
     for (const [key, comparison] of this.comparisons) {
+      for (const id of comparison.candidateWaits.keys()) {
+        // Also if the leader epoch has passed: a wait can begin in the change that takes the leader away.
+        due.add(comparison);
+        if (!image.cluster.isActive(id) || !this.owesReport(image, comparison, id))
+          comparison.candidateWaits.delete(id);
+      }
       const lastKnown = leaderlessIn(image, comparison)?.lastKnownElr;
       const lastLeader = lastKnown?.length === 1 ? lastKnown[0] : undefined;
       if (lastKnown === undefined) this.comparisons.delete(key);
       else if (lastLeader === undefined || !image.cluster.isActive(lastLeader)) comparison.wait = undefined;
       else if (comparison.wait === undefined) continue;
-      else if (this.isMute(image, lastLeader) || this.isOver(image, comparison.wait)) due.push(comparison);
+      else if (this.isMute(image, lastLeader) || this.isOver(image, comparison.wait)) due.add(comparison);
     }
-    return due;
+    return [...due];
   }
 
   private isOver(image: MetadataImage, { sinceMs, missing, isLossKnown }: Wait): boolean {
@@ -211,7 +271,7 @@ export class LongestLogs {
     const log = { topicId: id, partition, leaderEpoch };
     let comparison = this.comparisons.get(keyOf(log));
     if (comparison === undefined) {
-      comparison = { ...log, topic: name, logs: new Map(), wait: undefined };
+      comparison = { ...log, topic: name, logs: new Map(), wait: undefined, candidateWaits: new Map() };
       this.comparisons.set(keyOf(log), comparison);
     }
     return comparison;
@@ -232,6 +292,12 @@ export class LongestLogs {
   }
 }
 
+/** The log that the broker's present process has told of. A restart may have cost records again. */
+function currentLog({ cluster }: MetadataImage, { logs }: Comparison, brokerId: number): ToldLog | undefined {
+  const log = logs.get(brokerId);
+  return log?.brokerEpoch === cluster.broker(brokerId)?.epoch ? log : undefined;
+}
+
 /** `chosen`: the most complete log that can lead now. `better`: a more complete one that cannot. */
 function bestOf(
   lastLeader: number,
@@ -247,9 +313,9 @@ function bestOf(
     : { chosen: mostCompleteLog(last, electable), better: best };
 }
 
-/** The logs are asked for while the ELR still has members, so that they are known when the last one leaves it. */
-function mayNeedLastResort({ leader, isr, replicas }: PartitionRegistration): boolean {
-  return leader === NO_LEADER && isr.length === 0 && replicas.length > 1;
+/** The logs are asked for while the ISR or the ELR still has members, so that an election finds them known. */
+function mayNeedLastResort({ leader, replicas }: PartitionRegistration): boolean {
+  return leader === NO_LEADER && replicas.length > 1;
 }
 
 /** The partition, if it is still without a leader in the epoch of `log`. */

@@ -29,12 +29,13 @@ export type Election = 'ONLINE' | 'PREFERRED' | 'UNCLEAN';
 export interface LastResort {
   readonly partitionId: number;
   readonly leaderEpoch: LeaderEpoch;
-  /** The last known leader, which is up. `undefined` in an unclean election among `replicas`. */
+  /** The last known leader, which is up. `undefined` in an unclean election among `candidates`. */
   readonly lastLeader: number | undefined;
   readonly replicas: readonly number[];
   readonly isAcceptable: (brokerId: number) => boolean;
-  /** False if the topic or an operator has asked for a leader at any price. */
-  readonly mayWait: boolean;
+  readonly conditionOf: (brokerId: number) => number;
+  /** See {@link PartitionChangeBuilder.uncleanCandidates}. If there are any, no dead replica is waited for. */
+  readonly candidates: readonly number[];
 }
 
 export interface PartitionChangeOptions {
@@ -50,7 +51,7 @@ export interface PartitionChangeOptions {
   readonly conditionOf?: (brokerId: number, partitionId: number, directory: Uuid | undefined) => number;
   /** Whether automatic replacement is adding this replica. Default: it is not. */
   readonly isReplacement?: (brokerId: number, topicId: Uuid, partitionId: number) => boolean;
-  /** Chooses the leader of a last resort; `undefined` for none yet. Default: the last leader or first replica. */
+  /** Chooses the leader of a last resort; `undefined` for none yet. Default: the last leader or first candidate. */
   readonly chooseLastResort?: ((resort: LastResort) => number | undefined) | undefined;
   /** The log directory of a replica that is new on a broker. */
   readonly defaultDirectory: (brokerId: number) => Uuid;
@@ -67,7 +68,7 @@ export interface PartitionChangeOptions {
  *                              ISR = that one
  * else the last resort         when ISR and ELR are empty because their disks may have lost records: the last known
  *                              leader, or a replica that continues its log. ISR = that one, recovery state RECOVERING
- * else unclean, if allowed     the first acceptable replica, or one that continues its log: likewise
+ * else unclean, if allowed     the acceptable replica with the best log, once they have reported theirs: likewise
  * else nobody                  leader -1
  * ```
  *
@@ -166,6 +167,14 @@ export class PartitionChangeBuilder {
     return movedDirectories.get(brokerId) ?? partition.directories[partition.replicas.indexOf(brokerId)];
   }
 
+  /** The replicas that an unclean election can choose from; none in another type of election. */
+  uncleanCandidates(): number[] {
+    if (this.options.election !== 'UNCLEAN') return [];
+    return this.targetReplicas.filter(
+      id => !this.uncleanShutdown.has(id) && this.isAcceptable(id) && !this.isUnfinishedCopy(id),
+    );
+  }
+
   /** `undefined` if nothing changes. */
   build(): MetadataRecordOf<'PartitionChangeRecord'> | undefined {
     const { partition, options } = this;
@@ -251,40 +260,42 @@ export class PartitionChangeBuilder {
     if (partition.leader !== NO_LEADER && this.mayLead(partition.leader))
       return this.elected(partition.leader);
     const clean = this.healthiest(this.targetReplicas.filter(id => this.mayLead(id)));
-    if (clean !== undefined) return this.elected(clean);
-    const lastKnownElr = this.keptLastKnown();
-    const [lastKnown] = lastKnownElr;
-    if (
-      options.eligibleLeaderReplicas &&
-      this.targetIsr.length === 0 &&
-      this.targetElr.length === 0 &&
-      lastKnownElr.length === 1 &&
-      this.targetReplicas.includes(lastKnown!) &&
-      this.isAcceptable(lastKnown!)
-    ) {
-      const leader = this.lastResort(lastKnown, this.targetReplicas);
-      if (leader !== undefined) return this.electedUncleanly(leader);
-    }
-    if (options.election === 'UNCLEAN') {
-      const candidates = this.targetReplicas.filter(
-        id => !this.uncleanShutdown.has(id) && this.isAcceptable(id) && !this.isUnfinishedCopy(id),
-      );
-      const any = this.lastResort(undefined, candidates);
-      if (any !== undefined) return this.electedUncleanly(any);
-    }
-    return { leader: NO_LEADER, unclean: false };
+    if (clean !== undefined && !this.isLastInSyncInDoubt()) return this.elected(clean);
+    const leader = this.lastResort(clean ?? this.returnedLastLeader());
+    if (leader === undefined) return { leader: NO_LEADER, unclean: false };
+    return leader === clean ? this.elected(leader) : this.electedUncleanly(leader);
   }
 
-  private lastResort(lastLeader: number | undefined, replicas: readonly number[]): number | undefined {
-    const { chooseLastResort, election } = this.options;
-    if (chooseLastResort === undefined) return lastLeader ?? replicas[0];
+  /**
+   * Without the ELR, the last member of the ISR stays in it even if it loses its disk. If it returns while an unclean
+   * election waits for reports, its log is compared too.
+   */
+  private isLastInSyncInDoubt(): boolean {
+    if (this.options.eligibleLeaderReplicas || this.partition.leader !== NO_LEADER) return false;
+    return this.uncleanCandidates().length > 1;
+  }
+
+  /** The last known leader, if it is up and both the ISR and the ELR are empty. */
+  private returnedLastLeader(): number | undefined {
+    const lastKnown = this.keptLastKnown();
+    if (!this.options.eligibleLeaderReplicas || lastKnown.length !== 1) return undefined;
+    if (this.targetIsr.length > 0 || this.targetElr.length > 0) return undefined;
+    return lastKnown.find(id => this.targetReplicas.includes(id) && this.isAcceptable(id));
+  }
+
+  private lastResort(lastLeader: number | undefined): number | undefined {
+    const { chooseLastResort } = this.options;
+    const candidates = this.uncleanCandidates();
+    const first = lastLeader ?? candidates[0];
+    if (chooseLastResort === undefined || first === undefined) return first;
     return chooseLastResort({
       partitionId: this.partitionId,
       leaderEpoch: this.partition.leaderEpoch,
       lastLeader,
-      replicas,
+      replicas: this.targetReplicas,
       isAcceptable: id => this.isAcceptable(id),
-      mayWait: election !== 'UNCLEAN',
+      conditionOf: id => this.conditionOf(id),
+      candidates,
     });
   }
 

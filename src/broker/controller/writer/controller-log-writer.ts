@@ -139,6 +139,7 @@ export class ControllerLogWriter {
     const { state } = this;
     if (state === undefined) return Promise.reject(notController());
     if (timeoutMs !== undefined && timeoutMs <= 0) return Promise.reject(timedOut(name, timeoutMs));
+    const deadlineMs = this.nowMs() + (timeoutMs ?? Number.POSITIVE_INFINITY);
     return new Promise((resolve, reject) => {
       const timer =
         timeoutMs === undefined
@@ -161,8 +162,10 @@ export class ControllerLogWriter {
         const endedMs = this.nowMs();
         this.activity.processingTimes.record(endedMs - begunMs);
         if ('rest' in decision) {
-          const { rest } = decision;
-          this.runtime.timers.soon(() => run(({ image, nextOffset }) => rest(image, nextOffset), endedMs));
+          const { rest, pauseMs = 0 } = decision;
+          const next = (): void => run(({ image, nextOffset }) => rest(image, nextOffset), endedMs + pauseMs);
+          if (pauseMs === 0) this.runtime.timers.soon(next);
+          else this.runtime.timers.after(pauseMs, () => this.nowMs() < deadlineMs && next());
           return;
         }
         const { response } = decision;

@@ -82,14 +82,16 @@ export const HEALING_KEYS = [
     true,
     'MEDIUM',
     'Whether the replica with the most complete log is elected after all replicas in sync have stopped uncleanly. ' +
-      'Without that the last leader is elected, even if it has lost records. The active controller reads it.',
+      'Without that the last leader is elected, even if it has lost records. Unclean elections compare the logs ' +
+      'only if it is true. The active controller reads it.',
   ),
   int(
     'healing.election.wait.ms',
     30_000,
     'LOW',
     'The time in ms for which that election waits for the other replicas, once the last leader is back. The active ' +
-      'controller reads it. Brokers wait as long for a copy of unsynced records.',
+      'controller reads it. Brokers wait as long for a copy of unsynced records, and an unclean election for the ' +
+      'report of a running replica.',
     { check: atLeast(0) },
   ),
   int(

@@ -155,6 +155,8 @@ class ClusterModel {
         await controller.electLeaders({ electionType: 0, topicPartitions: null, timeoutMs: 1000 });
         break;
       case 'elect uncleanly': {
+        // A new controller holds the request until it has heard that these brokers report no logs.
+        for (const id of BROKERS) if (controller.image().cluster.isActive(id)) await this.heartbeat(id, {});
         this.uncleanAsked = true;
         const topicPartitions = [{ topic, partitions: [partition, partition] }];
         await controller.electLeaders({ electionType: 1, topicPartitions, timeoutMs: 1000 });

@@ -3,7 +3,15 @@ import { MemoryLogger } from '../../../../../src/common/base/logger.ts';
 import { ZERO_UUID } from '../../../../../src/common/base/uuid.ts';
 import { mostCompleteLog } from '../../../../../src/broker/controller/partitions/log-comparison.ts';
 import type { LogEnd } from '../../../../../src/common/protocol/broker-health.ts';
-import { ControllerHarness, heartbeat, partitionOf, withTopic } from '../support/controller-harness.ts';
+import { defaultBootstrapRecords } from '../../../../../src/broker/metadata/records/bootstrap-metadata.ts';
+import { METADATA_VERSION_LATEST } from '../../../../../src/broker/metadata/metadata-version.ts';
+import {
+  ControllerHarness,
+  errorOf,
+  heartbeat,
+  partitionOf,
+  withTopic,
+} from '../support/controller-harness.ts';
 
 type Log = Omit<LogEnd, 'topicId' | 'partition' | 'leaderEpoch'>;
 
@@ -57,6 +65,8 @@ class Outage {
   harness!: ControllerHarness;
   /** The logs of the running brokers; null for a broker that tells of none. */
   private readonly running = new Map<number, Log | null>();
+  /** The brokers whose heartbeats do not have the wanted logs yet. */
+  readonly late = new Set<number>();
 
   static async begin(config: Record<string, string> = {}): Promise<Outage> {
     const outage = new Outage();
@@ -65,6 +75,33 @@ class Outage {
     await withTopic(outage.harness, [1, 2, 3]);
     for (const id of [3, 2, 1]) await outage.stop(id);
     return outage;
+  }
+
+  /** Broker 1 leads and is alone in the ISR. Brokers 2 and 3 run, and have not been asked for their logs. */
+  static async ahead(
+    hasElr: boolean,
+    logs: Record<number, Log | null>,
+    config: Record<string, string> = {},
+  ): Promise<Outage> {
+    const outage = new Outage();
+    const bootstrap = defaultBootstrapRecords(METADATA_VERSION_LATEST).filter(
+      ({ data }) => hasElr || !('name' in data) || data.name !== 'eligible.leader.replicas.version',
+    );
+    outage.harness = await ControllerHarness.started([1, 2, 3], { config, bootstrap });
+    await withTopic(outage.harness, [1, 2, 3]);
+    for (const id of [3, 2]) await outage.stop(id);
+    await outage.start(logs);
+    return outage;
+  }
+
+  /** Requests an unclean election, and resolves to the error code of the partition. */
+  async request(timeoutMs = 60_000): Promise<number | undefined> {
+    const answer = await this.harness.controller.electLeaders({
+      electionType: 1,
+      topicPartitions: null,
+      timeoutMs,
+    });
+    return answer.replicaElectionResults?.[0]?.partitionResult?.[0]?.errorCode;
   }
 
   get leader(): number {
@@ -98,10 +135,11 @@ class Outage {
     }
   }
 
-  private async beat(): Promise<void> {
+  async beat(): Promise<void> {
     const { controller } = this.harness;
     for (const [id, own] of this.running) {
-      const logEnds = own && controller.wantedLogsOf(id).map(wanted => ({ ...wanted, ...own }));
+      const asked = this.late.has(id) ? [] : controller.wantedLogsOf(id);
+      const logEnds = own && asked.map(wanted => ({ ...wanted, ...own }));
       await controller.processBrokerHeartbeat({ ...heartbeat(id, this.epochOf(id)), logEnds });
     }
   }
@@ -172,12 +210,20 @@ describe('an election of last resort', () => {
   it('takes the best known log at once when an operator asks for an unclean election', async () => {
     const outage = await Outage.begin();
     await outage.start({ 1: CUT, 2: log(7) });
-    await outage.harness.controller.electLeaders({
-      electionType: 1,
-      topicPartitions: null,
-      timeoutMs: 1_000,
-    });
+    await outage.request();
     expect(outage.leader).toBe(2);
+  });
+
+  it('holds an unclean election for a replica that has just started, however long it has waited', async () => {
+    const outage = await Outage.begin();
+    await outage.start({ 1: CUT, 2: log(7) });
+    await outage.pass(100);
+    outage.late.add(3);
+    await outage.start({ 3: log(9) });
+    const answer = outage.request();
+    outage.late.clear();
+    await outage.pass(2);
+    expect([await answer, outage.leader]).toEqual([0, 3]);
   });
 
   it('does not wait for an unregistered broker', async () => {
@@ -202,5 +248,109 @@ describe('an election of last resort', () => {
     const outage = await Outage.begin({ 'healing.election.enable': 'false' });
     await outage.start({ 1: CUT, 2: log(7) });
     expect(outage.leader).toBe(1);
+  });
+});
+
+describe.each([true, false])('an unclean election (eligible leader replicas: %s)', hasElr => {
+  const EMPTY = log(0, {});
+  const OFFLINE = log(-1, {});
+  const AUTOMATIC = { 'unclean.leader.election.enable': 'true' };
+
+  async function leaderless(config = {}, second: Log | null = EMPTY, third: Log | null = log(9)) {
+    const outage = await Outage.ahead(hasElr, { 2: second, 3: third }, config);
+    await outage.stop(1);
+    return outage;
+  }
+
+  it.each<[string, Log | null, Log | null, number]>([
+    ['records to an empty log', EMPTY, log(9), 3],
+    ['an empty log to an offline one', OFFLINE, EMPTY, 3],
+    ['an unknown log to an empty one', EMPTY, null, 3],
+    ['committed records to a longer stale log', log(20), log(9, { 0: 0, 1: 5 }, { highWatermark: 9 }), 3],
+    ['the first of equal logs', log(9), log(9), 2],
+    ['a first replica that cannot report', null, log(9), 2],
+  ])('on request prefers %s', async (_, second, third, leader) => {
+    const outage = await leaderless({}, second, third);
+    expect(partitionOf(outage.harness)!.isr).toEqual(hasElr ? [] : [1]);
+    const answer = outage.request();
+    await outage.pass(2);
+    expect([await answer, outage.leader]).toEqual([0, leader]);
+  });
+
+  it('does not trust the report of a broker that has restarted since', async () => {
+    const outage = await leaderless({}, log(20));
+    await outage.beat();
+    await outage.stop(2);
+    outage.late.add(2);
+    await outage.start({ 2: EMPTY });
+    const answer = outage.request();
+    outage.late.clear();
+    await outage.pass(2);
+    expect([await answer, outage.leader]).toEqual([0, 3]);
+  });
+
+  it('does not take place after its request has timed out', async () => {
+    const outage = await leaderless();
+    const error = errorOf(outage.request(500));
+    await outage.pass(3);
+    expect([await error, outage.leader]).toEqual(['REQUEST_TIMED_OUT', -1]);
+  });
+
+  it('sends a held request on to the next controller', async () => {
+    const outage = await leaderless();
+    const error = errorOf(outage.request());
+    outage.harness.restartController();
+    await outage.pass(1);
+    expect(await error).toBe('NOT_CONTROLLER');
+  });
+
+  it.each([false, true])('follows the last report at once (new controller: %s)', async isNew => {
+    const outage = await leaderless(AUTOMATIC);
+    if (isNew) outage.harness.restartController();
+    await outage.beat();
+    expect(partitionOf(outage.harness)).toMatchObject({ leader: 3, isr: [3], leaderRecoveryState: 1 });
+  });
+
+  it('waits for the reports when the topic begins to allow it', async () => {
+    const outage = await leaderless();
+    const configs = [{ name: 'unclean.leader.election.enable', configOperation: 0, value: 'true' }];
+    const resources = [{ resourceType: 2, resourceName: 't', configs }];
+    await outage.harness.controller.incrementalAlterConfigs({ resources, validateOnly: false });
+    await outage.beat();
+    expect(outage.leader).toBe(3);
+  });
+
+  it.each([EMPTY, OFFLINE])(
+    'passes over a last leader that returns meanwhile with end $endOffset',
+    async own => {
+      const outage = await leaderless(AUTOMATIC);
+      outage.late.add(3);
+      await outage.start({ 1: own });
+      outage.late.clear();
+      await outage.beat();
+      expect(outage.leader).toBe(3);
+    },
+  );
+
+  it('stops waiting for a candidate that ends', async () => {
+    const outage = await leaderless(AUTOMATIC);
+    outage.late.add(3);
+    await outage.stop(2);
+    await outage.pass(1);
+    expect(outage.leader).toBe(3);
+  });
+
+  it('waits 30 s for candidates that run and never report', async () => {
+    const outage = await leaderless(AUTOMATIC);
+    outage.late.add(2).add(3);
+    await outage.pass(29);
+    expect(outage.leader).toBe(-1);
+    await outage.pass(3);
+    expect(outage.leader).toBe(2);
+  });
+
+  it('takes the first replica at once with healing.election.enable=false', async () => {
+    const outage = await leaderless({ ...AUTOMATIC, 'healing.election.enable': 'false' });
+    expect(outage.leader).toBe(2);
   });
 });
