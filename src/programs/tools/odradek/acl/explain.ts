@@ -36,6 +36,11 @@ export interface Question {
   readonly resourceName: string;
 }
 
+interface Connection {
+  readonly bootstrapServer: string;
+  readonly commandConfig: string | undefined;
+}
+
 /**
  * Prints the rule that allows or denies an operation, and for a denial the command that would end it. Returns whether
  * the operation is allowed.
@@ -44,11 +49,11 @@ export async function explainAuthorization(
   context: ToolContext,
   client: ClusterClient,
   question: Question,
-  options: { readonly json: boolean; readonly bootstrapServer: string },
+  options: Connection & { readonly json: boolean },
 ): Promise<boolean> {
   const { rule, note } = await decide(client, question);
   const isAllowed = isAllowing(rule);
-  const command = isAllowed ? undefined : remedy(question, rule, options.bootstrapServer);
+  const command = isAllowed ? undefined : remedy(question, rule, options);
   if (options.json) {
     const ruleText = typeof rule === 'string' ? rule : describeAcl(rule);
     const answer = {
@@ -108,8 +113,13 @@ function reasonOf(rule: AuthorizationRule): string {
 }
 
 /** The kafka-acls command that adds the missing ACL, or removes the one that denies. */
-function remedy(question: Question, rule: AuthorizationRule, bootstrapServer: string): string {
+function remedy(
+  question: Question,
+  rule: AuthorizationRule,
+  { bootstrapServer, commandConfig }: Connection,
+): string {
   const words = ['kafka-acls.sh', '--bootstrap-server', bootstrapServer];
+  if (commandConfig !== undefined) words.push('--command-config', commandConfig);
   if (typeof rule !== 'string') return [...words, '--remove', ...argumentsOf(rule)].map(shellWord).join(' ');
   const { principal, host, operation, resourceType, resourceName } = question;
   const missing: Acl = {

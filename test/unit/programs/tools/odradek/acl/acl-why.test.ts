@@ -97,6 +97,11 @@ describe('odradek acl why', () => {
     });
   });
 
+  test('passes the file of client settings on to that command', async () => {
+    const { printed } = await of('User:shop', 'Alter', '--cluster', '--command-config', '/dev/null');
+    expect(printed).toContain('kafka-acls.sh --bootstrap-server HOST --command-config /dev/null --add');
+  });
+
   test.each([
     ['name one resource', ['--principal', 'User:x', '--operation', 'Read']],
     ['--operation: it must be one of Read', ['--principal', 'User:x', '--operation', 'Eat', '--cluster']],
