@@ -77,10 +77,11 @@ function tryHold(path: string, file: LockedFile | undefined): DiskLock | undefin
   let isHeld = false;
   try {
     const system = ownSystem(path);
-    fs.writeFileSync(systemFileOf(path, own), formatSystem(system), { mode: 0o644 });
+    const flush = system.fileSystem !== 'local';
+    fs.writeFileSync(systemFileOf(path, own), formatSystem(system), { mode: 0o644, flush });
     if (!tryClaim(path, own, file?.fd)) return undefined;
     // The file stays open, so other machines would not see the claim until the cache is written back.
-    if (file !== undefined && system.fileSystem !== 'local') fs.fdatasyncSync(file.fd);
+    if (file !== undefined && flush) fs.fdatasyncSync(file.fd);
     removeEarlierSystems(path, own);
     isHeld = true;
     return lock;
