@@ -181,7 +181,7 @@ export class LogRecovery {
       }
       // A lost range begins behind the last batch, so that a repair's read cannot run into it through a gap.
       const before = segments.all[slot - 1];
-      if (before !== undefined && segment.writtenBytes === 0 && this.mayBeCompacted) {
+      if (before !== undefined && segment.writtenBytes === 0 && this.mayBeCompacted && this.hasCopies) {
         if (shortened.get(before) !== 'start') shortened.set(before, finder);
         before.noteUndecided(segment.undecidedOffset);
         this.suspects.delete(segment);

@@ -133,3 +133,12 @@ test('the next marker stays, and a resync copies the transaction as committed', 
   expect([rangesOf(own.log), own.log === log], own.reasons).toEqual([[], false]);
   expect(lastOf(await readCommitted(own.log)).get('a')).toBe('1');
 });
+
+test('an only replica keeps the transaction index of an emptied segment', async () => {
+  const whole = await replicaOf('Aa-b+Y', []);
+  const empty = () => whole.runtime.disk.setContent(whole.placeOf(2).path, Buffer.alloc(0));
+  const replica = await whole.restart('stop', empty, COMPACT, { hasCopies: () => false });
+  const offsetsOf = async ({ log }: Replica) => (await readCommitted(log)).map(each => each.offset);
+  expect(await offsetsOf(replica)).toEqual([0, 3, 5]);
+  expect(await offsetsOf(await cleaned(replica))).toEqual([0, 3, 5, 7]);
+});
