@@ -118,7 +118,6 @@ class LogLoader {
       });
     }
     const producers = this.openProducerState();
-    yield* recovery.noteDoubtful(producers);
     const from = yield* recovery.startSteps();
     if (from !== undefined) yield* this.recover(producers, from);
     let end = yield* this.readEnd(producers);
@@ -140,7 +139,7 @@ class LogLoader {
     yield* producers.loadSteps(logStartOffset, nextOffset);
     yield* replaySteps(producers, this.segments, nextOffset);
     producers.finishLoading();
-    yield* recovery.noteUndecided(producers, logStartOffset);
+    const doubtful = yield* recovery.noteUndecided(producers, logStartOffset);
     const topicId = options.topicId ?? this.readTopicId();
     const stored = new Set(this.storedEpochs.map(each => each.startOffset));
     const learnedUpTo = this.epochsAreSuspect
@@ -163,7 +162,7 @@ class LogLoader {
       recoveryPoint: min64(this.recoveredFrom ?? nextOffset, nextOffset),
       facts: {
         ...recovery.facts,
-        doubtful: recovery.doubtful,
+        doubtful,
         syncedOffset: max64(
           recovery.facts?.syncedOffset ?? 0,
           options.hadCleanShutdown ? nextOffset : min64(recovery.syncedOffset, nextOffset),

@@ -10,7 +10,6 @@ import { offsetFromFileName } from '../format/log-file-names.ts';
 import {
   type DoubtfulTxn,
   doubtfulIn,
-  endsBetween,
   type LostRange,
   producersBefore,
 } from '../producers/doubtful-transactions.ts';
@@ -33,16 +32,13 @@ export class LogRecovery {
   readonly suspects = new Map<LogSegment, DamageFinder>();
   /** The content of the manifest. Rule 1: it is `undefined` if the file is missing or corrupt. */
   readonly facts: LogFacts | undefined;
-  doubtful: readonly DoubtfulTxn[];
   private readonly environment: LogEnvironment;
   private readonly options: LoadOptions;
   private readonly segments: LogSegments;
   /** The closed segments that may lack batches at their end, each with the finder of its damage. */
   private readonly shortened = new Map<LogSegment, DamageFinder>();
-  /** The lost ends of segments. One is a gap at once if the log has no copies. */
-  private readonly losses: (LostRange & { readonly endOffset: Offset; readonly isGap: boolean })[] = [];
-  /** The transactions that were open at the other ones. */
-  private awaitingRepair: readonly DoubtfulTxn[] = [];
+  /** The lost ranges that have become gaps, because the log has no copies. */
+  private readonly gaps: (LostRange & { readonly endOffset: Offset })[] = [];
   private hasTruncated = false;
 
   constructor(environment: LogEnvironment, options: LoadOptions, segments: LogSegments, manifest?: Buffer) {
@@ -50,7 +46,6 @@ export class LogRecovery {
     this.options = options;
     this.segments = segments;
     this.facts = manifest && parseFacts(manifest);
-    this.doubtful = this.facts?.doubtful ?? [];
   }
 
   private get mayBeCompacted(): boolean {
@@ -191,8 +186,10 @@ export class LogRecovery {
       for (const range of ranges) this.register(segment, range, finder);
       if (next.offset >= end || ranges.at(-1)?.endPosition === next.position) continue;
       if (this.hasCopies) this.register(segment, lostEnd(next, end), finder);
-      else reportLoss(this.environment, this.options, NO_COPY, next.offset, end);
-      this.losses.push({ ...lostEnd(next, end), segment, isGap: !this.hasCopies });
+      else {
+        reportLoss(this.environment, this.options, NO_COPY, next.offset, end);
+        this.gaps.push({ ...lostEnd(next, end), segment });
+      }
     }
   }
 
@@ -249,36 +246,22 @@ export class LogRecovery {
     return [segments.all.at(-2)!];
   }
 
-  /** Rule 12, for lost batches that wait for a repair, and for the lost end of a log. */
-  *noteUndecided(producerState: ProducerStateManager, logStartOffset: Offset): ReadSteps<void> {
+  /** Rule 12, for lost batches. Returns the transactions that no repair will decide. */
+  *noteUndecided(producerState: ProducerStateManager, logStartOffset: Offset): ReadSteps<DoubtfulTxn[]> {
     const log = { producerState, segments: this.segments, logStartOffset };
     for (const segment of this.shortened.keys()) {
       const lost = segment.damage.at(-1);
       if (segment.deleted || lost?.endPosition !== segment.writtenBytes) continue;
       segment.noteUndecided((yield* producersBefore(log, lost)).firstUndecidedOffset);
     }
+    const doubtful = [this.facts?.doubtful ?? []];
+    for (const gap of this.gaps)
+      if (!gap.segment.deleted)
+        doubtful.push(yield* doubtfulIn(log, yield* producersBefore(log, gap), gap.endOffset));
     const { mapEndOffset } = producerState;
     if (!this.hasCopies && mapEndOffset < this.syncedOffset)
-      this.doubtful = this.doubtful.concat(yield* doubtfulIn(log, producerState, mapEndOffset));
-  }
-
-  /** Rule 12, for {@link losses}. Call it before a recovery, which replaces the snapshots behind them. */
-  *noteDoubtful(producerState: ProducerStateManager): ReadSteps<void> {
-    const log = { producerState, segments: this.segments, logStartOffset: this.options.logStartOffset };
-    for (const loss of this.losses) {
-      const found = yield* doubtfulIn(log, yield* producersBefore(log, loss), loss.endOffset);
-      if (loss.isGap) this.doubtful = this.doubtful.concat(found);
-      else this.awaitingRepair = this.awaitingRepair.concat(found);
-    }
-  }
-
-  /** Ends the transactions of a recovery whose markers were lost just before `offset`. */
-  private endLostBefore(offset: Offset, producers: ProducerStateManager): void {
-    for (const txn of [...this.doubtful, ...this.awaitingRepair]) {
-      const first = producers.activeProducers.get(txn.producerId)?.currentTxnFirstOffset ?? offset;
-      if (txn.endOffset === offset && endsBetween(txn, txn.producerId, first, offset))
-        producers.endWithoutMarker(txn.producerId, txn.lostOffset);
-    }
+      doubtful.push(yield* doubtfulIn(log, producerState, mapEndOffset));
+    return doubtful.flat();
   }
 
   /** Takes an incomplete batch off the end of a shortened segment. Returns `false` if the disk has no room for it. */
@@ -333,7 +316,6 @@ export class LogRecovery {
     let endOffset: Offset = 0;
     for (const segment of unflushed) {
       options.onRecovery?.(segment);
-      this.endLostBefore(segment.baseOffset, producers);
       producers.updateMapEndOffset(segment.baseOffset);
       if (segment !== unflushed[0]) producers.takeSnapshot();
       const nextBase = segments.higher(segment.baseOffset)?.baseOffset;

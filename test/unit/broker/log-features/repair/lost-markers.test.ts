@@ -10,13 +10,7 @@ const PLAIN = { segmentMs: Number.MAX_SAFE_INTEGER };
  * Each word of `script` is a segment. A small letter is a key in the producer's transaction, a capital one is a plain
  * record, `+` commits and `-` aborts. The files that match `lost` are then removed, or else cut behind one record.
  */
-async function replicaOf(
-  config: object,
-  script: string,
-  lost: RegExp,
-  isCut = false,
-  stop: 'stop' | 'kill' = 'stop',
-): Promise<Replica> {
+async function replicaOf(config: object, script: string, lost: RegExp, isCut = false): Promise<Replica> {
   const replica = await Replica.open(config);
   let baseSequence = 0;
   for (const letter of script) {
@@ -27,10 +21,7 @@ async function replicaOf(
     if (letter >= 'a') baseSequence++;
   }
   const { disk } = replica.runtime;
-  await replica.until(replica.log.flush());
-  await replica.until(replica.log.local.manifest.write());
-  await replica.until(replica.opened.manager.checkpointHighWatermarks());
-  return replica.restart(stop, () => {
+  return replica.restart('stop', () => {
     for (const path of replica.filesLike(lost))
       if (isCut) disk.setContent(path, disk.contentOf(path).subarray(0, keyedBatch([['B', 'v']]).length));
       else disk.removeFileSync(path);
@@ -127,17 +118,4 @@ test.each([
   const own = await replicaOf(PLAIN, script, /001\.log/, true);
   await own.repairFrom((await replicaOf(PLAIN, script, /001\./)).source);
   expect(await keysOf(own)).toBe(keys);
-});
-
-test.each([
-  ['a + B c- D', /001\./, 'aBD'],
-  ['a + B D', /001\./, 'aBD'],
-  ['a X B c- D', /001\./, 'BD'],
-  ['a - B c+ D', /nothing/, 'BcD'],
-])('a recovery across the lost segment of "%s" keeps the outcomes', async (script, lostByOther, keys) => {
-  for (const config of [PLAIN, COMPACT]) {
-    const own = await replicaOf(config, script, /001\./, false, 'kill');
-    await own.repairFrom((await replicaOf(config, script, lostByOther)).source);
-    expect([await keysOf(own), await keysOf(await own.restart('kill'))]).toEqual([keys, keys]);
-  }
 });

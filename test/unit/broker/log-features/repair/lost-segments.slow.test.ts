@@ -142,3 +142,19 @@ test('an only replica keeps the transaction index of an emptied segment', async 
   expect(await offsetsOf(replica)).toEqual([0, 3, 5]);
   expect(await offsetsOf(await cleaned(replica))).toEqual([0, 3, 5, 7]);
 });
+
+test.each([false, true])(
+  'a recovery across the loss hides the records, and keeps them (copies: %s)',
+  async hasCopies => {
+    const whole = await replicaOf('Aa+b-Y', []);
+    const { disk } = whole.runtime;
+    const remove = () => {
+      for (const path of disk.paths()) if (/002\.|recovery-point/.test(path)) disk.removeFileSync(path);
+    };
+    const replica = await whole.restart('kill', remove, COMPACT, { hasCopies: () => hasCopies });
+    if (hasCopies) await replica.repairFrom((await replicaOf('Aa+b-Y', [2])).source);
+    const compacted = await cleaned(replica);
+    expect(lastOf(await readCommitted(compacted.log)).get('a')).toBe('0');
+    expect(storedOf(compacted)).toEqual([0, 1, 4, 5, 7]);
+  },
+);

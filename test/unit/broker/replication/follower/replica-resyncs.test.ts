@@ -241,7 +241,7 @@ describe('a transaction whose commit marker is lost', () => {
     leader.log.roll();
     absence.put('aborted', 'v', 7, 1);
     absence.end(7, false);
-    void leader.log.flush();
+    void leader.log.flush().then(() => leader.logManager.environment.writeRecoveryPoints!('/data'));
     await cluster.run(500);
     await leader.crash();
     for (const path of leader.disk.paths()) if (/0001\./.test(path)) leader.disk.removeFileSync(path);
