@@ -26,7 +26,7 @@ interface ToldLog extends LogEnd {
 }
 
 interface Wait {
-  /** The broker epoch of the last leader, or of the awaited candidate. The wait begins anew when that broker returns. */
+  /** The broker epoch of the last leader or the awaited candidate. The wait begins anew when that broker returns. */
   readonly brokerEpoch: BrokerEpoch | undefined;
   /** Monotonic clock, ms. */
   readonly sinceMs: number;

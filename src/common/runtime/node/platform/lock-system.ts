@@ -65,8 +65,8 @@ export function removeEarlierSystems(lockPath: string, own: Claim): void {
 }
 
 /**
- * Names the system of a claim whose holder could run there unnoticed. `undefined` if the claim can be judged here: it is
- * from this kernel, from one that no longer has the directory, or from one that shares its locks with this one.
+ * Names the system of a claim whose holder could run there unnoticed. `undefined` if the claim can be judged here:
+ * it is from this kernel, from one that no longer has the directory, or from one that shares its locks with this one.
  * `isLockFree`: the holder had the kernel's lock, and this process has found that free.
  */
 export function foreignSystemOf(lockPath: string, claim: Claim, isLockFree: boolean): string | undefined {
