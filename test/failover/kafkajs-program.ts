@@ -20,10 +20,7 @@ const METADATA_MAX_AGE_MS = 2_000;
  * beginning whenever the coordinator moves).
  */
 const SESSION_MS = 6_000;
-/**
- * If a new coordinator answers JoinGroup with COORDINATOR_LOAD_IN_PROGRESS, kafkajs sends its heartbeats there, but its
- * commits to the old coordinator for ever. So a consumer that cannot commit for this long joins the group anew.
- */
+/** A consumer whose commit gets no answer for this long joins the group anew. */
 const STUCK_COMMIT_MS = 15_000;
 
 /*
@@ -36,6 +33,17 @@ const { KafkaJSError } = require('kafkajs/src/errors');
 const fetchOfRunner = runner.fetch;
 runner.fetch = function (this: { running: boolean }, nodeId: number) {
   return this.running ? fetchOfRunner.call(this, nodeId) : Promise.reject(new KafkaJSError('it is stopped'));
+};
+
+/*
+ * If a new coordinator answers JoinGroup with COORDINATOR_LOAD_IN_PROGRESS, kafkajs sends its heartbeats there, but its
+ * commits to the old coordinator for ever. This sends both to the same broker.
+ */
+const consumerGroup = require('kafkajs/src/consumer/consumerGroup').prototype;
+const commitOfGroup = consumerGroup.commitOffsets;
+consumerGroup.commitOffsets = function (offsets: unknown) {
+  this.offsetManager.coordinator = this.coordinator;
+  return commitOfGroup.call(this, offsets);
 };
 
 /**
