@@ -296,10 +296,14 @@ class LogLoader {
         this.removeFile(name);
       }
     }
-    const listed = new Map(this.recovery.facts?.segments.map(each => [each.baseOffset, each]));
+    const { segments = [], syncedOffset = 0 } = this.recovery.facts ?? {};
+    const listed = new Map(segments.map(each => [each.baseOffset, each]));
     for (const { baseOffset, indexes, writtenBytes } of this.segments.all) {
       const facts = listed.get(baseOffset);
-      indexes.expect(facts?.bytes === writtenBytes ? facts : undefined);
+      // A segment that has grown since the manifest may be an old copy beside its newer indexes.
+      const hasGrown =
+        (this.segments.higher(baseOffset)?.baseOffset ?? 0) > syncedOffset && facts === segments.at(-1);
+      indexes.expect(facts?.bytes === writtenBytes && !hasGrown ? facts : undefined);
     }
   }
 

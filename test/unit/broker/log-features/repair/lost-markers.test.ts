@@ -119,3 +119,18 @@ test.each([
   await own.repairFrom((await replicaOf(PLAIN, script, /001\./)).source);
   expect(await keysOf(own)).toBe(keys);
 });
+
+test('an old manifest, copied back with its last segment, does not overrule a newer transaction index', async () => {
+  const old = await replicaOf(PLAIN, 'a', /nothing/);
+  const { disk } = old.runtime;
+  const files = old
+    .filesLike(/\.log$|manifest/)
+    .map(path => [path, Buffer.from(disk.contentOf(path))] as const);
+  old.append([markerOf(7, 0, false)]);
+  old.log.roll();
+  old.append([keyedBatch([['B', 'v']])]);
+  const mixed = await old.restart('stop', () => {
+    for (const [path, bytes] of files) disk.setContent(path, bytes);
+  });
+  expect(await keysOf(mixed)).toBe('B');
+});
