@@ -11,6 +11,7 @@ import { PARTITIONS_PER_STEP } from '../controller-result.ts';
 import { bestLog, lastEpochOf, mostCompleteLog } from './log-comparison.ts';
 import type { LastResort } from './partition-change-builder.ts';
 import type { PartitionIndex } from './partition-index.ts';
+import { UncleanElection } from './unclean-election.ts';
 
 /** The part of a heartbeat that tells of logs. Apache Kafka and earlier releases send no `logEnds`. */
 export interface LogsHeartbeat {
@@ -26,7 +27,7 @@ interface ToldLog extends LogEnd {
 }
 
 interface Wait {
-  /** The broker epoch of the last leader or the awaited candidate. The wait begins anew when that broker returns. */
+  /** The broker epoch of the last leader. The wait begins anew when that broker returns. */
   readonly brokerEpoch: BrokerEpoch | undefined;
   /** Monotonic clock, ms. */
   readonly sinceMs: number;
@@ -40,8 +41,7 @@ interface Comparison extends WantedLog {
   readonly topic: string;
   readonly logs: Map<number, ToldLog>;
   wait: Wait | undefined;
-  /** The waits of an unclean election, by the live candidate that has not told of its log. */
-  readonly candidateWaits: Map<number, Wait>;
+  unclean: UncleanElection | undefined;
 }
 
 /**
@@ -50,7 +50,7 @@ interface Comparison extends WantedLog {
  * replicas for the ends of their logs, in the answers to their heartbeats, and elects the most complete one (like the
  * unclean recovery of KIP-966). Nothing is stored: a new controller asks again, and waits anew.
  *
- * An unclean election compares the logs too, but waits only for the replicas that are up.
+ * An unclean election compares the logs too, but waits only for the replicas that have been up since it began.
  */
 export class LongestLogs {
   private readonly clock: Clock;
@@ -123,36 +123,51 @@ export class LongestLogs {
   /** Returns the replica that is to lead, and logs the evidence; `undefined` while the election has to wait. */
   choose(image: MetadataImage, topic: TopicImage, resort: LastResort): number | undefined {
     const { lastLeader, replicas, candidates } = resort;
-    const first = lastLeader ?? candidates[0];
-    const rivals = lastLeader === undefined ? candidates : replicas;
-    if (rivals.length < 2 || !this.isEnabled || this.isMute(image, first!)) return first;
+    const first = lastLeader ?? candidates[0]!;
+    const rivals = lastLeader === undefined || resort.isInSync ? candidates : replicas;
+    const key = keyOf({ topicId: topic.id, partition: resort.partitionId, leaderEpoch: resort.leaderEpoch });
+    const hasBegun = candidates.length > 0 && this.comparisons.get(key)?.unclean !== undefined;
+    if (!this.isEnabled || (!hasBegun && (rivals.length < 2 || this.isMute(image, first)))) return first;
     const comparison = this.comparisonOf(topic, resort.partitionId, resort.leaderEpoch);
-    if (candidates.length > 1 && this.awaitsCandidates(image, comparison, candidates)) return undefined;
-    const isOffline = currentLog(image, comparison, first!)?.endOffset === -1;
-    return lastLeader === undefined || (isOffline && candidates.length > 0)
-      ? this.chooseCandidate(image, comparison, resort)
-      : this.chooseAfter(lastLeader, image, comparison, resort);
+    if (candidates.length === 0) return this.chooseAfter(first, image, comparison, resort);
+
+    comparison.unclean ??= new UncleanElection(image, first);
+    const { unclean } = comparison;
+    for (const id of candidates) unclean.participants.add(id);
+    const needed = replicas.filter(
+      id => unclean.participants.has(id) && this.needs(image, comparison, resort, id),
+    );
+    unclean.waitFor(image, unclean.participants.size > 1 ? needed : [], this.clock.monotonicMs());
+    if (this.awaitedBy(unclean).length > 0) return undefined;
+    // No log is known to be better than an unknown one, unless a restart may have emptied that.
+    const isFirstUnchanged =
+      candidates.includes(unclean.first) && image.cluster.broker(unclean.first)?.epoch === unclean.firstEpoch;
+    if (isFirstUnchanged && currentLog(image, comparison, unclean.first) === undefined)
+      return unclean.first === lastLeader
+        ? this.chooseAfter(lastLeader, image, comparison, resort)
+        : unclean.first;
+    return lastLeader !== undefined && (currentLog(image, comparison, lastLeader)?.endOffset ?? -1) >= 0
+      ? this.chooseAfter(lastLeader, image, comparison, resort)
+      : this.chooseCandidate(image, comparison, resort);
   }
 
-  /** Starts a wait for each candidate whose report is due. Returns whether any of these waits still lasts. */
-  private awaitsCandidates(
+  /** Whether a candidate's report is due, or a former candidate may have a better log than the present ones. */
+  private needs(
     image: MetadataImage,
     comparison: Comparison,
-    candidates: readonly number[],
+    { candidates }: LastResort,
+    id: number,
   ): boolean {
-    const { candidateWaits } = comparison;
-    const silent = candidates.filter(id => this.owesReport(image, comparison, id));
-    const sinceMs = this.clock.monotonicMs();
-    for (const id of silent) {
-      const brokerEpoch = image.cluster.broker(id)?.epoch;
-      if (candidateWaits.has(id) && candidateWaits.get(id)?.brokerEpoch === brokerEpoch) continue;
-      candidateWaits.set(id, { brokerEpoch, sinceMs, missing: [id], isLossKnown: false });
-    }
-    return silent.some(id => !this.isOver(image, candidateWaits.get(id)!));
+    if (candidates.includes(id))
+      return !this.isMute(image, id) && currentLog(image, comparison, id) === undefined;
+    if (image.cluster.broker(id) === undefined) return false;
+    const log = comparison.logs.get(id);
+    const present = candidates.flatMap(each => currentLog(image, comparison, each) ?? []);
+    return log === undefined || (log.endOffset > 0 && bestLog([...present, log]) === log);
   }
 
-  private owesReport(image: MetadataImage, comparison: Comparison, brokerId: number): boolean {
-    return !this.isMute(image, brokerId) && currentLog(image, comparison, brokerId) === undefined;
+  private awaitedBy(unclean: UncleanElection): number[] {
+    return unclean.awaitedSince(this.clock.monotonicMs() - this.config().int('healing.election.wait.ms'));
   }
 
   /** Prefers the best log with records, then an unknown log, then an empty one. Of equals, the healthiest leads. */
@@ -233,12 +248,7 @@ export class LongestLogs {
   review(image: MetadataImage): WantedLog[] {
     const due = new Set<WantedLog>();
     for (const [key, comparison] of this.comparisons) {
-      for (const id of comparison.candidateWaits.keys()) {
-        // Also if the leader epoch has passed: a wait can begin in the change that takes the leader away.
-        due.add(comparison);
-        if (!image.cluster.isActive(id) || !this.owesReport(image, comparison, id))
-          comparison.candidateWaits.delete(id);
-      }
+      if (comparison.unclean !== undefined) due.add(comparison);
       const lastKnown = leaderlessIn(image, comparison)?.lastKnownElr;
       const lastLeader = lastKnown?.length === 1 ? lastKnown[0] : undefined;
       if (lastKnown === undefined) this.comparisons.delete(key);
@@ -271,21 +281,23 @@ export class LongestLogs {
     const log = { topicId: id, partition, leaderEpoch };
     let comparison = this.comparisons.get(keyOf(log));
     if (comparison === undefined) {
-      comparison = { ...log, topic: name, logs: new Map(), wait: undefined, candidateWaits: new Map() };
+      comparison = { ...log, topic: name, logs: new Map(), wait: undefined, unclean: undefined };
       this.comparisons.set(keyOf(log), comparison);
     }
     return comparison;
   }
 
   private *open(): Iterable<OpenHealing> {
-    for (const { topic, partition, logs, wait } of this.comparisons.values()) {
-      if (wait === undefined) continue;
+    for (const { topic, partition, logs, wait, unclean } of this.comparisons.values()) {
+      const missing = wait?.missing ?? (unclean === undefined ? [] : this.awaitedBy(unclean));
+      if (missing.length === 0) continue;
+      const rival = wait === undefined ? 'the other candidates' : 'the last leader';
       yield {
         act: 'election',
         state: 'working',
         subject: { type: 'topic', name: topic },
-        message: 'an election waits for replicas that may have more records than the last leader',
-        evidence: { topic, partition, missing: wait.missing, logs: Array.from(logs.values(), describe) },
+        message: `an election waits for replicas that may have more records than ${rival}`,
+        evidence: { topic, partition, missing, logs: Array.from(logs.values(), describe) },
         advice: 'Start the missing brokers. To give them more time, raise healing.election.wait.ms.',
       };
     }

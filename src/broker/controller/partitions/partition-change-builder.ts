@@ -28,13 +28,16 @@ export type Election = 'ONLINE' | 'PREFERRED' | 'UNCLEAN';
 /** An election in which no replica is known to have all acknowledged records. */
 export interface LastResort {
   readonly partitionId: number;
+  /** The epoch in which the partition has no leader. It is the next one if this change takes the leader away. */
   readonly leaderEpoch: LeaderEpoch;
   /** The last known leader, which is up. `undefined` in an unclean election among `candidates`. */
   readonly lastLeader: number | undefined;
+  /** Whether the last leader is still in the ISR, so that it leads if it is the only candidate. */
+  readonly isInSync: boolean;
   readonly replicas: readonly number[];
   readonly isAcceptable: (brokerId: number) => boolean;
   readonly conditionOf: (brokerId: number) => number;
-  /** See {@link PartitionChangeBuilder.uncleanCandidates}. If there are any, no dead replica is waited for. */
+  /** See {@link PartitionChangeBuilder.uncleanCandidates}. There are none in a clean election. */
   readonly candidates: readonly number[];
 }
 
@@ -272,7 +275,7 @@ export class PartitionChangeBuilder {
    */
   private isLastInSyncInDoubt(): boolean {
     if (this.options.eligibleLeaderReplicas || this.partition.leader !== NO_LEADER) return false;
-    return this.uncleanCandidates().length > 1;
+    return this.uncleanCandidates().length > 0;
   }
 
   /** The last known leader, if it is up and both the ISR and the ELR are empty. */
@@ -290,8 +293,9 @@ export class PartitionChangeBuilder {
     if (chooseLastResort === undefined || first === undefined) return first;
     return chooseLastResort({
       partitionId: this.partitionId,
-      leaderEpoch: this.partition.leaderEpoch,
+      leaderEpoch: this.partition.leaderEpoch + (this.partition.leader === NO_LEADER ? 0 : 1),
       lastLeader,
+      isInSync: this.targetIsr.includes(first),
       replicas: this.targetReplicas,
       isAcceptable: id => this.isAcceptable(id),
       conditionOf: id => this.conditionOf(id),

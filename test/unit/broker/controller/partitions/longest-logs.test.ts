@@ -320,8 +320,8 @@ describe.each([true, false])('an unclean election (eligible leader replicas: %s)
     expect(outage.leader).toBe(3);
   });
 
-  it.each([EMPTY, OFFLINE])(
-    'passes over a last leader that returns meanwhile with end $endOffset',
+  it.each([EMPTY, OFFLINE, null])(
+    'passes over a last leader that returns meanwhile with the log %j',
     async own => {
       const outage = await leaderless(AUTOMATIC);
       outage.late.add(3);
@@ -332,11 +332,38 @@ describe.each([true, false])('an unclean election (eligible leader replicas: %s)
     },
   );
 
-  it('stops waiting for a candidate that ends', async () => {
+  it.each([true, false])(
+    'waits for the best candidate if it restarts (has reported: %s)',
+    async hasReported => {
+      const outage = await leaderless(AUTOMATIC, log(9), log(5));
+      outage.late.add(3);
+      if (hasReported) await outage.beat();
+      await outage.stop(2);
+      outage.late.clear();
+      await outage.pass(20);
+      await outage.start({ 2: log(9) });
+      expect(outage.leader).toBe(2);
+    },
+  );
+
+  it('waits for its candidates if only an empty last leader runs', async () => {
     const outage = await leaderless(AUTOMATIC);
+    for (const id of [2, 3]) await outage.stop(id);
+    await outage.start({ 1: EMPTY });
+    await outage.start({ 2: EMPTY, 3: log(9) });
+    expect(outage.leader).toBe(3);
+  });
+
+  it.each([
+    [1, EMPTY],
+    [32, log(20)],
+  ])('goes on after %i s without a candidate that has reported and ended', async (seconds, own) => {
+    const outage = await leaderless(AUTOMATIC, own);
     outage.late.add(3);
+    await outage.beat();
     await outage.stop(2);
-    await outage.pass(1);
+    outage.late.clear();
+    await outage.pass(seconds);
     expect(outage.leader).toBe(3);
   });
 
