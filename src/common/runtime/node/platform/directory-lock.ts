@@ -12,9 +12,11 @@ import {
   ownClaim,
   readClaim,
 } from './lock-claim.ts';
+import { answerPings, answersPing } from './lock-ping.ts';
 import {
   foreignSystemOf,
   formatSystem,
+  isLocalClaim,
   ownSystem,
   removeEarlierSystems,
   systemFileOf,
@@ -25,7 +27,8 @@ import { blockFor } from './refusals.ts';
  * The lock of a directory has two parts. The kernel's lock on the file keeps out Apache Kafka and the nodes of other
  * containers. The claim in the file names the holder, and keeps out the processes that cannot take the kernel's lock:
  * earlier versions, and installations that lack the means. The claim of a system whose locks and processes do not
- * show here is never taken over: nothing tells a paused holder from a dead one.
+ * show here is never taken over: nothing tells a paused holder from a dead one. Two systems can look like one, so a
+ * holder that seems dead is also asked, unless it ran here on a local disk.
  *
  * A dead process's claim is taken over, never removed: the successor links its claim to `<lock>.<token of the dead
  * claim>`, which only one process can do. It then checks that the lock still holds the dead claim, and puts its own
@@ -91,11 +94,13 @@ function tryHold(path: string, file: LockedFile | undefined): DiskLock | undefin
 }
 
 function lockOf(path: string, own: Claim, file: LockedFile | undefined): DiskLock {
+  const stopAnswering = answerPings(path);
   let isReleased = false;
   return {
     release() {
       if (isReleased) return;
       isReleased = true;
+      stopAnswering();
       try {
         // The file goes first: after the close it may be the lock of another process.
         if (readClaim(path)?.token === own.token) removeFileSync(path);
@@ -125,6 +130,8 @@ function refuseUnlessDead(path: string, claim: Claim, wasKernelLockFree: boolean
   const holder = isLockFree ? 'ended' : holderOfClaim(claim);
   if (holder === 'unknown') throw new LockedError(claimPath, undefined, 'another container');
   if (holder !== 'ended') throw new LockedError(path, holder);
+  if (claim.pid !== 0 && !isLocalClaim(path, claim) && answersPing(path, claim))
+    throw new LockedError(path, undefined);
 }
 
 /** The id that the holder of the kernel's lock has in this PID namespace. */

@@ -79,12 +79,18 @@ export function foreignSystemOf(lockPath: string, claim: Claim, isLockFree: bool
   if (boot !== undefined && boot === ownBoot()) return undefined;
 
   const ours = ownSystem(lockPath);
-  // The claim of an earlier version counts as this machine's, except where Linux machines may share no locks.
-  if (theirs === undefined) return boot !== undefined && ours.fileSystem === 'unknown' ? name : undefined;
-  if (ours.machine !== NO_MACHINE && theirs.machine === ours.machine) return undefined;
+  if (ours.machine !== NO_MACHINE && theirs?.machine === ours.machine) return undefined;
   const excludesHolder = ({ fileSystem }: LockSystem): boolean =>
     fileSystem === 'local' || (fileSystem === 'network' && isLockFree);
-  return excludesHolder(theirs) && excludesHolder(ours) ? undefined : name;
+  return excludesHolder(ours) && (theirs === undefined || excludesHolder(theirs)) ? undefined : name;
+}
+
+/** Whether the claim was made under this kernel and on a local disk, so that a live holder would show here. */
+export function isLocalClaim(lockPath: string, claim: Claim): boolean {
+  const boot = bootOf(claim.startTime);
+  if (boot !== ownBoot() || fileSystemKindOf(dirname(lockPath)) !== 'local') return false;
+  const theirs = readSystem(systemFileOf(lockPath, claim));
+  return theirs === undefined ? boot !== undefined : theirs.fileSystem === 'local';
 }
 
 /** `undefined` if an earlier version made the claim, or a power loss has damaged the file. */

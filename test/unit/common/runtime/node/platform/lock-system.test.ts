@@ -10,12 +10,14 @@ const BUILT = new URL(
   import.meta.url,
 );
 
-/** What a process sees of its system. Each process has a boot id of its own, and sees no lock of another. */
+/** What a process sees of its system. It sees no lock of another process. */
 interface System {
   /** The type and the options of the directory's file system. */
   readonly mount?: string;
   readonly platform?: string;
   readonly host?: string;
+  /** Default: an id of its own. */
+  readonly boot?: string;
   /** The release of the kernel, if the process is in a container. */
   readonly containerOn?: string;
   readonly locking?: 'taken' | 'held' | 'unavailable';
@@ -23,9 +25,9 @@ interface System {
 
 const PROGRAM = String.raw`
 const [directory, system, call] = process.argv.slice(1);
-const { mount, platform = 'linux', host = 'one', containerOn, locking = 'taken' } = JSON.parse(system);
+const { mount, platform = 'linux', host = 'one', boot, containerOn, locking = 'taken' } = JSON.parse(system);
 const files = {
-  '/proc/sys/kernel/random/boot_id': platform === 'linux' ? crypto.randomUUID() : '',
+  '/proc/sys/kernel/random/boot_id': platform === 'linux' ? (boot ?? crypto.randomUUID()) : '',
   '/proc/self/mounts': 'a ' + directory.replaceAll(' ', '\\040') + ' ' + mount + ' 0 0\nb / ext4 rw 0 0\n',
 };
 const { readFileSync, statSync } = fs;
@@ -111,6 +113,20 @@ describe.runIf(process.platform === 'linux')('the lock of another kernel', () =>
     expect(paths()).toHaveLength(2);
   });
 
+  test.each<[string, System, System, boolean?]>([
+    ['two Docker Desktops', DESKTOP, renamed(DESKTOP)],
+    ['cloned machines', NO_LOCKS, NO_LOCKS],
+    ['two mounts of one kernel', { ...DESKTOP, boot: 'same' }, { ...DISK, boot: 'same' }],
+    ['a virtual machine without a description and its host', DESKTOP, DISK, true],
+  ])('stays with a running holder between %s', async (_, first, second, lacksDescription) => {
+    await holdOn(first);
+    if (lacksDescription) fs.rmSync(paths()[1]!);
+    const before = contents();
+    for (const call of ['checkLock', 'takeLock'])
+      expect((await runOn(second, call)).answer).toMatch(/locked by another process$/);
+    expect(contents()).toEqual(before);
+  });
+
   test('is refused by a check too, until the file of the message is removed', async () => {
     await (await holdOn(DESKTOP)).kill();
     const { answer } = await runOn(MAC, 'checkLock');
@@ -126,7 +142,7 @@ describe.runIf(process.platform === 'linux')('the lock of another kernel', () =>
 
   test.each<[System, System, RegExp]>([
     [DISK, DISK, /^free$/],
-    [DESKTOP, DESKTOP, /^free$/],
+    [DESKTOP, DESKTOP, /a Linux system took/],
     [MAC, DESKTOP, /a macOS or Windows system took/],
     [DESKTOP, MAC, /a Linux system took/],
     [NO_LOCKS, NO_LOCKS, /a Linux system took/],
