@@ -9,7 +9,7 @@ import type { LogEnd } from '../../../common/protocol/broker-health.ts';
  * of them, and a crash leaves a prefix of its log (S4). So a log that continues it loses nothing that it would keep.
  */
 export function mostCompleteLog<T extends LogEnd>(last: T, others: readonly T[]): T {
-  const longer = others.filter(log => log.endOffset > last.endOffset && agrees(log, last, last.endOffset));
+  const longer = others.filter(log => log.endOffset > last.endOffset && contains(log, last));
   return bestLog(longer) ?? last;
 }
 
@@ -20,6 +20,11 @@ export function mostCompleteLog<T extends LogEnd>(last: T, others: readonly T[])
 export function bestLog<T extends LogEnd>(logs: readonly T[]): T | undefined {
   const whole = logs.filter(log => logs.every(other => agrees(log, other, other.highWatermark)));
   return (whole.length > 0 ? whole : [...logs]).sort((a, b) => compareEnds(b, a))[0];
+}
+
+/** Whether `log` has all records of `other`. */
+export function contains(log: LogEnd, other: LogEnd): boolean {
+  return agrees(log, other, other.endOffset);
 }
 
 /** The leader epoch of the last record; `undefined` if the log has none. */

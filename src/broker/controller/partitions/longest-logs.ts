@@ -8,7 +8,7 @@ import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import { NO_LEADER, type PartitionRegistration } from '../../metadata/image/partition-registration.ts';
 import type { TopicImage } from '../../metadata/image/topics-image.ts';
 import { PARTITIONS_PER_STEP } from '../controller-result.ts';
-import { bestLog, lastEpochOf, mostCompleteLog } from './log-comparison.ts';
+import { bestLog, contains, lastEpochOf, mostCompleteLog } from './log-comparison.ts';
 import type { LastResort } from './partition-change-builder.ts';
 import type { PartitionIndex } from './partition-index.ts';
 import { UncleanElection } from './unclean-election.ts';
@@ -126,32 +126,40 @@ export class LongestLogs {
     const first = lastLeader ?? candidates[0]!;
     const rivals = lastLeader === undefined || resort.isInSync ? candidates : replicas;
     const key = keyOf({ topicId: topic.id, partition: resort.partitionId, leaderEpoch: resort.leaderEpoch });
-    const hasBegun = candidates.length > 0 && this.comparisons.get(key)?.unclean !== undefined;
-    if (!this.isEnabled || (!hasBegun && (rivals.length < 2 || this.isMute(image, first)))) return first;
+    const unclean = this.comparisons.get(key)?.unclean;
+    if (!this.isEnabled) return first;
+    // The next attempt of the held request compares the returned last leader too.
+    if (candidates.length === 0 && unclean?.isPending()) return undefined;
+    const hasBegun = candidates.length > 0 && unclean !== undefined;
+    if (!hasBegun && (rivals.length < 2 || this.isMute(image, first))) return first;
     const comparison = this.comparisonOf(topic, resort.partitionId, resort.leaderEpoch);
     if (candidates.length === 0) return this.chooseAfter(first, image, comparison, resort);
+    comparison.unclean ??= new UncleanElection(this.clock, image, first);
+    return this.chooseUncleanly(comparison.unclean, image, comparison, resort);
+  }
 
-    comparison.unclean ??= new UncleanElection(image, first);
-    const { unclean } = comparison;
-    for (const id of candidates) unclean.participants.add(id);
-    const needed = replicas.filter(
-      id => unclean.participants.has(id) && this.needs(image, comparison, resort, id),
+  private chooseUncleanly(
+    election: UncleanElection,
+    image: MetadataImage,
+    comparison: Comparison,
+    resort: LastResort,
+  ): number | undefined {
+    const { lastLeader, replicas } = resort;
+    election.noteAttempt(resort);
+    const first = election.isFirstUnchanged(image, resort) ? election.first : undefined;
+    const last = lastLeader === undefined ? undefined : currentLog(image, comparison, lastLeader);
+    const isLastWhole = last !== undefined && last.endOffset > 0 && !last.isCut;
+    if (first !== undefined && this.isMute(image, first) && !isLastWhole) return first;
+    election.missing = replicas.filter(
+      id => election.participants.has(id) && this.needs(image, comparison, resort, id),
     );
-    unclean.waitFor(image, unclean.participants.size > 1 ? needed : [], this.clock.monotonicMs());
-    if (this.awaitedBy(unclean).length > 0) return undefined;
-    // No log is known to be better than an unknown one, unless a restart may have emptied that.
-    const isFirstUnchanged =
-      candidates.includes(unclean.first) && image.cluster.broker(unclean.first)?.epoch === unclean.firstEpoch;
-    if (isFirstUnchanged && currentLog(image, comparison, unclean.first) === undefined)
-      return unclean.first === lastLeader
-        ? this.chooseAfter(lastLeader, image, comparison, resort)
-        : unclean.first;
-    return lastLeader !== undefined && (currentLog(image, comparison, lastLeader)?.endOffset ?? -1) >= 0
+    if (election.missing.length > 0 && election.mayWait(this.waitMs)) return undefined;
+    return lastLeader !== undefined && (last === undefined ? lastLeader === first : last.endOffset >= 0)
       ? this.chooseAfter(lastLeader, image, comparison, resort)
       : this.chooseCandidate(image, comparison, resort);
   }
 
-  /** Whether a candidate's report is due, or a former candidate may have a better log than the present ones. */
+  /** Whether a candidate's report is due, or a former candidate may have records that the present ones lack. */
   private needs(
     image: MetadataImage,
     comparison: Comparison,
@@ -162,12 +170,9 @@ export class LongestLogs {
       return !this.isMute(image, id) && currentLog(image, comparison, id) === undefined;
     if (image.cluster.broker(id) === undefined) return false;
     const log = comparison.logs.get(id);
+    if (log === undefined) return true;
     const present = candidates.flatMap(each => currentLog(image, comparison, each) ?? []);
-    return log === undefined || (log.endOffset > 0 && bestLog([...present, log]) === log);
-  }
-
-  private awaitedBy(unclean: UncleanElection): number[] {
-    return unclean.awaitedSince(this.clock.monotonicMs() - this.config().int('healing.election.wait.ms'));
+    return log.endOffset > 0 && !present.some(each => contains(each, log));
   }
 
   /** Prefers the best log with records, then an unknown log, then an empty one. Of equals, the healthiest leads. */
@@ -249,6 +254,7 @@ export class LongestLogs {
     const due = new Set<WantedLog>();
     for (const [key, comparison] of this.comparisons) {
       if (comparison.unclean !== undefined) due.add(comparison);
+      if (!comparison.unclean?.isPending(this.waitMs)) comparison.unclean = undefined;
       const lastKnown = leaderlessIn(image, comparison)?.lastKnownElr;
       const lastLeader = lastKnown?.length === 1 ? lastKnown[0] : undefined;
       if (lastKnown === undefined) this.comparisons.delete(key);
@@ -264,9 +270,12 @@ export class LongestLogs {
     const mayTell = (id: number): boolean =>
       cluster.broker(id) !== undefined && !(this.isMute(image, id) && cluster.isActive(id));
     if (!this.isEnabled || !missing.some(mayTell)) return true;
-    const config = this.config();
-    const lossWaitMs = isLossKnown ? config.int('healing.election.loss.wait.ms') : 0;
-    return this.clock.monotonicMs() - sinceMs >= Math.max(lossWaitMs, config.int('healing.election.wait.ms'));
+    const lossWaitMs = isLossKnown ? this.config().int('healing.election.loss.wait.ms') : 0;
+    return this.clock.monotonicMs() - sinceMs >= Math.max(lossWaitMs, this.waitMs);
+  }
+
+  private get waitMs(): number {
+    return this.config().int('healing.election.wait.ms');
   }
 
   private get isEnabled(): boolean {
@@ -289,7 +298,7 @@ export class LongestLogs {
 
   private *open(): Iterable<OpenHealing> {
     for (const { topic, partition, logs, wait, unclean } of this.comparisons.values()) {
-      const missing = wait?.missing ?? (unclean === undefined ? [] : this.awaitedBy(unclean));
+      const missing = wait?.missing ?? (unclean?.isPending() ? unclean.missing : []);
       if (missing.length === 0) continue;
       const rival = wait === undefined ? 'the other candidates' : 'the last leader';
       yield {

@@ -258,11 +258,16 @@ export class PartitionChangeBuilder {
     if (successor !== undefined) return this.elected(successor);
     const preferred = this.targetReplicas[0];
     if (options.election === 'PREFERRED' && preferred !== undefined && this.mayLead(preferred)) {
-      if (this.conditionOf(preferred) < Condition.FAILING) return this.elected(preferred);
+      if (this.conditionOf(preferred) < Condition.FAILING) return this.electInSync(preferred);
     }
     if (partition.leader !== NO_LEADER && this.mayLead(partition.leader))
       return this.elected(partition.leader);
     const clean = this.healthiest(this.targetReplicas.filter(id => this.mayLead(id)));
+    return this.electInSync(clean);
+  }
+
+  /** Elects `clean`, which counts as having all acknowledged records, or else the leader of a last resort. */
+  private electInSync(clean: number | undefined): { readonly leader: number; readonly unclean: boolean } {
     if (clean !== undefined && !this.isLastInSyncInDoubt()) return this.elected(clean);
     const leader = this.lastResort(clean ?? this.returnedLastLeader());
     if (leader === undefined) return { leader: NO_LEADER, unclean: false };
@@ -274,8 +279,7 @@ export class PartitionChangeBuilder {
    * election waits for reports, its log is compared too.
    */
   private isLastInSyncInDoubt(): boolean {
-    if (this.options.eligibleLeaderReplicas || this.partition.leader !== NO_LEADER) return false;
-    return this.uncleanCandidates().length > 0;
+    return !this.options.eligibleLeaderReplicas && this.partition.leader === NO_LEADER;
   }
 
   /** The last known leader, if it is up and both the ISR and the ELR are empty. */

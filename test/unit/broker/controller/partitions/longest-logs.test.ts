@@ -346,6 +346,47 @@ describe.each([true, false])('an unclean election (eligible leader replicas: %s)
     },
   );
 
+  it.each([EMPTY, null])('on request passes over a last leader that returns with the log %j', async own => {
+    const outage = await leaderless();
+    outage.late.add(3);
+    const answer = outage.request();
+    await outage.start({ 1: own });
+    outage.late.clear();
+    await outage.pass(2);
+    expect([await answer, outage.leader]).toEqual([0, 3]);
+  });
+
+  it('leaves the partition to the returned last leader after its request has timed out', async () => {
+    const outage = await leaderless();
+    const error = errorOf(outage.request(500));
+    await outage.pass(1);
+    await outage.start({ 1: log(20) });
+    await outage.pass(7);
+    expect([await error, outage.leader]).toEqual(['REQUEST_TIMED_OUT', 1]);
+  });
+
+  it('waits for a restarting last leader whose log parts from one with a later epoch', async () => {
+    const outage = await leaderless(AUTOMATIC, EMPTY, log(6, { 0: 0, 1: 5 }));
+    outage.late.add(2);
+    await outage.start({ 1: log(9) });
+    await outage.stop(1);
+    outage.late.clear();
+    await outage.pass(2);
+    await outage.start({ 1: log(9) });
+    expect(outage.leader).toBe(1);
+  });
+
+  it('is not prevented by a candidate that keeps restarting', async () => {
+    const outage = await leaderless(AUTOMATIC);
+    outage.late.add(2);
+    for (let round = 0; round < 4; round++) {
+      await outage.stop(2);
+      await outage.start({ 2: EMPTY });
+      await outage.pass(10);
+    }
+    expect(outage.leader).toBe(3);
+  });
+
   it('waits for its candidates if only an empty last leader runs', async () => {
     const outage = await leaderless(AUTOMATIC);
     for (const id of [2, 3]) await outage.stop(id);
