@@ -39,6 +39,7 @@ const ATTEMPTS_MAX = 100;
 /** A holder writes its claim just after it has taken the kernel's lock. A refusal waits so long for its name. */
 const NAME_WAITS_MAX = 20;
 const NAME_WAIT_MS = 10;
+const UNWRITABLE_CODES = ['EROFS', 'EACCES', 'EPERM', 'ENOSPC', 'EDQUOT'];
 
 /** Throws {@link LockedError} if the lock is held. It leaves the file as it is, also if the holder seems dead. */
 export function checkLock(path: string, lockers?: readonly KernelLocker[]): void {
@@ -52,6 +53,12 @@ export function checkLock(path: string, lockers?: readonly KernelLocker[]): void
     }
     if (state === 'unavailable') refuseHiddenKafka(path, claim);
     refuseUnlessDead(path, claim, state === 'free');
+    try {
+      refuseIfAnswering(path, claim);
+    } catch (error) {
+      // Whoever changes the directory takes the lock, and fails without a ping.
+      if (!UNWRITABLE_CODES.includes((error as DiskError).code ?? '')) throw error;
+    }
     if (readClaim(path)?.token === claim.token) return;
   }
   throw new LockedError(path, undefined);
@@ -130,6 +137,9 @@ function refuseUnlessDead(path: string, claim: Claim, wasKernelLockFree: boolean
   const holder = isLockFree ? 'ended' : holderOfClaim(claim);
   if (holder === 'unknown') throw new LockedError(claimPath, undefined, 'another container');
   if (holder !== 'ended') throw new LockedError(path, holder);
+}
+
+function refuseIfAnswering(path: string, claim: Claim): void {
   if (claim.pid !== 0 && !isLocalClaim(path, claim) && answersPing(path, claim))
     throw new LockedError(path, undefined);
 }
@@ -158,6 +168,7 @@ function trySucceed(path: string, draft: string, fd: number | undefined): boolea
   const dead = readClaim(path);
   if (dead === undefined) return false;
   refuseUnlessDead(path, dead, fd !== undefined);
+  refuseIfAnswering(path, dead);
 
   // A successor may have died between its two takeover steps. Then its claim is the one to take over.
   const steps = [`${path}.${dead.token}`];

@@ -78,6 +78,8 @@ export function foreignSystemOf(lockPath: string, claim: Claim, isLockFree: bool
   if (theirs !== undefined && theirs.platform !== process.platform) return name;
   if (boot !== undefined && boot === ownBoot()) return undefined;
 
+  // Outside Linux an earlier version's claim shows nothing of its system, and its node must remain stoppable.
+  if (theirs === undefined && boot === undefined) return undefined;
   const ours = ownSystem(lockPath);
   if (ours.machine !== NO_MACHINE && theirs?.machine === ours.machine) return undefined;
   const excludesHolder = ({ fileSystem }: LockSystem): boolean =>
@@ -88,9 +90,10 @@ export function foreignSystemOf(lockPath: string, claim: Claim, isLockFree: bool
 /** Whether the claim was made under this kernel and on a local disk, so that a live holder would show here. */
 export function isLocalClaim(lockPath: string, claim: Claim): boolean {
   const boot = bootOf(claim.startTime);
-  if (boot !== ownBoot() || fileSystemKindOf(dirname(lockPath)) !== 'local') return false;
+  const ours = ownSystem(lockPath);
   const theirs = readSystem(systemFileOf(lockPath, claim));
-  return theirs === undefined ? boot !== undefined : theirs.fileSystem === 'local';
+  const isSame = boot === undefined ? theirs?.machine === ours.machine : boot === ownBoot();
+  return isSame && ours.fileSystem === 'local' && (theirs === undefined || theirs.fileSystem === 'local');
 }
 
 /** `undefined` if an earlier version made the claim, or a power loss has damaged the file. */

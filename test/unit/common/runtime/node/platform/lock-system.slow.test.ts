@@ -20,12 +20,13 @@ interface System {
   readonly boot?: string;
   /** The release of the kernel, if the process is in a container. */
   readonly containerOn?: string;
+  readonly isFull?: boolean;
   readonly locking?: 'taken' | 'held' | 'unavailable';
 }
 
 const PROGRAM = String.raw`
 const [directory, system, call] = process.argv.slice(1);
-const { mount, platform = 'linux', host = 'one', boot, containerOn, locking = 'taken' } = JSON.parse(system);
+const { mount, platform = 'linux', host = 'one', boot, isFull, containerOn, locking = 'taken' } = JSON.parse(system);
 const files = {
   '/proc/sys/kernel/random/boot_id': platform === 'linux' ? (boot ?? crypto.randomUUID()) : '',
   '/proc/self/mounts': 'a ' + directory.replaceAll(' ', '\\040') + ' ' + mount + ' 0 0\nb / ext4 rw 0 0\n',
@@ -34,6 +35,7 @@ const { readFileSync, statSync } = fs;
 fs.readFileSync = (path, options) => files[path] ?? readFileSync(path, options);
 fs.statSync = (path, options) =>
   path === '/proc/self/ns/pid' ? { ino: containerOn ? 0xf0000123 : 0xeffffffc } : statSync(path, options);
+if (isFull) fs.writeFileSync = () => { throw Object.assign(new Error('full'), { code: 'ENOSPC' }); };
 fs.statfsSync = path => ({ type: path === '/' ? 'apfs' : mount });
 Object.assign(os, { hostname: () => host, release: () => containerOn });
 Object.defineProperty(process, 'platform', { value: platform });
@@ -115,6 +117,7 @@ describe.runIf(process.platform === 'linux')('the lock of another kernel', () =>
 
   test.each<[string, System, System, boolean?]>([
     ['two Docker Desktops', DESKTOP, renamed(DESKTOP)],
+    ['two Macs that both take the folder for local', MAC, renamed(MAC)],
     ['cloned machines', NO_LOCKS, NO_LOCKS],
     ['two mounts of one kernel', { ...DESKTOP, boot: 'same' }, { ...DISK, boot: 'same' }],
     ['a virtual machine without a description and its host', DESKTOP, DISK, true],
@@ -133,6 +136,12 @@ describe.runIf(process.platform === 'linux')('the lock of another kernel', () =>
     fs.rmSync(/^(.+): a process of .*remove it$/.exec(answer)![1]!);
     await holdOn(MAC);
     expect(paths()).toHaveLength(2);
+  });
+
+  test('can be checked, but not taken, where no ping can be written', async () => {
+    await (await holdOn(DISK)).kill();
+    expect((await runOn({ ...DISK, isFull: true }, 'checkLock')).answer).toBe('free');
+    expect((await runOn({ ...DISK, isFull: true })).answer).toBe('full');
   });
 
   test('names no process, because its id means another one here', async () => {
