@@ -6,6 +6,7 @@ export const PRODUCER_IDS = [9001, 9002];
 const KEYS = 6;
 
 interface Transaction {
+  readonly producerId: number;
   outcome: 'open' | 'committed' | 'aborted';
   /** Compaction may have removed the batch at this offset. */
   firstOffset?: number;
@@ -60,7 +61,7 @@ export class Ledger {
     if (producerId !== undefined) {
       const baseSequence = sequences.get(producerId) ?? 0;
       sequences.set(producerId, baseSequence + records.length);
-      transaction = open.get(producerId) ?? { outcome: 'open' };
+      transaction = open.get(producerId) ?? { producerId, outcome: 'open' };
       open.set(producerId, transaction);
       producer = { producerId, producerEpoch: 0, baseSequence, isTransactional: true };
     }

@@ -18,6 +18,8 @@ export class Verdict {
   private readonly case: Case;
   /** The offset of the first batch that corruption has destroyed or moved. */
   private readonly corruptOffset: number;
+  /** The first offset of the transactions that are open there. Rule 12 stops `read_committed` at it. */
+  private readonly undecidedOffset: number;
   private readonly standards = new Map<boolean, Standard>();
   /** The first finding for each rule. */
   private readonly findings = new Map<string, string>();
@@ -31,6 +33,8 @@ export class Verdict {
     );
     this.corruptOffset =
       faults[0]?.kind === 'corruption' ? Number(corrupt?.baseOffset ?? Infinity) : Infinity;
+    this.undecidedOffset =
+      this.corruptOffset < Infinity ? firstOpenAt(subject, this.corruptOffset) : Infinity;
   }
 
   get lines(): string[] {
@@ -53,6 +57,7 @@ export class Verdict {
     const endOffset = Math.min(
       brokenOffset,
       reading.isCommitted ? firstOpenOffset(ledger, trusted) : Infinity,
+      reading.isCommitted && faults[0]?.mayMislead ? this.undecidedOffset : Infinity,
     );
     // An old copy of a segment brings back records that the cleaner has removed.
     const current = new Set(offsetsIn(written));
@@ -76,12 +81,8 @@ export class Verdict {
 
   /** A recovery cannot know how the transactions ended that are open at a corrupt batch. Nor can that of Apache Kafka. */
   allowForRecovery(): void {
-    const endOffset = firstOpenOffset(
-      this.case.ledger,
-      this.case.written.filter(({ baseOffset }) => baseOffset < this.corruptOffset),
-    );
     const { required } = this.standards.get(true)!;
-    for (const offset of required.keys()) if (offset >= endOffset) required.delete(offset);
+    for (const offset of required.keys()) if (offset >= this.undecidedOffset) required.delete(offset);
   }
 
   /** Odradek serves at least the right records that Apache Kafka serves, and no wrong ones. */
@@ -148,6 +149,17 @@ function firstOpenOffset({ records }: Ledger, batches: readonly RecordBatch[]): 
   );
   const offsets = open.map(({ baseOffset }) => Number(baseOffset));
   return Math.min(...offsets.map(offset => records.get(offset)?.transaction?.firstOffset ?? offset));
+}
+
+/** The first offset of the transactions that are open at `offset`. Compaction may have left them no batch below it. */
+function firstOpenAt({ ledger, written }: Pick<Case, 'ledger' | 'written'>, offset: number): number {
+  const markers = written.filter(({ isControlBatch, baseOffset }) => isControlBatch && baseOffset < offset);
+  const open = [...ledger.records].filter(
+    ([at, { transaction }]) =>
+      transaction !== undefined &&
+      !markers.some(({ producerId, baseOffset }) => producerId === transaction.producerId && baseOffset > at),
+  );
+  return Math.min(offset, ...open.map(([at]) => at));
 }
 
 function offsetsIn(batches: readonly RecordBatch[]): number[] {
