@@ -80,8 +80,8 @@ export class LogRecovery {
 
   /**
    * Rule 3: sets aside each segment that begins inside the one before. A copy of the directory over an older copy
-   * leaves such files, and an interrupted truncation leaves an empty one. The end of a segment is read if it differs
-   * from the manifest. Without a manifest it is read if it may be compacted, or may need recovery.
+   * leaves such files, and an interrupted truncation leaves an empty one. The end of a segment is read unless it agrees
+   * with the manifest: any log may have been compacted once.
    */
   *setAsideCovered(pause: WaitStep, hasSwapped: boolean): ReadSteps<void> {
     const { segments, options, environment } = this;
@@ -95,10 +95,7 @@ export class LogRecovery {
       const slot = slots.get(segment.baseOffset) ?? listed.length;
       const { bytes, foundBy } = listed[slot] ?? {};
       const isListed = bytes === segment.writtenBytes && listed[slot + 1]?.baseOffset === next.baseOffset;
-      const isRecovered =
-        !options.hadCleanShutdown && (segment === last || next.baseOffset > options.recoveryPoint);
-      const mayCover = this.mayBeCompacted || this.facts !== undefined || isRecovered;
-      if (!hasSwapped && (!mayCover || (isListed && foundBy === undefined))) continue;
+      if (!hasSwapped && isListed && foundBy === undefined) continue;
       yield pause;
       const isMixed =
         slots.has(segment.baseOffset) !== slots.has(next.baseOffset) &&

@@ -488,7 +488,7 @@ describe('no loss is', () => {
     },
   );
 
-  test.each([/^$/, /manifest/, /checkpoint|cleanshutdown|manifest/])(
+  test.each([/^$/, /manifest/, /cleaner-offset|manifest/, /checkpoint|cleanshutdown|manifest/])(
     'an outdated segment inside a merged one, without %s',
     async lost => {
       const { own, old } = await merged();
