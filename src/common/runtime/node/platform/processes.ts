@@ -28,11 +28,17 @@ export function sendSignal(pid: number, signal: NodeJS.Signals): boolean {
 
 export function processExists(pid: number): boolean {
   try {
-    return process.kill(pid, 0);
+    return process.kill(pid, 0) && !isZombie(pid);
   } catch (error) {
     // EPERM: the process exists and belongs to another user.
     return (error as DiskError).code === 'EPERM';
   }
+}
+
+/** Whether all threads of the process have ended, and it only waits for its parent to notice. */
+function isZombie(pid: number): boolean {
+  const status = readProc(`${pid}/status`);
+  return /^State:\s*Z/m.test(status) && /^Threads:\s*1$/m.test(status);
 }
 
 /** Asks Linux's `/proc`, and `ps` on other systems. Windows tells neither the parent nor the command line. */
