@@ -134,7 +134,7 @@ export class LongestLogs {
     if (!hasBegun && (rivals.length < 2 || this.isMute(image, first))) return first;
     const comparison = this.comparisonOf(topic, resort.partitionId, resort.leaderEpoch);
     if (candidates.length === 0) return this.chooseAfter(first, image, comparison, resort);
-    comparison.unclean ??= new UncleanElection(this.clock, image, first);
+    comparison.unclean ??= new UncleanElection(this.clock, image, resort);
     return this.chooseUncleanly(comparison.unclean, image, comparison, resort);
   }
 
@@ -144,19 +144,21 @@ export class LongestLogs {
     comparison: Comparison,
     resort: LastResort,
   ): number | undefined {
-    const { lastLeader, replicas } = resort;
-    election.noteAttempt(resort);
-    const first = election.isFirstUnchanged(image, resort) ? election.first : undefined;
-    const last = lastLeader === undefined ? undefined : currentLog(image, comparison, lastLeader);
-    const isLastWhole = last !== undefined && last.endOffset > 0 && !last.isCut;
-    if (first !== undefined && this.isMute(image, first) && !isLastWhole) return first;
+    const { lastLeader, replicas, candidates } = resort;
+    const { first, participants } = election;
+    election.noteAttempt(image, candidates);
     election.missing = replicas.filter(
-      id => election.participants.has(id) && this.needs(image, comparison, resort, id),
+      id => participants.has(id) && this.needs(image, comparison, resort, id),
     );
     if (election.missing.length > 0 && election.mayWait(this.waitMs)) return undefined;
-    return lastLeader !== undefined && (last === undefined ? lastLeader === first : last.endOffset >= 0)
-      ? this.chooseAfter(lastLeader, image, comparison, resort)
-      : this.chooseCandidate(image, comparison, resort);
+    const trustsFirst =
+      candidates.includes(first) && this.isMute(image, first) && !election.hasRestarted(image, first);
+    if (lastLeader !== undefined) {
+      const log = currentLog(image, comparison, lastLeader);
+      const isUsable = log === undefined ? !election.hasRestarted(image, lastLeader) : log.endOffset > 0;
+      if (isUsable) return this.chooseAfter(lastLeader, image, comparison, resort);
+    }
+    return trustsFirst ? first : this.chooseCandidate(image, comparison, resort);
   }
 
   /** Whether a candidate's report is due, or a former candidate may have records that the present ones lack. */

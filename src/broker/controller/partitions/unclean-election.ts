@@ -5,41 +5,46 @@ import type { LastResort } from './partition-change-builder.ts';
 
 /** A held request and an automatic election try again much sooner than this. */
 const PENDING_MS = 5_000;
+/** Each join prolongs the wait, and a broker that keeps restarting must not prevent the election. */
+const JOINS_MAX = 2;
 
 /**
  * The state of an unclean election from its first attempt. Apache Kafka would have elected at that moment, so a replica
  * that was a candidate since then still counts if its broker restarts.
  */
 export class UncleanElection {
-  /** The present and the former candidates. */
-  readonly participants = new Set<number>();
+  /** The present and the former candidates, with the broker epochs in which they have joined. */
+  readonly participants = new Map<number, readonly BrokerEpoch[]>();
   /** The replica that would have led without a comparison. */
   readonly first: number;
   /** The participants that the last attempt had to wait for. */
   missing: readonly number[] = [];
   private readonly clock: Clock;
-  private readonly firstEpoch: BrokerEpoch | undefined;
+  private readonly firstEpochs: ReadonlyMap<number, BrokerEpoch | undefined>;
   private lastJoinMs = 0;
   private lastAttemptMs = 0;
 
-  constructor(clock: Clock, { cluster }: MetadataImage, first: number) {
+  constructor(clock: Clock, { cluster }: MetadataImage, { lastLeader, candidates, replicas }: LastResort) {
     this.clock = clock;
-    this.first = first;
-    this.firstEpoch = cluster.broker(first)?.epoch;
+    this.first = lastLeader ?? candidates[0]!;
+    this.firstEpochs = new Map(replicas.map(id => [id, cluster.broker(id)?.epoch]));
   }
 
-  noteAttempt({ candidates }: LastResort): void {
+  noteAttempt({ cluster }: MetadataImage, candidates: readonly number[]): void {
     this.lastAttemptMs = this.clock.monotonicMs();
-    if (candidates.some(id => !this.participants.has(id))) this.lastJoinMs = this.lastAttemptMs;
-    for (const id of candidates) this.participants.add(id);
+    for (const id of candidates) {
+      const [epochs = [], epoch] = [this.participants.get(id), cluster.broker(id)!.epoch];
+      if (epochs.includes(epoch) || epochs.length === JOINS_MAX) continue;
+      this.participants.set(id, [...epochs, epoch]);
+      this.lastJoinMs = this.lastAttemptMs;
+    }
   }
 
-  /** Whether {@link first} can still lead, and no restart may have emptied its log. */
-  isFirstUnchanged({ cluster }: MetadataImage, { candidates }: LastResort): boolean {
-    return candidates.includes(this.first) && cluster.broker(this.first)?.epoch === this.firstEpoch;
+  /** Whether the broker has restarted since the first attempt, which may have emptied its log. */
+  hasRestarted({ cluster }: MetadataImage, brokerId: number): boolean {
+    return cluster.broker(brokerId)?.epoch !== this.firstEpochs.get(brokerId);
   }
 
-  /** Only a new participant prolongs the wait, so a broker that keeps restarting cannot prevent the election. */
   mayWait(waitMs: number): boolean {
     return this.participants.size > 1 && this.clock.monotonicMs() - this.lastJoinMs < waitMs;
   }

@@ -91,7 +91,7 @@ export const HEALING_KEYS = [
     'LOW',
     'The time in ms for which that election waits for the other replicas, once the last leader is back. The active ' +
       'controller reads it. Brokers wait as long for a copy of unsynced records, and an unclean election for the ' +
-      'report of a running replica.',
+      'report or the return of a candidate.',
     { check: atLeast(0) },
   ),
   int(

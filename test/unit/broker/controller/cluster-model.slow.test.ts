@@ -89,7 +89,8 @@ class ClusterModel {
   }
 
   static async started(): Promise<ClusterModel> {
-    const harness = await ControllerHarness.started(BROKERS);
+    // The clock stands still during a request, so an election must not wait for a broker that has ended.
+    const harness = await ControllerHarness.started(BROKERS, { config: { 'healing.election.wait.ms': '0' } });
     const assignments = [
       [1, 2, 3],
       [2, 3, 4],

@@ -376,6 +376,18 @@ describe.each([true, false])('an unclean election (eligible leader replicas: %s)
     expect(outage.leader).toBe(1);
   });
 
+  it('gives a candidate that returns late the time to report', async () => {
+    const outage = await leaderless(AUTOMATIC, log(9), log(5));
+    await outage.stop(2);
+    await outage.pass(29);
+    outage.late.add(2);
+    await outage.start({ 2: log(9) });
+    await outage.pass(3);
+    outage.late.clear();
+    await outage.beat();
+    expect(outage.leader).toBe(2);
+  });
+
   it('is not prevented by a candidate that keeps restarting', async () => {
     const outage = await leaderless(AUTOMATIC);
     outage.late.add(2);
