@@ -11,7 +11,8 @@ export const KAFKA = 'apache-kafka-4.4.0';
 /** Apache Kafka does not start if its recovery indexes a corrupt base offset. No segment is this large. */
 const NO_INDEX_ENTRIES = { 'log.index.interval.bytes': '100000' };
 /** An exception for one partition that keeps Apache Kafka from serving the others. */
-const REFUSAL = /(?:fatal fault|publishing fault|during logs loading).*\n.*\/disk\d\/([\w-]+)\//g;
+const REFUSAL =
+  /(?:fatal fault|publishing fault|during logs loading).*\n.*(?:\/disk\d\/|on partition )([\w-]+)[/ ]/g;
 const STARTS_MAX = 5;
 
 /** Starts Apache Kafka on a copy of `original`, and reads all partitions. A partition that it refuses reads as empty. */
