@@ -20,7 +20,7 @@ import type { LoadedLog } from './recovery/log-loader.ts';
 import { LogManifest } from './state/log-manifest.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
 import { LogReader } from './read/log-reader.ts';
-import { CLEANED_SUFFIX, PARTITION_METADATA, SWAP_SUFFIX } from './format/log-file-names.ts';
+import { CLEANED_SUFFIX, REPLACED_SUFFIX, PARTITION_METADATA, SWAP_SUFFIX } from './format/log-file-names.ts';
 import { RemovalHistory } from './state/removal-history.ts';
 import type { LogSegment, SegmentCutPoint, SegmentFiles } from './segment/log-segment.ts';
 import { openSegment } from './segment/log-segments.ts';
@@ -484,9 +484,9 @@ export class LocalLog extends LogState implements AppendQueueOwner {
    * Renames the files of `segments`, which are no longer in {@link segments}, to `.deleted`. Removes them after
    * `file.delete.delay.ms`.
    */
-  deleteSegmentFiles(segments: readonly LogSegment[]): void {
+  deleteSegmentFiles(segments: readonly LogSegment[], suffix?: string): void {
     for (const segment of segments) {
-      segment.markDeleted();
+      segment.markDeleted(suffix);
       this.deletedSegments.add(segment);
     }
     this.reader.forgetPlaces();
@@ -532,7 +532,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     cleaned.recordsWrittenMs = last.lastWrittenMs;
     const paths = cleaned.files.filter(file => file.exists).map(file => file.path);
     for (const path of paths) disk.renameSync(path + CLEANED_SUFFIX, path + SWAP_SUFFIX);
-    this.deleteSegmentFiles(old);
+    this.deleteSegmentFiles(old, REPLACED_SUFFIX);
     for (const path of paths) disk.renameSync(path + SWAP_SUFFIX, path);
     for (const segment of old) {
       segment.replaced = true;

@@ -8,6 +8,8 @@ export const TRANSACTION_INDEX_SUFFIX = '.txnindex';
 export const PRODUCER_SNAPSHOT_SUFFIX = '.snapshot';
 /** A deleted segment. Its files are removed after `file.delete.delay.ms`, so that running reads can finish. */
 export const DELETED_SUFFIX = '.deleted';
+/** For a file that compaction has replaced. At startup, a `.log.deleted` shows that the log start was meant to move. */
+export const REPLACED_SUFFIX = `.replaced${DELETED_SUFFIX}`;
 /** A segment that the cleaner is still writing. Removed at start. */
 export const CLEANED_SUFFIX = '.cleaned';
 /** A complete segment of the cleaner that is about to replace the old segments. The next start finishes that. */

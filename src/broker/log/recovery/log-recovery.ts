@@ -1,6 +1,7 @@
 import type { LoadOptions } from './load-options.ts';
 import { INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import type { DiskError } from '../../../common/runtime/runtime.ts';
 import { setAsideFrom, setAsidePath, setAsideRange } from './set-aside-tail.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import { EpochLearner } from './epoch-learner.ts';
@@ -100,7 +101,14 @@ export class LogRecovery {
       const isMixed =
         slots.has(segment.baseOffset) !== slots.has(next.baseOffset) &&
         next.baseOffset <= listed.at(-1)!.baseOffset;
-      const end = yield* confirmedEnd(segments, segment, next, isMixed);
+      let end = next.baseOffset;
+      try {
+        end = yield* confirmedEnd(segments, segment, next, isMixed);
+      } catch (error) {
+        // A bad block in an old segment must not take the log directory offline.
+        if ((error as DiskError).code !== 'EIO' || this.isMetadata || hasSwapped) throw error;
+        this.suspects.set(segment, 'load');
+      }
       const covered = segments.overlapping(next.baseOffset, end);
       const isOutdated = !slots.has(segment.baseOffset) && covered.some(each => slots.has(each.baseOffset));
       // Compaction never merges the last segment, so an end inside it needs a second source.
@@ -117,10 +125,10 @@ export class LogRecovery {
   startBeforeRemoval(deleted: readonly string[], epochs: readonly EpochEntry[]): Offset | undefined {
     const { environment, options, facts } = this;
     const { baseOffset } = this.segments.first!;
-    const recorded = facts?.segments[0]?.baseOffset ?? epochs[0]?.startOffset ?? baseOffset;
+    const listed = facts?.segments.map(each => each.baseOffset) ?? [epochs[0]?.startOffset ?? baseOffset];
+    const recorded = listed.find(each => !this.wasDeleted(each, deleted)) ?? baseOffset;
     const start = max64(recorded, options.logStartOffset);
     if (start >= baseOffset || options.config.remoteStorageEnable || this.isMetadata) return undefined;
-    if (this.wasDeleted(recorded, deleted)) return undefined;
     if (options.hadCleanShutdown || facts !== undefined)
       reportRemovedStart(environment, options.topicPartition, start, baseOffset);
     return start;
@@ -205,9 +213,10 @@ export class LogRecovery {
   private restoreStart(deleted: readonly string[]): void {
     const { environment, options, segments } = this;
     const listed = this.facts?.segments.map(each => each.baseOffset) ?? [];
-    const [baseOffset = 0, first] = [listed[0], segments.first?.baseOffset ?? 0];
+    const first = segments.first?.baseOffset ?? 0;
+    const baseOffset = listed.find(each => !this.wasDeleted(each, deleted)) ?? first;
     if (!listed.includes(first) || max64(baseOffset, options.logStartOffset) >= first) return;
-    if (!needsOldestSegments({ ...options, environment }) || this.wasDeleted(baseOffset, deleted)) return;
+    if (!needsOldestSegments({ ...options, environment })) return;
     if (!options.isFuture && this.isSizeKnown(baseOffset)) this.addEmpty(baseOffset);
   }
 

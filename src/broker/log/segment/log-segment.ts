@@ -559,11 +559,11 @@ export class LogSegment {
   }
 
   /** Renames the files to `.deleted`. If the process ends before they are removed, the next start removes them. */
-  markDeleted(): void {
+  markDeleted(suffix = DELETED_SUFFIX): void {
     this.deleted = true;
     this.indexes.forget();
     // Also change the path of a file that does not exist: the replacing segment may create one with the old name.
-    for (const file of this.files) file.rename(file.path + DELETED_SUFFIX);
+    for (const file of this.files) file.rename(file.path + suffix);
   }
 
   removeFiles(): void {

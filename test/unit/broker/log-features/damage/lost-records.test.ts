@@ -202,6 +202,28 @@ test('a lost range is repaired in parts, and not from a replica with the same ga
   expect(own.bytes).toEqual(other.bytes);
 });
 
+test('followers keep a segment that was removed by hand behind an interrupted retention', async () => {
+  const before = await filled();
+  const own = await before.restart('kill', () => {
+    before.runtime.disk.renameSync(fileOf(0), fileOf(0, '.log.deleted'));
+    remove(before, /010\./);
+  });
+  expect([own.log.logStartOffset, own.log.local.manifest.keptStart]).toEqual([20, 10]);
+});
+
+test('a log without a manifest opens although an old segment is unreadable', async () => {
+  const before = await filled();
+  const own = await before.restart('stop', () => {
+    remove(before, /manifest/);
+    before.runtime.disk.fault = (operation, path) =>
+      operation === 'read' && path === fileOf(10) ? { code: 'EIO' } : undefined;
+  });
+  // A check reads this file to tell a bad block from a failed disk.
+  own.runtime.disk.setContent(`${DIRECTORY}/partition.metadata`, Buffer.alloc(1));
+  await own.scrub();
+  expect([rangesOf(own.log), own.log.isOffline]).toEqual([['unreadable 10..20'], false]);
+});
+
 test('a first segment is repaired from a log start inside a batch', async () => {
   const [before, other] = await Promise.all([filled(), filled()]);
   for (const { log } of [before, other]) log.maybeIncrementLogStartOffset(5, 'test');

@@ -111,6 +111,19 @@ test('the oldest segment is copied back if it is removed under a running broker'
   expect(await keysOf(await own.restart('stop'))).toBe('abcde');
 });
 
+test('the oldest segment is copied back if it is removed after a crash that follows its compaction', async () => {
+  const before = await filled(false);
+  before.log.updateConfig({ ...before.log.config, fileDeleteDelayMs: 60_000 });
+  before.opened.manager.startCleanup();
+  await before.pass(40_000);
+  expect(before.filesLike(/000\.log.*deleted/)).toHaveLength(1);
+  const own = await before.restart('kill', () =>
+    before.runtime.disk.removeFileSync(before.filesLike(/000\.log$/)[0]!),
+  );
+  await own.repairFrom((await filled()).source);
+  expect(await keysOf(own)).toBe('abcde');
+});
+
 test('a manifest from before a cleaning shows no loss', async () => {
   const before = await (await filled(false)).restart('stop');
   const { disk } = before.runtime;
