@@ -152,10 +152,10 @@ export class LongestLogs {
     );
     if (election.missing.length > 0 && election.mayWait(this.waitMs)) return undefined;
     const trustsFirst =
-      candidates.includes(first) && this.isMute(image, first) && !election.hasRestarted(image, first);
+      candidates.includes(first) && this.isMute(image, first) && election.hasKeptDisks(image, first);
     if (lastLeader !== undefined) {
       const log = currentLog(image, comparison, lastLeader);
-      const isUsable = log === undefined ? !election.hasRestarted(image, lastLeader) : log.endOffset > 0;
+      const isUsable = log === undefined ? election.hasKeptDisks(image, lastLeader) : log.endOffset > 0;
       if (isUsable) return this.chooseAfter(lastLeader, image, comparison, resort);
     }
     return trustsFirst ? first : this.chooseCandidate(image, comparison, resort);

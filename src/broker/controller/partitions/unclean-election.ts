@@ -20,14 +20,14 @@ export class UncleanElection {
   /** The participants that the last attempt had to wait for. */
   missing: readonly number[] = [];
   private readonly clock: Clock;
-  private readonly firstEpochs: ReadonlyMap<number, BrokerEpoch | undefined>;
+  private readonly firstCluster: MetadataImage['cluster'];
   private lastJoinMs = 0;
   private lastAttemptMs = 0;
 
-  constructor(clock: Clock, { cluster }: MetadataImage, { lastLeader, candidates, replicas }: LastResort) {
+  constructor(clock: Clock, { cluster }: MetadataImage, { lastLeader, candidates }: LastResort) {
     this.clock = clock;
     this.first = lastLeader ?? candidates[0]!;
-    this.firstEpochs = new Map(replicas.map(id => [id, cluster.broker(id)?.epoch]));
+    this.firstCluster = cluster;
   }
 
   noteAttempt({ cluster }: MetadataImage, candidates: readonly number[]): void {
@@ -40,9 +40,10 @@ export class UncleanElection {
     }
   }
 
-  /** Whether the broker has restarted since the first attempt, which may have emptied its log. */
-  hasRestarted({ cluster }: MetadataImage, brokerId: number): boolean {
-    return cluster.broker(brokerId)?.epoch !== this.firstEpochs.get(brokerId);
+  /** Whether the broker has the log directories that it had at the first attempt. A wiped disk gets a new id. */
+  hasKeptDisks({ cluster }: MetadataImage, brokerId: number): boolean {
+    const { directories = [] } = this.firstCluster.broker(brokerId) ?? {};
+    return directories.every(id => cluster.broker(brokerId)?.directories.includes(id));
   }
 
   mayWait(waitMs: number): boolean {

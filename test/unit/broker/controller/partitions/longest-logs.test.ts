@@ -112,9 +112,9 @@ class Outage {
     return this.logger.entries.map(({ fields }) => fields).filter(({ healing }) => healing === 'election');
   }
 
-  async start(logs: Record<number, Log | null>): Promise<void> {
+  async start(logs: Record<number, Log | null>, registration = {}): Promise<void> {
     for (const [key, own] of Object.entries(logs)) {
-      await this.harness.controller.registerBroker(this.harness.registration(Number(key)));
+      await this.harness.controller.registerBroker(this.harness.registration(Number(key), registration));
       this.running.set(Number(key), own);
     }
     await this.beat();
@@ -320,17 +320,14 @@ describe.each([true, false])('an unclean election (eligible leader replicas: %s)
     expect(outage.leader).toBe(3);
   });
 
-  it.each([EMPTY, OFFLINE, null])(
-    'passes over a last leader that returns meanwhile with the log %j',
-    async own => {
-      const outage = await leaderless(AUTOMATIC);
-      outage.late.add(3);
-      await outage.start({ 1: own });
-      outage.late.clear();
-      await outage.beat();
-      expect(outage.leader).toBe(3);
-    },
-  );
+  it.each([EMPTY, OFFLINE])('passes over a last leader that returns meanwhile with the log %j', async own => {
+    const outage = await leaderless(AUTOMATIC);
+    outage.late.add(3);
+    await outage.start({ 1: own });
+    outage.late.clear();
+    await outage.beat();
+    expect(outage.leader).toBe(3);
+  });
 
   it.each([true, false])(
     'waits for the best candidate if it restarts (has reported: %s)',
@@ -346,14 +343,39 @@ describe.each([true, false])('an unclean election (eligible leader replicas: %s)
     },
   );
 
-  it.each([EMPTY, null])('on request passes over a last leader that returns with the log %j', async own => {
-    const outage = await leaderless();
+  it.each([EMPTY, OFFLINE])(
+    'on request passes over a last leader that returns with the log %j',
+    async own => {
+      const outage = await leaderless();
+      outage.late.add(3);
+      const answer = outage.request();
+      await outage.start({ 1: own });
+      outage.late.clear();
+      await outage.pass(2);
+      expect([await answer, outage.leader]).toEqual([0, 3]);
+    },
+  );
+
+  it.each([
+    ['its disk', 1, 1],
+    ['a new disk', 9, 3],
+  ])('judges a last leader that cannot report and returns with %s', async (_, disk, leader) => {
+    const outage = await leaderless(AUTOMATIC);
+    const [directory] = outage.harness.registration(disk).logDirs!;
     outage.late.add(3);
-    const answer = outage.request();
-    await outage.start({ 1: own });
+    await outage.start({ 1: null }, { logDirs: [directory] });
+    const { controller } = outage.harness;
+    const { topics, cluster } = controller.image();
+    await controller.assignReplicasToDirs({
+      brokerId: 1,
+      brokerEpoch: cluster.broker(1)!.epoch,
+      directories: [
+        { id: directory!, topics: [{ topicId: topics.topic('t')!.id, partitions: [{ partitionIndex: 0 }] }] },
+      ],
+    });
     outage.late.clear();
     await outage.pass(2);
-    expect([await answer, outage.leader]).toEqual([0, 3]);
+    expect(outage.leader).toBe(leader);
   });
 
   it('leaves the partition to the returned last leader after its request has timed out', async () => {
