@@ -1,7 +1,7 @@
 import type { LoadOptions } from './load-options.ts';
 import { INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import type { DiskError } from '../../../common/runtime/runtime.ts';
+import { isDiskError } from '../disk/log-directory-state.ts';
 import { setAsideFrom, setAsidePath, setAsideRange } from './set-aside-tail.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import { EpochLearner } from './epoch-learner.ts';
@@ -82,7 +82,7 @@ export class LogRecovery {
   /**
    * Rule 3: sets aside each segment that begins inside the one before. A copy of the directory over an older copy
    * leaves such files, and an interrupted truncation leaves an empty one. The end of a segment is read unless it agrees
-   * with the manifest: any log may have been compacted once.
+   * with the manifest: any log may have been compacted once. But that chance alone rebuilds no missing index.
    */
   *setAsideCovered(pause: WaitStep, hasSwapped: boolean): ReadSteps<void> {
     const { segments, options, environment } = this;
@@ -96,7 +96,10 @@ export class LogRecovery {
       const slot = slots.get(segment.baseOffset) ?? listed.length;
       const { bytes, foundBy } = listed[slot] ?? {};
       const isListed = bytes === segment.writtenBytes && listed[slot + 1]?.baseOffset === next.baseOffset;
-      if (!hasSwapped && isListed && foundBy === undefined) continue;
+      const isRecovered =
+        !options.hadCleanShutdown && (segment === last || next.baseOffset > options.recoveryPoint);
+      const mustRead = hasSwapped || this.mayBeCompacted || this.facts !== undefined || isRecovered;
+      if (mustRead ? !hasSwapped && isListed && foundBy === undefined : !segment.hasQuickEnd) continue;
       yield pause;
       const isMixed =
         slots.has(segment.baseOffset) !== slots.has(next.baseOffset) &&
@@ -105,8 +108,8 @@ export class LogRecovery {
       try {
         end = yield* confirmedEnd(segments, segment, next, isMixed);
       } catch (error) {
-        // A bad block in an old segment must not take the log directory offline.
-        if ((error as DiskError).code !== 'EIO' || this.isMetadata || hasSwapped) throw error;
+        // An unreadable old segment must not take the log directory offline.
+        if (!isDiskError(error) || hasSwapped || isRecovered) throw error;
         this.suspects.set(segment, 'load');
       }
       const covered = segments.overlapping(next.baseOffset, end);
@@ -221,7 +224,10 @@ export class LogRecovery {
   }
 
   private wasDeleted(baseOffset: Offset, deleted: readonly string[]): boolean {
-    return !this.options.hadCleanShutdown && deleted.some(name => offsetFromFileName(name) === baseOffset);
+    // The cleaner may have merged it into the first of the segments that it was replacing.
+    const { replacing = [] } = this.facts ?? {};
+    const offsets = replacing.includes(baseOffset) ? [baseOffset, replacing[0]] : [baseOffset];
+    return !this.options.hadCleanShutdown && deleted.some(name => offsets.includes(offsetFromFileName(name)));
   }
 
   private addEmpty(baseOffset: Offset): void {

@@ -392,6 +392,12 @@ export class LogSegment {
     return { end, nextOffset: order.expected, lastEpoch, isOutOfOrder };
   }
 
+  /** Whether {@link nextOffsetSteps} has the files to find the end without a long read. */
+  get hasQuickEnd(): boolean {
+    const { offsets, times } = this.indexes;
+    return this.writtenBytes <= SHORT_SEGMENT_BYTES || (offsets.file.exists && times.file.exists);
+  }
+
   // Changing.
 
   /** Empties the indexes, which a recovery fills with {@link index}. Only for a log that is still being opened. */
