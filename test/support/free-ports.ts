@@ -4,9 +4,9 @@ import { randomInt } from 'node:crypto';
 const HOST = '127.0.0.1';
 /**
  * Below the ports that systems give to outgoing connections: one of these may sit on a free port at any time, also on that
- * of a node that is down, which could not start again.
+ * of a node that is down, which could not start again. `fetch` and browsers refuse 10080 and some lower ports.
  */
-const [FIRST_PORT, END_PORT] = [10_000, 32_000];
+const [FIRST_PORT, END_PORT] = [10_100, 32_000];
 
 /** What this process was given: a port stays free only until somebody listens there. */
 const given = new Set<number>();
