@@ -134,7 +134,7 @@ export class LongestLogs {
     if (!hasBegun && (rivals.length < 2 || this.isMute(image, first))) return first;
     const comparison = this.comparisonOf(topic, resort.partitionId, resort.leaderEpoch);
     if (candidates.length === 0) return this.chooseAfter(first, image, comparison, resort);
-    comparison.unclean ??= new UncleanElection(this.clock, image, resort);
+    comparison.unclean ??= new UncleanElection(this.clock, resort);
     return this.chooseUncleanly(comparison.unclean, image, comparison, resort);
   }
 
@@ -152,10 +152,10 @@ export class LongestLogs {
     );
     if (election.missing.length > 0 && election.mayWait(this.waitMs)) return undefined;
     const trustsFirst =
-      candidates.includes(first) && this.isMute(image, first) && election.hasKeptDisks(image, first);
+      candidates.includes(first) && this.isMute(image, first) && election.hasKeptDisk(image, first);
     if (lastLeader !== undefined) {
       const log = currentLog(image, comparison, lastLeader);
-      const isUsable = log === undefined ? election.hasKeptDisks(image, lastLeader) : log.endOffset > 0;
+      const isUsable = log === undefined ? election.hasKeptDisk(image, lastLeader) : log.endOffset > 0;
       if (isUsable) return this.chooseAfter(lastLeader, image, comparison, resort);
     }
     return trustsFirst ? first : this.chooseCandidate(image, comparison, resort);

@@ -37,6 +37,8 @@ export interface LastResort {
   readonly replicas: readonly number[];
   readonly isAcceptable: (brokerId: number) => boolean;
   readonly conditionOf: (brokerId: number) => number;
+  /** The log directory of each of `replicas`. */
+  readonly directories: readonly Uuid[];
   /** See {@link PartitionChangeBuilder.uncleanCandidates}. There are none in a clean election. */
   readonly candidates: readonly number[];
 }
@@ -303,6 +305,7 @@ export class PartitionChangeBuilder {
       replicas: this.targetReplicas,
       isAcceptable: id => this.isAcceptable(id),
       conditionOf: id => this.conditionOf(id),
+      directories: this.targetDirectories(),
       candidates,
     });
   }

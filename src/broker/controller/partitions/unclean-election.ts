@@ -1,5 +1,7 @@
 import type { BrokerEpoch } from '../../../common/base/int64.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
 import type { Clock } from '../../../common/runtime/runtime.ts';
+import { isDirectoryOnline } from '../../metadata/image/broker-registration.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { LastResort } from './partition-change-builder.ts';
 
@@ -20,14 +22,15 @@ export class UncleanElection {
   /** The participants that the last attempt had to wait for. */
   missing: readonly number[] = [];
   private readonly clock: Clock;
-  private readonly firstCluster: MetadataImage['cluster'];
+  /** The log directory of each replica at the first attempt. */
+  private readonly directories: ReadonlyMap<number, Uuid | undefined>;
   private lastJoinMs = 0;
   private lastAttemptMs = 0;
 
-  constructor(clock: Clock, { cluster }: MetadataImage, { lastLeader, candidates }: LastResort) {
+  constructor(clock: Clock, { lastLeader, candidates, replicas, directories }: LastResort) {
     this.clock = clock;
     this.first = lastLeader ?? candidates[0]!;
-    this.firstCluster = cluster;
+    this.directories = new Map(replicas.map((id, slot) => [id, directories[slot]]));
   }
 
   noteAttempt({ cluster }: MetadataImage, candidates: readonly number[]): void {
@@ -40,10 +43,13 @@ export class UncleanElection {
     }
   }
 
-  /** Whether the broker has the log directories that it had at the first attempt. A wiped disk gets a new id. */
-  hasKeptDisks({ cluster }: MetadataImage, brokerId: number): boolean {
-    const { directories = [] } = this.firstCluster.broker(brokerId) ?? {};
-    return directories.every(id => cluster.broker(brokerId)?.directories.includes(id));
+  /**
+   * Whether the broker still has the log directory of its replica. A wiped disk gets a new id. If the metadata names
+   * no directory, the replica counts as kept, as in Apache Kafka.
+   */
+  hasKeptDisk({ cluster }: MetadataImage, brokerId: number): boolean {
+    const directory = this.directories.get(brokerId);
+    return directory === undefined || isDirectoryOnline(cluster.broker(brokerId)!, directory);
   }
 
   mayWait(waitMs: number): boolean {

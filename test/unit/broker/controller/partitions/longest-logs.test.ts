@@ -59,6 +59,9 @@ describe('the most complete log', () => {
   });
 });
 
+/** A log directory of broker 1 that does not have the replica. */
+const SECOND_DISK = 8;
+
 /** All three brokers of a partition have ended; broker 1 was the last leader, with broker 2 in the ISR. */
 class Outage {
   readonly logger = new MemoryLogger();
@@ -87,11 +90,24 @@ class Outage {
     const bootstrap = defaultBootstrapRecords(METADATA_VERSION_LATEST).filter(
       ({ data }) => hasElr || !('name' in data) || data.name !== 'eligible.leader.replicas.version',
     );
-    outage.harness = await ControllerHarness.started([1, 2, 3], { config, bootstrap });
-    await withTopic(outage.harness, [1, 2, 3]);
+    const harness = await ControllerHarness.started([2, 3], { config, bootstrap });
+    outage.harness = harness;
+    await harness.join(1, { logDirs: [harness.directoryOf(1), harness.directoryOf(SECOND_DISK)] });
+    await withTopic(harness, [1, 2, 3]);
+    await outage.assignTo(1);
     for (const id of [3, 2]) await outage.stop(id);
     await outage.start(logs);
     return outage;
+  }
+
+  /** Reports the replica of broker 1 in the directory `disk`. */
+  async assignTo(disk: number): Promise<void> {
+    const { controller } = this.harness;
+    const topics = [
+      { topicId: controller.image().topics.topic('t')!.id, partitions: [{ partitionIndex: 0 }] },
+    ];
+    const directories = [{ id: this.harness.directoryOf(disk), topics }];
+    await controller.assignReplicasToDirs({ brokerId: 1, brokerEpoch: this.epochOf(1), directories });
   }
 
   /** Requests an unclean election, and resolves to the error code of the partition. */
@@ -357,22 +373,15 @@ describe.each([true, false])('an unclean election (eligible leader replicas: %s)
   );
 
   it.each([
-    ['its disk', 1, 1],
-    ['a new disk', 9, 3],
-  ])('judges a last leader that cannot report and returns with %s', async (_, disk, leader) => {
+    ['both of its disks', [1, SECOND_DISK], 1],
+    ["only the replica's disk", [1], 1],
+    ['only its other disk', [SECOND_DISK], 3],
+    ["a new disk in place of the replica's", [9, SECOND_DISK], 3],
+  ])('judges a last leader that cannot report and returns with %s', async (_, disks, leader) => {
     const outage = await leaderless(AUTOMATIC);
-    const [directory] = outage.harness.registration(disk).logDirs!;
     outage.late.add(3);
-    await outage.start({ 1: null }, { logDirs: [directory] });
-    const { controller } = outage.harness;
-    const { topics, cluster } = controller.image();
-    await controller.assignReplicasToDirs({
-      brokerId: 1,
-      brokerEpoch: cluster.broker(1)!.epoch,
-      directories: [
-        { id: directory!, topics: [{ topicId: topics.topic('t')!.id, partitions: [{ partitionIndex: 0 }] }] },
-      ],
-    });
+    await outage.start({ 1: null }, { logDirs: disks.map(disk => outage.harness.directoryOf(disk)) });
+    await outage.assignTo(disks[0]!);
     outage.late.clear();
     await outage.pass(2);
     expect(outage.leader).toBe(leader);
