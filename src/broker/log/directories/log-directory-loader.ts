@@ -74,6 +74,7 @@ export async function loadLogDirectory(
       highWatermark: highWatermarks.get(key) ?? 0,
       remoteStart: environment.hasTier ? (isStartGiven ? 'given' : 'epochs') : undefined,
       isCompacted: cleanerOffsets.has(key) || directory.hasLostCleanerOffsets,
+      cleanerCheckpoint: cleanerOffsets.get(key),
       onRecovery: segment => reportProgress(segment, entries.length - slot),
       suspects: suspects.filter(({ log }) => log === entry.name),
     };

@@ -105,7 +105,7 @@ class LogLoader {
     yield* this.removeLeftovers();
     yield* this.findSegments();
     yield* recovery.setAsideCovered(this.pause, this.hasSwapped);
-    yield* recovery.applyFacts(deleted);
+    yield* recovery.applyFacts();
     this.findRollMarks();
     try {
       epochs.load();
@@ -121,6 +121,7 @@ class LogLoader {
     const from = yield* recovery.startSteps();
     if (from !== undefined) yield* this.recover(producers, from);
     let end = yield* this.readEnd(producers);
+    yield* recovery.findNewGaps(this.recoveredFrom);
     if (end.nextOffset < options.logStartOffset) {
       // All remaining records are below the log start offset: they were deleted before.
       reportDeletion(this.environment.logger, options.directory, this.segments.all, {

@@ -15,7 +15,7 @@ import {
   producersBefore,
 } from '../producers/doubtful-transactions.ts';
 import { updateProducerState } from '../producers/log-replay.ts';
-import { type LogFacts, parseFacts, type SegmentFacts } from '../state/log-manifest.ts';
+import { type LogFacts, parseFacts } from '../state/log-manifest.ts';
 import { confirmedEnd, judgeSegment, type SegmentWalk, walkSegment } from '../segment/segment-walk.ts';
 import { type DamagedRange, type DamageFinder, isFramed, lostEnd } from '../segment/damaged-range.ts';
 import { reportRemovedStart, offsetFields, reportHealing } from '../segment/deletion-report.ts';
@@ -129,7 +129,11 @@ export class LogRecovery {
     const { environment, options, facts } = this;
     const { baseOffset } = this.segments.first!;
     const listed = facts?.segments.map(each => each.baseOffset) ?? [epochs[0]?.startOffset ?? baseOffset];
-    const recorded = listed.find(each => !this.wasDeleted(each, deleted)) ?? baseOffset;
+    const expired = new Set(options.hadCleanShutdown ? [] : deleted.map(offsetFromFileName));
+    // The cleaner may have merged the segments that it was replacing into the first of them.
+    const { replacing = [] } = facts ?? {};
+    if (expired.has(replacing[0])) for (const each of replacing) expired.add(each);
+    const recorded = listed.find(each => !expired.has(each)) ?? baseOffset;
     const start = max64(recorded, options.logStartOffset);
     if (start >= baseOffset || options.config.remoteStorageEnable || this.isMetadata) return undefined;
     if (options.hadCleanShutdown || facts !== undefined)
@@ -138,11 +142,11 @@ export class LogRecovery {
   }
 
   /** Rule 5: finds the closed segments that are shorter than recorded, or gone. Also restores the suspects. */
-  *applyFacts(deleted: readonly string[]): ReadSteps<void> {
+  *applyFacts(): ReadSteps<void> {
     const { segments, mayBeCompacted, shortened } = this;
     const earlier = this.options.suspects?.map(each => ({ ...each, hasLostEnd: !mayBeCompacted }));
     for (const segment of yield* this.restoreEnd()) shortened.set(segment, 'start');
-    this.restoreStart(deleted);
+    this.restoreStart();
     const listed = this.facts?.segments ?? earlier ?? [];
     for (const { baseOffset, bytes = 0, foundBy, undecidedOffset, hasLostEnd } of listed) {
       const segment = segments.floor(baseOffset);
@@ -159,11 +163,32 @@ export class LogRecovery {
       const next = hasLostEnd ? segments.higher(baseOffset) : undefined;
       if (next?.writtenBytes === 0) shortened.set(next, finder);
     }
-    if (shortened.size > 0) yield* this.registerLosses(listed);
+    yield* this.registerLosses(shortened);
   }
 
-  private *registerLosses(listed: readonly SegmentFacts[]): ReadSteps<void> {
-    const { segments, shortened } = this;
+  /**
+   * Rule 5, for a gap before a segment that is newer than the manifest: an old copy may have replaced the files of a
+   * running broker. Call it after the recovery, so that no batch is truncated for such a gap.
+   */
+  *findNewGaps(recoveredFrom: Offset = INT64_MAX): ReadSteps<void> {
+    const { facts, segments, options } = this;
+    if (facts === undefined || facts.hasGaps || options.isFuture || !this.hasCopies) return;
+    const explainedUpTo = max64(facts.segments.at(-1)?.baseOffset ?? 0, options.cleanerCheckpoint ?? 0);
+    const found = new Map<LogSegment, DamageFinder>();
+    for (const segment of segments.all) {
+      const end = segments.higher(segment.baseOffset)?.baseOffset ?? 0;
+      if (end <= explainedUpTo || segment.damage.at(-1)?.endPosition === segment.writtenBytes) continue;
+      if ((yield* segment.nextOffsetSteps()).nextOffset < end)
+        found.set(segment, end > recoveredFrom ? 'start' : 'load');
+    }
+    yield* this.registerLosses(found);
+    for (const [segment, finder] of found) this.shortened.set(segment, finder);
+  }
+
+  private *registerLosses(shortened: Map<LogSegment, DamageFinder>): ReadSteps<void> {
+    if (shortened.size === 0) return;
+    const { segments } = this;
+    const listed = this.facts?.segments ?? [];
     for (const [slot, segment] of [...segments.all.entries()].reverse()) {
       const finder = shortened.get(segment);
       const end = segments.higher(segment.baseOffset)?.baseOffset ?? 0;
@@ -213,21 +238,14 @@ export class LogRecovery {
   }
 
   /** Rule 5, for a log that {@link needsOldestSegments}: an empty segment keeps its start. */
-  private restoreStart(deleted: readonly string[]): void {
+  private restoreStart(): void {
     const { environment, options, segments } = this;
     const listed = this.facts?.segments.map(each => each.baseOffset) ?? [];
     const first = segments.first?.baseOffset ?? 0;
-    const baseOffset = listed.find(each => !this.wasDeleted(each, deleted)) ?? first;
+    const [baseOffset = first] = listed;
     if (!listed.includes(first) || max64(baseOffset, options.logStartOffset) >= first) return;
     if (!needsOldestSegments({ ...options, environment })) return;
     if (!options.isFuture && this.isSizeKnown(baseOffset)) this.addEmpty(baseOffset);
-  }
-
-  private wasDeleted(baseOffset: Offset, deleted: readonly string[]): boolean {
-    // The cleaner may have merged it into the first of the segments that it was replacing.
-    const { replacing = [] } = this.facts ?? {};
-    const offsets = replacing.includes(baseOffset) ? [baseOffset, replacing[0]] : [baseOffset];
-    return !this.options.hadCleanShutdown && deleted.some(name => offsets.includes(offsetFromFileName(name)));
   }
 
   private addEmpty(baseOffset: Offset): void {
@@ -442,8 +460,7 @@ export class LogRecovery {
     for (const segment of this.segments.all) {
       const { writtenBytes } = segment;
       const keeps = (range: DamagedRange): boolean => {
-        if (!segment.damage.some(each => each.position === range.position))
-          this.register(segment, range, 'load');
+        this.register(segment, range, 'load');
         return true;
       };
       const endOffset = this.segments.endOf(segment, nextOffset);
@@ -472,6 +489,7 @@ export class LogRecovery {
     foundBy: DamageFinder,
     isUnsynced = false,
   ): void {
+    if (segment.damage.some(each => each.position === range.position)) return;
     const foundMs = this.environment.runtime.clock.wallMs();
     const damage = { ...range, segment, foundBy, foundMs, isUnsynced };
     segment.damage = [...segment.damage, damage].sort((a, b) => a.position - b.position);

@@ -142,6 +142,54 @@ describe.each(['stop', 'kill'] as const)('an only replica with a tier or a backu
   });
 });
 
+describe.each([{}, COMPACT])('files that an old copy replaces under a running broker (%o)', config => {
+  /** The copy ends at offset 14. The segments from 30 on are written afterwards, in a later leader epoch. */
+  async function written(isReplaced: boolean, isFlushed: boolean, options = {}): Promise<Replica> {
+    const replica = await Replica.open({ ...config, segmentBytes: 5 * SIZE });
+    const { disk } = replica.runtime;
+    const write = async (count: number, epoch: number): Promise<void> => {
+      replica.append(
+        Array.from({ length: count }, () => batchOf({ count: 2 })),
+        epoch,
+      );
+      if (isFlushed || epoch === 2) await replica.until(replica.log.flush());
+      await replica.runtime.pass(isFlushed ? 60_000 : 10);
+    };
+    await write(7, 2);
+    const copy = replica.filesLike(/./).map(path => [path, Buffer.from(disk.contentOf(path))] as const);
+    await write(6, 3);
+    await write(9, 4);
+    const replace = (): void => {
+      remove(replica, /orders-0\/(?!0+[34]0\.)./);
+      for (const [path, bytes] of copy) disk.setContent(path, bytes);
+    };
+    return replica.restart('kill', isReplaced ? replace : undefined, undefined, options);
+  }
+
+  test.each([true, false])('leave no gap after a crash (flushed: %s)', async isFlushed => {
+    const [first, other] = await Promise.all([written(true, isFlushed), written(false, isFlushed)]);
+    await expect(readAll(first.log)).rejects.toThrow();
+    await first.pass(200);
+    const own = await first.restart('kill');
+    expect(rangesOf(own.log)).toEqual(['missing 14..30']);
+    await own.repairFrom(other.source);
+    await own.pass(3_000);
+    expect([own.bytes, rangesOf(own.log)], own.reasons).toEqual([other.bytes, []]);
+    expect(own.log.local.leaderEpochCache.entries).toEqual(other.log.local.leaderEpochCache.entries);
+  });
+
+  test('cost no later record if no source has the lost ones', async () => {
+    const [own, other] = await Promise.all([written(true, false), written(true, false)]);
+    await own.repairFrom(other.source);
+    await own.pass(3_000);
+    expect(await readAll(own.log)).toHaveLength(28);
+  });
+
+  test('are served with the gap if the log has no copies', async () => {
+    expect(await readAll((await written(true, true, { hasCopies: () => false })).log)).toHaveLength(28);
+  });
+});
+
 test('lost offsets do not become a gap while a source is corrupt at both of their ends', async () => {
   const [before, other] = await Promise.all([filled(), filled()]);
   const own = await before.restart('stop', () => remove(before, /010\./));
@@ -523,6 +571,26 @@ describe('no loss is', () => {
       expect(again.acts('repair')).toMatchObject([{ setAside: [`${DIRECTORY}/set-aside-2-1.bytes`] }]);
     },
   );
+
+  test('an outdated segment inside a merged one that startup could not read', async () => {
+    const [{ own: before, old }, { own: other }] = await Promise.all([merged(), merged()]);
+    const { disk } = before.runtime;
+    const own = await before.restart('stop', () => {
+      remove(before, /manifest/);
+      for (const [path, bytes] of old) disk.setContent(path, bytes);
+      disk.fault = (operation, path) => {
+        if (operation !== 'read' || path !== fileOf(0)) return undefined;
+        disk.fault = undefined;
+        return { code: 'EIO' };
+      };
+    });
+    own.opened.manager.startCleanup();
+    await own.repairFrom(other.source);
+    await own.pass(60_000);
+    const offsets = (await readAll((await own.restart('stop')).log)).map(each => each.offset);
+    // Offset 3 has a value that offset 4 replaces.
+    expect(offsets.filter(offset => offset !== 3)).toEqual([0, 2, 4, 5]);
+  });
 
   test("a gap of the leader's log, also after a truncation into it", async () => {
     const own = await Replica.open({ segmentBytes: SIZE });

@@ -124,6 +124,14 @@ test('the oldest segment is copied back if it is removed after a crash that foll
   expect(await keysOf(own)).toBe('abcde');
 });
 
+test('the oldest segment is copied back although a file of its name has the suffix of retention', async () => {
+  const before = await filled();
+  const [path] = before.filesLike(/000\.log$/);
+  const own = await before.restart('kill', () => before.runtime.disk.renameSync(path!, `${path}.deleted`));
+  await own.repairFrom((await filled()).source);
+  expect(await keysOf(own)).toBe('abcde');
+});
+
 test('a manifest from before a cleaning shows no loss', async () => {
   const before = await (await filled(false)).restart('stop');
   const { disk } = before.runtime;

@@ -120,17 +120,25 @@ test.each([
   expect(await keysOf(own)).toBe(keys);
 });
 
-test('an old manifest, copied back with its last segment, does not overrule a newer transaction index', async () => {
-  const old = await replicaOf(PLAIN, 'a', /nothing/);
-  const { disk } = old.runtime;
-  const files = old
-    .filesLike(/\.log$|manifest/)
-    .map(path => [path, Buffer.from(disk.contentOf(path))] as const);
-  old.append([markerOf(7, 0, false)]);
-  old.log.roll();
-  old.append([keyedBatch([['B', 'v']])]);
-  const mixed = await old.restart('stop', () => {
-    for (const [path, bytes] of files) disk.setContent(path, bytes);
-  });
-  expect(await keysOf(mixed)).toBe('B');
-});
+test.each([false, true])(
+  'an old manifest with its last segment does not overrule a newer abort (copies: %s)',
+  async hasCopies => {
+    const old = await replicaOf(PLAIN, 'a', /nothing/);
+    const { disk } = old.runtime;
+    const files = old
+      .filesLike(/\.log$|manifest/)
+      .map(path => [path, Buffer.from(disk.contentOf(path))] as const);
+    old.append([markerOf(7, 0, false)]);
+    old.log.roll();
+    old.append([keyedBatch([['B', 'v']])]);
+    const copyBack = () => {
+      for (const [path, bytes] of files) disk.setContent(path, bytes);
+    };
+    const mixed = await old.restart('stop', copyBack, undefined, { hasCopies: () => hasCopies });
+    if (hasCopies) {
+      await expect(keysOf(mixed)).rejects.toThrow('may hide the end of the transaction');
+      await mixed.repairFrom((await replicaOf(PLAIN, 'a - B', /001\./)).source);
+    }
+    expect(await keysOf(mixed)).toBe('B');
+  },
+);
