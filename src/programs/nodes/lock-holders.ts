@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { ToolError } from '../../common/base/tool-error.ts';
+import { isDiskError } from '../../broker/log/disk/log-directory-state.ts';
 import { LOCK_FILE } from '../../broker/log/format/log-file-names.ts';
 import { checkLock } from '../../common/runtime/node/platform/directory-lock.ts';
 import { LockedError } from '../../common/runtime/runtime.ts';
@@ -20,7 +21,14 @@ export function holders(context: NodeContext, directories: readonly string[]): n
  */
 export function holderOf(context: NodeContext, path: string): number | undefined {
   const refusal = refusalOf(context, path);
-  if (refusal === undefined || refusal.holderPid !== undefined) return refusal?.holderPid;
+  if (refusal === undefined) return undefined;
+  if (!(refusal instanceof LockedError)) {
+    throw new ToolError(
+      `${path}: cannot check whether a node uses this directory (${refusal.message}). The check writes a file there, ` +
+        "so run the command as the directory's owner, on a disk that is writable and not full",
+    );
+  }
+  if (refusal.holderPid !== undefined) return refusal.holderPid;
   if (refusal.isInDoubt) throw new ToolError(refusal.message);
   throw new ToolError(
     `${path}: the directory is in use by a process of another container or machine; run this command there`,
@@ -32,14 +40,13 @@ export function isInUse(context: NodeContext, directory: string): boolean {
   return refusalOf(context, join(directory, LOCK_FILE)) !== undefined;
 }
 
-function refusalOf({ runtime: { disk } }: NodeContext, path: string): LockedError | undefined {
+function refusalOf({ runtime: { disk } }: NodeContext, path: string): Error | undefined {
   if (disk.statSync(path) === undefined) return undefined;
   try {
     checkLock(path);
     return undefined;
   } catch (error) {
-    if (error instanceof LockedError) return error;
-    // For example, the user may not write there: it is not known whether a process runs.
+    if (error instanceof LockedError || isDiskError(error)) return error;
     throw error;
   }
 }

@@ -12,6 +12,7 @@ import {
   ownClaim,
   readClaim,
 } from './lock-claim.ts';
+import { guardClaim } from './lock-guard.ts';
 import { answerPings, answersPing } from './lock-ping.ts';
 import {
   foreignSystemOf,
@@ -39,9 +40,11 @@ const ATTEMPTS_MAX = 100;
 /** A holder writes its claim just after it has taken the kernel's lock. A refusal waits so long for its name. */
 const NAME_WAITS_MAX = 20;
 const NAME_WAIT_MS = 10;
-const UNWRITABLE_CODES = ['EROFS', 'EACCES', 'EPERM', 'ENOSPC', 'EDQUOT'];
 
-/** Throws {@link LockedError} if the lock is held. It leaves the file as it is, also if the holder seems dead. */
+/**
+ * Throws {@link LockedError} if the lock is held, and `DiskError` if its holder cannot be asked. It leaves the file as
+ * it is, also if the holder seems dead.
+ */
 export function checkLock(path: string, lockers?: readonly KernelLocker[]): void {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const claim = readClaim(path);
@@ -53,12 +56,7 @@ export function checkLock(path: string, lockers?: readonly KernelLocker[]): void
     }
     if (state === 'unavailable') refuseHiddenKafka(path, claim);
     refuseUnlessDead(path, claim, state === 'free');
-    try {
-      refuseIfAnswering(path, claim);
-    } catch (error) {
-      // Whoever changes the directory takes the lock, and fails without a ping.
-      if (!UNWRITABLE_CODES.includes((error as DiskError).code ?? '')) throw error;
-    }
+    refuseIfAnswering(path, claim);
     if (readClaim(path)?.token === claim.token) return;
   }
   throw new LockedError(path, undefined);
@@ -94,7 +92,14 @@ function tryHold(path: string, file: LockedFile | undefined): DiskLock | undefin
     if (file !== undefined && flush) fs.fdatasyncSync(file.fd);
     removeEarlierSystems(path, own);
     isHeld = true;
-    return lock;
+    if (system.fileSystem === 'local') return lock;
+    const stopGuarding = guardClaim(path, own);
+    return {
+      release() {
+        stopGuarding();
+        lock.release();
+      },
+    };
   } finally {
     if (!isHeld) lock.release();
   }

@@ -53,7 +53,10 @@ export function readIfPresent(path: string): string | undefined {
 /** Reads the claim in the file; `undefined` if there is no file. */
 export function readClaim(path: string): Claim | undefined {
   const text = readIfPresent(path);
-  if (text === undefined) return undefined;
+  return text === undefined ? undefined : parseClaim(text);
+}
+
+export function parseClaim(text: string): Claim {
   // While a holder overwrites a longer claim, the end of that claim follows the line.
   const [, pid, startTime, token] = /^(\d{1,10}) (\S{1,40}) ([0-9a-f]{16})\n/.exec(text) ?? [];
   if (pid === undefined) return { pid: 0, startTime: '', token: 'none' };

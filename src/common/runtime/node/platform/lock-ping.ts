@@ -15,7 +15,7 @@ const WATCH_INTERVAL_MS = 500;
 const ANSWER_WAITS_MAX = 20;
 const ANSWER_WAIT_MS = 100;
 
-/** The processes that gave no answer. A crashed node costs one wait, however many directories it had. */
+/** The claims that gave no answer, each with its path: a running holder is silent in a copy of its directory. */
 const silentHolders = new Set<string>();
 
 /** Answers until the returned function is called. It needs no timer, and does not keep the process alive. */
@@ -34,7 +34,7 @@ export function answerPings(path: string): () => void {
 
 /** Whether the holder of `claim` answers. Blocks until it does, the claim is gone, or 2 s have passed. */
 export function answersPing(path: string, claim: Claim): boolean {
-  const holder = `${claim.pid} ${claim.startTime}`;
+  const holder = `${path} ${claim.token}`;
   if (silentHolders.has(holder)) return false;
   const modifiedMs = (): number | undefined => fs.statSync(path, { throwIfNoEntry: false })?.mtimeMs;
   const before = modifiedMs();

@@ -87,12 +87,13 @@ export function foreignSystemOf(lockPath: string, claim: Claim, isLockFree: bool
   return excludesHolder(ours) && (theirs === undefined || excludesHolder(theirs)) ? undefined : name;
 }
 
-/** Whether the claim was made under this kernel and on a local disk, so that a live holder would show here. */
+/** Whether the claim was made on this machine and on a local disk, so that a live holder would show here. */
 export function isLocalClaim(lockPath: string, claim: Claim): boolean {
   const boot = bootOf(claim.startTime);
   const ours = ownSystem(lockPath);
   const theirs = readSystem(systemFileOf(lockPath, claim));
-  const isSame = boot === undefined ? theirs?.machine === ours.machine : boot === ownBoot();
+  const isSameMachine = ours.machine !== NO_MACHINE && theirs?.machine === ours.machine;
+  const isSame = isSameMachine || (boot !== undefined && boot === ownBoot());
   return isSame && ours.fileSystem === 'local' && (theirs === undefined || theirs.fileSystem === 'local');
 }
 

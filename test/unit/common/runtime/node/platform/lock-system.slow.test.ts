@@ -2,7 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 
 const BUILT = new URL(
@@ -21,12 +22,14 @@ interface System {
   /** The release of the kernel, if the process is in a container. */
   readonly containerOn?: string;
   readonly isFull?: boolean;
+  /** A subdirectory that the process locks first. */
+  readonly first?: string;
   readonly locking?: 'taken' | 'held' | 'unavailable';
 }
 
 const PROGRAM = String.raw`
 const [directory, system, call] = process.argv.slice(1);
-const { mount, platform = 'linux', host = 'one', boot, isFull, containerOn, locking = 'taken' } = JSON.parse(system);
+const { mount, platform = 'linux', host = 'one', boot, isFull, first, containerOn, locking = 'taken' } = JSON.parse(system);
 const files = {
   '/proc/sys/kernel/random/boot_id': platform === 'linux' ? (boot ?? crypto.randomUUID()) : '',
   '/proc/self/mounts': 'a ' + directory.replaceAll(' ', '\\040') + ' ' + mount + ' 0 0\nb / ext4 rw 0 0\n',
@@ -41,7 +44,7 @@ Object.assign(os, { hostname: () => host, release: () => containerOn });
 Object.defineProperty(process, 'platform', { value: platform });
 require('node:module').syncBuiltinESMExports();
 import('${BUILT.href}')
-  .then(lock => lock[call](directory + '/.lock', [() => locking]))
+  .then(lock => [...(first ? [first] : []), '.'].map(name => lock[call](path.join(directory, name, '.lock'), [() => locking])))
   .then(() => console.log('free'), error => console.log(error.message));
 process.stdin.resume();`;
 
@@ -138,10 +141,29 @@ describe.runIf(process.platform === 'linux')('the lock of another kernel', () =>
     expect(paths()).toHaveLength(2);
   });
 
-  test('can be checked, but not taken, where no ping can be written', async () => {
+  test('counts as free without a ping only on a local disk of the same machine', async () => {
     await (await holdOn(DISK)).kill();
     expect((await runOn({ ...DISK, isFull: true }, 'checkLock')).answer).toBe('free');
-    expect((await runOn({ ...DISK, isFull: true })).answer).toBe('full');
+    for (const system of [renamed(DISK), inContainer(DISK), NFS])
+      expect((await runOn({ ...system, isFull: true }, 'checkLock')).answer).toBe('full');
+  });
+
+  test('stays with a running holder that was silent in a copy of the directory', async () => {
+    await holdOn(NO_LOCKS);
+    const files = paths();
+    fs.mkdirSync(join(directory, 'copy'));
+    for (const path of files) fs.copyFileSync(path, join(directory, 'copy', basename(path)));
+    expect((await runOn({ ...NO_LOCKS, first: 'copy' })).answer).toMatch(/locked by another process$/);
+  });
+
+  test('ends a paused holder that has lost it, and no other', async () => {
+    const { child } = await holdOn(NO_LOCKS);
+    const ended = Promise.all([once(child, 'exit'), text(child.stderr)]);
+    child.kill('SIGSTOP');
+    await holdOn(NO_LOCKS);
+    child.kill('SIGCONT');
+    expect(await ended).toEqual([[1, null], expect.stringContaining('has taken over this directory')]);
+    expect((await runOn(NO_LOCKS)).answer).toMatch(/locked by another process$/);
   });
 
   test('names no process, because its id means another one here', async () => {
