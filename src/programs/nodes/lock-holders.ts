@@ -3,6 +3,7 @@ import { ToolError } from '../../common/base/tool-error.ts';
 import { isDiskError } from '../../broker/log/disk/log-directory-state.ts';
 import { LOCK_FILE } from '../../broker/log/format/log-file-names.ts';
 import { checkLock } from '../../common/runtime/node/platform/directory-lock.ts';
+import { otherDirectoryOf } from '../../common/runtime/node/platform/processes.ts';
 import { LockedError } from '../../common/runtime/runtime.ts';
 import type { NodeContext } from './node-context.ts';
 
@@ -28,7 +29,14 @@ export function holderOf(context: NodeContext, path: string): number | undefined
         "so run the command as the directory's owner, on a disk that is writable and not full",
     );
   }
-  if (refusal.holderPid !== undefined) return refusal.holderPid;
+  if (refusal.holderPid !== undefined) {
+    const original = otherDirectoryOf(refusal.holderPid, path);
+    if (original === undefined) return refusal.holderPid;
+    throw new ToolError(
+      `${path} is a hard link to the lock of ${original}, where process ${refusal.holderPid} runs. ` +
+        'No node runs in this copy. To reach that process, name its own directory or configuration',
+    );
+  }
   if (refusal.isInDoubt) throw new ToolError(refusal.message);
   throw new ToolError(
     `${path}: the directory is in use by a process of another container or machine; run this command there`,

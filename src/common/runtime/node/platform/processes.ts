@@ -1,6 +1,7 @@
 import { type ChildProcess, type SpawnOptions, spawn, spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync, type Stats, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { dirname } from 'node:path';
 import type { DiskError } from '../../runtime.ts';
 
 /** Starts a program that a user has named. On Windows it may be a batch file, as `npm`, `mvn` and `gradlew` are. */
@@ -55,6 +56,23 @@ export function describeProcess(pid: number): { parent: number | undefined; comm
 export function parentInProc(pid: number): number | undefined {
   const [, parent] = /^PPid:\s*(\d+)$/m.exec(readProc(`${pid}/status`)) ?? [];
   return parent === undefined ? undefined : Number(parent);
+}
+
+/** The directory in which a process has opened the file at `path`, if that is another one. Only Linux tells. */
+export function otherDirectoryOf(pid: number, path: string): string | undefined {
+  const isSame = (one: Stats, other: string): boolean => {
+    const found = statSync(other, { throwIfNoEntry: false });
+    return one.ino === found?.ino && one.dev === found.dev;
+  };
+  try {
+    const file = statSync(path);
+    if (file.nlink < 2) return undefined;
+    const fd = readdirSync(`/proc/${pid}/fd`).find(each => isSame(file, `/proc/${pid}/fd/${each}`));
+    const directory = dirname(readlinkSync(`/proc/${pid}/fd/${fd}`));
+    return isSame(statSync(`/proc/${pid}/root${directory}`), dirname(path)) ? undefined : directory;
+  } catch {
+    return undefined;
+  }
 }
 
 /** A file below `/proc`; '' if the system has none, or the process has ended. */

@@ -1,7 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { copyFileSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { NodeRuntime } from '../../../../../../src/common/runtime/node/node-runtime.ts';
 import { runOdradek } from '../../../../../../src/programs/tools/odradek/odradek-command.ts';
@@ -117,6 +119,20 @@ describe.runIf(existsSync('/proc/self/cmdline'))('odradek server stop', () => {
     expect(await stop('.')).toEqual({ result: 1, ended: [] });
     await pretend('b.properties', 2, 'broker');
     expect(await stop()).toEqual({ result: 0, ended: [1, 2] });
+  });
+
+  test('stops a node by its directory, but not by a copy with hard links', async () => {
+    mkdirSync(join(root, 'data'));
+    const lock = pathToFileURL(join(projectRoot, 'dist/common/runtime/node/platform/directory-lock.js'));
+    const program = `import('${lock}').then(({ takeLock }) => { takeLock('data/.lock'); console.log('runs'); });`;
+    const child = spawn(process.execPath, ['-e', `${program} process.stdin.resume()`], { cwd: root });
+    servers.push(child);
+    await once(child.stdout, 'data');
+    await runCommand('cp', ['-al', 'data', 'copy'], { cwd: root });
+    expect(await stop('copy')).toEqual({ result: expect.stringContaining('is a hard link'), ended: [] });
+    const exited = once(child, 'exit');
+    expect((await stop('data')).result).toBe(0);
+    expect(await exited).toEqual([null, 'SIGTERM']);
   });
 
   test('stops all nodes with --all, and those of an id or of roles', async () => {
