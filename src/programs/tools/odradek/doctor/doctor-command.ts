@@ -31,8 +31,9 @@ export const doctorCommand = command({
     );
     const advice = [...new Set(findings.flatMap(each => each.advice ?? []))];
     context.print('');
-    if (advice.length === 0) context.print('A client with these settings can use the cluster.');
-    else context.print(heading(context, 'What to do'));
+    if (advice.length > 0) context.print(heading(context, 'What to do'));
+    else if (isWell) context.print('A client with these settings can use the cluster.');
+    else context.print("A client with these settings cannot use the cluster. The broker's log may say why.");
     for (const each of advice) context.print(`- ${each}`);
     return isWell ? 0 : 1;
   },

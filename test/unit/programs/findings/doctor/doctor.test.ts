@@ -1,7 +1,9 @@
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { addon } from '../../../../../src/common/base/addon.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
 import type { Runtime } from '../../../../../src/common/runtime/runtime.ts';
@@ -118,6 +120,21 @@ describe('odradek doctor', () => {
       detail: expect.stringContaining('Invalid username or password'),
     });
     expect((await doctor(port, login('secret'))).ok).toBe(true);
+  });
+
+  test('does not call a cluster usable if a check fails for an unknown reason', async () => {
+    // It passes on only ApiVersions, whose key is 18.
+    const proxy = createServer(client => {
+      const upstream = connect(broker.portOf('PLAINTEXT'), '127.0.0.1');
+      for (const socket of [client, upstream]) socket.on('error', () => {});
+      upstream.pipe(client).on('close', () => upstream.destroy());
+      client.on('data', bytes => (bytes.readInt16BE(4) === 18 ? upstream.write(bytes) : client.destroy()));
+    });
+    const port = await freePort();
+    await once(proxy.listen(port, '127.0.0.1'), 'listening');
+    onTestFinished(() => void proxy.close());
+    const { exitCode, stdout } = await runTool(['doctor', `127.0.0.1:${port}`]);
+    expect([exitCode, stdout]).toEqual([1, expect.stringContaining('cannot use the cluster')]);
   });
 
   test('says that the listener has TLS, and what the client needs to trust it', async () => {
