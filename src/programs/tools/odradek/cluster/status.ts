@@ -10,10 +10,15 @@ import { clusterStatus, minInsyncReplicasOf } from '../../../../common/client/ad
 
 /** The most partitions that are listed one by one. */
 const LISTED_MAX = 20;
+const SLOW_MS = 10_000;
+const SLOW_NOTICE =
+  'Still waiting for the cluster. This command needs an active controller, so check that most controllers are running.';
 
 /** `odradek cluster status` */
 export async function printStatus(context: ToolContext, client: ClusterClient, json: boolean): Promise<void> {
-  const { clusterId, quorum, partitions, hostRisks, ...status } = await clusterStatus(client);
+  const notice = context.runtime.timers.after(SLOW_MS, () => context.complain(SLOW_NOTICE));
+  const found = await clusterStatus(client).finally(() => notice.cancel());
+  const { clusterId, quorum, partitions, hostRisks, ...status } = found;
   const brokers = status.brokers.map(each => ({
     id: each.id,
     address: `${each.host}:${each.port}`,

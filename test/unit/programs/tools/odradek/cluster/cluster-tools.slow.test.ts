@@ -323,6 +323,18 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     expect(printed.at(-1)).toBe('  orders-0: leader 1, not in sync: 3');
   });
 
+  test('status says what it waits for while no controller runs', async () => {
+    const { cluster, tool, context, printed } = await start({ brokers: 1 });
+    await cluster.controllers[0]!.kill();
+    const status = printStatus(context, tool, false);
+    await expect
+      .poll(() => printed, { timeout: 40_000 })
+      .toEqual([expect.stringContaining('active controller')]);
+    await cluster.controllers[0]!.start();
+    await status;
+    expect(printed.at(-1)).toMatch(/^0 partitions/);
+  });
+
   test('status names the partitions that are out of service among many others', async () => {
     const { cluster, admin, tool, context, printed } = await start({ brokers: 2 });
     const topics = [
