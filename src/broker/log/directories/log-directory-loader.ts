@@ -97,7 +97,10 @@ export async function loadLogDirectory(
     const cleanedUpTo = cleanerOffsets.get(key);
     // Records at the end of the log are not compacted, even if the checkpoint is higher than the log's end.
     if (kind === 'current' && cleanedUpTo !== undefined)
-      log.local.cleanerCheckpoint = min64(cleanedUpTo, log.logEndOffset);
+      log.local.cleanerCheckpoint = min64(
+        min64(cleanedUpTo, log.logEndOffset),
+        content.facts.cleanedUpTo ?? cleanedUpTo,
+      );
     if (log.local.owesSync) unsynced.push(log);
     found.onLog(log);
     loaded.push(log);

@@ -164,6 +164,7 @@ class LogLoader {
       facts: {
         ...recovery.facts,
         doubtful,
+        cleanedUpTo: recovery.cleanedUpTo,
         syncedOffset: max64(
           recovery.facts?.syncedOffset ?? 0,
           options.hadCleanShutdown ? nextOffset : min64(recovery.syncedOffset, nextOffset),

@@ -80,6 +80,21 @@ export class LogRecovery {
   }
 
   /**
+   * The highest cleaner checkpoint that fits the files. An old copy of them has records that compaction had removed. If
+   * they counted as compacted, the cleaner would remove their tombstones and keep the deleted values.
+   */
+  get cleanedUpTo(): Offset | undefined {
+    if (this.facts === undefined) return undefined;
+    const { segments, replacing = [], cleanedUpTo = INT64_MAX } = this.facts;
+    const sizes = new Map(segments.map(({ baseOffset, bytes = Infinity }) => [baseOffset, bytes]));
+    const larger = this.segments.all.find(
+      ({ baseOffset, writtenBytes }) =>
+        writtenBytes > (sizes.get(baseOffset) ?? 0) && !replacing.includes(baseOffset),
+    );
+    return min64(cleanedUpTo, larger?.baseOffset ?? INT64_MAX);
+  }
+
+  /**
    * Rule 3: sets aside each segment that begins inside the one before. A copy of the directory over an older copy
    * leaves such files, and an interrupted truncation leaves an empty one. The end of a segment is read unless it agrees
    * with the manifest: any log may have been compacted once. But that chance alone rebuilds no missing index.
@@ -240,12 +255,13 @@ export class LogRecovery {
   /** Rule 5, for a log that {@link needsOldestSegments}: an empty segment keeps its start. */
   private restoreStart(): void {
     const { environment, options, segments } = this;
-    const listed = this.facts?.segments.map(each => each.baseOffset) ?? [];
     const first = segments.first?.baseOffset ?? 0;
-    const [baseOffset = first] = listed;
-    if (!listed.includes(first) || max64(baseOffset, options.logStartOffset) >= first) return;
+    // Compaction keeps the base offset of the first segment, so even an outdated manifest shows it.
+    const baseOffset = this.facts?.segments[0]?.baseOffset ?? first;
+    if (max64(baseOffset, options.logStartOffset) >= first || options.isFuture) return;
     if (!needsOldestSegments({ ...options, environment })) return;
-    if (!options.isFuture && this.isSizeKnown(baseOffset)) this.addEmpty(baseOffset);
+    this.addEmpty(baseOffset);
+    this.shortened.set(segments.first!, 'load');
   }
 
   private addEmpty(baseOffset: Offset): void {

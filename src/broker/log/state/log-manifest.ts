@@ -39,6 +39,8 @@ export interface LogFacts {
   /** Up to this offset, a startup has read the starts of leader epochs from a log with corruption. */
   readonly learnedUpTo?: Offset | undefined;
   readonly doubtful?: readonly DoubtfulTxn[] | undefined;
+  /** These files are compacted at most up to here. The cleaner checkpoint is outside, and may be about other files. */
+  readonly cleanedUpTo?: Offset | undefined;
   readonly segments: readonly SegmentFacts[];
 }
 
@@ -207,6 +209,7 @@ export class LogManifest {
       keptStart,
       learnedUpTo,
       doubtful: doubtful.length > 0 ? doubtful : undefined,
+      cleanedUpTo: log.cleanerCheckpoint ?? 0,
       segments,
     });
     return crc32c(content) === stored ? undefined : content;

@@ -132,6 +132,55 @@ test('the oldest segment is copied back although a file of its name has the suff
   expect(await keysOf(own)).toBe('abcde');
 });
 
+test('all segments are copied back if the log has rolled since their removal', async () => {
+  const [before, other] = await Promise.all([filled(), filled()]);
+  const { disk } = before.runtime;
+  const [manifest] = before.filesLike(/manifest/);
+  const [old, lost] = [Buffer.from(disk.contentOf(manifest!)), before.filesLike(/\.log$/)];
+  for (const replica of [before, other]) {
+    replica.log.roll();
+    replica.append([keyedBatch([['f', '1']])]);
+  }
+  const own = await before.restart('kill', () => {
+    for (const path of lost) disk.removeFileSync(path);
+    disk.setContent(manifest!, old);
+  });
+  await own.repairFrom(other.source);
+  own.log.updateHighWatermark(own.log.logEndOffset);
+  expect(await keysOf(own)).toBe('abcdef');
+});
+
+test.each([
+  ['stop', /./],
+  ['kill', /./],
+  ['stop', /\/\d{20}\./],
+] as const)('a copy from before a compaction revives no deleted key (%s, files %s)', async (stop, files) => {
+  const before = await Replica.open({ ...COMPACT, deleteRetentionMs: 1, minCleanableDirtyRatio: 0 });
+  const { disk } = before.runtime;
+  const writeAndClean = async (replica: Replica, key: string): Promise<void> => {
+    replica.append([keyedBatch([[key, LARGE]])]);
+    replica.log.roll();
+    await replica.pass(60_000);
+  };
+  before.append([keyedBatch([['x', 'secret']]), keyedBatch([['x', null]])]);
+  await writeAndClean(before, 'a');
+  const copy = before.filesLike(files).map(path => [path, Buffer.from(disk.contentOf(path))] as const);
+  before.opened.manager.startCleanup();
+  await before.pass(60_000);
+  const own = await before.restart(stop, () => {
+    for (const path of before.filesLike(files)) disk.removeFileSync(path);
+    for (const [path, bytes] of copy) disk.setContent(path, bytes);
+  });
+  own.opened.manager.startCleanup();
+  for (const key of 'bcd') await writeAndClean(own, key);
+  expect(await keysOf(own)).toBe('abcd');
+});
+
+test.each(['stop', 'kill'] as const)('the cleaner checkpoint outlasts a %s', async stop => {
+  const own = await (await (await filled()).restart(stop)).restart(stop);
+  expect(own.log.local.cleanerCheckpoint).toBe(8);
+});
+
 test('a manifest from before a cleaning shows no loss', async () => {
   const before = await (await filled(false)).restart('stop');
   const { disk } = before.runtime;
