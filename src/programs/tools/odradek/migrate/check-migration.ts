@@ -2,6 +2,8 @@ import { clusterFindings } from '../../../findings/migration/cluster-findings.ts
 import { surveyCluster } from '../../../findings/migration/cluster-survey.ts';
 import { fileFindings } from '../../../findings/migration/file-findings.ts';
 import type { MigrationFinding } from '../../../findings/migration/finding.ts';
+import { misreadLines } from '../../../findings/migration/misread-lines.ts';
+import { readFile } from '../../../nodes/node-context.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 import { type AdminArguments, withCluster } from '../../frame/with-cluster.ts';
@@ -20,12 +22,13 @@ const EXIT_CODES = { ready: ExitCode.YES, blocked: ExitCode.NO, unknown: ExitCod
 export async function checkMigration(context: ToolContext, args: CheckArguments): Promise<number> {
   const { config: file } = args;
   const report = file === undefined ? undefined : await inspectFile(context, file, args.override);
+  const misread = file === undefined ? [] : misreadLines(file, readFile(context, file));
   const { clusterId, findings } = await withCluster(context, args, async client => {
     const survey = await surveyCluster(client);
     const ofFiles = report === undefined ? [] : fileFindings(context.runtime.disk, report, survey);
     return {
       clusterId: survey.clusterId,
-      findings: [...(await clusterFindings(client, survey, report?.config)), ...ofFiles],
+      findings: [...(await clusterFindings(client, survey, report?.config)), ...misread, ...ofFiles],
     };
   });
   const has = (result: MigrationFinding['result']): boolean => findings.some(each => each.result === result);

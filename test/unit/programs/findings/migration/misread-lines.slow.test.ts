@@ -1,0 +1,38 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { parsePropertiesFile } from '../../../../../src/common/config/properties/properties-file.ts';
+import { misreadLines } from '../../../../../src/programs/findings/migration/misread-lines.ts';
+import { runCommand } from '../../../../support/run-command.ts';
+import { temporaryFolder } from '../../../../support/broker-target.ts';
+
+const blockedKeys = (bytes: Buffer) => misreadLines('server.properties', bytes).flatMap(({ names }) => names);
+
+test.each([
+  ['\ufefflog.retention.hours=1\nnode.id=1\n', ['log.retention.hours']],
+  ['\ufeff# Zürich\r\nnode.id=1\r\n', []],
+  ['\ufeffnode.id=1\nnode.id=2\n', []],
+  ['node.id=1\nbroker.rack=z\\u00fcrich\nlog.dirs=/bücher\n', []],
+  ['node.id=1\nssl.key.password=p\\\n  ässwort\n', ['ssl.key.password']],
+])('the file %j has the blockers %j', (text, keys) => {
+  expect(blockedKeys(Buffer.from(text))).toEqual(keys);
+});
+
+test('a file in Latin-1 has no blocker', () => {
+  expect(blockedKeys(Buffer.from('broker.rack=zürich\n', 'latin1'))).toEqual([]);
+});
+
+test.runIf(process.platform !== 'win32')(
+  'the advice keeps the password that Java reads, and shows none',
+  async () => {
+    const folder = temporaryFolder('misread');
+    onTestFinished(() => folder.remove());
+    const path = join(folder.path, 'FILE');
+    writeFileSync(path, '\ufeff# A comment\nssl.key.password=pässwort\n');
+    const [finding] = misreadLines('FILE', readFileSync(path));
+    expect(JSON.stringify(finding)).not.toContain('sswort');
+    await runCommand('sh', ['-c', /perl .*/.exec(finding!.advice!)![0]], { cwd: folder.path });
+    expect(blockedKeys(readFileSync(path))).toEqual([]);
+    expect(parsePropertiesFile('FILE', readFileSync(path)).entries).toMatchObject([{ value: 'pÃ¤sswort' }]);
+  },
+);
