@@ -21,6 +21,9 @@ import type { Runtime, TlsSettings } from '../../../common/runtime/runtime.ts';
 import { type Finding, messageOf } from './finding.ts';
 
 const TIMEOUT_MS = 5_000;
+/** After failed logins from an address, a broker delays its refusals by up to this time. */
+const REFUSAL_DELAY_MS = 5_000;
+const LOGIN_OPTIONS = { timeoutMs: TIMEOUT_MS + REFUSAL_DELAY_MS, minVersion: 1 };
 const MAX_FRAME_BYTES = 100 * 1024 * 1024;
 
 const API_VERSIONS = { request: ApiVersionsRequest, response: ApiVersionsResponse };
@@ -186,9 +189,7 @@ const checkLogin: Step = async (runtime, address, security) => {
   const { tls, sasl } = security;
   const metadata = { request: MetadataRequest, response: MetadataResponse };
   try {
-    await asking(runtime, security, client =>
-      client.send(address, metadata, { topics: [] }, { timeoutMs: TIMEOUT_MS, minVersion: 1 }),
-    );
+    await asking(runtime, security, client => client.send(address, metadata, { topics: [] }, LOGIN_OPTIONS));
     return sasl === undefined
       ? undefined
       : { check: 'login', result: 'ok', detail: 'the broker accepts the login' };
@@ -236,7 +237,7 @@ async function mechanismsOf(
   const handshake = { request: SaslHandshakeRequest, response: SaslHandshakeResponse };
   try {
     const answer = await asking(runtime, { tls }, client =>
-      client.send(address, handshake, { mechanism: 'none' }, { timeoutMs: TIMEOUT_MS, minVersion: 1 }),
+      client.send(address, handshake, { mechanism: 'none' }, LOGIN_OPTIONS),
     );
     return answer.errorCode === Errors.UNSUPPORTED_SASL_MECHANISM ? answer.mechanisms : undefined;
   } catch {
@@ -249,10 +250,14 @@ async function versionsOf(
   address: HostAndPort,
   security: ConnectionSecurity,
 ): Promise<ReadonlyMap<number, VersionRange>> {
-  const { apiKeys } = await asking(runtime, security, client =>
-    client.send(address, API_VERSIONS, SOFTWARE, { timeoutMs: TIMEOUT_MS }),
-  );
-  return new Map(apiKeys.map(({ apiKey, ...range }) => [apiKey, range]));
+  // The connection asks for them. Apache Kafka closes it at a second request before the login, so none is sent.
+  const unsendable = { timeoutMs: TIMEOUT_MS, minVersion: ApiVersionsRequest.maxVersion + 1 };
+  return asking(runtime, security, async client => {
+    const error: unknown = await client.send(address, API_VERSIONS, SOFTWARE, unsendable).catch(each => each);
+    const versions = client.versionsOf(address);
+    if (versions === undefined) throw error;
+    return versions;
+  });
 }
 
 async function asking<T>(
@@ -263,6 +268,7 @@ async function asking<T>(
   const client = new NetworkClient(runtime, silentLogger, {
     clientId: 'odradek-doctor',
     connectTimeoutMs: TIMEOUT_MS,
+    refusalDelayMs: REFUSAL_DELAY_MS,
     maxFrameBytes: MAX_FRAME_BYTES,
     tls: tls && (() => tls),
     sasl,
