@@ -1,5 +1,5 @@
 import { type ChildProcess, type SpawnOptions, spawn, spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync, readlinkSync, type Stats, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
 import type { DiskError } from '../../runtime.ts';
@@ -60,18 +60,24 @@ export function parentInProc(pid: number): number | undefined {
 
 /** The directory in which a process has opened the file at `path`, if that is another one. Only Linux tells. */
 export function otherDirectoryOf(pid: number, path: string): string | undefined {
-  const isSame = (one: Stats, other: string): boolean => {
-    const found = statSync(other, { throwIfNoEntry: false });
-    return one.ino === found?.ino && one.dev === found.dev;
-  };
   try {
-    const file = statSync(path);
-    if (file.nlink < 2) return undefined;
-    const fd = readdirSync(`/proc/${pid}/fd`).find(each => isSame(file, `/proc/${pid}/fd/${each}`));
+    if (statSync(path).nlink < 2) return undefined;
+    const fd = readdirSync(`/proc/${pid}/fd`).find(each => isSameFile(path, `/proc/${pid}/fd/${each}`));
     const directory = dirname(readlinkSync(`/proc/${pid}/fd/${fd}`));
-    return isSame(statSync(`/proc/${pid}/root${directory}`), dirname(path)) ? undefined : directory;
+    const seenByProcess = `/proc/${pid}/root${directory}`;
+    return existsSync(seenByProcess) && !isSameFile(seenByProcess, dirname(path)) ? directory : undefined;
   } catch {
     return undefined;
+  }
+}
+
+/** Whether two paths lead to one file, as those of two processes may. `false` if one cannot be followed. */
+export function isSameFile(one: string, other: string): boolean {
+  try {
+    const [first, second] = [statSync(one, { bigint: true }), statSync(other, { bigint: true })];
+    return first.ino === second.ino && first.dev === second.dev;
+  } catch {
+    return false;
   }
 }
 

@@ -1,5 +1,5 @@
 import { constants } from 'node:os';
-import { resolve } from 'node:path';
+import { isAbsolute, join, resolve, sep } from 'node:path';
 import yargs from 'yargs';
 import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
 import { loadConfig } from '../../../nodes/configuration-files.ts';
@@ -8,7 +8,7 @@ import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { holders } from '../../../nodes/lock-holders.ts';
 import { hasProcDirectory, type ListedNode, listedNodes } from '../../../nodes/node-list.ts';
-import { processExists } from '../../../../common/runtime/node/platform/processes.ts';
+import { isSameFile, processExists } from '../../../../common/runtime/node/platform/processes.ts';
 import { signalServer } from '../../../../common/runtime/node/platform/stop-signals.ts';
 
 /** The options of `odradek server stop`. */
@@ -79,8 +79,7 @@ function chosenProcesses(context: ToolContext, { node, all, nodeId, processRole 
       throw new ToolError('give either a configuration or directory, or --all, --node-id, --process-role');
     const isDirectory = context.runtime.disk.statSync(resolve(context.workingDirectory, node))?.isDirectory;
     if (isDirectory === true) return holders(context, [resolve(context.workingDirectory, node)]);
-    const { config } = loadConfig(context, node);
-    return holders(context, [config.metadataLogDir, ...config.logDirs]);
+    return processesOfFile(context, node);
   }
   if (all === false && !ofAll) {
     throw new ToolError(
@@ -95,11 +94,32 @@ function chosenProcesses(context: ToolContext, { node, all, nodeId, processRole 
     return roles.size === config.processRoles.size && [...config.processRoles].every(role => roles.has(role));
   };
   const chosen = hasProcDirectory(context)
-    ? runningServers(context).filter(
-        ({ pid, words }) => isAnyChosen || isChosen(configOf(context, pid, words)),
-      )
+    ? runningServers(context).filter(server => isAnyChosen || isChosen(configOf(context, server)))
     : listedNodes(context).filter(each => isAnyChosen || isChosen(each));
   return chosen.map(({ pid }) => pid);
+}
+
+/** Relative directories mean those of the node's own working directory. Here they may be another node's. */
+function processesOfFile(context: ToolContext, path: string): number[] {
+  const { workingDirectory } = context;
+  const { config } = loadConfig(context, path);
+  const pids = holders(context, [config.metadataLogDir, ...config.logDirs]);
+  const given = ['metadata.log.dir', config.optionalList('log.dirs').length > 0 ? 'log.dirs' : 'log.dir'];
+  if (
+    given.flatMap(key => config.unchecked.text(key)?.split(',') ?? []).every(each => isAbsolute(each.trim()))
+  )
+    return pids;
+  const file = resolve(workingDirectory, path);
+  const servers = hasProcDirectory(context) ? runningServers(context) : [];
+  const own = servers.filter(each => isSameFile(file, pathOf(each))).map(({ pid }) => pid);
+  const [holder] = pids;
+  if (holder === undefined ? own.length === 0 : own.includes(holder)) return pids;
+  const isKnown = own.length > 0 || servers.some(({ pid }) => pid === holder);
+  if (!isKnown && file.startsWith(join(workingDirectory, sep))) return pids;
+  throw new ToolError(
+    `${path} has relative directories, and no node is known to use this file in ${workingDirectory}. ` +
+      "Nothing was stopped. Run the command in the node's working directory, or name its data directory",
+  );
 }
 
 interface RunningServer {
@@ -127,21 +147,32 @@ function runningServers(context: ToolContext): RunningServer[] {
   return servers;
 }
 
-/** The configuration that a running server was started with; `undefined` if it cannot be read any more. */
-function configOf(context: ToolContext, pid: number, words: readonly string[]): KafkaConfig | undefined {
+function argumentsOf({ pid, words }: RunningServer) {
   const { _: paths, override } = yargs([...words])
     .help(false)
     .version(false)
     .boolean(['format-if-new', 'console', 'registry'])
     .option('override', OVERRIDE_OPTION)
     .parseSync();
-  // The working directory of the server's process.
-  const workingDirectory = `/proc/${pid}/cwd`;
+  return { workingDirectory: `/proc/${pid}/cwd`, path: String(paths[0]), override };
+}
+
+/** The path of a server's configuration file. It is not normalized, because `cwd` is a symbolic link. */
+function pathOf(server: RunningServer): string {
+  const { workingDirectory, path } = argumentsOf(server);
+  return isAbsolute(path) ? path : `${workingDirectory}/${path}`;
+}
+
+/** The configuration that a running server was started with; `undefined` if it cannot be read any more. */
+function configOf(context: ToolContext, server: RunningServer): KafkaConfig | undefined {
+  const { workingDirectory, path, override } = argumentsOf(server);
   try {
-    return loadConfig({ ...context, workingDirectory }, String(paths[0]), override).config;
+    return loadConfig({ ...context, workingDirectory }, path, override).config;
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;
-    context.complain(`process ${pid} is left alone: its configuration cannot be read: ${error.message}`);
+    context.complain(
+      `process ${server.pid} is left alone: its configuration cannot be read: ${error.message}`,
+    );
     return undefined;
   }
 }

@@ -53,6 +53,24 @@ async function pretend(
   return child;
 }
 
+/** A process in `folder` that looks like a server of the file `node.properties` there, and locks its relative directory. */
+async function holdData(folder: string): Promise<ChildProcess> {
+  const cwd = join(root, folder);
+  mkdirSync(join(cwd, 'data'), { recursive: true });
+  const lines = ['node.id=1', 'process.roles=broker', 'controller.listener.names=C', 'log.dirs=data'];
+  writeFileSync(
+    join(cwd, 'node.properties'),
+    [...lines, 'controller.quorum.voters=2@localhost:9093'].join('\n'),
+  );
+  const lock = pathToFileURL(join(projectRoot, 'dist/common/runtime/node/platform/directory-lock.js'));
+  const program = `import('${lock}').then(({ takeLock }) => { takeLock('data/.lock'); console.log('runs'); });`;
+  const words = ['odradek', 'server', 'start', 'node.properties'];
+  const child = spawn(process.execPath, ['-e', `${program} process.stdin.resume()`, '--', ...words], { cwd });
+  servers.push(child);
+  await once(child.stdout, 'data');
+  return child;
+}
+
 /** Runs `odradek server stop`, and gives its exit code or error with the node ids of the servers that it has ended. */
 async function stop(...args: string[]): Promise<{ result: unknown; ended: number[] }> {
   const real = new NodeRuntime();
@@ -122,17 +140,23 @@ describe.runIf(existsSync('/proc/self/cmdline'))('odradek server stop', () => {
   });
 
   test('stops a node by its directory, but not by a copy with hard links', async () => {
-    mkdirSync(join(root, 'data'));
-    const lock = pathToFileURL(join(projectRoot, 'dist/common/runtime/node/platform/directory-lock.js'));
-    const program = `import('${lock}').then(({ takeLock }) => { takeLock('data/.lock'); console.log('runs'); });`;
-    const child = spawn(process.execPath, ['-e', `${program} process.stdin.resume()`], { cwd: root });
-    servers.push(child);
-    await once(child.stdout, 'data');
+    const child = await holdData('.');
     await runCommand('cp', ['-al', 'data', 'copy'], { cwd: root });
     expect(await stop('copy')).toEqual({ result: expect.stringContaining('is a hard link'), ended: [] });
     const exited = once(child, 'exit');
     expect((await stop('data')).result).toBe(0);
     expect(await exited).toEqual([null, 'SIGTERM']);
+  });
+
+  test('stops no other node whose relative directory is that of the file', async () => {
+    const refused = { result: expect.stringContaining('has relative directories'), ended: [] };
+    await holdData('test');
+    expect(await stop('test/node.properties')).toEqual(refused);
+    const exited = once(await holdData('.'), 'exit');
+    expect(await stop('test/node.properties')).toEqual(refused);
+    expect((await stop('node.properties')).result).toBe(0);
+    expect(await exited).toEqual([null, 'SIGTERM']);
+    expect(servers[0]!.signalCode).toBeNull();
   });
 
   test('stops all nodes with --all, and those of an id or of roles', async () => {
