@@ -15,11 +15,11 @@ import {
 import { guardClaim } from './lock-guard.ts';
 import { answerPings, answersPing } from './lock-ping.ts';
 import {
+  earlierSystemFiles,
   foreignSystemOf,
   formatSystem,
   isLocalClaim,
   ownSystem,
-  removeEarlierSystems,
   systemFileOf,
 } from './lock-system.ts';
 import { blockFor } from './refusals.ts';
@@ -87,10 +87,12 @@ function tryHold(path: string, file: LockedFile | undefined): DiskLock | undefin
     const system = ownSystem(path);
     const flush = system.fileSystem !== 'local';
     fs.writeFileSync(systemFileOf(path, own), formatSystem(system), { mode: 0o644, flush });
+    const earlier = earlierSystemFiles(path, own);
+    if (earlier.length > 0) refuseIfRemoved(path);
     if (!tryClaim(path, own, file?.fd)) return undefined;
     // The file stays open, so other machines would not see the claim until the cache is written back.
     if (file !== undefined && flush) fs.fdatasyncSync(file.fd);
-    removeEarlierSystems(path, own);
+    for (const each of earlier) removeFileSync(each);
     isHeld = true;
     if (system.fileSystem === 'local') return lock;
     const stopGuarding = guardClaim(path, own);
@@ -147,6 +149,12 @@ function refuseUnlessDead(path: string, claim: Claim, wasKernelLockFree: boolean
 function refuseIfAnswering(path: string, claim: Claim): void {
   if (claim.pid !== 0 && !isLocalClaim(path, claim) && answersPing(path, claim))
     throw new LockedError(path, undefined);
+}
+
+/** A description without its claim shows that somebody has removed the lock, possibly under its running holder. */
+function refuseIfRemoved(path: string): void {
+  const claim = readClaim(path);
+  if (claim?.pid === 0 && answersPing(path, claim)) throw new LockedError(path, undefined);
 }
 
 /** The id that the holder of the kernel's lock has in this PID namespace. */

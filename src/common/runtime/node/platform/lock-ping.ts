@@ -50,7 +50,7 @@ export function answersPing(path: string, claim: Claim): boolean {
   } finally {
     removeFileSync(ping);
   }
-  silentHolders.add(holder);
+  if (claim.pid !== 0) silentHolders.add(holder);
   return false;
 }
 

@@ -4,7 +4,6 @@ import { hostname, release } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { type FileSystemKind, fileSystemKindOf } from './file-system-kind.ts';
 import { bootOf, type Claim, isInContainer, ownBoot, readIfPresent } from './lock-claim.ts';
-import { removeFileSync } from './remove-files.ts';
 
 /*
  * Two systems can share a folder without sharing its locks, as Docker Desktop's containers and their host do. So before
@@ -56,12 +55,12 @@ export function formatSystem({ platform, fileSystem, machine, host }: LockSystem
   return `${platform} ${fileSystem} ${machine} ${host}\n`;
 }
 
-/** Removes the descriptions that the holders before `own` have left. */
-export function removeEarlierSystems(lockPath: string, own: Claim): void {
-  for (const name of fs.readdirSync(dirname(lockPath))) {
+/** The paths of the descriptions that the holders before `own` have left. */
+export function earlierSystemFiles(lockPath: string, own: Claim): string[] {
+  return fs.readdirSync(dirname(lockPath)).flatMap(name => {
     const [, lock, token] = /^(.+)\.([0-9a-f]{16})\.system$/.exec(name) ?? [];
-    if (lock === basename(lockPath) && token !== own.token) removeFileSync(join(dirname(lockPath), name));
-  }
+    return lock === basename(lockPath) && token !== own.token ? [join(dirname(lockPath), name)] : [];
+  });
 }
 
 /**

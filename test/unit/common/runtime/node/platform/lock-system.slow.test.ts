@@ -156,6 +156,14 @@ describe.runIf(process.platform === 'linux')('the lock of another kernel', () =>
     expect((await runOn({ ...NO_LOCKS, first: 'copy' })).answer).toMatch(/locked by another process$/);
   });
 
+  test('stays with a running holder if its file is removed', async () => {
+    const holder = await holdOn(DISK);
+    fs.rmSync(paths()[0]!);
+    for (const _ of [1, 2]) expect((await runOn(DISK)).answer).toMatch(/locked by another process$/);
+    await holder.kill();
+    await holdOn(DISK);
+  });
+
   test('ends a paused holder that has lost it, and no other', async () => {
     const { child } = await holdOn(NO_LOCKS);
     const ended = Promise.all([once(child, 'exit'), text(child.stderr)]);
