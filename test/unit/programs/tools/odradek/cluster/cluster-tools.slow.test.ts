@@ -330,7 +330,7 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     await expect
       .poll(() => printed, { timeout: 40_000 })
       .toEqual([expect.stringContaining('active controller')]);
-    await cluster.controllers[0]!.start();
+    await cluster.controllers[0]!.restart();
     await status;
     expect(printed.at(-1)).toMatch(/^0 partitions/);
   });
