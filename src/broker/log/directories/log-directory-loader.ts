@@ -94,13 +94,10 @@ export async function loadLogDirectory(
     for (const epoch of lossEpochs.get(key) ?? []) log.local.noteLoss(epoch);
     log.local.isHighWatermarkExact =
       kind === 'current' && directory.exactHighWatermarks.get(key) === log.highWatermark;
-    const cleanedUpTo = cleanerOffsets.get(key);
+    const { cleanedUpTo } = content.facts;
     // Records at the end of the log are not compacted, even if the checkpoint is higher than the log's end.
     if (kind === 'current' && cleanedUpTo !== undefined)
-      log.local.cleanerCheckpoint = min64(
-        min64(cleanedUpTo, log.logEndOffset),
-        content.facts.cleanedUpTo ?? cleanedUpTo,
-      );
+      log.local.cleanerCheckpoint = min64(cleanedUpTo, log.logEndOffset);
     if (log.local.owesSync) unsynced.push(log);
     found.onLog(log);
     loaded.push(log);

@@ -24,7 +24,7 @@ export interface LoadOptions {
   readonly remoteStart?: 'given' | 'epochs' | undefined;
   /** The partition is or may have been in the cleaner checkpoint, so that offsets may be missing anywhere. */
   readonly isCompacted?: boolean;
-  /** Compaction has left no gap above this offset, unless a crash has interrupted it. */
+  /** The partition's entry in the cleaner checkpoint. */
   readonly cleanerCheckpoint?: Offset | undefined;
   /** The corrupt segments that an earlier release has listed in `scrub-checkpoint`. */
   readonly suspects?: readonly SegmentFacts[];

@@ -80,18 +80,22 @@ export class LogRecovery {
   }
 
   /**
-   * The highest cleaner checkpoint that fits the files. An old copy of them has records that compaction had removed. If
-   * they counted as compacted, the cleaner would remove their tombstones and keep the deleted values.
+   * The cleaner checkpoint that fits the files. An old copy of them has records that compaction had removed. If those
+   * counted as compacted, the cleaner would remove their tombstones and keep the deleted values.
    */
   get cleanedUpTo(): Offset | undefined {
-    if (this.facts === undefined) return undefined;
-    const { segments, replacing = [], cleanedUpTo = INT64_MAX } = this.facts;
+    const { cleanerCheckpoint: checkpoint } = this.options;
+    if (checkpoint === undefined) return undefined;
+    // Compaction never enters the active segment.
+    const unrecorded = checkpoint > this.segments.active.baseOffset ? 0 : checkpoint;
+    if (this.facts === undefined) return unrecorded;
+    const { segments, replacing = [], cleanedUpTo = unrecorded } = this.facts;
     const sizes = new Map(segments.map(({ baseOffset, bytes = Infinity }) => [baseOffset, bytes]));
     const larger = this.segments.all.find(
       ({ baseOffset, writtenBytes }) =>
         writtenBytes > (sizes.get(baseOffset) ?? 0) && !replacing.includes(baseOffset),
     );
-    return min64(cleanedUpTo, larger?.baseOffset ?? INT64_MAX);
+    return min64(min64(checkpoint, cleanedUpTo), larger?.baseOffset ?? checkpoint);
   }
 
   /**
@@ -182,17 +186,19 @@ export class LogRecovery {
   }
 
   /**
-   * Rule 5, for a gap before a segment that is newer than the manifest: an old copy may have replaced the files of a
-   * running broker. Call it after the recovery, so that no batch is truncated for such a gap.
+   * Rule 5, for a gap before a segment that is newer than the manifest: an old copy may have replaced some of the
+   * files. Call it after the recovery, so that no batch is truncated for such a gap.
    */
   *findNewGaps(recoveredFrom: Offset = INT64_MAX): ReadSteps<void> {
     const { facts, segments, options } = this;
-    if (facts === undefined || facts.hasGaps || options.isFuture || !this.hasCopies) return;
-    const explainedUpTo = max64(facts.segments.at(-1)?.baseOffset ?? 0, options.cleanerCheckpoint ?? 0);
+    if (facts === undefined || options.isFuture || !this.hasCopies) return;
+    // The cleaner writes the manifest before it leaves a gap, but a follower copies further gaps without that.
+    if (facts.hasGaps && !options.hadCleanShutdown) return;
+    const lastListed = facts.segments.at(-1)?.baseOffset ?? 0;
     const found = new Map<LogSegment, DamageFinder>();
     for (const segment of segments.all) {
       const end = segments.higher(segment.baseOffset)?.baseOffset ?? 0;
-      if (end <= explainedUpTo || segment.damage.at(-1)?.endPosition === segment.writtenBytes) continue;
+      if (end <= lastListed || segment.damage.at(-1)?.endPosition === segment.writtenBytes) continue;
       if ((yield* segment.nextOffsetSteps()).nextOffset < end)
         found.set(segment, end > recoveredFrom ? 'start' : 'load');
     }

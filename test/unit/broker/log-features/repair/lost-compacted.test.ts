@@ -176,6 +176,43 @@ test.each([
   expect(await keysOf(own)).toBe('abcd');
 });
 
+test('a copy from before the first manifest is compacted from its start', async () => {
+  const before = await filled();
+  const own = await before.restart('stop', () => {
+    for (const path of before.filesLike(/manifest|00[2468]\./)) before.runtime.disk.removeFileSync(path);
+  });
+  expect(own.log.local.cleanerCheckpoint).toBe(0);
+});
+
+test('an old copy that overwrites a merged segment costs no key', async () => {
+  const replicas = await Promise.all(
+    [0, 1].map(() => Replica.open({ ...COMPACT, minCleanableDirtyRatio: 0 })),
+  );
+  const write = async (replica: Replica, keys: string): Promise<void> => {
+    for (const key of keys) {
+      replica.append([keyedBatch([[key, 'v']])]);
+      replica.log.roll();
+    }
+    await replica.until(replica.log.flush());
+    await replica.pass(60_000);
+  };
+  const [before, other] = replicas as [Replica, Replica];
+  const { disk } = before.runtime;
+  for (const replica of replicas) await write(replica, 'ab');
+  const copy = before.filesLike(/./).map(path => [path, Buffer.from(disk.contentOf(path))] as const);
+  for (const replica of replicas) {
+    replica.opened.manager.startCleanup();
+    await write(replica, 'cde');
+    replica.append([keyedBatch([['f', 'v']])]);
+  }
+  expect(before.log.segments.all.map(each => each.baseOffset)).toEqual([0, 5]);
+  const own = await before.restart('stop', () => {
+    for (const [path, bytes] of copy) disk.setContent(path, bytes);
+  });
+  await own.repairFrom(other.source);
+  expect(await keysOf(own)).toBe('abcdef');
+});
+
 test.each(['stop', 'kill'] as const)('the cleaner checkpoint outlasts a %s', async stop => {
   const own = await (await (await filled()).restart(stop)).restart(stop);
   expect(own.log.local.cleanerCheckpoint).toBe(8);
