@@ -1,6 +1,14 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -98,6 +106,11 @@ async function stop(...args: string[]): Promise<{ result: unknown; ended: number
     });
   } catch (error) {
     result = (error as Error).message;
+  }
+  // The command returns when a server has ended, which may be before this process has reaped it.
+  for (const server of servers) {
+    const isZombie = () => /^State:\s*Z/m.test(readFileSync(`/proc/${server.pid}/status`, 'utf8'));
+    if (server.signalCode === null && isZombie()) await once(server, 'exit');
   }
   const ended = servers.flatMap((server, index) => (server.signalCode === null ? [] : [index + 1]));
   return { result, ended };
