@@ -364,9 +364,13 @@ export class LogRecovery {
   ): ReadSteps<Offset> {
     const { options, segments, recordedEnd } = this;
     const last = unflushed.findLast(({ writtenBytes }) => writtenBytes > 0) ?? unflushed[0]!;
+    // A lost end that the manifest records as corruption does not become an unknown range through another crash.
+    const { segments: listed = [], unsyncedFrom } = this.facts ?? {};
+    const lostEnds = new Set(listed.filter(each => each.hasLostEnd).map(each => each.baseOffset));
     let lastEpoch = -1;
     let endOffset: Offset = 0;
     for (const segment of unflushed) {
+      const hasKnownLoss = unsyncedFrom === undefined && lostEnds.has(segment.baseOffset);
       options.onRecovery?.(segment);
       producers.updateMapEndOffset(segment.baseOffset);
       if (segment !== unflushed[0]) producers.takeSnapshot();
@@ -388,7 +392,8 @@ export class LogRecovery {
           return true;
         },
         keeps: range => {
-          const verdict = this.judge(range, isLast && range.endPosition === segment.writtenBytes);
+          const isTail = isLast && range.endPosition === segment.writtenBytes;
+          const verdict = hasKnownLoss && range.kind === 'missing' ? 'corrupt' : this.judge(range, isTail);
           if (verdict === 'truncated') cut = range;
           else this.register(segment, range, 'start', verdict === 'unknown');
           // Rule 12.

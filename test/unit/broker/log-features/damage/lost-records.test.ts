@@ -185,6 +185,15 @@ describe.each([{}, COMPACT])('files that an old copy replaces under a running br
     expect(await readAll(own.log)).toHaveLength(28);
   });
 
+  test('cost no later record in a second crash either', async () => {
+    const [first, other] = await Promise.all([written(true, false), written(true, false)]);
+    await first.pass(200);
+    const own = await first.restart('kill');
+    await own.repairFrom(other.source);
+    await own.pass(3_000);
+    expect([(await readAll(own.log)).length, own.filesLike(/set-aside/)]).toEqual([28, []]);
+  });
+
   test('are served with the gap if the log has no copies', async () => {
     expect(await readAll((await written(true, true, { hasCopies: () => false })).log)).toHaveLength(28);
   });
