@@ -37,6 +37,8 @@ import type { LoadedState } from '../state/log-state.ts';
 /** The state of a log, as loaded from disk or newly created. */
 export interface LoadedLog extends LoadedState {
   readonly hasRemovalCheckpoint: boolean;
+  /** See {@link LogRecovery.unrecordedRemovalsEnd}. */
+  readonly unrecordedRemovalsEnd: Offset;
   readonly facts: LoadedFacts;
   /** The segments that show signs of corruption, and must be checked. */
   readonly suspects: ReadonlyMap<LogSegment, DamageFinder>;
@@ -121,7 +123,7 @@ class LogLoader {
     const from = yield* recovery.startSteps();
     if (from !== undefined) yield* this.recover(producers, from);
     let end = yield* this.readEnd(producers);
-    yield* recovery.findNewGaps(this.recoveredFrom);
+    yield* recovery.findNewGaps(this.pause, this.recoveredFrom);
     if (end.nextOffset < options.logStartOffset) {
       // All remaining records are below the log start offset: they were deleted before.
       reportDeletion(this.environment.logger, options.directory, this.segments.all, {
@@ -152,6 +154,7 @@ class LogLoader {
       topicId,
       hasLostTopicId: topicId === undefined && isUnsynced && this.names.has(PARTITION_METADATA),
       hasRemovalCheckpoint: this.names.has(REMOVAL_CHECKPOINT),
+      unrecordedRemovalsEnd: recovery.unrecordedRemovalsEnd,
       directory: options.directory,
       isFuture: options.isFuture,
       config: options.config,

@@ -3,11 +3,11 @@ import { INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { isDiskError } from '../disk/log-directory-state.ts';
 import { setAsideFrom, setAsidePath, setAsideRange } from './set-aside-tail.ts';
-import { isNoRoom } from '../disk/log-dir-space.ts';
+import { isNoRoom, unlessFull } from '../disk/log-dir-space.ts';
 import { EpochLearner } from './epoch-learner.ts';
 import type { EpochEntry, LeaderEpochFileCache } from '../state/leader-epoch-file-cache.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
-import { offsetFromFileName } from '../format/log-file-names.ts';
+import { MANIFEST, offsetFromFileName } from '../format/log-file-names.ts';
 import {
   type DoubtfulTxn,
   doubtfulIn,
@@ -15,7 +15,7 @@ import {
   producersBefore,
 } from '../producers/doubtful-transactions.ts';
 import { updateProducerState } from '../producers/log-replay.ts';
-import { type LogFacts, parseFacts } from '../state/log-manifest.ts';
+import { formatFacts, type LogFacts, parseFacts, type SegmentFacts } from '../state/log-manifest.ts';
 import { confirmedEnd, judgeSegment, type SegmentWalk, walkSegment } from '../segment/segment-walk.ts';
 import { type DamagedRange, type DamageFinder, isFramed, lostEnd } from '../segment/damaged-range.ts';
 import { reportRemovedStart, offsetFields, reportHealing } from '../segment/deletion-report.ts';
@@ -38,6 +38,8 @@ export class LogRecovery {
   private readonly segments: LogSegments;
   /** The closed segments that may lack batches at their end, each with the finder of its damage. */
   private readonly shortened = new Map<LogSegment, DamageFinder>();
+  /** The segments whose lost end the manifest records as corruption. No further crash makes it an unknown range. */
+  private readonly knownLosses = new Set<LogSegment | undefined>();
   /** The lost ranges that have become gaps, because the log has no copies. */
   private readonly gaps: (LostRange & { readonly endOffset: Offset })[] = [];
   private hasTruncated = false;
@@ -96,6 +98,19 @@ export class LogRecovery {
         writtenBytes > (sizes.get(baseOffset) ?? 0) && !replacing.includes(baseOffset),
     );
     return min64(min64(checkpoint, cleanedUpTo), larger?.baseOffset ?? checkpoint);
+  }
+
+  /**
+   * Apache Kafka does not record the tombstones that it removes, and only the cleaner checkpoint shows where they may
+   * have been. If that is missing or about other files, they were below this offset.
+   */
+  get unrecordedRemovalsEnd(): Offset {
+    const { facts, options } = this;
+    const { baseOffset } = this.segments.active;
+    if (options.cleanerCheckpoint !== undefined)
+      return facts === undefined && options.cleanerCheckpoint > baseOffset ? baseOffset : 0;
+    if (facts !== undefined) return min64(facts.cleanedUpTo ?? 0, baseOffset);
+    return allowsGaps(options.config) ? baseOffset : 0;
   }
 
   /**
@@ -166,8 +181,9 @@ export class LogRecovery {
     const earlier = this.options.suspects?.map(each => ({ ...each, hasLostEnd: !mayBeCompacted }));
     for (const segment of yield* this.restoreEnd()) shortened.set(segment, 'start');
     this.restoreStart();
-    const listed = this.facts?.segments ?? earlier ?? [];
-    for (const { baseOffset, bytes = 0, foundBy, undecidedOffset, hasLostEnd } of listed) {
+    const listed: readonly SegmentFacts[] = this.facts?.segments ?? earlier ?? [];
+    const mayBeUnknown = this.facts === undefined || this.facts.unsyncedFrom !== undefined;
+    for (const { baseOffset, bytes = 0, foundBy, undecidedOffset, hasLostEnd, isEndUnknown } of listed) {
       const segment = segments.floor(baseOffset);
       if (segment === undefined) continue;
       segment.noteUndecided(undecidedOffset);
@@ -180,7 +196,9 @@ export class LogRecovery {
       if (isShorter || hasLostEnd) shortened.set(segment, finder);
       // A repair continues a lost end in a new segment, which is empty until the manifest has it.
       const next = hasLostEnd ? segments.higher(baseOffset) : undefined;
-      if (next?.writtenBytes === 0) shortened.set(next, finder);
+      const rest = next?.writtenBytes === 0 ? next : undefined;
+      if (rest !== undefined) shortened.set(rest, finder);
+      if (hasLostEnd && !(isEndUnknown ?? mayBeUnknown)) this.knownLosses.add(segment).add(rest);
     }
     yield* this.registerLosses(shortened);
   }
@@ -189,7 +207,7 @@ export class LogRecovery {
    * Rule 5, for a gap before a segment that is newer than the manifest: an old copy may have replaced some of the
    * files. Call it after the recovery, so that no batch is truncated for such a gap.
    */
-  *findNewGaps(recoveredFrom: Offset = INT64_MAX): ReadSteps<void> {
+  *findNewGaps(pause: WaitStep, recoveredFrom: Offset = INT64_MAX): ReadSteps<void> {
     const { facts, segments, options } = this;
     if (facts === undefined || options.isFuture || !this.hasCopies) return;
     // The cleaner writes the manifest before it leaves a gap, but a follower copies further gaps without that.
@@ -199,6 +217,7 @@ export class LogRecovery {
     for (const segment of segments.all) {
       const end = segments.higher(segment.baseOffset)?.baseOffset ?? 0;
       if (end <= lastListed || segment.damage.at(-1)?.endPosition === segment.writtenBytes) continue;
+      yield pause;
       if ((yield* segment.nextOffsetSteps()).nextOffset < end)
         found.set(segment, end > recoveredFrom ? 'start' : 'load');
     }
@@ -260,13 +279,16 @@ export class LogRecovery {
 
   /** Rule 5, for a log that {@link needsOldestSegments}: an empty segment keeps its start. */
   private restoreStart(): void {
-    const { environment, options, segments } = this;
-    const first = segments.first?.baseOffset ?? 0;
+    const { environment, options, segments, facts } = this;
     // Compaction keeps the base offset of the first segment, so even an outdated manifest shows it.
-    const baseOffset = this.facts?.segments[0]?.baseOffset ?? first;
-    if (max64(baseOffset, options.logStartOffset) >= first || options.isFuture) return;
-    if (!needsOldestSegments({ ...options, environment })) return;
-    this.addEmpty(baseOffset);
+    const [oldest, ...later] = facts?.segments ?? [];
+    if (oldest === undefined || options.isFuture || !needsOldestSegments({ ...options, environment })) return;
+    if (max64(oldest.baseOffset, options.logStartOffset) >= (segments.first?.baseOffset ?? 0)) return;
+    // The loss is recorded first: after a crash, the empty segment alone would look compacted.
+    const lost = { ...oldest, foundBy: oldest.foundBy ?? 'load', hasLostEnd: true };
+    const content = formatFacts({ ...facts!, segments: [lost, ...later] });
+    unlessFull(() => environment.disk.replaceFileSync(`${options.directory}/${MANIFEST}`, content));
+    this.addEmpty(oldest.baseOffset);
     this.shortened.set(segments.first!, 'load');
   }
 
@@ -364,13 +386,9 @@ export class LogRecovery {
   ): ReadSteps<Offset> {
     const { options, segments, recordedEnd } = this;
     const last = unflushed.findLast(({ writtenBytes }) => writtenBytes > 0) ?? unflushed[0]!;
-    // A lost end that the manifest records as corruption does not become an unknown range through another crash.
-    const { segments: listed = [], unsyncedFrom } = this.facts ?? {};
-    const lostEnds = new Set(listed.filter(each => each.hasLostEnd).map(each => each.baseOffset));
     let lastEpoch = -1;
     let endOffset: Offset = 0;
     for (const segment of unflushed) {
-      const hasKnownLoss = unsyncedFrom === undefined && lostEnds.has(segment.baseOffset);
       options.onRecovery?.(segment);
       producers.updateMapEndOffset(segment.baseOffset);
       if (segment !== unflushed[0]) producers.takeSnapshot();
@@ -393,7 +411,8 @@ export class LogRecovery {
         },
         keeps: range => {
           const isTail = isLast && range.endPosition === segment.writtenBytes;
-          const verdict = hasKnownLoss && range.kind === 'missing' ? 'corrupt' : this.judge(range, isTail);
+          const isKnown = range.kind === 'missing' && this.knownLosses.has(segment);
+          const verdict = isKnown ? 'corrupt' : this.judge(range, isTail);
           if (verdict === 'truncated') cut = range;
           else this.register(segment, range, 'start', verdict === 'unknown');
           // Rule 12.

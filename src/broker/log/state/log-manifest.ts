@@ -21,6 +21,8 @@ export interface SegmentFacts extends IndexFacts {
   readonly undecidedOffset?: Offset | undefined;
   /** See {@link LogSegment.hasLostEnd}. */
   readonly hasLostEnd?: boolean | undefined;
+  /** Whether that end is an unknown range, and not corruption. Earlier releases do not record it. */
+  readonly isEndUnknown?: boolean | undefined;
 }
 
 export interface LogFacts {
@@ -48,7 +50,7 @@ export interface LogFacts {
 export type LoadedFacts = Omit<LogFacts, 'segments'> & { readonly stored: number | undefined };
 
 /** The file has the CRC-32C of the JSON on its first line. An offset beyond 53 bits is a string. */
-function formatFacts(facts: LogFacts): Buffer {
+export function formatFacts(facts: LogFacts): Buffer {
   const json = JSON.stringify(facts, (_, value) => (typeof value === 'bigint' ? `${value}` : value));
   return Buffer.from(`${crc32c(Buffer.from(json))}\n${json}`);
 }
@@ -221,6 +223,7 @@ export class LogManifest {
       baseOffset: segment.baseOffset,
       ...(isSynced && { bytes: segment.writtenBytes, ...segment.indexes.facts }),
       ...(foundBy && { foundBy, undecidedOffset: segment.undecidedOffset, hasLostEnd: segment.hasLostEnd }),
+      ...(segment.hasLostEnd && { isEndUnknown: segment.damage.at(-1)!.isUnsynced === true }),
     };
   }
 }

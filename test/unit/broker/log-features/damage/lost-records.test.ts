@@ -199,6 +199,33 @@ describe.each([{}, COMPACT])('files that an old copy replaces under a running br
   });
 });
 
+test('a gap behind an unknown range costs no later record in a second crash', async () => {
+  async function replaced(isTorn: boolean): Promise<Replica> {
+    const replica = await Replica.open({ segmentBytes: 5 * SIZE });
+    const { disk } = replica.runtime;
+    const write = async (count: number): Promise<void> => {
+      replica.append(Array.from({ length: count }, () => batchOf({ count: 2 })));
+      await replica.runtime.pass(10);
+    };
+    await write(6);
+    await write(3);
+    const copy = replica.filesLike(/./).map(path => [path, Buffer.from(disk.contentOf(path))] as const);
+    await write(13);
+    return replica.restart('kill', () => {
+      remove(replica, /orders-0\/(?!0+[34]0\.)./);
+      for (const [path, bytes] of copy) disk.setContent(path, bytes);
+      if (isTorn) disk.damage(fileOf(10), 2 * SIZE, Buffer.alloc(SIZE));
+    });
+  }
+  const [first, other] = await Promise.all([replaced(true), replaced(false)]);
+  await first.pass(200);
+  const own = await first.restart('kill');
+  expect([own.log.damage.unsyncedFrom, rangesOf(own.log).at(-1)]).toEqual([14, 'missing 18..30']);
+  await own.repairFrom(other.source);
+  await own.pass(3_000);
+  expect([own.log.logEndOffset, (await readAll(own.log)).length]).toEqual([44, 32]);
+});
+
 test('lost offsets do not become a gap while a source is corrupt at both of their ends', async () => {
   const [before, other] = await Promise.all([filled(), filled()]);
   const own = await before.restart('stop', () => remove(before, /010\./));

@@ -2,10 +2,12 @@ import { hash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { COMPACT, keyedBatch, readCommitted } from '../../log/cleaner/cleaner-fixture.ts';
+import { LOG_DIR } from '../../log/log-fixture.ts';
 import { rangesOf } from '../damage/damage-fixture.ts';
 import { Replica, uncheckedSource } from './repair-fixture.ts';
 
 const LARGE = 'v'.repeat(1100);
+const CLEANER_CHECKPOINT = `${LOG_DIR}/cleaner-offset-checkpoint`;
 
 /** The keys a to e at the offsets 0, 2, 4, 6 and 8, each in its own segment. Compaction leaves a gap behind each. */
 async function filled(isCleaned = true): Promise<Replica> {
@@ -132,6 +134,24 @@ test('the oldest segment is copied back although a file of its name has the suff
   expect(await keysOf(own)).toBe('abcde');
 });
 
+test('the oldest segment is copied back after a crash at any step of the startup that misses it', async () => {
+  for (let steps = 0, left = -1; left < 0; steps++) {
+    const before = await filled(false);
+    const { disk } = before.runtime;
+    before.log.local.manifest.replacing = [0];
+    await before.until(before.log.local.manifest.write());
+    left = steps;
+    const lose = (): void => {
+      for (const path of before.filesLike(/000\./)) disk.removeFileSync(path);
+      disk.fault = operation => (operation !== 'read' && left-- <= 0 ? { code: 'EIO' } : undefined);
+    };
+    (await before.restart('kill', lose).catch(() => undefined))?.runtime.die();
+    disk.crash('keep');
+    const own = await Replica.open(COMPACT, new ManualRuntime({ disk }));
+    expect(rangesOf(own.log), `after ${steps} steps`).toEqual(['missing 0..2']);
+  }
+});
+
 test('all segments are copied back if the log has rolled since their removal', async () => {
   const [before, other] = await Promise.all([filled(), filled()]);
   const { disk } = before.runtime;
@@ -175,6 +195,59 @@ test.each([
   for (const key of 'bcd') await writeAndClean(own, key);
   expect(await keysOf(own)).toBe('abcd');
 });
+
+test('a copy from Apache Kafka revives no deleted key if the cleaner checkpoint is removed', async () => {
+  const before = await Replica.open({ ...COMPACT, deleteRetentionMs: 1, minCleanableDirtyRatio: 0 });
+  const { disk } = before.runtime;
+  before.append([keyedBatch([['x', 'secret']])]);
+  before.log.roll();
+  before.append([keyedBatch([['x', null]]), keyedBatch([['a', '1']])]);
+  before.log.roll();
+  // The checkpoint is about newer files, in which the value was compacted away.
+  before.log.local.cleanerCheckpoint = 2;
+  const own = await before.restart('stop', () => {
+    for (const path of [...before.filesLike(/manifest/), CLEANER_CHECKPOINT]) disk.removeFileSync(path);
+  });
+  own.opened.manager.startCleanup();
+  for (const key of 'bc') {
+    own.append([keyedBatch([[key, LARGE]])]);
+    own.log.roll();
+    await own.pass(60_000);
+  }
+  expect(await keysOf(own)).toBe('abc');
+});
+
+test.each([/removal-checkpoint/, /removal-checkpoint|manifest/])(
+  'a repair revives no key whose tombstone Apache Kafka has removed, without the cleaner checkpoint and %s',
+  async files => {
+    const config = { ...COMPACT, segmentBytes: 1300, deleteRetentionMs: 1, minCleanableDirtyRatio: 0 };
+    const [before, other] = await Promise.all([Replica.open(config), Replica.open(config)]);
+    before.opened.manager.startCleanup();
+    for (const records of [
+      [keyedBatch([['x', 'secret']]), keyedBatch([['a', LARGE]])],
+      [keyedBatch([['x', null]]), keyedBatch([['b', LARGE]])],
+      [keyedBatch([['c', LARGE]])],
+      [keyedBatch([['d', LARGE]])],
+    ])
+      for (const replica of [before, other]) {
+        replica.append(records);
+        replica.log.roll();
+        await replica.pass(60_000);
+      }
+    expect(await keysOf(before)).toBe('abcd');
+    const adopted = await before.restart('stop', () => {
+      for (const path of [...before.filesLike(files), CLEANER_CHECKPOINT])
+        before.runtime.disk.removeFileSync(path);
+    });
+    const own = await adopted.restart('stop', () =>
+      adopted.runtime.disk.removeFileSync(adopted.filesLike(/000\.log$/)[0]!),
+    );
+    await own.repairFrom(other.source);
+    const records = await readCommitted(own.log);
+    expect(records.findLast(({ key }) => key === 'x')?.value ?? null).toBeNull();
+    expect((await keysOf(own)).replaceAll('x', '')).toBe('abcd');
+  },
+);
 
 test('a copy from before the first manifest is compacted from its start', async () => {
   const before = await filled();
