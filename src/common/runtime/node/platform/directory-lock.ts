@@ -72,14 +72,14 @@ export function takeLock(path: string, lockers?: readonly KernelLocker[]): DiskL
       refuseOrAwaitName(path, attempt);
       continue;
     }
-    const lock = tryHold(path, file === 'unavailable' ? undefined : file);
+    const lock = tryHold(path, file === 'unavailable' ? undefined : file, claim === undefined);
     if (lock !== undefined) return lock;
   }
   throw new LockedError(path, undefined);
 }
 
 /** Closes `file` unless it returns the lock. */
-function tryHold(path: string, file: LockedFile | undefined): DiskLock | undefined {
+function tryHold(path: string, file: LockedFile | undefined, wasMissing: boolean): DiskLock | undefined {
   const own = ownClaim(file !== undefined);
   const lock = lockOf(path, own, file);
   let isHeld = false;
@@ -88,7 +88,7 @@ function tryHold(path: string, file: LockedFile | undefined): DiskLock | undefin
     const flush = system.fileSystem !== 'local';
     fs.writeFileSync(systemFileOf(path, own), formatSystem(system), { mode: 0o644, flush });
     const earlier = earlierSystemFiles(path, own);
-    if (earlier.length > 0) refuseIfRemoved(path);
+    if (earlier.length > 0) refuseIfRemoved(path, wasMissing);
     if (!tryClaim(path, own, file?.fd)) return undefined;
     // The file stays open, so other machines would not see the claim until the cache is written back.
     if (file !== undefined && flush) fs.fdatasyncSync(file.fd);
@@ -152,9 +152,14 @@ function refuseIfAnswering(path: string, claim: Claim): void {
 }
 
 /** A description without its claim shows that somebody has removed the lock, possibly under its running holder. */
-function refuseIfRemoved(path: string): void {
+function refuseIfRemoved(path: string, wasMissing: boolean): void {
+  // The holder answers through the file. Without the kernel's lock, it may not have been created yet.
+  if (wasMissing) fs.appendFileSync(path, '', { mode: 0o644 });
   const claim = readClaim(path);
-  if (claim?.pid === 0 && answersPing(path, claim)) throw new LockedError(path, undefined);
+  if (claim?.pid !== 0 || !answersPing(path, claim)) return;
+  // In a container, an empty file would count as Apache Kafka's.
+  if (wasMissing) removeFileSync(path);
+  throw new LockedError(path, undefined);
 }
 
 /** The id that the holder of the kernel's lock has in this PID namespace. */

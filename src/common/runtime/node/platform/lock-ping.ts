@@ -11,7 +11,7 @@ import { removeFileSync } from './remove-files.ts';
  * modification time of the lock. So an idle holder writes nothing, and no clocks are compared.
  */
 
-const WATCH_INTERVAL_MS = 500;
+export const WATCH_OPTIONS = { persistent: false, interval: 500 } as const;
 const ANSWER_WAITS_MAX = 20;
 const ANSWER_WAIT_MS = 100;
 
@@ -28,7 +28,7 @@ export function answerPings(path: string): () => void {
     const seconds = wallMs() / 1000;
     fs.utimes(path, seconds, seconds, () => {});
   };
-  fs.watchFile(`${path}.ping`, { persistent: false, interval: WATCH_INTERVAL_MS }, answer);
+  fs.watchFile(`${path}.ping`, WATCH_OPTIONS, answer);
   return () => fs.unwatchFile(`${path}.ping`, answer);
 }
 

@@ -22,6 +22,8 @@ interface System {
   /** The release of the kernel, if the process is in a container. */
   readonly containerOn?: string;
   readonly isFull?: boolean;
+  /** So many reads of the running holder fail. */
+  readonly badReads?: number;
   /** A subdirectory that the process locks first. */
   readonly first?: string;
   readonly locking?: 'taken' | 'held' | 'unavailable';
@@ -29,12 +31,13 @@ interface System {
 
 const PROGRAM = String.raw`
 const [directory, system, call] = process.argv.slice(1);
-const { mount, platform = 'linux', host = 'one', boot, isFull, first, containerOn, locking = 'taken' } = JSON.parse(system);
+let { mount, platform = 'linux', host = 'one', boot, isFull, badReads = 0, first, containerOn, locking = 'taken' } = JSON.parse(system);
 const files = {
   '/proc/sys/kernel/random/boot_id': platform === 'linux' ? (boot ?? crypto.randomUUID()) : '',
   '/proc/self/mounts': 'a ' + directory.replaceAll(' ', '\\040') + ' ' + mount + ' 0 0\nb / ext4 rw 0 0\n',
 };
-const { readFileSync, statSync } = fs;
+const { readFile, readFileSync, statSync } = fs;
+fs.readFile = (path, options, done) => badReads-- > 0 ? done({ code: 'ESTALE' }) : readFile(path, options, done);
 fs.readFileSync = (path, options) => files[path] ?? readFileSync(path, options);
 fs.statSync = (path, options) =>
   path === '/proc/self/ns/pid' ? { ino: containerOn ? 0xf0000123 : 0xeffffffc } : statSync(path, options);
@@ -144,6 +147,7 @@ describe.runIf(process.platform === 'linux')('the lock of another kernel', () =>
   test('counts as free without a ping only on a local disk of the same machine', async () => {
     await (await holdOn(DISK)).kill();
     expect((await runOn({ ...DISK, isFull: true }, 'checkLock')).answer).toBe('free');
+    expect((await runOn({ ...DISK, isFull: true })).answer).toBe('full');
     for (const system of [renamed(DISK), inContainer(DISK), NFS])
       expect((await runOn({ ...system, isFull: true }, 'checkLock')).answer).toBe('full');
   });
@@ -156,23 +160,30 @@ describe.runIf(process.platform === 'linux')('the lock of another kernel', () =>
     expect((await runOn({ ...NO_LOCKS, first: 'copy' })).answer).toMatch(/locked by another process$/);
   });
 
-  test('stays with a running holder if its file is removed', async () => {
-    const holder = await holdOn(DISK);
+  test.each<System>([
+    DISK,
+    { ...DISK, locking: 'unavailable' },
+    inContainer({ ...DISK, locking: 'unavailable' }),
+  ])('stays with a running holder if its file is removed (%j)', async system => {
+    const holder = await holdOn(system);
     fs.rmSync(paths()[0]!);
-    for (const _ of [1, 2]) expect((await runOn(DISK)).answer).toMatch(/locked by another process$/);
+    for (const _ of [1, 2]) expect((await runOn(system)).answer).toMatch(/locked by another process$/);
     await holder.kill();
-    await holdOn(DISK);
+    await holdOn(system);
   });
 
-  test('ends a paused holder that has lost it, and no other', async () => {
-    const { child } = await holdOn(NO_LOCKS);
-    const ended = Promise.all([once(child, 'exit'), text(child.stderr)]);
-    child.kill('SIGSTOP');
-    await holdOn(NO_LOCKS);
-    child.kill('SIGCONT');
-    expect(await ended).toEqual([[1, null], expect.stringContaining('has taken over this directory')]);
-    expect((await runOn(NO_LOCKS)).answer).toMatch(/locked by another process$/);
-  });
+  test.each([0, 3])(
+    'ends a paused holder that has lost it, and no other (%i failed reads)',
+    async badReads => {
+      const { child } = await holdOn({ ...NO_LOCKS, badReads });
+      const ended = Promise.all([once(child, 'exit'), text(child.stderr)]);
+      child.kill('SIGSTOP');
+      await holdOn(NO_LOCKS);
+      child.kill('SIGCONT');
+      expect(await ended).toEqual([[1, null], expect.stringContaining('has taken over this directory')]);
+      expect((await runOn(NO_LOCKS)).answer).toMatch(/locked by another process$/);
+    },
+  );
 
   test('names no process, because its id means another one here', async () => {
     await holdOn(MAC);
