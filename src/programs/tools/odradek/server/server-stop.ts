@@ -110,8 +110,10 @@ function processesOfFile(context: ToolContext, path: string): number[] {
   )
     return pids;
   const file = resolve(workingDirectory, path);
-  const servers = hasProcDirectory(context) ? runningServers(context) : [];
-  const own = servers.filter(each => isSameFile(file, pathOf(each))).map(({ pid }) => pid);
+  const servers = hasProcDirectory(context)
+    ? runningServers(context).map(server => ({ pid: server.pid, file: pathOf(server) }))
+    : listedNodes(context).filter(each => each.file);
+  const own = servers.filter(each => isSameFile(file, each.file!)).map(({ pid }) => pid);
   const [holder] = pids;
   if (holder === undefined ? own.length === 0 : own.includes(holder)) return pids;
   const isKnown = own.length > 0 || servers.some(({ pid }) => pid === holder);

@@ -77,7 +77,7 @@ export async function startServer(
   let isStopping = (): boolean => false;
   const releaseSignals = endOnSignals(() => done(0));
   receiveStopSignals();
-  if (!hasProcDirectory(context)) enlist(context, config, logger);
+  if (!hasProcDirectory(context)) enlist(context, config, options.file?.path, logger);
   try {
     const modules = await loadModules(context.runtime, logger, config, context.workingDirectory);
     await (options.prepareStorage?.() ?? prepareStorage(context, config, logger, options));
@@ -113,9 +113,9 @@ export async function startServer(
   }
 }
 
-function enlist(context: ToolContext, config: KafkaConfig, logger: Logger): void {
+function enlist(context: ToolContext, config: KafkaConfig, file: string | undefined, logger: Logger): void {
   try {
-    const entry = enlistNode(context, config);
+    const entry = enlistNode(context, config, file);
     process.once('exit', () => entry.release());
   } catch (error) {
     logger.warn("'odradek server stop' will find this node only by its configuration file", {

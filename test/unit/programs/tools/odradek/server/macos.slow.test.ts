@@ -48,6 +48,9 @@ test('on macOS a lock ends with its node, and server stop ends no program that h
   const first = start();
   await expect.poll(first.output).toContain('"started"');
   expect(await start().ended).toContain(`in use by process ${first.pid}`);
+  // The relative directory of this file means another one.
+  fs.cpSync(join(cwd, 'node.properties'), join(cwd, 'other/node.properties'));
+  expect(await server('stop', 'other/node.properties').ended).toContain('Nothing was stopped');
   await first.kill();
 
   const lock = join(cwd, 'data/.lock');
@@ -65,4 +68,8 @@ test('on macOS a lock ends with its node, and server stop ends no program that h
   await expect.poll(second.output).toContain('"started"');
   expect(await server('stop', '--node-id', String(port)).ended).toBe(`Stopped process ${second.pid}\n`);
   expect(fs.readdirSync(join(cwd, 'odradek/nodes')).join()).not.toContain(`controller-${first.pid}`);
+
+  const third = start();
+  await expect.poll(third.output).toContain('"started"');
+  expect(await server('stop', 'node.properties').ended).toBe(`Stopped process ${third.pid}\n`);
 });
