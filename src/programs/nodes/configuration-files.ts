@@ -13,9 +13,14 @@ export function readPropertiesFile(context: NodeContext, path: string): Properti
 }
 
 /** Collects the input of the configuration loader. Overrides are `key=value`. */
-export function configInput(context: NodeContext, path: string, overrides: readonly string[]): ConfigInput {
+export function configInput(
+  context: NodeContext,
+  path: string,
+  overrides: readonly string[],
+  bytes = readFile(context, path),
+): ConfigInput {
   return {
-    file: readPropertiesFile(context, path),
+    file: parsePropertiesFile(path, bytes),
     overrides: overrides.map(parseOverride),
     ...surroundingsOf(context),
   };

@@ -4,7 +4,11 @@ import {
   type RecognizedKey,
   recognizeBrokerKey,
 } from '../../../../common/config/keys/broker-keys.ts';
-import { type ConfigReport, inspectKafkaConfig } from '../../../../common/config/loader/config-loader.ts';
+import {
+  type ConfigInput,
+  type ConfigReport,
+  inspectKafkaConfig,
+} from '../../../../common/config/loader/config-loader.ts';
 import {
   type ConfigMessage,
   formatConfigMessage,
@@ -46,7 +50,7 @@ export async function checkConfig(
   file: string,
   options: CheckOptions,
 ): Promise<number> {
-  const report = await inspectFile(context, file, options.override);
+  const report = await inspectFile(context, configInput(context, file, options.override));
   if (options.json) printJson(context, reportAsJson(report));
   else printReport(context, report, options.all);
   return report.problems.length === 0 ? 0 : 1;
@@ -56,12 +60,8 @@ export async function checkConfig(
  * Runs the startup checks, including the TLS stores, and tries the Kerberos keys at the KDC. A misspelt listener name
  * is an error here. A node still starts with it, as Apache Kafka does, unless the key keeps clients out.
  */
-export async function inspectFile(
-  context: ToolContext,
-  file: string,
-  overrides: readonly string[],
-): Promise<CheckedFile> {
-  const report = inspectKafkaConfig(configInput(context, file, overrides));
+export async function inspectFile(context: ToolContext, input: ConfigInput): Promise<CheckedFile> {
+  const report = inspectKafkaConfig(input);
   if (report.config === undefined) return { ...report, unchecked: [] };
   const misspelt = unreadListenerKeys(report.config).filter(({ isMisspelt }) => isMisspelt);
   const isError = ({ key, message }: ConfigMessage): boolean =>

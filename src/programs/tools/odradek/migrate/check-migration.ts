@@ -3,6 +3,7 @@ import { surveyCluster } from '../../../findings/migration/cluster-survey.ts';
 import { fileFindings } from '../../../findings/migration/file-findings.ts';
 import type { MigrationFinding } from '../../../findings/migration/finding.ts';
 import { misreadLines } from '../../../findings/migration/misread-lines.ts';
+import { configInput } from '../../../nodes/configuration-files.ts';
 import { readFile } from '../../../nodes/node-context.ts';
 import { heading, printJson, printTable } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
@@ -21,8 +22,7 @@ const EXIT_CODES = { ready: ExitCode.YES, blocked: ExitCode.NO, unknown: ExitCod
 /** `odradek migrate check`. Resolves to the exit code. */
 export async function checkMigration(context: ToolContext, args: CheckArguments): Promise<number> {
   const { config: file } = args;
-  const report = file === undefined ? undefined : await inspectFile(context, file, args.override);
-  const misread = file === undefined ? [] : misreadLines(file, readFile(context, file));
+  const { report, misread = [] } = file === undefined ? {} : await checkFile(context, file, args.override);
   const { clusterId, findings } = await withCluster(context, args, async client => {
     const survey = await surveyCluster(client);
     const ofFiles = report === undefined ? [] : fileFindings(context.runtime.disk, report, survey);
@@ -48,6 +48,13 @@ export async function checkMigration(context: ToolContext, args: CheckArguments)
     );
   }
   return EXIT_CODES[answer];
+}
+
+/** Reads the file once, because it may be a pipe. */
+async function checkFile(context: ToolContext, file: string, overrides: readonly string[]) {
+  const bytes = readFile(context, file);
+  const report = await inspectFile(context, configInput(context, file, overrides, bytes));
+  return { report, misread: misreadLines(file, bytes) };
 }
 
 function printFindings(context: ToolContext, findings: readonly MigrationFinding[]): void {

@@ -1,8 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { createCluster } from '../../../../../src/cluster/create-cluster.ts';
 import { parsePropertiesFile } from '../../../../../src/common/config/properties/properties-file.ts';
 import { misreadLines } from '../../../../../src/programs/findings/migration/misread-lines.ts';
+import { projectRoot } from '../../../../support/project.ts';
 import { runCommand } from '../../../../support/run-command.ts';
 import { temporaryFolder } from '../../../../support/broker-target.ts';
 
@@ -36,3 +38,15 @@ test.runIf(process.platform !== 'win32')(
     expect(parsePropertiesFile('FILE', readFileSync(path)).entries).toMatchObject([{ value: 'pÃ¤sswort' }]);
   },
 );
+
+test.runIf(process.platform !== 'win32')('migrate check finds a byte-order mark in a pipe', async () => {
+  const cluster = await createCluster();
+  onTestFinished(() => cluster.close());
+  const script = 'printf %s "$1" | "$2" bin/odradek.mjs migrate check -c /dev/stdin -b "$3"';
+  const args = ['\ufefflog.retention.hours=1\n', process.execPath, cluster.bootstrapServers];
+  const { stdout } = await runCommand('sh', ['-c', script, 'sh', ...args], {
+    cwd: projectRoot,
+    allowedExitCodes: [2],
+  });
+  expect(stdout).toContain('Apache Kafka ignores log.retention.hours');
+});
