@@ -41,7 +41,7 @@ const FIRST_ANSWER_TIMEOUT_MS = 3_000;
 const RETRY_MS = 250;
 const CONNECT_TIMEOUT_MS = 5_000;
 /** After several wrong passwords from one address, a broker delays its refusal by this much. */
-const REFUSAL_DELAY_MS = 5_000;
+export const REFUSAL_DELAY_MS = 5_000;
 const MAX_FRAME_BYTES = 100 * 1024 * 1024;
 
 /** Errors after which the request is retried at the next broker. */

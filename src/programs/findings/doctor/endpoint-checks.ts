@@ -1,4 +1,5 @@
 import { silentLogger } from '../../../common/base/logger.ts';
+import { REFUSAL_DELAY_MS } from '../../../common/client/cluster/cluster-client.ts';
 import { SOFTWARE } from '../../../common/client/connection/client-connection.ts';
 import {
   type HostAndPort,
@@ -21,8 +22,6 @@ import type { Runtime, TlsSettings } from '../../../common/runtime/runtime.ts';
 import { type Finding, messageOf } from './finding.ts';
 
 const TIMEOUT_MS = 5_000;
-/** After failed logins from an address, a broker delays its refusals by up to this time. */
-const REFUSAL_DELAY_MS = 5_000;
 const LOGIN_OPTIONS = { timeoutMs: TIMEOUT_MS + REFUSAL_DELAY_MS, minVersion: 1 };
 const MAX_FRAME_BYTES = 100 * 1024 * 1024;
 
