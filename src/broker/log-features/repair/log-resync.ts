@@ -132,6 +132,8 @@ class LogResync {
   private readonly dropped = new Set<LogSegment>();
   /** The end of each range that no source has, by its first offset. */
   private readonly losses = new Map<Offset, Offset>();
+  /** The end offsets of the corrupt ranges of which the copy has a batch. */
+  private readonly filled = new Set<Offset>();
   private last: Run | undefined;
   /** The sources of all batches were compacted up to this offset. */
   private cleanOffset: Offset = INT64_MAX;
@@ -165,7 +167,8 @@ class LogResync {
       copy.local.removals.count = log.local.removals.count + 1;
       const repaired = replacements.promote(log, { isRepair: true });
       adopt(repaired);
-      for (const [damage, file] of files) attempt.report(repaired, damage, this.sources, file);
+      for (const [damage, file] of files)
+        attempt.report(repaired, damage, this.sources, file, !this.filled.has(damage.endOffset));
       for (const [from, to] of this.losses) reportLoss(attempt.environment, repaired, NO_COPY, from, to);
       checkerOf(log).refresh();
       return true;
@@ -218,6 +221,9 @@ class LogResync {
       const batches = read.copy === own ? read.batches : await this.withOwn(read);
       if (this.doubts(await this.transactions.findWrongAbort(offset, batches))) return false;
       if (copy.isShortOfSpace) throw new RepairRefusedError('the disk is full');
+      for (const { firstOffset, endOffset } of log.damage.all)
+        if (batches.some(each => each.baseOffset < endOffset && each.nextOffset > firstOffset))
+          this.filled.add(endOffset);
       // Retention and compaction go by segments, so the copy keeps their borders.
       const { baseOffset } = log.segments.floor(batches[0]!.baseOffset) ?? copy.segments.active;
       if (baseOffset >= offset && copy.segments.active.stagedBytes > 0) copy.roll();

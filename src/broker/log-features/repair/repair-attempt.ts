@@ -108,12 +108,22 @@ export class RepairAttempt {
     return path;
   }
 
-  /** Logs the healing act for a range. `log` has taken its records from `sources`, and has `file` with its bytes. */
-  report(log: UnifiedLog, range: Damage, sources: ReadonlySet<string>, file: string | undefined): void {
+  /**
+   * Logs the healing act for a range. `log` has taken its records from `sources`, and has `file` with its bytes.
+   * `isGap`: they had no batch in the range.
+   */
+  report(
+    log: UnifiedLog,
+    range: Damage,
+    sources: ReadonlySet<string>,
+    file: string | undefined,
+    isGap = false,
+  ): void {
     const isCopied = hasRecords(log, range);
-    const message = isCopied
-      ? 'corrupt records were repaired from a verified copy'
-      : 'corrupt bytes without needed records were removed';
+    const copied = isGap
+      ? 'a corrupt range is now a gap: its source has no records there, because they were compacted away or lost'
+      : 'corrupt records were repaired from a verified copy';
+    const message = isCopied ? copied : 'corrupt bytes without needed records were removed';
     const { logger, healing } = this.environment;
     reportHealing({ logger: logger.child('repair'), healing }, 'repair', message, {
       ...(isCopied ? { ...offsetsOf(log, range), source: [...sources].join(', ') } : log.topicPartition),

@@ -30,6 +30,7 @@ async function without(files: RegExp, stop: 'stop' | 'kill' = 'stop', options = 
   return before.restart(stop, remove, undefined, options);
 }
 
+const messagesOf = ({ logger }: Replica) => logger.entries.map(each => each.message).join();
 const keysOf = async ({ log }: Replica) => (await readCommitted(log)).map(each => each.key).join('');
 
 test.each([
@@ -43,6 +44,7 @@ test.each([
     expect(rangesOf(own.log)).toEqual(['missing 1..4']);
     await own.repairFrom((await filled(isCleaned)).source);
     expect(await keysOf(own)).toBe('abcde');
+    expect(messagesOf(own)).toContain('repaired from a verified copy');
   },
 );
 
@@ -65,7 +67,19 @@ test.each([
     await replica.pass(5_000);
     expect(await keysOf(replica)).toBe(keys);
   }
-  expect(own.logger.entries.map(each => each.message).join()).toContain('no other copy');
+  expect(messagesOf(own)).toContain('no other copy');
+});
+
+test('a gap that the source has accepted as a loss is not reported as repaired', async () => {
+  const [own, other] = await Promise.all([without(/000\./), without(/000\./)]);
+  await other.repairFrom(own.source);
+  await own.repairFrom({
+    name: 'broker 3',
+    read: async at => ({ ...(await other.source.read(at)), removals: undefined }),
+  });
+  expect([rangesOf(own.log), await keysOf(own)]).toEqual([[], 'bcde']);
+  expect(messagesOf(own)).toContain('is now a gap');
+  expect(messagesOf(own)).not.toContain('repaired from');
 });
 
 test.each(Array.from({ length: 30 }, (_, seed) => seed))(
