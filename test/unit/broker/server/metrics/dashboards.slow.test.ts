@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { TestCluster } from '../../../../support/test-cluster.ts';
 import { runTool } from '../../../../support/tool-runner.ts';
 import { scrape } from './scrape.ts';
@@ -105,7 +105,11 @@ test('a second name has the samples of the first', async () => {
   expect(counts.reduce((sum, [first]) => sum + first!, 0)).toBe(2);
 });
 
-test('the leader of the quorum appends and commits, and the others fetch', async () => {
+// A leader that has only just been elected has committed nothing yet.
+test('the leader of the quorum appends and commits, and the others fetch', () =>
+  vi.waitFor(expectQuorumActivity, 10_000));
+
+async function expectQuorumActivity(): Promise<void> {
   for (const [index, page] of (await pages()).entries()) {
     const raft = (name: string): number => page.get(`kafka_server_raftmetrics_${name}`)!;
     expect(raft('log_end_offset')).toBeGreaterThanOrEqual(raft('high_watermark'));
@@ -119,7 +123,7 @@ test('the leader of the quorum appends and commits, and the others fetch', async
       expect(page.get('kafka_server_raftchannelmetrics_incoming_byte_total')).toBeGreaterThan(500);
     }
   }
-});
+}
 
 test('each partition is published by one broker, also when it has no leader', async () => {
   const [stopped, ...others] = cluster.nodes;
