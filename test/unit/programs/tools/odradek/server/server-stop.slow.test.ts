@@ -107,10 +107,11 @@ async function stop(...args: string[]): Promise<{ result: unknown; ended: number
   } catch (error) {
     result = (error as Error).message;
   }
-  // The command returns when a server has ended, which may be before this process has reaped it.
+  // The command returns when a server has ended, which may be before this process has reaped it or emitted its exit.
   for (const server of servers) {
-    const isZombie = () => /^State:\s*Z/m.test(readFileSync(`/proc/${server.pid}/status`, 'utf8'));
-    if (server.signalCode === null && isZombie()) await once(server, 'exit');
+    const status = `/proc/${server.pid}/status`;
+    const hasEnded = () => !existsSync(status) || /^State:\s*Z/m.test(readFileSync(status, 'utf8'));
+    if (server.signalCode === null && server.exitCode === null && hasEnded()) await once(server, 'exit');
   }
   const ended = servers.flatMap((server, index) => (server.signalCode === null ? [] : [index + 1]));
   return { result, ended };
