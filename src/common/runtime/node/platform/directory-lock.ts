@@ -13,7 +13,7 @@ import {
   readClaim,
 } from './lock-claim.ts';
 import { guardClaim } from './lock-guard.ts';
-import { answerPings, answersPing } from './lock-ping.ts';
+import { answerPings, pingHolder } from './lock-ping.ts';
 import {
   earlierSystemFiles,
   foreignSystemOf,
@@ -56,8 +56,7 @@ export function checkLock(path: string, lockers?: readonly KernelLocker[]): void
     }
     if (state === 'unavailable') refuseHiddenKafka(path, claim);
     refuseUnlessDead(path, claim, state === 'free');
-    refuseIfAnswering(path, claim);
-    if (readClaim(path)?.token === claim.token) return;
+    if (isSilent(path, claim) && readClaim(path)?.token === claim.token) return;
   }
   throw new LockedError(path, undefined);
 }
@@ -88,8 +87,13 @@ function tryHold(path: string, file: LockedFile | undefined, wasMissing: boolean
     const flush = system.fileSystem !== 'local';
     fs.writeFileSync(systemFileOf(path, own), formatSystem(system), { mode: 0o644, flush });
     const earlier = earlierSystemFiles(path, own);
-    if (earlier.length > 0) refuseIfRemoved(path, wasMissing);
-    if (!tryClaim(path, own, file?.fd)) return undefined;
+    // A description without its claim shows that somebody has removed the lock, possibly under its running holder.
+    const mayBeRemoved = earlier.length > 0;
+    // That holder answers through the file. Without the kernel's lock, it may not have been created yet.
+    if (mayBeRemoved && wasMissing) fs.appendFileSync(path, '', { mode: 0o644 });
+    const found = readClaim(path);
+    if (mayBeRemoved && !isRemovedHolderSilent(path, found, wasMissing)) return undefined;
+    if (!tryClaim(path, own, found, file?.fd)) return undefined;
     // The file stays open, so other machines would not see the claim until the cache is written back.
     if (file !== undefined && flush) fs.fdatasyncSync(file.fd);
     for (const each of earlier) removeFileSync(each);
@@ -146,17 +150,18 @@ function refuseUnlessDead(path: string, claim: Claim, wasKernelLockFree: boolean
   if (holder !== 'ended') throw new LockedError(path, holder);
 }
 
-function refuseIfAnswering(path: string, claim: Claim): void {
-  if (claim.pid !== 0 && !isLocalClaim(path, claim) && answersPing(path, claim))
-    throw new LockedError(path, undefined);
+/** Throws {@link LockedError} if the holder answers. `false` if the lock changed meanwhile. */
+function isSilent(path: string, claim: Claim): boolean {
+  const result = claim.pid === 0 || isLocalClaim(path, claim) ? 'silent' : pingHolder(path, claim);
+  if (result === 'answered') throw new LockedError(path, undefined);
+  return result === 'silent';
 }
 
-/** A description without its claim shows that somebody has removed the lock, possibly under its running holder. */
-function refuseIfRemoved(path: string, wasMissing: boolean): void {
-  // The holder answers through the file. Without the kernel's lock, it may not have been created yet.
-  if (wasMissing) fs.appendFileSync(path, '', { mode: 0o644 });
-  const claim = readClaim(path);
-  if (claim?.pid !== 0 || !answersPing(path, claim)) return;
+/** As {@link isSilent}, for a holder whose claim is no longer in the file. */
+function isRemovedHolderSilent(path: string, found: Claim | undefined, wasMissing: boolean): boolean {
+  if (found === undefined) return false;
+  const result = found.pid === 0 ? pingHolder(path, found) : 'silent';
+  if (result !== 'answered') return result === 'silent';
   // In a container, an empty file would count as Apache Kafka's.
   if (wasMissing) removeFileSync(path);
   throw new LockedError(path, undefined);
@@ -170,23 +175,23 @@ function visibleHolder(path: string): number | undefined {
   return typeof holder === 'number' ? holder : undefined;
 }
 
-/** Puts `own` into the file. `false` if the lock changed meanwhile; throws {@link LockedError} if it is held. */
-function tryClaim(path: string, own: Claim, fd: number | undefined): boolean {
+/** Replaces `found` by `own`. `false` if the lock changed meanwhile; throws {@link LockedError} if it is held. */
+function tryClaim(path: string, own: Claim, found: Claim | undefined, fd: number | undefined): boolean {
   const draft = `${path}.${randomBytes(8).toString('hex')}.tmp`;
   try {
     fs.writeFileSync(draft, formatClaim(own), { flag: 'wx', mode: 0o644 });
-    return (fd === undefined && tryLink(draft, path)) || trySucceed(path, draft, fd);
+    return found === undefined
+      ? fd === undefined && tryLink(draft, path)
+      : trySucceed(path, draft, found, fd);
   } finally {
     removeFileSync(draft);
   }
 }
 
 /** Takes over from a dead claim, or from a file without a claim. */
-function trySucceed(path: string, draft: string, fd: number | undefined): boolean {
-  const dead = readClaim(path);
-  if (dead === undefined) return false;
+function trySucceed(path: string, draft: string, dead: Claim, fd: number | undefined): boolean {
   refuseUnlessDead(path, dead, fd !== undefined);
-  refuseIfAnswering(path, dead);
+  if (!isSilent(path, dead)) return false;
 
   // A successor may have died between its two takeover steps. Then its claim is the one to take over.
   const steps = [`${path}.${dead.token}`];

@@ -32,10 +32,13 @@ export function answerPings(path: string): () => void {
   return () => fs.unwatchFile(`${path}.ping`, answer);
 }
 
-/** Whether the holder of `claim` answers. Blocks until it does, the claim is gone, or 2 s have passed. */
-export function answersPing(path: string, claim: Claim): boolean {
+/**
+ * Asks the holder of `claim`, and blocks for up to 2 s. `changed` shows nothing about the holder: the claim has left the
+ * file, so the caller must begin again.
+ */
+export function pingHolder(path: string, claim: Claim): 'answered' | 'silent' | 'changed' {
   const holder = `${path} ${claim.token}`;
-  if (silentHolders.has(holder)) return false;
+  if (silentHolders.has(holder)) return 'silent';
   const modifiedMs = (): number | undefined => fs.statSync(path, { throwIfNoEntry: false })?.mtimeMs;
   const before = modifiedMs();
   const ping = `${path}.ping`;
@@ -44,14 +47,14 @@ export function answersPing(path: string, claim: Claim): boolean {
       renew(ping);
       blockFor(ANSWER_WAIT_MS);
       const isTouched = modifiedMs() !== before;
-      if (readClaim(path)?.token !== claim.token) return false;
-      if (isTouched) return true;
+      if (readClaim(path)?.token !== claim.token) return 'changed';
+      if (isTouched) return 'answered';
     }
   } finally {
     removeFileSync(ping);
   }
   if (claim.pid !== 0) silentHolders.add(holder);
-  return false;
+  return 'silent';
 }
 
 /** A watch reports only changes, so it would miss a file that was there before it. */

@@ -24,6 +24,8 @@ interface System {
   readonly isFull?: boolean;
   /** So many reads of the running holder fail. */
   readonly badReads?: number;
+  /** The lock file vanishes after this many writes of the process, as if a refused rival had removed it. */
+  readonly removedAfter?: number;
   /** A subdirectory that the process locks first. */
   readonly first?: string;
   readonly locking?: 'taken' | 'held' | 'unavailable';
@@ -31,12 +33,16 @@ interface System {
 
 const PROGRAM = String.raw`
 const [directory, system, call] = process.argv.slice(1);
-let { mount, platform = 'linux', host = 'one', boot, isFull, badReads = 0, first, containerOn, locking = 'taken' } = JSON.parse(system);
+let { mount, platform = 'linux', host = 'one', boot, isFull, badReads = 0, removedAfter, first, containerOn, locking = 'taken' } = JSON.parse(system);
 const files = {
   '/proc/sys/kernel/random/boot_id': platform === 'linux' ? (boot ?? crypto.randomUUID()) : '',
   '/proc/self/mounts': 'a ' + directory.replaceAll(' ', '\\040') + ' ' + mount + ' 0 0\nb / ext4 rw 0 0\n',
 };
-const { readFile, readFileSync, statSync } = fs;
+const { readFile, readFileSync, statSync, writeFileSync } = fs;
+fs.writeFileSync = (...args) => {
+  writeFileSync(...args);
+  if (--removedAfter === 0) fs.rmSync(path.join(directory, '.lock'), { force: true });
+};
 fs.readFile = (path, options, done) => badReads-- > 0 ? done({ code: 'ESTALE' }) : readFile(path, options, done);
 fs.readFileSync = (path, options) => files[path] ?? readFileSync(path, options);
 fs.statSync = (path, options) =>
@@ -171,6 +177,19 @@ describe.runIf(process.platform === 'linux')('the lock of another kernel', () =>
     await holder.kill();
     await holdOn(system);
   });
+
+  test.each(['taken', 'unavailable'] as const)(
+    'stays with that holder if the file vanishes again during a start (%s)',
+    async locking => {
+      await holdOn({ ...DISK, locking });
+      for (const removedAfter of [1, 2, 3]) {
+        fs.writeFileSync(join(directory, '.lock'), '');
+        expect((await runOn({ ...DISK, locking, removedAfter })).answer).toMatch(
+          /locked by another process$/,
+        );
+      }
+    },
+  );
 
   test.each([0, 3])(
     'ends a paused holder that has lost it, and no other (%i failed reads)',
