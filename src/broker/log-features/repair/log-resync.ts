@@ -221,7 +221,7 @@ class LogResync {
       const batches = read.copy === own ? read.batches : await this.withOwn(read);
       if (this.doubts(await this.transactions.findWrongAbort(offset, batches))) return false;
       if (copy.isShortOfSpace) throw new RepairRefusedError('the disk is full');
-      for (const { firstOffset, endOffset } of log.damage.all)
+      for (const { firstOffset, endOffset } of log.damage.overlapping(offset, batches.at(-1)!.nextOffset))
         if (batches.some(each => each.baseOffset < endOffset && each.nextOffset > firstOffset))
           this.filled.add(endOffset);
       // Retention and compaction go by segments, so the copy keeps their borders.
@@ -307,7 +307,7 @@ class LogResync {
     source: CheckedCopy,
   ): readonly RecordBatch[] {
     const { last, copy } = this;
-    const { segments, logEndOffset } = this.attempt.log;
+    const { segments, logEndOffset, manifest } = this.attempt.log.local;
     const offset = copy.logEndOffset;
     const isSame =
       last?.source === source &&
@@ -315,12 +315,13 @@ class LogResync {
       last.removals.endOffset === removals.endOffset;
     const run = isSame ? last : { source, removals, startOffset: offset, cleanBefore: this.cleanOffset };
     const border = segments.higher(batches[0]!.baseOffset)?.baseOffset ?? logEndOffset;
+    const possibleEnd = max64(removals.endOffset, source === this.own ? manifest.unrecordedRemovalsEnd : 0);
     const admitted = leading(batches, (batch, from = offset) => {
       if (batch.baseOffset >= border || batch.nextOffset > logEndOffset) return false;
-      if (isWholeFrom(from, batch) || from >= removals.endOffset) return true;
-      const removedEnd = min64(removals.endOffset, batch.nextOffset);
-      if (!this.mayLack(run, removedEnd)) return false;
-      this.removedEnd = max64(this.removedEnd, removedEnd);
+      if (isWholeFrom(from, batch) || from >= possibleEnd) return true;
+      if (!this.mayLack(run, min64(possibleEnd, batch.nextOffset))) return false;
+      if (from < removals.endOffset)
+        this.removedEnd = max64(this.removedEnd, min64(removals.endOffset, batch.nextOffset));
       return true;
     });
     if (admitted.length === 0) throw new NoCopyError(`it is compacted otherwise at offset ${offset}`);

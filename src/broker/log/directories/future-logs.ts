@@ -108,8 +108,7 @@ export class FutureLogs {
     const path = `${target.path}/${logDirectoryName(topicPartition)}`;
     const swap = (): UnifiedLog => {
       future.local.removals.copyNow(current.local.removals);
-      future.local.manifest.keptStart = current.local.manifest.keptStart;
-      future.local.manifest.addDoubtful(current.local.manifest.doubtful);
+      future.local.manifest.inherit(current.local.manifest);
       future.local.closeNow();
       disk.renameSync(future.directory, path);
       disk.syncDirectorySync(target.path);

@@ -98,8 +98,6 @@ export async function loadLogDirectory(
     // Records at the end of the log are not compacted, even if the checkpoint is higher than the log's end.
     if (kind === 'current' && cleanedUpTo !== undefined)
       log.local.cleanerCheckpoint = min64(cleanedUpTo, log.logEndOffset);
-    if (kind === 'current' && content.unrecordedRemovalsEnd > log.logStartOffset)
-      await log.local.removals.assume(content.unrecordedRemovalsEnd);
     if (log.local.owesSync) unsynced.push(log);
     found.onLog(log);
     loaded.push(log);

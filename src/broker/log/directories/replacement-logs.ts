@@ -138,8 +138,7 @@ export class ReplacementLogs {
       copy.local.leaderEpochCache.clear();
       for (const { epoch, startOffset } of current.epochEntries)
         copy.local.leaderEpochCache.assign(epoch, startOffset);
-      copy.local.manifest.keptStart = current.local.manifest.keptStart;
-      copy.local.manifest.addDoubtful(current.local.manifest.doubtful);
+      copy.local.manifest.inherit(current.local.manifest);
       copy.producerState.recall(current.producerState.activeProducers, current.logStartOffset);
     }
     const swap = (): UnifiedLog => {

@@ -37,8 +37,6 @@ import type { LoadedState } from '../state/log-state.ts';
 /** The state of a log, as loaded from disk or newly created. */
 export interface LoadedLog extends LoadedState {
   readonly hasRemovalCheckpoint: boolean;
-  /** See {@link LogRecovery.unrecordedRemovalsEnd}. */
-  readonly unrecordedRemovalsEnd: Offset;
   readonly facts: LoadedFacts;
   /** The segments that show signs of corruption, and must be checked. */
   readonly suspects: ReadonlyMap<LogSegment, DamageFinder>;
@@ -154,7 +152,6 @@ class LogLoader {
       topicId,
       hasLostTopicId: topicId === undefined && isUnsynced && this.names.has(PARTITION_METADATA),
       hasRemovalCheckpoint: this.names.has(REMOVAL_CHECKPOINT),
-      unrecordedRemovalsEnd: recovery.unrecordedRemovalsEnd,
       directory: options.directory,
       isFuture: options.isFuture,
       config: options.config,
@@ -168,6 +165,7 @@ class LogLoader {
         ...recovery.facts,
         doubtful,
         cleanedUpTo: recovery.cleanedUpTo,
+        unrecordedRemovalsEnd: recovery.unrecordedRemovalsEnd,
         syncedOffset: max64(
           recovery.facts?.syncedOffset ?? 0,
           options.hadCleanShutdown ? nextOffset : min64(recovery.syncedOffset, nextOffset),

@@ -1,13 +1,14 @@
 import type { LoadOptions } from './load-options.ts';
 import { INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { isDiskError } from '../disk/log-directory-state.ts';
 import { setAsideFrom, setAsidePath, setAsideRange } from './set-aside-tail.ts';
-import { isNoRoom, unlessFull } from '../disk/log-dir-space.ts';
+import { isNoRoom } from '../disk/log-dir-space.ts';
 import { EpochLearner } from './epoch-learner.ts';
 import type { EpochEntry, LeaderEpochFileCache } from '../state/leader-epoch-file-cache.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
-import { MANIFEST, offsetFromFileName } from '../format/log-file-names.ts';
+import { offsetFromFileName } from '../format/log-file-names.ts';
 import {
   type DoubtfulTxn,
   doubtfulIn,
@@ -15,7 +16,7 @@ import {
   producersBefore,
 } from '../producers/doubtful-transactions.ts';
 import { updateProducerState } from '../producers/log-replay.ts';
-import { formatFacts, type LogFacts, parseFacts, type SegmentFacts } from '../state/log-manifest.ts';
+import { type LogFacts, parseFacts, type SegmentFacts, writeFactsNow } from '../state/log-manifest.ts';
 import { confirmedEnd, judgeSegment, type SegmentWalk, walkSegment } from '../segment/segment-walk.ts';
 import { type DamagedRange, type DamageFinder, isFramed, lostEnd } from '../segment/damaged-range.ts';
 import { reportRemovedStart, offsetFields, reportHealing } from '../segment/deletion-report.ts';
@@ -100,17 +101,15 @@ export class LogRecovery {
     return min64(min64(checkpoint, cleanedUpTo), larger?.baseOffset ?? checkpoint);
   }
 
-  /**
-   * Apache Kafka does not record the tombstones that it removes, and only the cleaner checkpoint shows where they may
-   * have been. If that is missing or about other files, they were below this offset.
-   */
+  /** See `LogManifest.unrecordedRemovalsEnd`. Compaction never enters the active segment. */
   get unrecordedRemovalsEnd(): Offset {
-    const { facts, options } = this;
+    const { cleanerCheckpoint: checkpoint, config } = this.options;
     const { baseOffset } = this.segments.active;
-    if (options.cleanerCheckpoint !== undefined)
-      return facts === undefined && options.cleanerCheckpoint > baseOffset ? baseOffset : 0;
-    if (facts !== undefined) return min64(facts.cleanedUpTo ?? 0, baseOffset);
-    return allowsGaps(options.config) ? baseOffset : 0;
+    // The checkpoint is no upper bound: it may be old, or may have been lowered before the first manifest was written.
+    if (this.facts === undefined) return checkpoint !== undefined || allowsGaps(config) ? baseOffset : 0;
+    const { unrecordedRemovalsEnd = 0, cleanedUpTo = 0 } = this.facts;
+    // The next manifest will have the checkpoint's value, also if that is lost or outdated.
+    return max64(unrecordedRemovalsEnd, cleanedUpTo > (checkpoint ?? 0) ? cleanedUpTo : 0);
   }
 
   /**
@@ -286,8 +285,13 @@ export class LogRecovery {
     if (max64(oldest.baseOffset, options.logStartOffset) >= (segments.first?.baseOffset ?? 0)) return;
     // The loss is recorded first: after a crash, the empty segment alone would look compacted.
     const lost = { ...oldest, foundBy: oldest.foundBy ?? 'load', hasLostEnd: true };
-    const content = formatFacts({ ...facts!, segments: [lost, ...later] });
-    unlessFull(() => environment.disk.replaceFileSync(`${options.directory}/${MANIFEST}`, content));
+    try {
+      writeFactsNow(environment.disk, options.directory, { ...facts!, segments: [lost, ...later] });
+    } catch (error) {
+      if (!isNoRoom(error)) throw error;
+      const reason = `${options.directory} has no room to record the loss of its oldest segment`;
+      throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `${reason}: free some space, and restart the broker`);
+    }
     this.addEmpty(oldest.baseOffset);
     this.shortened.set(segments.first!, 'load');
   }

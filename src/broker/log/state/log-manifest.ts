@@ -1,5 +1,6 @@
 import { crc32c } from '../../../common/base/bytes/crc32c.ts';
 import { max64, min64, type Offset, sub64 } from '../../../common/base/int64.ts';
+import type { Disk } from '../../../common/runtime/runtime.ts';
 import { unlessFull } from '../disk/log-dir-space.ts';
 import { ReplacedFile } from '../disk/replaced-file.ts';
 import { MANIFEST } from '../format/log-file-names.ts';
@@ -43,6 +44,8 @@ export interface LogFacts {
   readonly doubtful?: readonly DoubtfulTxn[] | undefined;
   /** These files are compacted at most up to here. The cleaner checkpoint is outside, and may be about other files. */
   readonly cleanedUpTo?: Offset | undefined;
+  /** See {@link LogManifest.unrecordedRemovalsEnd}. */
+  readonly unrecordedRemovalsEnd?: Offset | undefined;
   readonly segments: readonly SegmentFacts[];
 }
 
@@ -50,9 +53,14 @@ export interface LogFacts {
 export type LoadedFacts = Omit<LogFacts, 'segments'> & { readonly stored: number | undefined };
 
 /** The file has the CRC-32C of the JSON on its first line. An offset beyond 53 bits is a string. */
-export function formatFacts(facts: LogFacts): Buffer {
+function formatFacts(facts: LogFacts): Buffer {
   const json = JSON.stringify(facts, (_, value) => (typeof value === 'bigint' ? `${value}` : value));
   return Buffer.from(`${crc32c(Buffer.from(json))}\n${json}`);
+}
+
+/** Replaces the manifest of a log that is not open yet. Throws `DiskError`. */
+export function writeFactsNow(disk: Disk, directory: string, facts: LogFacts): void {
+  disk.replaceFileSync(`${directory}/${MANIFEST}`, formatFacts(facts));
 }
 
 /** Returns `undefined` if the checksum is wrong. */
@@ -78,6 +86,11 @@ export class LogManifest {
   replacing: readonly Offset[] = [];
   /** Compaction draws no conclusion from the outcome of these. Every copy of the log inherits them. */
   doubtful: readonly DoubtfulTxn[];
+  /**
+   * Apache Kafka does not record the tombstones and markers that it removes. They may have been anywhere below this
+   * offset. It only restricts the repairs of this log: other replicas must not give up records for a possibility.
+   */
+  unrecordedRemovalsEnd: Offset;
   private readonly log: ManifestOwner;
   private file: ReplacedFile | undefined;
   private lowering: Promise<void> | undefined;
@@ -96,7 +109,15 @@ export class LogManifest {
     this.keptStart = facts.keptStart;
     this.learnedUpTo = facts.learnedUpTo;
     this.doubtful = facts.doubtful ?? [];
+    this.unrecordedRemovalsEnd = facts.unrecordedRemovalsEnd ?? 0;
     this.stored = facts.stored;
+  }
+
+  /** Takes the facts that the batches do not show from `other`, whose log this one replaces. */
+  inherit(other: LogManifest): void {
+    this.keptStart = other.keptStart;
+    this.unrecordedRemovalsEnd = other.unrecordedRemovalsEnd;
+    this.addDoubtful(other.doubtful);
   }
 
   /** Whether the leader epoch that seems to end at `endOffset` may end below `offset`, inside a corrupt range. */
@@ -191,7 +212,8 @@ export class LogManifest {
   }
 
   private changedContent(): Buffer | undefined {
-    const { log, keptStart, stored, syncsAppends, hasGaps, learnedUpTo, replacing } = this;
+    const { log, keptStart, stored, syncsAppends, hasGaps, learnedUpTo, replacing, unrecordedRemovalsEnd } =
+      this;
     const { environment, damage } = log;
     if (environment.damage === undefined || (log.stagedEndOffset === 0 && stored === undefined))
       return undefined;
@@ -212,6 +234,7 @@ export class LogManifest {
       learnedUpTo,
       doubtful: doubtful.length > 0 ? doubtful : undefined,
       cleanedUpTo: log.cleanerCheckpoint ?? 0,
+      unrecordedRemovalsEnd: unrecordedRemovalsEnd > log.logStartOffset ? unrecordedRemovalsEnd : undefined,
       segments,
     });
     return crc32c(content) === stored ? undefined : content;

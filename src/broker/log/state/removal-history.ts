@@ -92,14 +92,6 @@ export class RemovalHistory {
     await this.write();
   }
 
-  /** Counts on removals below `endOffset` that nobody has recorded. It holds in memory even if the write fails. */
-  async assume(endOffset: Offset): Promise<void> {
-    await this.announce(endOffset).catch(() => {
-      // The disk is full, or the log directory is offline now.
-    });
-    this.onRemoved(endOffset);
-  }
-
   /** Call it in the turn in which announced tombstones or markers leave the log. */
   onRemoved(endOffset: Offset): void {
     this.removedEnd = max64(this.removedEnd, endOffset);

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { COMPACT, keyedBatch, readCommitted } from '../../log/cleaner/cleaner-fixture.ts';
 import { LOG_DIR } from '../../log/log-fixture.ts';
@@ -8,6 +8,11 @@ import { Replica, uncheckedSource } from './repair-fixture.ts';
 
 const LARGE = 'v'.repeat(1100);
 const CLEANER_CHECKPOINT = `${LOG_DIR}/cleaner-offset-checkpoint`;
+
+function fillDisk({ runtime: { disk } }: Replica, files: RegExp): void {
+  disk.fault = (operation, path) =>
+    ['write', 'replace'].includes(operation) && files.test(path) ? { code: 'ENOSPC' } : undefined;
+}
 
 /** The keys a to e at the offsets 0, 2, 4, 6 and 8, each in its own segment. Compaction leaves a gap behind each. */
 async function filled(isCleaned = true): Promise<Replica> {
@@ -166,6 +171,21 @@ test('the oldest segment is copied back after a crash at any step of the startup
   }
 });
 
+test('a log stays closed until the disk has room to record the loss of its oldest segment', async () => {
+  const before = await filled(false);
+  const { disk } = before.runtime;
+  before.log.local.manifest.replacing = [0];
+  await before.until(before.log.local.manifest.write());
+  const start = before.restart('kill', () => {
+    for (const path of before.filesLike(/000\./)) disk.removeFileSync(path);
+    fillDisk(before, /manifest/);
+  });
+  await expect(start).rejects.toThrow('free some space, and restart the broker');
+  disk.crash('keep');
+  const own = await Replica.open(COMPACT, new ManualRuntime({ disk }));
+  expect(rangesOf(own.log)).toEqual(['missing 0..2']);
+});
+
 test('all segments are copied back if the log has rolled since their removal', async () => {
   const [before, other] = await Promise.all([filled(), filled()]);
   const { disk } = before.runtime;
@@ -231,35 +251,72 @@ test('a copy from Apache Kafka revives no deleted key if the cleaner checkpoint 
   expect(await keysOf(own)).toBe('abc');
 });
 
-test.each([/removal-checkpoint/, /removal-checkpoint|manifest/])(
-  'a repair revives no key whose tombstone Apache Kafka has removed, without the cleaner checkpoint and %s',
-  async files => {
-    const config = { ...COMPACT, segmentBytes: 1300, deleteRetentionMs: 1, minCleanableDirtyRatio: 0 };
-    const [before, other] = await Promise.all([Replica.open(config), Replica.open(config)]);
-    before.opened.manager.startCleanup();
-    for (const records of [
-      [keyedBatch([['x', 'secret']]), keyedBatch([['a', LARGE]])],
-      [keyedBatch([['x', null]]), keyedBatch([['b', LARGE]])],
-      [keyedBatch([['c', LARGE]])],
-      [keyedBatch([['d', LARGE]])],
-    ])
-      for (const replica of [before, other]) {
-        replica.append(records);
-        replica.log.roll();
-        await replica.pass(60_000);
-      }
-    expect(await keysOf(before)).toBe('abcd');
-    const adopted = await before.restart('stop', () => {
-      for (const path of [...before.filesLike(files), CLEANER_CHECKPOINT])
-        before.runtime.disk.removeFileSync(path);
-    });
-    const own = await adopted.restart('stop', () =>
-      adopted.runtime.disk.removeFileSync(adopted.filesLike(/000\.log$/)[0]!),
+describe.each([/removal-|cleaner-offset/, /removal-|manifest/, /removal-|manifest|cleaner-offset/])(
+  'a log from which Apache Kafka has removed a tombstone, without %s',
+  files => {
+    /** The log has lost its oldest segment, where the other replica still has the deleted value. */
+    async function adopt(fullFor?: RegExp): Promise<[Replica, Replica]> {
+      const config = { ...COMPACT, segmentBytes: 1300, deleteRetentionMs: 1, minCleanableDirtyRatio: 0 };
+      const [before, other] = await Promise.all([Replica.open(config), Replica.open(config)]);
+      const { disk } = before.runtime;
+      before.opened.manager.startCleanup();
+      for (const records of [
+        [keyedBatch([['x', 'secret']]), keyedBatch([['a', LARGE]])],
+        [keyedBatch([['x', null]]), keyedBatch([['b', LARGE]])],
+        [keyedBatch([['c', LARGE]])],
+        [keyedBatch([['d', LARGE]])],
+      ])
+        for (const replica of [before, other]) {
+          replica.append(records);
+          replica.log.roll();
+          await replica.pass(60_000);
+        }
+      expect(await keysOf(before)).toBe('abcd');
+      const adopted = await before.restart('stop', () => {
+        for (const path of disk.paths()) if (files.test(path)) disk.removeFileSync(path);
+        if (fullFor) fillDisk(before, fullFor);
+      });
+      disk.fault = undefined;
+      const own = await adopted.restart('stop', () =>
+        disk.removeFileSync(adopted.filesLike(/000\.log$/)[0]!),
+      );
+      return [own, other];
+    }
+
+    async function expectDeleted(own: Replica): Promise<void> {
+      const records = await readCommitted(own.log);
+      expect(records.findLast(({ key }) => key === 'x')?.value ?? null).toBeNull();
+      expect((await keysOf(own)).replaceAll('x', '')).toBe('abcd');
+    }
+
+    test.each([undefined, /removal-|manifest/])(
+      'revives no key in a repair (no room for %s at first)',
+      async fullFor => {
+        const [own, other] = await adopt(fullFor);
+        await own.repairFrom(other.source);
+        await expectDeleted(own);
+      },
     );
-    await own.repairFrom(other.source);
-    const records = await readCommitted(own.log);
-    expect(records.findLast(({ key }) => key === 'x')?.value ?? null).toBeNull();
-    expect((await keysOf(own)).replaceAll('x', '')).toBe('abcd');
+
+    test('waits for a source that fails between the value and its tombstone', async () => {
+      const [own, other] = await adopt();
+      const { name, read } = other.source;
+      await own.repairFrom({
+        name,
+        read: offset => (offset < 2 ? read(offset) : Promise.reject(new Error('down'))),
+      });
+      expect(own.log.damage.all).toHaveLength(1);
+      own.sources = [other.source];
+      await own.pass(60_000);
+      await expectDeleted(own);
+    });
+
+    test('reports no removal for which another replica would give up records', async () => {
+      const [own, other] = await adopt();
+      await own.repairFrom(other.source);
+      expect((await own.source.read(0)).removals?.endOffset).toBe(0);
+      expect(own.log.local.manifest.unrecordedRemovalsEnd).toBe(6);
+    });
   },
 );
 
