@@ -4,7 +4,7 @@ import { whyTopic } from '../../src/programs/findings/why/why-topic.ts';
 import { type StartedTarget, startTarget } from '../support/broker-target.ts';
 import { fetchPython, NEWEST_JAVA_CLIENT, runJava } from '../support/client-tools.ts';
 import { projectRoot } from '../support/project.ts';
-import { runCommand } from '../support/run-command.ts';
+import { startCommand } from '../support/run-command.ts';
 import { BAD_ORDER, CHECKS_BYTES, framed, SchemaClient, versionOf } from '../support/schema-records.ts';
 
 /* What the users of real producers see when a topic refuses their records. */
@@ -25,15 +25,19 @@ afterAll(async () => {
   await target?.dispose();
 });
 
-async function librdkafka(topic: string, values: readonly string[]): Promise<string[]> {
+async function startLibrdkafka(topic: string, values: readonly string[]) {
   const script = join(projectRoot, 'test/clients/python/valid_records.py');
-  const { stdout } = await runCommand(await fetchPython(), [
+  const { child, result } = startCommand(await fetchPython(), [
     script,
     target.broker.bootstrap,
     topic,
     ...values,
   ]);
-  return stdout.trim().split('\n');
+  return { child, results: result.then(({ stdout }) => stdout.trim().split('\n')) };
+}
+
+async function librdkafka(topic: string, values: readonly string[]): Promise<string[]> {
+  return (await startLibrdkafka(topic, values)).results;
 }
 
 async function topicOfOrders(name: string, schemaType = 'AVRO', schema?: string): Promise<void> {
@@ -43,12 +47,15 @@ async function topicOfOrders(name: string, schemaType = 'AVRO', schema?: string)
 
 test('librdkafka retries its first batch until the schemas can be read, and keeps the order', async () => {
   await admin.createTopic('early', CHECKS_BYTES);
-  const results = librdkafka('early', [GOOD, GOOD, GOOD]);
+  const { child, results } = await startLibrdkafka('early', [GOOD, GOOD, GOOD]);
   await expect
     .poll(async () => (await whyTopic(admin.client, 'early')).answers.join())
     .toMatch(/could not be checked.*there is no topic _schemas/);
+  // A retry between these two steps would rightly be refused for its unknown schema.
+  child.kill('SIGSTOP');
   await admin.createSchemasTopic();
   await admin.register(versionOf('early-value', 1));
+  child.kill('SIGCONT');
   expect(await results).toEqual(['offset 0', 'offset 1', 'offset 2']);
 });
 

@@ -105,11 +105,14 @@ test('a second name has the samples of the first', async () => {
   expect(counts.reduce((sum, [first]) => sum + first!, 0)).toBe(2);
 });
 
-// A leader that has only just been elected has committed nothing yet.
-test('the leader of the quorum appends and commits, and the others fetch', () =>
-  vi.waitFor(expectQuorumActivity, 10_000));
-
-async function expectQuorumActivity(): Promise<void> {
+test('the leader of the quorum appends and commits, and the others fetch', async () => {
+  // A leader that has only just been elected has committed nothing yet.
+  await vi.waitFor(async () => {
+    const leader = (await pages()).find(
+      page => page.get('kafka_server_raftmetrics_current_state{current_state="leader"}') === 1,
+    );
+    expect(leader?.get('kafka_server_raftmetrics_commit_latency_avg')).toBeGreaterThan(0);
+  }, 10_000);
   for (const [index, page] of (await pages()).entries()) {
     const raft = (name: string): number => page.get(`kafka_server_raftmetrics_${name}`)!;
     expect(raft('log_end_offset')).toBeGreaterThanOrEqual(raft('high_watermark'));
@@ -117,13 +120,12 @@ async function expectQuorumActivity(): Promise<void> {
       expect(raft('current_state{current_state="leader"}')).toBe(1);
       expect(raft('current_vote')).toBe(cluster.nodes[index]!.id);
       expect(raft('append_records_rate')).toBeGreaterThan(0);
-      expect(raft('commit_latency_avg')).toBeGreaterThan(0);
     } else {
       expect(raft('fetch_records_rate')).toBeGreaterThan(0);
       expect(page.get('kafka_server_raftchannelmetrics_incoming_byte_total')).toBeGreaterThan(500);
     }
   }
-}
+});
 
 test('each partition is published by one broker, also when it has no leader', async () => {
   const [stopped, ...others] = cluster.nodes;
