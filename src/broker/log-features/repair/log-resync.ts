@@ -18,7 +18,14 @@ import { type CheckedBatches, CheckedCopy, isWholeFrom, leading } from './checke
 import { type Copy, NoCopyError, RepairRefusedError } from './copy-source.ts';
 import { absentUpTo, isLost } from './lost-end.ts';
 import { CopiedTransactions, LostMarkerError } from './lost-markers.ts';
-import { compactedEnd, hasRecords, type RepairAttempt, startOf, THIS_BROKER } from './repair-attempt.ts';
+import {
+  compactedEnd,
+  hasRecords,
+  knownCompactedEnd,
+  type RepairAttempt,
+  startOf,
+  THIS_BROKER,
+} from './repair-attempt.ts';
 
 const CHUNK_BYTES = 1024 * 1024;
 const RETRY_MS = 20;
@@ -296,8 +303,9 @@ class LogResync {
   private prefersOwn(first: CheckedCopy): boolean {
     const { logEndOffset: offset, producerState } = this.copy;
     if (first !== this.own && offset < this.damage.endOffset) return false;
-    // Apache Kafka does not record its removals, so they may be anywhere in the compacted part.
-    const end = compactedEnd(this.attempt.log);
+    // Apache Kafka does not record its removals, so they may be anywhere in the compacted part. A part that is only
+    // possibly compacted is left to another source after the first copy has got stuck.
+    const end = (first === this.own ? knownCompactedEnd : compactedEnd)(this.attempt.log);
     return offset >= end || (this.cleanOffset >= end && producerState.firstUndecidedOffset === undefined);
   }
 

@@ -149,10 +149,12 @@ export function offsetsOf(log: UnifiedLog, damage: Damage): TopicPartition & Log
   };
 }
 
-/** As far as the log knows, compaction has removed none of its records from this offset on, here or at a leader. */
-export function compactedEnd({ local: { cleanerCheckpoint = 0, removals, manifest } }: UnifiedLog): Offset {
-  return max64(
-    max64(cleanerCheckpoint, manifest.unrecordedRemovalsEnd),
-    max64(removals.endOffset, removals.cleanOffset),
-  );
+/** The log is known to have been compacted up to this offset, here or at a leader. */
+export function knownCompactedEnd({ local: { cleanerCheckpoint, removals } }: UnifiedLog): Offset {
+  return max64(cleanerCheckpoint ?? 0, max64(removals.endOffset, removals.cleanOffset));
+}
+
+/** As far as the log knows, compaction has removed none of its records from this offset on. */
+export function compactedEnd(log: UnifiedLog): Offset {
+  return max64(knownCompactedEnd(log), log.local.manifest.unrecordedRemovalsEnd);
 }

@@ -320,6 +320,22 @@ describe.each([/removal-|cleaner-offset/, /removal-|manifest/, /removal-|manifes
   },
 );
 
+test('a log from Apache Kafka keeps its uncompacted batches that the source of a repair has lost', async () => {
+  const before = await (await filled()).restart('stop');
+  const { disk } = before.runtime;
+  for (const key of 'fgh') {
+    before.append([keyedBatch([[key, LARGE]])]);
+    before.log.roll();
+  }
+  const lost = before.placeOf(Number(before.log.logEndOffset) - 2).path;
+  const kept = before.filesLike(/\.log$/).filter(path => path !== lost);
+  const source = uncheckedSource(Buffer.concat(kept.map(path => disk.contentOf(path))));
+  const adopted = await before.restart('stop', () => disk.removeFileSync(before.filesLike(/manifest/)[0]!));
+  const own = await adopted.restart('stop', () => disk.removeFileSync(kept[0]!));
+  await own.repairFrom(source);
+  expect(await keysOf(own)).toBe('abcdefgh');
+});
+
 test('a copy from before the first manifest is compacted from its start', async () => {
   const before = await filled();
   const own = await before.restart('stop', () => {
