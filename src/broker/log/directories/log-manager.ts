@@ -268,6 +268,14 @@ export class LogManager {
     this.scheduler.every(this.options.retentionCheckMs ?? 300_000, () => void this.cleanupLogs());
     this.cleaner?.startup();
     for (const { state } of this.directories.online) reportStrayLogs(this.environment, this.scheduler, state);
+    void this.writeMissingManifests();
+  }
+
+  /** A log from Apache Kafka may not roll for days, and until then nothing would show the loss of a closed segment. */
+  private async writeMissingManifests(): Promise<void> {
+    for (const { local } of [...this.allLogs])
+      if (!local.manifest.isStored && local.segments.size > 1 && !local.isClosing)
+        await local.manifest.write();
   }
 
   /** Applies changed values of {@link LogManagerOptions} now, instead of at the next periodic check. */

@@ -113,6 +113,10 @@ export class LogManifest {
     this.stored = facts.stored;
   }
 
+  get isStored(): boolean {
+    return this.stored !== undefined;
+  }
+
   /** Takes the facts that the batches do not show from `other`, whose log this one replaces. */
   inherit(other: LogManifest): void {
     this.keptStart = other.keptStart;

@@ -336,6 +336,16 @@ test('a log from Apache Kafka keeps its uncompacted batches that the source of a
   expect(await keysOf(own)).toBe('abcdefgh');
 });
 
+test('a log from Apache Kafka notices a lost segment before its first roll or clean stop', async () => {
+  const adopted = await without(/manifest/);
+  adopted.opened.manager.startCleanup();
+  await adopted.pass(100);
+  const own = await adopted.restart('kill', () =>
+    adopted.runtime.disk.removeFileSync(adopted.filesLike(/002\.log/)[0]!),
+  );
+  expect(rangesOf(own.log)).toEqual(['missing 1..4']);
+});
+
 test('a copy from before the first manifest is compacted from its start', async () => {
   const before = await filled();
   const own = await before.restart('stop', () => {
