@@ -1,5 +1,5 @@
 import { logDirectoryName } from '../../log/format/log-file-names.ts';
-import { isInternalTopic } from '../../metadata/topic-name.ts';
+import { isExcluded } from './excluded-topics.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { BackupContext } from '../backup-context.ts';
 import { isNewer } from '../format/backup-folder.ts';
@@ -105,7 +105,7 @@ export class NextEntries {
     const behind = 'its new leader does not know yet which records are committed';
     // A last entry of that kind would hide, for good, the last entry of a leader that is stopping too.
     if (isBehind && isFirst && capture.isLast) throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, behind);
-    const isLeftOut = this.isLeftOut(log.topicPartition.topic);
+    const isLeftOut = isExcluded(this.context.config, log.topicPartition.topic);
     // Without an earlier entry there is no time until which the records are known to be complete.
     if (isBehind && previous === undefined && !isLeftOut)
       throw new KafkaError(Errors.REPLICA_NOT_AVAILABLE, behind);
@@ -131,11 +131,5 @@ export class NextEntries {
   private leads({ topicId, partition, isStillLed }: LedPartition): boolean {
     const { metadata, brokerId } = this.context;
     return isStillLed() || metadata().topics.topicById(topicId)?.partitions[partition]?.leader === brokerId;
-  }
-
-  private isLeftOut(topic: string): boolean {
-    const matches = (pattern: string): boolean =>
-      pattern.endsWith('*') ? topic.startsWith(pattern.slice(0, -1)) : topic === pattern;
-    return !isInternalTopic(topic) && this.context.config.list('backup.exclude.topics').some(matches);
   }
 }

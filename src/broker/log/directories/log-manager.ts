@@ -84,6 +84,8 @@ export interface LogManagerOptions extends DescriptorLimits, LogDirectoriesOptio
   readonly mayRepair?: () => boolean;
   /** Whether a partition has no replica on another broker. Default: false. */
   readonly isOnlyReplica?: (partition: TopicPartition) => boolean;
+  /** Whether the broker keeps a backup of a partition's records. Default: false. */
+  readonly isBackedUp?: (partition: TopicPartition) => boolean;
   /** See `RepairPolicy.hasCopies`. Default: false. */
   readonly hasCopies?: (partition: TopicPartition) => boolean;
   readonly healing?: HealingRecorder | undefined;
@@ -150,6 +152,7 @@ export class LogManager {
       damage: {
         mayRepair: options.mayRepair ?? (() => true),
         hasCopies: options.hasCopies ?? (() => false),
+        isBackedUp: options.isBackedUp ?? (() => false),
         isOnlyReplica: options.isOnlyReplica ?? (() => false),
       },
       runtime,

@@ -14,6 +14,7 @@ export interface RepairPolicy {
   readonly mayRepair: () => boolean;
   /** Whether another replica, a tier or a backup may have the records of a partition. */
   readonly hasCopies: (partition: TopicPartition) => boolean;
+  readonly isBackedUp: (partition: TopicPartition) => boolean;
   readonly isOnlyReplica: (partition: TopicPartition) => boolean;
 }
 

@@ -282,7 +282,7 @@ export function allowsGaps({ cleanupPolicy, unreadableKeys }: LogConfig): boolea
   return cleanupPolicy.has('compact') || unreadableKeys.includes('cleanup.policy');
 }
 
-/** The oldest segments of a log that is only compacted have current values, so other replicas bring them back. */
+/** The oldest segments of a log that is only compacted have current values, so a repair brings them back. */
 export function needsOldestSegments(
   log: Pick<LogState, 'environment' | 'topicPartition' | 'config'>,
 ): boolean {
@@ -290,6 +290,6 @@ export function needsOldestSegments(
   if (config.cleanupPolicy.has('delete') || !config.cleanupPolicy.has('compact')) return false;
   return (
     environment.damage?.hasCopies(topicPartition) === true &&
-    !environment.damage.isOnlyReplica(topicPartition)
+    (!environment.damage.isOnlyReplica(topicPartition) || environment.damage.isBackedUp(topicPartition))
   );
 }

@@ -1,4 +1,6 @@
 import type { NetworkClient } from '../../../common/client/connection/network-client.ts';
+import { hasBackupKey } from '../../backup/format/backup-key.ts';
+import { isExcluded } from '../../backup/rounds/excluded-topics.ts';
 import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import { HealthMonitor } from '../../replication/health/health-monitor.ts';
 import { logEndsOf } from '../../replication/health/log-ends.ts';
@@ -30,6 +32,7 @@ export class HealingFeature implements BrokerFeature {
       scrubConfig: () => scrubConfigOf(config()),
       mayRepair: () => config().boolean('healing.repair.enable'),
       isOnlyReplica,
+      isBackedUp: ({ topic }) => hasBackupKey(config()) && !isExcluded(config(), topic),
       hasCopies: partition => hasTier || !isOnlyReplica(partition),
     } satisfies BrokerFeature['logOptions'];
   }

@@ -186,6 +186,19 @@ test('a log stays closed until the disk has room to record the loss of its oldes
   expect(rangesOf(own.log)).toEqual(['missing 0..2']);
 });
 
+test.each([
+  ['stop', true, 'abcde'],
+  ['kill', true, 'abcde'],
+  ['stop', false, 'bcde'],
+] as const)(
+  'an only replica that lacks its oldest segment after a %s (backup: %s) serves %s',
+  async (stop, isBackedUp, keys) => {
+    const own = await without(/000\./, stop, { isOnlyReplica: () => true, isBackedUp: () => isBackedUp });
+    if (isBackedUp) await own.repairFrom(uncheckedSource((await filled()).bytes));
+    expect(await keysOf(own)).toBe(keys);
+  },
+);
+
 test('all segments are copied back if the log has rolled since their removal', async () => {
   const [before, other] = await Promise.all([filled(), filled()]);
   const { disk } = before.runtime;
