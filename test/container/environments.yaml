@@ -95,7 +95,7 @@ services:
 ---
 x-check:
   name: "Apache: three nodes that are broker and controller"
-  clients: [localhost:19092, localhost:39092]
+  clients: [localhost:19092, localhost:30092]
   inside: kafka-2:9092
   brokers: 3
   named: []
@@ -118,8 +118,8 @@ services:
     ports: ["29092:9094"]
     environment: { <<: *node, KAFKA_NODE_ID: 2, KAFKA_ADVERTISED_LISTENERS: "INTERNAL://kafka-2:9092,EXTERNAL://localhost:29092" }
   kafka-3:
-    ports: ["39092:9094"]
-    environment: { <<: *node, KAFKA_NODE_ID: 3, KAFKA_ADVERTISED_LISTENERS: "INTERNAL://kafka-3:9092,EXTERNAL://localhost:39092" }
+    ports: ["30092:9094"]
+    environment: { <<: *node, KAFKA_NODE_ID: 3, KAFKA_ADVERTISED_LISTENERS: "INTERNAL://kafka-3:9092,EXTERNAL://localhost:30092" }
 ---
 x-check:
   name: "Apache: three controllers and two brokers, without a cluster id"
