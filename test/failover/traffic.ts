@@ -76,7 +76,7 @@ export class Traffic {
     while (!this.history.hasReadUpTo(ends)) {
       if (performance.now() > deadline) {
         const read = values.map(list => list.length);
-        const said = notes.slice(-3).join('; ');
+        const said = [...new Set(notes)].slice(-5).join('; ');
         throw new Error(`the ${client} consumer has read up to ${read} of ${ends}: ${said}`);
       }
       await sleep(20);
@@ -89,7 +89,7 @@ export class Traffic {
     const deadline = performance.now() + timeoutMs;
     while (`${committed}` !== `${ends}`) {
       if (performance.now() > deadline) {
-        const said = notes.slice(-3).join('; ');
+        const said = [...new Set(notes)].slice(-5).join('; ');
         throw new Error(`the ${client} consumer has committed up to ${committed} of ${ends}: ${said}`);
       }
       await sleep(20);
