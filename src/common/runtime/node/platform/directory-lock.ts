@@ -89,7 +89,7 @@ function tryHold(path: string, file: LockedFile | undefined, wasMissing: boolean
     const earlier = earlierSystemFiles(path, own);
     // A description without its claim shows that somebody has removed the lock, possibly under its running holder.
     const mayBeRemoved = earlier.length > 0;
-    // That holder answers through the file. Without the kernel's lock, it may not have been created yet.
+    // A running holder answers a ping by touching the lock file, so the lock file must exist.
     if (mayBeRemoved && wasMissing) fs.appendFileSync(path, '', { mode: 0o644 });
     const found = readClaim(path);
     if (mayBeRemoved && !isRemovedHolderSilent(path, found, wasMissing)) return undefined;
