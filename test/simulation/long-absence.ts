@@ -62,8 +62,8 @@ export function beginLongAbsence(world: World, random: SimRandom, steps: Scenari
 }
 
 /**
- * A replica is told of removals that never were: its leader claims them while it is away, in any topic, or a start finds
- * the file with them corrupt. Returns the time that this takes at most, in ms.
+ * A replica is told of removals that never were: its leader claims them while it is away, in any topic. Or a start finds
+ * the file of removals corrupt. Returns the time that this takes at most, in ms.
  */
 export function beginFalseRemoval(world: World, random: SimRandom, steps: ScenarioSteps): number | undefined {
   const node = random.pick(world.nodes);

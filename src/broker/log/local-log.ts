@@ -64,8 +64,9 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     this.queue = new AppendQueue(this, environment.writer);
     this.reader = new LogReader(this, this.tail);
     this.manifest = new LogManifest(this, loaded.facts);
-    this.removals = new RemovalHistory(this);
-    if (loaded.hasRemovalCheckpoint) this.removals.load();
+    this.removals = new RemovalHistory(this, this.manifest);
+    const { removedUpTo = 0 } = loaded.facts;
+    if (loaded.hasRemovalCheckpoint || removedUpTo > 0) this.removals.load(removedUpTo);
   }
 
   /** Whether every append is refused because the disk is full. */

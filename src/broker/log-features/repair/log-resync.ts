@@ -41,6 +41,13 @@ interface Run {
   readonly cleanBefore: Offset;
 }
 
+/** One way to make the copy. */
+interface Plan {
+  readonly first: CheckedCopy;
+  /** Up to this offset the copy stays with its source, since the log may lack tombstones that Apache Kafka removed. */
+  readonly endOf: (log: UnifiedLog) => Offset;
+}
+
 /**
  * Repairs a compacted log by a new copy, which replaces the log when it is whole. Any source may continue the copy,
  * also the log itself, by the rule for a follower that changes its leader (R14): the source must not have removed a
@@ -70,14 +77,17 @@ export async function resyncLog(
     attempt.pause,
   );
   let refusal = new NoCopyError('no source is whole, and parts of several could bring back deleted keys');
-  for (const first of [own, ...copies]) {
+  const plans: Plan[] = [own, ...copies].map(first => ({ first, endOf: knownCompactedEnd }));
+  if (compactedEnd(log) > knownCompactedEnd(log))
+    plans.push(...copies.map(first => ({ first, endOf: compactedEnd })));
+  for (const plan of plans) {
     attempt.check(replacements.of(log) === undefined);
     if (replacements.roomBeside(log) < log.sizeInBytes)
       throw new RepairRefusedError(`the repair needs ${log.sizeInBytes} free bytes in ${log.logDirectory}`);
     const copy = replacements.create(log, log.logStartOffset);
     try {
       const resync = new LogResync(attempt, replacements, own, damages.at(-1)!);
-      if (await resync.run(first, adopt)) return;
+      if (await resync.run(plan, adopt)) return;
       if (resync.doubtfulOffset !== undefined) refusal = new LostMarkerError(resync.doubtfulOffset);
     } catch (error) {
       // A file that has gone with the copy is no failure of the disk.
@@ -156,11 +166,11 @@ class LogResync {
     this.transactions = new CopiedTransactions(attempt.log);
   }
 
-  /** Resolves with `false` if no source can continue a copy that begins with `first`. */
-  async run(first: CheckedCopy, adopt: (log: UnifiedLog) => void): Promise<boolean> {
+  /** Resolves with `false` if no source can continue the copy. */
+  async run(plan: Plan, adopt: (log: UnifiedLog) => void): Promise<boolean> {
     const { attempt, replacements, copy } = this;
     const { log } = attempt;
-    if (!(await this.catchUp(first))) return false;
+    if (!(await this.catchUp(plan))) return false;
     while (!(await replacements.prepare(log))) await this.wait();
     const files = new Map<Damage, string | undefined>();
     for (const damage of log.damage.all) files.set(damage, await attempt.setAside(damage));
@@ -180,7 +190,7 @@ class LogResync {
       checkerOf(log).refresh();
       return true;
     };
-    for (; await this.catchUp(first); await this.wait()) {
+    for (; await this.catchUp(plan); await this.wait()) {
       await this.setAsideDropped();
       const endOffset = max64(log.local.removals.endOffset, this.removedEnd);
       if (copy.local.removals.endOffset < endOffset)
@@ -212,12 +222,12 @@ class LogResync {
   }
 
   /** Copies up to the present end of the log. Resolves with whether the sources have allowed that. */
-  private async catchUp(first: CheckedCopy): Promise<boolean> {
+  private async catchUp(plan: Plan): Promise<boolean> {
     const { attempt, own, copy } = this;
     const { log } = attempt;
     for (const end = log.logEndOffset; copy.logEndOffset < end; ) {
       const offset = copy.logEndOffset;
-      const order = [this.prefersOwn(first) ? own : (this.last?.source ?? first), own, ...attempt.copies];
+      const order = [this.prefersOwn(plan) ? own : (this.last?.source ?? plan.first), own, ...attempt.copies];
       const read = await attempt.read(order, offset, this.damage, (each, from) => this.admit(each, from));
       this.check();
       attempt.check(log.logStartOffset <= offset);
@@ -226,6 +236,7 @@ class LogResync {
         return false;
       }
       const batches = read.copy === own ? read.batches : await this.withOwn(read);
+      if (batches === undefined) return false;
       if (this.doubts(await this.transactions.findWrongAbort(offset, batches))) return false;
       if (copy.isShortOfSpace) throw new RepairRefusedError('the disk is full');
       for (const { firstOffset, endOffset } of log.damage.overlapping(offset, batches.at(-1)!.nextOffset))
@@ -270,10 +281,13 @@ class LogResync {
 
   /**
    * Adds the log's own valid batches that a source lacks, since a lost segment looks like a gap of compaction. Below the
-   * source's removals such a batch could bring back a deleted key, so its segment is set aside instead.
+   * source's removals such a batch could bring back a deleted key, so its segment is set aside instead. Resolves with
+   * `undefined` if that would happen once the copy is past the corruption and all compaction that either log reports.
    */
-  private async withOwn({ batches, removals = UNKNOWN }: CheckedBatches): Promise<RecordBatch[]> {
+  private async withOwn({ batches, removals = UNKNOWN }: CheckedBatches): Promise<RecordBatch[] | undefined> {
     const { log } = this.attempt;
+    const mayDrop =
+      removals !== UNKNOWN || this.copy.logEndOffset < max64(this.damage.endOffset, knownCompactedEnd(log));
     let end = batches.at(-1)!.nextOffset;
     const kept: RecordBatch[] = [];
     for (let offset = this.copy.logEndOffset; offset < end; ) {
@@ -285,6 +299,7 @@ class LogResync {
         const next =
           batches[countWhile(batches.length, slot => batches[slot]!.nextOffset <= firstOffsetOf(batch))];
         if (next === undefined || firstOffsetOf(next) < batch.nextOffset || batch.count === 0) continue;
+        if (!mayDrop) return undefined;
         if (batch.baseOffset >= removals.endOffset) kept.push(batch);
         const isObsolete = batch.isTransactional && batch.baseOffset < removals.cleanOffset;
         if (isObsolete) this.transactions.obsolete.add(batch);
@@ -300,12 +315,10 @@ class LogResync {
   }
 
   /** The log's own valid batches come first, unless a change of the source could make the copy wrong or stuck. */
-  private prefersOwn(first: CheckedCopy): boolean {
+  private prefersOwn({ first, endOf }: Plan): boolean {
     const { logEndOffset: offset, producerState } = this.copy;
     if (first !== this.own && offset < this.damage.endOffset) return false;
-    // Apache Kafka does not record its removals, so they may be anywhere in the compacted part. A part that is only
-    // possibly compacted is left to another source after the first copy has got stuck.
-    const end = (first === this.own ? knownCompactedEnd : compactedEnd)(this.attempt.log);
+    const end = endOf(this.attempt.log);
     return offset >= end || (this.cleanOffset >= end && producerState.firstUndecidedOffset === undefined);
   }
 

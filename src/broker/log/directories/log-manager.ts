@@ -268,17 +268,19 @@ export class LogManager {
    */
   startCleanup(): void {
     this.cleansUp = true;
-    this.scheduler.every(this.options.retentionCheckMs ?? 300_000, () => void this.cleanupLogs());
+    this.scheduler.every(this.options.retentionCheckMs ?? 300_000, () => {
+      void this.cleanupLogs();
+      void this.writeOwedManifests();
+    });
     this.cleaner?.startup();
     for (const { state } of this.directories.online) reportStrayLogs(this.environment, this.scheduler, state);
-    void this.writeMissingManifests();
+    void this.writeOwedManifests();
   }
 
-  /** A log from Apache Kafka may not roll for days, and until then nothing would show the loss of a closed segment. */
-  private async writeMissingManifests(): Promise<void> {
+  /** A log may not roll for days, and until then nothing would show the loss of a closed segment. */
+  private async writeOwedManifests(): Promise<void> {
     for (const { local } of [...this.allLogs])
-      if (!local.manifest.isStored && local.segments.size > 1 && !local.isClosing)
-        await local.manifest.write();
+      if (local.manifest.isOwed && !local.isClosing) await local.manifest.write();
   }
 
   /** Applies changed values of {@link LogManagerOptions} now, instead of at the next periodic check. */

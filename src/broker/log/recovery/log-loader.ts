@@ -176,6 +176,7 @@ class LogLoader {
             ? max64(learnedUpTo ?? 0, recovery.facts?.learnedUpTo ?? 0)
             : undefined,
         stored: manifest && crc32c(manifest),
+        isAdopted: recovery.facts === undefined,
       },
       suspects: recovery.suspects,
     };

@@ -10,7 +10,10 @@ import type { Damage, LogSegment } from '../segment/log-segment.ts';
 import type { IndexFacts } from '../segment/segment-indexes.ts';
 import type { LogState } from './log-state.ts';
 
-type ManifestOwner = LogState & { untilStored(write: () => Promise<boolean>): Promise<void> };
+type ManifestOwner = LogState & {
+  readonly removals: { readonly announcedEnd: Offset };
+  untilStored(write: () => Promise<boolean>): Promise<void>;
+};
 
 export interface SegmentFacts extends IndexFacts {
   readonly baseOffset: Offset;
@@ -46,11 +49,16 @@ export interface LogFacts {
   readonly cleanedUpTo?: Offset | undefined;
   /** See {@link LogManifest.unrecordedRemovalsEnd}. */
   readonly unrecordedRemovalsEnd?: Offset | undefined;
+  /** A second record of `RemovalHistory.announcedEnd`, in case its own file is corrupt or gone. */
+  readonly removedUpTo?: Offset | undefined;
   readonly segments: readonly SegmentFacts[];
 }
 
-/** `stored` is the CRC-32C of the file. */
-export type LoadedFacts = Omit<LogFacts, 'segments'> & { readonly stored: number | undefined };
+/** `stored` is the CRC-32C of the file. `isAdopted`: the file is missing or corrupt. */
+export type LoadedFacts = Omit<LogFacts, 'segments'> & {
+  readonly stored: number | undefined;
+  readonly isAdopted: boolean;
+};
 
 /** The file has the CRC-32C of the JSON on its first line. An offset beyond 53 bits is a string. */
 function formatFacts(facts: LogFacts): Buffer {
@@ -91,6 +99,8 @@ export class LogManifest {
    * offset. It only restricts the repairs of this log: other replicas must not give up records for a possibility.
    */
   unrecordedRemovalsEnd: Offset;
+  /** Whether the last write has failed, or the log has closed segments and no valid file yet. */
+  isOwed: boolean;
   private readonly log: ManifestOwner;
   private file: ReplacedFile | undefined;
   private lowering: Promise<void> | undefined;
@@ -111,10 +121,7 @@ export class LogManifest {
     this.doubtful = facts.doubtful ?? [];
     this.unrecordedRemovalsEnd = facts.unrecordedRemovalsEnd ?? 0;
     this.stored = facts.stored;
-  }
-
-  get isStored(): boolean {
-    return this.stored !== undefined;
+    this.isOwed = facts.isAdopted && log.segments.size > 1;
   }
 
   /** Takes the facts that the batches do not show from `other`, whose log this one replaces. */
@@ -194,8 +201,10 @@ export class LogManifest {
         };
         return content && { content, onReplaced, isDirectoryGone };
       });
+      this.isOwed = false;
       return !log.dir.isOffline;
     } catch (error) {
+      this.isOwed = true;
       if (!log.isClosed) log.dir.roomError(error);
       return false;
     }
@@ -239,6 +248,7 @@ export class LogManifest {
       doubtful: doubtful.length > 0 ? doubtful : undefined,
       cleanedUpTo: log.cleanerCheckpoint ?? 0,
       unrecordedRemovalsEnd: unrecordedRemovalsEnd > log.logStartOffset ? unrecordedRemovalsEnd : undefined,
+      removedUpTo: log.removals.announcedEnd || undefined,
       segments,
     });
     return crc32c(content) === stored ? undefined : content;

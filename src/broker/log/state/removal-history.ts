@@ -31,8 +31,8 @@ export function removalsOf(log: {
  * Records the tombstones and transaction markers that compaction has removed from a log, or from a log that it was
  * copied from. Nothing in the log shows that they existed, and a replica that has older records still needs them (R14).
  *
- * The file `removal-checkpoint` in the partition's directory has one entry: `endOffset cleanOffset`. A log without the
- * file has 0 for both. The file may have a higher `endOffset` than necessary, which only causes needless copies.
+ * The file `removal-checkpoint` in the partition's directory has one entry: `endOffset cleanOffset`. A log that never
+ * had it has 0 for both. The file may have a higher `endOffset` than necessary, which only causes needless copies.
  */
 export class RemovalHistory {
   /** How often this process has removed tombstones or markers from the log. */
@@ -40,20 +40,27 @@ export class RemovalHistory {
   /** For a follower: the leader's {@link count} at which this log was last known to lack nothing. */
   confirmed: { readonly leaderEpoch: LeaderEpoch; readonly count: number } | undefined;
   private readonly log: LogState;
+  private readonly manifest: LogManifest;
   private readonly file: ReplacedFile;
   private removedEnd: Offset = 0;
   private cleanEnd: Offset = 0;
   /** The offsets for the next write of the file. */
   private next = { endOffset: 0 as Offset, cleanOffset: 0 as Offset };
 
-  constructor(log: LogState) {
+  constructor(log: LogState, manifest: LogManifest) {
     this.log = log;
+    this.manifest = manifest;
     this.file = new ReplacedFile(log.environment.disk, `${log.directory}/${REMOVAL_CHECKPOINT}`);
   }
 
   /** All removed tombstones and markers were below this offset. */
   get endOffset(): Offset {
     return this.removedEnd;
+  }
+
+  /** {@link endOffset}, with the removals that are about to happen. */
+  get announcedEnd(): Offset {
+    return this.next.endOffset;
   }
 
   /**
@@ -64,8 +71,11 @@ export class RemovalHistory {
     return this.cleanEnd;
   }
 
-  /** Reads the file. If it is corrupt, anything in the log may have been removed. Throws `DiskError`. */
-  load(): void {
+  /**
+   * Reads the file. If it is corrupt or gone, the removals are known up to `recordedEnd`, which is from the manifest, and
+   * possible in the rest of the log. Throws `DiskError`.
+   */
+  load(recordedEnd: Offset): void {
     const { disk, logger } = this.log.environment;
     const { path } = this.file;
     try {
@@ -77,10 +87,11 @@ export class RemovalHistory {
       this.cleanEnd = cleanOffset;
     } catch (error) {
       if (!(error instanceof CorruptCheckpointError)) throw error;
-      logger.warn('a checkpoint is corrupt: followers that are behind this log will copy it anew', {
+      logger.warn('the removal checkpoint is corrupt or missing; using the value in the manifest', {
         reason: error.message,
       });
-      this.removedEnd = this.log.logEndOffset;
+      this.removedEnd = min64(recordedEnd, this.log.logEndOffset);
+      this.manifest.unrecordedRemovalsEnd = this.log.logEndOffset;
     }
     this.next = { endOffset: this.removedEnd, cleanOffset: this.cleanEnd };
   }
@@ -106,6 +117,7 @@ export class RemovalHistory {
     const next = { endOffset: max64(this.next.endOffset, endOffset), cleanOffset };
     this.next = next;
     await this.write();
+    await this.manifest.write();
     // A truncation may have lowered the offsets meanwhile.
     this.removedEnd = max64(this.removedEnd, min64(endOffset, this.next.endOffset));
     this.cleanEnd = this.next.cleanOffset;

@@ -327,35 +327,74 @@ describe.each([/removal-|cleaner-offset/, /removal-|manifest/, /removal-|manifes
     test('reports no removal for which another replica would give up records', async () => {
       const [own, other] = await adopt();
       await own.repairFrom(other.source);
-      expect((await own.source.read(0)).removals?.endOffset).toBe(0);
+      expect((await own.source.read(0)).removals?.endOffset).toBe(files.test('manifest') ? 0 : 3);
       expect(own.log.local.manifest.unrecordedRemovalsEnd).toBe(6);
     });
   },
 );
 
-test('a log from Apache Kafka keeps its uncompacted batches that the source of a repair has lost', async () => {
-  const before = await (await filled()).restart('stop');
-  const { disk } = before.runtime;
-  for (const key of 'fgh') {
-    before.append([keyedBatch([[key, LARGE]])]);
-    before.log.roll();
+describe('the repair of a log from Apache Kafka', () => {
+  /** The log lacks its segment in `slot`, and the source lacks the one with offset `hole`. */
+  async function repair(slot: number, files: RegExp, hole: number | undefined): Promise<Replica> {
+    const before = await (await filled()).restart('stop');
+    const { disk } = before.runtime;
+    for (const key of 'fgh') {
+      before.append([keyedBatch([[key, LARGE]])]);
+      before.log.roll();
+    }
+    const lost = hole && before.placeOf(hole).path;
+    const kept = before.filesLike(/\.log$/).filter(path => path !== lost);
+    const source = uncheckedSource(Buffer.concat(kept.map(path => disk.contentOf(path))));
+    const adopted = await before.restart('stop', () => {
+      for (const path of disk.paths()) if (files.test(path)) disk.removeFileSync(path);
+    });
+    const own = await adopted.restart('stop', () => disk.removeFileSync(kept[slot]!));
+    await own.repairFrom(source);
+    return own;
   }
-  const lost = before.placeOf(Number(before.log.logEndOffset) - 2).path;
-  const kept = before.filesLike(/\.log$/).filter(path => path !== lost);
-  const source = uncheckedSource(Buffer.concat(kept.map(path => disk.contentOf(path))));
-  const adopted = await before.restart('stop', () => disk.removeFileSync(before.filesLike(/manifest/)[0]!));
-  const own = await adopted.restart('stop', () => disk.removeFileSync(kept[0]!));
-  await own.repairFrom(source);
-  expect(await keysOf(own)).toBe('abcdefgh');
+
+  test.each([
+    [0, /manifest/, 11],
+    [1, /manifest|cleaner-offset/, 11],
+    [1, /manifest|cleaner-offset/, undefined],
+  ])('keeps all keys (lost segment %i, without %s, hole in the source: %s)', async (...situation) => {
+    expect(await keysOf(await repair(...situation))).toBe('abcdefgh');
+  });
+
+  test('is refused if it would cost a batch where neither log is known to be compacted', async () => {
+    const own = await repair(1, /manifest|cleaner-offset/, 6);
+    expect(rangesOf(own.log)).toEqual(['missing 1..4']);
+    expect(own.reasons).toContain('no source is whole');
+  });
 });
 
-test('a log from Apache Kafka notices a lost segment before its first roll or clean stop', async () => {
-  const adopted = await without(/manifest/);
+test('a corrupt removal checkpoint makes no other replica give up records', async () => {
+  const before = await filled();
+  await before.until(before.log.local.removals.store(3, 0));
+  const own = await before.restart('kill', () =>
+    before.runtime.disk.setContent(before.filesLike(/removal-/)[0]!, Buffer.from('?')),
+  );
+  expect((await own.source.read(0)).removals?.endOffset).toBe(3);
+  expect(own.log.local.manifest.unrecordedRemovalsEnd).toBe(10);
+});
+
+test.each([
+  ['missing', false],
+  ['corrupt', false],
+  ['missing', true],
+])('a log whose manifest was %s notices a later loss (disk full at first: %s)', async (state, isFull) => {
+  const before = await filled();
+  const { disk } = before.runtime;
+  const [path] = before.filesLike(/manifest/);
+  const adopted = await before.restart('stop', () =>
+    state === 'missing' ? disk.removeFileSync(path!) : disk.setContent(path!, Buffer.from('?')),
+  );
+  if (isFull) fillDisk(adopted, /manifest/);
   adopted.opened.manager.startCleanup();
   await adopted.pass(100);
-  const own = await adopted.restart('kill', () =>
-    adopted.runtime.disk.removeFileSync(adopted.filesLike(/002\.log/)[0]!),
-  );
+  disk.fault = undefined;
+  if (isFull) await adopted.pass(301_000);
+  const own = await adopted.restart('kill', () => disk.removeFileSync(adopted.filesLike(/002\.log/)[0]!));
   expect(rangesOf(own.log)).toEqual(['missing 1..4']);
 });
 
