@@ -156,7 +156,9 @@ test('a streams group of 400 threads with 2,500 tasks and endpoints joins and le
     .slice(0, 400)
     .map((each, index) => streamsThread(each, 'streams', `host-${index >> 2}`, { epoch: 0, subtopologies }));
   await harmless('joining', async () => {
-    await settle(threads, tasks);
+    // Until the second assignment, the threads that joined first own all tasks.
+    do await settle(threads, tasks);
+    while (threads.some(({ owned }) => owned.length === 0));
     await Promise.all(threads.map(thread => thread.beat()));
   });
   expect(new Set(threads.map(({ knownPartitions }) => knownPartitions))).toEqual(new Set([tasks]));

@@ -33,9 +33,7 @@ export async function settle(members: readonly Member[], count: number): Promise
     await Promise.all(members.map(member => member.beat()));
     const owned = members.flatMap(member => member.owned);
     const isOneEpoch = members.every(({ epoch }) => epoch === members[0]!.epoch);
-    // Until the second assignment, the members that joined first own everything.
-    const isSpread = members.every(member => member.owned.length > 0);
-    if (isOneEpoch && isSpread && owned.length === count && new Set(owned).size === count) return;
+    if (isOneEpoch && owned.length === count && new Set(owned).size === count) return;
     await sleep(ROUND_MS);
   }
   throw new Error(`the group is not stable after ${ROUNDS_MAX} rounds of heartbeats`);

@@ -72,7 +72,7 @@ export class RemovalHistory {
   }
 
   /**
-   * Reads the file. If it is corrupt or gone, the removals are known up to `recordedEnd`, which is from the manifest, and
+   * Reads the file. If it is corrupt or gone, the removals are known up to the manifest's `recordedEnd`, and
    * possible in the rest of the log. Throws `DiskError`.
    */
   load(recordedEnd: Offset): void {
