@@ -132,6 +132,8 @@ export class LogManager {
   private readonly refused = new Map<string, Error>();
   /** Logs that {@link updateAllConfigs} has not reached yet. */
   private readonly outdated = new Set<UnifiedLog>();
+  /** The results of {@link reportStrayLogs}, by log directory. */
+  private readonly strayReports = new Map<string, () => void>();
   private readonly pendingDeletions: PendingDeletions[] = [];
   private readonly scheduler: Scheduler;
   private readonly cleaner: LogCleaner | undefined;
@@ -192,6 +194,13 @@ export class LogManager {
     this.replacements = new ReplacementLogs(this.environment, this.directories, this.registry, {
       isCleaning: log => this.cleaner?.isCleaning(log) === true,
       removeLater,
+      keep: (log, { path }) => {
+        const message =
+          'the old log of a replica is kept, because its leader may have lost segments unnoticed';
+        this.logger.warn(message, { setAside: log.directory });
+        this.strayReports.get(path)?.();
+        this.scheduler.after(log.config.fileDeleteDelayMs, () => log.local.closeFiles());
+      },
     });
     this.cleaner = options.cleanerConfig && this.createCleaner(options.cleanerConfig);
     this.holds.push(...(this.cleaner?.holds ?? []));
@@ -273,7 +282,8 @@ export class LogManager {
       void this.writeOwedManifests();
     });
     this.cleaner?.startup();
-    for (const { state } of this.directories.online) reportStrayLogs(this.environment, this.scheduler, state);
+    for (const { path, state } of this.directories.online)
+      this.strayReports.set(path, reportStrayLogs(this.environment, this.scheduler, state));
     void this.writeOwedManifests();
   }
 

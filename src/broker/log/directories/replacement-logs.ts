@@ -18,6 +18,8 @@ import type { LogRegistry } from './log-registry.ts';
 export interface ReplacementOwner {
   isCleaning(log: UnifiedLog): boolean;
   readonly removeLater: RemoveReplaced;
+  /** Reports a closed log that stays as a stray replica, and closes its files later. */
+  keep(log: UnifiedLog, directory: LogDirectory): void;
 }
 
 /**
@@ -28,10 +30,11 @@ export interface ReplacementOwner {
  *               old log                       replacement                  a start after a crash
  *   copying     orders-0                      orders-0.<32 hex>-delete     removes the replacement
  *      1        orders-0.replaced-stray       orders-0.<32 hex>-delete     renames the old log back
- *      2        orders-0.replaced-stray       orders-0                     removes the old log
+ *      2        orders-0.replaced-stray       orders-0                     keeps the old log as -stray
  *      3        orders-0.<32 hex>-delete      orders-0
  * ```
  *
+ * In step 3 the old log gets a `-stray` name instead, if a gap of the leader's log may be a loss.
  * Apache Kafka and earlier releases also remove `-delete` directories, and keep `-stray` ones.
  */
 export class ReplacementLogs {
@@ -132,7 +135,9 @@ export class ReplacementLogs {
     const { disk } = this.environment;
     const id = uniqueId(this.environment);
     const aside = replacedDirectoryName(topicPartition) ?? strayDirectoryName(topicPartition, id);
-    const deleted = `${directory.path}/${deleteDirectoryName(topicPartition, id)}`;
+    // A repair has already set aside each segment with batches that the copy lacks.
+    const isKept = !isRepair && copy.local.manifest.unrecordedRemovalsEnd > current.logStartOffset;
+    const retired = (isKept ? strayDirectoryName : deleteDirectoryName)(topicPartition, id);
     if (isRepair) {
       // The batches show neither the epochs nor the producers whose records are gone.
       copy.local.leaderEpochCache.clear();
@@ -147,7 +152,7 @@ export class ReplacementLogs {
       disk.renameSync(copy.directory, path);
       disk.syncDirectorySync(directory.path);
       moveSetAside(this.environment, current.directory, path);
-      current.local.moveAside(deleted);
+      if (retired !== aside) current.local.moveAside(`${directory.path}/${retired}`);
       return reopenCopy(this.environment, current, copy, directory.state);
     };
     const log = directory.state.onDisk(() => directory.state.onLoop(copy.directory, swap));
@@ -158,7 +163,8 @@ export class ReplacementLogs {
     else log.updateHighWatermark(max64(copy.highWatermark, current.highWatermark));
     this.replacements.delete(current);
     this.registry.set(log);
-    this.owner.removeLater(current, directory, 'a new copy from the leader replaces the log');
+    if (isKept) this.owner.keep(current, directory);
+    else this.owner.removeLater(current, directory, 'a new copy from the leader replaces the log');
     void this.directories.writeCheckpoints(directory);
     return log;
   }
@@ -176,7 +182,7 @@ export function settleReplacements(environment: UnifiedLogEnvironment, logDir: s
     if (topicPartition === undefined || name !== replacedDirectoryName(topicPartition)) continue;
     const path = `${logDir}/${logDirectoryName(topicPartition)}`;
     const isReplaced = disk.statSync(path) !== undefined;
-    const to = isReplaced ? `${logDir}/${deleteDirectoryName(topicPartition, uniqueId(environment))}` : path;
+    const to = isReplaced ? `${logDir}/${strayDirectoryName(topicPartition, uniqueId(environment))}` : path;
     if (isReplaced) moveSetAside(environment, `${logDir}/${name}`, path);
     disk.renameSync(`${logDir}/${name}`, to);
     logger.info('the replacement of a log was interrupted', { log: path, isReplaced });

@@ -11,13 +11,14 @@ const METADATA_PREFIX = '__cluster_metadata-';
 
 /**
  * Reports the `-stray` directories of a log directory until an operator has removed them. The broker never deletes
- * them: after an unclean election or a loss of metadata, they may have the only copy of their records.
+ * them: after an unclean election or a loss of metadata, they may have the only copy of their records. Call the
+ * result when there is a new one.
  */
 export function reportStrayLogs(
   { runtime, logger, healing }: LogEnvironment,
   scheduler: Scheduler,
   dir: LogDirectoryState,
-): void {
+): () => void {
   const { disk } = runtime;
   const list = async (path: string) => disk.readDirectory?.(path) ?? disk.readDirectorySync(path);
   const sizeOf = async (folder: string): Promise<number> => {
@@ -27,7 +28,9 @@ export function reportStrayLogs(
     return bytes;
   };
   let sizes = new Map<string, number>();
+  let state: 'idle' | 'watching' | 'outdated';
   const check = async (): Promise<void> => {
+    state = 'watching';
     try {
       await dir.changesDone(dir.path);
       const found = new Map<string, number>();
@@ -37,9 +40,12 @@ export function reportStrayLogs(
       }
       const isFirst = sizes.size === 0;
       sizes = found;
-      if (sizes.size === 0) return;
+      if (sizes.size === 0 && state === 'watching') {
+        state = 'idle';
+        return;
+      }
       const { message, evidence, advice } = describe(dir.path, sizes);
-      if (isFirst) logger.warn(message, { ...evidence, advice });
+      if (isFirst && sizes.size > 0) logger.warn(message, { ...evidence, advice });
     } catch (error) {
       logger.debug('stray replicas could not be listed, possibly because one was just removed', { error });
     }
@@ -47,6 +53,10 @@ export function reportStrayLogs(
   };
   healing?.addSource(() => (sizes.size === 0 ? [] : [describe(dir.path, sizes)]));
   void check();
+  return () => {
+    if (state === 'idle') void check();
+    else state = 'outdated';
+  };
 }
 
 function describe(logDir: string, sizes: ReadonlyMap<string, number>): OpenHealing {

@@ -102,6 +102,11 @@ class LogLoader {
   *load(): ReadSteps<LoadedLog> {
     const { options, epochs, recovery, manifest } = this;
     const deleted = [...this.names].filter(name => name.endsWith(LOG_SUFFIX + DELETED_SUFFIX));
+    if (manifest !== undefined && recovery.facts === undefined)
+      this.warn(
+        'the manifest is corrupt, so segments that were lost before this startup cannot be detected',
+        {},
+      );
     yield* this.removeLeftovers();
     yield* this.findSegments();
     yield* recovery.setAsideCovered(this.pause, this.hasSwapped);

@@ -16,6 +16,8 @@ export interface Removals {
   readonly count: number;
   /** The exception to {@link cleanOffset}: the records of these transactions replace nothing. */
   readonly doubtful?: readonly DoubtfulTxn[];
+  /** See {@link LogManifest.unrecordedRemovalsEnd}. */
+  readonly unrecordedEnd?: Offset;
 }
 
 export function removalsOf(log: {
@@ -24,7 +26,8 @@ export function removalsOf(log: {
   cleanerCheckpoint: Offset | undefined;
 }): Removals {
   const { endOffset, count } = log.removals;
-  return { endOffset, cleanOffset: log.cleanerCheckpoint ?? 0, count, doubtful: log.manifest.doubtful };
+  const { doubtful, unrecordedRemovalsEnd: unrecordedEnd } = log.manifest;
+  return { endOffset, cleanOffset: log.cleanerCheckpoint ?? 0, count, doubtful, unrecordedEnd };
 }
 
 /**
@@ -87,11 +90,11 @@ export class RemovalHistory {
       this.cleanEnd = cleanOffset;
     } catch (error) {
       if (!(error instanceof CorruptCheckpointError)) throw error;
-      logger.warn('the removal checkpoint is corrupt or missing; using the value in the manifest', {
+      logger.warn('the removal checkpoint is corrupt or missing; using the value in the manifest, if any', {
         reason: error.message,
       });
       this.removedEnd = min64(recordedEnd, this.log.logEndOffset);
-      this.manifest.unrecordedRemovalsEnd = this.log.logEndOffset;
+      this.manifest.addUnrecorded(this.log.logEndOffset);
     }
     this.next = { endOffset: this.removedEnd, cleanOffset: this.cleanEnd };
   }

@@ -144,7 +144,7 @@ export class TestBroker {
     if (cleanerConfig !== undefined)
       Object.assign(runtime, { executor: new ManualRuntime({ disk: this.disk }).executor });
     this.quotas = new QuotaManagers(cluster.clock.clock, silentLogger, cluster.config, NO_RATE_LIMITS);
-    this.logManager = new BrokerLogManager(runtime, silentLogger, {
+    this.logManager = new BrokerLogManager(runtime, cluster.logger, {
       logDirs: cluster.logDirs,
       directoryIds: new Map(cluster.logDirs.map((dir, index) => [dir, directoryIdOf(index)])),
       defaultConfig: cluster.logConfig,

@@ -201,6 +201,37 @@ describe('a replica that was away', () => {
     await absence.expectHealed();
   });
 
+  it.each([2, 1])('keeps its old log if the gaps of leader %i may be losses', async leaderId => {
+    const absence = await new Absence().stayAway();
+    const { cluster, away } = absence;
+    const restartWithout = async (id: number, files: RegExp): Promise<void> => {
+      const broker = cluster.broker(id);
+      await broker.crash('keep');
+      for (const path of broker.disk.paths()) if (files.test(path)) broker.disk.removeFileSync(path);
+      await broker.start();
+      await cluster.publish();
+    };
+    await restartWithout(2, /manifest/);
+    await cluster.elect(2);
+    if (leaderId === 1) {
+      // Broker 1 inherits the doubt with the records.
+      await restartWithout(1, /t-0\/(?!partition)|checkpoint/);
+      await cluster.run(2_500);
+      await cluster.elect(1);
+    }
+    const logsOf = (paths: string[]) =>
+      Buffer.concat(
+        paths
+          .filter(path => path.endsWith('.log'))
+          .sort()
+          .map(path => away.disk.contentOf(path)),
+      );
+    const before = logsOf(away.disk.paths());
+    await absence.expectHealed();
+    expect(logsOf(absence.leftovers())).toEqual(before);
+    expect(absence.logger.entries.map(({ message }) => message).join()).toContain('stray replicas');
+  });
+
   it('is copied if the file of removals is corrupt', async () => {
     const absence = await new Absence().stayAway();
     const two = absence.cluster.broker(2);
@@ -320,6 +351,7 @@ describe('the new copy of a replica', () => {
     await absence.restart(away);
     expect(Math.sign(Number(away.log.logEndOffset) - Number(logEndOffset))).toBe(renames === 2 ? 1 : 0);
     await absence.expectHealed();
+    expect(absence.leftovers().length > 0).toBe(renames === 2);
   });
 
   it('gives way when its disk runs short of space, and waits for room', async () => {
