@@ -144,7 +144,7 @@ export class TestBroker {
     if (cleanerConfig !== undefined)
       Object.assign(runtime, { executor: new ManualRuntime({ disk: this.disk }).executor });
     this.quotas = new QuotaManagers(cluster.clock.clock, silentLogger, cluster.config, NO_RATE_LIMITS);
-    this.logManager = new BrokerLogManager(runtime, cluster.logger, {
+    this.logManager = new BrokerLogManager(runtime, cluster.storageLogger, {
       logDirs: cluster.logDirs,
       directoryIds: new Map(cluster.logDirs.map((dir, index) => [dir, directoryIdOf(index)])),
       defaultConfig: cluster.logConfig,
@@ -258,6 +258,7 @@ export class TestCluster {
   readonly clock: ManualRuntime;
   readonly brokers = new Map<number, TestBroker>();
   readonly logger: Logger;
+  storageLogger: Logger = silentLogger;
   config: KafkaConfig;
   logConfig: LogConfig;
   /** Partitions of the topic, as the controller has them. */

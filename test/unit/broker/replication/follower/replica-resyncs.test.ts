@@ -30,6 +30,7 @@ class Absence {
       logger: this.logger,
     });
     this.cluster.cleanerConfig = id => ({ ...CLEANER_CONFIG, backoffMs: 100, threads: id === 3 ? 0 : 1 });
+    this.cluster.storageLogger = this.logger;
     this.cluster.isLinked = from => from !== 3 || this.messages-- > 0;
   }
 
