@@ -277,7 +277,7 @@ export class LocalLog extends LogState implements AppendQueueOwner {
 
   /** Takes the state of a replay that has reached `stagedEndOffset`. */
   takeProducerState(state: ProducerStateManager): void {
-    state.recall(this.producerState.activeProducers, this.logStartOffset);
+    state.recall(this.producerState.activeProducers);
     this.producerState.takeOver(state);
     this.updateFirstUnstableOffset();
     this.listener?.onHighWatermarkUpdated?.();

@@ -144,7 +144,7 @@ export class ReplacementLogs {
       for (const { epoch, startOffset } of current.epochEntries)
         copy.local.leaderEpochCache.assign(epoch, startOffset);
       copy.local.manifest.inherit(current.local.manifest);
-      copy.producerState.recall(current.producerState.activeProducers, current.logStartOffset);
+      copy.producerState.recall(current.producerState.activeProducers);
     }
     const swap = (): UnifiedLog => {
       copy.local.closeNow();

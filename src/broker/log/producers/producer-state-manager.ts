@@ -534,9 +534,9 @@ export class ProducerStateManager {
     for (const [producerId, entry] of from.verifications) this.verifications.set(producerId, entry);
   }
 
-  /** Adds what `before` knows of the batches below `logStartOffset`, which a replay has not seen. */
-  recall(before: ReadonlyMap<ProducerId, ProducerStateEntry>, logStartOffset: Offset): void {
-    this.producers.recall(before, logStartOffset);
+  /** Adds what `before` knows of the batches that a replay has missed: deleted ones, and those before its snapshot. */
+  recall(before: ReadonlyMap<ProducerId, ProducerStateEntry>): void {
+    this.producers.recall(before, this.endOffset);
     for (const known of before.values()) {
       if (known.currentTxnFirstOffset === undefined && this.producers.get(known.producerId) === undefined)
         this.producers.set(known.producerId, known);

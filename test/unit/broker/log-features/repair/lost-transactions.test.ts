@@ -90,6 +90,20 @@ test('a retry of a lost batch is recognized before the repair, if the last snaps
   expect(log.stagedEndOffset).toBe(8);
 });
 
+test('a repair that replays from a snapshot still recognizes the retry of an earlier batch', async () => {
+  const [before, other] = await Promise.all([filled(), filled()]);
+  await before.until(before.log.flush());
+  const own = await before.restart('kill', () => {
+    before.flip(4, 65);
+    const { disk } = before.runtime;
+    for (const path of disk.paths())
+      if (/snapshot|manifest|recovery-point/.test(path)) disk.removeFileSync(path);
+  });
+  await own.repairFrom(other.source);
+  own.log.appendAsLeader(record(8, 0), 0);
+  expect([rangesOf(own.log), own.log.stagedEndOffset]).toEqual([[], 8]);
+});
+
 test('the repair of a log without any segment or snapshot restores its producers', async () => {
   const [own, other] = await Promise.all([without(/\/0{10}/), filled()]);
   await own.repairFrom(other.source);
