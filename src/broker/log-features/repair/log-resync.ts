@@ -341,7 +341,6 @@ class LogResync {
       if (batch.baseOffset >= border || batch.nextOffset > logEndOffset) return false;
       if (isWholeFrom(from, batch) || from >= possibleEnd) return true;
       if (!this.mayLack(run, min64(possibleEnd, batch.nextOffset))) return false;
-      if (removals === UNKNOWN) copy.local.manifest.addUnrecorded(batch.nextOffset);
       if (from < removals.endOffset)
         this.removedEnd = max64(this.removedEnd, min64(removals.endOffset, batch.nextOffset));
       return true;
@@ -353,8 +352,7 @@ class LogResync {
     return admitted;
   }
 
-  private noteSource({ cleanOffset, doubtful, unrecordedEnd }: Removals): void {
-    this.copy.local.manifest.addUnrecorded(unrecordedEnd);
+  private noteSource({ cleanOffset, doubtful }: Removals): void {
     this.copy.local.manifest.addDoubtful(doubtful);
     this.cleanOffset = min64(this.cleanOffset, surelyCleanOffset(cleanOffset, doubtful));
   }

@@ -195,8 +195,7 @@ export class LogManager {
       isCleaning: log => this.cleaner?.isCleaning(log) === true,
       removeLater,
       keep: (log, { path }) => {
-        const message =
-          'the old log of a replica is kept, because its leader may have lost segments unnoticed';
+        const message = 'the old log of a replica is kept, in case its leader has lost segments unnoticed';
         this.logger.warn(message, { setAside: log.directory });
         this.strayReports.get(path)?.();
         this.scheduler.after(log.config.fileDeleteDelayMs, () => log.local.closeFiles());

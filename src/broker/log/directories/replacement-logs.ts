@@ -31,10 +31,11 @@ export interface ReplacementOwner {
  *   copying     orders-0                      orders-0.<32 hex>-delete     removes the replacement
  *      1        orders-0.replaced-stray       orders-0.<32 hex>-delete     renames the old log back
  *      2        orders-0.replaced-stray       orders-0                     keeps the old log as -stray
- *      3        orders-0.<32 hex>-delete      orders-0
+ *      3        orders-0.<32 hex>-stray       orders-0
  * ```
  *
- * In step 3 the old log gets a `-stray` name instead, if a gap of the leader's log may be a loss.
+ * The old log is kept, because a segment that the leader has lost can look like a gap of compaction. Only a repair
+ * deletes it in step 3, having set aside each segment with batches that the copy lacks.
  * Apache Kafka and earlier releases also remove `-delete` directories, and keep `-stray` ones.
  */
 export class ReplacementLogs {
@@ -135,9 +136,7 @@ export class ReplacementLogs {
     const { disk } = this.environment;
     const id = uniqueId(this.environment);
     const aside = replacedDirectoryName(topicPartition) ?? strayDirectoryName(topicPartition, id);
-    // A repair has already set aside each segment with batches that the copy lacks.
-    const isKept = !isRepair && copy.local.manifest.unrecordedRemovalsEnd > current.logStartOffset;
-    const retired = (isKept ? strayDirectoryName : deleteDirectoryName)(topicPartition, id);
+    const retired = (isRepair ? deleteDirectoryName : strayDirectoryName)(topicPartition, id);
     if (isRepair) {
       // The batches show neither the epochs nor the producers whose records are gone.
       copy.local.leaderEpochCache.clear();
@@ -163,8 +162,8 @@ export class ReplacementLogs {
     else log.updateHighWatermark(max64(copy.highWatermark, current.highWatermark));
     this.replacements.delete(current);
     this.registry.set(log);
-    if (isKept) this.owner.keep(current, directory);
-    else this.owner.removeLater(current, directory, 'a new copy from the leader replaces the log');
+    if (isRepair) this.owner.removeLater(current, directory, 'a repaired copy replaces the log');
+    else this.owner.keep(current, directory);
     void this.directories.writeCheckpoints(directory);
     return log;
   }

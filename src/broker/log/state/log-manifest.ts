@@ -95,8 +95,8 @@ export class LogManifest {
   /** Compaction draws no conclusion from the outcome of these. Every copy of the log inherits them. */
   doubtful: readonly DoubtfulTxn[];
   /**
-   * A gap below this offset may have a cause that nothing has recorded: tombstones and markers that Apache Kafka has
-   * removed, or a segment that was lost while there was no manifest. Every copy of that part inherits the offset.
+   * Apache Kafka does not record the tombstones and markers that it removes. They may have been anywhere below this
+   * offset. It only restricts the repairs of this log: other replicas must not give up records for a possibility.
    */
   unrecordedRemovalsEnd: Offset;
   /** Whether the last write has failed, or the log has closed segments and no valid file yet. */
@@ -127,7 +127,7 @@ export class LogManifest {
   /** Takes the facts that the batches do not show from `other`, whose log this one replaces. */
   inherit(other: LogManifest): void {
     this.keptStart = other.keptStart;
-    this.addUnrecorded(other.unrecordedRemovalsEnd);
+    this.unrecordedRemovalsEnd = other.unrecordedRemovalsEnd;
     this.addDoubtful(other.doubtful);
   }
 
@@ -144,13 +144,6 @@ export class LogManifest {
     const { environment, topicPartition } = this.log;
     if (endOffset > (this.learnedUpTo ?? 0) || kind === 'epoch' || isUnsynced) return false;
     return environment.damage?.isOnlyReplica(topicPartition) === true;
-  }
-
-  /** Raises {@link unrecordedRemovalsEnd}, and returns whether that has changed it. The next write stores it. */
-  addUnrecorded(endOffset: Offset = 0): boolean {
-    if (endOffset <= this.unrecordedRemovalsEnd) return false;
-    this.unrecordedRemovalsEnd = endOffset;
-    return true;
   }
 
   /** Returns whether any is new. The next write stores them. */

@@ -16,8 +16,6 @@ export interface Removals {
   readonly count: number;
   /** The exception to {@link cleanOffset}: the records of these transactions replace nothing. */
   readonly doubtful?: readonly DoubtfulTxn[];
-  /** See {@link LogManifest.unrecordedRemovalsEnd}. */
-  readonly unrecordedEnd?: Offset;
 }
 
 export function removalsOf(log: {
@@ -26,8 +24,7 @@ export function removalsOf(log: {
   cleanerCheckpoint: Offset | undefined;
 }): Removals {
   const { endOffset, count } = log.removals;
-  const { doubtful, unrecordedRemovalsEnd: unrecordedEnd } = log.manifest;
-  return { endOffset, cleanOffset: log.cleanerCheckpoint ?? 0, count, doubtful, unrecordedEnd };
+  return { endOffset, cleanOffset: log.cleanerCheckpoint ?? 0, count, doubtful: log.manifest.doubtful };
 }
 
 /**
@@ -94,7 +91,7 @@ export class RemovalHistory {
         reason: error.message,
       });
       this.removedEnd = min64(recordedEnd, this.log.logEndOffset);
-      this.manifest.addUnrecorded(this.log.logEndOffset);
+      this.manifest.unrecordedRemovalsEnd = this.log.logEndOffset;
     }
     this.next = { endOffset: this.removedEnd, cleanOffset: this.cleanEnd };
   }

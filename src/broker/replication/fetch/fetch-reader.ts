@@ -275,12 +275,12 @@ export class FetchReader {
     }
     let result = resultOf(log, data, fetchOffset >= log.logEndOffset);
     // A follower keeps the records that were removed here by hand, if its log is known to match this one.
-    const { keptStart, doubtful, unrecordedRemovalsEnd } = log.local.manifest;
+    const { keptStart, doubtful } = log.local.manifest;
     if (keptStart !== undefined && (fetchOffset > log.logStartOffset || partition.isInSync(params.replicaId)))
       result = { ...result, logStartOffset: min64(keptStart, log.logStartOffset) };
     const isPast =
       fetchOffset >= log.local.removals.endOffset && fetchOffset >= (log.local.cleanerCheckpoint ?? 0);
-    if (isPast && fetchOffset >= unrecordedRemovalsEnd && doubtful.length === 0) return result;
+    if (isPast && doubtful.length === 0) return result;
     return { removals: removalsOf(log.local), ...result };
   }
 

@@ -85,7 +85,7 @@ export class ReplicaResyncs {
     { removals: told, logStartOffset }: FetchedPartition,
   ): Promise<void> | undefined {
     const { log, partition, leaderEpoch } = state;
-    const { removals, manifest } = log.local;
+    const { removals } = log.local;
     if (told === null && this.resyncs.size === 0 && removals.cleanOffset <= log.logEndOffset)
       return undefined;
     const leader = told ?? NO_REMOVALS;
@@ -99,10 +99,7 @@ export class ReplicaResyncs {
     const cleanOffset = cleanOffsetFor(log.local, leader);
     if (endOffset > removals.endOffset || cleanOffset !== removals.cleanOffset)
       return removals.store(endOffset, cleanOffset);
-    if (manifest.addDoubtful(leader.doubtful)) void manifest.write();
-    const { unrecordedEnd = 0 } = leader;
-    if ((state.isCopy || unrecordedEnd > log.logEndOffset) && manifest.addUnrecorded(unrecordedEnd))
-      void manifest.write();
+    if (log.local.manifest.addDoubtful(leader.doubtful)) void log.local.manifest.write();
     return undefined;
   }
 

@@ -134,7 +134,6 @@ export const FetchResponse = message(
                       '12+',
                       { tag: 0, tagged: '12+' },
                     ),
-                    unrecordedEnd: f('int64', '12+', { tag: 1, tagged: '12+' }),
                   }),
                   '12+',
                   { tag: 30_000, tagged: '12+', nullable: '12+', default: null, ignorable: true },
