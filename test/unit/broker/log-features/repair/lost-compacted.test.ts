@@ -357,8 +357,8 @@ describe('the repair of a log from Apache Kafka', () => {
     [0, /manifest/, 11],
     [1, /manifest|cleaner-offset/, 11],
     [1, /manifest|cleaner-offset/, undefined],
-  ])('keeps all keys (lost segment %i, without %s, hole in the source: %s)', async (...situation) => {
-    expect(await keysOf(await repair(...situation))).toBe('abcdefgh');
+  ])('keeps all keys (lost segment %i, without %s, hole in the source: %s)', async (slot, files, hole) => {
+    expect(await keysOf(await repair(slot, files, hole))).toBe('abcdefgh');
   });
 
   test('is refused if it would cost a batch where neither log is known to be compacted', async () => {
