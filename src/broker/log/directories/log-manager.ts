@@ -437,7 +437,8 @@ export class LogManager {
         log.isFuture ? 'a move is cancelled' : 'the replica is removed from this broker',
       );
     log.local.retireTo(path);
-    if (!stray) this.removeLater(path, log.config.fileDeleteDelayMs, directory);
+    if (stray) this.strayReports.get(directory.path)?.();
+    else this.removeLater(path, log.config.fileDeleteDelayMs, directory);
     // Remove the entries of this partition from the checkpoints, so that a new partition of the same name does not get
     // them.
     if (directory.checkpointsAreStale || !directory.checkpointsName(topicPartition)) return;
