@@ -65,8 +65,8 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     this.reader = new LogReader(this, this.tail);
     this.manifest = new LogManifest(this, loaded.facts);
     this.removals = new RemovalHistory(this, this.manifest);
-    const { removedUpTo = 0 } = loaded.facts;
-    if (loaded.hasRemovalCheckpoint || removedUpTo > 0) this.removals.load(removedUpTo);
+    const { removedUpTo } = loaded.facts;
+    if (loaded.hasRemovalCheckpoint || removedUpTo !== undefined) this.removals.load(removedUpTo);
   }
 
   /** Whether every append is refused because the disk is full. */

@@ -1,4 +1,5 @@
 import { type LeaderEpoch, max64, min64, type Offset, parseInt64 } from '../../../common/base/int64.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { CheckpointFile, CorruptCheckpointError } from '../disk/checkpoint-file.ts';
 import { ReplacedFile } from '../disk/replaced-file.ts';
 import { REMOVAL_CHECKPOINT } from '../format/log-file-names.ts';
@@ -73,9 +74,9 @@ export class RemovalHistory {
 
   /**
    * Reads the file. If it is corrupt or gone, the removals are known up to the manifest's `recordedEnd`, and
-   * possible in the rest of the log. Throws `DiskError`.
+   * possible in the rest of the log. Without that record, they count as reaching the log's end. Throws `DiskError`.
    */
-  load(recordedEnd: Offset): void {
+  load(recordedEnd: Offset = this.log.logEndOffset): void {
     const { disk, logger } = this.log.environment;
     const { path } = this.file;
     try {
@@ -87,10 +88,14 @@ export class RemovalHistory {
       this.cleanEnd = cleanOffset;
     } catch (error) {
       if (!(error instanceof CorruptCheckpointError)) throw error;
-      logger.warn('the removal checkpoint is corrupt or missing; using the value in the manifest, if any', {
-        reason: error.message,
-      });
       this.removedEnd = min64(recordedEnd, this.log.logEndOffset);
+      logger.warn(
+        'the removal checkpoint is corrupt or missing; followers that are behind may be copied anew',
+        {
+          reason: error.message,
+          endOffset: this.removedEnd,
+        },
+      );
       this.manifest.unrecordedRemovalsEnd = this.log.logEndOffset;
     }
     this.next = { endOffset: this.removedEnd, cleanOffset: this.cleanEnd };
@@ -116,8 +121,10 @@ export class RemovalHistory {
   async store(endOffset: Offset, cleanOffset: Offset): Promise<void> {
     const next = { endOffset: max64(this.next.endOffset, endOffset), cleanOffset };
     this.next = next;
+    // The manifest comes first, so that it never has less than the file that it stands in for.
+    if (next.endOffset > this.removedEnd && !(await this.manifest.write()) && !this.log.isClosed)
+      throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `cannot write the manifest of ${this.log.directory}`);
     await this.write();
-    await this.manifest.write();
     // A truncation may have lowered the offsets meanwhile.
     this.removedEnd = max64(this.removedEnd, min64(endOffset, this.next.endOffset));
     this.cleanEnd = this.next.cleanOffset;

@@ -368,6 +368,15 @@ describe('the repair of a log from Apache Kafka', () => {
   });
 });
 
+test('removals are not stored while the manifest cannot record them', async () => {
+  const before = await filled();
+  fillDisk(before, /manifest/);
+  expect(await before.until(before.log.local.removals.store(3, 0).catch(String))).toMatch(/manifest/);
+  before.runtime.disk.fault = undefined;
+  const own = await before.restart('kill');
+  expect(own.log.local.removals.endOffset).toBe(0);
+});
+
 test('a corrupt removal checkpoint makes no other replica give up records', async () => {
   const before = await filled();
   await before.until(before.log.local.removals.store(3, 0));

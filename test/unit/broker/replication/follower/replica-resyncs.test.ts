@@ -226,6 +226,18 @@ describe('a replica that was away', () => {
     await absence.cluster.elect(2);
     await absence.expectHealed();
   });
+
+  it('is copied if the file of removals is corrupt and the manifest is gone', async () => {
+    const absence = await new Absence().stayAway();
+    const two = absence.cluster.broker(2);
+    two.disk.setContent(`${two.log.directory}/removal-checkpoint`, Buffer.from('0\n1\n'));
+    await two.crash('keep');
+    two.disk.removeFileSync(two.disk.paths().find(path => path.includes('.manifest'))!);
+    await two.start();
+    await absence.cluster.publish();
+    await absence.cluster.elect(2);
+    await absence.expectHealed();
+  });
 });
 
 describe('a transaction whose commit marker is lost', () => {
