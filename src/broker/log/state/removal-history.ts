@@ -76,27 +76,26 @@ export class RemovalHistory {
    * Reads the file. If it is corrupt or gone, the removals are known up to the manifest's `recordedEnd`, and
    * possible in the rest of the log. Without that record, they count as reaching the log's end. Throws `DiskError`.
    */
-  load(recordedEnd: Offset = this.log.logEndOffset): void {
+  load(recordedEnd: Offset | undefined): void {
     const { disk, logger } = this.log.environment;
     const { path } = this.file;
+    const { logEndOffset } = this.log;
     try {
       const entries = CheckpointFile.read(disk, path);
       const [endOffset, cleanOffset] = entries?.[0]?.split(' ').map(text => parseInt64(text)) ?? [];
       if (endOffset === undefined || cleanOffset === undefined || endOffset < 0)
         throw new CorruptCheckpointError(path, 'it has no valid entry');
-      this.removedEnd = endOffset;
+      // The file has no checksum, and may be an older copy.
+      this.removedEnd = max64(endOffset, min64(recordedEnd ?? 0, logEndOffset));
       this.cleanEnd = cleanOffset;
     } catch (error) {
       if (!(error instanceof CorruptCheckpointError)) throw error;
-      this.removedEnd = min64(recordedEnd, this.log.logEndOffset);
+      this.removedEnd = min64(recordedEnd ?? logEndOffset, logEndOffset);
       logger.warn(
         'the removal checkpoint is corrupt or missing; followers that are behind may be copied anew',
-        {
-          reason: error.message,
-          endOffset: this.removedEnd,
-        },
+        { reason: error.message, endOffset: this.removedEnd },
       );
-      this.manifest.unrecordedRemovalsEnd = this.log.logEndOffset;
+      this.manifest.unrecordedRemovalsEnd = logEndOffset;
     }
     this.next = { endOffset: this.removedEnd, cleanOffset: this.cleanEnd };
   }

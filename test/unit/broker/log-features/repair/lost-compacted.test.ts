@@ -377,6 +377,15 @@ test('removals are not stored while the manifest cannot record them', async () =
   expect(own.log.local.removals.endOffset).toBe(0);
 });
 
+test('an outdated removal checkpoint hides no removal that the manifest records', async () => {
+  const before = await filled();
+  await before.until(before.log.local.removals.store(3, 0));
+  const own = await before.restart('kill', () =>
+    before.runtime.disk.setContent(before.filesLike(/removal-/)[0]!, Buffer.from('0\n1\n1 0\n')),
+  );
+  expect((await own.source.read(0)).removals?.endOffset).toBe(3);
+});
+
 test('a corrupt removal checkpoint makes no other replica give up records', async () => {
   const before = await filled();
   await before.until(before.log.local.removals.store(3, 0));
