@@ -6,9 +6,13 @@ import { createTopicsWithLeaders } from '../support/kafkajs-topics.ts';
 const SOURCE = 'kafkajs-transactions';
 const COPY = 'kafkajs-copies';
 const GROUP = 'kafkajs-transactions-group';
+const WRITER = 'kafkajs-writer';
 const PARTITIONS = 6;
 const RECORDS = 100;
 const PATIENCE_MS = 200_000;
+
+/** Restarts the broker while the transaction of this id is open. */
+type Crash = (transactionalId: string) => Promise<void>;
 
 interface ReadRecord {
   readonly partition: number;
@@ -21,7 +25,7 @@ interface ReadRecord {
  * middle of the last two; what is committed is copied with the group's offsets in the same transactions, with one
  * abort; a producer is fenced. Everything is read at both isolation levels.
  */
-export async function checkKafkajs(kafka: Kafka, crash: () => Promise<void>): Promise<void> {
+export async function checkKafkajs(kafka: Kafka, crash: Crash): Promise<void> {
   const admin = kafka.admin();
   await admin.connect();
   try {
@@ -77,12 +81,12 @@ async function send(transaction: Transaction, label: string, from: number, to: n
   await transaction.send({ topic: SOURCE, messages, acks: -1 });
 }
 
-async function write(kafka: Kafka, crash: () => Promise<void>): Promise<void> {
-  const producer = await producerOf(kafka, 'kafkajs-writer');
+async function write(kafka: Kafka, crash: Crash): Promise<void> {
+  const producer = await producerOf(kafka, WRITER);
   for (let n = 0; n < 4; n++) {
     const transaction = await producer.transaction();
     await send(transaction, `write-${n}`, 0, RECORDS / 2);
-    if (n >= 2) await crash();
+    if (n >= 2) await crash(WRITER);
     await send(transaction, `write-${n}`, RECORDS / 2, RECORDS);
     await (n % 2 === 0 ? transaction.commit() : transaction.abort());
   }

@@ -1,6 +1,11 @@
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import {
+  DescribeTransactionsRequest,
+  DescribeTransactionsResponse,
+} from '../../src/common/protocol/messages/65-describe-transactions.ts';
+import { WireClient } from '../oracle/wire-client.ts';
 import type { BrokerProcess } from '../support/broker-process.ts';
 import { type StartedTarget, startTarget, targetName } from '../support/broker-target.ts';
 import {
@@ -88,12 +93,27 @@ async function committedOffsets(bootstrap: string, groupId: string, topic: strin
   }
 }
 
+/** kafkajs does not retry EndTxn, so it fails while the coordinator loads. */
+async function waitUntilOngoing(broker: BrokerProcess, transactionalId: string): Promise<void> {
+  const client = await WireClient.open(broker.port);
+  const request = { transactionalIds: [transactionalId] };
+  try {
+    await vi.waitFor(async () => {
+      const answer = await client.send(DescribeTransactionsRequest, DescribeTransactionsResponse, 0, request);
+      expect(answer.transactionStates).toMatchObject([{ errorCode: 0, transactionState: 'Ongoing' }]);
+    }, 30_000);
+  } finally {
+    client.close();
+  }
+}
+
 test.concurrent("kafkajs's transactions are read when committed, and their offsets with them", () =>
   withBroker(async broker => {
     const kafka = new Kafka({ brokers: [broker.bootstrap], clientId: 'check', logLevel: logLevel.NOTHING });
-    await checkKafkajs(kafka, async () => {
+    await checkKafkajs(kafka, async transactionalId => {
       await broker.kill();
       await broker.start();
+      await waitUntilOngoing(broker, transactionalId);
     });
   }));
 
