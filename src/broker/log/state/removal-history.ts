@@ -87,7 +87,7 @@ export class RemovalHistory {
         throw new CorruptCheckpointError(path, 'it has no valid entry');
       // The file has no checksum, and may be an older copy.
       this.removedEnd = max64(endOffset, min64(recordedEnd ?? 0, logEndOffset));
-      this.cleanEnd = cleanOffset;
+      this.cleanEnd = this.removedEnd > endOffset ? 0 : cleanOffset;
     } catch (error) {
       if (!(error instanceof CorruptCheckpointError)) throw error;
       this.removedEnd = min64(recordedEnd ?? logEndOffset, logEndOffset);

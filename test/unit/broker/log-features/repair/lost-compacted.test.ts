@@ -381,8 +381,9 @@ test('an outdated removal checkpoint hides no removal that the manifest records'
   const before = await filled();
   await before.until(before.log.local.removals.store(3, 0));
   const own = await before.restart('kill', () =>
-    before.runtime.disk.setContent(before.filesLike(/removal-/)[0]!, Buffer.from('0\n1\n1 0\n')),
+    before.runtime.disk.setContent(before.filesLike(/removal-/)[0]!, Buffer.from('0\n1\n1 5\n')),
   );
+  expect(own.log.local.removals.cleanOffset).toBe(0);
   expect((await own.source.read(0)).removals?.endOffset).toBe(3);
 });
 
