@@ -5,6 +5,7 @@ import type { LocalLog } from './local-log.ts';
 import { replaySteps } from './producers/log-replay.ts';
 import type { EpochEntry } from './state/leader-epoch-file-cache.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
+import { setAsideKept } from './recovery/set-aside-tail.ts';
 import { type DeletionCause, reportDeletion, reportRemovedStart } from './segment/deletion-report.ts';
 import type { LogSegment, SegmentCutPoint, SegmentFiles } from './segment/log-segment.ts';
 import { needsOldestSegments } from './state/log-state.ts';
@@ -115,16 +116,19 @@ export class LogCutter {
   }
 
   /** See `UnifiedLog.truncateFullyAndStartAt`. */
-  truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset): void {
+  truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset, keptStart?: Offset): void {
     const { log } = this;
-    const { leaderEpochCache } = log;
+    const { leaderEpochCache, manifest } = log;
     log.prepareToTruncate();
     log.dir.onDisk(() => {
-      const lowered = this.lowerCheckpoints(offset);
+      if (keptStart !== undefined) setAsideKept(log, keptStart);
+      let lowered = this.lowerCheckpoints(offset);
       this.report(log.segments.all, { reason: `the log is emptied and continues at offset ${offset}` });
       log.truncateFullyAndStartAt(offset);
       log.restartAt(logStartOffset);
-      log.manifest.keptStart = undefined;
+      if ((manifest.keptStart ?? 0) >= logStartOffset) manifest.keptStart = undefined;
+      // This replica may lead as soon as it has fetched again.
+      if (manifest.keepFrom(keptStart)) lowered = lowered.then(() => log.untilStored(() => manifest.write()));
       if (log.highWatermark > offset) log.updateHighWatermark(offset);
       leaderEpochCache.clear();
       this.finishTruncation(lowered);

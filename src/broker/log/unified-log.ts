@@ -340,9 +340,12 @@ export class UnifiedLog {
     return runNow(this.truncationSteps(offset, () => true));
   }
 
-  /** Removes all records. The log continues at `offset`; on disk it does so when it has {@link settled}. */
-  truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset = offset): void {
-    this.cutter.truncateFullyAndStartAt(offset, logStartOffset);
+  /**
+   * Removes all records. The log continues at `offset`; on disk it does so when it has {@link settled}. `keptStart` is
+   * a leader's `LogManifest.keptStart`: this log may have the last copy of the records from there on, and sets it aside.
+   */
+  truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset = offset, keptStart?: Offset): void {
+    this.cutter.truncateFullyAndStartAt(offset, logStartOffset, keptStart);
   }
 
   /**

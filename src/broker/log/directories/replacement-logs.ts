@@ -144,7 +144,7 @@ export class ReplacementLogs {
         copy.local.leaderEpochCache.assign(epoch, startOffset);
       copy.local.manifest.inherit(current.local.manifest);
       copy.producerState.recall(current.producerState.activeProducers);
-    }
+    } else copy.local.manifest.keepFrom(current.local.manifest.keptStart);
     const swap = (): UnifiedLog => {
       copy.local.closeNow();
       current.local.moveAside(`${directory.path}/${aside}`);

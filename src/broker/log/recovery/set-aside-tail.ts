@@ -1,4 +1,4 @@
-import type { Offset } from '../../../common/base/int64.ts';
+import { max64, type Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { MAGIC_POSITION, MAGIC_V2, RecordBatch } from '../../../common/record/record-batch.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
@@ -68,6 +68,30 @@ export function* setAsideFrom(
     'repair',
     'the end of a log was incomplete, and is truncated: its bytes are set aside, and you may delete them',
     { ...topicPartition, firstOffset: String(from.firstOffset), evidence: from.evidence, setAside },
+  );
+}
+
+/**
+ * Renames the segments with records from `keptStart` on, of a follower's log that must be emptied in this turn. The
+ * newest goes first, so that a crash leaves no hole. Throws `DiskError`.
+ */
+export function setAsideKept(log: LogState, keptStart: Offset): void {
+  const { environment, segments, directory, stagedEndOffset } = log;
+  const { disk } = environment;
+  const from = max64(keptStart, log.logStartOffset);
+  const setAside: string[] = [];
+  for (const segment of segments.all.toReversed()) {
+    if (segments.endOf(segment, stagedEndOffset) <= from) break;
+    if (segment.writtenBytes === 0 || disk.statSync(segment.log.path) === undefined) continue;
+    setAside.unshift(setAsidePath(disk, directory, segment.baseOffset));
+    disk.renameSync(segment.log.path, setAside[0]!);
+  }
+  if (setAside.length === 0) return;
+  reportHealing(
+    environment,
+    'repair',
+    'records that were removed by hand on the leader are set aside: delete the files if nobody needs them',
+    { ...log.topicPartition, firstOffset: String(from), setAside },
   );
 }
 

@@ -38,7 +38,7 @@ export function reportRemovedStart(
   to: Offset,
 ): void {
   const message =
-    'the oldest segments were removed by hand: this replica starts later, and in-sync replicas keep their records';
+    'the oldest segments were removed by hand: this replica starts later, and the others keep their records';
   reportHealing(outputs, 'repair', message, { ...partition, ...offsetFields(from, to) });
 }
 

@@ -86,8 +86,9 @@ export function parseFacts(content: Buffer): LogFacts | undefined {
  */
 export class LogManifest {
   /**
-   * The log start offset from before an operator removed the oldest segments by hand. Followers are told this one, so
-   * that they keep their copies. It ends when retention or DeleteRecords passes the removed records.
+   * The log start offset from before an operator removed the oldest segments by hand, here or in the log that this one
+   * was copied from. Followers are told it, so that they keep their copies. It ends when retention or DeleteRecords
+   * passes the removed records.
    */
   keptStart: Offset | undefined;
   /** The base offsets of the segments that the cleaner may have replaced, so that their recorded sizes show no loss. */
@@ -129,6 +130,13 @@ export class LogManifest {
     this.keptStart = other.keptStart;
     this.unrecordedRemovalsEnd = other.unrecordedRemovalsEnd;
     this.addDoubtful(other.doubtful);
+  }
+
+  /** Takes the {@link keptStart} of another log if this one lacks those records too. Returns whether that is new. */
+  keepFrom(offset: Offset | undefined): boolean {
+    if (offset === undefined || offset >= (this.keptStart ?? this.log.logStartOffset)) return false;
+    this.keptStart = offset;
+    return true;
   }
 
   /** Whether the leader epoch that seems to end at `endOffset` may end below `offset`, inside a corrupt range. */

@@ -71,6 +71,8 @@ export interface FetchPartitionResult {
   readonly isAtEnd: boolean;
   /** Only for a follower that reads the compacted part of the log. */
   readonly removals?: Removals;
+  /** Only for a follower: see `LogManifest.keptStart`. */
+  readonly keptStart?: Offset | undefined;
 }
 
 export function failedFetch(errorCode: number): FetchPartitionResult {

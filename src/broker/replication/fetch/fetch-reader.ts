@@ -254,7 +254,8 @@ export class FetchReader {
     target.isNamed = false;
     const log = partition.leaderLog(wanted.currentLeaderEpoch);
     const divergingEpoch = divergence(log, wanted);
-    if (divergingEpoch !== undefined) return { ...resultOf(log, undefined, false), divergingEpoch };
+    if (divergingEpoch !== undefined)
+      return { ...resultOf(log, undefined, false), divergingEpoch, keptStart: log.local.manifest.keptStart };
     if (fetchOffset < log.localLogStartOffset && fetchOffset >= log.logStartOffset) {
       // A follower of Apache Kafka takes its log start offset from this answer.
       const { highWatermark, logStartOffset: start } = log;
@@ -274,10 +275,13 @@ export class FetchReader {
       });
     }
     let result = resultOf(log, data, fetchOffset >= log.logEndOffset);
-    // A follower keeps the records that were removed here by hand, if its log is known to match this one.
     const { keptStart, doubtful } = log.local.manifest;
-    if (keptStart !== undefined && (fetchOffset > log.logStartOffset || partition.isInSync(params.replicaId)))
-      result = { ...result, logStartOffset: min64(keptStart, log.logStartOffset) };
+    if (keptStart !== undefined) {
+      // A follower of Apache Kafka keeps its records too if it is told the old start, but its log must match this one.
+      const isMatching = fetchOffset > log.logStartOffset || partition.isInSync(params.replicaId);
+      const start = isMatching ? min64(keptStart, log.logStartOffset) : log.logStartOffset;
+      result = { ...result, keptStart, logStartOffset: start };
+    }
     const isPast =
       fetchOffset >= log.local.removals.endOffset && fetchOffset >= (log.local.cleanerCheckpoint ?? 0);
     if (isPast && doubtful.length === 0) return result;

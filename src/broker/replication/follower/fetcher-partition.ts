@@ -8,6 +8,14 @@ import type { Partition } from '../partition/partition.ts';
 /** A partition's part of a leader's answer. */
 export type FetchedPartition = FetchResponse['responses'][number]['partitions'][number];
 
+/** Where a leader's log starts. `keptStart` is -1, or the leader's `LogManifest.keptStart`. */
+type LeaderStart = Pick<FetchedPartition, 'logStartOffset' | 'keptStart'>;
+
+/** Retention or DeleteRecords has deleted the records below this offset. A follower deletes no others. */
+function deletedBelow({ logStartOffset, keptStart }: LeaderStart): Offset {
+  return keptStart < 0 ? logStartOffset : min64(keptStart, logStartOffset);
+}
+
 /**
  * | status   | meaning                                                                                        |
  * |----------|------------------------------------------------------------------------------------------------|
@@ -100,39 +108,42 @@ export class FetcherPartition {
    * because it has no epochs below that. If the records are of an earlier epoch and not yet deleted here, the log is
    * emptied (R1). Returns `false` then, and the answer must not be used.
    */
-  confirm(leaderStart: Offset): boolean {
+  confirm(leader: LeaderStart): boolean {
     const { log } = this;
     const isInDoubt =
       !this.isConfirmed &&
-      log.logEndOffset <= leaderStart &&
-      log.logStartOffset < leaderStart &&
+      log.logEndOffset <= leader.logStartOffset &&
+      log.logStartOffset < leader.logStartOffset &&
       this.lastFetchedEpoch < this.leaderEpoch;
     if (isInDoubt) {
       // A new start creates files, and a failure there would take the log directory offline.
       if (log.local.hasNoRoom) log.local.checkSpace();
-      log.truncateFullyAndStartAt(leaderStart);
+      this.empty(leader);
     }
     this.isConfirmed = true;
     return !isInDoubt;
   }
 
   /** Applies the leader's high watermark and log start offset. Returns whether the local log start offset moved. */
-  onLeaderOffsets(highWatermark: Offset, logStartOffset: Offset): boolean {
+  onLeaderOffsets(leader: FetchedPartition): boolean {
     const { log } = this;
+    const { highWatermark, keptStart } = leader;
     this.lag = Math.max(0, diff64(highWatermark, log.logEndOffset));
     const committed = min64(highWatermark, log.logEndOffset);
     if (this.isUnclean) log.updateHighWatermark(max64(committed, log.logStartOffset));
     else if (committed > log.highWatermark) log.maybeIncrementHighWatermark(committed);
-    const start = min64(logStartOffset, log.highWatermark);
+    if (keptStart >= 0 && log.local.manifest.keepFrom(keptStart)) void log.local.manifest.write();
+    const start = min64(deletedBelow(leader), log.highWatermark);
     return log.maybeIncrementLogStartOffset(start, 'the log start of the leader');
   }
 
   /**
-   * Advances the log start offset towards `leaderStart`; records below it are no longer needed. The log end offset
+   * Advances the log start offset towards the leader's; records below it are no longer needed. The log end offset
    * stays. Returns whether the log start offset moved.
    */
-  followLogStart(leaderStart: Offset): boolean {
+  followLogStart(leader: LeaderStart): boolean {
     const { log } = this;
+    const leaderStart = deletedBelow(leader);
     // Unconfirmed records must not count as committed, unless the log will be emptied in any case.
     const mayPassAll = this.isConfirmed || log.logEndOffset < leaderStart;
     const start = min64(leaderStart, mayPassAll ? log.logEndOffset : log.highWatermark);
@@ -142,19 +153,23 @@ export class FetcherPartition {
   }
 
   /** Empties a log that ends below the leader's log start offset. */
-  restartAt(leaderStart: Offset, logger: Logger): void {
+  restartAt(leader: LeaderStart, logger: Logger): void {
     const { log } = this;
     if (log.local.hasNoRoom) {
       // Restarting the log creates files. Deleting the old records first may free space for them.
-      this.followLogStart(leaderStart);
+      this.followLogStart(leader);
       log.local.checkSpace();
     }
     logger.warn('a replica starts again: the leader has deleted all that it had, and more', {
       partition: this.partition.name,
       logEndOffset: log.logEndOffset,
-      leaderStart,
+      leaderStart: leader.logStartOffset,
     });
-    log.truncateFullyAndStartAt(leaderStart);
+    this.empty(leader);
+  }
+
+  private empty({ logStartOffset, keptStart }: LeaderStart): void {
+    this.log.truncateFullyAndStartAt(logStartOffset, logStartOffset, keptStart < 0 ? undefined : keptStart);
   }
 
   /**
@@ -163,13 +178,13 @@ export class FetcherPartition {
    * asks again from the end of our largest epoch below it.
    *
    * The leader has no epochs below its log start offset, so our records there cannot be verified. If only such records
-   * remain, the log restarts at `leaderStart`. Otherwise a power failure before the new start is on disk could leave
+   * remain, the log restarts at that offset. Otherwise a power failure before the new start is on disk could leave
    * the two replicas with different records (R1).
    */
   *truncateToDivergence(
     leaderEpoch: LeaderEpoch,
     leaderEnd: Offset,
-    leaderStart: Offset,
+    leader: LeaderStart,
     logger: Logger,
   ): ReadSteps<void> {
     const { log } = this;
@@ -178,7 +193,7 @@ export class FetcherPartition {
     if (ours === undefined || ours.leaderEpoch === leaderEpoch) offset = min64(offset, leaderEnd);
     if (ours !== undefined) offset = min64(offset, ours.offset);
     yield* this.truncate(offset, logger);
-    if (offset <= leaderStart && log.logStartOffset < leaderStart) log.truncateFullyAndStartAt(leaderStart);
+    if (offset <= leader.logStartOffset && log.logStartOffset < leader.logStartOffset) this.empty(leader);
   }
 
   /** Removes the records at and after `offset` (R8). */

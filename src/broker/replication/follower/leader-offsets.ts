@@ -6,6 +6,8 @@ import type { LeaderEndPoint } from './leader-end-point.ts';
 export interface KnownOffset {
   readonly offset: Offset;
   readonly leaderEpoch: LeaderEpoch;
+  /** See `LeaderStart`. */
+  readonly keptStart: Offset;
 }
 
 /** A leader's answers by partition. A partition is missing if the leader has left it out. */
@@ -46,9 +48,9 @@ export class LeaderOffsets {
       })),
     });
     for (const { name, partitions } of response.topics) {
-      for (const { partitionIndex, errorCode, offset, leaderEpoch } of partitions) {
+      for (const { partitionIndex, errorCode, ...known } of partitions) {
         const state = topics.get(name)?.get(partitionIndex);
-        if (state !== undefined) answers.set(state, answerOf(errorCode, offset, leaderEpoch));
+        if (state !== undefined) answers.set(state, answerOf(errorCode, known));
       }
     }
     return answers;
@@ -73,15 +75,16 @@ export class LeaderOffsets {
     for (const { topic, partitions } of response.topics) {
       for (const { partition, errorCode, endOffset, leaderEpoch } of partitions) {
         const state = topics.get(topic)?.get(partition);
-        if (state !== undefined) answers.set(state, answerOf(errorCode, endOffset, leaderEpoch));
+        if (state !== undefined)
+          answers.set(state, answerOf(errorCode, { offset: endOffset, leaderEpoch, keptStart: -1 }));
       }
     }
     return answers;
   }
 }
 
-function answerOf(errorCode: number, offset: Offset, leaderEpoch: LeaderEpoch): KnownOffset | KafkaError {
-  return errorCode === Errors.NONE ? { offset, leaderEpoch } : new KafkaError(errorCode);
+function answerOf(errorCode: number, known: KnownOffset): KnownOffset | KafkaError {
+  return errorCode === Errors.NONE ? known : new KafkaError(errorCode);
 }
 
 function byTopic(states: Iterable<FetcherPartition>): Map<string, Map<number, FetcherPartition>> {

@@ -441,12 +441,12 @@ export class ReplicaFetcher {
       if (fetched.errorCode !== Errors.NONE) {
         throw new KafkaError(fetched.errorCode, 'the leader refuses the fetch');
       }
-      const { divergingEpoch, logStartOffset, records } = fetched;
+      const { divergingEpoch, records } = fetched;
       if (divergingEpoch.epoch >= 0 || divergingEpoch.endOffset >= 0) {
         this.truncateIn(round, state, this.divergenceSteps(state, fetched));
         return;
       }
-      if (!state.confirm(logStartOffset)) {
+      if (!state.confirm(fetched)) {
         this.changed.add(state);
       } else {
         const obstacle = this.options.resyncs.admit(state, fetched);
@@ -464,13 +464,10 @@ export class ReplicaFetcher {
     }
   }
 
-  private *divergenceSteps(
-    state: FetcherPartition,
-    { divergingEpoch, logStartOffset }: FetchedPartition,
-  ): ReadSteps<void> {
+  private *divergenceSteps(state: FetcherPartition, fetched: FetchedPartition): ReadSteps<void> {
     const { fetchOffset, lastFetchedEpoch } = state;
-    const { epoch, endOffset } = divergingEpoch;
-    yield* state.truncateToDivergence(epoch, endOffset, logStartOffset, this.logger);
+    const { epoch, endOffset } = fetched.divergingEpoch;
+    yield* state.truncateToDivergence(epoch, endOffset, fetched, this.logger);
     if (state.fetchOffset >= fetchOffset && state.lastFetchedEpoch >= lastFetchedEpoch) {
       throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the leader names no point of divergence');
     }
@@ -521,16 +518,16 @@ export class ReplicaFetcher {
     info.onWritten(onEnd);
   }
 
-  private takeOffsets(state: FetcherPartition, { highWatermark, logStartOffset }: FetchedPartition): void {
+  private takeOffsets(state: FetcherPartition, fetched: FetchedPartition): void {
     if (state.isCopy) {
-      state.onLeaderOffsets(highWatermark, logStartOffset);
+      state.onLeaderOffsets(fetched);
       return;
     }
     const { logStartOffset: before } = state.log;
     // Retention, or switching the tier off, may have moved the start here first. Deletions wait for the news.
     const isUntold =
-      state.savedStartOffset === undefined && state.toldStartOffset < min64(before, logStartOffset);
-    if (!state.onLeaderOffsets(highWatermark, logStartOffset) && !isUntold) return;
+      state.savedStartOffset === undefined && state.toldStartOffset < min64(before, fetched.logStartOffset);
+    if (!state.onLeaderOffsets(fetched) && !isUntold) return;
     this.saveStartLater(state, isUntold ? state.toldStartOffset : before);
     // A DeleteRecords request on the leader may be waiting for our new log start offset.
     this.changed.add(state);
@@ -663,12 +660,13 @@ export class ReplicaFetcher {
     const latest = await this.offsets.list(states, LATEST);
     const earliest = await this.offsets.list(states, EARLIEST);
     return state => {
-      const start = answerFor(earliest, state).offset;
+      const { offset: logStartOffset, keptStart } = answerFor(earliest, state);
       const end = answerFor(latest, state).offset;
       if (end < state.fetchOffset) {
         this.leaveOut(state);
         this.resumeAfter(state, this.truncate(state, state.truncate(end, this.logger)));
-      } else if (start > state.fetchOffset) state.restartAt(start, this.logger);
+      } else if (logStartOffset > state.fetchOffset)
+        state.restartAt({ logStartOffset, keptStart }, this.logger);
       if (state.status === 'fetching') this.changed.add(state);
     };
   }

@@ -11,7 +11,7 @@ import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 export interface TierStart {
   readonly logStartOffset: Offset;
   /** The follower starts after the remote segment that has this record. `undefined`: it starts at the log start. */
-  readonly last: KnownOffset | undefined;
+  readonly last: Omit<KnownOffset, 'keptStart'> | undefined;
 }
 
 const SKIPS_COPIED = 'follower.fetch.last.tiered.offset.enable';

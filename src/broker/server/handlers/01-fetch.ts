@@ -358,6 +358,7 @@ function partitionOf(context: RequestContext, answer: PartitionAnswer, broker: B
     highWatermark: result.highWatermark,
     lastStableOffset: result.lastStableOffset,
     logStartOffset: result.logStartOffset,
+    keptStart: result.keptStart ?? -1,
     abortedTransactions: result.abortedTransactions ?? (isWithoutLog ? [] : null),
     preferredReadReplica: result.preferredReadReplica,
     records,

@@ -40,6 +40,7 @@ interface ListedOffset {
   readonly offset: Offset;
   readonly leaderEpoch: LeaderEpoch;
   readonly oldStyleOffsets: Offset[];
+  readonly keptStart?: Offset;
 }
 
 interface ListedPartition extends ListedOffset {
@@ -186,7 +187,9 @@ async function listOne(
       return NONE;
     }
     const leaderEpoch = context.apiVersion >= FIRST_VERSION_OF_LEADER_EPOCHS ? found.leaderEpoch : -1;
-    return { ...NONE, timestamp: found.timestamp, offset: found.offset, leaderEpoch };
+    const listed = { ...NONE, timestamp: found.timestamp, offset: found.offset, leaderEpoch };
+    const { keptStart } = log.local.manifest;
+    return request.replicaId >= 0 && keptStart !== undefined ? { ...listed, keptStart } : listed;
   } catch (error) {
     return { ...NONE, errorCode: errorCodeOf(error) };
   }

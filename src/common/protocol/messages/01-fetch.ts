@@ -138,6 +138,8 @@ export const FetchResponse = message(
                   '12+',
                   { tag: 30_000, tagged: '12+', nullable: '12+', default: null, ignorable: true },
                 ),
+                /** Odradek's own field, for followers: see `LogManifest.keptStart`. */
+                keptStart: f('int64', '12+', { tag: 30_001, tagged: '12+', default: -1, ignorable: true }),
                 abortedTransactions: f(
                   array(
                     struct('AbortedTransaction', {
