@@ -60,7 +60,14 @@ beforeAll(async () => {
   await producer.connect();
   consumer = kafka.consumer({ groupId: 'kafkajs' });
   await consumer.subscribe({ topic: TOPIC, fromBeginning: true });
-  await consumer.run({ eachMessage: async ({ message }) => onLine(`kafkajs\t${message.value}`) });
+  const run = () => consumer.run({ eachMessage: async ({ message }) => onLine(`kafkajs\t${message.value}`) });
+  // kafkajs stops for good if the only broker shuts down while it looks for its coordinator, with Apache Kafka too.
+  consumer.on(consumer.events.CRASH, async ({ payload: { restart, error } }) => {
+    if (restart) return;
+    if (error.message === 'Failed to find group coordinator') await run();
+    else console.error('kafkajs has stopped', error);
+  });
+  await run();
 });
 
 afterAll(async () => {
