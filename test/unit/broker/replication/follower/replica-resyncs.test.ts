@@ -381,3 +381,16 @@ describe('the new copy of a replica', () => {
     await absence.expectHealed();
   });
 });
+
+it('a new copy of a replica that starts later lets the others keep their oldest records', async () => {
+  const absence = await new Absence().stayAway();
+  const { cluster, away } = absence;
+  // The state after a removal by hand that nothing could copy back.
+  away.log.local.manifest.keptStart = 0;
+  away.log.maybeIncrementLogStartOffset(5, 'segments were removed by hand', 'removal');
+  await absence.comeBack();
+  expect([absence.resyncs > 0, absence.isInSync]).toEqual([true, true]);
+  await cluster.elect(3);
+  await cluster.run(2_000);
+  expect([1, 2, 3].map(id => cluster.broker(id).log.logStartOffset)).toEqual([0, 0, 5]);
+});
