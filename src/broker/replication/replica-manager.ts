@@ -721,16 +721,16 @@ export class ReplicaManager {
   }
 
   private deleteTopic(topic: HostedTopic): void {
-    for (const partition of [...topic.partitions.values()]) this.removePartition(topic, partition);
+    for (const partition of [...topic.partitions.values()]) this.removePartition(topic, partition, true);
   }
 
   /** The topic was deleted, or this replica was moved to another broker. */
-  private removePartition(topic: HostedTopic, partition: Partition): void {
+  private removePartition(topic: HostedTopic, partition: Partition, isTopicDeleted = false): void {
     topic.partitions.delete(partition.topicPartition.partition);
     if (topic.partitions.size === 0) this.topics.delete(topic.name);
     this.closePartition(partition);
     this.unfit.withdraw(topic.id, partition.topicPartition.partition);
-    const deleteLog = (): void => this.logManager.asyncDelete(partition.topicPartition);
+    const deleteLog = (): void => this.logManager.asyncDelete(partition.topicPartition, { isTopicDeleted });
     if (++this.changedDirectories > CHANGE_DIRECTORIES_MAX) {
       this.deletions.add(partition.topicPartition, deleteLog);
       this.newDeletions.push(partition.topicPartition);

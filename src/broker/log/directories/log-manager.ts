@@ -29,6 +29,7 @@ import { LogRegistry } from './log-registry.ts';
 import { LogWriter, type WriteMode } from '../disk/log-writer.ts';
 import { writeTopicId } from '../format/partition-metadata-file.ts';
 import { PendingDeletions } from './pending-deletions.ts';
+import { removeExceptSetAside } from './retired-directory.ts';
 import { reportStrayLogs } from './stray-logs.ts';
 import { ReplacementLogs } from './replacement-logs.ts';
 import { reportDeletion } from '../segment/deletion-report.ts';
@@ -188,7 +189,9 @@ export class LogManager {
     this.scheduler = new Scheduler(runtime.timers);
     const removeLater: RemoveReplaced = (log, directory, reason) => {
       this.reportRemoval(log, reason);
-      this.removeLater(log.directory, log.config.fileDeleteDelayMs, directory, () => log.local.closeFiles());
+      this.removeLater(log.directory, log.config.fileDeleteDelayMs, directory, {
+        before: () => log.local.closeFiles(),
+      });
     };
     this.futures = new FutureLogs(this.environment, this.directories, this.registry, removeLater);
     this.replacements = new ReplacementLogs(this.environment, this.directories, this.registry, {
@@ -404,13 +407,17 @@ export class LogManager {
   /**
    * Removes the log of a partition: renames its directory to `-delete` now, and deletes it after
    * `file.delete.delay.ms`. With `stray` the directory is renamed to `-stray` and kept for inspection, unless an
-   * earlier process had announced its deletion.
+   * earlier process had announced its deletion. Files that were set aside are deleted only with `isTopicDeleted`.
    */
-  asyncDelete(topicPartition: TopicPartition, options: { stray?: boolean; isFuture?: boolean } = {}): void {
+  asyncDelete(
+    topicPartition: TopicPartition,
+    options: { stray?: boolean; isFuture?: boolean; isTopicDeleted?: boolean } = {},
+  ): void {
     const log = this.registry.get(topicPartition, options.isFuture);
     if (log === undefined) return;
     this.registry.remove(log);
-    this.retire(log, options.stray === true && !this.pendingDeletions.some(each => each.has(log)));
+    const stray = options.stray === true && !this.pendingDeletions.some(each => each.has(log));
+    this.retire(log, stray, options.isTopicDeleted);
   }
 
   /** Records on disk that {@link asyncDelete} will be called for these partitions in later turns. */
@@ -424,7 +431,7 @@ export class LogManager {
     for (const each of this.pendingDeletions) void each.clear();
   }
 
-  private retire(log: UnifiedLog, stray: boolean): void {
+  private retire(log: UnifiedLog, stray: boolean, isTopicDeleted = false): void {
     const { topicPartition } = log;
     const directory = this.directories.find(log.logDirectory);
     if (directory === undefined || directory.state.isOffline) return;
@@ -438,7 +445,7 @@ export class LogManager {
       );
     log.local.retireTo(path);
     if (stray) this.strayReports.get(directory.path)?.();
-    else this.removeLater(path, log.config.fileDeleteDelayMs, directory);
+    else this.removeLater(path, log.config.fileDeleteDelayMs, directory, { isTopicDeleted });
     // Remove the entries of this partition from the checkpoints, so that a new partition of the same name does not get
     // them.
     if (directory.checkpointsAreStale || !directory.checkpointsName(topicPartition)) return;
@@ -454,12 +461,28 @@ export class LogManager {
     reportDeletion(this.logger, log.directory, log.segments.all, { reason, setting });
   }
 
-  private removeLater(path: string, delayMs: number, directory: LogDirectory, before?: () => void): void {
+  private removeLater(
+    path: string,
+    delayMs: number,
+    directory: LogDirectory,
+    { before, isTopicDeleted }: { before?: () => void; isTopicDeleted?: boolean } = {},
+  ): void {
+    const remove = async (): Promise<void> => {
+      if (this.stopped || directory.state.isOffline) return;
+      if (isTopicDeleted) return this.disk.removeTree(path);
+      await directory.state.changesDone(directory.path);
+      const setAside = await removeExceptSetAside(this.disk, path);
+      if (setAside === undefined) return;
+      this.logger.warn('a replica is gone from its log directory, and its set-aside files are kept', {
+        setAside,
+      });
+      this.strayReports.get(directory.path)?.();
+    };
     this.scheduler.after(delayMs, () => {
       before?.();
       // One at a time: the timers of a large topic end together, and appends need the same threads.
       directory.removals = directory.removals
-        .then(() => (this.stopped || directory.state.isOffline ? undefined : this.disk.removeTree(path)))
+        .then(remove)
         .catch((error: Error) => directory.state.fail(error));
     });
   }

@@ -12,6 +12,7 @@ import type { UnifiedLog, UnifiedLogEnvironment } from '../unified-log.ts';
 import { createCopy, reopenCopy, takeOver, type RemoveReplaced, uniqueId } from './log-copying.ts';
 import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
+import { isSetAside } from '../recovery/set-aside-tail.ts';
 import type { LogRegistry } from './log-registry.ts';
 
 /** The parts of the log manager that {@link ReplacementLogs} uses. */
@@ -190,7 +191,11 @@ export function settleReplacements(environment: UnifiedLogEnvironment, logDir: s
 
 /** Bytes that were set aside stay with the partition. */
 function moveSetAside({ disk }: UnifiedLogEnvironment, from: string, to: string): void {
-  const files = disk.readDirectorySync(from).filter(({ name }) => name.endsWith('.bytes'));
-  for (const { name } of files) disk.renameSync(`${from}/${name}`, `${to}/${name}`);
+  const files = disk.readDirectorySync(from).filter(({ name }) => isSetAside(name));
+  for (const { name } of files) {
+    let path = `${to}/${name}`;
+    while (disk.statSync(path) !== undefined) path = path.replace(/\.bytes$/, '-old.bytes');
+    disk.renameSync(`${from}/${name}`, path);
+  }
   if (files.length > 0) disk.syncDirectorySync(to);
 }

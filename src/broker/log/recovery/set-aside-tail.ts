@@ -17,7 +17,9 @@ const SEARCH_BYTES_MAX = 32 * 1024 * 1024;
 
 export type ByteRange = Pick<Damage, 'segment' | 'position' | 'endPosition' | 'firstOffset'>;
 
-/** A free path for bytes from `offset` on. Apache Kafka ignores such files, and no broker removes them. */
+export const isSetAside = (name: string): boolean => name.endsWith('.bytes');
+
+/** A free path for bytes from `offset` on. Apache Kafka ignores such files, and they last as long as the topic. */
 export function setAsidePath(disk: Disk, directory: string, offset: Offset): string {
   for (let count = 1; ; count++) {
     const path = `${directory}/set-aside-${offset}-${count}.bytes`;

@@ -138,3 +138,45 @@ describe('a log that moves to another log directory', () => {
     expect(manager.hasOfflineLogDirs).toBe(false);
   });
 });
+
+describe('a file that was set aside', () => {
+  it.each([
+    ['a move', 1],
+    ['a move and a kill', 1],
+    ['a reassignment', 1],
+    ['the deletion of its topic', 0],
+    ['a move, and a removal of the old directory by hand', 0],
+  ])('after %s has %i copies', async (event, count) => {
+    const { runtime, manager, log } = await filled();
+    const { disk } = runtime;
+    disk.replaceFileSync(`${log.directory}/set-aside-0-1.bytes`, Buffer.from('last copy'));
+    if (event.includes('a move')) {
+      const future = manager.futures.create(log, '/other');
+      await copy(log, future);
+      promote(manager, log, future);
+    } else manager.asyncDelete(TP, { isTopicDeleted: event.includes('topic') });
+    if (event.includes('by hand')) disk.removeTreeSync(log.directory);
+    if (event.includes('kill')) {
+      runtime.die();
+      disk.crash('keep');
+      await openManager(runtime, LOG_CONFIG, { logDirs: DIRS });
+    }
+    await runtime.pass(LOG_CONFIG.fileDeleteDelayMs);
+    await runtime.pass(1_000);
+    const left = disk.paths().filter(path => path.startsWith('/data/orders'));
+    expect(left).toEqual(Array(count).fill(expect.stringMatching(/-stray\/set-aside-0-1\.bytes$/)));
+    expect(log.local.dir.isOffline).toBe(false);
+  });
+
+  it('does not overwrite one of the same name in a new copy of the log', async () => {
+    const { runtime, manager, log } = await filled();
+    const { disk } = runtime;
+    const replacement = manager.replacements.create(log, 0);
+    await copy(log, replacement);
+    for (const { directory } of [log, replacement])
+      disk.replaceFileSync(`${directory}/set-aside-0-1.bytes`, Buffer.from(directory));
+    log.local.cleanerCheckpoint = 0;
+    manager.replacements.promote(log);
+    expect(disk.paths().filter(path => path.startsWith('/data/orders-0/set-aside'))).toHaveLength(2);
+  });
+});
