@@ -470,7 +470,6 @@ export class LogManager {
     const remove = async (): Promise<void> => {
       if (this.stopped || directory.state.isOffline) return;
       if (isTopicDeleted) return this.disk.removeTree(path);
-      await directory.state.changesDone(directory.path);
       const setAside = await removeExceptSetAside(this.disk, path);
       if (setAside === undefined) return;
       this.logger.warn('a replica is gone from its log directory, and its set-aside files are kept', {

@@ -113,6 +113,11 @@ export class DirectoryLanes implements Disk {
   }
 
   /** Does not see deferred changes. */
+  readDirectory(path: string): Promise<DiskEntry[]> {
+    const { disk } = this;
+    return this.inOrder(path, async () => disk.readDirectory?.(path) ?? disk.readDirectorySync(path));
+  }
+
   readDirectorySync(path: string): DiskEntry[] {
     const entries = this.disk.readDirectorySync(path);
     if (this.lanes.some(({ prefix }) => prefix === `${path}/`)) {
