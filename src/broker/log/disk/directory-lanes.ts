@@ -112,12 +112,12 @@ export class DirectoryLanes implements Disk {
     return this.listings.get(path.slice(0, path.lastIndexOf('/')));
   }
 
-  /** Does not see deferred changes. */
   readDirectory(path: string): Promise<DiskEntry[]> {
     const { disk } = this;
     return this.inOrder(path, async () => disk.readDirectory?.(path) ?? disk.readDirectorySync(path));
   }
 
+  /** Does not see deferred changes. */
   readDirectorySync(path: string): DiskEntry[] {
     const entries = this.disk.readDirectorySync(path);
     if (this.lanes.some(({ prefix }) => prefix === `${path}/`)) {
