@@ -10,6 +10,7 @@ import { type DeletionCause, reportDeletion, reportRemovedStart } from './segmen
 import type { LogSegment, SegmentCutPoint, SegmentFiles } from './segment/log-segment.ts';
 import { needsOldestSegments } from './state/log-state.ts';
 import { checkedSteps, type ReadSteps } from './segment/read-steps.ts';
+import { NOTHING_KEPT } from './state/kept-range.ts';
 
 /** Why a log start offset moves. `'removal'`: the files are gone. `'other'` includes unknown causes, as on a follower. */
 export type StartCause = 'request' | 'tier-retention' | 'removal' | 'other';
@@ -116,19 +117,19 @@ export class LogCutter {
   }
 
   /** See `UnifiedLog.truncateFullyAndStartAt`. */
-  truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset, keptStart?: Offset): void {
+  truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset): void {
     const { log } = this;
     const { leaderEpochCache, manifest } = log;
     log.prepareToTruncate();
     log.dir.onDisk(() => {
-      if (keptStart !== undefined) setAsideKept(log, keptStart);
+      setAsideKept(log, manifest.kept);
       let lowered = this.lowerCheckpoints(offset);
       this.report(log.segments.all, { reason: `the log is emptied and continues at offset ${offset}` });
       log.truncateFullyAndStartAt(offset);
       log.restartAt(logStartOffset);
-      if ((manifest.keptStart ?? 0) >= logStartOffset) manifest.keptStart = undefined;
+      if (manifest.kept.offsets.keptStart > logStartOffset) manifest.kept.offsets = NOTHING_KEPT;
       // This replica may lead as soon as it has fetched again.
-      if (manifest.keepFrom(keptStart)) lowered = lowered.then(() => log.untilStored(() => manifest.write()));
+      if (manifest.kept.exists) lowered = lowered.then(() => log.untilStored(() => manifest.write()));
       if (log.highWatermark > offset) log.updateHighWatermark(offset);
       leaderEpochCache.clear();
       this.finishTruncation(lowered);
@@ -196,12 +197,10 @@ export class LogCutter {
         `the log start offset cannot become ${offset}, which is above the high watermark ${log.highWatermark}`,
       );
     }
-    const { manifest } = log;
-    if (manifest.keptStart !== undefined && offset > manifest.keptStart && cause !== 'removal') {
-      manifest.keptStart = offset < log.logStartOffset ? offset : undefined;
-      void manifest.write();
-      log.listener?.onLogStartOffsetIncremented?.();
-    }
+    const { kept } = log.manifest;
+    if (cause === 'removal') {
+      if (kept.exists) kept.addRemoval(offset);
+    } else if (cause === 'request' || offset > log.logStartOffset) kept.release(offset);
     if (offset <= log.logStartOffset) return false;
     log.leaderEpochCache.truncateFromStart(offset);
     log.incrementLogStartOffset(offset);
@@ -226,7 +225,7 @@ export class LogCutter {
       const [removed, start] = [all.slice(0, count), all[count]!.baseOffset];
       reportRemovedStart(log.environment, log.topicPartition, all[0]!.baseOffset, start);
       if (!log.config.remoteStorageEnable && start > log.logStartOffset) {
-        log.manifest.keptStart ??= log.logStartOffset;
+        log.manifest.kept.addRemoval(start);
         this.maybeIncrementLogStartOffset(start, 'segments were removed by hand', 'removal');
       }
       log.deleteCopied(removed);

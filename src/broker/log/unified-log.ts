@@ -341,11 +341,11 @@ export class UnifiedLog {
   }
 
   /**
-   * Removes all records. The log continues at `offset`; on disk it does so when it has {@link settled}. `keptStart` is
-   * a leader's `LogManifest.keptStart`: this log may have the last copy of the records from there on, and sets it aside.
+   * Removes all records. The log continues at `offset`; on disk it does so when it has {@link settled}. Records of
+   * its `KeptRange` are set aside.
    */
-  truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset = offset, keptStart?: Offset): void {
-    this.cutter.truncateFullyAndStartAt(offset, logStartOffset, keptStart);
+  truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset = offset): void {
+    this.cutter.truncateFullyAndStartAt(offset, logStartOffset);
   }
 
   /**

@@ -730,10 +730,14 @@ export class ReplicaManager {
     if (topic.partitions.size === 0) this.topics.delete(topic.name);
     this.closePartition(partition);
     this.unfit.withdraw(topic.id, partition.topicPartition.partition);
-    const deleteLog = (): void => this.logManager.asyncDelete(partition.topicPartition, { isTopicDeleted });
+    // A fenced broker, like one that was down, has not heard what the other replicas have lost meanwhile.
+    const stray =
+      !isTopicDeleted && this.options.metadata().cluster.broker(this.options.brokerId)?.fenced !== false;
+    const deleteLog = (): void =>
+      this.logManager.asyncDelete(partition.topicPartition, { stray, isTopicDeleted });
     if (++this.changedDirectories > CHANGE_DIRECTORIES_MAX) {
       this.deletions.add(partition.topicPartition, deleteLog);
-      this.newDeletions.push(partition.topicPartition);
+      if (!stray) this.newDeletions.push(partition.topicPartition);
     } else deleteLog();
   }
 

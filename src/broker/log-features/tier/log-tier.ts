@@ -235,6 +235,7 @@ export class LogTier implements RemotePart {
       cutter.maybeIncrementLogStartOffset(
         min64(logStartOffset, log.localLogStartOffset),
         'the start of the tier',
+        'removal',
       );
       local.leaderEpochCache.truncateFromStart(log.logStartOffset);
       await local.persistBesideSegments();

@@ -197,6 +197,7 @@ export class LogManager {
     this.replacements = new ReplacementLogs(this.environment, this.directories, this.registry, {
       isCleaning: log => this.cleaner?.isCleaning(log) === true,
       removeLater,
+      remove: (path, directory) => this.removeRetired(path, directory),
       keep: (log, { path }) => {
         const message = 'the old log of a replica is kept, in case its leader has lost segments unnoticed';
         this.logger.warn(message, { setAside: log.directory });
@@ -407,7 +408,8 @@ export class LogManager {
   /**
    * Removes the log of a partition: renames its directory to `-delete` now, and deletes it after
    * `file.delete.delay.ms`. With `stray` the directory is renamed to `-stray` and kept for inspection, unless an
-   * earlier process had announced its deletion. Files that were set aside are deleted only with `isTopicDeleted`.
+   * earlier process had announced its deletion. Files that were set aside, and a log with records of its `KeptRange`,
+   * are deleted only with `isTopicDeleted`.
    */
   asyncDelete(
     topicPartition: TopicPartition,
@@ -417,7 +419,18 @@ export class LogManager {
     if (log === undefined) return;
     this.registry.remove(log);
     const stray = options.stray === true && !this.pendingDeletions.some(each => each.has(log));
-    this.retire(log, stray, options.isTopicDeleted);
+    const isKept =
+      !options.isTopicDeleted && log.local.manifest.kept.overlaps(log.localLogStartOffset, log.logEndOffset);
+    if (isKept) {
+      const message =
+        'a removed replica is kept as a stray: it has records that were removed by hand on another replica';
+      this.logger.warn(message, {
+        ...topicPartition,
+        logDir: log.logDirectory,
+        ...log.local.manifest.kept.offsets,
+      });
+    }
+    this.retire(log, stray || isKept, options.isTopicDeleted);
   }
 
   /** Records on disk that {@link asyncDelete} will be called for these partitions in later turns. */
@@ -461,6 +474,15 @@ export class LogManager {
     reportDeletion(this.logger, log.directory, log.segments.all, { reason, setting });
   }
 
+  private async removeRetired(path: string, directory: LogDirectory): Promise<void> {
+    const setAside = await removeExceptSetAside(this.disk, path);
+    if (setAside === undefined) return;
+    this.logger.warn('a replica is gone from its log directory, and its set-aside files are kept', {
+      setAside,
+    });
+    this.strayReports.get(directory.path)?.();
+  }
+
   private removeLater(
     path: string,
     delayMs: number,
@@ -469,13 +491,7 @@ export class LogManager {
   ): void {
     const remove = async (): Promise<void> => {
       if (this.stopped || directory.state.isOffline) return;
-      if (isTopicDeleted) return this.disk.removeTree(path);
-      const setAside = await removeExceptSetAside(this.disk, path);
-      if (setAside === undefined) return;
-      this.logger.warn('a replica is gone from its log directory, and its set-aside files are kept', {
-        setAside,
-      });
-      this.strayReports.get(directory.path)?.();
+      await (isTopicDeleted ? this.disk.removeTree(path) : this.removeRetired(path, directory));
     };
     this.scheduler.after(delayMs, () => {
       before?.();

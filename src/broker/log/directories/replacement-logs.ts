@@ -19,6 +19,8 @@ import type { LogRegistry } from './log-registry.ts';
 export interface ReplacementOwner {
   isCleaning(log: UnifiedLog): boolean;
   readonly removeLater: RemoveReplaced;
+  /** Removes a `-delete` directory now, except for the files that were set aside. */
+  remove(path: string, directory: LogDirectory): Promise<void>;
   /** Reports a closed log that stays as a stray replica, and closes its files later. */
   keep(log: UnifiedLog, directory: LogDirectory): void;
 }
@@ -85,7 +87,8 @@ export class ReplacementLogs {
     const log = this.replacements.get(current);
     if (log === undefined) return;
     this.replacements.delete(current);
-    const { state, path: logDir } = this.directoryOf(current);
+    const directory = this.directoryOf(current);
+    const { state, path: logDir } = directory;
     // Writes that are under way cannot create files in a directory that has another name.
     const path = `${logDir}/${deleteDirectoryName(log.topicPartition, uniqueId(this.environment))}`;
     if (state.isOffline) {
@@ -99,7 +102,7 @@ export class ReplacementLogs {
       if (error instanceof KafkaError) return;
       throw error;
     }
-    this.environment.disk.removeTree(path).catch((error: Error) => state.fail(error));
+    this.owner.remove(path, directory).catch((error: Error) => state.fail(error));
   }
 
   /**
@@ -145,7 +148,7 @@ export class ReplacementLogs {
         copy.local.leaderEpochCache.assign(epoch, startOffset);
       copy.local.manifest.inherit(current.local.manifest);
       copy.producerState.recall(current.producerState.activeProducers);
-    } else copy.local.manifest.keepFrom(current.local.manifest.keptStart);
+    } else copy.local.manifest.kept.learn(current.local.manifest.kept.offsets);
     const swap = (): UnifiedLog => {
       copy.local.closeNow();
       current.local.moveAside(`${directory.path}/${aside}`);

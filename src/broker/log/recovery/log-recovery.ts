@@ -157,7 +157,7 @@ export class LogRecovery {
     reportHealing(environment, 'repair', message, { ...options.topicPartition, setAside: paths });
   }
 
-  /** Rule 4: see `LogManifest.keptStart`. If a crash has interrupted retention, the log was meant to start later. */
+  /** Rule 4: see `KeptRange`. If a crash has interrupted retention, the log was meant to start later. */
   startBeforeRemoval(deleted: readonly string[], epochs: readonly EpochEntry[]): Offset | undefined {
     const { environment, options, facts } = this;
     const { baseOffset } = this.segments.first!;
@@ -168,10 +168,10 @@ export class LogRecovery {
     if (expired.has(replacing[0])) for (const each of replacing) expired.add(each);
     const recorded = listed.find(each => !expired.has(each)) ?? baseOffset;
     const start = max64(recorded, options.logStartOffset);
-    if (start >= baseOffset || options.config.remoteStorageEnable || this.isMetadata) return undefined;
+    if (start >= baseOffset || options.config.remoteStorageEnable || this.isMetadata) return facts?.keptStart;
     if (options.hadCleanShutdown || facts !== undefined)
       reportRemovedStart(environment, options.topicPartition, start, baseOffset);
-    return start;
+    return facts?.keptStart ?? start;
   }
 
   /** Rule 5: finds the closed segments that are shorter than recorded, or gone. Also restores the suspects. */

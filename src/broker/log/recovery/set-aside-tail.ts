@@ -1,4 +1,4 @@
-import { max64, type Offset } from '../../../common/base/int64.ts';
+import type { Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { MAGIC_POSITION, MAGIC_V2, RecordBatch } from '../../../common/record/record-batch.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
@@ -11,6 +11,7 @@ import { FileWindow, WINDOW_BYTES } from '../segment/file-window.ts';
 import type { Damage } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
 import type { LogState } from '../state/log-state.ts';
+import type { KeptRange } from '../state/kept-range.ts';
 
 /** The search for a valid batch gives up when it has checked this many bytes of false ones. */
 const SEARCH_BYTES_MAX = 32 * 1024 * 1024;
@@ -74,16 +75,18 @@ export function* setAsideFrom(
 }
 
 /**
- * Renames the segments with records from `keptStart` on, of a follower's log that must be emptied in this turn. The
+ * Renames the segments with records of `kept` and all later ones, of a log that must be emptied in this turn. The
  * newest goes first, so that a crash leaves no hole. Throws `DiskError`.
  */
-export function setAsideKept(log: LogState, keptStart: Offset): void {
+export function setAsideKept(log: LogState, kept: KeptRange): void {
   const { environment, segments, directory, stagedEndOffset } = log;
   const { disk } = environment;
-  const from = max64(keptStart, log.logStartOffset);
+  const first = segments.all.findIndex(each =>
+    kept.overlaps(each.baseOffset, segments.endOf(each, stagedEndOffset)),
+  );
+  if (first < 0) return;
   const setAside: string[] = [];
-  for (const segment of segments.all.toReversed()) {
-    if (segments.endOf(segment, stagedEndOffset) <= from) break;
+  for (const segment of segments.all.slice(first).reverse()) {
     if (segment.writtenBytes === 0 || disk.statSync(segment.log.path) === undefined) continue;
     setAside.unshift(setAsidePath(disk, directory, segment.baseOffset));
     disk.renameSync(segment.log.path, setAside[0]!);
@@ -92,8 +95,8 @@ export function setAsideKept(log: LogState, keptStart: Offset): void {
   reportHealing(
     environment,
     'repair',
-    'records that were removed by hand on the leader are set aside: delete the files if nobody needs them',
-    { ...log.topicPartition, firstOffset: String(from), setAside },
+    'records that were removed by hand on another replica are set aside: delete the files if nobody needs them',
+    { ...log.topicPartition, firstOffset: String(segments.all[first]!.baseOffset), setAside },
   );
 }
 

@@ -9,6 +9,7 @@ import type { DamageFinder } from '../segment/damaged-range.ts';
 import type { Damage, LogSegment } from '../segment/log-segment.ts';
 import type { IndexFacts } from '../segment/segment-indexes.ts';
 import type { LogState } from './log-state.ts';
+import { KeptRange } from './kept-range.ts';
 
 type ManifestOwner = LogState & {
   readonly removals: { readonly announcedEnd: Offset };
@@ -40,8 +41,9 @@ export interface LogFacts {
   readonly replacing?: readonly Offset[] | undefined;
   /** See {@link LogDamage.unsyncedFrom}. */
   readonly unsyncedFrom?: Offset | undefined;
-  /** See {@link LogManifest.keptStart}. */
+  /** See {@link KeptRange}. Earlier releases record only its start. */
   readonly keptStart?: Offset | undefined;
+  readonly keptEnd?: Offset | undefined;
   /** Up to this offset, a startup has read the starts of leader epochs from a log with corruption. */
   readonly learnedUpTo?: Offset | undefined;
   readonly doubtful?: readonly DoubtfulTxn[] | undefined;
@@ -85,12 +87,7 @@ export function parseFacts(content: Buffer): LogFacts | undefined {
  * is opened as Kafka would open it. The metadata log has none.
  */
 export class LogManifest {
-  /**
-   * The log start offset from before an operator removed the oldest segments by hand, here or in the log that this one
-   * was copied from. Followers are told it, so that they keep their copies. It ends when retention or DeleteRecords
-   * passes the removed records.
-   */
-  keptStart: Offset | undefined;
+  readonly kept: KeptRange;
   /** The base offsets of the segments that the cleaner may have replaced, so that their recorded sizes show no loss. */
   replacing: readonly Offset[] = [];
   /** Compaction draws no conclusion from the outcome of these. Every copy of the log inherits them. */
@@ -117,7 +114,7 @@ export class LogManifest {
     this.syncedOffset = facts.syncedOffset;
     this.syncsAppends = facts.syncsAppends === true;
     this.hasGaps = facts.hasGaps === true;
-    this.keptStart = facts.keptStart;
+    this.kept = new KeptRange(log, facts.keptStart, facts.keptEnd, () => void this.write());
     this.learnedUpTo = facts.learnedUpTo;
     this.doubtful = facts.doubtful ?? [];
     this.unrecordedRemovalsEnd = facts.unrecordedRemovalsEnd ?? 0;
@@ -127,16 +124,9 @@ export class LogManifest {
 
   /** Takes the facts that the batches do not show from `other`, whose log this one replaces. */
   inherit(other: LogManifest): void {
-    this.keptStart = other.keptStart;
+    this.kept.offsets = other.kept.offsets;
     this.unrecordedRemovalsEnd = other.unrecordedRemovalsEnd;
     this.addDoubtful(other.doubtful);
-  }
-
-  /** Takes the {@link keptStart} of another log if this one lacks those records too. Returns whether that is new. */
-  keepFrom(offset: Offset | undefined): boolean {
-    if (offset === undefined || offset >= (this.keptStart ?? this.log.logStartOffset)) return false;
-    this.keptStart = offset;
-    return true;
   }
 
   /** Whether the leader epoch that seems to end at `endOffset` may end below `offset`, inside a corrupt range. */
@@ -233,8 +223,7 @@ export class LogManifest {
   }
 
   private changedContent(): Buffer | undefined {
-    const { log, keptStart, stored, syncsAppends, hasGaps, learnedUpTo, replacing, unrecordedRemovalsEnd } =
-      this;
+    const { log, kept, stored, syncsAppends, hasGaps, learnedUpTo, replacing, unrecordedRemovalsEnd } = this;
     const { environment, damage } = log;
     if (environment.damage === undefined || (log.stagedEndOffset === 0 && stored === undefined))
       return undefined;
@@ -251,7 +240,7 @@ export class LogManifest {
       hasGaps,
       replacing,
       unsyncedFrom,
-      keptStart,
+      ...(kept.exists && kept.offsets),
       learnedUpTo,
       doubtful: doubtful.length > 0 ? doubtful : undefined,
       cleanedUpTo: log.cleanerCheckpoint ?? 0,

@@ -255,7 +255,7 @@ export class FetchReader {
     const log = partition.leaderLog(wanted.currentLeaderEpoch);
     const divergingEpoch = divergence(log, wanted);
     if (divergingEpoch !== undefined)
-      return { ...resultOf(log, undefined, false), divergingEpoch, keptStart: log.local.manifest.keptStart };
+      return { ...resultOf(log, undefined, false), divergingEpoch, kept: log.local.manifest.kept.offsets };
     if (fetchOffset < log.localLogStartOffset && fetchOffset >= log.logStartOffset) {
       // A follower of Apache Kafka takes its log start offset from this answer.
       const { highWatermark, logStartOffset: start } = log;
@@ -273,14 +273,15 @@ export class FetchReader {
         leaderEndOffset: log.logEndOffset,
         source,
       });
+      partition.updateKeptRange(wanted.kept);
     }
     let result = resultOf(log, data, fetchOffset >= log.logEndOffset);
-    const { keptStart, doubtful } = log.local.manifest;
-    if (keptStart !== undefined) {
+    const { kept, doubtful } = log.local.manifest;
+    if (kept.exists) {
       // A follower of Apache Kafka keeps its records too if it is told the old start, but its log must match this one.
       const isMatching = fetchOffset > log.logStartOffset || partition.isInSync(params.replicaId);
-      const start = isMatching ? min64(keptStart, log.logStartOffset) : log.logStartOffset;
-      result = { ...result, keptStart, logStartOffset: start };
+      const start = isMatching ? kept.deletedBelow : log.logStartOffset;
+      result = { ...result, kept: kept.offsets, logStartOffset: start };
     }
     const isPast =
       fetchOffset >= log.local.removals.endOffset && fetchOffset >= (log.local.cleanerCheckpoint ?? 0);

@@ -42,6 +42,7 @@ export class FetchTarget implements PartitionWatcher {
   private load: PendingLoad | undefined;
   private highWatermark: Int64 = -1;
   private logStartOffset: Int64 = -1;
+  private keptEnd: Int64 = -1;
   private watched: Partition | undefined;
 
   constructor(wanted: FetchPartition, owner: FetchTargetOwner) {
@@ -92,13 +93,17 @@ export class FetchTarget implements PartitionWatcher {
       result.divergingEpoch !== undefined ||
       result.preferredReadReplica >= 0 ||
       result.highWatermark !== this.highWatermark ||
-      result.logStartOffset !== this.logStartOffset
+      result.logStartOffset !== this.logStartOffset ||
+      (result.kept?.keptEnd ?? -1) !== this.keptEnd
     );
   }
 
-  /** Whether the log start offset has advanced since it was last sent. */
+  /** Whether the log start offset, here or by hand on any replica, has advanced since it was last sent. */
   isNewStart(result: FetchPartitionResult): boolean {
-    return this.logStartOffset >= 0 && result.logStartOffset > this.logStartOffset;
+    return (
+      this.logStartOffset >= 0 &&
+      (result.logStartOffset > this.logStartOffset || (result.kept?.keptEnd ?? -1) > this.keptEnd)
+    );
   }
 
   /**
@@ -115,6 +120,7 @@ export class FetchTarget implements PartitionWatcher {
     // After an error the next result is always sent, because the client has dropped its state.
     this.highWatermark = result.errorCode === Errors.NONE ? result.highWatermark : -1;
     this.logStartOffset = result.logStartOffset;
+    this.keptEnd = result.kept?.keptEnd ?? -1;
   }
 }
 

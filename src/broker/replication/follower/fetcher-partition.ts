@@ -4,16 +4,14 @@ import type { ReadSteps } from '../../log/segment/read-steps.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
 import type { Partition } from '../partition/partition.ts';
+import type { Kept } from '../../log/state/kept-range.ts';
 
 /** A partition's part of a leader's answer. */
 export type FetchedPartition = FetchResponse['responses'][number]['partitions'][number];
 
-/** Where a leader's log starts. `keptStart` is -1, or the leader's `LogManifest.keptStart`. */
-type LeaderStart = Pick<FetchedPartition, 'logStartOffset' | 'keptStart'>;
-
-/** Retention or DeleteRecords has deleted the records below this offset. A follower deletes no others. */
-function deletedBelow({ logStartOffset, keptStart }: LeaderStart): Offset {
-  return keptStart < 0 ? logStartOffset : min64(keptStart, logStartOffset);
+/** Where a leader's log starts. */
+export interface LeaderStart extends Kept {
+  readonly logStartOffset: Offset;
 }
 
 /**
@@ -127,13 +125,12 @@ export class FetcherPartition {
   /** Applies the leader's high watermark and log start offset. Returns whether the local log start offset moved. */
   onLeaderOffsets(leader: FetchedPartition): boolean {
     const { log } = this;
-    const { highWatermark, keptStart } = leader;
+    const { highWatermark } = leader;
     this.lag = Math.max(0, diff64(highWatermark, log.logEndOffset));
     const committed = min64(highWatermark, log.logEndOffset);
     if (this.isUnclean) log.updateHighWatermark(max64(committed, log.logStartOffset));
     else if (committed > log.highWatermark) log.maybeIncrementHighWatermark(committed);
-    if (keptStart >= 0 && log.local.manifest.keepFrom(keptStart)) void log.local.manifest.write();
-    const start = min64(deletedBelow(leader), log.highWatermark);
+    const start = min64(this.takeKeptRange(leader), log.highWatermark);
     return log.maybeIncrementLogStartOffset(start, 'the log start of the leader');
   }
 
@@ -143,7 +140,7 @@ export class FetcherPartition {
    */
   followLogStart(leader: LeaderStart): boolean {
     const { log } = this;
-    const leaderStart = deletedBelow(leader);
+    const leaderStart = this.takeKeptRange(leader);
     // Unconfirmed records must not count as committed, unless the log will be emptied in any case.
     const mayPassAll = this.isConfirmed || log.logEndOffset < leaderStart;
     const start = min64(leaderStart, mayPassAll ? log.logEndOffset : log.highWatermark);
@@ -168,8 +165,26 @@ export class FetcherPartition {
     this.empty(leader);
   }
 
-  private empty({ logStartOffset, keptStart }: LeaderStart): void {
-    this.log.truncateFullyAndStartAt(logStartOffset, logStartOffset, keptStart < 0 ? undefined : keptStart);
+  private empty(leader: LeaderStart): void {
+    this.takeKeptRange(leader);
+    this.log.truncateFullyAndStartAt(leader.logStartOffset);
+  }
+
+  /** Returns the offset below which retention or DeleteRecords has deleted records. A follower deletes no others. */
+  takeKeptRange({ logStartOffset, keptStart, keptEnd }: LeaderStart): Offset {
+    const { kept } = this.log.local.manifest;
+    let deletedBelow = logStartOffset;
+    if (keptStart >= 0) {
+      // An earlier release tells no end.
+      kept.learn({ keptStart, keptEnd: max64(keptEnd, logStartOffset) });
+      deletedBelow = min64(keptStart, logStartOffset);
+    } else if (logStartOffset <= kept.offsets.keptEnd) {
+      // This leader may lack the records without knowing it: it has lost its manifest, or it is Apache Kafka.
+      deletedBelow = min64(kept.deletedBelow, logStartOffset);
+      if (logStartOffset === this.log.logStartOffset) kept.onEqualStarts();
+    }
+    kept.release(deletedBelow);
+    return deletedBelow;
   }
 
   /**
@@ -188,6 +203,7 @@ export class FetcherPartition {
     logger: Logger,
   ): ReadSteps<void> {
     const { log } = this;
+    if (leader.keptStart >= 0) this.takeKeptRange(leader);
     const ours = log.endOffsetForEpoch(leaderEpoch);
     let offset = log.logEndOffset;
     if (ours === undefined || ours.leaderEpoch === leaderEpoch) offset = min64(offset, leaderEnd);

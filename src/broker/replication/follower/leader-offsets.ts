@@ -2,12 +2,11 @@ import type { LeaderEpoch, Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { FetcherPartition } from './fetcher-partition.ts';
 import type { LeaderEndPoint } from './leader-end-point.ts';
+import { type Kept, NOTHING_KEPT } from '../../log/state/kept-range.ts';
 
-export interface KnownOffset {
+export interface KnownOffset extends Kept {
   readonly offset: Offset;
   readonly leaderEpoch: LeaderEpoch;
-  /** See `LeaderStart`. */
-  readonly keptStart: Offset;
 }
 
 /** A leader's answers by partition. A partition is missing if the leader has left it out. */
@@ -76,7 +75,7 @@ export class LeaderOffsets {
       for (const { partition, errorCode, endOffset, leaderEpoch } of partitions) {
         const state = topics.get(topic)?.get(partition);
         if (state !== undefined)
-          answers.set(state, answerOf(errorCode, { offset: endOffset, leaderEpoch, keptStart: -1 }));
+          answers.set(state, answerOf(errorCode, { offset: endOffset, leaderEpoch, ...NOTHING_KEPT }));
       }
     }
     return answers;

@@ -120,6 +120,9 @@ export class ReplicaFetcher {
     this.needsFullFetch ||= this.forgotten.get(keyOf(partition))?.leaderEpoch === partition.leaderEpoch;
     this.partitions.set(keyOf(partition), partition);
     partition.status = 'waiting';
+    partition.log.local.manifest.kept.onRemoval = () => {
+      if (partition.status === 'fetching') this.changed.add(partition);
+    };
     partition.log.local.writeStaged();
     const settled = partition.log.settled();
     if (settled === undefined) this.begin(partition);
@@ -311,6 +314,7 @@ export class ReplicaFetcher {
         last = { topic, topicId, partitions: [] };
         topics.push(last);
       }
+      const { keptStart, keptEnd } = state.log.local.manifest.kept.offsets;
       last.partitions.push({
         partition: state.index,
         currentLeaderEpoch: state.leaderEpoch,
@@ -318,6 +322,8 @@ export class ReplicaFetcher {
         lastFetchedEpoch: state.lastFetchedEpoch,
         logStartOffset: state.toldStartOffset,
         partitionMaxBytes,
+        keptStart,
+        keptEnd,
       });
     }
     const forgottenTopicsData = session.isFull ? [] : this.forgottenTopics();
@@ -660,13 +666,13 @@ export class ReplicaFetcher {
     const latest = await this.offsets.list(states, LATEST);
     const earliest = await this.offsets.list(states, EARLIEST);
     return state => {
-      const { offset: logStartOffset, keptStart } = answerFor(earliest, state);
+      const { offset: logStartOffset, ...kept } = answerFor(earliest, state);
       const end = answerFor(latest, state).offset;
       if (end < state.fetchOffset) {
         this.leaveOut(state);
         this.resumeAfter(state, this.truncate(state, state.truncate(end, this.logger)));
       } else if (logStartOffset > state.fetchOffset)
-        state.restartAt({ logStartOffset, keptStart }, this.logger);
+        state.restartAt({ logStartOffset, ...kept }, this.logger);
       if (state.status === 'fetching') this.changed.add(state);
     };
   }

@@ -20,6 +20,7 @@ import { type LowWatermarkCallback, LowWatermarkWaits } from './low-watermark-wa
 import { type FollowerFetch, Replica } from './replica.ts';
 import { TopicTraffic } from '../topic-traffic.ts';
 import { passGate, type WriteOptions } from './write-gate.ts';
+import type { Kept } from '../../log/state/kept-range.ts';
 
 /**
  * A replica of a partition on this broker: its role as the controller decided it, its log, what a leader knows of its
@@ -529,6 +530,18 @@ export class Partition implements LogOffsetsListener {
     this.isr.maybeExpandIsr(replica);
     if (hasMoved) this.maybeIncrementHighWatermark();
     if (hasDeleted) this.checkLowWatermark();
+  }
+
+  /** Adds the range that a follower has told. It ends when no replica lacks records any more. */
+  updateKeptRange(told: Kept | undefined): void {
+    const { local, cutter, logStartOffset } = this.leaderLog();
+    const { kept } = local.manifest;
+    if (told !== undefined) kept.learn(told);
+    if (!kept.exists) return;
+    // The follower may not have heard of the latest DeleteRecords.
+    kept.release(min64(cutter.startMove?.requestedOffset ?? 0, logStartOffset));
+    if ([...this.replicas.values()].every(each => each.logStartOffset === logStartOffset))
+      kept.onEqualStarts();
   }
 
   /**

@@ -40,7 +40,6 @@ interface ListedOffset {
   readonly offset: Offset;
   readonly leaderEpoch: LeaderEpoch;
   readonly oldStyleOffsets: Offset[];
-  readonly keptStart?: Offset;
 }
 
 interface ListedPartition extends ListedOffset {
@@ -188,8 +187,7 @@ async function listOne(
     }
     const leaderEpoch = context.apiVersion >= FIRST_VERSION_OF_LEADER_EPOCHS ? found.leaderEpoch : -1;
     const listed = { ...NONE, timestamp: found.timestamp, offset: found.offset, leaderEpoch };
-    const { keptStart } = log.local.manifest;
-    return request.replicaId >= 0 && keptStart !== undefined ? { ...listed, keptStart } : listed;
+    return request.replicaId >= 0 ? { ...listed, ...log.local.manifest.kept.offsets } : listed;
   } catch (error) {
     return { ...NONE, errorCode: errorCodeOf(error) };
   }

@@ -48,6 +48,9 @@ export const FetchRequest = message(
                   tagged: '18+',
                   ignorable: true,
                 }),
+                /** Odradek's own fields, between replicas: see `KeptRange`. */
+                keptStart: f('int64', '12+', { tag: 30_001, tagged: '12+', default: -1, ignorable: true }),
+                keptEnd: f('int64', '12+', { tag: 30_002, tagged: '12+', default: -1, ignorable: true }),
               }),
             ),
             '0+',
@@ -138,8 +141,9 @@ export const FetchResponse = message(
                   '12+',
                   { tag: 30_000, tagged: '12+', nullable: '12+', default: null, ignorable: true },
                 ),
-                /** Odradek's own field, for followers: see `LogManifest.keptStart`. */
+                /** Odradek's own fields, between replicas: see `KeptRange`. */
                 keptStart: f('int64', '12+', { tag: 30_001, tagged: '12+', default: -1, ignorable: true }),
+                keptEnd: f('int64', '12+', { tag: 30_002, tagged: '12+', default: -1, ignorable: true }),
                 abortedTransactions: f(
                   array(
                     struct('AbortedTransaction', {

@@ -83,13 +83,13 @@ describe.each(['running', 'open', 'stop', 'kill'] as const)(
         [{ firstOffset: '0', lastOffset: '19' }],
       ]);
       const { log } = await own.restart('kill');
-      expect([log.logStartOffset, log.local.manifest.keptStart, (await readAll(log)).length]).toEqual([
-        20, 0, 20,
-      ]);
-      log.maybeIncrementLogStartOffset(5, 'DeleteRecords');
-      expect(log.local.manifest.keptStart).toBe(5);
-      log.maybeIncrementLogStartOffset(20, 'DeleteRecords');
-      expect(log.local.manifest.keptStart).toBeUndefined();
+      expect([log.logStartOffset, log.local.manifest.kept.deletedBelow, (await readAll(log)).length]).toEqual(
+        [20, 0, 20],
+      );
+      log.maybeIncrementLogStartOffset(5, 'DeleteRecords', 'request');
+      expect(log.local.manifest.kept.deletedBelow).toBe(5);
+      log.maybeIncrementLogStartOffset(20, 'DeleteRecords', 'request');
+      expect(log.local.manifest.kept.deletedBelow).toBe(20);
     });
   },
 );
@@ -292,7 +292,7 @@ test('followers keep a segment that was removed by hand behind an interrupted re
     before.runtime.disk.renameSync(fileOf(0), fileOf(0, '.log.deleted'));
     remove(before, /010\./);
   });
-  expect([own.log.logStartOffset, own.log.local.manifest.keptStart]).toEqual([20, 10]);
+  expect([own.log.logStartOffset, own.log.local.manifest.kept.deletedBelow]).toEqual([20, 10]);
 });
 
 test('a log without a manifest opens although an old segment is unreadable', async () => {

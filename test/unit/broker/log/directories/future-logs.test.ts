@@ -168,6 +168,15 @@ describe('a file that was set aside', () => {
     expect(log.local.dir.isOffline).toBe(false);
   });
 
+  it('stays if it is in a new copy that is given up', async () => {
+    const { runtime, manager, log } = await filled();
+    const { directory } = manager.replacements.create(log, 0);
+    runtime.disk.replaceFileSync(`${directory}/set-aside-0-1.bytes`, Buffer.from('last copy'));
+    manager.replacements.discard(log);
+    await runtime.pass(1_000);
+    expect(runtime.disk.paths()).toContainEqual(expect.stringMatching(/-stray\/set-aside-0-1\.bytes$/));
+  });
+
   it('does not overwrite one of the same name in a new copy of the log', async () => {
     const { runtime, manager, log } = await filled();
     const { disk } = runtime;

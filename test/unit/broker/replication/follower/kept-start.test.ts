@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { batch, TestCluster } from '../replication-fixture.ts';
+import { TieredCluster } from '../tier-fixture.ts';
 
 const segmentPath = (offset: number) => `/data/t-0/${String(offset).padStart(20, '0')}.log`;
 const startsOf = (cluster: TestCluster) => [1, 2, 3].map(id => cluster.broker(id).log.logStartOffset);
@@ -29,8 +30,8 @@ async function filled(count: number): Promise<TestCluster> {
   return cluster;
 }
 
-function removeByHand(cluster: TestCluster): void {
-  const { disk, log } = cluster.broker(1);
+function removeByHand(cluster: TestCluster, id = 1): void {
+  const { disk, log } = cluster.broker(id);
   for (const offset of [0, 3]) disk.removeFileSync(segmentPath(offset));
   log.deleteOldSegments();
 }
@@ -76,7 +77,7 @@ describe('after the oldest segments of a leader were removed by hand', () => {
       cluster.broker(3).log.maybeIncrementLogStartOffset(7, 'DeleteRecords', 'request');
       await cluster.run(3_000);
       expect(startsOf(cluster)).toEqual([7, 7, 7]);
-      expect([1, 2, 3].flatMap(id => cluster.broker(id).log.local.manifest.keptStart ?? [])).toEqual([]);
+      expect([1, 2, 3].filter(id => cluster.broker(id).log.local.manifest.kept.exists)).toEqual([]);
     },
   );
 
@@ -89,7 +90,7 @@ describe('after the oldest segments of a leader were removed by hand', () => {
     const segments = [0, 3].map(offset => Buffer.from(cluster.broker(3).disk.contentOf(segmentPath(offset))));
     await bringBack(cluster);
     expect(setAsideOf(cluster)).toEqual(segments);
-    expect(cluster.broker(3).log.local.manifest.keptStart).toBe(0);
+    expect(cluster.broker(3).log.local.manifest.kept.deletedBelow).toBe(0);
   });
 
   it.each([
@@ -116,3 +117,109 @@ describe('after the oldest segments of a leader were removed by hand', () => {
     expect(startsOf(cluster)).toEqual([6, 6, 6]);
   });
 });
+
+/** Returns the brokers that have the first segment in a stray replica, after the delay of deletions. */
+async function reassign(cluster: TestCluster, replicas: number[]): Promise<number[]> {
+  const old = cluster.partitions[0]!;
+  cluster.partitions = [{ ...old, replicas }];
+  await cluster.elect(
+    replicas[0]!,
+    old.isr.filter(id => replicas.includes(id)),
+  );
+  await cluster.run(cluster.logConfig.fileDeleteDelayMs + 1_000);
+  return [1, 2, 3].filter(id =>
+    cluster
+      .broker(id)
+      .disk.paths()
+      .some(path => /-stray\/0{20}\.log$/.test(path)),
+  );
+}
+
+describe.each([
+  ['leader', 1, [2, 3]],
+  ['follower', 2, [1, 3]],
+])('an idle %s lacks its oldest segments', (_, short, others) => {
+  async function shortened(): Promise<TestCluster> {
+    const cluster = await filled(9);
+    removeByHand(cluster, short);
+    await cluster.run(1_000);
+    return cluster;
+  }
+
+  it('a reassignment keeps the complete replicas as strays, also after a crash', async () => {
+    const cluster = await shortened();
+    cluster.isLinked = () => false;
+    await cluster.broker(3).crash();
+    await bringBack(cluster);
+    expect(await reassign(cluster, [short])).toEqual(others);
+  });
+
+  it('no stray is left after DeleteRecords', async () => {
+    const cluster = await shortened();
+    cluster.broker(1).log.maybeIncrementLogStartOffset(6, 'DeleteRecords', 'request');
+    await cluster.run(2_000);
+    expect(startsOf(cluster)).toEqual([6, 6, 6]);
+    expect(await reassign(cluster, [short])).toEqual([]);
+  });
+
+  it('no stray is left after it was copied again', async () => {
+    const cluster = await shortened();
+    await reassign(cluster, others);
+    await reassign(cluster, [...others, short]);
+    expect(startsOf(cluster)).toEqual([0, 0, 0]);
+    expect(await reassign(cluster, [short])).toEqual([]);
+  });
+
+  it.each(['learns', 'ignores'])(
+    'it loses its manifest, leads, and %s the range: nobody deletes',
+    async kind => {
+      const cluster = await shortened();
+      const broker = cluster.broker(short);
+      await broker.crash();
+      for (const path of broker.disk.paths())
+        if (/t-0.*(manifest|epoch)/.test(path)) broker.disk.removeFileSync(path);
+      cluster.isLinked = () => false;
+      await broker.start();
+      await cluster.elect(short);
+      const { kept } = broker.log.local.manifest;
+      expect(kept.exists).toBe(false);
+      // Apache Kafka skips the tagged fields.
+      if (kind === 'ignores') kept.learn = () => {};
+      cluster.isLinked = () => true;
+      await cluster.run(5_000);
+      expect(others.map(id => cluster.broker(id).log.logStartOffset)).toEqual([0, 0]);
+      const start = kind === 'learns' ? 6 : 7;
+      broker.log.maybeIncrementLogStartOffset(start, 'DeleteRecords', 'request');
+      await cluster.run(2_000);
+      expect(startsOf(cluster)).toEqual([start, start, start]);
+    },
+  );
+});
+
+it('a replica that is removed while its broker is fenced stays as a stray', async () => {
+  const cluster = await filled(9);
+  cluster.broker(3).fields = { fenced: true };
+  expect(await reassign(cluster, [1])).toEqual([3]);
+});
+
+it.each([false, true])(
+  'a follower that starts from the tier sets them aside; skipping copies: %s',
+  async skips => {
+    const lines = `follower.fetch.last.tiered.offset.enable=${skips}`;
+    const cluster = new TieredCluster([1, 3], { lines });
+    await cluster.start({ replicas: [1, 3] });
+    for (let i = 0; i < 3; i++) await cluster.write();
+    await cluster.run(1_000);
+    const segment = Buffer.from(cluster.broker(3).disk.contentOf(segmentPath(0)));
+    await cluster.broker(3).crash();
+    await cluster.elect(1, [1]);
+    for (let i = 3; i < 9; i++) await cluster.write();
+    // The state after a removal by hand before the topic was tiered.
+    const { log } = cluster.broker(1);
+    log.local.manifest.kept.addRemoval(2);
+    log.maybeIncrementLogStartOffset(2, 'segments were removed by hand', 'removal');
+    await cluster.offload();
+    await bringBack(cluster);
+    expect(setAsideOf(cluster)).toEqual([segment]);
+  },
+);

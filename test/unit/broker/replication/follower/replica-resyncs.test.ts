@@ -386,7 +386,7 @@ it('a new copy of a replica that starts later lets the others keep their oldest 
   const absence = await new Absence().stayAway();
   const { cluster, away } = absence;
   // The state after a removal by hand that nothing could copy back.
-  away.log.local.manifest.keptStart = 0;
+  away.log.local.manifest.kept.addRemoval(5);
   away.log.maybeIncrementLogStartOffset(5, 'segments were removed by hand', 'removal');
   await absence.comeBack();
   expect([absence.resyncs > 0, absence.isInSync]).toEqual([true, true]);
