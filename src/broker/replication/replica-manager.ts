@@ -125,6 +125,8 @@ export class ReplicaManager {
   private readonly newDeletions: TopicPartition[] = [];
   /** See {@link CHANGE_DIRECTORIES_MAX}. */
   private changedDirectories = 0;
+  /** See {@link applyTopics}. */
+  private wasAway = false;
 
   constructor(
     runtime: Runtime,
@@ -531,12 +533,15 @@ export class ReplicaManager {
 
   /**
    * Takes the roles that new metadata gives this broker. `changed` are the topics with any change, as they are now;
-   * `deleted` those that are gone.
+   * `deleted` those that are gone. `wasAway`: this broker may have been fenced during these changes. It has then not
+   * heard what other replicas have lost, so the replicas that it loses stay as strays, as they do after a restart.
    */
   applyTopics(
     changed: Iterable<TopicImage>,
     deleted: Iterable<{ readonly id: Uuid; readonly name: string }>,
+    wasAway = false,
   ): void {
+    this.wasAway = wasAway;
     this.changedDirectories = 0;
     for (const { id, name } of deleted) {
       const topic = this.topics.get(name);
@@ -730,9 +735,7 @@ export class ReplicaManager {
     if (topic.partitions.size === 0) this.topics.delete(topic.name);
     this.closePartition(partition);
     this.unfit.withdraw(topic.id, partition.topicPartition.partition);
-    // A fenced broker, like one that was down, has not heard what the other replicas have lost meanwhile.
-    const stray =
-      !isTopicDeleted && this.options.metadata().cluster.broker(this.options.brokerId)?.fenced !== false;
+    const stray = this.wasAway && !isTopicDeleted;
     const deleteLog = (): void =>
       this.logManager.asyncDelete(partition.topicPartition, { stray, isTopicDeleted });
     if (++this.changedDirectories > CHANGE_DIRECTORIES_MAX) {

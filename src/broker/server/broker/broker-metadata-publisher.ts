@@ -55,7 +55,7 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
     else this.updateConfigs(delta, image);
     const switched = this.checkTopicConfigs(delta, image);
     if (delta.topics !== undefined) {
-      this.updateReplicas(delta.topics, image);
+      this.updateReplicas(delta.topics, delta.image, image);
       this.updateCoordinators(delta.topics, image);
       if (!isFirst) this.tellOfGrownTopics(delta.topics, image);
     }
@@ -151,13 +151,17 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
     }
   }
 
-  private updateReplicas(delta: TopicsDelta, image: MetadataImage): void {
+  private updateReplicas(delta: TopicsDelta, before: MetadataImage, image: MetadataImage): void {
     const changed: TopicImage[] = [];
     for (const id of delta.changedTopics.keys()) {
       const topic = image.topics.topicById(id);
       if (topic !== undefined) changed.push(topic);
     }
-    this.targets.replicaManager.applyTopics(changed, delta.deletedTopics.values());
+    const { nodeId, replicaManager } = this.targets;
+    const own = image.cluster.broker(nodeId);
+    // One delta may both fence and unfence this broker. Its registration is then equal, but another object.
+    const wasAway = own?.fenced !== false || own !== before.cluster.broker(nodeId);
+    replicaManager.applyTopics(changed, delta.deletedTopics.values(), wasAway);
   }
 
   /** Tells the group coordinator about new topics and new partitions, for consumers that wait for them. */

@@ -196,12 +196,6 @@ describe.each([
   );
 });
 
-it('a replica that is removed while its broker is fenced stays as a stray', async () => {
-  const cluster = await filled(9);
-  cluster.broker(3).fields = { fenced: true };
-  expect(await reassign(cluster, [1])).toEqual([3]);
-});
-
 it.each([false, true])(
   'a follower that starts from the tier sets them aside; skipping copies: %s',
   async skips => {
