@@ -218,3 +218,44 @@ describe('a voter with a full metadata disk', { timeout: 120_000 }, () => {
     await trial.timeUntil(() => world.activeController() !== undefined);
   });
 });
+
+describe('a reassignment', { timeout: 120_000 }, () => {
+  async function reassign(trial: HandoverTrial, partitionIndex: number, replicas: number[]): Promise<number> {
+    const topics = [{ name: 'watched', partitions: [{ partitionIndex, replicas }] }];
+    const answer = trial.controller.alterPartitionReassignments({
+      timeoutMs: 1_000,
+      allowReplicationFactorChange: true,
+      topics,
+    });
+    await trial.run(1_000);
+    return (await answer).responses[0]!.partitions[0]!.errorCode;
+  }
+
+  test('leaves a stray replica only on a broker that was fenced meanwhile', async () => {
+    const trial = await HandoverTrial.start(SEED);
+    const victim = victimOf(trial, 'follower');
+    const others = [1, 2, 3].filter(id => id !== victim.id);
+    const { replicaManager } = victim.server!.services!;
+    const logs = [0, 1].map(index => replicaManager.partition('watched', index)!.log!);
+    victim.process.pause();
+    await trial.timeUntil(() => !trial.world.metadata()!.cluster.isActive(victim.id));
+    await reassign(trial, 0, others);
+    victim.process.resume();
+    await trial.timeUntil(() => trial.partitions[1]!.isr.includes(victim.id));
+    await reassign(trial, 1, others);
+    expect(logs.map(({ directory }) => directory.split('-').at(-1))).toEqual(['stray', 'delete']);
+  });
+
+  test('to a corrupt replica alone is refused until its repair', async () => {
+    const trial = await HandoverTrial.start(SEED);
+    const victim = victimOf(trial, 'follower');
+    const { unfit } = victim.server!.services!.replicaManager;
+    const topicId = trial.world.metadata()!.topics.topic('watched')!.id;
+    unfit.declare(topicId, 0, 'it is corrupt');
+    await trial.run(2_000);
+    expect(await reassign(trial, 0, [victim.id])).toBe(Errors.INVALID_REPLICA_ASSIGNMENT);
+    unfit.withdraw(topicId, 0);
+    await trial.run(2_000);
+    expect(await reassign(trial, 0, [victim.id])).toBe(Errors.NONE);
+  });
+});
