@@ -228,7 +228,7 @@ describe('a reassignment', { timeout: 120_000 }, () => {
       topics,
     });
     await trial.run(1_000);
-    return (await answer).responses[0]!.partitions[0]!.errorCode;
+    return (await answer).responses![0]!.partitions![0]!.errorCode!;
   }
 
   test('leaves a stray replica only on a broker that was fenced meanwhile', async () => {

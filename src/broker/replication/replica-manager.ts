@@ -591,7 +591,12 @@ export class ReplicaManager {
     let topic = this.topics.get(image.name);
     let partition = topic?.partitions.get(index);
     if (!registration.replicas.includes(this.options.brokerId)) {
-      if (partition !== undefined) this.removePartition(topic!, partition);
+      if (partition === undefined) return;
+      // Replicas that have only just returned to the ISR have had no time to report or repair what they have lost.
+      const { replicas, addingReplicas, isr } = partition.registration;
+      const wasOut = (id: number) =>
+        replicas.includes(id) && !addingReplicas.includes(id) && !isr.includes(id);
+      this.removePartition(topic!, partition, { stray: this.wasAway || registration.replicas.every(wasOut) });
       return;
     }
     if (config.remoteStorageEnable && !this.logManager.hasTier && partition?.log !== undefined) {
@@ -726,16 +731,20 @@ export class ReplicaManager {
   }
 
   private deleteTopic(topic: HostedTopic): void {
-    for (const partition of [...topic.partitions.values()]) this.removePartition(topic, partition, true);
+    for (const partition of [...topic.partitions.values()])
+      this.removePartition(topic, partition, { isTopicDeleted: true });
   }
 
   /** The topic was deleted, or this replica was moved to another broker. */
-  private removePartition(topic: HostedTopic, partition: Partition, isTopicDeleted = false): void {
+  private removePartition(
+    topic: HostedTopic,
+    partition: Partition,
+    { stray = false, isTopicDeleted = false },
+  ): void {
     topic.partitions.delete(partition.topicPartition.partition);
     if (topic.partitions.size === 0) this.topics.delete(topic.name);
     this.closePartition(partition);
     this.unfit.withdraw(topic.id, partition.topicPartition.partition);
-    const stray = this.wasAway && !isTopicDeleted;
     const deleteLog = (): void =>
       this.logManager.asyncDelete(partition.topicPartition, { stray, isTopicDeleted });
     if (++this.changedDirectories > CHANGE_DIRECTORIES_MAX) {

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { BrokerHealth } from '../../../../../src/broker/controller/handover/broker-health.ts';
 import { HandoverControlManager } from '../../../../../src/broker/controller/handover/handover-control-manager.ts';
+import type { ReplicaId } from '../../../../../src/broker/controller/partitions/partition-changes.ts';
 import { PartitionIndex } from '../../../../../src/broker/controller/partitions/partition-index.ts';
 import { ReassignmentControlManager } from '../../../../../src/broker/controller/partitions/reassignment-control-manager.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
@@ -45,14 +46,16 @@ function clusterWith(brokers: number, topics: Record<string, number[]>, troubles
   return {
     moved: response.map(each => each.topic).sort(),
     reassign(replicas: number[]) {
-      const conditionOf = (_, replica) => health.findingOf(image, replica)?.condition ?? HEALTHY;
+      const conditionOf = (_: MetadataImage, replica: ReplicaId) =>
+        health.findingOf(image, replica)?.condition ?? HEALTHY;
       const manager = new ReassignmentControlManager({ ...configs, conditionOf }, index);
       const wanted = [{ name: 'orders', partitions: [{ partitionIndex: 0, replicas }] }];
       const result = manager.alterPartitionReassignments(image, {
+        timeoutMs: 1_000,
         allowReplicationFactorChange: true,
         topics: wanted,
       });
-      return result.response.responses[0].partitions[0].errorCode;
+      return result.response.responses[0]!.partitions[0]!.errorCode;
     },
     adviceFor: (leader: number) => health.followersOf(image.cluster, leader),
   };
@@ -106,5 +109,7 @@ test.each([
   ['2c', [2, 4], 'NONE'],
   ['2c', [1], 'NONE'],
 ])('with the corrupt replicas %s, a reassignment to %j gets %s', (troubles, replicas, error) => {
-  expect(clusterWith(4, { orders: [1, 2, 3] }, troubles).reassign(replicas)).toBe(Errors[error]);
+  expect(clusterWith(4, { orders: [1, 2, 3] }, troubles).reassign(replicas)).toBe(
+    Errors[error as keyof typeof Errors],
+  );
 });

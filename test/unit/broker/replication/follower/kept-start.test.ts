@@ -120,6 +120,7 @@ describe('after the oldest segments of a leader were removed by hand', () => {
 
 /** Returns the brokers that have the first segment in a stray replica, after the delay of deletions. */
 async function reassign(cluster: TestCluster, replicas: number[]): Promise<number[]> {
+  await cluster.publish();
   const old = cluster.partitions[0]!;
   cluster.partitions = [{ ...old, replicas }];
   await cluster.elect(
@@ -194,6 +195,13 @@ describe.each([
       expect(startsOf(cluster)).toEqual([start, start, start]);
     },
   );
+});
+
+it('a reassignment that ends with the return of its only target keeps the others as strays', async () => {
+  const cluster = await filled(9);
+  await cluster.broker(3).crash();
+  await cluster.elect(1, [1, 2]);
+  expect(await reassign(cluster, [3])).toEqual([1, 2]);
 });
 
 it.each([false, true])(
