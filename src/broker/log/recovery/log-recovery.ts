@@ -168,7 +168,12 @@ export class LogRecovery {
     if (expired.has(replacing[0])) for (const each of replacing) expired.add(each);
     const recorded = listed.find(each => !expired.has(each)) ?? baseOffset;
     const start = max64(recorded, options.logStartOffset);
-    if (start >= baseOffset || options.config.remoteStorageEnable || this.isMetadata) return facts?.keptStart;
+    // Local retention may have run until the tier was switched off. Only a tiered log checkpoints such a start.
+    const { config, remoteStart } = options;
+    const wasTiered =
+      config.remoteDeleteOnDisable && remoteStart === 'given' && options.logStartOffset <= listed[0]!;
+    if (start >= baseOffset || config.remoteStorageEnable || wasTiered || this.isMetadata)
+      return facts?.keptStart;
     if (options.hadCleanShutdown || facts !== undefined)
       reportRemovedStart(environment, options.topicPartition, start, baseOffset);
     return facts?.keptStart ?? start;
