@@ -90,7 +90,8 @@ test('nodes of both kinds log in to each other, and again, and every leader has 
   // Longer than the logins are valid.
   for (let second = 0; second < 8; second++) {
     const messages = [0, 1, 2, 3, 4, 5].map(partition => ({ partition, value: String(second) }));
-    await producer.send({ topic: 'events', acks: -1, messages });
+    // If one broker of a send fails, kafkajs repeats the pending requests to the others with new sequence numbers.
+    for (const message of messages) await producer.send({ topic: 'events', acks: -1, messages: [message] });
     await new Promise(resolve => setTimeout(resolve, 1_000));
   }
   const { topics } = await admin.fetchTopicMetadata({ topics: ['events'] });
