@@ -29,8 +29,13 @@ beforeAll(async () => {
 
 afterAll(() => site.close());
 
+/** A round leaves out a partition that was created while it listed the store. The next one has it. */
+async function awaitCoverage(): Promise<void> {
+  for (let round = 0; round < 2; round++) await awaitBackup(store, [1]);
+}
+
 test('the backup has a waiting record, and a rehearsal finds it in the cluster and in the restored node', async () => {
-  await awaitBackup(store, [1]);
+  await awaitCoverage();
   const { stdout } = await site.run(
     `odradek cluster restore server.properties --rehearse --start --json -b ${address}`,
   );
@@ -55,7 +60,7 @@ test('a restored cluster holds back the records of a topic that got its delay la
   await producer.connect();
   await (await producer.transaction()).send({ topic: 'late', messages: [{ value: 'open' }] });
   await producer.disconnect();
-  await awaitBackup(store, [1]);
+  await awaitCoverage();
   const copy = await site.configure(['copy.properties'], 'copy', lines);
   const restored = await site.run('odradek cluster restore copy.properties');
   expect(restored.exitCode, restored.stderr).toBe(0);
