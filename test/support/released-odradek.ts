@@ -26,7 +26,7 @@ export const RELEASES = [
   { commit: 'a3649162', format: 6 },
   { commit: 'e1552f2f', format: 7 },
   { commit: 'e2469f43', format: 8 },
-  { commit: '22d2352a', format: 8 },
+  { commit: '58374b60', format: 8 },
 ] as const;
 
 /** The releases without tiered storage. test/tiered/ checks the later ones. */
