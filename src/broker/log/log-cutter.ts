@@ -197,10 +197,11 @@ export class LogCutter {
         `the log start offset cannot become ${offset}, which is above the high watermark ${log.highWatermark}`,
       );
     }
-    const { kept } = log.manifest;
+    const { kept, lostUpTo } = log.manifest;
     if (cause === 'removal') {
-      if (kept.exists) kept.addRemoval(offset);
-    } else if (cause === 'request' || offset > log.logStartOffset) kept.release(offset);
+      if (offset > log.logStartOffset && (kept.exists || lostUpTo > log.logStartOffset))
+        kept.addRemoval(offset);
+    } else if (cause === 'request' || offset > log.logStartOffset) kept.release(offset, cause === 'request');
     if (offset <= log.logStartOffset) return false;
     log.leaderEpochCache.truncateFromStart(offset);
     log.incrementLogStartOffset(offset);
@@ -224,10 +225,9 @@ export class LogCutter {
       if (count < 1 || all[count]!.baseOffset > log.highWatermark) return;
       const [removed, start] = [all.slice(0, count), all[count]!.baseOffset];
       reportRemovedStart(log.environment, log.topicPartition, all[0]!.baseOffset, start);
-      if (!log.config.remoteStorageEnable && start > log.logStartOffset) {
-        log.manifest.kept.addRemoval(start);
+      log.manifest.addLoss(start);
+      if (!log.config.remoteStorageEnable)
         this.maybeIncrementLogStartOffset(start, 'segments were removed by hand', 'removal');
-      }
       log.deleteCopied(removed);
       for (const segment of removed) {
         segment.log.close();

@@ -125,8 +125,6 @@ export class ReplicaManager {
   private readonly newDeletions: TopicPartition[] = [];
   /** See {@link CHANGE_DIRECTORIES_MAX}. */
   private changedDirectories = 0;
-  /** See {@link applyTopics}. */
-  private wasAway = false;
 
   constructor(
     runtime: Runtime,
@@ -533,15 +531,12 @@ export class ReplicaManager {
 
   /**
    * Takes the roles that new metadata gives this broker. `changed` are the topics with any change, as they are now;
-   * `deleted` those that are gone. `wasAway`: this broker may have been fenced during these changes. It has then not
-   * heard what other replicas have lost, so the replicas that it loses stay as strays, as they do after a restart.
+   * `deleted` those that are gone.
    */
   applyTopics(
     changed: Iterable<TopicImage>,
     deleted: Iterable<{ readonly id: Uuid; readonly name: string }>,
-    wasAway = false,
   ): void {
-    this.wasAway = wasAway;
     this.changedDirectories = 0;
     for (const { id, name } of deleted) {
       const topic = this.topics.get(name);
@@ -591,12 +586,7 @@ export class ReplicaManager {
     let topic = this.topics.get(image.name);
     let partition = topic?.partitions.get(index);
     if (!registration.replicas.includes(this.options.brokerId)) {
-      if (partition === undefined) return;
-      // Replicas that have only just returned to the ISR have had no time to report or repair what they have lost.
-      const { replicas, addingReplicas, isr } = partition.registration;
-      const wasOut = (id: number) =>
-        replicas.includes(id) && !addingReplicas.includes(id) && !isr.includes(id);
-      this.removePartition(topic!, partition, { stray: this.wasAway || registration.replicas.every(wasOut) });
+      if (partition !== undefined) this.removePartition(topic!, partition);
       return;
     }
     if (config.remoteStorageEnable && !this.logManager.hasTier && partition?.log !== undefined) {
@@ -731,25 +721,19 @@ export class ReplicaManager {
   }
 
   private deleteTopic(topic: HostedTopic): void {
-    for (const partition of [...topic.partitions.values()])
-      this.removePartition(topic, partition, { isTopicDeleted: true });
+    for (const partition of [...topic.partitions.values()]) this.removePartition(topic, partition, true);
   }
 
   /** The topic was deleted, or this replica was moved to another broker. */
-  private removePartition(
-    topic: HostedTopic,
-    partition: Partition,
-    { stray = false, isTopicDeleted = false },
-  ): void {
+  private removePartition(topic: HostedTopic, partition: Partition, isTopicDeleted = false): void {
     topic.partitions.delete(partition.topicPartition.partition);
     if (topic.partitions.size === 0) this.topics.delete(topic.name);
     this.closePartition(partition);
     this.unfit.withdraw(topic.id, partition.topicPartition.partition);
-    const deleteLog = (): void =>
-      this.logManager.asyncDelete(partition.topicPartition, { stray, isTopicDeleted });
+    const deleteLog = (): void => this.logManager.asyncDelete(partition.topicPartition, { isTopicDeleted });
     if (++this.changedDirectories > CHANGE_DIRECTORIES_MAX) {
       this.deletions.add(partition.topicPartition, deleteLog);
-      if (!stray) this.newDeletions.push(partition.topicPartition);
+      this.newDeletions.push(partition.topicPartition);
     } else deleteLog();
   }
 

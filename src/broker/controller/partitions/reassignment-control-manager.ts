@@ -4,7 +4,6 @@ import {
   type PartitionRegistration,
 } from '../../metadata/image/partition-registration.ts';
 import type { TopicImage } from '../../metadata/image/topics-image.ts';
-import { Condition } from '../../../common/protocol/broker-health.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type {
   AlterPartitionReassignmentsRequest,
@@ -69,10 +68,6 @@ export class ReassignmentControlManager {
           const partition = topic === undefined ? undefined : changes.partition(topic, partitionIndex);
           if (topic === undefined || partition === undefined) throw unknown(name, topic, partitionIndex);
           if (changes.records.length >= MAX_REASSIGNMENTS_PER_REQUEST) throw tooMany();
-          checkIntactReplicaStays(partition, replicas, brokerId => {
-            const replica = { brokerId, topicId: topic.id, partition: partitionIndex, directory: undefined };
-            return this.configs.conditionOf?.(image, replica) === Condition.UNFIT;
-          });
           if (replicas === null) cancel(changes, topic, partitionIndex, partition);
           else {
             if (!allowReplicationFactorChange) checkFactor(partition, replicas);
@@ -163,20 +158,6 @@ function cancel(
     builder.withReplicas(replicas, [], []).withIsr(isr);
     if (unclean) builder.withRecoveryState(LeaderRecoveryState.RECOVERING);
   });
-}
-
-/** A corrupt replica stays in the ISR, so nothing else keeps a reassignment from deleting the sources of its repair. */
-function checkIntactReplicaStays(
-  { replicas, addingReplicas, isr }: PartitionRegistration,
-  wanted: readonly number[] | null,
-  isCorrupt: (brokerId: number) => boolean,
-): void {
-  const targets = wanted ?? replicas.filter(id => !addingReplicas.includes(id));
-  if (targets.length === 0 || isr.every(id => targets.includes(id)) || !targets.every(isCorrupt)) return;
-  const text =
-    'only replicas with corrupt records would remain, and the others may have the last copy. Keep an intact ' +
-    'replica, or wait for the repair: see odradek why healing';
-  throw new KafkaError(Errors.INVALID_REPLICA_ASSIGNMENT, text);
 }
 
 /** Checks that the replication factor stays the same. During a reassignment, its target's factor counts. */

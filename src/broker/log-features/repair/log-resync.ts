@@ -182,6 +182,7 @@ class LogResync {
       if (!isSafe || copy.local.isDiskSlow || !copyRestNow(log, copy)) return false;
       if (copy.local.removals.endOffset < log.local.removals.endOffset) return false;
       copy.local.removals.count = log.local.removals.count + 1;
+      for (const end of this.losses.values()) copy.local.manifest.addLoss(end);
       const repaired = replacements.promote(log, { isRepair: true });
       adopt(repaired);
       for (const [damage, file] of files)

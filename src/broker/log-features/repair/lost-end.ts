@@ -52,6 +52,7 @@ export async function acceptLoss(
   const doubtful = await runInTurns(checkedSteps(doubtfulIn(log, producers, endOffset), check));
   check();
   log.local.manifest.addDoubtful(doubtful);
+  log.local.manifest.addLoss(endOffset);
   reportLoss(environment, log, NO_COPY, start, endOffset);
   return moveLostEnd(log, segment, endOffset);
 }

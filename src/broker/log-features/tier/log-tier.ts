@@ -206,6 +206,8 @@ export class LogTier implements RemotePart {
       () => local.flush(upTo),
       () => local.persistBesideSegments(),
       ...starts.flatMap(offset => [() => snapshotAt(log, offset), () => syncSnapshot(log, offset)]),
+      // A full disk cannot wait for this record. Without it, a startup only keeps more.
+      () => local.manifest.beforeOffload(upTo),
       () => environment.disk.syncDirectory(log.directory),
     ];
     for (const step of steps) {

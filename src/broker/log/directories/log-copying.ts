@@ -13,7 +13,7 @@ const CHUNK_BYTES = 1024 * 1024;
 export type RemoveReplaced = (log: UnifiedLog, directory: LogDirectory, reason: string) => void;
 
 /** The random part of the name of a future, deleted or stray directory. */
-export function uniqueId({ runtime }: UnifiedLogEnvironment): string {
+export function uniqueId({ runtime }: Pick<UnifiedLogEnvironment, 'runtime'>): string {
   return runtime.random.bytes(16).toString('hex');
 }
 

@@ -29,6 +29,7 @@ import { LogRegistry } from './log-registry.ts';
 import { LogWriter, type WriteMode } from '../disk/log-writer.ts';
 import { writeTopicId } from '../format/partition-metadata-file.ts';
 import { PendingDeletions } from './pending-deletions.ts';
+import { RemovedReplicas, waitingDirectoryName } from './removed-replicas.ts';
 import { removeExceptSetAside } from './retired-directory.ts';
 import { reportStrayLogs } from './stray-logs.ts';
 import { ReplacementLogs } from './replacement-logs.ts';
@@ -123,6 +124,7 @@ export class LogManager {
   readonly futures: FutureLogs;
   /** The new copies of replicas that may have missed tombstones or markers. */
   readonly replacements: ReplacementLogs;
+  readonly removed: RemovedReplicas;
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly options: LogManagerOptions;
@@ -205,6 +207,10 @@ export class LogManager {
         this.scheduler.after(log.config.fileDeleteDelayMs, () => log.local.closeFiles());
       },
     });
+    this.removed = new RemovedReplicas(this.environment, ({ directory, deleteDelayMs }, path, fate) => {
+      if (fate === 'delete') this.removeLater(path, deleteDelayMs, directory);
+      else this.strayReports.get(directory.path)?.();
+    });
     this.cleaner = options.cleanerConfig && this.createCleaner(options.cleanerConfig);
     this.holds.push(...(this.cleaner?.holds ?? []));
   }
@@ -254,6 +260,7 @@ export class LogManager {
         await loadLogDirectory(this.environment, directory, topic => this.configOf(topic), {
           onLog: log => this.register(directory, log),
           onRefused: (topicPartition, error) => this.refused.set(topicPartitionKey(topicPartition), error),
+          onStray: path => this.removed.add(directory, path, this.options.defaultConfig.fileDeleteDelayMs),
           onDeleted: path => this.removeLater(path, this.options.defaultConfig.fileDeleteDelayMs, directory),
         });
         // Recovery may have truncated a log below its recovery point on disk. Write the lower one before new records
@@ -408,8 +415,8 @@ export class LogManager {
   /**
    * Removes the log of a partition: renames its directory to `-delete` now, and deletes it after
    * `file.delete.delay.ms`. With `stray` the directory is renamed to `-stray` and kept for inspection, unless an
-   * earlier process had announced its deletion. Files that were set aside, and a log with records of its `KeptRange`,
-   * are deleted only with `isTopicDeleted`.
+   * earlier process had announced its deletion. Without `isTopicDeleted`, files that were set aside stay, and a
+   * replica with records first waits in {@link removed}.
    */
   asyncDelete(
     topicPartition: TopicPartition,
@@ -419,18 +426,7 @@ export class LogManager {
     if (log === undefined) return;
     this.registry.remove(log);
     const stray = options.stray === true && !this.pendingDeletions.some(each => each.has(log));
-    const isKept =
-      !options.isTopicDeleted && log.local.manifest.kept.overlaps(log.localLogStartOffset, log.logEndOffset);
-    if (isKept) {
-      const message =
-        'a removed replica is kept as a stray: it has records that were removed by hand on another replica';
-      this.logger.warn(message, {
-        ...topicPartition,
-        logDir: log.logDirectory,
-        ...log.local.manifest.kept.offsets,
-      });
-    }
-    this.retire(log, stray || isKept, options.isTopicDeleted);
+    this.retire(log, stray, options.isTopicDeleted);
   }
 
   /** Records on disk that {@link asyncDelete} will be called for these partitions in later turns. */
@@ -450,14 +446,17 @@ export class LogManager {
     if (directory === undefined || directory.state.isOffline) return;
     directory.partitions--;
     const nameOf = stray ? strayDirectoryName : deleteDirectoryName;
-    const path = `${directory.path}/${nameOf(topicPartition, uniqueId(this.environment))}`;
-    if (!stray)
+    const waits = !stray && !isTopicDeleted && !log.isFuture && log.sizeInBytes > 0;
+    const name = waits ? waitingDirectoryName(log) : nameOf(topicPartition, uniqueId(this.environment));
+    const path = `${directory.path}/${name}`;
+    if (!stray && !waits)
       this.reportRemoval(
         log,
         log.isFuture ? 'a move is cancelled' : 'the replica is removed from this broker',
       );
     log.local.retireTo(path);
     if (stray) this.strayReports.get(directory.path)?.();
+    else if (waits) this.removed.add(directory, path, log.config.fileDeleteDelayMs, log.topicId);
     else this.removeLater(path, log.config.fileDeleteDelayMs, directory, { isTopicDeleted });
     // Remove the entries of this partition from the checkpoints, so that a new partition of the same name does not get
     // them.

@@ -2,6 +2,7 @@ import type { OpenHealing } from '../../../common/base/healing.ts';
 import { bytesText } from '../../../common/base/text/bytes-text.ts';
 import type { Scheduler } from '../../../common/runtime/scheduler.ts';
 import type { LogDirectoryState } from '../disk/log-directory-state.ts';
+import { WAITING_SUFFIX } from '../format/log-file-names.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
 
 const CHECK_MS = 5_000;
@@ -36,6 +37,7 @@ export function reportStrayLogs(
       const found = new Map<string, number>();
       for (const { name, isDirectory } of await list(dir.path)) {
         if (!isDirectory || !name.endsWith('-stray') || name.startsWith(METADATA_PREFIX)) continue;
+        if (name.endsWith(WAITING_SUFFIX)) continue;
         found.set(name, sizes.get(name) ?? (await sizeOf(`${dir.path}/${name}`)));
       }
       const isFirst = sizes.size === 0;
@@ -71,6 +73,6 @@ function describe(logDir: string, sizes: ReadonlyMap<string, number>): OpenHeali
     advice:
       'If their topics are deleted or have all the records that you need, remove the stray replicas on that broker. ' +
       `It needs no restart: find '${logDir.replaceAll("'", "'\\''")}/' -mindepth 1 -maxdepth 1 -name '*-stray' ` +
-      `! -name '${METADATA_PREFIX}*' -exec rm -r {} +`,
+      `! -name '${METADATA_PREFIX}*' ! -name '*${WAITING_SUFFIX}' -exec rm -r {} +`,
   };
 }

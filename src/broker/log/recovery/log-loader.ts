@@ -175,7 +175,7 @@ class LogLoader {
           recovery.facts?.syncedOffset ?? 0,
           options.hadCleanShutdown ? nextOffset : min64(recovery.syncedOffset, nextOffset),
         ),
-        keptStart: recovery.startBeforeRemoval(deleted, this.storedEpochs),
+        ...recovery.lossFacts(deleted, this.storedEpochs),
         learnedUpTo:
           recovery.suspects.size > 0 || this.segments.all.some(each => each.damage.length > 0)
             ? max64(learnedUpTo ?? 0, recovery.facts?.learnedUpTo ?? 0)

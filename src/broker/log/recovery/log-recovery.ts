@@ -158,25 +158,28 @@ export class LogRecovery {
   }
 
   /** Rule 4: see `KeptRange`. If a crash has interrupted retention, the log was meant to start later. */
-  startBeforeRemoval(deleted: readonly string[], epochs: readonly EpochEntry[]): Offset | undefined {
+  lossFacts(
+    deleted: readonly string[],
+    epochs: readonly EpochEntry[],
+  ): Pick<LogFacts, 'keptStart' | 'lostUpTo'> {
     const { environment, options, facts } = this;
-    const { baseOffset } = this.segments.first!;
-    const listed = facts?.segments.map(each => each.baseOffset) ?? [epochs[0]?.startOffset ?? baseOffset];
+    const { baseOffset, writtenBytes } = this.segments.first!;
+    // Without the epochs too, nothing shows that earlier records were deleted on purpose.
+    const unrecorded = epochs[0]?.startOffset ?? (writtenBytes > 0 ? 0 : baseOffset);
+    const listed = facts?.segments.map(each => each.baseOffset) ?? [unrecorded];
     const expired = new Set(options.hadCleanShutdown ? [] : deleted.map(offsetFromFileName));
     // The cleaner may have merged the segments that it was replacing into the first of them.
     const { replacing = [] } = facts ?? {};
     if (expired.has(replacing[0])) for (const each of replacing) expired.add(each);
     const recorded = listed.find(each => !expired.has(each)) ?? baseOffset;
-    const start = max64(recorded, options.logStartOffset);
-    // Local retention may have run until the tier was switched off. Only a tiered log checkpoints such a start.
-    const { config, remoteStart } = options;
-    const wasTiered =
-      config.remoteDeleteOnDisable && remoteStart === 'given' && options.logStartOffset <= listed[0]!;
-    if (start >= baseOffset || config.remoteStorageEnable || wasTiered || this.isMetadata)
-      return facts?.keptStart;
-    if (options.hadCleanShutdown || facts !== undefined)
+    const start = max64(max64(recorded, options.logStartOffset), facts?.offloadedUpTo ?? 0);
+    const lostUpTo = this.gaps.reduce((end, gap) => max64(end, gap.endOffset), facts?.lostUpTo ?? 0);
+    if (start >= baseOffset || this.isMetadata) return { lostUpTo };
+    // The start of a tiered log rises only if the tier lacks the records too.
+    if (options.config.remoteStorageEnable) return { lostUpTo: max64(lostUpTo, baseOffset) };
+    if (facts !== undefined || (options.hadCleanShutdown && epochs.length > 0))
       reportRemovedStart(environment, options.topicPartition, start, baseOffset);
-    return facts?.keptStart ?? start;
+    return { lostUpTo, keptStart: facts?.keptStart ?? start };
   }
 
   /** Rule 5: finds the closed segments that are shorter than recorded, or gone. Also restores the suspects. */

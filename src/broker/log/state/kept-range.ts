@@ -1,4 +1,5 @@
 import { max64, min64, type Offset } from '../../../common/base/int64.ts';
+import type { LoadedFacts } from './log-manifest.ts';
 import type { LogState } from './log-state.ts';
 
 /** A {@link KeptRange} as replicas send it in Fetch and ListOffsets. Both offsets are -1 if there is none. */
@@ -8,6 +9,8 @@ export interface Kept {
 }
 
 export const NOTHING_KEPT: Kept = { keptStart: -1, keptEnd: -1 };
+/** A leader has seen that no replica lacks records any more. A leader that sends no range may just not know. */
+export const ALL_COMPLETE: Kept = { keptStart: -1, keptEnd: 0 };
 
 /**
  * The offsets that some replica of a partition lacks, because an operator has removed its oldest segments by hand.
@@ -18,14 +21,21 @@ export const NOTHING_KEPT: Kept = { keptStart: -1, keptEnd: -1 };
  */
 export class KeptRange {
   offsets: Kept;
+  /** The records below it were deleted on purpose, whatever a replica tells that has not heard of it. */
+  releasedUpTo: Offset;
   /** Called when this log has lost segments, so that its fetcher tells the leader. */
   onRemoval: (() => void) | undefined;
   private readonly log: LogState;
   private readonly store: () => void;
 
-  constructor(log: LogState, start: Offset | undefined, end: Offset | undefined, store: () => void) {
+  constructor(
+    log: LogState,
+    { keptStart: start, keptEnd: end, releasedUpTo = 0 }: LoadedFacts,
+    store: () => void,
+  ) {
     this.log = log;
     this.store = store;
+    this.releasedUpTo = min64(releasedUpTo, log.logStartOffset);
     this.offsets =
       start === undefined ? NOTHING_KEPT : { keptStart: start, keptEnd: max64(end ?? 0, log.logStartOffset) };
   }
@@ -54,23 +64,25 @@ export class KeptRange {
 
   /** Adds the range of another replica, unless deletions have passed it here. */
   learn({ keptStart, keptEnd }: Kept): void {
-    const { offsets } = this;
-    const { logStartOffset } = this.log;
-    if (keptStart < 0 || keptEnd < logStartOffset || keptEnd <= offsets.keptEnd) return;
-    this.set({ keptStart: this.exists ? offsets.keptStart : min64(keptStart, logStartOffset), keptEnd });
+    const { offsets, deletedBelow } = this;
+    if (keptStart < 0 || keptEnd < deletedBelow) return;
+    const start = min64(max64(keptStart, this.releasedUpTo), deletedBelow);
+    if (keptEnd > offsets.keptEnd || start < deletedBelow)
+      this.set({ keptStart: start, keptEnd: max64(keptEnd, offsets.keptEnd) });
   }
 
-  /** Retention or DeleteRecords deletes the records below `offset`. */
-  release(offset: Offset): void {
+  /** Retention or DeleteRecords deletes the records below `offset`. `isRequest`: this leader has the request. */
+  release(offset: Offset, isRequest = false): void {
     const { keptStart, keptEnd } = this.offsets;
-    if (this.exists && offset > keptStart)
-      this.set(offset > keptEnd ? NOTHING_KEPT : { keptStart: offset, keptEnd });
+    const isInside = this.exists && offset > keptStart;
+    if (isInside || isRequest) this.releasedUpTo = max64(this.releasedUpTo, offset);
+    if (isInside) this.set(offset > keptEnd ? NOTHING_KEPT : { keptStart: offset, keptEnd });
   }
 
   /** Call it if all replicas start where this one does. The range stays if all lack it: the tier may have it. */
   onEqualStarts(): void {
     const { keptStart, keptEnd } = this.offsets;
-    if (keptStart >= this.log.logStartOffset && keptStart < keptEnd) this.set(NOTHING_KEPT);
+    if (keptStart >= this.log.logStartOffset && keptStart < keptEnd) this.set(ALL_COMPLETE);
   }
 
   private set(offsets: Kept): void {

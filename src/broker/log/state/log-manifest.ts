@@ -44,6 +44,11 @@ export interface LogFacts {
   /** See {@link KeptRange}. Earlier releases record only its start. */
   readonly keptStart?: Offset | undefined;
   readonly keptEnd?: Offset | undefined;
+  readonly releasedUpTo?: Offset | undefined;
+  /** See {@link LogManifest.lostUpTo}. */
+  readonly lostUpTo?: Offset | undefined;
+  /** See {@link LogManifest.offloadedUpTo}. */
+  readonly offloadedUpTo?: Offset | undefined;
   /** Up to this offset, a startup has read the starts of leader epochs from a log with corruption. */
   readonly learnedUpTo?: Offset | undefined;
   readonly doubtful?: readonly DoubtfulTxn[] | undefined;
@@ -88,6 +93,10 @@ export function parseFacts(content: Buffer): LogFacts | undefined {
  */
 export class LogManifest {
   readonly kept: KeptRange;
+  /** The end of the last offsets whose files are gone although nobody has deleted them, and that no repair awaits. */
+  lostUpTo: Offset;
+  /** Local retention may have deleted the segments below this offset, even if they are still listed. */
+  private offloadedUpTo: Offset;
   /** The base offsets of the segments that the cleaner may have replaced, so that their recorded sizes show no loss. */
   replacing: readonly Offset[] = [];
   /** Compaction draws no conclusion from the outcome of these. Every copy of the log inherits them. */
@@ -114,7 +123,9 @@ export class LogManifest {
     this.syncedOffset = facts.syncedOffset;
     this.syncsAppends = facts.syncsAppends === true;
     this.hasGaps = facts.hasGaps === true;
-    this.kept = new KeptRange(log, facts.keptStart, facts.keptEnd, () => void this.write());
+    this.kept = new KeptRange(log, facts, () => this.writeUntilStored());
+    this.lostUpTo = facts.lostUpTo ?? 0;
+    this.offloadedUpTo = facts.offloadedUpTo ?? 0;
     this.learnedUpTo = facts.learnedUpTo;
     this.doubtful = facts.doubtful ?? [];
     this.unrecordedRemovalsEnd = facts.unrecordedRemovalsEnd ?? 0;
@@ -125,6 +136,8 @@ export class LogManifest {
   /** Takes the facts that the batches do not show from `other`, whose log this one replaces. */
   inherit(other: LogManifest): void {
     this.kept.offsets = other.kept.offsets;
+    this.kept.releasedUpTo = other.kept.releasedUpTo;
+    this.addLoss(other.lostUpTo);
     this.unrecordedRemovalsEnd = other.unrecordedRemovalsEnd;
     this.addDoubtful(other.doubtful);
   }
@@ -164,6 +177,17 @@ export class LogManifest {
     void this.write();
   }
 
+  /** The next write stores it. */
+  addLoss(endOffset: Offset): void {
+    this.lostUpTo = max64(this.lostUpTo, endOffset);
+  }
+
+  /** Resolves as {@link write} does. */
+  beforeOffload(upTo: Offset): Promise<boolean> {
+    this.offloadedUpTo = upTo;
+    return this.write();
+  }
+
   onGapCopied(): void {
     if (this.hasGaps) return;
     this.hasGaps = true;
@@ -178,6 +202,9 @@ export class LogManifest {
 
   /** Call it before a truncation. New records must not be written at `offset` until the result has resolved. */
   truncateTo(offset: Offset): Promise<void> | undefined {
+    this.lostUpTo = min64(this.lostUpTo, offset);
+    this.offloadedUpTo = min64(this.offloadedUpTo, offset);
+    this.kept.releasedUpTo = min64(this.kept.releasedUpTo, offset);
     if (this.syncedOffset <= offset) return this.lowering;
     this.syncedOffset = offset;
     this.log.lowerRecoveryPoint(offset);
@@ -206,6 +233,11 @@ export class LogManifest {
       if (!log.isClosed) log.dir.roomError(error);
       return false;
     }
+  }
+
+  /** A log that is closed before the disk has room tries once more in {@link writeAtClose}. */
+  private writeUntilStored(): void {
+    this.log.untilStored(() => this.write()).catch(() => {});
   }
 
   /** Writes any last change on the event loop, in the turn in which the synced log is closed. Throws `DiskError`. */
@@ -241,6 +273,9 @@ export class LogManifest {
       replacing,
       unsyncedFrom,
       ...(kept.exists && kept.offsets),
+      releasedUpTo: kept.releasedUpTo || undefined,
+      lostUpTo: this.lostUpTo > log.logStartOffset ? this.lostUpTo : undefined,
+      offloadedUpTo: this.offloadedUpTo || undefined,
       learnedUpTo,
       doubtful: doubtful.length > 0 ? doubtful : undefined,
       cleanedUpTo: log.cleanerCheckpoint ?? 0,

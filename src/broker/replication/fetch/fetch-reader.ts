@@ -277,7 +277,7 @@ export class FetchReader {
     }
     let result = resultOf(log, data, fetchOffset >= log.logEndOffset);
     const { kept, doubtful } = log.local.manifest;
-    if (kept.exists) {
+    if (kept.offsets.keptEnd >= 0) {
       // A follower of Apache Kafka keeps its records too if it is told the old start, but its log must match this one.
       const isMatching = fetchOffset > log.logStartOffset || partition.isInSync(params.replicaId);
       const start = isMatching ? kept.deletedBelow : log.logStartOffset;

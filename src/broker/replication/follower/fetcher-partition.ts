@@ -4,7 +4,7 @@ import type { ReadSteps } from '../../log/segment/read-steps.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
 import type { Partition } from '../partition/partition.ts';
-import type { Kept } from '../../log/state/kept-range.ts';
+import { ALL_COMPLETE, type Kept } from '../../log/state/kept-range.ts';
 
 /** A partition's part of a leader's answer. */
 export type FetchedPartition = FetchResponse['responses'][number]['partitions'][number];
@@ -181,7 +181,8 @@ export class FetcherPartition {
     } else if (logStartOffset <= kept.offsets.keptEnd) {
       // This leader may lack the records without knowing it: it has lost its manifest, or it is Apache Kafka.
       deletedBelow = min64(kept.deletedBelow, logStartOffset);
-      if (logStartOffset === this.log.logStartOffset) kept.onEqualStarts();
+      if (keptEnd === ALL_COMPLETE.keptEnd && logStartOffset === this.log.logStartOffset)
+        kept.onEqualStarts();
     }
     kept.release(deletedBelow);
     return deletedBelow;

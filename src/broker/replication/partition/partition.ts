@@ -534,14 +534,12 @@ export class Partition implements LogOffsetsListener {
 
   /** Adds the range that a follower has told. It ends when no replica lacks records any more. */
   updateKeptRange(told: Kept | undefined): void {
-    const { local, cutter, logStartOffset } = this.leaderLog();
+    const { local, logStartOffset } = this.leaderLog();
     const { kept } = local.manifest;
     if (told !== undefined) kept.learn(told);
     if (!kept.exists) return;
-    // The follower may not have heard of the latest DeleteRecords.
-    kept.release(min64(cutter.startMove?.requestedOffset ?? 0, logStartOffset));
-    if ([...this.replicas.values()].every(each => each.logStartOffset === logStartOffset))
-      kept.onEqualStarts();
+    for (const each of this.replicas.values()) if (each.logStartOffset !== logStartOffset) return;
+    kept.onEqualStarts();
   }
 
   /**

@@ -55,7 +55,7 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
     else this.updateConfigs(delta, image);
     const switched = this.checkTopicConfigs(delta, image);
     if (delta.topics !== undefined) {
-      this.updateReplicas(delta.topics, delta.image, image);
+      this.updateReplicas(delta.topics, image);
       this.updateCoordinators(delta.topics, image);
       if (!isFirst) this.tellOfGrownTopics(delta.topics, image);
     }
@@ -76,7 +76,7 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
       const topic = topics.topic(topicPartition.topic);
       const isSame = topic !== undefined && (topicId === undefined ? !hasLostTopicId : topicId === topic.id);
       const isHere = isSame && topic.partitions[topicPartition.partition]?.replicas.includes(nodeId) === true;
-      if (!isHere) logManager.asyncDelete(topicPartition, { stray: true, isFuture });
+      if (!isHere) logManager.asyncDelete(topicPartition, { stray: true, isFuture, isTopicDeleted: !isSame });
     }
     logManager.forgetDeletions();
   }
@@ -151,17 +151,13 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
     }
   }
 
-  private updateReplicas(delta: TopicsDelta, before: MetadataImage, image: MetadataImage): void {
+  private updateReplicas(delta: TopicsDelta, image: MetadataImage): void {
     const changed: TopicImage[] = [];
     for (const id of delta.changedTopics.keys()) {
       const topic = image.topics.topicById(id);
       if (topic !== undefined) changed.push(topic);
     }
-    const { nodeId, replicaManager } = this.targets;
-    const own = image.cluster.broker(nodeId);
-    // One delta may both fence and unfence this broker. Its registration is then equal, but another object.
-    const wasAway = own?.fenced !== false || own !== before.cluster.broker(nodeId);
-    replicaManager.applyTopics(changed, delta.deletedTopics.values(), wasAway);
+    this.targets.replicaManager.applyTopics(changed, delta.deletedTopics.values());
   }
 
   /** Tells the group coordinator about new topics and new partitions, for consumers that wait for them. */

@@ -1,5 +1,10 @@
 import type { Offset } from '../../../common/base/int64.ts';
-import { FETCH, fetchRequestOf, partitionAnswersOf } from '../../../common/client/cluster/fetch.ts';
+import {
+  FETCH,
+  type FetchQuery,
+  fetchRequestOf,
+  partitionAnswersOf,
+} from '../../../common/client/cluster/fetch.ts';
 import type { NetworkClient } from '../../../common/client/connection/network-client.ts';
 import { Errors, errorName } from '../../../common/protocol/errors.ts';
 import type { FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
@@ -17,6 +22,7 @@ import { THIS_BROKER } from '../../log-features/repair/repair-attempt.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { isInternalTopic } from '../../metadata/topic-name.ts';
 import { brokerEndPoint } from '../../replication/replication-options.ts';
+import { ReplicaDisposal } from './replica-disposal.ts';
 import type { BrokerServices } from '../broker-services.ts';
 
 /** From this version on, a Fetch names its topic by id. */
@@ -30,12 +36,14 @@ const WITHHELD_MAX = 5;
 
 /**
  * Joins the {@link LogRepairer} of a broker with its sources: the other replicas, then the tier and the backup.
- * Apache Kafka and earlier releases ignore `isRepair`, and respond as to a consumer.
+ * Apache Kafka and earlier releases ignore `isRepair`, and respond as to a consumer. {@link ReplicaDisposal} asks the
+ * other replicas in the same way.
  */
 export class BrokerRepairer {
   private readonly services: BrokerServices;
   private readonly client: NetworkClient;
   private readonly repairer: LogRepairer;
+  private readonly disposal: ReplicaDisposal;
   private readonly stopping = new AbortController();
 
   /** The repairer closes `client`. */
@@ -43,6 +51,7 @@ export class BrokerRepairer {
     const { logManager, replicaManager } = services;
     this.services = services;
     this.client = client;
+    this.disposal = new ReplicaDisposal(services, (id, query) => this.fetch(id, query), this.stopping.signal);
     this.repairer = new LogRepairer(logManager.environment, {
       damage: logManager.damage,
       replacements: logManager.replacements,
@@ -63,6 +72,7 @@ export class BrokerRepairer {
 
   start(): void {
     this.repairer.start();
+    this.disposal.start();
     void this.releaseRepaired();
   }
 
@@ -78,11 +88,11 @@ export class BrokerRepairer {
   }
 
   /** Call it before the logs are closed. A running read of the store ends when the tier stops. */
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
     const stopped = this.repairer.stop();
     this.stopping.abort();
     this.client.close();
-    return stopped;
+    await Promise.all([stopped, this.disposal.running]);
   }
 
   private leaderOf({ topicPartition: { topic, partition } }: UnifiedLog): string | undefined {
@@ -102,8 +112,15 @@ export class BrokerRepairer {
 
   /** Waits while the source withholds records that it has, because of a quota or a download from the tier. */
   private async read(brokerId: number, log: UnifiedLog, offset: Offset): Promise<Copy> {
+    const { topicId } = log;
+    if (topicId === undefined) throw new Error('the corrupt log has no topic id');
+    const positions = [{ ...log.topicPartition, topicId, offset }];
     for (let withheld = 1; ; withheld++) {
-      const response = await this.fetch(brokerId, log, offset);
+      const response = await this.fetch(brokerId, {
+        positions,
+        maxWaitMs: FETCH_WAIT_MS,
+        maxBytes: FETCH_BYTES,
+      });
       const { errorCode, throttleTimeMs } = response;
       const [partition] = partitionAnswersOf(response);
       const code = partition?.errorCode ?? errorCode;
@@ -125,20 +142,12 @@ export class BrokerRepairer {
     }
   }
 
-  private async fetch(brokerId: number, log: UnifiedLog, offset: Offset): Promise<FetchResponse> {
+  private async fetch(brokerId: number, query: FetchQuery): Promise<FetchResponse> {
     const { config, metadata } = this.services;
-    const { topicId } = log;
     const address = brokerEndPoint(metadata(), brokerId, config.interBrokerListenerName);
     if (address === undefined || metadata().cluster.broker(brokerId)?.fenced !== false)
       throw new Error('it is not running');
-    if (topicId === undefined) throw new Error('the corrupt log has no topic id');
-    const request = fetchRequestOf({
-      positions: [{ ...log.topicPartition, topicId, offset }],
-      maxWaitMs: FETCH_WAIT_MS,
-      maxBytes: FETCH_BYTES,
-      ignoresDelay: true,
-      isRepair: true,
-    });
+    const request = fetchRequestOf({ ...query, ignoresDelay: true, isRepair: true });
     return this.client.send(address, FETCH, request, {
       timeoutMs: FETCH_TIMEOUT_MS,
       minVersion: FIRST_VERSION_OF_TOPIC_IDS,

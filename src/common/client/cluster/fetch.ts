@@ -1,4 +1,4 @@
-import type { LeaderEpoch } from '../../base/int64.ts';
+import type { LeaderEpoch, Offset } from '../../base/int64.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import { FetchRequest, FetchResponse } from '../../protocol/messages/01-fetch.ts';
 import type { Input } from '../../protocol/schema.ts';
@@ -17,6 +17,7 @@ export interface FetchPosition extends Position {
   readonly topicId?: Uuid;
   /** Overrides {@link FetchQuery.partitionMaxBytes}. */
   readonly maxBytes?: number;
+  readonly logStartOffset?: Offset;
   readonly currentLeaderEpoch?: LeaderEpoch;
   /** The leader epoch of the record before `offset`. */
   readonly lastFetchedEpoch?: LeaderEpoch;
@@ -67,6 +68,7 @@ export function fetchRequestOf(query: FetchQuery): Input<typeof FetchRequest> {
     partitions: own.map(each => ({
       partition: each.partition,
       fetchOffset: each.offset,
+      logStartOffset: each.logStartOffset ?? -1,
       partitionMaxBytes: each.maxBytes ?? partitionMaxBytes,
       currentLeaderEpoch: each.currentLeaderEpoch ?? -1,
       lastFetchedEpoch: each.lastFetchedEpoch ?? -1,

@@ -3,6 +3,9 @@ import { array, f, message, struct, type Infer } from '../schema.ts';
 /** The replica id of tools that compare replicas. They read from any replica, up to the end of its log. */
 export const DEBUGGING_CONSUMER = -2;
 
+/** Whether a replica has the records of a removed one. `WITH_GAPS`: it has, unless its gaps are unnoticed losses. */
+export const Verdict = { NONE: 0, PENDING: 1, LACKING: 2, WITH_GAPS: 3, WHOLE: 4 } as const;
+
 export const FetchRequest = message(
   'FetchRequest',
   { kind: 'request', apiKey: 1, versions: '0-18', flexible: '12+', listeners: ['broker', 'controller'] },
@@ -21,6 +24,8 @@ export const FetchRequest = message(
     ignoresDelay: f('bool', '12+', { tag: 30_000, tagged: '12+', ignorable: true }),
     /** Odradek's own field: a broker reads any replica up to its log end, with the rights of a follower. */
     isRepair: f('bool', '12+', { tag: 30_001, tagged: '12+', ignorable: true }),
+    /** Odradek's own field, with `isRepair`: a replica that was removed this long ago asks for a {@link Verdict}. */
+    removedAgoMs: f('int64', '12+', { tag: 30_002, tagged: '12+', default: -1, ignorable: true }),
     maxWaitMs: f('int32', '0+'),
     minBytes: f('int32', '0+'),
     maxBytes: f('int32', '3+', { default: 2147483647, ignorable: true }),
@@ -81,6 +86,8 @@ export const FetchResponse = message(
     throttleTimeMs: f('int32', '1+', { ignorable: true }),
     errorCode: f('int16', '7+', { ignorable: true }),
     sessionId: f('int32', '7+'),
+    /** Odradek's own field: a {@link Verdict}. */
+    verdict: f('int8', '12+', { tag: 30_000, tagged: '12+', ignorable: true }),
     responses: f(
       array(
         struct('FetchableTopicResponse', {

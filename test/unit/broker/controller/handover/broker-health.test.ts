@@ -1,10 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { BrokerHealth } from '../../../../../src/broker/controller/handover/broker-health.ts';
 import { HandoverControlManager } from '../../../../../src/broker/controller/handover/handover-control-manager.ts';
-import type { ReplicaId } from '../../../../../src/broker/controller/partitions/partition-changes.ts';
 import { PartitionIndex } from '../../../../../src/broker/controller/partitions/partition-index.ts';
-import { ReassignmentControlManager } from '../../../../../src/broker/controller/partitions/reassignment-control-manager.ts';
-import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { MetadataDelta } from '../../../../../src/broker/metadata/image/metadata-delta.ts';
 import { MetadataImage } from '../../../../../src/broker/metadata/image/metadata-image.ts';
 import { metadataRecord } from '../../../../../src/broker/metadata/records/metadata-record.ts';
@@ -15,7 +12,7 @@ const { FAILING, HEALTHY } = Condition;
 
 /**
  * Each topic has one partition. `troubles`: `1>2` is a failing link from broker 1 to broker 2, and `2b` is the full
- * second directory of broker 2. `2c` is its corrupt replica of `orders`.
+ * second directory of broker 2.
  */
 function clusterWith(brokers: number, topics: Record<string, number[]>, troubles: string) {
   const ids = Array.from({ length: brokers }, (_, index) => index + 1);
@@ -38,25 +35,13 @@ function clusterWith(brokers: number, topics: Record<string, number[]>, troubles
         .filter(to => has(`${id}>${to}`))
         .map(brokerId => ({ brokerId, silence: FAILING, delay: HEALTHY })),
       directories: has(`${id}b`) ? [{ id: `${id}b`, fullness: FAILING, stall: HEALTHY }] : [],
-      unfitReplicas: has(`${id}c`) ? [{ topicId: 'orders', partition: 0, reason: 'corrupt' }] : [],
+      unfitReplicas: [],
     });
   }
   const configs = { minInsyncReplicas: () => 1, uncleanLeaderElection: () => false };
   const { response } = new HandoverControlManager(configs, index, health).handOver(image);
   return {
     moved: response.map(each => each.topic).sort(),
-    reassign(replicas: number[]) {
-      const conditionOf = (_: MetadataImage, replica: ReplicaId) =>
-        health.findingOf(image, replica)?.condition ?? HEALTHY;
-      const manager = new ReassignmentControlManager({ ...configs, conditionOf }, index);
-      const wanted = [{ name: 'orders', partitions: [{ partitionIndex: 0, replicas }] }];
-      const result = manager.alterPartitionReassignments(image, {
-        timeoutMs: 1_000,
-        allowReplicationFactorChange: true,
-        topics: wanted,
-      });
-      return result.response.responses[0]!.partitions[0]!.errorCode;
-    },
     adviceFor: (leader: number) => health.followersOf(image.cluster, leader),
   };
 }
@@ -99,17 +84,4 @@ describe('the advice for a leader', () => {
     expect(adviceFor(3)).toEqual({ sickBrokers: [2], soundDirectories: [] });
     expect(clusterWith(4, {}, '3>2 2>3').adviceFor(3).sickBrokers).toEqual([]);
   });
-});
-
-test.each([
-  ['2c', [2], 'INVALID_REPLICA_ASSIGNMENT'],
-  ['1c 2c 3c', [1, 2], 'INVALID_REPLICA_ASSIGNMENT'],
-  ['1c 2c 3c', [3, 2, 1], 'NONE'],
-  ['2c', [2, 3], 'NONE'],
-  ['2c', [2, 4], 'NONE'],
-  ['2c', [1], 'NONE'],
-])('with the corrupt replicas %s, a reassignment to %j gets %s', (troubles, replicas, error) => {
-  expect(clusterWith(4, { orders: [1, 2, 3] }, troubles).reassign(replicas)).toBe(
-    Errors[error as keyof typeof Errors],
-  );
 });

@@ -1,0 +1,108 @@
+import { add64, type LeaderEpoch, max64, type Offset } from '../../../common/base/int64.ts';
+import { Verdict } from '../../../common/protocol/messages/01-fetch.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
+import { remoteOf } from '../tier/log-tier.ts';
+import type { DamageWatch } from './damage-watch.ts';
+import { checkerOf } from './log-checker.ts';
+
+const BYTES_PER_MS = (256 * 1024 * 1024) / 1_000;
+const SLOW_DISK_PAUSE_MS = 1_000;
+/** A segment that fails this many checks in a row counts as missing. */
+const TRIES_MAX = 3;
+
+/** The records of a `RemovedReplica` on another broker. */
+export interface Claim {
+  readonly start: Offset;
+  readonly end: Offset;
+  readonly epoch: LeaderEpoch;
+  /** A check that began longer ago than this shows nothing. */
+  readonly ageMs: number;
+}
+
+interface Check {
+  /** Monotonic clock. Infinite while the check is queued. */
+  startedMs: number;
+  isDone: boolean;
+  /** The end of the last segment that could not be read. */
+  unreadEnd: Offset;
+  /** The end of the last gap between two segments. */
+  gapEnd: Offset;
+}
+
+/** Tells whether a log has the records of a removed replica. For that it reads the log, one at a time on each disk. */
+export class LogVerifier {
+  private readonly watch: DamageWatch;
+  private readonly checks = new WeakMap<UnifiedLog, Check>();
+  /** By log directory. */
+  private readonly queues = new Map<string, Promise<void>>();
+
+  constructor(watch: DamageWatch) {
+    this.watch = watch;
+  }
+
+  /** Returns a {@link Verdict}, and starts the check that a pending one needs. */
+  verdictOf(log: UnifiedLog, isLeader: boolean, { start, end, epoch, ageMs }: Claim): number {
+    log.cutter.forgetRemovedSegments();
+    const { logStartOffset, localLogStartOffset } = log;
+    const { manifest, leaderEpochCache, environment } = log.local;
+    if (log.logEndOffset < end) return isLeader ? Verdict.LACKING : Verdict.PENDING;
+    const [from, localFrom] = [max64(start, logStartOffset), max64(start, localLogStartOffset)];
+    const hasDiverged = epoch >= 0 && end > from && leaderEpochCache.epochForOffset(add64(end, -1)) !== epoch;
+    const isShort = logStartOffset > max64(start, manifest.kept.deletedBelow);
+    const isCorrupt = log.damage.all.some(({ endOffset }) => endOffset > localFrom);
+    if (hasDiverged || isShort || isCorrupt || manifest.lostUpTo > localFrom) return Verdict.LACKING;
+    if (from < localFrom) {
+      const remote = remoteOf(log);
+      if (remote?.isLoaded !== true) return Verdict.PENDING;
+      if (!remote.isCopied(from, localFrom)) return Verdict.LACKING;
+    }
+    let check = this.checks.get(log);
+    if (
+      check === undefined ||
+      (check.isDone && environment.runtime.clock.monotonicMs() - check.startedMs > ageMs)
+    )
+      check = this.enqueue(log);
+    if (!check.isDone || log.damage.suspected.length > 0) return Verdict.PENDING;
+    if (check.unreadEnd > localFrom) return Verdict.LACKING;
+    if (from < localFrom && !remoteOf(log)!.isConfirmed(from, localFrom)) return Verdict.PENDING;
+    return check.gapEnd > localFrom || manifest.hasGaps ? Verdict.WITH_GAPS : Verdict.WHOLE;
+  }
+
+  private enqueue(log: UnifiedLog): Check {
+    const check: Check = { startedMs: Infinity, isDone: false, unreadEnd: 0, gapEnd: 0 };
+    this.checks.set(log, check);
+    const done = Promise.resolve(this.queues.get(log.logDirectory))
+      .then(() => this.run(log, check))
+      .catch(error => {
+        log.local.environment.logger.error('a log could not be checked', { log: log.directory, error });
+        Object.assign(check, { unreadEnd: log.logEndOffset, isDone: true });
+      });
+    this.queues.set(log.logDirectory, done);
+    return check;
+  }
+
+  private async run(log: UnifiedLog, check: Check): Promise<void> {
+    const { watch } = this;
+    const { segments, logEndOffset, local } = log;
+    const isOver = (): boolean => watch.isStopped || log.life < 0 || log.isOffline;
+    check.startedMs = local.environment.runtime.clock.monotonicMs();
+    let readEnd: Offset = 0;
+    const pace = async (bytes: number, offset: Offset): Promise<boolean> => {
+      readEnd = offset;
+      if (!isOver()) await watch.sleepers.sleep(Math.ceil(bytes / BYTES_PER_MS));
+      while (!isOver() && local.dir.lane.isSlow) await watch.sleepers.sleep(SLOW_DISK_PAUSE_MS);
+      return !isOver();
+    };
+    for (let offset = log.localLogStartOffset, tries = 1; offset < logEndOffset && !isOver(); tries++) {
+      const segment = segments.floor(offset) ?? segments.first!;
+      const end = segments.higher(segment.baseOffset)?.baseOffset;
+      const isRead = (await checkerOf(log).check(segment, 'scrub', pace)) !== undefined;
+      if (!isRead && tries < TRIES_MAX) continue;
+      offset = end ?? logEndOffset;
+      tries = 0;
+      if (!isRead) check.unreadEnd = offset;
+      else if (end !== undefined && readEnd < end) check.gapEnd = end;
+    }
+    check.isDone = !isOver();
+  }
+}

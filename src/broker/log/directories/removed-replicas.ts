@@ -1,0 +1,112 @@
+import { add64, type LeaderEpoch, type Offset, parseInt64 } from '../../../common/base/int64.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import type { DiskError } from '../../../common/runtime/runtime.ts';
+import { isNoRoom } from '../disk/log-dir-space.ts';
+import { PARTITION_METADATA, strayDirectoryName, WAITING_SUFFIX } from '../format/log-file-names.ts';
+import { PartitionMetadataFile } from '../format/partition-metadata-file.ts';
+import type { LogEnvironment } from '../state/log-environment.ts';
+import type { UnifiedLog } from '../unified-log.ts';
+import { uniqueId } from './log-copying.ts';
+import type { LogDirectory } from './log-directory.ts';
+
+const FACTS = new RegExp(`-(\\d+)\\.([0-9a-f]{32})s(\\d+)e(\\d+)l(\\d*)(k?)(g?)${WAITING_SUFFIX}$`);
+
+/** The directory of a replica that a reassignment has taken from this broker. */
+export interface RemovedReplica {
+  readonly path: string;
+  readonly directory: LogDirectory;
+  /** `undefined` if it cannot be read. */
+  readonly topicId: Uuid | undefined;
+  readonly partition: number;
+  /** It has the committed offsets [`start`, `end`). */
+  readonly start: Offset;
+  readonly end: Offset;
+  /** The leader epoch of the last of them, or -1. */
+  readonly epoch: LeaderEpoch;
+  /** It has records of its `KeptRange`. */
+  readonly isKept: boolean;
+  readonly mayHaveGaps: boolean;
+  readonly deleteDelayMs: number;
+  /** When this process has removed or found it. Monotonic clock. */
+  readonly sinceMs: number;
+  /** Only then does a missing topic mean a deleted one, and not lost metadata. */
+  hasSeenTopic: boolean;
+}
+
+/** The facts are in the name, so that one rename records them, also on a full disk. Apache Kafka sees a stray. */
+export function waitingDirectoryName(log: UnifiedLog): string {
+  const { localLogStartOffset: start, highWatermark: end, local } = log;
+  const { kept, hasGaps } = local.manifest;
+  const epoch = end > start ? local.leaderEpochCache.epochForOffset(add64(end, -1)) : undefined;
+  const flags =
+    (kept.overlaps(start, log.logEndOffset) ? 'k' : '') + (local.mayBeCompacted || hasGaps ? 'g' : '');
+  const facts = `s${start}e${end}l${epoch ?? ''}${flags}`;
+  return strayDirectoryName(log.topicPartition, `${uniqueId(local.environment)}${facts}waiting`);
+}
+
+export type Fate = 'delete' | 'stray';
+
+/**
+ * The removed replicas that wait until a remaining replica is shown to have their records. Being in sync does not show
+ * that: its files may be corrupt or gone, possibly unnoticed.
+ */
+export class RemovedReplicas {
+  readonly waiting = new Set<RemovedReplica>();
+  onAdded: (() => void) | undefined;
+  private readonly environment: LogEnvironment;
+  private readonly onSettled: (replica: RemovedReplica, path: string, fate: Fate) => void;
+
+  constructor(environment: LogEnvironment, onSettled: RemovedReplicas['onSettled']) {
+    this.environment = environment;
+    this.onSettled = onSettled;
+  }
+
+  /** Returns `false` unless `path` has a {@link waitingDirectoryName}. Startup gives no `topicId`. */
+  add(directory: LogDirectory, path: string, deleteDelayMs: number, topicId?: Uuid): boolean {
+    const [, partition, , from = '', to = '', epoch, kept, gaps] = FACTS.exec(path) ?? [];
+    const [start, end] = [parseInt64(from), parseInt64(to)];
+    if (start === undefined || end === undefined) return false;
+    this.waiting.add({
+      path,
+      directory,
+      topicId: topicId ?? this.readTopicId(path),
+      partition: Number(partition),
+      start,
+      end,
+      epoch: epoch ? Number(epoch) : -1,
+      isKept: kept === 'k',
+      mayHaveGaps: gaps === 'g',
+      deleteDelayMs,
+      sinceMs: this.environment.runtime.clock.monotonicMs(),
+      hasSeenTopic: topicId !== undefined,
+    });
+    this.onAdded?.();
+    return true;
+  }
+
+  /** Renames the directory, and resolves with its new path. It waits on if the disk is too full. Never rejects. */
+  async settle(replica: RemovedReplica, fate: Fate): Promise<string | undefined> {
+    const { state } = replica.directory;
+    const path = replica.path.replace(FACTS, `-$1.$2-${fate}`);
+    this.waiting.delete(replica);
+    try {
+      await state.changesDone(state.path);
+      if (state.isOffline) return undefined;
+      await this.environment.disk.rename(replica.path, path);
+    } catch (error) {
+      if (isNoRoom(error)) this.waiting.add(replica);
+      else if ((error as DiskError).code !== 'ENOENT') state.fail(error as Error);
+      return undefined;
+    }
+    this.onSettled(replica, path, fate);
+    return path;
+  }
+
+  private readTopicId(path: string): Uuid | undefined {
+    try {
+      return PartitionMetadataFile.parse(this.environment.disk.readFileSync(`${path}/${PARTITION_METADATA}`));
+    } catch {
+      return undefined;
+    }
+  }
+}
