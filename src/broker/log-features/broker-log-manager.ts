@@ -3,7 +3,7 @@ import type { Runtime } from '../../common/runtime/runtime.ts';
 import { DAMAGE_HOLDS, DamageWatch } from './damage/damage-watch.ts';
 import { LogChecker } from './damage/log-checker.ts';
 import { LogScrubber, type ScrubConfig } from './damage/log-scrubber.ts';
-import { LogVerifier } from './damage/log-verifier.ts';
+import { LogVerifier } from './log-verifier.ts';
 import { DELAY_HOLD, attachDelay } from './delay/log-delay.ts';
 import { LogManager, type LogManagerOptions } from '../log/directories/log-manager.ts';
 import { SpareRoom } from '../log/disk/spare-room.ts';

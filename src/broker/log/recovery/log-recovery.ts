@@ -176,7 +176,7 @@ export class LogRecovery {
     const lostUpTo = this.gaps.reduce((end, gap) => max64(end, gap.endOffset), facts?.lostUpTo ?? 0);
     if (start >= baseOffset || this.isMetadata) return { lostUpTo };
     // The start of a tiered log rises only if the tier lacks the records too.
-    if (options.config.remoteStorageEnable) return { lostUpTo: max64(lostUpTo, baseOffset) };
+    if (options.config.remoteStorageEnable) return { lostUpTo: max64(lostUpTo, facts ? baseOffset : 0) };
     if (facts !== undefined || (options.hadCleanShutdown && epochs.length > 0))
       reportRemovedStart(environment, options.topicPartition, start, baseOffset);
     return { lostUpTo, keptStart: facts?.keptStart ?? start };

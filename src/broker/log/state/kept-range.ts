@@ -1,11 +1,17 @@
 import { max64, min64, type Offset } from '../../../common/base/int64.ts';
-import type { LoadedFacts } from './log-manifest.ts';
 import type { LogState } from './log-state.ts';
 
 /** A {@link KeptRange} as replicas send it in Fetch and ListOffsets. Both offsets are -1 if there is none. */
 export interface Kept {
   readonly keptStart: Offset;
   readonly keptEnd: Offset;
+}
+
+/** A {@link KeptRange} in the manifest. Some earlier releases record only its start. */
+export interface KeptFacts {
+  readonly keptStart?: Offset | undefined;
+  readonly keptEnd?: Offset | undefined;
+  readonly releasedUpTo?: Offset | undefined;
 }
 
 export const NOTHING_KEPT: Kept = { keptStart: -1, keptEnd: -1 };
@@ -30,7 +36,7 @@ export class KeptRange {
 
   constructor(
     log: LogState,
-    { keptStart: start, keptEnd: end, releasedUpTo = 0 }: LoadedFacts,
+    { keptStart: start, keptEnd: end, releasedUpTo = 0 }: KeptFacts,
     store: () => void,
   ) {
     this.log = log;

@@ -9,7 +9,7 @@ import type { DamageFinder } from '../segment/damaged-range.ts';
 import type { Damage, LogSegment } from '../segment/log-segment.ts';
 import type { IndexFacts } from '../segment/segment-indexes.ts';
 import type { LogState } from './log-state.ts';
-import { KeptRange } from './kept-range.ts';
+import { type KeptFacts, KeptRange } from './kept-range.ts';
 
 type ManifestOwner = LogState & {
   readonly removals: { readonly announcedEnd: Offset };
@@ -30,7 +30,7 @@ export interface SegmentFacts extends IndexFacts {
   readonly isEndUnknown?: boolean | undefined;
 }
 
-export interface LogFacts {
+export interface LogFacts extends KeptFacts {
   /** All records below this offset were synced. If the last segment has `bytes`, it ends here. */
   readonly syncedOffset: Offset;
   /** Each append waits for an fsync, so the records below the high watermark were synced too. */
@@ -41,10 +41,6 @@ export interface LogFacts {
   readonly replacing?: readonly Offset[] | undefined;
   /** See {@link LogDamage.unsyncedFrom}. */
   readonly unsyncedFrom?: Offset | undefined;
-  /** See {@link KeptRange}. Earlier releases record only its start. */
-  readonly keptStart?: Offset | undefined;
-  readonly keptEnd?: Offset | undefined;
-  readonly releasedUpTo?: Offset | undefined;
   /** See {@link LogManifest.lostUpTo}. */
   readonly lostUpTo?: Offset | undefined;
   /** See {@link LogManifest.offloadedUpTo}. */

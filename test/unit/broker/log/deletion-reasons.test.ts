@@ -57,7 +57,7 @@ describe('a deletion of segments logs its reason at INFO', () => {
 
   it('for a partition that is removed from this broker', async () => {
     const { manager, deletions } = await logOf({ fileDeleteDelayMs: 7 });
-    manager.asyncDelete(TP);
+    manager.asyncDelete(TP, { isTopicDeleted: true });
     expect(deletions()).toMatchObject([{ log: DIRECTORY, segments: 4, setting: 'file.delete.delay.ms=7' }]);
   });
 

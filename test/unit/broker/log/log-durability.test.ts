@@ -146,7 +146,7 @@ describe('durability', () => {
     await Promise.resolve();
     await Promise.resolve();
     await Promise.resolve();
-    manager.asyncDelete(TP);
+    manager.asyncDelete(TP, { isTopicDeleted: true });
     const [removed] = runtime.disk.paths().filter(path => path.includes('-delete/'));
     runtime.disk.removeTreeSync(removed!.slice(0, removed!.lastIndexOf('/')));
     await runtime.settle();

@@ -172,7 +172,7 @@ describe('LogManager', () => {
     await isWritten;
     let refused = 0;
     log.appendAsLeader(batchOf(), 0).onWritten(error => (refused = error?.code ?? 0));
-    manager.asyncDelete(TP);
+    manager.asyncDelete(TP, { isTopicDeleted: true });
     expect(refused).toBe(Errors.NOT_LEADER_OR_FOLLOWER);
     expect(manager.getLog(TP)).toBeUndefined();
     const gone = expect.objectContaining({ code: Errors.NOT_LEADER_OR_FOLLOWER });

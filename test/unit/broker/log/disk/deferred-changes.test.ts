@@ -135,7 +135,7 @@ describe('the event loop does not touch a slow log directory', () => {
     log.truncateFullyAndStartAt(100);
     await commit(log, numbered(5));
     const thaw = freeze();
-    manager.asyncDelete(TP);
+    manager.asyncDelete(TP, { isTopicDeleted: true });
     const again = create();
     await commit(again, numbered(1));
     expect(again.logEndOffset).toBe(0);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { NOTHING_KEPT } from '../../../../../src/broker/log/state/kept-range.ts';
 import { batch, TestCluster } from '../replication-fixture.ts';
 import { TieredCluster } from '../tier-fixture.ts';
 
@@ -118,7 +119,7 @@ describe('after the oldest segments of a leader were removed by hand', () => {
   });
 });
 
-/** Returns the brokers that have the first segment in a stray replica, after the delay of deletions. */
+/** Returns the brokers whose removed replica has records of the range. */
 async function reassign(cluster: TestCluster, replicas: number[]): Promise<number[]> {
   await cluster.publish();
   const old = cluster.partitions[0]!;
@@ -128,12 +129,7 @@ async function reassign(cluster: TestCluster, replicas: number[]): Promise<numbe
     old.isr.filter(id => replicas.includes(id)),
   );
   await cluster.run(cluster.logConfig.fileDeleteDelayMs + 1_000);
-  return [1, 2, 3].filter(id =>
-    cluster
-      .broker(id)
-      .disk.paths()
-      .some(path => /-stray\/0{20}\.log$/.test(path)),
-  );
+  return [1, 2, 3].filter(id => [...cluster.broker(id).logManager.removed.waiting].at(-1)?.isKept);
 }
 
 describe.each([
@@ -147,7 +143,7 @@ describe.each([
     return cluster;
   }
 
-  it('a reassignment keeps the complete replicas as strays, also after a crash', async () => {
+  it('the complete replicas know it when they are removed, also after a crash', async () => {
     const cluster = await shortened();
     cluster.isLinked = () => false;
     await cluster.broker(3).crash();
@@ -155,7 +151,7 @@ describe.each([
     expect(await reassign(cluster, [short])).toEqual(others);
   });
 
-  it('no stray is left after DeleteRecords', async () => {
+  it('the range ends after DeleteRecords', async () => {
     const cluster = await shortened();
     cluster.broker(1).log.maybeIncrementLogStartOffset(6, 'DeleteRecords', 'request');
     await cluster.run(2_000);
@@ -163,7 +159,7 @@ describe.each([
     expect(await reassign(cluster, [short])).toEqual([]);
   });
 
-  it('no stray is left after it was copied again', async () => {
+  it('the range ends after it was copied again', async () => {
     const cluster = await shortened();
     await reassign(cluster, others);
     await reassign(cluster, [...others, short]);
@@ -183,7 +179,9 @@ describe.each([
       await broker.start();
       await cluster.elect(short);
       const { kept } = broker.log.local.manifest;
-      expect(kept.exists).toBe(false);
+      expect(kept.deletedBelow).toBe(0);
+      // The state of a broker whose leader epochs have followed the new start.
+      kept.offsets = NOTHING_KEPT;
       // Apache Kafka skips the tagged fields.
       if (kind === 'ignores') kept.learn = () => {};
       cluster.isLinked = () => true;
@@ -197,11 +195,49 @@ describe.each([
   );
 });
 
-it('a reassignment that ends with the return of its only target keeps the others as strays', async () => {
+it('a leader that knows only its latest removal learns of the earlier one', async () => {
   const cluster = await filled(9);
+  removeByHand(cluster);
+  const { kept } = cluster.broker(1).log.local.manifest;
+  kept.offsets = { keptStart: 3, keptEnd: 6 };
+  kept.learn({ keptStart: 0, keptEnd: 3 });
+  expect(kept.offsets).toEqual({ keptStart: 0, keptEnd: 6 });
+});
+
+it('a follower that has missed DeleteRecords deletes under a restarted leader', async () => {
+  const cluster = await filled(9);
+  removeByHand(cluster);
+  await cluster.run(1_000);
   await cluster.broker(3).crash();
-  await cluster.elect(1, [1, 2]);
-  expect(await reassign(cluster, [3])).toEqual([1, 2]);
+  cluster.broker(1).log.maybeIncrementLogStartOffset(4, 'DeleteRecords', 'request');
+  await cluster.run(1_000);
+  await cluster.broker(1).crash();
+  await cluster.broker(1).start();
+  await cluster.elect(1);
+  await bringBack(cluster);
+  expect(startsOf(cluster)).toEqual([6, 4, 4]);
+});
+
+it('a follower keeps the range under a complete leader that does not know it', async () => {
+  const cluster = await filled(8);
+  cluster.broker(1).log.local.manifest.kept.learn = () => {};
+  const { kept } = cluster.broker(2).log.local.manifest;
+  kept.learn({ keptStart: 0, keptEnd: 6 });
+  await append(cluster, 1);
+  expect(kept.exists).toBe(true);
+});
+
+it('a follower stores the range as soon as its full disk has room', async () => {
+  const cluster = await filled(9);
+  const broker = cluster.broker(3);
+  broker.disk.capacityBytes = broker.disk.usedBytes;
+  removeByHand(cluster);
+  await cluster.run(2_000);
+  const stored = () => broker.disk.contentOf('/data/t-0/.manifest.deleted').toString();
+  expect(stored()).not.toContain('keptEnd');
+  broker.disk.capacityBytes = Infinity;
+  await cluster.run(2_000);
+  expect(stored()).toContain('"keptEnd":6');
 });
 
 it.each([false, true])(

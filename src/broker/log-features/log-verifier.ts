@@ -1,12 +1,14 @@
-import { add64, type LeaderEpoch, max64, type Offset } from '../../../common/base/int64.ts';
-import { Verdict } from '../../../common/protocol/messages/01-fetch.ts';
-import type { UnifiedLog } from '../../log/unified-log.ts';
-import { remoteOf } from '../tier/log-tier.ts';
-import type { DamageWatch } from './damage-watch.ts';
-import { checkerOf } from './log-checker.ts';
+import { add64, type LeaderEpoch, max64, type Offset } from '../../common/base/int64.ts';
+import { Verdict } from '../../common/protocol/messages/01-fetch.ts';
+import type { LogSegment } from '../log/segment/log-segment.ts';
+import type { UnifiedLog } from '../log/unified-log.ts';
+import { remoteOf } from './tier/log-tier.ts';
+import type { DamageWatch } from './damage/damage-watch.ts';
+import { checkerOf } from './damage/log-checker.ts';
 
 const BYTES_PER_MS = (256 * 1024 * 1024) / 1_000;
-const SLOW_DISK_PAUSE_MS = 1_000;
+/** The check goes on while a disk is slow, because another disk may be waiting for space. */
+const SLOW_BYTES_PER_MS = BYTES_PER_MS / 16;
 /** A segment that fails this many checks in a row counts as missing. */
 const TRIES_MAX = 3;
 
@@ -89,14 +91,15 @@ export class LogVerifier {
     let readEnd: Offset = 0;
     const pace = async (bytes: number, offset: Offset): Promise<boolean> => {
       readEnd = offset;
-      if (!isOver()) await watch.sleepers.sleep(Math.ceil(bytes / BYTES_PER_MS));
-      while (!isOver() && local.dir.lane.isSlow) await watch.sleepers.sleep(SLOW_DISK_PAUSE_MS);
+      const rate = local.dir.lane.isSlow ? SLOW_BYTES_PER_MS : BYTES_PER_MS;
+      if (!isOver()) await watch.sleepers.sleep(Math.ceil(bytes / rate));
       return !isOver();
     };
     for (let offset = log.localLogStartOffset, tries = 1; offset < logEndOffset && !isOver(); tries++) {
       const segment = segments.floor(offset) ?? segments.first!;
       const end = segments.higher(segment.baseOffset)?.baseOffset;
-      const isRead = (await checkerOf(log).check(segment, 'scrub', pace)) !== undefined;
+      const isRead =
+        (await checkerOf(log).check(segment, 'scrub', pace)) !== undefined && (await hasFile(log, segment));
       if (!isRead && tries < TRIES_MAX) continue;
       offset = end ?? logEndOffset;
       tries = 0;
@@ -105,4 +108,11 @@ export class LogVerifier {
     }
     check.isDone = !isOver();
   }
+}
+
+/** A removed file can be read while it is open, and on a slow disk `LogChecker` does not look for its name. */
+async function hasFile({ local }: UnifiedLog, { log: file, writtenBytes }: LogSegment): Promise<boolean> {
+  const { disk } = local.environment.runtime;
+  await local.dir.changesDone(file.path);
+  return writtenBytes === 0 || (await (disk.stat?.(file.path) ?? disk.statSync(file.path))) !== undefined;
 }

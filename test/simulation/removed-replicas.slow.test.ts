@@ -1,0 +1,110 @@
+import { describe, expect, test } from 'vitest';
+import { HandoverTrial } from './handover-trial.ts';
+import type { ClusterNode } from './sim-node.ts';
+
+const SEED = Number(process.env['SEED'] ?? 7);
+const PROPERTIES = { 'log.segment.delete.delay.ms': '1000', 'min.insync.replicas': '1' };
+
+const logOf = ({ server }: ClusterNode) => server!.services!.replicaManager.partition('watched', 0)!.log!;
+
+/** The suffixes of the directories that have segments of partition 0. */
+function foldersOf({ disk }: ClusterNode): string[] {
+  const suffixOf = (path: string) =>
+    /watched-0\.\w+?(waiting-stray|-stray|-delete)\/.*\.log$/.exec(path)?.[1] ?? [];
+  return [...new Set(disk.paths().flatMap(suffixOf))];
+}
+
+/** Partition 0 has four segments on `stays`. Neither node is the active controller. */
+async function start() {
+  const trial = await HandoverTrial.start(SEED, PROPERTIES);
+  const { world } = trial;
+  const [leaves, stays] = world.nodes.filter(node => node !== world.activeController()) as [
+    ClusterNode,
+    ClusterNode,
+  ];
+  for (let rolls = 0; rolls < 3; rolls++) {
+    logOf(stays).roll();
+    await trial.run(1_000);
+  }
+  const files = logOf(stays).segments.all.map(({ log }) => log.path);
+  const shrink = async (replicas = [stays.id]): Promise<void> => {
+    const topics = [{ name: 'watched', partitions: [{ partitionIndex: 0, replicas }] }];
+    void trial.controller.alterPartitionReassignments({
+      timeoutMs: 1_000,
+      allowReplicationFactorChange: true,
+      topics,
+    });
+    await trial.timeUntil(() => foldersOf(leaves).length > 0);
+  };
+  const fate = async (): Promise<string[]> => {
+    await trial.timeUntil(() => !foldersOf(leaves).includes('waiting-stray'));
+    await trial.run(2_000);
+    return foldersOf(leaves);
+  };
+  return { trial, world, leaves, stays, files, shrink, fate };
+}
+
+type Scene = Awaited<ReturnType<typeof start>>;
+
+function remove({ stays: { disk }, files }: Scene, slot: number, others = /^$/): void {
+  for (const path of disk.paths())
+    if (path === files[slot] || others.test(path)) disk.storage.removeFileSync(path);
+}
+
+const corrupt = ({ world, stays, files }: Scene) => world.damage(stays, files[1]!, 65, Buffer.from('wrong'));
+
+const HARMS = Object.entries<(scene: Scene) => void>({
+  'wrong bytes': corrupt,
+  'no first segment': scene => remove(scene, 0),
+  'no second segment': scene => remove(scene, 1),
+  'no first segment, manifest or epochs': scene => remove(scene, 0, /watched-0\/.*(manifest|epoch)/),
+  'no second segment or manifest': scene => remove(scene, 1, /watched-0\/.*manifest/),
+});
+
+describe('a replica that a reassignment removes', { timeout: 120_000 }, () => {
+  test.each(HARMS)('is kept if the remaining one has %s, unnoticed', async (_, harm) => {
+    const scene = await start();
+    harm(scene);
+    await scene.shrink();
+    expect(await scene.fate()).toEqual(['-stray']);
+  });
+
+  test.each([...HARMS, ['no fault', () => {}] as const])(
+    'waits through a kill of both, until the remaining one returns with %s',
+    async (name, harm) => {
+      const scene = await start();
+      const { trial, world, leaves, stays } = scene;
+      await scene.shrink();
+      for (const node of [leaves, stays]) world.kill(node);
+      world.start(leaves);
+      await trial.run(25_000);
+      expect(foldersOf(leaves)).toEqual(['waiting-stray']);
+      harm(scene);
+      world.start(stays);
+      expect(await scene.fate()).toEqual(name === 'no fault' ? [] : ['-stray']);
+    },
+  );
+
+  test('is deleted if one of two remaining ones is intact', async () => {
+    const scene = await start();
+    corrupt(scene);
+    await scene.shrink([scene.world.activeController()!.id, scene.stays.id]);
+    expect(await scene.fate()).toEqual([]);
+  });
+
+  test('is deleted if the remaining one has deleted records on purpose', async () => {
+    const { stays, shrink, fate } = await start();
+    await shrink();
+    logOf(stays).maybeIncrementLogStartOffset(10, 'DeleteRecords', 'request');
+    expect(await fate()).toEqual([]);
+  });
+
+  test('is deleted with its topic while it waits', async () => {
+    const { trial, world, stays, shrink, fate } = await start();
+    await shrink();
+    world.kill(stays);
+    const topics = [{ name: null, topicId: world.metadata()!.topics.topic('watched')!.id }];
+    void trial.controller.deleteTopics({ topics, topicNames: [], timeoutMs: 1_000 });
+    expect(await fate()).toEqual([]);
+  });
+});
