@@ -27,13 +27,16 @@ async function start() {
     await trial.run(1_000);
   }
   const files = logOf(stays).segments.all.map(({ log }) => log.path);
-  const shrink = async (replicas = [stays.id]): Promise<void> => {
+  const reassign = (replicas: number[]): void => {
     const topics = [{ name: 'watched', partitions: [{ partitionIndex: 0, replicas }] }];
     void trial.controller.alterPartitionReassignments({
       timeoutMs: 1_000,
       allowReplicationFactorChange: true,
       topics,
     });
+  };
+  const shrink = async (replicas = [stays.id]): Promise<void> => {
+    reassign(replicas);
     await trial.timeUntil(() => foldersOf(leaves).length > 0);
   };
   const fate = async (): Promise<string[]> => {
@@ -41,7 +44,7 @@ async function start() {
     await trial.run(2_000);
     return foldersOf(leaves);
   };
-  return { trial, world, leaves, stays, files, shrink, fate };
+  return { trial, world, leaves, stays, files, reassign, shrink, fate };
 }
 
 type Scene = Awaited<ReturnType<typeof start>>;
@@ -64,6 +67,8 @@ const HARMS = Object.entries<(scene: Scene) => void>({
 describe('a replica that a reassignment removes', { timeout: 120_000 }, () => {
   test.each(HARMS)('is kept if the remaining one has %s, unnoticed', async (_, harm) => {
     const scene = await start();
+    // A repair would restore a removed file that is still open.
+    for (const { log } of logOf(scene.stays).segments.all) log.close();
     harm(scene);
     await scene.shrink();
     expect(await scene.fate()).toEqual(['-stray']);
@@ -84,6 +89,17 @@ describe('a replica that a reassignment removes', { timeout: 120_000 }, () => {
       expect(await scene.fate()).toEqual(name === 'no fault' ? [] : ['-stray']);
     },
   );
+
+  test('is kept if the remaining one was copied from a replica that has lost records', async () => {
+    const scene = await start();
+    const { trial, leaves, stays } = scene;
+    await scene.shrink();
+    await scene.fate();
+    logOf(stays).local.manifest.addLoss(10);
+    scene.reassign([leaves.id]);
+    await trial.run(5_000);
+    expect([foldersOf(stays), logOf(leaves).local.manifest.lostUpTo]).toEqual([['-stray'], 10]);
+  });
 
   test('is deleted if one of two remaining ones is intact', async () => {
     const scene = await start();

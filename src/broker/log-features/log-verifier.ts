@@ -1,5 +1,6 @@
 import { add64, type LeaderEpoch, max64, type Offset } from '../../common/base/int64.ts';
 import { Verdict } from '../../common/protocol/messages/01-fetch.ts';
+import { sameFile } from '../log/disk/same-file.ts';
 import type { LogSegment } from '../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../log/unified-log.ts';
 import { remoteOf } from './tier/log-tier.ts';
@@ -52,7 +53,7 @@ export class LogVerifier {
     const hasDiverged = epoch >= 0 && end > from && leaderEpochCache.epochForOffset(add64(end, -1)) !== epoch;
     const isShort = logStartOffset > max64(start, manifest.kept.deletedBelow);
     const isCorrupt = log.damage.all.some(({ endOffset }) => endOffset > localFrom);
-    if (hasDiverged || isShort || isCorrupt || manifest.lostUpTo > localFrom) return Verdict.LACKING;
+    if (hasDiverged || isShort || isCorrupt || manifest.lostUpTo > from) return Verdict.LACKING;
     if (from < localFrom) {
       const remote = remoteOf(log);
       if (remote?.isLoaded !== true) return Verdict.PENDING;
@@ -110,9 +111,14 @@ export class LogVerifier {
   }
 }
 
-/** A removed file can be read while it is open, and on a slow disk `LogChecker` does not look for its name. */
+/** An open file can still be read after another program has removed or replaced it. */
 async function hasFile({ local }: UnifiedLog, { log: file, writtenBytes }: LogSegment): Promise<boolean> {
-  const { disk } = local.environment.runtime;
-  await local.dir.changesDone(file.path);
-  return writtenBytes === 0 || (await (disk.stat?.(file.path) ?? disk.statSync(file.path))) !== undefined;
+  if (writtenBytes === 0) return true;
+  try {
+    const identity = file.isOpen ? file.open().identity : file.identity;
+    await sameFile(await local.environment.disk.open(file.path, 'read'), identity).close();
+    return true;
+  } catch {
+    return false;
+  }
 }

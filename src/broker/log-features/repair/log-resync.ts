@@ -353,7 +353,8 @@ class LogResync {
     return admitted;
   }
 
-  private noteSource({ cleanOffset, doubtful }: Removals): void {
+  private noteSource({ cleanOffset, doubtful, lostUpTo }: Removals): void {
+    this.copy.local.manifest.addLoss(lostUpTo);
     this.copy.local.manifest.addDoubtful(doubtful);
     this.cleanOffset = min64(this.cleanOffset, surelyCleanOffset(cleanOffset, doubtful));
   }

@@ -1,8 +1,9 @@
-import { min64 } from '../../../common/base/int64.ts';
+import { max64, min64, type Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { TransactionAudit } from '../../log/audit/transaction-audit.ts';
 import { outcomeOf } from '../../log/audit/transaction-steps.ts';
+import { lostEnd } from '../../log/segment/damaged-range.ts';
 import type { LogSegment } from '../../log/segment/log-segment.ts';
 import { runInTurns } from '../../log/segment/read-steps.ts';
 import type { AbortedTxn } from '../../log/segment/transaction-index.ts';
@@ -31,9 +32,10 @@ export async function checkBeforeCopy(
       return !log.damage.doubtsEpochOf(batch, segment);
     },
   });
-  const { position } = await runInTurns(steps, 0);
+  const { position, offset } = await runInTurns(steps, 0);
   if (isGone()) return;
   refuseDamage(log, segment, position < segment.writtenBytes ? position : undefined);
+  refuseGap(log, segment, offset);
   if (!fitsEpochs)
     throw new KafkaError(
       Errors.CORRUPT_MESSAGE,
@@ -56,6 +58,21 @@ export async function checkBeforeCopy(
       `${indexes.transactions.file.path} is wrong, or cannot be checked while the partition has corruption, so its ` +
         'segment is not copied: let another replica lead the partition, or see odradek why healing',
     );
+}
+
+/**
+ * A copy stands for all offsets up to the next segment. If no fact explains a gap before that, a segment may have gone
+ * with the manifest, so a repair first asks the other replicas. `offset` follows the last batch.
+ */
+function refuseGap(log: UnifiedLog, segment: LogSegment, offset: Offset): void {
+  const { manifest, mayBeCompacted, environment } = log.local;
+  const end = log.segments.endOf(segment, log.stagedEndOffset);
+  if (offset >= end || !log.config.remoteStorageEnable || mayBeCompacted || manifest.hasGaps) return;
+  if (end <= max64(manifest.lostUpTo, manifest.unrecordedRemovalsEnd)) return;
+  const range = lostEnd({ position: segment.writtenBytes, offset }, end);
+  segment.damage = [{ ...range, segment, foundBy: 'upload', foundMs: environment.runtime.clock.wallMs() }];
+  log.damage.checker?.refresh();
+  refuseDamage(log, segment);
 }
 
 /** A copy keeps the recorded epochs for good, and its readers compare them with each batch. Old formats have -1. */

@@ -89,7 +89,7 @@ export function parseFacts(content: Buffer): LogFacts | undefined {
  */
 export class LogManifest {
   readonly kept: KeptRange;
-  /** The end of the last offsets whose files are gone although nobody has deleted them, and that no repair awaits. */
+  /** The end of the last records that are lost here or in the source of this log, and that no repair awaits. */
   lostUpTo: Offset;
   /** Local retention may have deleted the segments below this offset, even if they are still listed. */
   private offloadedUpTo: Offset;
@@ -173,9 +173,11 @@ export class LogManifest {
     void this.write();
   }
 
-  /** The next write stores it. */
-  addLoss(endOffset: Offset): void {
-    this.lostUpTo = max64(this.lostUpTo, endOffset);
+  /** Returns whether it is new. The next write stores it. */
+  addLoss(endOffset: Offset = 0): boolean {
+    if (endOffset <= this.lostUpTo) return false;
+    this.lostUpTo = endOffset;
+    return true;
   }
 
   /** Resolves as {@link write} does. */

@@ -17,6 +17,8 @@ export interface Removals {
   readonly count: number;
   /** The exception to {@link cleanOffset}: the records of these transactions replace nothing. */
   readonly doubtful?: readonly DoubtfulTxn[];
+  /** Gaps below this offset may be losses, and not the work of compaction. */
+  readonly lostUpTo?: Offset;
 }
 
 export function removalsOf(log: {
@@ -25,7 +27,8 @@ export function removalsOf(log: {
   cleanerCheckpoint: Offset | undefined;
 }): Removals {
   const { endOffset, count } = log.removals;
-  return { endOffset, cleanOffset: log.cleanerCheckpoint ?? 0, count, doubtful: log.manifest.doubtful };
+  const { doubtful, lostUpTo } = log.manifest;
+  return { endOffset, cleanOffset: log.cleanerCheckpoint ?? 0, count, doubtful, lostUpTo };
 }
 
 /**

@@ -276,7 +276,7 @@ export class FetchReader {
       partition.updateKeptRange(wanted.kept);
     }
     let result = resultOf(log, data, fetchOffset >= log.logEndOffset);
-    const { kept, doubtful } = log.local.manifest;
+    const { kept, doubtful, lostUpTo } = log.local.manifest;
     if (kept.offsets.keptEnd >= 0) {
       // A follower of Apache Kafka keeps its records too if it is told the old start, but its log must match this one.
       const isMatching = fetchOffset > log.logStartOffset || partition.isInSync(params.replicaId);
@@ -285,7 +285,7 @@ export class FetchReader {
     }
     const isPast =
       fetchOffset >= log.local.removals.endOffset && fetchOffset >= (log.local.cleanerCheckpoint ?? 0);
-    if (isPast && doubtful.length === 0) return result;
+    if (isPast && doubtful.length === 0 && lostUpTo <= log.logStartOffset) return result;
     return { removals: removalsOf(log.local), ...result };
   }
 

@@ -99,7 +99,11 @@ export class ReplicaResyncs {
     const cleanOffset = cleanOffsetFor(log.local, leader);
     if (endOffset > removals.endOffset || cleanOffset !== removals.cleanOffset)
       return removals.store(endOffset, cleanOffset);
-    if (log.local.manifest.addDoubtful(leader.doubtful)) void log.local.manifest.write();
+    const { manifest } = log.local;
+    const { lostUpTo = 0 } = leader;
+    const hasOwnCopy = log.localLogStartOffset < lostUpTo && lostUpTo <= log.logEndOffset;
+    const sharesLoss = !hasOwnCopy && manifest.addLoss(lostUpTo);
+    if (manifest.addDoubtful(leader.doubtful) || sharesLoss) void manifest.write();
     return undefined;
   }
 

@@ -144,6 +144,7 @@ export const FetchResponse = message(
                       '12+',
                       { tag: 0, tagged: '12+' },
                     ),
+                    lostUpTo: f('int64', '12+', { tag: 1, tagged: '12+' }),
                   }),
                   '12+',
                   { tag: 30_000, tagged: '12+', nullable: '12+', default: null, ignorable: true },

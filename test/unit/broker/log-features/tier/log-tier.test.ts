@@ -355,6 +355,16 @@ describe('the log start of a tiered log', () => {
 });
 
 describe('a copy of a segment', () => {
+  it('waits for a repair if the next segment has gone with the manifest', async () => {
+    const before = await filled();
+    await closeManager(before);
+    const disk = before.runtime.disk.clone();
+    for (const path of disk.paths()) if (/02\.|manifest/.test(path)) disk.removeFileSync(path);
+    const { log } = await open(before.tier, {}, disk);
+    await expect(before.tier.copy(log)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
+    expect(log.damage.all).toMatchObject([{ kind: 'missing', firstOffset: 2, endOffset: 4 }]);
+  });
+
   it('has the bytes and the indexes of the files, and the epochs up to its end', async () => {
     const { log, runtime } = await filled();
     expect(
