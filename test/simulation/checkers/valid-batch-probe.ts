@@ -1,6 +1,6 @@
 import type { BrokerLogManager } from '../../../src/broker/log-features/broker-log-manager.ts';
 import type { UnifiedLog } from '../../../src/broker/log/unified-log.ts';
-import type { Offset } from '../../../src/common/base/int64.ts';
+import { max64, type Offset } from '../../../src/common/base/int64.ts';
 import { isTemporary, missingFrom, validBatches } from '../../support/valid-batches.ts';
 import type { SimNode, WorldView } from '../simulation-types.ts';
 
@@ -108,6 +108,15 @@ export class ValidBatchProbe {
     return new Map(segments.map(path => [path, Buffer.from(disk.contentOf(path))]));
   }
 
+  /** A follower that starts from the tier empties its log before its local start rises to that of its leader. */
+  private nextLocalStart(log: UnifiedLog): Offset {
+    if (!log.isTiered || log.sizeInBytes > 0) return log.localLogStartOffset;
+    const logs = this.world.nodes.flatMap(
+      node => node.server?.services?.logManager.getLog(log.topicPartition) ?? [],
+    );
+    return logs.map(each => each.localLogStartOffset).reduce(max64, log.localLogStartOffset);
+  }
+
   private compare(
     log: UnifiedLog,
     before: Segments,
@@ -128,7 +137,7 @@ export class ValidBatchProbe {
         .map(path => [path, node.disk.contentOf(path).subarray(0, sizeOf(path))]),
     );
     // S9 and S13 say when these offsets may rise.
-    const startOffset = log.localLogStartOffset;
+    const startOffset = occasion === 'repair' ? this.nextLocalStart(log) : log.localLogStartOffset;
     for (const [path, bytes] of before) {
       if (!isOwn(path) || files.get(path)?.equals(bytes) === true) continue;
       const valid = validBatches(bytes).filter(

@@ -9,7 +9,7 @@ import type { DamageFinder } from '../segment/damaged-range.ts';
 import type { Damage, LogSegment } from '../segment/log-segment.ts';
 import type { IndexFacts } from '../segment/segment-indexes.ts';
 import type { LogState } from './log-state.ts';
-import { type KeptFacts, KeptRange } from './kept-range.ts';
+import { type Kept, type KeptFacts, KeptRange } from './kept-range.ts';
 
 type ManifestOwner = LogState & {
   readonly removals: { readonly announcedEnd: Offset };
@@ -127,6 +127,13 @@ export class LogManifest {
     this.unrecordedRemovalsEnd = facts.unrecordedRemovalsEnd ?? 0;
     this.stored = facts.stored;
     this.isOwed = facts.isAdopted && log.segments.size > 1;
+  }
+
+  /** The range for a follower that is about to empty its log. The tier may lack the records that this log has lost. */
+  get keptWhenEmptied(): Kept {
+    const { log, kept, lostUpTo } = this;
+    if (!log.config.remoteStorageEnable || lostUpTo <= log.logStartOffset) return kept.offsets;
+    return { keptStart: kept.deletedBelow, keptEnd: max64(lostUpTo, kept.offsets.keptEnd) };
   }
 
   /** Takes the facts that the batches do not show from `other`, whose log this one replaces. */

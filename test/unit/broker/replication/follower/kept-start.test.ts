@@ -240,9 +240,13 @@ it('a follower stores the range as soon as its full disk has room', async () => 
   expect(stored()).toContain('"keptEnd":6');
 });
 
-it.each([false, true])(
-  'a follower that starts from the tier sets them aside; skipping copies: %s',
-  async skips => {
+it.each([
+  [false, true],
+  [true, true],
+  [false, false],
+])(
+  'a follower that starts from the tier sets them aside; skipping copies: %s; later start: %s',
+  async (skips, startsLater) => {
     const lines = `follower.fetch.last.tiered.offset.enable=${skips}`;
     const cluster = new TieredCluster([1, 3], { lines });
     await cluster.start({ replicas: [1, 3] });
@@ -252,10 +256,10 @@ it.each([false, true])(
     await cluster.broker(3).crash();
     await cluster.elect(1, [1]);
     for (let i = 3; i < 9; i++) await cluster.write();
-    // The state after a removal by hand before the topic was tiered.
+    // The state after a removal by hand before the upload.
     const { log } = cluster.broker(1);
-    log.local.manifest.kept.addRemoval(2);
-    log.maybeIncrementLogStartOffset(2, 'segments were removed by hand', 'removal');
+    log.local.manifest.addLoss(2);
+    if (startsLater) log.maybeIncrementLogStartOffset(2, 'segments were removed by hand', 'removal');
     await cluster.offload();
     await bringBack(cluster);
     expect(setAsideOf(cluster)).toEqual([segment]);
