@@ -262,8 +262,8 @@ export class LogManifest {
   private changedContent(): Buffer | undefined {
     const { log, kept, stored, syncsAppends, hasGaps, learnedUpTo, replacing, unrecordedRemovalsEnd } = this;
     const { environment, damage } = log;
-    if (environment.damage === undefined || (log.stagedEndOffset === 0 && stored === undefined))
-      return undefined;
+    const isNew = log.stagedEndOffset === 0 && stored === undefined && this.lostUpTo === 0;
+    if (environment.damage === undefined || isNew) return undefined;
     const syncedOffset = min64(max64(this.syncedOffset, log.recoveryPoint), log.stagedEndOffset);
     this.syncedOffset = syncedOffset;
     const segments = log.segments.all.map((segment, slot, all) =>

@@ -102,8 +102,10 @@ export class ReplicaResyncs {
     const { manifest } = log.local;
     const { lostUpTo = 0 } = leader;
     const hasOwnCopy = log.localLogStartOffset < lostUpTo && lostUpTo <= log.logEndOffset;
-    const sharesLoss = !hasOwnCopy && manifest.addLoss(lostUpTo);
-    if (manifest.addDoubtful(leader.doubtful) || sharesLoss) void manifest.write();
+    // After a crash, a log that had copied the gap without this record would count as whole.
+    if (!hasOwnCopy && lostUpTo > logStartOffset && manifest.addLoss(lostUpTo))
+      return log.local.untilStored(() => manifest.write());
+    if (manifest.addDoubtful(leader.doubtful)) void manifest.write();
     return undefined;
   }
 

@@ -227,6 +227,31 @@ it('a follower keeps the range under a complete leader that does not know it', a
   expect(kept.exists).toBe(true);
 });
 
+it('a new follower stores the loss of its leader before it copies the gap', async () => {
+  const cluster = await filled(0);
+  await cluster.broker(3).crash();
+  await cluster.elect(1, [1, 2]);
+  await append(cluster, 9);
+  cluster.broker(1).log.local.manifest.addLoss(6);
+  const broker = cluster.broker(3);
+  cluster.isLinked = () => false;
+  await broker.start();
+  await cluster.publish();
+  const { log, disk } = broker;
+  const appendAsFollower = log.appendAsFollower.bind(log);
+  let stored: string | undefined;
+  log.appendAsFollower = (...args) => {
+    stored ??= disk.contentOf('/data/t-0/.manifest.deleted').toString();
+    return appendAsFollower(...args);
+  };
+  cluster.isLinked = () => true;
+  await cluster.run(5_000);
+  expect([stored, log.logEndOffset]).toEqual([expect.stringContaining('"lostUpTo":6'), 9]);
+  await broker.crash();
+  await bringBack(cluster);
+  expect([2, 3].map(id => cluster.broker(id).log.local.manifest.lostUpTo)).toEqual([0, 6]);
+});
+
 it('a follower stores the range as soon as its full disk has room', async () => {
   const cluster = await filled(9);
   const broker = cluster.broker(3);
