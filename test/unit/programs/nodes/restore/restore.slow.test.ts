@@ -157,7 +157,8 @@ test('a rehearsal passes, and leaves nothing behind', async () => {
     await succeed(`odradek ${line} --bootstrap-server localhost:9092`);
   await awaitBackup(store, [1]);
   original = server!.services!.metadata();
-  expect(server!.services!.tier!.backup).toMatchObject({ state: 'on', problem: undefined });
+  // The store shows a manifest before the broker has ended that round.
+  await expect.poll(() => server!.services!.tier!.backup).toMatchObject({ state: 'on', problem: undefined });
 
   const before = readdirSync(site.root);
   const output = await succeed(snippetWith('server.properties --rehearse'));
