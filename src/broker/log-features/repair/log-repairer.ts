@@ -176,9 +176,9 @@ export class LogRepairer {
     try {
       return await work;
     } catch (cause) {
-      // A file that has gone with its log is no failure of the disk.
-      if (attempt.isOver) return undefined;
       const { log } = attempt;
+      // A file that has gone with its log is no failure of the disk.
+      if (attempt.isOver || log.stopIfBroken(cause)) return undefined;
       const error = isNoRoom(cause)
         ? new RepairRefusedError('the disk is full')
         : log.local.dir.storageError(cause);

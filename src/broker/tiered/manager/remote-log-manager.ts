@@ -350,7 +350,7 @@ export class RemoteLogManager {
         this.lookSoon(replica);
         return true;
       } catch (error) {
-        if (error instanceof Superseded || !term.isCurrent) return false;
+        if (error instanceof Superseded || !term.isCurrent || term.log.stopIfBroken(error)) return false;
         term.problems[kind] = this.failures.report(kind, error, { partition: term.name });
         // The catalog may be away. Wait for it outside this queue, whose places other partitions need.
         if (error instanceof KafkaError) term.isCaughtUp = false;

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { BLOCKED_AFTER_MS } from '../../../../../src/broker/log-features/repair/log-repairer.ts';
+import { InvariantError } from '../../../../../src/common/base/assert.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import type { CrashMode } from '../../../../support/memory-disk.ts';
@@ -44,6 +45,22 @@ describe('a damaged batch', () => {
     expect(own.runtime.disk.contentOf(aside!).subarray(0, SIZE)).toEqual(damaged);
     const act = own.logger.entries.find(({ fields }) => fields.healing === 'repair');
     expect(act?.fields).toMatchObject({ firstOffset: 10, source: 'broker 2', setAside: aside });
+  });
+
+  test('stays in its file, and the log is stopped, if the repair breaks an invariant', async () => {
+    const [own, other] = await pair();
+    own.flip(10);
+    const damaged = own.bytes;
+    own.log.local.replaceLogFile = () => {
+      throw new InvariantError('repair', 'injected');
+    };
+    await own.repairFrom(other.source);
+    expect(own.log.isOffline).toBe(true);
+    expect(own.bytes).toEqual(damaged);
+
+    const again = await own.restart('stop');
+    await again.repairFrom(other.source);
+    expect(again.bytes).toEqual(other.bytes);
   });
 
   test('in the active segment is repaired while records are appended', async () => {

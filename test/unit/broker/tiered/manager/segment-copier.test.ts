@@ -1,4 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { tierOf } from '../../../../../src/broker/log-features/tier/log-tier.ts';
+import { InvariantError } from '../../../../../src/common/base/assert.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
 import type { CatalogRecord } from '../../../../../src/broker/tiered/catalog/catalog-records.ts';
 import { SegmentState } from '../../../../../src/broker/tiered/remote-segment.ts';
@@ -24,6 +26,17 @@ describe('a leader', () => {
     });
     expect(cluster.managers.get(2)!.totals.copiedSegments).toBe(0);
     expect(cluster.status(2)).toMatchObject({ remoteSegments: 2, remoteBytes: 20 * BATCH_BYTES });
+  });
+
+  test('stops its log, and tries no further copy, if a copy breaks an invariant', async () => {
+    const cluster = await TieredCluster.open([1]);
+    const { log } = cluster.broker(1);
+    let tries = 0;
+    tierOf(log).openCopy = () => Promise.reject(new InvariantError('tier', `injected ${++tries}`));
+    await cluster.write(1, 10);
+    log.roll();
+    await cluster.rounds(5);
+    expect([log.isOffline, tries, cluster.finished]).toEqual([true, 1, []]);
   });
 
   test('copies no segment with an open transaction', async () => {
