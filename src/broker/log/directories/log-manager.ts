@@ -136,7 +136,7 @@ export class LogManager {
   /** Logs that {@link updateAllConfigs} has not reached yet. */
   private readonly outdated = new Set<UnifiedLog>();
   /** The results of {@link reportStrayLogs}, by log directory. */
-  private readonly strayReports = new Map<string, () => void>();
+  private readonly strayReports = new Map<string, () => Promise<void>>();
   private readonly pendingDeletions: PendingDeletions[] = [];
   private readonly scheduler: Scheduler;
   private readonly cleaner: LogCleaner | undefined;
@@ -203,13 +203,13 @@ export class LogManager {
       keep: (log, { path }) => {
         const message = 'the old log of a replica is kept, in case its leader has lost segments unnoticed';
         this.logger.warn(message, { setAside: log.directory });
-        this.strayReports.get(path)?.();
+        void this.strayReports.get(path)?.();
         this.scheduler.after(log.config.fileDeleteDelayMs, () => log.local.closeFiles());
       },
     });
-    this.removed = new RemovedReplicas(this.environment, ({ directory, deleteDelayMs }, path, fate) => {
+    this.removed = new RemovedReplicas(this.environment, async ({ directory, deleteDelayMs }, path, fate) => {
       if (fate === 'delete') this.removeLater(path, deleteDelayMs, directory);
-      else this.strayReports.get(directory.path)?.();
+      else await this.strayReports.get(directory.path)?.();
     });
     this.cleaner = options.cleanerConfig && this.createCleaner(options.cleanerConfig);
     this.holds.push(...(this.cleaner?.holds ?? []));
@@ -455,7 +455,7 @@ export class LogManager {
         log.isFuture ? 'a move is cancelled' : 'the replica is removed from this broker',
       );
     log.local.retireTo(path);
-    if (stray) this.strayReports.get(directory.path)?.();
+    if (stray) void this.strayReports.get(directory.path)?.();
     else if (waits) this.removed.add(directory, path, log.config.fileDeleteDelayMs, log.topicId);
     else this.removeLater(path, log.config.fileDeleteDelayMs, directory, { isTopicDeleted });
     // Remove the entries of this partition from the checkpoints, so that a new partition of the same name does not get
@@ -479,7 +479,7 @@ export class LogManager {
     this.logger.warn('a replica is gone from its log directory, and its set-aside files are kept', {
       setAside,
     });
-    this.strayReports.get(directory.path)?.();
+    void this.strayReports.get(directory.path)?.();
   }
 
   private removeLater(

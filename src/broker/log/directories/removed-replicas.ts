@@ -54,7 +54,7 @@ export class RemovedReplicas {
   readonly waiting = new Set<RemovedReplica>();
   onAdded: (() => void) | undefined;
   private readonly environment: LogEnvironment;
-  private readonly onSettled: (replica: RemovedReplica, path: string, fate: Fate) => void;
+  private readonly onSettled: (replica: RemovedReplica, path: string, fate: Fate) => Promise<void>;
 
   constructor(environment: LogEnvironment, onSettled: RemovedReplicas['onSettled']) {
     this.environment = environment;
@@ -88,18 +88,19 @@ export class RemovedReplicas {
   async settle(replica: RemovedReplica, fate: Fate): Promise<string | undefined> {
     const { state } = replica.directory;
     const path = replica.path.replace(FACTS, `-$1.$2-${fate}`);
-    this.waiting.delete(replica);
+    let isSettled = false;
     try {
       await state.changesDone(state.path);
-      if (state.isOffline) return undefined;
-      await this.environment.disk.rename(replica.path, path);
+      if (!state.isOffline) await this.environment.disk.rename(replica.path, path);
+      isSettled = !state.isOffline;
     } catch (error) {
-      if (isNoRoom(error)) this.waiting.add(replica);
-      else if ((error as DiskError).code !== 'ENOENT') state.fail(error as Error);
-      return undefined;
+      if (isNoRoom(error)) return undefined;
+      if ((error as DiskError).code !== 'ENOENT') state.fail(error as Error);
     }
-    this.onSettled(replica, path, fate);
-    return path;
+    // A kept replica counts as waiting until it is reported as a stray, so that the broker never looks empty.
+    if (isSettled) await this.onSettled(replica, path, fate);
+    this.waiting.delete(replica);
+    return isSettled ? path : undefined;
   }
 
   private readTopicId(path: string): Uuid | undefined {

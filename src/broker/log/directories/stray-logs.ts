@@ -13,13 +13,13 @@ const METADATA_PREFIX = '__cluster_metadata-';
 /**
  * Reports the `-stray` directories of a log directory until an operator has removed them. The broker never deletes
  * them: after an unclean election or a loss of metadata, they may have the only copy of their records. Call the
- * result when there is a new one.
+ * result when there is a new one: it resolves when the log directory has a report, and never rejects.
  */
 export function reportStrayLogs(
   { runtime, logger, healing }: LogEnvironment,
   scheduler: Scheduler,
   dir: LogDirectoryState,
-): () => void {
+): () => Promise<void> {
   const { disk } = runtime;
   const list = async (path: string) => disk.readDirectory?.(path) ?? disk.readDirectorySync(path);
   const sizeOf = async (folder: string): Promise<number> => {
@@ -42,22 +42,28 @@ export function reportStrayLogs(
       }
       const isFirst = sizes.size === 0;
       sizes = found;
-      if (sizes.size === 0 && state === 'watching') {
+      if (sizes.size === 0) {
+        if (state !== 'watching') return await check();
         state = 'idle';
         return;
       }
       const { message, evidence, advice } = describe(dir.path, sizes);
-      if (isFirst && sizes.size > 0) logger.warn(message, { ...evidence, advice });
+      if (isFirst) logger.warn(message, { ...evidence, advice });
     } catch (error) {
       logger.debug('stray replicas could not be listed, possibly because one was just removed', { error });
     }
-    if (!dir.isOffline) scheduler.after(CHECK_MS, () => void check());
+    if (!dir.isOffline) scheduler.after(CHECK_MS, startCheck);
+  };
+  let checked: Promise<void>;
+  const startCheck = (): void => {
+    checked = check();
   };
   healing?.addSource(() => (sizes.size === 0 ? [] : [describe(dir.path, sizes)]));
-  void check();
+  startCheck();
   return () => {
-    if (state === 'idle') void check();
+    if (state === 'idle') startCheck();
     else state = 'outdated';
+    return checked;
   };
 }
 

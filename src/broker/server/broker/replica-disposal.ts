@@ -134,7 +134,7 @@ export class ReplicaDisposal {
         state: problem && runtime.clock.monotonicMs() - first.sinceMs > BLOCKED_MS ? 'blocked' : 'working',
         subject: { type: 'broker', name: '' },
         message: 'removed replicas stay on disk until a remaining replica has verified its files',
-        evidence: { directories: waiting.length, first: first.path, ...(problem && { problem }) },
+        evidence: { waitingReplicas: waiting.length, first: first.path, ...(problem && { problem }) },
         ...(problem && {
           advice:
             'Bring the remaining replicas back. A broker of Apache Kafka needs this broker to have Read on the topic.',

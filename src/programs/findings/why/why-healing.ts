@@ -1,5 +1,6 @@
 import { timeText } from '../../../common/base/text/time-text.ts';
 import { type ClusterClient, topLevel } from '../../../common/client/cluster/cluster-client.ts';
+import type { BrokerDescription } from '../../../common/client/cluster/cluster-nodes.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
   DescribeHealingRequest,
@@ -53,6 +54,19 @@ export function healingText({ state, node, subjectType, subject, message, detail
   return `${start}, ${where}: ${message} (${[...facts, `told by node ${node}`].join('; ')}).`;
 }
 
+function toldHealing(node: number, entry: NodeHealing['entries'][number]): ToldHealing {
+  const { act, state, subjectType, subjectName: subject, message, advice } = entry;
+  const details = Object.fromEntries(entry.details.map(({ name, value }) => [name, value]));
+  return { act, state, node, subjectType, subject, message, details, advice };
+}
+
+/** The open healing of one broker. Rejects with `KafkaError`. */
+export async function healingAt(client: ClusterClient, broker: BrokerDescription): Promise<ToldHealing[]> {
+  const { nodes } = await client.askAt(broker, 'describe the healing', API, { topic: null }, topLevel);
+  const told = nodes.flatMap(({ nodeId, entries }) => entries.map(entry => toldHealing(nodeId, entry)));
+  return told.filter(({ state }) => state !== 'done');
+}
+
 /** Asks every broker, and through one of them the controllers. Rejects if the client is not authorized. */
 export async function healingOf(client: ClusterClient, topic?: string): Promise<ClusterHealing> {
   const brokers = await client.brokers();
@@ -77,22 +91,14 @@ export async function healingOf(client: ClusterClient, topic?: string): Promise<
   const open: ToldHealing[] = [];
   const causes: ToldCause[] = [];
   for (const { nodeId: node, entries } of nodes) {
-    for (const {
-      act,
-      state,
-      subjectType,
-      subjectName: subject,
-      timestamp,
-      message,
-      advice,
-      ...entry
-    } of entries) {
-      const details = Object.fromEntries(entry.details.map(({ name, value }) => [name, value]));
-      if (state !== 'done') open.push({ act, state, node, subjectType, subject, message, details, advice });
+    for (const entry of entries) {
+      const told = toldHealing(node, entry);
+      const { act, subjectType, subject, message, details } = told;
+      if (told.state !== 'done') open.push(told);
       else {
         const about = subject === '' || subject === topic ? {} : { [subjectType]: subject };
         const all = { healing: act, ...about, ...details };
-        causes.push({ timestamp: Number(timestamp), broker: node, subject, message, details: all });
+        causes.push({ timestamp: Number(entry.timestamp), broker: node, subject, message, details: all });
       }
     }
   }

@@ -1,6 +1,8 @@
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type QuorumHealth, quorumHealth } from '../../../../common/client/admin/quorum-health.ts';
 import { progressPrinter } from './progress-line.ts';
+import { awaitRemovedReplicas } from './removed-replicas.ts';
+import { healingText } from '../../../findings/why/why-healing.ts';
 import { withPlanAdvice } from './plan-advice.ts';
 import type { MoveLimits } from '../../../../common/client/reassignment/reassignment-executor.ts';
 import {
@@ -39,24 +41,33 @@ export async function decommission(
     await removeFromQuorum(context, client, clusterId, node);
     return;
   }
-  await withPlanAdvice(
-    emptyBroker(client, node, {
-      throttle,
-      concurrency,
-      avoided,
-      onWaiting: ({ length }) =>
-        context.print(`Waiting for ${length} partitions that are being moved already`),
-      onPlanned: ({ length }) => context.print(`Moving ${length} partitions off broker ${node}`),
-      onProgress: progressPrinter(context),
-    }),
-  );
+  const empty = () =>
+    withPlanAdvice(
+      emptyBroker(client, node, {
+        throttle,
+        concurrency,
+        avoided,
+        onWaiting: ({ length }) =>
+          context.print(`Waiting for ${length} partitions that are being moved already`),
+        onPlanned: ({ length }) => context.print(`Moving ${length} partitions off broker ${node}`),
+        onProgress: progressPrinter(context),
+      }),
+    );
+  await empty();
+  const strays = await awaitRemovedReplicas(context, client, node, empty);
   await stop?.();
   await withPlanAdvice(unregisterEmptyBroker(client, node));
   const isRunning = stop === undefined && leaving?.fenced === false;
   const advice = isRunning
     ? ' Stop its process now: if it starts again with its configuration, it joins again.'
     : '';
-  context.print(`Broker ${node} holds nothing and is unregistered.${advice}`);
+  for (const each of strays) context.print(healingText(each));
+  const result =
+    strays.length === 0
+      ? 'holds nothing and is unregistered.'
+      : 'is unregistered, but its stray replicas may have the only copy of some records: keep its disks until you ' +
+        'know that no record is missing. See "Removed replicas" in HEALING-DETAILS.md.';
+  context.print(`Broker ${node} ${result}${advice}`);
   if (removeVoter) await removeFromQuorum(context, client, clusterId, node);
   else if (isVoter(quorum, node)) context.print(voterAdvice(node, quorum));
 }

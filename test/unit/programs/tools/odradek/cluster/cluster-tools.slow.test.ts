@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { readdirSync, rmSync } from 'node:fs';
 import { type Admin, Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../../../../src/common/base/logger.ts';
@@ -14,7 +15,7 @@ import {
   ConfigType,
   ownSettings,
 } from '../../../../../../src/common/client/admin/configs.ts';
-import { replicaSizes } from '../../../../../../src/common/client/admin/log-dirs.ts';
+import { describeLogDirs, replicaSizes } from '../../../../../../src/common/client/admin/log-dirs.ts';
 import { listReassignments, reassign } from '../../../../../../src/common/client/admin/reassignments.ts';
 import { listPartitions } from '../../../../../../src/common/client/admin/topics.ts';
 import { ClusterClient } from '../../../../../../src/common/client/cluster/cluster-client.ts';
@@ -98,6 +99,14 @@ function counts(ids: readonly number[]): Record<number, number> {
   return found;
 }
 
+async function logDirOf(tool: ClusterClient, broker: number): Promise<string> {
+  const { brokers } = await describeCluster(tool);
+  return (await describeLogDirs(tool, brokers.find(({ id }) => id === broker)!))[0]!.path;
+}
+
+const straysIn = (logDir: string): string[] =>
+  readdirSync(logDir).flatMap(name => /(waiting)?-stray$/.exec(name)?.[0] ?? []);
+
 const LIMITS = { throttle: 50_000_000, concurrency: 3, removeVoter: false };
 
 describe('the tools of a cluster', { timeout: 60_000 }, () => {
@@ -110,7 +119,9 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
       [1, 2, 3],
       [4, 3, 2],
     ]);
+    const logDir = await logDirOf(tool, 4);
     await decommission(context, tool, 4, LIMITS);
+    expect(straysIn(logDir)).toEqual([]);
     const partitions = await listPartitions(tool);
     expect(partitions.flatMap(({ replicas }) => replicas)).not.toContain(4);
     for (const { leader, replicas, isr } of partitions) {
@@ -133,6 +144,51 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     expect(
       resources.flatMap(({ configEntries }) => configEntries.map(({ configValue }) => configValue ?? '')),
     ).toEqual(expect.not.arrayContaining([expect.stringMatching(/./)]));
+  });
+
+  test('decommission does not call a broker empty that has the last copy of some records', async () => {
+    const { kafka, admin, tool, context, printed } = await start({ brokers: 3 });
+    const replicaAssignment = [{ partition: 0, replicas: [1, 3] }];
+    const configEntries = [{ name: 'segment.bytes', value: '1048576' }];
+    await createTopicsWithLeaders(admin, [{ topic: 'orders', replicaAssignment, configEntries }]);
+    const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
+    open.push(() => producer.disconnect());
+    await producer.connect();
+    for (let round = 0; round < 3; round++)
+      await producer.send({ topic: 'orders', acks: -1, messages: [{ value: randomBytes(600_000) }] });
+    const [short, complete] = [await logDirOf(tool, 1), await logDirOf(tool, 3)];
+    rmSync(`${short}/orders-0/${'0'.repeat(20)}.log`);
+    await expect
+      .poll(async () => (await admin.fetchTopicOffsets('orders'))[0]!.low, { timeout: 20_000 })
+      .toBe('1');
+
+    await decommission(context, tool, 3, LIMITS);
+
+    expect(straysIn(complete)).toEqual(['-stray']);
+    expect(printed.at(-2)).toMatch(/stray replicas.*orders-0/);
+    expect(printed.at(-1)).toContain(
+      'Broker 3 is unregistered, but its stray replicas may have the only copy',
+    );
+  });
+
+  test('decommission fails if the broker stops before its removed replicas are verified', async () => {
+    const { cluster, kafka, admin, tool, context, printed } = await start({ brokers: 3 });
+    await fill(kafka, admin, 'orders', [[1, 3]]);
+    const logDir = await logDirOf(tool, 3);
+    cluster.partition(1, 3);
+    await reassign(tool, [{ topic: 'orders', partition: 0, replicas: [1] }]);
+    const print = (line: string): void => {
+      if (line.startsWith('Waiting until other brokers have verified')) void cluster.brokers[2]!.kill();
+    };
+    await expect(decommission({ ...context, print }, tool, 3, LIMITS)).rejects.toThrow(
+      'broker 3 has stopped before its removed replicas were verified. Start it, then run this again.',
+    );
+    expect(straysIn(logDir)).toEqual(['waiting-stray']);
+    cluster.heal();
+    await cluster.brokers[2]!.restart();
+    await decommission(context, tool, 3, LIMITS);
+    expect(straysIn(logDir)).toEqual([]);
+    expect(printed.at(-1)).toContain('Broker 3 holds nothing');
   });
 
   test('decommission goes on with what an earlier one has started', async () => {
