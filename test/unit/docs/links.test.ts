@@ -45,11 +45,12 @@ test('every relative link of the manual leads to an existing file and heading', 
 });
 
 test('every repository path in the manual exists', () => {
-  // A path with the placeholder NN stands for a file that the reader will create.
+  // A path with the placeholder NN stands for a file that the reader will create. A fresh clone has no build output.
+  const generated = textOf('.gitignore').split(/\r?\n/);
   const paths = PAGES.flatMap(page =>
     [...textOf(page).matchAll(/(?<![\w/.-])(?:src|test|bin|config|docs|\.ci)\/[\w./-]*\w/g)]
       .map(([path]) => ({ page, path }))
-      .filter(({ path }) => !path.includes('/NN-')),
+      .filter(({ path }) => !path.includes('/NN-') && !generated.includes(`/${path}/`)),
   );
   expect(paths.length).toBeGreaterThan(0);
   expect(paths.filter(({ path }) => !existsSync(join(projectRoot, path)))).toEqual([]);
