@@ -1,4 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { crc32c } from '../../src/common/base/bytes/crc32c.ts';
+import { ATTRIBUTES_POSITION, CRC_POSITION, RecordBatch } from '../../src/common/record/record-batch.ts';
 import { HandoverTrial } from './handover-trial.ts';
 import type { ClusterNode } from './sim-node.ts';
 
@@ -89,6 +91,18 @@ describe('a replica that a reassignment removes', { timeout: 120_000 }, () => {
       expect(await scene.fate()).toEqual(name === 'no fault' ? [] : ['-stray']);
     },
   );
+
+  test('is kept if the remaining one has other valid batches at the same offsets', async () => {
+    const scene = await start();
+    const { world, stays, files } = scene;
+    const batch = new RecordBatch(Buffer.from(stays.disk.contentOf(files[0]!))).bytes;
+    batch.write('other', batch.indexOf('value'));
+    batch.writeUInt32BE(crc32c(batch.subarray(ATTRIBUTES_POSITION)), CRC_POSITION);
+    world.damage(stays, files[0]!, 0, batch);
+    await scene.shrink();
+    expect(await scene.fate()).toEqual(['-stray']);
+    expect(logOf(stays).damage.all).toEqual([]);
+  });
 
   test('is kept if the remaining one was copied from a replica that has lost records', async () => {
     const scene = await start();

@@ -3,7 +3,7 @@ import type { Logger } from '../../common/base/logger.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import type { LogAppendInfo } from '../log/append/log-append-info.ts';
-import type { LogManager } from '../log/directories/log-manager.ts';
+import type { LogManager, Removal } from '../log/directories/log-manager.ts';
 import { type TopicPartition, topicPartitionKey } from '../log/format/topic-partition.ts';
 import type { UnifiedLog } from '../log/unified-log.ts';
 import { DirectoryId } from '../metadata/directory-id.ts';
@@ -586,7 +586,10 @@ export class ReplicaManager {
     let topic = this.topics.get(image.name);
     let partition = topic?.partitions.get(index);
     if (!registration.replicas.includes(this.options.brokerId)) {
-      if (partition !== undefined) this.removePartition(topic!, partition);
+      if (partition === undefined) return;
+      const { leader } = partition.registration;
+      const isLeaderRemoved = leader >= 0 && !registration.replicas.includes(leader);
+      this.removePartition(topic!, partition, { isLeaderRemoved });
       return;
     }
     if (config.remoteStorageEnable && !this.logManager.hasTier && partition?.log !== undefined) {
@@ -721,16 +724,17 @@ export class ReplicaManager {
   }
 
   private deleteTopic(topic: HostedTopic): void {
-    for (const partition of [...topic.partitions.values()]) this.removePartition(topic, partition, true);
+    for (const partition of [...topic.partitions.values()])
+      this.removePartition(topic, partition, { isTopicDeleted: true });
   }
 
   /** The topic was deleted, or this replica was moved to another broker. */
-  private removePartition(topic: HostedTopic, partition: Partition, isTopicDeleted = false): void {
+  private removePartition(topic: HostedTopic, partition: Partition, removal: Removal): void {
     topic.partitions.delete(partition.topicPartition.partition);
     if (topic.partitions.size === 0) this.topics.delete(topic.name);
     this.closePartition(partition);
     this.unfit.withdraw(topic.id, partition.topicPartition.partition);
-    const deleteLog = (): void => this.logManager.asyncDelete(partition.topicPartition, { isTopicDeleted });
+    const deleteLog = (): void => this.logManager.asyncDelete(partition.topicPartition, removal);
     if (++this.changedDirectories > CHANGE_DIRECTORIES_MAX) {
       this.deletions.add(partition.topicPartition, deleteLog);
       this.newDeletions.push(partition.topicPartition);

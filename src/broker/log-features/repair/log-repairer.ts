@@ -238,6 +238,7 @@ export class LogRepairer {
 
   private adviceFor(log: UnifiedLog, damage: Damage, refusals: Refusals): string {
     const replace = 'If another replica is whole, follow "Replace a corrupt replica" in OPERATIONS.md.';
+    const reuse = 'If a broker keeps a stray replica of it, follow "Removed replicas" in HEALING-DETAILS.md.';
     if (!hasRecords(log, damage)) return `No offset is missing, and the bytes are kept. ${replace}`;
     if (damage.isUnsynced)
       return (
@@ -254,7 +255,7 @@ export class LogRepairer {
     const lost =
       refusals.get(THIS_BROKER) instanceof LostMarkerError
         ? 'Do not replace or move this replica, because a new one could hide committed records. Instead,'
-        : `No source has a copy that fits.${rebuild} ${replace} Otherwise`;
+        : `No source has a copy that fits.${rebuild} ${replace} ${reuse} Otherwise`;
     if (this.options.isOfCoordinator?.(log))
       return `${lost} a coordinator that waits for these records goes on with healing.coordinator.skip.enable=true: see HEALING.md.`;
     const { endOffset } = damage;

@@ -93,6 +93,13 @@ export interface LogManagerOptions extends DescriptorLimits, LogDirectoriesOptio
   readonly healing?: HealingRecorder | undefined;
 }
 
+/** Why a replica leaves this broker. */
+export interface Removal {
+  readonly isTopicDeleted?: boolean;
+  /** The same change has removed the partition's leader, which may be this replica. */
+  readonly isLeaderRemoved?: boolean;
+}
+
 const MIB = 1024 * 1024;
 const CLOSES_AT_ONCE = 8;
 const SLOW_LOG_PERIOD_MS = 60_000;
@@ -420,13 +427,13 @@ export class LogManager {
    */
   asyncDelete(
     topicPartition: TopicPartition,
-    options: { stray?: boolean; isFuture?: boolean; isTopicDeleted?: boolean } = {},
+    options: Removal & { stray?: boolean; isFuture?: boolean } = {},
   ): void {
     const log = this.registry.get(topicPartition, options.isFuture);
     if (log === undefined) return;
     this.registry.remove(log);
     const stray = options.stray === true && !this.pendingDeletions.some(each => each.has(log));
-    this.retire(log, stray, options.isTopicDeleted);
+    this.retire(log, stray, options);
   }
 
   /** Records on disk that {@link asyncDelete} will be called for these partitions in later turns. */
@@ -440,14 +447,20 @@ export class LogManager {
     for (const each of this.pendingDeletions) void each.clear();
   }
 
-  private retire(log: UnifiedLog, stray: boolean, isTopicDeleted = false): void {
+  private retire(
+    log: UnifiedLog,
+    stray: boolean,
+    { isTopicDeleted = false, isLeaderRemoved = false }: Removal = {},
+  ): void {
     const { topicPartition } = log;
     const directory = this.directories.find(log.logDirectory);
     if (directory === undefined || directory.state.isOffline) return;
     directory.partitions--;
     const nameOf = stray ? strayDirectoryName : deleteDirectoryName;
     const waits = !stray && !isTopicDeleted && !log.isFuture && log.sizeInBytes > 0;
-    const name = waits ? waitingDirectoryName(log) : nameOf(topicPartition, uniqueId(this.environment));
+    const name = waits
+      ? waitingDirectoryName(log, isLeaderRemoved)
+      : nameOf(topicPartition, uniqueId(this.environment));
     const path = `${directory.path}/${name}`;
     if (!stray && !waits)
       this.reportRemoval(

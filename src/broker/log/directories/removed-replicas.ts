@@ -1,4 +1,11 @@
-import { add64, type LeaderEpoch, type Offset, parseInt64 } from '../../../common/base/int64.ts';
+import {
+  add64,
+  type LeaderEpoch,
+  max64,
+  min64,
+  type Offset,
+  parseInt64,
+} from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import type { DiskError } from '../../../common/runtime/runtime.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
@@ -18,7 +25,7 @@ export interface RemovedReplica {
   /** `undefined` if it cannot be read. */
   readonly topicId: Uuid | undefined;
   readonly partition: number;
-  /** It has the committed offsets [`start`, `end`). */
+  /** Its offsets [`start`, `end`) may be acknowledged. */
   readonly start: Offset;
   readonly end: Offset;
   /** The leader epoch of the last of them, or -1. */
@@ -33,13 +40,21 @@ export interface RemovedReplica {
   hasSeenTopic: boolean;
 }
 
-/** The facts are in the name, so that one rename records them, also on a full disk. Apache Kafka sees a stray. */
-export function waitingDirectoryName(log: UnifiedLog): string {
-  const { localLogStartOffset: start, highWatermark: end, local } = log;
+/**
+ * The facts are in the name, so that one rename records them, also on a full disk. Apache Kafka sees a stray.
+ *
+ * A follower's high watermark lags, so any of its records may be acknowledged, and a leader that stays has them all.
+ * If `isLeaderRemoved`, the next leader may lack uncommitted ones, and the old leader's directory stands for the rest.
+ */
+export function waitingDirectoryName(log: UnifiedLog, isLeaderRemoved: boolean): string {
+  const { localLogStartOffset: start, highWatermark, logEndOffset, local } = log;
+  // A leader knows its high watermark only from the start of its epoch on.
+  const committedEnd = max64(highWatermark, local.leaderEpochCache.latest?.startOffset ?? 0);
+  const end = isLeaderRemoved ? min64(committedEnd, logEndOffset) : logEndOffset;
   const { kept, hasGaps } = local.manifest;
   const epoch = end > start ? local.leaderEpochCache.epochForOffset(add64(end, -1)) : undefined;
   const flags =
-    (kept.overlaps(start, log.logEndOffset) ? 'k' : '') + (local.mayBeCompacted || hasGaps ? 'g' : '');
+    (kept.overlaps(start, logEndOffset) ? 'k' : '') + (local.mayBeCompacted || hasGaps ? 'g' : '');
   const facts = `s${start}e${end}l${epoch ?? ''}${flags}`;
   return strayDirectoryName(log.topicPartition, `${uniqueId(local.environment)}${facts}waiting`);
 }

@@ -1,6 +1,7 @@
-import type { Offset } from '../../../common/base/int64.ts';
+import { ZERO_UUID } from '../../../common/base/uuid.ts';
 import {
   FETCH,
+  type FetchPosition,
   type FetchQuery,
   fetchRequestOf,
   partitionAnswersOf,
@@ -22,7 +23,7 @@ import { THIS_BROKER } from '../../log-features/repair/repair-attempt.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { isInternalTopic } from '../../metadata/topic-name.ts';
 import { brokerEndPoint } from '../../replication/replication-options.ts';
-import { ReplicaDisposal } from './replica-disposal.ts';
+import { type OtherReplicas, ReplicaDisposal } from './replica-disposal.ts';
 import type { BrokerServices } from '../broker-services.ts';
 
 /** From this version on, a Fetch names its topic by id. */
@@ -39,7 +40,7 @@ const WITHHELD_MAX = 5;
  * Apache Kafka and earlier releases ignore `isRepair`, and respond as to a consumer. {@link ReplicaDisposal} asks the
  * other replicas in the same way.
  */
-export class BrokerRepairer {
+export class BrokerRepairer implements OtherReplicas {
   private readonly services: BrokerServices;
   private readonly client: NetworkClient;
   private readonly repairer: LogRepairer;
@@ -51,7 +52,7 @@ export class BrokerRepairer {
     const { logManager, replicaManager } = services;
     this.services = services;
     this.client = client;
-    this.disposal = new ReplicaDisposal(services, (id, query) => this.fetch(id, query), this.stopping.signal);
+    this.disposal = new ReplicaDisposal(services, this, this.stopping.signal);
     this.repairer = new LogRepairer(logManager.environment, {
       damage: logManager.damage,
       replacements: logManager.replacements,
@@ -104,22 +105,25 @@ export class BrokerRepairer {
   /** The members of the ISR come first. */
   private replicasOf(log: UnifiedLog): CopySource[] {
     const { topic, partition } = log.topicPartition;
+    const { topicId = ZERO_UUID } = log;
     const { isr = [], replicas = [] } = this.services.metadata().topics.partition(topic, partition) ?? {};
     return [...new Set([...isr, ...replicas])]
       .filter(id => id !== this.services.nodeId)
-      .map(id => ({ name: `broker ${id}`, read: offset => this.read(id, log, offset) }));
+      .map(id => ({
+        name: `broker ${id}`,
+        read: offset => this.read(id, { ...log.topicPartition, topicId, offset }, FETCH_BYTES),
+      }));
   }
 
   /** Waits while the source withholds records that it has, because of a quota or a download from the tier. */
-  private async read(brokerId: number, log: UnifiedLog, offset: Offset): Promise<Copy> {
-    const { topicId } = log;
-    if (topicId === undefined) throw new Error('the corrupt log has no topic id');
-    const positions = [{ ...log.topicPartition, topicId, offset }];
+  async read(brokerId: number, position: FetchPosition, maxBytes: number): Promise<Copy> {
+    const { topicId, offset } = position;
+    if (topicId === ZERO_UUID) throw new Error('the corrupt log has no topic id');
     for (let withheld = 1; ; withheld++) {
       const response = await this.fetch(brokerId, {
-        positions,
+        positions: [position],
         maxWaitMs: FETCH_WAIT_MS,
-        maxBytes: FETCH_BYTES,
+        maxBytes,
       });
       const { errorCode, throttleTimeMs } = response;
       const [partition] = partitionAnswersOf(response);
@@ -142,7 +146,7 @@ export class BrokerRepairer {
     }
   }
 
-  private async fetch(brokerId: number, query: FetchQuery): Promise<FetchResponse> {
+  async fetch(brokerId: number, query: FetchQuery): Promise<FetchResponse> {
     const { config, metadata } = this.services;
     const address = brokerEndPoint(metadata(), brokerId, config.interBrokerListenerName);
     if (address === undefined || metadata().cluster.broker(brokerId)?.fenced !== false)

@@ -1,8 +1,15 @@
 import type { OpenHealing } from '../../../common/base/healing.ts';
-import { type FetchQuery, partitionAnswersOf } from '../../../common/client/cluster/fetch.ts';
+import {
+  type FetchPosition,
+  type FetchQuery,
+  partitionAnswersOf,
+} from '../../../common/client/cluster/fetch.ts';
 import { Errors, errorName } from '../../../common/protocol/errors.ts';
 import { type FetchResponse, Verdict } from '../../../common/protocol/messages/01-fetch.ts';
+import { storedBatchAt } from '../../../common/record/stored-batch.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
+import { AbsentError, type Copy, NoCopyError } from '../../log-features/repair/copy-source.ts';
+import { batchSamples, contradicts } from '../../log/directories/batch-samples.ts';
 import type { Fate, RemovedReplica } from '../../log/directories/removed-replicas.ts';
 import type { BrokerServices } from '../broker-services.ts';
 
@@ -12,6 +19,12 @@ const ASK_MAX_MS = 4_000;
 /** The clocks of two brokers may differ by this factor in their speed. */
 const DRIFT = 1.01;
 const BLOCKED_MS = 300_000;
+
+export interface OtherReplicas {
+  fetch(brokerId: number, query: FetchQuery): Promise<FetchResponse>;
+  /** As `CopySource.read`. */
+  read(brokerId: number, position: FetchPosition, maxBytes: number): Promise<Copy>;
+}
 
 /** The fate if no other replica gives a better response; `undefined` if this one must be asked again. */
 export function fateFor(replica: RemovedReplica, response: FetchResponse): Fate | undefined {
@@ -34,13 +47,13 @@ export class ReplicaDisposal {
   /** Set while replicas wait. It resolves soon after `signal` is aborted, and never rejects. */
   running: Promise<void> | undefined;
   private readonly services: BrokerServices;
-  private readonly fetch: (brokerId: number, query: FetchQuery) => Promise<FetchResponse>;
+  private readonly others: OtherReplicas;
   private readonly signal: AbortSignal;
   private readonly asked = new WeakMap<RemovedReplica, { nextMs: number; problem?: string }>();
 
-  constructor(services: BrokerServices, fetch: ReplicaDisposal['fetch'], signal: AbortSignal) {
+  constructor(services: BrokerServices, others: OtherReplicas, signal: AbortSignal) {
     this.services = services;
-    this.fetch = fetch;
+    this.others = others;
     this.signal = signal;
   }
 
@@ -79,34 +92,51 @@ export class ReplicaDisposal {
     const { isr, leader } = topic.partitions[partition];
     const ageMs = (): number => runtime.clock.monotonicMs() - replica.sinceMs;
     const nextMs = runtime.clock.monotonicMs() + Math.min(ageMs() / 10, ASK_MAX_MS);
-    const positions = [
-      {
-        topic: topic.name,
-        topicId: topic.id,
-        partition,
-        offset: end,
-        logStartOffset: start,
-        lastFetchedEpoch: epoch,
-      },
-    ];
+    const place = { topic: topic.name, topicId: topic.id, partition };
+    const positions = [{ ...place, offset: end, logStartOffset: start, lastFetchedEpoch: epoch }];
     let problem = leader < 0 ? 'the partition has no leader' : undefined;
     // New replicas are last in the ISR, and serve no clients yet.
     for (const id of isr.toReversed()) {
       const query = { positions, maxBytes: 1, removedAgoMs: Math.ceil(ageMs() * DRIFT) };
-      const response = unreachable.get(id) ?? (await this.fetch(id, query).catch((error: Error) => error));
+      const response =
+        unreachable.get(id) ?? (await this.others.fetch(id, query).catch((error: Error) => error));
       if (response instanceof Error) {
         unreachable.set(id, response);
         problem = `broker ${id}: ${response.message}`;
       } else if (response.verdict === Verdict.PENDING) return void this.asked.set(replica, { nextMs });
       else {
         const fate = fateFor(replica, response);
-        if (fate === 'delete') return this.settle(replica, fate, `broker ${id} has its records`);
         const { errorCode } = partitionAnswersOf(response)[0] ?? response;
         if (fate === undefined) problem = `broker ${id}: ${errorName(errorCode)}`;
+        const isSame =
+          fate === 'delete' && (await this.hasSameSamples(id, replica, place).catch((error: Error) => error));
+        if (isSame instanceof Error) problem = `broker ${id}: ${isSame.message}`;
+        else if (isSame) return this.settle(replica, 'delete', `broker ${id} has its records`);
       }
     }
     if (problem !== undefined) this.asked.set(replica, { nextMs, problem });
     else await this.settle(replica, 'stray', 'no replica in sync has shown that it has all of its records');
+  }
+
+  /** Valid files of another partition, which an operator has put there, can have the right offsets and epochs. */
+  private async hasSameSamples(
+    brokerId: number,
+    { path, start, end }: RemovedReplica,
+    place: Omit<FetchPosition, 'offset'>,
+  ): Promise<boolean> {
+    for await (const sample of batchSamples(this.services.logManager.environment.disk, path)) {
+      const { baseOffset: offset } = sample;
+      if (offset < start || offset >= end) continue;
+      try {
+        const batch = storedBatchAt((await this.others.read(brokerId, { ...place, offset }, 1)).records, 0);
+        if (batch !== undefined && contradicts(batch, sample)) return false;
+      } catch (error) {
+        if (!(error instanceof NoCopyError)) throw error;
+        // Retention may have passed the offset.
+        if (!(error instanceof AbsentError)) return false;
+      }
+    }
+    return true;
   }
 
   private async settle(replica: RemovedReplica, fate: Fate, reason: string): Promise<void> {

@@ -15,7 +15,7 @@ export function verdictFor(request: FetchRequest, broker: BrokerServices): Input
   if (partition?.topicId !== topicId)
     throw new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, 'the replica is not here');
   const log = partition.anyLog();
-  const verdict = broker.logManager.verifier.verdictOf(log, partition.isLeader, {
+  const verdict = broker.logManager.verifier.verdictOf(log, {
     start: wanted.logStartOffset,
     end: wanted.fetchOffset,
     epoch: wanted.lastFetchedEpoch,

@@ -22,5 +22,5 @@ test.each([
     renameSync(`${path}.old`, path);
   }
   const claim = { start: 0, end: 1, epoch: 0, ageMs: Infinity };
-  await expect.poll(() => logManager.verifier.verdictOf(log, true, claim), { timeout: 20_000 }).toBe(verdict);
+  await expect.poll(() => logManager.verifier.verdictOf(log, claim), { timeout: 20_000 }).toBe(verdict);
 });
