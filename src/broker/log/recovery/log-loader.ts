@@ -325,6 +325,11 @@ class LogLoader {
       if (segment === undefined || segment.rollMark !== undefined) this.removeFile(name);
       else segment.rollMark = { bytes, file: new LogFile(this.environment.disk, this.pathOf(name), true) };
     }
+    if (this.recovery.facts?.syncsAppends === true) return;
+    // A flush syncs segments in order. So a mark before a closed segment without one is from an old copy of the files.
+    const closed = this.segments.all.slice(0, -1);
+    const synced = closed.findLastIndex(each => each.writtenBytes > 0 && each.rollMark === undefined);
+    for (const segment of closed.slice(0, synced + 1)) segment.removeRollMark();
   }
 
   private addSegment(baseOffset: Offset, files?: SegmentFiles, createdMs?: number): void {
