@@ -1,7 +1,7 @@
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { bytesFromRollMarkName } from '../../src/broker/log/format/log-file-names.ts';
+import { parseRollMarkName } from '../../src/broker/log/format/log-file-names.ts';
 import type { RecordBatch } from '../../src/common/record/record-batch.ts';
 import type { SimRandom } from '../simulation/sim-random.ts';
 import { validBatches } from '../support/valid-batches.ts';
@@ -88,7 +88,7 @@ export function applyFaults(
       circumstances: [...faults.map(fault => fault.name), ...states],
       written,
       valid,
-      lostEndOffset: lostEndOf(files),
+      lostEndOffset: lostEndOf(files, before),
     };
   });
 }
@@ -129,10 +129,13 @@ function drawFaults(scene: Scene): FileFault[] {
   return takesEffect(second) ? [first, second] : [first];
 }
 
-function lostEndOf(files: Files): number {
+/** An old copy's mark beside an unchanged segment shows no loss. */
+function lostEndOf(files: Files, before: Files): number {
   for (const name of [...files.keys()].sort()) {
-    const bytes = files.get(name.replace(/\..*/, '.log'));
-    if (bytes !== undefined && bytes.length < (bytesFromRollMarkName(name) ?? 0))
+    const segment = name.replace(/\..*/, '.log');
+    const bytes = files.get(segment);
+    if (!before.has(name) && bytes === before.get(segment)) continue;
+    if (bytes !== undefined && bytes.length < (parseRollMarkName(name)?.bytes ?? 0))
       return Number(validBatches(bytes).at(-1)?.nextOffset ?? Number.parseInt(name, 10));
   }
   return Infinity;

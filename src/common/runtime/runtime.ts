@@ -79,7 +79,10 @@ export type OpenMode = 'read' | 'write' | 'create' | 'create-private' | 'existin
 /** An open file. Positions and sizes are bytes. A write writes all bytes or throws. */
 export interface DiskFile {
   readonly path: string;
-  /** Stays the same through writes and renames, and differs for another file. Left out if the system cannot tell. */
+  /**
+   * Stays the same through writes, renames and reboots, and differs for another file. Left out if the system cannot
+   * tell. Roll marks store it in their file names.
+   */
   readonly identity?: string | undefined;
   /** Reads up to `length` bytes at `position` into `target` at `offset`; returns the count, 0 at the end. */
   readSync(target: Buffer, offset: number, length: number, position: number): number;

@@ -55,15 +55,21 @@ export function offsetFromFileName(name: string): Int64 | undefined {
   return value <= 9007199254740991n ? Number(value) : value;
 }
 
-/** The name of the roll mark for the segment at `baseOffset`, whose .log has `bytes`. */
-export function rollMarkName(baseOffset: Int64, bytes: number): string {
-  return `${offsetPrefix(baseOffset)}.${bytes}${ROLL_MARK_SUFFIX}`;
+export interface RollMark {
+  readonly bytes: number;
+  /** The `DiskFile.identity` of the .log, if it is known. Earlier releases do not record it. */
+  readonly identity?: string | undefined;
 }
 
-/** The size in the name of a roll mark; `undefined` for any other name. */
-export function bytesFromRollMarkName(name: string): number | undefined {
-  const [, bytes, suffix] = /^\d{20}\.(\d+)(.*)$/.exec(name) ?? [];
-  return suffix === ROLL_MARK_SUFFIX ? Number(bytes) : undefined;
+export function rollMarkName(baseOffset: Int64, { bytes, identity }: RollMark): string {
+  return `${offsetPrefix(baseOffset)}.${bytes}${identity === undefined ? '' : `-${identity}`}${ROLL_MARK_SUFFIX}`;
+}
+
+/** Returns `undefined` unless `name` is that of a roll mark. */
+export function parseRollMarkName(name: string): RollMark | undefined {
+  if (!name.endsWith(ROLL_MARK_SUFFIX)) return undefined;
+  const [, bytes, identity] = /^\d{20}\.(\d+)(?:-(.+))?$/.exec(name.slice(0, -ROLL_MARK_SUFFIX.length)) ?? [];
+  return bytes === undefined ? undefined : { bytes: Number(bytes), identity };
 }
 
 export function logDirectoryName({ topic, partition }: TopicPartition): string {

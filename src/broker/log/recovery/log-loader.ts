@@ -5,10 +5,10 @@ import { crc32c } from '../../../common/base/bytes/crc32c.ts';
 import { add64, INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { CorruptCheckpointError } from '../disk/checkpoint-file.ts';
+import { isOtherFile } from '../disk/same-file.ts';
 import { type EpochEntry, LeaderEpochFileCache } from '../state/leader-epoch-file-cache.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
 import {
-  bytesFromRollMarkName,
   CLEANED_SUFFIX,
   DELETED_SUFFIX,
   LEADER_EPOCH_CHECKPOINT,
@@ -17,6 +17,7 @@ import {
   OFFSET_INDEX_SUFFIX,
   offsetFromFileName,
   PARTITION_METADATA,
+  parseRollMarkName,
   PRODUCER_SNAPSHOT_SUFFIX,
   REMOVAL_CHECKPOINT,
   SWAP_SUFFIX,
@@ -222,7 +223,7 @@ class LogLoader {
         cleaned.push(name);
       } else if (name.endsWith(DELETED_SUFFIX) || name.endsWith('.tmp')) {
         yield this.pause;
-        if (bytesFromRollMarkName(name) === undefined) this.removeFile(name);
+        if (parseRollMarkName(name) === undefined) this.removeFile(name);
       } else if (name.endsWith(SWAP_SUFFIX)) {
         swaps.push(name);
       }
@@ -316,20 +317,22 @@ class LogLoader {
     }
   }
 
+  /** A mark of another file is left from a copy of the directory. Compaction may have shortened the segment since. */
   private findRollMarks(): void {
     for (const name of [...this.names]) {
-      const bytes = bytesFromRollMarkName(name);
-      if (bytes === undefined) continue;
+      const mark = parseRollMarkName(name);
+      if (mark === undefined) continue;
       const baseOffset = offsetFromFileName(name);
       const segment = this.segments.all.find(each => each.baseOffset === baseOffset);
       if (segment === undefined || segment.rollMark !== undefined) this.removeFile(name);
-      else segment.rollMark = { bytes, file: new LogFile(this.environment.disk, this.pathOf(name), true) };
+      else if (mark.bytes > segment.writtenBytes && isOtherFile(segment.log.open(), mark.identity)) {
+        this.warn('a roll mark from a copy is ignored: its segment was compacted, or has lost its end', {
+          name,
+        });
+        this.removeFile(name);
+      } else
+        segment.rollMark = { ...mark, file: new LogFile(this.environment.disk, this.pathOf(name), true) };
     }
-    if (this.recovery.facts?.syncsAppends === true) return;
-    // A flush syncs segments in order. So a mark before a closed segment without one is from an old copy of the files.
-    const closed = this.segments.all.slice(0, -1);
-    const synced = closed.findLastIndex(each => each.writtenBytes > 0 && each.rollMark === undefined);
-    for (const segment of closed.slice(0, synced + 1)) segment.removeRollMark();
   }
 
   private addSegment(baseOffset: Offset, files?: SegmentFiles, createdMs?: number): void {

@@ -49,7 +49,7 @@ export class LogFile implements FileOwner {
 
   get identity(): string | undefined {
     // The broker itself replaces a `.deleted` file, when it compacts the same offsets again.
-    return this.pathNow.endsWith(DELETED_SUFFIX) ? undefined : this.lastIdentity;
+    return this.pathNow.endsWith(DELETED_SUFFIX) ? undefined : (this.handle?.identity ?? this.lastIdentity);
   }
 
   get isOpen(): boolean {

@@ -489,11 +489,8 @@ export class LogSegment {
     this.removeRollMark();
     const bytes = this.stagedBytes;
     if (this.syncedBytes >= bytes) return;
-    const file = new LogFile(
-      this.environment.disk,
-      `${directory}/${rollMarkName(this.baseOffset, bytes)}`,
-      false,
-    );
+    const name = rollMarkName(this.baseOffset, { bytes, identity: this.log.identity });
+    const file = new LogFile(this.environment.disk, `${directory}/${name}`, false);
     file.open();
     file.close();
     this.rollMark = { bytes, file };

@@ -46,6 +46,6 @@ export class FileIdentities {
     if (this.isStableByDevice.get(dev) !== true) return undefined;
     // /proc has no time of birth. If it shows one, `statx` is not available, and Node reports the last change instead.
     this.hasBirthTimes ??= fs.statSync('/proc').birthtimeMs === 0;
-    return this.hasBirthTimes ? `${ino} ${birthtimeMs}` : `${ino}`;
+    return this.hasBirthTimes ? `${ino}-${birthtimeMs}` : `${ino}`;
   }
 }

@@ -1,33 +1,34 @@
 import { expect, test } from 'vitest';
-import { rollMarkName } from '../../../../../src/broker/log/format/log-file-names.ts';
-import { writeFactsNow } from '../../../../../src/broker/log/state/log-manifest.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
-import { batchOf, closeManager, DIRECTORY, openLog } from '../log-fixture.ts';
+import { MemoryDisk } from '../../../../support/memory-disk.ts';
+import { batchOf, DIRECTORY, openLog } from '../log-fixture.ts';
+
+function openOn(disk: MemoryDisk, identity: string | undefined) {
+  const open = disk.openSync.bind(disk);
+  disk.openSync = (path, mode) => Object.assign(open(path, mode), { identity });
+  return openLog({ cleanupPolicy: new Set(['compact']) }, new ManualRuntime({ disk }));
+}
 
 test.each([
-  ['is from an old copy if a later closed segment has none', [0], false, 5],
-  ['is from an old copy beside an old manifest too', [0], true, 5],
-  ['shows a lost end if no later segment was synced', [0, 2], false, 1],
-])('the roll mark of a shorter segment %s', async (_, marked, hasManifest, endOffset) => {
-  const config = { cleanupPolicy: new Set(['compact' as const]) };
-  const before = await openLog(config);
-  for (const offset of [0, 2, 4]) {
-    if (offset > 0) before.log.roll(offset);
-    const batch = batchOf();
-    batch.writeBigInt64BE(BigInt(offset), 0);
-    batch.writeInt32BE(0, 12);
-    before.log.appendAsFollower(batch);
-    await before.runtime.settle();
+  ['is ignored if the file is another one', '12-34.5', '12-67.8', 6],
+  ['shows a lost end if the file is the same', '12-34.5', '12-34.5', 1],
+  ['shows a lost end if it names no file', undefined, '12-34.5', 1],
+  ['shows a lost end if the file has no identity', '12-34.5', undefined, 1],
+])('the roll mark of a shorter segment %s', async (_, atRoll, atStartup, endOffset) => {
+  for (const hasLaterMark of [false, true]) {
+    const { log, runtime } = await openOn(new MemoryDisk(), atRoll);
+    for (let offset = 0; offset < 6; offset++) {
+      if (offset === 2 || offset === 4) log.roll();
+      log.appendAsLeader(batchOf(), 0);
+      log.local.writeStaged();
+    }
+    const disk = runtime.disk.clone();
+    const marks = disk.paths().filter(path => path.endsWith('.rolled.deleted'));
+    expect(marks).toHaveLength(2);
+    if (!hasLaterMark) disk.removeFileSync(marks[1]!);
+    const first = `${DIRECTORY}/${'0'.repeat(20)}.log`;
+    disk.setContent(first, disk.contentOf(first).subarray(0, batchOf().length));
+
+    expect((await openOn(disk, atStartup)).log.logEndOffset).toBe(endOffset);
   }
-  await closeManager(before);
-  const disk = before.runtime.disk.clone();
-  for (const path of disk.paths()) if (/manifest|-checkpoint|shutdown/.test(path)) disk.removeFileSync(path);
-  if (hasManifest)
-    writeFactsNow(disk, DIRECTORY, { syncedOffset: 0, segments: [{ baseOffset: 0 }, { baseOffset: 2 }] });
-  for (const offset of marked)
-    disk.replaceFileSync(`${DIRECTORY}/${rollMarkName(offset, 999)}`, Buffer.alloc(0));
-
-  const { log } = await openLog(config, new ManualRuntime({ disk }));
-
-  expect(log.logEndOffset).toBe(endOffset);
 });
