@@ -14,7 +14,8 @@ import { runCommand } from './run-command.ts';
  * Format 5 adds restore points, pins, notes of deletions, and the claims and tokens of a store's owner. Format 6 adds
  * the files of self-healing, the checksums of checkpoints, delays, the back-off of share groups, and the registry's
  * topic. Format 7 adds the manifest of each partition. Format 8 adds the keys and markers of restored topics, the binding
- * of a topic to a context of the registry, and cluster ids of any text.
+ * of a topic to a context of the registry, and cluster ids of any text. Format 9 adds the directories of removed
+ * replicas that wait, and the manifest's record of losses.
  */
 export const RELEASES = [
   { commit: 'e4659a3', format: 1 },
@@ -27,6 +28,7 @@ export const RELEASES = [
   { commit: 'e1552f2f', format: 7 },
   { commit: 'e2469f43', format: 8 },
   { commit: '58374b60', format: 8 },
+  { commit: 'fd4365c2', format: 9 },
 ] as const;
 
 /** The releases without tiered storage. test/tiered/ checks the later ones. */
