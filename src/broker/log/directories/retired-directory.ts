@@ -1,4 +1,5 @@
 import type { Disk, DiskError } from '../../../common/runtime/runtime.ts';
+import { listDirectory } from '../disk/list-directory.ts';
 import { isNoRoom } from '../disk/log-dir-space.ts';
 import { isSetAside } from '../recovery/set-aside-tail.ts';
 
@@ -8,9 +9,7 @@ import { isSetAside } from '../recovery/set-aside-tail.ts';
  */
 export async function removeExceptSetAside(disk: Disk, path: string): Promise<string | undefined> {
   try {
-    const names = (await (disk.readDirectory?.(path) ?? disk.readDirectorySync(path))).map(
-      ({ name }) => name,
-    );
+    const names = (await listDirectory(disk, path)).map(({ name }) => name);
     if (!names.some(isSetAside)) {
       await disk.removeTree(path);
       return undefined;

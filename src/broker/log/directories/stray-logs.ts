@@ -1,8 +1,11 @@
 import type { OpenHealing } from '../../../common/base/healing.ts';
 import { bytesText } from '../../../common/base/text/bytes-text.ts';
+import type { Disk } from '../../../common/runtime/runtime.ts';
 import type { Scheduler } from '../../../common/runtime/scheduler.ts';
+import { listDirectory } from '../disk/list-directory.ts';
 import type { LogDirectoryState } from '../disk/log-directory-state.ts';
-import { WAITING_SUFFIX } from '../format/log-file-names.ts';
+import { parseLogDirectoryName, WAITING_SUFFIX } from '../format/log-file-names.ts';
+import { isSetAside } from '../recovery/set-aside-tail.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
 
 const CHECK_MS = 5_000;
@@ -21,10 +24,9 @@ export function reportStrayLogs(
   dir: LogDirectoryState,
 ): () => Promise<void> {
   const { disk } = runtime;
-  const list = async (path: string) => disk.readDirectory?.(path) ?? disk.readDirectorySync(path);
   const sizeOf = async (folder: string): Promise<number> => {
     let bytes = 0;
-    for (const path of (await list(folder)).map(({ name }) => `${folder}/${name}`))
+    for (const path of (await listDirectory(disk, folder)).map(({ name }) => `${folder}/${name}`))
       if (!scheduler.isStopped) bytes += (await (disk.stat?.(path) ?? disk.statSync(path)))?.size ?? 0;
     return bytes;
   };
@@ -35,7 +37,7 @@ export function reportStrayLogs(
     try {
       await dir.changesDone(dir.path);
       const found = new Map<string, number>();
-      for (const { name, isDirectory } of await list(dir.path)) {
+      for (const { name, isDirectory } of await listDirectory(disk, dir.path)) {
         if (!isDirectory || !name.endsWith('-stray') || name.startsWith(METADATA_PREFIX)) continue;
         if (name.endsWith(WAITING_SUFFIX)) continue;
         found.set(name, sizes.get(name) ?? (await sizeOf(`${dir.path}/${name}`)));
@@ -65,6 +67,22 @@ export function reportStrayLogs(
     else state = 'outdated';
     return checked;
   };
+}
+
+/**
+ * Lists the partitions' directories in `logDir`, used or not, except those that are about to be deleted as a whole.
+ * Rejects with `DiskError`, also if one is removed meanwhile.
+ */
+export async function remainingDirectories(disk: Disk, logDir: string): Promise<string[]> {
+  const remaining: string[] = [];
+  for (const { name } of await listDirectory(disk, logDir)) {
+    const kind = parseLogDirectoryName(name)?.kind;
+    if (kind === undefined || name.startsWith(METADATA_PREFIX)) continue;
+    const path = `${logDir}/${name}`;
+    if (kind !== 'delete' || (await listDirectory(disk, path)).some(file => isSetAside(file.name)))
+      remaining.push(path);
+  }
+  return remaining;
 }
 
 function describe(logDir: string, sizes: ReadonlyMap<string, number>): OpenHealing {

@@ -12,6 +12,7 @@ import { DescriptorCache, type DescriptorLimits } from './descriptor-cache.ts';
 import { DirectoryLane } from './directory-lane.ts';
 import { type DiskState, FAST } from './disk-state.ts';
 import { FileInLane, type FileOwner } from './file-in-lane.ts';
+import { listDirectory } from './list-directory.ts';
 import { sameFile } from './same-file.ts';
 
 /** The last answer to a query of free space, or its error. */
@@ -114,7 +115,7 @@ export class DirectoryLanes implements Disk {
 
   readDirectory(path: string): Promise<DiskEntry[]> {
     const { disk } = this;
-    return this.inOrder(path, async () => disk.readDirectory?.(path) ?? disk.readDirectorySync(path));
+    return this.inOrder(path, () => listDirectory(disk, path));
   }
 
   /** Does not see deferred changes. */

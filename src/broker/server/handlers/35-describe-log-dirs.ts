@@ -1,5 +1,6 @@
-import type { LogDirDescription } from '../../log/directories/log-manager.ts';
-import { Errors } from '../../../common/protocol/errors.ts';
+import type { LogDirDescription, LogManager } from '../../log/directories/log-manager.ts';
+import { remainingDirectories } from '../../log/directories/stray-logs.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
   DescribeLogDirsRequest,
   DescribeLogDirsResponse,
@@ -15,8 +16,10 @@ export const describeLogDirs = defineHandler({
   request: DescribeLogDirsRequest,
   response: DescribeLogDirsResponse,
   authorize: ['Describe Cluster'],
-  async handle(_context, { topics, withHolds }, broker) {
+  async handle(_context, { topics, withHolds, withDirectories }, broker) {
     await broker.replicaManager.whenApplied();
+    // The listing comes first, so that a log directory which it has left out is described as offline.
+    const listed = withDirectories ? await listDirectories(broker.logManager) : null;
     const directories = await broker.logManager.describeLogDirs(
       topics === null ? undefined : distinct(topics),
       withHolds,
@@ -31,11 +34,21 @@ export const describeLogDirs = defineHandler({
       usableBytes: directory.usableBytes,
       isCordoned: directory.directoryId !== undefined && cordoned.includes(directory.directoryId),
     }));
-    return { errorCode: Errors.NONE, results, holdReasons: withHolds ? reasons : null };
+    return { errorCode: Errors.NONE, results, holdReasons: withHolds ? reasons : null, directories: listed };
   },
   // Versions before 3 have no error code, so a refused request gets an answer without directories.
   failure: (_request, errorCode) => ({ errorCode, results: [] }),
 });
+
+async function listDirectories({ environment, onlineLogDirs }: LogManager): Promise<string[]> {
+  try {
+    return (
+      await Promise.all(onlineLogDirs.map(logDir => remainingDirectories(environment.disk, logDir)))
+    ).flat();
+  } catch (error) {
+    throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, (error as Error).message);
+  }
+}
 
 function* distinct(topics: NonNullable<DescribeLogDirsRequest['topics']>) {
   for (const [topic, partitions] of new Map(topics.map(({ topic, partitions }) => [topic, partitions])))

@@ -30,19 +30,28 @@ export interface LogDirDescription {
   readonly replicas: readonly ReplicaInfo[];
 }
 
-/** The log directories of one broker. */
-export async function describeLogDirs(
+type Broker = Pick<BrokerDescription, 'id' | 'host' | 'port'>;
+
+/** Sends DescribeLogDirs for all partitions. */
+export async function askForLogDirs(
   client: ClusterClient,
-  { id, host, port }: Pick<BrokerDescription, 'id' | 'host' | 'port'>,
-): Promise<LogDirDescription[]> {
+  { id, host, port }: Broker,
+  withDirectories = false,
+): Promise<DescribeLogDirsResponse> {
   const what = `ask broker ${id} for its log directories`;
   const answer = await client.send(
     what,
     { host, port },
     { request: DescribeLogDirsRequest, response: DescribeLogDirsResponse },
-    { topics: null },
+    { topics: null, withDirectories },
   );
   failOn(what, answer);
+  return answer;
+}
+
+/** The log directories of one broker. */
+export async function describeLogDirs(client: ClusterClient, broker: Broker): Promise<LogDirDescription[]> {
+  const answer = await askForLogDirs(client, broker);
   return answer.results.map(({ logDir, topics, ...directory }) => ({
     ...directory,
     path: logDir,
@@ -78,7 +87,7 @@ export interface ReplicaPlace extends TopicPartition {
 /** Starts to move replicas between the directories of one broker. Resolves to the moves that have started. */
 export async function moveReplicas<T extends ReplicaPlace>(
   client: ClusterClient,
-  { id, host, port }: Pick<BrokerDescription, 'id' | 'host' | 'port'>,
+  { id, host, port }: Broker,
   places: readonly T[],
 ): Promise<T[]> {
   const directories = new Map<string, T[]>();

@@ -16,6 +16,8 @@ export const DescribeLogDirsRequest = message(
     ),
     /** Odradek's own field: the answer also tells which records are held back from their deletion. */
     withHolds: f('bool', '2+', { tag: 30_000, tagged: '2+', ignorable: true }),
+    /** Odradek's own field: the broker also lists the partitions' directories on its disks. */
+    withDirectories: f('bool', '2+', { tag: 30_001, tagged: '2+', ignorable: true }),
   },
 );
 export type DescribeLogDirsRequest = Infer<typeof DescribeLogDirsRequest>;
@@ -77,6 +79,17 @@ export const DescribeLogDirsResponse = message(
     /** Odradek's own field, for `withHolds`; null if the broker does not report holds. */
     holdReasons: f(array('string'), '2+', {
       tag: 30_000,
+      tagged: '2+',
+      nullable: '2+',
+      default: null,
+      ignorable: true,
+    }),
+    /**
+     * Odradek's own field, for `withDirectories`: the paths of the partitions' directories in the online log
+     * directories, unless they are about to be deleted. Null if the broker has not looked.
+     */
+    directories: f(array('string'), '2+', {
+      tag: 30_001,
       tagged: '2+',
       nullable: '2+',
       default: null,

@@ -2,7 +2,6 @@ import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type QuorumHealth, quorumHealth } from '../../../../common/client/admin/quorum-health.ts';
 import { progressPrinter } from './progress-line.ts';
 import { awaitRemovedReplicas } from './removed-replicas.ts';
-import { healingText } from '../../../findings/why/why-healing.ts';
 import { withPlanAdvice } from './plan-advice.ts';
 import type { MoveLimits } from '../../../../common/client/reassignment/reassignment-executor.ts';
 import {
@@ -54,18 +53,18 @@ export async function decommission(
       }),
     );
   await empty();
-  const strays = await awaitRemovedReplicas(context, client, node, empty);
+  const doubts = await awaitRemovedReplicas(context, client, node, empty);
   await stop?.();
   await withPlanAdvice(unregisterEmptyBroker(client, node));
   const isRunning = stop === undefined && leaving?.fenced === false;
   const advice = isRunning
     ? ' Stop its process now: if it starts again with its configuration, it joins again.'
     : '';
-  for (const each of strays) context.print(healingText(each));
+  for (const each of doubts) context.print(each);
   const result =
-    strays.length === 0
+    doubts.length === 0
       ? 'holds nothing and is unregistered.'
-      : 'is unregistered, but its stray replicas may have the only copy of some records: keep its disks until you ' +
+      : 'is unregistered, but its disks may have the only copy of some records: keep them until you ' +
         'know that no record is missing. See "Removed replicas" in HEALING-DETAILS.md.';
   context.print(`Broker ${node} ${result}${advice}`);
   if (removeVoter) await removeFromQuorum(context, client, clusterId, node);

@@ -1,67 +1,93 @@
-import { replicaSizes } from '../../../../common/client/admin/log-dirs.ts';
+import { askForLogDirs, replicaSizes } from '../../../../common/client/admin/log-dirs.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { type BrokerDescription, describeCluster } from '../../../../common/client/cluster/cluster-nodes.ts';
 import { RetryTimer } from '../../../../common/client/cluster/retry-timer.ts';
 import { Errors, KafkaError } from '../../../../common/protocol/errors.ts';
-import type { ToldHealing } from '../../../findings/why/explanation.ts';
 import { healingAt, healingText } from '../../../findings/why/why-healing.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
 const POLL_MS = 500;
 /** How long a running broker may give no response, or still list a log. */
 const PATIENCE_MS = 30_000;
+const NAMED_MAX = 10;
+
+/** The state of the disks of a broker that has no log. */
+interface Remains {
+  /** The number of removed replicas that are not verified yet. */
+  readonly waiting: number;
+  /** A sentence for each reason why the disks may still have the only copy of some records. */
+  readonly doubts: readonly string[];
+}
 
 /**
  * Waits until an emptied broker has deleted or kept each of its removed replicas, because until then its disks may have
- * the only intact copy. Resolves with its reports of stray replicas. `emptyAgain` moves partitions that it has got
- * meanwhile. A broker that is not running cannot be asked.
+ * the only intact copy. Resolves with {@link Remains.doubts}, which is empty only if the broker has listed all its log
+ * directories. `emptyAgain` moves partitions that it has got meanwhile.
  */
 export async function awaitRemovedReplicas(
   context: ToolContext,
   client: ClusterClient,
   node: number,
   emptyAgain: () => Promise<void>,
-): Promise<readonly ToldHealing[]> {
+): Promise<readonly string[]> {
   const patience = () => new RetryTimer(client.runtime, PATIENCE_MS, POLL_MS);
   let shown: string | undefined;
   for (let retry = patience(); ; await retry.pause()) {
     const broker = (await describeCluster(client)).brokers.find(({ id }) => id === node);
     if (broker?.fenced !== false) {
-      if (shown === undefined) return [];
+      if (shown === undefined) return [`Broker ${node} is not running, so its disks were not checked.`];
       throw new ToolError(
         `broker ${node} has stopped before its removed replicas were verified. Start it, then run this again. ` +
           'If you run this while it is stopped, nothing is verified',
       );
     }
-    const reports = await reportsOf(client, broker).catch(error => {
+    const remains = await remainsOf(client, broker).catch(error => {
       if (!(error instanceof KafkaError) || retry.isExpired) throw error;
     });
-    if (reports === undefined) {
+    if (remains === undefined) {
       if (retry.isExpired) throw new ToolError(`broker ${node} still has replicas: run this again`);
       await emptyAgain();
       continue;
     }
-    const waiting = reports.find(({ details }) => 'waitingReplicas' in details);
-    if (waiting === undefined) return reports.filter(({ details }) => 'directories' in details);
-    if (waiting.state === 'blocked')
-      throw new ToolError(`${healingText(waiting)} ${waiting.advice} Then run this again`);
-    const line = `Waiting until other brokers have verified the records of ${waiting.details['waitingReplicas']} partitions`;
+    if (remains.waiting === 0) return remains.doubts;
+    const line = `Waiting until other brokers have verified the records of ${remains.waiting} partitions`;
     if (line !== shown) context.print(line);
     shown = line;
     retry = patience();
   }
 }
 
-/** `undefined` while the broker has a log. Apache Kafka deletes removed replicas at once, and reports nothing. */
-async function reportsOf(
-  client: ClusterClient,
-  broker: BrokerDescription,
-): Promise<readonly ToldHealing[] | undefined> {
+/** `undefined` while the broker has a log. Rejects with `ToolError` if its wait is blocked. */
+async function remainsOf(client: ClusterClient, broker: BrokerDescription): Promise<Remains | undefined> {
   if ((await replicaSizes(client, broker)).size > 0) return undefined;
-  try {
-    return (await healingAt(client, broker)).filter(({ act }) => act === 'replacement');
-  } catch (error) {
+  const waiting = await waitingAt(client, broker);
+  if (waiting > 0) return { waiting, doubts: [] };
+  const { results, directories } = await askForLogDirs(client, broker, true);
+  if (results.some(({ topics }) => topics.some(({ partitions }) => partitions.length > 0))) return undefined;
+  const doubts = results
+    .filter(({ errorCode }) => errorCode !== Errors.NONE)
+    .map(({ logDir }) => `The log directory ${logDir} is offline, so it was not checked.`);
+  if (directories === null)
+    doubts.push(
+      `Broker ${broker.id} runs Apache Kafka or an earlier release, so its disks were not checked.`,
+    );
+  else if (directories.length > 0) {
+    const more = directories.length > NAMED_MAX ? ` and ${directories.length - NAMED_MAX} more` : '';
+    doubts.push(
+      `Broker ${broker.id} keeps stray replicas or set-aside files: ${directories.slice(0, NAMED_MAX).join(', ')}${more}.`,
+    );
+  }
+  return { waiting, doubts };
+}
+
+/** A report that the broker has left out counts as 0. The listing then shows the directories. */
+async function waitingAt(client: ClusterClient, broker: BrokerDescription): Promise<number> {
+  const reports = await healingAt(client, broker).catch(error => {
     if (error instanceof KafkaError && error.code === Errors.UNSUPPORTED_VERSION) return [];
     throw error;
-  }
+  });
+  const report = reports.find(({ details }) => 'waitingReplicas' in details);
+  if (report?.state === 'blocked')
+    throw new ToolError(`${healingText(report)} ${report.advice} Then run this again`);
+  return Number(report?.details['waitingReplicas'] ?? 0);
 }

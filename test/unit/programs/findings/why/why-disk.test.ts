@@ -14,7 +14,7 @@ function explained(holdReasons: string[] | null, ofTopics: Holds[], errorCode = 
   const partition = { partitionIndex: 0, partitionSize: 1_000, offsetLag: 0, isFutureKey: false };
   const topics = ofTopics.map((holds, at) => ({ name: `t${at}`, partitions: [{ ...partition, holds }] }));
   const results = [{ errorCode, logDir: '/a', topics, totalBytes: 1, usableBytes: 1, isCordoned: false }];
-  const answer = { throttleTimeMs: 0, errorCode: 0, results, holdReasons };
+  const answer = { throttleTimeMs: 0, errorCode: 0, results, holdReasons, directories: null };
   return explainHolds([[1, answer]], (command, operands) => [command, ...operands].join(' '));
 }
 

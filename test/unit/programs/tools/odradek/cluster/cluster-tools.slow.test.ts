@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { type Admin, Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../../../../src/common/base/logger.ts';
@@ -166,9 +166,24 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
 
     expect(straysIn(complete)).toEqual(['-stray']);
     expect(printed.at(-2)).toMatch(/stray replicas.*orders-0/);
-    expect(printed.at(-1)).toContain(
-      'Broker 3 is unregistered, but its stray replicas may have the only copy',
-    );
+    expect(printed.at(-1)).toContain('Broker 3 is unregistered, but its disks may have the only copy');
+  });
+
+  test.each([
+    ['is stopped', /^Broker 3 is not running, so its disks were not checked/],
+    ['has set files aside', /set-aside files: .*orders-0\.\w+-(delete|stray)\.$/],
+    ['has a directory that it has not loaded', /set-aside files: .*old-0\.$/],
+  ])('decommission does not call a broker empty that %s', async (state, reason) => {
+    const { cluster, kafka, admin, tool, context, printed } = await start({ brokers: 3 });
+    await fill(kafka, admin, 'orders', [[1, 3]]);
+    const logDir = await logDirOf(tool, 3);
+    if (state === 'is stopped') await cluster.brokers[2]!.stop();
+    else if (state === 'has set files aside')
+      writeFileSync(`${logDir}/orders-0/set-aside-0-1.bytes`, 'records');
+    else mkdirSync(`${logDir}/old-0`);
+    await decommission(context, tool, 3, LIMITS);
+    expect(printed.at(-2)).toMatch(reason);
+    expect(printed.at(-1)).toContain('Broker 3 is unregistered, but its disks may have the only copy');
   });
 
   test('decommission fails if the broker stops before its removed replicas are verified', async () => {
