@@ -115,6 +115,34 @@ describe('a replica that a reassignment removes', { timeout: 120_000 }, () => {
     expect([foldersOf(stays), logOf(leaves).local.manifest.lostUpTo]).toEqual([['-stray'], 10]);
   });
 
+  test.each([
+    ['is deleted if the new leader lacks only records that were never committed', false, []],
+    ['is kept if the new leader has lost records above its high watermark in a crash', true, ['-stray']],
+  ])('together with its leader %s', async (_, isCommitted, folders) => {
+    const { trial, world, leaves, stays, reassign, shrink, fate } = await start();
+    const leader = world.activeController()!;
+    reassign([leader.id, leaves.id, stays.id]);
+    await trial.timeUntil(() => trial.partitions[0]!.leader === leader.id);
+    await trial.run(1_000);
+    const [follower, { logEndOffset, segments }] = [logOf(leaves), logOf(stays)];
+    const { log: file, writtenBytes } = segments.active;
+    // The follower hears of no further commit.
+    const update = follower.updateHighWatermark.bind(follower);
+    follower.updateHighWatermark = () => update(follower.highWatermark);
+    const { replicaManager } = stays.server!.services!;
+    if (!isCommitted) replicaManager['fetchers'].remove(replicaManager.partition('watched', 0)!);
+    await trial.run(500);
+    expect(follower.logEndOffset).toBeGreaterThan(logEndOffset);
+    expect(logOf(leader).highWatermark > logEndOffset).toBe(isCommitted);
+    await shrink();
+    if (isCommitted) {
+      world.kill(stays);
+      stays.disk.storage.setContent(file.path, stays.disk.contentOf(file.path).subarray(0, writtenBytes));
+      world.start(stays);
+    }
+    expect(await fate()).toEqual(folders);
+  });
+
   test('is deleted if one of two remaining ones is intact', async () => {
     const scene = await start();
     corrupt(scene);

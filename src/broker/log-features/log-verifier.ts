@@ -13,6 +13,7 @@ const BYTES_PER_MS = (256 * 1024 * 1024) / 1_000;
 const SLOW_BYTES_PER_MS = BYTES_PER_MS / 16;
 /** A segment that fails this many checks in a row counts as missing. */
 const TRIES_MAX = 3;
+const QUOTA_WAIT_MS = 100;
 const REMOTE_BYTES = 4 * 1024 * 1024;
 
 /** The records of a `RemovedReplica` on another broker. */
@@ -106,6 +107,7 @@ export class LogVerifier {
       let end: Offset | undefined = log.localLogStartOffset;
       let isRead: boolean;
       if (segment === undefined) {
+        while (remoteOf(log)?.mayRead === false && !isOver()) await watch.sleepers.sleep(QUOTA_WAIT_MS);
         isRead = await readRemote(log, offset, pace);
         if (isRead) end = readEnd;
       } else {
@@ -148,7 +150,7 @@ async function readRemote(log: UnifiedLog, startOffset: Offset, pace: CheckPace)
 async function hasFile({ local }: UnifiedLog, { log: file, writtenBytes }: LogSegment): Promise<boolean> {
   if (writtenBytes === 0) return true;
   try {
-    const identity = file.isOpen ? file.open().identity : file.identity;
+    const { identity } = file;
     await sameFile(await local.environment.disk.open(file.path, 'read'), identity).close();
     return true;
   } catch {

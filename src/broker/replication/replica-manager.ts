@@ -3,7 +3,9 @@ import type { Logger } from '../../common/base/logger.ts';
 import type { Uuid } from '../../common/base/uuid.ts';
 import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import type { LogAppendInfo } from '../log/append/log-append-info.ts';
-import type { LogManager, Removal } from '../log/directories/log-manager.ts';
+import type { LogManager } from '../log/directories/log-manager.ts';
+import type { Removal } from '../log/directories/removed-replicas.ts';
+import { removalOf } from './partition/removal.ts';
 import { type TopicPartition, topicPartitionKey } from '../log/format/topic-partition.ts';
 import type { UnifiedLog } from '../log/unified-log.ts';
 import { DirectoryId } from '../metadata/directory-id.ts';
@@ -586,10 +588,8 @@ export class ReplicaManager {
     let topic = this.topics.get(image.name);
     let partition = topic?.partitions.get(index);
     if (!registration.replicas.includes(this.options.brokerId)) {
-      if (partition === undefined) return;
-      const { leader } = partition.registration;
-      const isLeaderRemoved = leader >= 0 && !registration.replicas.includes(leader);
-      this.removePartition(topic!, partition, { isLeaderRemoved });
+      if (partition !== undefined)
+        this.removePartition(topic!, partition, removalOf(partition, registration));
       return;
     }
     if (config.remoteStorageEnable && !this.logManager.hasTier && partition?.log !== undefined) {

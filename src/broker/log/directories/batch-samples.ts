@@ -1,23 +1,29 @@
+import type { Offset } from '../../../common/base/int64.ts';
 import { MAGIC_V2, RECORD_BATCH_OVERHEAD, RecordBatch } from '../../../common/record/record-batch.ts';
 import type { Disk } from '../../../common/runtime/runtime.ts';
-import { LOG_SUFFIX } from '../format/log-file-names.ts';
+import { listDirectory } from '../disk/list-directory.ts';
+import { LOG_SUFFIX, offsetFromFileName } from '../format/log-file-names.ts';
 
 /**
- * The header of the first batch of each segment in a directory, unless compaction has changed that batch. Files that
- * cannot be read are left out.
+ * The header of the first batch of each segment that begins at `from` or later, in order, unless compaction has changed
+ * that batch. Rejects with `DiskError`.
  */
-export async function* batchSamples(disk: Disk, directory: string): AsyncGenerator<RecordBatch> {
-  const list = async () => disk.readDirectory?.(directory) ?? disk.readDirectorySync(directory);
-  for (const { name } of await list().catch(() => [])) {
-    if (!name.endsWith(LOG_SUFFIX)) continue;
-    const header = await readHeader(disk, `${directory}/${name}`).catch(() => undefined);
-    if (header !== undefined && isAsWritten(header)) yield header;
+export async function* batchSamples(
+  disk: Disk,
+  directory: string,
+  from: Offset,
+): AsyncGenerator<[baseOffset: Offset, sample: RecordBatch]> {
+  for (const name of (await listDirectory(disk, directory)).map(entry => entry.name).sort()) {
+    const baseOffset = offsetFromFileName(name);
+    if (baseOffset === undefined || baseOffset < from || !name.endsWith(LOG_SUFFIX)) continue;
+    const header = await readHeader(disk, `${directory}/${name}`);
+    if (header !== undefined && isAsWritten(header)) yield [baseOffset, header];
   }
 }
 
-/** Whether `batch` has other records than `sample` at its first offset. Offsets and leader epochs do not show that. */
-export function contradicts(batch: RecordBatch, sample: RecordBatch): boolean {
-  if (!isAsWritten(batch) || batch.baseOffset > sample.baseOffset) return false;
+/** Whether `batch`, which another replica returns for the first offset of `sample`, shows that it lacks those records. */
+export function contradicts(batch: RecordBatch, sample: RecordBatch, mayBeCompacted: boolean): boolean {
+  if (!isAsWritten(batch) || batch.baseOffset > sample.baseOffset) return !mayBeCompacted;
   return batch.baseOffset !== sample.baseOffset || batch.crc !== sample.crc;
 }
 

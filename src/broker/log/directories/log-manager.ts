@@ -29,7 +29,7 @@ import { LogRegistry } from './log-registry.ts';
 import { LogWriter, type WriteMode } from '../disk/log-writer.ts';
 import { writeTopicId } from '../format/partition-metadata-file.ts';
 import { PendingDeletions } from './pending-deletions.ts';
-import { RemovedReplicas, waitingDirectoryName } from './removed-replicas.ts';
+import { type Removal, RemovedReplicas, waitingDirectoryName } from './removed-replicas.ts';
 import { removeExceptSetAside } from './retired-directory.ts';
 import { reportStrayLogs } from './stray-logs.ts';
 import { ReplacementLogs } from './replacement-logs.ts';
@@ -91,13 +91,6 @@ export interface LogManagerOptions extends DescriptorLimits, LogDirectoriesOptio
   /** See `RepairPolicy.hasCopies`. Default: false. */
   readonly hasCopies?: (partition: TopicPartition) => boolean;
   readonly healing?: HealingRecorder | undefined;
-}
-
-/** Why a replica leaves this broker. */
-export interface Removal {
-  readonly isTopicDeleted?: boolean;
-  /** The same change has removed the partition's leader, which may be this replica. */
-  readonly isLeaderRemoved?: boolean;
 }
 
 const MIB = 1024 * 1024;
@@ -447,19 +440,16 @@ export class LogManager {
     for (const each of this.pendingDeletions) void each.clear();
   }
 
-  private retire(
-    log: UnifiedLog,
-    stray: boolean,
-    { isTopicDeleted = false, isLeaderRemoved = false }: Removal = {},
-  ): void {
-    const { topicPartition } = log;
+  private retire(log: UnifiedLog, stray: boolean, removal: Removal = {}): void {
+    const { topicPartition, topicId, highWatermark } = log;
+    const { isTopicDeleted = false, electedEpoch } = removal;
     const directory = this.directories.find(log.logDirectory);
     if (directory === undefined || directory.state.isOffline) return;
     directory.partitions--;
     const nameOf = stray ? strayDirectoryName : deleteDirectoryName;
     const waits = !stray && !isTopicDeleted && !log.isFuture && log.sizeInBytes > 0;
     const name = waits
-      ? waitingDirectoryName(log, isLeaderRemoved)
+      ? waitingDirectoryName(log, removal)
       : nameOf(topicPartition, uniqueId(this.environment));
     const path = `${directory.path}/${name}`;
     if (!stray && !waits)
@@ -469,8 +459,10 @@ export class LogManager {
       );
     log.local.retireTo(path);
     if (stray) void this.strayReports.get(directory.path)?.();
-    else if (waits) this.removed.add(directory, path, log.config.fileDeleteDelayMs, log.topicId);
-    else this.removeLater(path, log.config.fileDeleteDelayMs, directory, { isTopicDeleted });
+    else if (waits) {
+      const openTail = electedEpoch === undefined ? undefined : { electedEpoch, highWatermark };
+      this.removed.add(directory, path, log.config.fileDeleteDelayMs, { topicId, openTail });
+    } else this.removeLater(path, log.config.fileDeleteDelayMs, directory, { isTopicDeleted });
     // Remove the entries of this partition from the checkpoints, so that a new partition of the same name does not get
     // them.
     if (directory.checkpointsAreStale || !directory.checkpointsName(topicPartition)) return;

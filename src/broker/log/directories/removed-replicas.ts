@@ -18,6 +18,14 @@ import type { LogDirectory } from './log-directory.ts';
 
 const FACTS = new RegExp(`-(\\d+)\\.([0-9a-f]{32})s(\\d+)e(\\d+)l(\\d*)(k?)(g?)${WAITING_SUFFIX}$`);
 
+/** Why and how a replica leaves this broker. */
+export interface Removal {
+  readonly isTopicDeleted?: boolean;
+  readonly wasLeader?: boolean;
+  /** The leader epoch that the reassignment has begun with a clean election. */
+  readonly electedEpoch?: LeaderEpoch | undefined;
+}
+
 /** The directory of a replica that a reassignment has taken from this broker. */
 export interface RemovedReplica {
   readonly path: string;
@@ -27,9 +35,14 @@ export interface RemovedReplica {
   readonly partition: number;
   /** Its offsets [`start`, `end`) may be acknowledged. */
   readonly start: Offset;
-  readonly end: Offset;
+  end: Offset;
   /** The leader epoch of the last of them, or -1. */
   readonly epoch: LeaderEpoch;
+  /**
+   * Set until the leader of `electedEpoch` has told which records above `highWatermark` were never committed. It is not
+   * stored, so after a restart all of them count as acknowledged.
+   */
+  openTail?: { readonly electedEpoch: LeaderEpoch; readonly highWatermark: Offset } | undefined;
   /** It has records of its `KeptRange`. */
   readonly isKept: boolean;
   readonly mayHaveGaps: boolean;
@@ -43,14 +56,13 @@ export interface RemovedReplica {
 /**
  * The facts are in the name, so that one rename records them, also on a full disk. Apache Kafka sees a stray.
  *
- * A follower's high watermark lags, so any of its records may be acknowledged, and a leader that stays has them all.
- * If `isLeaderRemoved`, the next leader may lack uncommitted ones, and the old leader's directory stands for the rest.
+ * Only the leader knows which records are committed. A follower's high watermark lags, so it claims its whole log.
  */
-export function waitingDirectoryName(log: UnifiedLog, isLeaderRemoved: boolean): string {
+export function waitingDirectoryName(log: UnifiedLog, { wasLeader }: Removal): string {
   const { localLogStartOffset: start, highWatermark, logEndOffset, local } = log;
   // A leader knows its high watermark only from the start of its epoch on.
   const committedEnd = max64(highWatermark, local.leaderEpochCache.latest?.startOffset ?? 0);
-  const end = isLeaderRemoved ? min64(committedEnd, logEndOffset) : logEndOffset;
+  const end = wasLeader ? min64(committedEnd, logEndOffset) : logEndOffset;
   const { kept, hasGaps } = local.manifest;
   const epoch = end > start ? local.leaderEpochCache.epochForOffset(add64(end, -1)) : undefined;
   const flags =
@@ -76,8 +88,13 @@ export class RemovedReplicas {
     this.onSettled = onSettled;
   }
 
-  /** Returns `false` unless `path` has a {@link waitingDirectoryName}. Startup gives no `topicId`. */
-  add(directory: LogDirectory, path: string, deleteDelayMs: number, topicId?: Uuid): boolean {
+  /** Returns `false` unless `path` has a {@link waitingDirectoryName}. Startup knows no `topicId` and no `openTail`. */
+  add(
+    directory: LogDirectory,
+    path: string,
+    deleteDelayMs: number,
+    { topicId, openTail }: Partial<RemovedReplica> = {},
+  ): boolean {
     const [, partition, , from = '', to = '', epoch, kept, gaps] = FACTS.exec(path) ?? [];
     const [start, end] = [parseInt64(from), parseInt64(to)];
     if (start === undefined || end === undefined) return false;
@@ -89,6 +106,7 @@ export class RemovedReplicas {
       start,
       end,
       epoch: epoch ? Number(epoch) : -1,
+      openTail,
       isKept: kept === 'k',
       mayHaveGaps: gaps === 'g',
       deleteDelayMs,

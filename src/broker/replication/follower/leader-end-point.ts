@@ -33,7 +33,7 @@ export interface LeaderEndPoint {
 
 const FETCH = { request: FetchRequest, response: FetchResponse };
 const LIST_OFFSETS = { request: ListOffsetsRequest, response: ListOffsetsResponse };
-const EPOCH_ENDS = { request: OffsetForLeaderEpochRequest, response: OffsetForLeaderEpochResponse };
+export const EPOCH_ENDS = { request: OffsetForLeaderEpochRequest, response: OffsetForLeaderEpochResponse };
 
 /** A leader in another process. */
 export class RemoteLeaderEndPoint implements LeaderEndPoint {

@@ -6,7 +6,7 @@ import {
   fetchRequestOf,
   partitionAnswersOf,
 } from '../../../common/client/cluster/fetch.ts';
-import type { NetworkClient } from '../../../common/client/connection/network-client.ts';
+import type { HostAndPort, NetworkClient } from '../../../common/client/connection/network-client.ts';
 import { Errors, errorName } from '../../../common/protocol/errors.ts';
 import type { FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
@@ -22,8 +22,10 @@ import { LogRepairer } from '../../log-features/repair/log-repairer.ts';
 import { THIS_BROKER } from '../../log-features/repair/repair-attempt.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { isInternalTopic } from '../../metadata/topic-name.ts';
+import { EPOCH_ENDS } from '../../replication/follower/leader-end-point.ts';
 import { brokerEndPoint } from '../../replication/replication-options.ts';
-import { type OtherReplicas, ReplicaDisposal } from './replica-disposal.ts';
+import type { EpochQuery, OtherReplicas } from './replica-comparison.ts';
+import { ReplicaDisposal } from './replica-disposal.ts';
 import type { BrokerServices } from '../broker-services.ts';
 
 /** From this version on, a Fetch names its topic by id. */
@@ -147,14 +149,25 @@ export class BrokerRepairer implements OtherReplicas {
   }
 
   async fetch(brokerId: number, query: FetchQuery): Promise<FetchResponse> {
+    const request = fetchRequestOf({ ...query, ignoresDelay: true, isRepair: true });
+    return this.client.send(this.addressOf(brokerId), FETCH, request, {
+      timeoutMs: FETCH_TIMEOUT_MS,
+      minVersion: FIRST_VERSION_OF_TOPIC_IDS,
+    });
+  }
+
+  async epochEnd(brokerId: number, topic: string, query: EpochQuery) {
+    const request = { replicaId: this.services.nodeId, topics: [{ topic, partitions: [query] }] };
+    const options = { timeoutMs: FETCH_TIMEOUT_MS };
+    const { topics } = await this.client.send(this.addressOf(brokerId), EPOCH_ENDS, request, options);
+    return topics[0]?.partitions[0];
+  }
+
+  private addressOf(brokerId: number): HostAndPort {
     const { config, metadata } = this.services;
     const address = brokerEndPoint(metadata(), brokerId, config.interBrokerListenerName);
     if (address === undefined || metadata().cluster.broker(brokerId)?.fenced !== false)
       throw new Error('it is not running');
-    const request = fetchRequestOf({ ...query, ignoresDelay: true, isRepair: true });
-    return this.client.send(address, FETCH, request, {
-      timeoutMs: FETCH_TIMEOUT_MS,
-      minVersion: FIRST_VERSION_OF_TOPIC_IDS,
-    });
+    return address;
   }
 }

@@ -2,21 +2,17 @@ import type { BrokerEpoch } from '../../../common/base/int64.ts';
 import type { HostAndPort, NetworkClient } from '../../../common/client/connection/network-client.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
-  OffsetForLeaderEpochRequest,
-  OffsetForLeaderEpochResponse,
-} from '../../../common/protocol/messages/23-offset-for-leader-epoch.ts';
-import {
   AlterPartitionRequest,
   AlterPartitionResponse,
   NO_PARTITION_EPOCH,
 } from '../../../common/protocol/messages/56-alter-partition.ts';
+import { EPOCH_ENDS } from '../../replication/follower/leader-end-point.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
 import type { Timers } from '../../../common/runtime/runtime.ts';
 import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
 import { type Claim, type Verdict, Witness } from './witness.ts';
 import { groupBy } from '../../../common/base/collections/lists.ts';
 
-const EPOCH_ENDS = { request: OffsetForLeaderEpochRequest, response: OffsetForLeaderEpochResponse };
 const ALTER_PARTITION = { request: AlterPartitionRequest, response: AlterPartitionResponse };
 
 /** How long followers may be silent before the controller is asked too, ms. */

@@ -1,45 +1,37 @@
 import type { OpenHealing } from '../../../common/base/healing.ts';
-import {
-  type FetchPosition,
-  type FetchQuery,
-  partitionAnswersOf,
-} from '../../../common/client/cluster/fetch.ts';
-import { Errors, errorName } from '../../../common/protocol/errors.ts';
-import { type FetchResponse, Verdict } from '../../../common/protocol/messages/01-fetch.ts';
-import { storedBatchAt } from '../../../common/record/stored-batch.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
-import { AbsentError, type Copy, NoCopyError } from '../../log-features/repair/copy-source.ts';
-import { batchSamples, contradicts } from '../../log/directories/batch-samples.ts';
 import type { Fate, RemovedReplica } from '../../log/directories/removed-replicas.ts';
+import { isDiskError } from '../../log/disk/log-directory-state.ts';
 import type { BrokerServices } from '../broker-services.ts';
+import { type OtherReplicas, ReplicaComparison } from './replica-comparison.ts';
 
 const ROUND_MS = 500;
 /** It must stay below the time for which `SegmentEvidence` trusts a look into the tier. */
 const ASK_MAX_MS = 4_000;
-/** The clocks of two brokers may differ by this factor in their speed. */
-const DRIFT = 1.01;
 const BLOCKED_MS = 300_000;
 
-export interface OtherReplicas {
-  fetch(brokerId: number, query: FetchQuery): Promise<FetchResponse>;
-  /** As `CopySource.read`. */
-  read(brokerId: number, position: FetchPosition, maxBytes: number): Promise<Copy>;
+interface Asked {
+  readonly comparison: ReplicaComparison;
+  /** Monotonic clock. */
+  readonly nextMs: number;
+  readonly problem?: string;
 }
 
-/** The fate if no other replica gives a better response; `undefined` if this one must be asked again. */
-export function fateFor(replica: RemovedReplica, response: FetchResponse): Fate | undefined {
-  const { verdict } = response;
-  const [answer] = partitionAnswersOf(response);
-  if (answer === undefined || verdict === Verdict.PENDING) return undefined;
-  const startsLater = answer.logStartOffset > replica.start;
-  if (verdict !== Verdict.NONE) {
-    const isWhole = verdict === Verdict.WHOLE || (verdict === Verdict.WITH_GAPS && replica.mayHaveGaps);
-    return isWhole && !(replica.isKept && startsLater) ? 'delete' : 'stray';
-  }
-  // Apache Kafka and earlier releases only fetch. They verify no files, and do not tell why their log starts later.
-  if (answer.hasDiverged || answer.errorCode === Errors.OFFSET_OUT_OF_RANGE) return 'stray';
-  if (answer.errorCode !== Errors.NONE) return undefined;
-  return startsLater ? 'stray' : 'delete';
+/** Does not wait a second time for a broker that has given no response. */
+function skippingUnreachable(others: OtherReplicas): OtherReplicas {
+  const errors = new Map<number, unknown>();
+  const ask = async <T>(brokerId: number, send: () => Promise<T>): Promise<T> => {
+    if (errors.has(brokerId)) throw errors.get(brokerId);
+    return send().catch(error => {
+      errors.set(brokerId, error);
+      throw error;
+    });
+  };
+  return {
+    fetch: (id, query) => ask(id, () => others.fetch(id, query)),
+    epochEnd: (id, topic, query) => ask(id, () => others.epochEnd(id, topic, query)),
+    read: (id, position, maxBytes) => others.read(id, position, maxBytes),
+  };
 }
 
 /** Asks the remaining replicas about each {@link RemovedReplica} of a broker, and then deletes or keeps it. */
@@ -49,7 +41,7 @@ export class ReplicaDisposal {
   private readonly services: BrokerServices;
   private readonly others: OtherReplicas;
   private readonly signal: AbortSignal;
-  private readonly asked = new WeakMap<RemovedReplica, { nextMs: number; problem?: string }>();
+  private readonly asked = new WeakMap<RemovedReplica, Asked>();
 
   constructor(services: BrokerServices, others: OtherReplicas, signal: AbortSignal) {
     this.services = services;
@@ -72,71 +64,44 @@ export class ReplicaDisposal {
     const { waiting } = this.services.logManager.removed;
     do {
       await sleep(timers, ROUND_MS, signal);
-      const unreachable = new Map<number, Error>();
+      const others = skippingUnreachable(this.others);
       for (const replica of [...waiting]) {
         // The first wait lets all removed replicas of a partition share one check.
         const dueMs = this.asked.get(replica)?.nextMs ?? replica.sinceMs + ROUND_MS / 2;
-        if (!signal.aborted && clock.monotonicMs() >= dueMs) await this.decide(replica, unreachable);
+        if (!signal.aborted && clock.monotonicMs() >= dueMs) await this.decide(replica, others);
       }
     } while (waiting.size > 0 && !signal.aborted);
     this.running = undefined;
   }
 
-  private async decide(replica: RemovedReplica, unreachable: Map<number, Error>): Promise<void> {
-    const { metadata, runtime } = this.services;
-    const { topicId, partition, start, end, epoch } = replica;
+  private async decide(replica: RemovedReplica, others: OtherReplicas): Promise<void> {
+    const { metadata, runtime, logManager } = this.services;
+    const { topicId, partition, directory } = replica;
+    // The files of an offline log directory stay as they are, and wait again after a restart.
+    if (directory.state.isOffline) return void logManager.removed.waiting.delete(replica);
     const topic = topicId === undefined ? undefined : metadata().topics.topicById(topicId);
     if (!topic && replica.hasSeenTopic) return this.settle(replica, 'delete', 'its topic is deleted');
     if (!topic?.partitions[partition]) return this.settle(replica, 'stray', 'its topic is unknown');
     replica.hasSeenTopic = true;
-    const { isr, leader } = topic.partitions[partition];
-    const ageMs = (): number => runtime.clock.monotonicMs() - replica.sinceMs;
-    const nextMs = runtime.clock.monotonicMs() + Math.min(ageMs() / 10, ASK_MAX_MS);
+    const { isr, leader, leaderEpoch } = topic.partitions[partition];
+    const nowMs = runtime.clock.monotonicMs();
     const place = { topic: topic.name, topicId: topic.id, partition };
-    const positions = [{ ...place, offset: end, logStartOffset: start, lastFetchedEpoch: epoch }];
+    const comparison =
+      this.asked.get(replica)?.comparison ?? new ReplicaComparison(logManager.environment, replica, place);
+    const asked = { comparison, nextMs: nowMs + Math.min((nowMs - replica.sinceMs) / 10, ASK_MAX_MS) };
     let problem = leader < 0 ? 'the partition has no leader' : undefined;
+    const noteProblem = (id: number) => (error: Error) => {
+      problem = `${isDiskError(error) ? 'its own files' : `broker ${id}`}: ${error.message}`;
+    };
+    if (leader >= 0) await comparison.closeTail(others, leader, leaderEpoch).catch(noteProblem(leader));
     // New replicas are last in the ISR, and serve no clients yet.
     for (const id of isr.toReversed()) {
-      const query = { positions, maxBytes: 1, removedAgoMs: Math.ceil(ageMs() * DRIFT) };
-      const response =
-        unreachable.get(id) ?? (await this.others.fetch(id, query).catch((error: Error) => error));
-      if (response instanceof Error) {
-        unreachable.set(id, response);
-        problem = `broker ${id}: ${response.message}`;
-      } else if (response.verdict === Verdict.PENDING) return void this.asked.set(replica, { nextMs });
-      else {
-        const fate = fateFor(replica, response);
-        const { errorCode } = partitionAnswersOf(response)[0] ?? response;
-        if (fate === undefined) problem = `broker ${id}: ${errorName(errorCode)}`;
-        const isSame =
-          fate === 'delete' && (await this.hasSameSamples(id, replica, place).catch((error: Error) => error));
-        if (isSame instanceof Error) problem = `broker ${id}: ${isSame.message}`;
-        else if (isSame) return this.settle(replica, 'delete', `broker ${id} has its records`);
-      }
+      const fate = await comparison.fateAt(others, id).catch(noteProblem(id));
+      if (fate === 'pending') return void this.asked.set(replica, asked);
+      if (fate === 'delete') return this.settle(replica, fate, `broker ${id} has its records`);
     }
-    if (problem !== undefined) this.asked.set(replica, { nextMs, problem });
+    if (problem !== undefined) this.asked.set(replica, { ...asked, problem });
     else await this.settle(replica, 'stray', 'no replica in sync has shown that it has all of its records');
-  }
-
-  /** Valid files of another partition, which an operator has put there, can have the right offsets and epochs. */
-  private async hasSameSamples(
-    brokerId: number,
-    { path, start, end }: RemovedReplica,
-    place: Omit<FetchPosition, 'offset'>,
-  ): Promise<boolean> {
-    for await (const sample of batchSamples(this.services.logManager.environment.disk, path)) {
-      const { baseOffset: offset } = sample;
-      if (offset < start || offset >= end) continue;
-      try {
-        const batch = storedBatchAt((await this.others.read(brokerId, { ...place, offset }, 1)).records, 0);
-        if (batch !== undefined && contradicts(batch, sample)) return false;
-      } catch (error) {
-        if (!(error instanceof NoCopyError)) throw error;
-        // Retention may have passed the offset.
-        if (!(error instanceof AbsentError)) return false;
-      }
-    }
-    return true;
   }
 
   private async settle(replica: RemovedReplica, fate: Fate, reason: string): Promise<void> {
@@ -167,7 +132,8 @@ export class ReplicaDisposal {
         evidence: { waitingReplicas: waiting.length, first: first.path, ...(problem && { problem }) },
         ...(problem && {
           advice:
-            'Bring the remaining replicas back. A broker of Apache Kafka needs this broker to have Read on the topic.',
+            'Bring the remaining replicas back, or make the named file readable. A broker of Apache Kafka needs this ' +
+            'broker to have Read on the topic.',
         }),
       },
     ];

@@ -2,18 +2,18 @@ import { expect, test } from 'vitest';
 import { batchOf, openLog, TP } from '../log-fixture.ts';
 
 test.each([
-  ['stays', 1, 5],
-  ['is removed too', 1, 3],
-  ['is removed too', 4, 4],
+  ['follower', 1, 5],
+  ['leader', 1, 3],
+  ['leader', 4, 4],
 ])(
-  'if the leader %s, a removed replica with the high watermark %i claims the offsets up to %i',
-  async (leader, highWatermark, end) => {
+  'a removed %s with the high watermark %i claims the offsets up to %i',
+  async (role, highWatermark, end) => {
     const { log, manager, runtime } = await openLog();
     log.appendAsLeader(batchOf({ count: 3 }), 0);
     for (let count = 0; count < 2; count++) log.appendAsLeader(batchOf(), 1);
     await runtime.settle();
     log.updateHighWatermark(highWatermark);
-    manager.asyncDelete(TP, { isLeaderRemoved: leader !== 'stays' });
+    manager.asyncDelete(TP, { wasLeader: role === 'leader' });
     expect([...manager.removed.waiting]).toMatchObject([{ start: 0, end }]);
   },
 );
