@@ -13,8 +13,10 @@ const NAMED_MAX = 10;
 
 /** The state of the disks of a broker that has no log. */
 interface Remains {
-  /** The number of removed replicas that are not verified yet. */
-  readonly waiting: number;
+  /** A line of progress, while removed replicas are not verified yet. */
+  readonly waiting: string | undefined;
+  /** The log directories that the broker has listed. */
+  readonly listed: readonly string[];
   /** A sentence for each reason why the disks may still have the only copy of some records. */
   readonly doubts: readonly string[];
 }
@@ -49,8 +51,9 @@ export async function awaitRemovedReplicas(
       await emptyAgain();
       continue;
     }
-    if (remains.waiting === 0) return remains.doubts;
-    const line = `Waiting until other brokers have verified the records of ${remains.waiting} partitions`;
+    const { waiting: line, doubts, listed } = remains;
+    if (listed.length > 0) context.print(`Checked ${listed.join(', ')}, and no disk outside log.dirs`);
+    if (line === undefined) return doubts;
     if (line !== shown) context.print(line);
     shown = line;
     retry = patience();
@@ -61,7 +64,7 @@ export async function awaitRemovedReplicas(
 async function remainsOf(client: ClusterClient, broker: BrokerDescription): Promise<Remains | undefined> {
   if ((await replicaSizes(client, broker)).size > 0) return undefined;
   const waiting = await waitingAt(client, broker);
-  if (waiting > 0) return { waiting, doubts: [] };
+  if (waiting !== undefined) return { waiting, listed: [], doubts: [] };
   const { results, directories } = await askForLogDirs(client, broker, true);
   if (results.some(({ topics }) => topics.some(({ partitions }) => partitions.length > 0))) return undefined;
   const doubts = results
@@ -73,21 +76,25 @@ async function remainsOf(client: ClusterClient, broker: BrokerDescription): Prom
     );
   else if (directories.length > 0) {
     const more = directories.length > NAMED_MAX ? ` and ${directories.length - NAMED_MAX} more` : '';
-    doubts.push(
-      `Broker ${broker.id} keeps stray replicas or set-aside files: ${directories.slice(0, NAMED_MAX).join(', ')}${more}.`,
-    );
+    // A `-delete` directory with set-aside files is about to become a `-stray` one.
+    const paths = directories.slice(0, NAMED_MAX).map(path => path.replace(/-delete$/, '-*'));
+    doubts.push(`Broker ${broker.id} keeps stray replicas or set-aside files: ${paths.join(', ')}${more}.`);
   }
-  return { waiting, doubts };
+  const online = results.filter(({ errorCode }) => errorCode === Errors.NONE).map(({ logDir }) => logDir);
+  return { waiting, listed: directories === null ? [] : online, doubts };
 }
 
-/** A report that the broker has left out counts as 0. The listing then shows the directories. */
-async function waitingAt(client: ClusterClient, broker: BrokerDescription): Promise<number> {
+/** See {@link Remains.waiting}. If the broker has left its report out, the listing still shows the directories. */
+async function waitingAt(client: ClusterClient, broker: BrokerDescription): Promise<string | undefined> {
   const reports = await healingAt(client, broker).catch(error => {
     if (error instanceof KafkaError && error.code === Errors.UNSUPPORTED_VERSION) return [];
     throw error;
   });
   const report = reports.find(({ details }) => 'waitingReplicas' in details);
-  if (report?.state === 'blocked')
+  if (report === undefined) return undefined;
+  if (report.state === 'blocked')
     throw new ToolError(`${healingText(report)} ${report.advice} Then run this again`);
-  return Number(report?.details['waitingReplicas'] ?? 0);
+  const { waitingReplicas, problem } = report.details;
+  const reason = problem === undefined ? '' : ` (${problem})`;
+  return `Waiting until other brokers have verified the records of ${waitingReplicas} partitions${reason}`;
 }

@@ -171,7 +171,7 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
 
   test.each([
     ['is stopped', /^Broker 3 is not running, so its disks were not checked/],
-    ['has set files aside', /set-aside files: .*orders-0\.\w+-(delete|stray)\.$/],
+    ['has set files aside', /set-aside files: .*orders-0\.\w+-(\*|stray)\.$/],
     ['has a directory that it has not loaded', /set-aside files: .*old-0\.$/],
   ])('decommission does not call a broker empty that %s', async (state, reason) => {
     const { cluster, kafka, admin, tool, context, printed } = await start({ brokers: 3 });
