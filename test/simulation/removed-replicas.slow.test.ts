@@ -143,6 +143,22 @@ describe('a replica that a reassignment removes', { timeout: 120_000 }, () => {
     expect(await fate()).toEqual(folders);
   });
 
+  test.each([
+    ['has lost a segment with its manifest', ['-stray']],
+    ['is intact', []],
+  ])(
+    'is compared by its records if it was once compacted, and the remaining one %s',
+    async (state, folders) => {
+      const scene = await start();
+      logOf(scene.leaves).local.cleanerCheckpoint = 1;
+      await scene.shrink();
+      scene.world.kill(scene.stays);
+      if (state !== 'is intact') remove(scene, 1, /watched-0\/.*manifest/);
+      scene.world.start(scene.stays);
+      expect(await scene.fate()).toEqual(folders);
+    },
+  );
+
   test('is deleted if one of two remaining ones is intact', async () => {
     const scene = await start();
     corrupt(scene);

@@ -340,7 +340,7 @@ export class LogManager {
     }
   }
 
-  private configOf(topic: string): LogConfig {
+  configOf(topic: string): LogConfig {
     return this.options.configOf?.(topic) ?? this.options.defaultConfig;
   }
 

@@ -95,7 +95,7 @@ export class BrokerRepairer implements OtherReplicas {
     const stopped = this.repairer.stop();
     this.stopping.abort();
     this.client.close();
-    await Promise.all([stopped, this.disposal.running]);
+    await Promise.all([stopped, this.disposal.ended()]);
   }
 
   private leaderOf({ topicPartition: { topic, partition } }: UnifiedLog): string | undefined {

@@ -1,4 +1,4 @@
-import { add64, type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
+import { type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import {
   type FetchPosition,
   type FetchQuery,
@@ -9,14 +9,18 @@ import { type FetchResponse, Verdict } from '../../../common/protocol/messages/0
 import { storedBatchAt } from '../../../common/record/stored-batch.ts';
 import type { DiskError } from '../../../common/runtime/runtime.ts';
 import { type Copy, CorruptCopyError } from '../../log-features/repair/copy-source.ts';
-import { batchSamples, contradicts } from '../../log/directories/batch-samples.ts';
+import { batchSample, segmentFiles } from '../../log-features/comparison/batch-samples.ts';
+import { STEP_BYTES } from '../../log-features/comparison/digest-task.ts';
+import { RecordComparison } from '../../log-features/comparison/record-comparison.ts';
 import type { Fate, RemovedReplica } from '../../log/directories/removed-replicas.ts';
-import type { LogEnvironment } from '../../log/state/log-environment.ts';
+import type { LogManager } from '../../log/directories/log-manager.ts';
 
 /** The clocks of two brokers may differ by this factor in their speed. */
 const DRIFT = 1.01;
-/** After this time, a comparison of batches lets the other removed replicas go first. */
-const SAMPLING_MS = 2_000;
+/** An agreement counts for this long, because the other broker may have been away since. */
+const AGREEMENT_MS = 60_000;
+/** After an error, a comparison pauses for this multiple of the time that it has taken. */
+const PAUSE_FACTOR = 4;
 
 export interface EpochQuery {
   readonly partition: number;
@@ -38,6 +42,24 @@ export interface OtherReplicas {
 
 type Place = Omit<FetchPosition, 'offset'>;
 
+/** The parts that all comparisons of a broker share. */
+export interface ComparisonContext {
+  readonly logManager: LogManager;
+  readonly signal: AbortSignal;
+  /** One comparison of each kind runs at a time. These never reject. */
+  readonly queues: Record<'samples' | 'records', Promise<void>>;
+}
+
+/** The comparison of the contents with one broker's. */
+interface Attempt {
+  /** The last verdict shows that the records below this offset were deleted on purpose. */
+  from: Offset;
+  /** An error stays until the next attempt has ended. */
+  result: Fate | 'pending' | Error;
+  /** When the next attempt may begin. Monotonic clock. */
+  expiresMs: number;
+}
+
 /** The fate if no other replica gives a better response; `undefined` if this one must be asked again. */
 export function fateFor(replica: RemovedReplica, response: FetchResponse): Fate | undefined {
   const { verdict } = response;
@@ -56,14 +78,13 @@ export function fateFor(replica: RemovedReplica, response: FetchResponse): Fate 
 
 /** Compares a removed replica with the remaining ones. A rejection shows nothing: the caller must ask again. */
 export class ReplicaComparison {
-  private readonly environment: LogEnvironment;
+  private readonly context: ComparisonContext;
   private readonly replica: RemovedReplica;
   private readonly place: Place;
-  /** By broker: the samples of the segments that begin below this offset have agreed. */
-  private readonly sampledUpTo = new Map<number, Offset>();
+  private readonly attempts = new Map<number, Attempt>();
 
-  constructor(environment: LogEnvironment, replica: RemovedReplica, place: Place) {
-    this.environment = environment;
+  constructor(context: ComparisonContext, replica: RemovedReplica, place: Place) {
+    this.context = context;
     this.replica = replica;
     this.place = place;
   }
@@ -87,7 +108,7 @@ export class ReplicaComparison {
   /** The fate if no other replica gives a better one. `pending`: the broker's check or the comparison goes on. */
   async fateAt(others: OtherReplicas, brokerId: number): Promise<Fate | 'pending'> {
     const { start, end, epoch, sinceMs } = this.replica;
-    const removedAgoMs = Math.ceil((this.environment.runtime.clock.monotonicMs() - sinceMs) * DRIFT);
+    const removedAgoMs = Math.ceil((this.nowMs - sinceMs) * DRIFT);
     const positions = [{ ...this.place, offset: end, logStartOffset: start, lastFetchedEpoch: epoch }];
     const response = await others.fetch(brokerId, { positions, maxBytes: 1, removedAgoMs });
     if (response.verdict === Verdict.PENDING) return 'pending';
@@ -95,34 +116,62 @@ export class ReplicaComparison {
     const fate = fateFor(this.replica, response);
     if (fate === undefined) throw new Error(errorName((answer ?? response).errorCode));
     if (fate === 'stray') return fate;
+    const attempt = this.attempts.get(brokerId) ?? { from: start, result: 'pending', expiresMs: -Infinity };
+    this.attempts.set(brokerId, attempt);
+    attempt.from = max64(start, answer!.logStartOffset);
+    if (this.nowMs >= attempt.expiresMs) {
+      const { queues } = this.context;
+      const kind = this.replica.mayHaveGaps ? 'records' : 'samples';
+      attempt.expiresMs = Infinity;
+      if (attempt.result === 'delete') attempt.result = 'pending';
+      queues[kind] = queues[kind].then(() => this.run(attempt, others, brokerId));
+    }
+    if (typeof attempt.result !== 'string') throw attempt.result;
+    return attempt.result;
+  }
+
+  private get nowMs(): number {
+    return this.context.logManager.environment.runtime.clock.monotonicMs();
+  }
+
+  private async run(attempt: Attempt, others: OtherReplicas, brokerId: number): Promise<void> {
+    const { logManager, signal } = this.context;
+    const { path, end, mayHaveGaps, directory } = this.replica;
+    const read = (offset: Offset) =>
+      others.read(brokerId, { ...this.place, offset }, mayHaveGaps ? STEP_BYTES : 1);
+    const startMs = this.nowMs;
     try {
-      return await this.compareSamples(others, brokerId, max64(start, answer!.logStartOffset));
+      signal.throwIfAborted();
+      await directory.state.changesDone(directory.path);
+      const isCompacted = logManager.configOf(this.place.topic).cleanupPolicy.has('compact');
+      const agrees = mayHaveGaps
+        ? new RecordComparison(logManager.environment, { path, end, read, isCompacted, signal }).agreesFrom(
+            attempt.from,
+          )
+        : this.samplesAgree(attempt, read);
+      attempt.result = (await agrees) ? 'delete' : 'stray';
     } catch (error) {
       // ENOENT: an operator is removing the files.
-      if (error instanceof CorruptCopyError || (error as DiskError).code === 'ENOENT') return 'stray';
-      throw error;
+      const isFinal = error instanceof CorruptCopyError || (error as DiskError).code === 'ENOENT';
+      attempt.result = isFinal ? 'stray' : (error as Error);
     }
+    const { nowMs } = this;
+    if (attempt.result !== 'stray')
+      attempt.expiresMs =
+        nowMs + (attempt.result === 'delete' ? AGREEMENT_MS : (nowMs - startMs) * PAUSE_FACTOR);
   }
 
   /** Valid files of another partition, which an operator has put there, can have the right offsets and epochs. */
-  private async compareSamples(
-    others: OtherReplicas,
-    brokerId: number,
-    from: Offset,
-  ): Promise<Fate | 'pending'> {
-    const { disk, runtime } = this.environment;
-    const { path, end, mayHaveGaps, directory } = this.replica;
-    await directory.state.changesDone(directory.path);
-    const pauseMs = runtime.clock.monotonicMs() + SAMPLING_MS;
-    for await (const [baseOffset, sample] of batchSamples(disk, path, this.sampledUpTo.get(brokerId) ?? 0)) {
-      const { baseOffset: offset } = sample;
-      if (offset < from || offset >= end) continue;
-      const batch = storedBatchAt((await others.read(brokerId, { ...this.place, offset }, 1)).records, 0);
-      if (batch === undefined) throw new Error(`it sends no records at offset ${offset}`);
-      if (contradicts(batch, sample, mayHaveGaps)) return 'stray';
-      this.sampledUpTo.set(brokerId, add64(baseOffset, 1));
-      if (runtime.clock.monotonicMs() > pauseMs) return 'pending';
+  private async samplesAgree(attempt: Attempt, read: (offset: Offset) => Promise<Copy>): Promise<boolean> {
+    const { disk } = this.context.logManager.environment;
+    for (const { path } of await segmentFiles(disk, this.replica.path)) {
+      const sample = await batchSample(disk, path);
+      if (sample === undefined || sample.baseOffset < attempt.from || sample.baseOffset >= this.replica.end)
+        continue;
+      const batch = storedBatchAt((await read(sample.baseOffset)).records, 0);
+      if (batch === undefined) throw new Error(`it sends no records at offset ${sample.baseOffset}`);
+      if (batch.baseOffset !== sample.baseOffset || batch.crc !== sample.crc) return false;
     }
-    return 'delete';
+    return true;
   }
 }

@@ -1,9 +1,8 @@
 import type { OpenHealing } from '../../../common/base/healing.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import type { Fate, RemovedReplica } from '../../log/directories/removed-replicas.ts';
-import { isDiskError } from '../../log/disk/log-directory-state.ts';
 import type { BrokerServices } from '../broker-services.ts';
-import { type OtherReplicas, ReplicaComparison } from './replica-comparison.ts';
+import { type ComparisonContext, type OtherReplicas, ReplicaComparison } from './replica-comparison.ts';
 
 const ROUND_MS = 500;
 /** It must stay below the time for which `SegmentEvidence` trusts a look into the tier. */
@@ -36,30 +35,37 @@ function skippingUnreachable(others: OtherReplicas): OtherReplicas {
 
 /** Asks the remaining replicas about each {@link RemovedReplica} of a broker, and then deletes or keeps it. */
 export class ReplicaDisposal {
-  /** Set while replicas wait. It resolves soon after `signal` is aborted, and never rejects. */
-  running: Promise<void> | undefined;
+  /** Set while replicas wait. */
+  private running: Promise<void> | undefined;
+  private readonly context: ComparisonContext;
   private readonly services: BrokerServices;
   private readonly others: OtherReplicas;
-  private readonly signal: AbortSignal;
   private readonly asked = new WeakMap<RemovedReplica, Asked>();
 
   constructor(services: BrokerServices, others: OtherReplicas, signal: AbortSignal) {
     this.services = services;
     this.others = others;
-    this.signal = signal;
+    const queues = { samples: Promise.resolve(), records: Promise.resolve() };
+    this.context = { logManager: services.logManager, signal, queues };
   }
 
   start(): void {
     const { removed, environment } = this.services.logManager;
     environment.healing?.addSource(() => this.describe());
     removed.onAdded = () => {
-      if (!this.signal.aborted) this.running ??= this.run();
+      if (!this.context.signal.aborted) this.running ??= this.run();
     };
     if (removed.waiting.size > 0) removed.onAdded();
   }
 
+  /** Resolves soon after `signal` is aborted, and never rejects. */
+  async ended(): Promise<void> {
+    await this.running;
+    await Promise.all(Object.values(this.context.queues));
+  }
+
   private async run(): Promise<void> {
-    const { signal } = this;
+    const { signal } = this.context;
     const { timers, clock } = this.services.runtime;
     const { waiting } = this.services.logManager.removed;
     do {
@@ -87,11 +93,11 @@ export class ReplicaDisposal {
     const nowMs = runtime.clock.monotonicMs();
     const place = { topic: topic.name, topicId: topic.id, partition };
     const comparison =
-      this.asked.get(replica)?.comparison ?? new ReplicaComparison(logManager.environment, replica, place);
+      this.asked.get(replica)?.comparison ?? new ReplicaComparison(this.context, replica, place);
     const asked = { comparison, nextMs: nowMs + Math.min((nowMs - replica.sinceMs) / 10, ASK_MAX_MS) };
     let problem = leader < 0 ? 'the partition has no leader' : undefined;
     const noteProblem = (id: number) => (error: Error) => {
-      problem = `${isDiskError(error) ? 'its own files' : `broker ${id}`}: ${error.message}`;
+      problem = `no comparison with broker ${id}: ${error.message}`;
     };
     if (leader >= 0) await comparison.closeTail(others, leader, leaderEpoch).catch(noteProblem(leader));
     // New replicas are last in the ISR, and serve no clients yet.

@@ -50,8 +50,13 @@ async function start(logStartOffset = 0) {
       return { records: batches[Number(offset)]! };
     },
   };
-  const comparison = new ReplicaComparison(manager.environment, replica, { ...TP, topicId: ZERO_UUID });
-  return { disk: runtime.disk, replica, batches, asked, others, comparison };
+  const queues = { samples: Promise.resolve(), records: Promise.resolve() };
+  const context = { logManager: manager, signal: new AbortController().signal, queues };
+  const comparison = new ReplicaComparison(context, replica, { ...TP, topicId: ZERO_UUID });
+  const fate = () => comparison.fateAt(others, 2).finally(() => queues.samples);
+  /** The first call only starts the comparison. */
+  const ask = () => fate().then(fate, fate);
+  return { runtime, disk: runtime.disk, replica, batches, asked, others, comparison, ask };
 }
 
 test.each([
@@ -59,19 +64,19 @@ test.each([
   ['open', 'EACCES'],
   ['read', 'EIO'],
 ])('a removed replica is not deleted while %s fails with %s', async (failing, code) => {
-  const { disk, others, comparison } = await start();
+  const { disk, ask } = await start();
   disk.fault = operation => (operation === failing ? { code } : undefined);
-  await expect(comparison.fateAt(others, 2)).rejects.toThrow(code);
+  await expect(ask()).rejects.toThrow(code);
   disk.fault = undefined;
-  expect(await comparison.fateAt(others, 2)).toBe('delete');
+  expect(await ask()).toBe('delete');
 });
 
-test('an empty response shows nothing, and the comparison resumes at its offset', async () => {
-  const { batches, asked, others, comparison } = await start();
+test('an empty response shows nothing', async () => {
+  const { batches, ask } = await start();
   const [withheld] = batches.splice(1, 1, Buffer.alloc(0));
-  await expect(comparison.fateAt(others, 2)).rejects.toThrow('it sends no records at offset 1');
+  await expect(ask()).rejects.toThrow('it sends no records at offset 1');
   batches[1] = withheld!;
-  expect([await comparison.fateAt(others, 2), asked]).toEqual(['delete', [0, 1, 1, 2]]);
+  expect(await ask()).toBe('delete');
 });
 
 test.each([
@@ -79,20 +84,28 @@ test.each([
   ['starts behind', new AbsentError(0, 2), 'unknown'],
   ['is corrupt at', new CorruptCopyError('corrupt'), 'stray'],
 ])('a replica that %s a sample after its verdict does not agree', async (_, error, fate) => {
-  const { others, comparison } = await start();
+  const { others, ask } = await start();
   others.read = () => Promise.reject(error);
-  expect(await comparison.fateAt(others, 2).catch(() => 'unknown')).toBe(fate);
+  expect(await ask().catch(() => 'unknown')).toBe(fate);
 });
 
 test('records that the verdict shows to be deleted on purpose are not compared', async () => {
-  const { asked, others, comparison } = await start(2);
-  expect([await comparison.fateAt(others, 2), asked]).toEqual(['delete', [2]]);
+  const { asked, ask } = await start(2);
+  expect([await ask(), asked]).toEqual(['delete', [2]]);
 });
 
 test('a gap in the place of a sample is a loss in a log that was never compacted', async () => {
-  const { batches, others, comparison } = await start();
+  const { batches, ask } = await start();
   batches[1] = batches[2]!;
-  expect(await comparison.fateAt(others, 2)).toBe('stray');
+  expect(await ask()).toBe('stray');
+});
+
+test('an old agreement is not used', async () => {
+  const { runtime, batches, ask } = await start();
+  expect(await ask()).toBe('delete');
+  batches[1] = batches[2]!;
+  await runtime.advance(61_000);
+  expect(await ask()).toBe('stray');
 });
 
 test.each([

@@ -1,0 +1,107 @@
+import { INT64_MAX, max64, type Offset } from '../../../common/base/int64.ts';
+import { sleep } from '../../../common/runtime/waits.ts';
+import type { HashSecret } from '../../log/cleaner/key-hash.ts';
+import type { ScanPlace } from '../../log/segment/batch-reader.ts';
+import type { LogEnvironment } from '../../log/state/log-environment.ts';
+import type { CopySource } from '../repair/copy-source.ts';
+import { segmentFiles } from './batch-samples.ts';
+import { DIGEST_TASK, type DigestInput, type Digests, digestsIn, type RecordDigest } from './digest-task.ts';
+import { MissingRecords } from './missing-records.ts';
+
+const BYTES_PER_MS = 50_000;
+/** The keys of missing records in memory. More of them take further passes. */
+const KEYS_MAX = 250_000;
+
+export interface ComparedLogs {
+  /** The directory of the removed replica, and the end of its records that count. */
+  readonly path: string;
+  readonly end: Offset;
+  /** Reads the remaining replica. */
+  readonly read: CopySource['read'];
+  /** Whether the topic's policy includes compaction now. */
+  readonly isCompacted: boolean;
+  readonly signal: AbortSignal;
+  readonly keysMax?: number;
+}
+
+/**
+ * Compares two replicas record by record. Each is compacted at its own times, and without a manifest only the keys tell
+ * a gap of compaction from a lost segment.
+ */
+export class RecordComparison {
+  private readonly environment: LogEnvironment;
+  private readonly logs: ComparedLogs;
+  private readonly secret: HashSecret;
+
+  constructor(environment: LogEnvironment, logs: ComparedLogs) {
+    this.environment = environment;
+    this.logs = logs;
+    const secret = environment.runtime.random.bytes(8);
+    this.secret = [secret.readInt32LE(0), secret.readInt32LE(4)];
+  }
+
+  /** Whether the remaining replica has all records from `start` on that compaction keeps. Rejects if a read fails. */
+  async agreesFrom(start: Offset): Promise<boolean> {
+    let from: Offset | undefined = start;
+    while (from !== undefined && from < this.logs.end) from = await this.pass(from);
+    return from !== undefined;
+  }
+
+  /** Resolves with the offset up to which the replicas agree; `undefined` if they do not. */
+  private async pass(from: Offset): Promise<Offset | undefined> {
+    const { isCompacted, keysMax = KEYS_MAX } = this.logs;
+    const { background } = this.environment.runtime.turns;
+    const missing = new MissingRecords(isCompacted);
+    const [ours, theirs] = [this.ownRecords(from), this.otherRecords(from)];
+    let [own, other] = [(await ours.next()).value, (await theirs.next()).value];
+    let { end } = this.logs;
+    for (const isOver = background.begin(); missing.size > 0 || (own && own.offset < end); ) {
+      const record = own && !(other && other.offset < own.offset) ? own : other;
+      if (!record) return undefined;
+      const twin = other?.offset === record.offset ? other : undefined;
+      if (twin && (twin.key !== record.key || twin.value !== record.value)) return undefined;
+      if (missing.size >= keysMax && record.offset < end) end = record.offset;
+      missing.take(record, !twin && record.offset < end);
+      if (record === own) own = (await ours.next()).value;
+      if (twin) other = (await theirs.next()).value;
+      if (isOver()) await background.next();
+    }
+    return end;
+  }
+
+  private async *ownRecords(start: Offset): AsyncGenerator<RecordDigest, undefined> {
+    const files = await segmentFiles(this.environment.disk, this.logs.path);
+    for (const [slot, { baseOffset, path }] of files.entries()) {
+      if ((files[slot + 1]?.baseOffset ?? INT64_MAX) <= start) continue;
+      for (let from: ScanPlace = { position: 0, offset: baseOffset }; ; ) {
+        const digests = await this.digest(path, from);
+        if (digests.next.position === from.position) break;
+        from = digests.next;
+        for (const each of digestsIn(digests))
+          if (each.offset >= start && each.offset < this.logs.end) yield each;
+      }
+    }
+  }
+
+  /** Goes on to the high watermark, because later records may have replaced the missing ones. */
+  private async *otherRecords(start: Offset): AsyncGenerator<RecordDigest, undefined> {
+    const { read, signal } = this.logs;
+    for (let offset = start, end = this.logs.end; offset < end; ) {
+      const { records, highWatermark = 0 } = await read(offset);
+      // A view would send the whole memory behind it to the worker.
+      const digests = await this.digest(new Uint8Array(records), { position: 0, offset });
+      if (digests.next.offset <= offset) throw new Error(`it sends no records at offset ${offset}`);
+      end = max64(this.logs.end, highWatermark);
+      for (const each of digestsIn(digests)) if (each.offset >= offset && each.offset < end) yield each;
+      offset = digests.next.offset;
+      if (records.length >= BYTES_PER_MS)
+        await sleep(this.environment.runtime.timers, Math.ceil(records.length / BYTES_PER_MS), signal);
+    }
+  }
+
+  private digest(source: DigestInput['source'], from: ScanPlace): Promise<Digests> {
+    this.logs.signal.throwIfAborted();
+    const input: DigestInput = { secret: this.secret, source, from };
+    return this.environment.runtime.executor.run(DIGEST_TASK, input) as Promise<Digests>;
+  }
+}
