@@ -170,7 +170,11 @@ export function checkConfigs(
 }
 
 /** Changes keys of many resources in one request. */
-export function applySettings(client: ClusterClient, settings: readonly ConfigSetting[]): Promise<void> {
+export function applySettings(
+  client: ClusterClient,
+  settings: readonly ConfigSetting[],
+  from?: HostAndPort,
+): Promise<void> {
   const resources = new Map<string, ConfigResource & { changes: Map<string, string | null> }>();
   for (const { type, name, key, value } of settings) {
     const id = `${type} ${name}`;
@@ -178,7 +182,7 @@ export function applySettings(client: ClusterClient, settings: readonly ConfigSe
     resources.set(id, resource);
     resource.changes.set(key, value);
   }
-  return alterResources(client, [...resources.values()]);
+  return alterResources(client, [...resources.values()], from);
 }
 
 /** The last step of a take-over. A broker refuses it unless the store names its cluster as the owner. */

@@ -3,18 +3,13 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import type { PlannedChange } from './reassignment-planner.ts';
 import { PlanError } from './plan-error.ts';
 import {
+  applyThrottles,
   FOLLOWER_RATE,
   FOLLOWER_REPLICAS,
   LEADER_RATE,
   LEADER_REPLICAS,
 } from '../admin/replication-throttles.ts';
-import {
-  applySettings,
-  type ConfigResource,
-  type ConfigSetting,
-  ConfigType,
-  ownSettings,
-} from '../admin/configs.ts';
+import { type ConfigResource, type ConfigSetting, ConfigType, ownSettings } from '../admin/configs.ts';
 import { replicaSizes } from '../admin/log-dirs.ts';
 import { listReassignments, reassign, type Reassignment } from '../admin/reassignments.ts';
 import { listPartitions } from '../admin/topics.ts';
@@ -156,7 +151,7 @@ export class ReassignmentExecutor {
     const there = Array.from(set.values(), each => ({ ...each, value: null })).filter(
       ({ type, name }) => type === ConfigType.broker || topics.includes(name),
     );
-    if (there.length > 0) await applySettings(this.client, there);
+    if (there.length > 0) await applyThrottles(this.client, there);
     this.throttles.clear();
   }
 
@@ -270,7 +265,7 @@ export class ReassignmentExecutor {
       changes.push({ type: ConfigType.topic, name: topic, key: FOLLOWER_REPLICAS, value: targets.join(',') });
     }
     for (const change of changes) this.throttles.set(settingOf(change), change);
-    await applySettings(this.client, changes);
+    await applyThrottles(this.client, changes);
   }
 }
 
