@@ -7,12 +7,13 @@ type Transaction = Map<number, Offset>;
 
 interface Missing {
   readonly offset: Offset;
+  readonly isTombstone: boolean;
   readonly transaction: Transaction | undefined;
 }
 
 /**
  * The records that another replica lacks, until compaction explains that: a later committed record has the same key,
- * or their transaction is aborted. A missing tombstone or marker needs no explanation.
+ * or their transaction is aborted.
  */
 export class MissingRecords {
   /** By key: at most one committed record, and one of each open transaction. */
@@ -28,6 +29,18 @@ export class MissingRecords {
   /** The number of keys. */
   get size(): number {
     return this.byKey.size;
+  }
+
+  get areTombstones(): boolean {
+    for (const records of this.byKey.values()) if (records.some(each => !each.isTombstone)) return false;
+    return true;
+  }
+
+  /** Whether one of them replaces the value of `record`. */
+  replace({ key, value, offset, isControl }: RecordDigest): boolean {
+    return (
+      !isControl && value !== NULL_HASH && this.byKey.get(key)?.some(each => each.offset > offset) === true
+    );
   }
 
   /** Takes the records of both replicas, in the order of their offsets. */
@@ -46,8 +59,9 @@ export class MissingRecords {
       this.open.set(producerId, transaction);
     }
     this.explain(key, each => transaction === undefined || each.transaction === transaction);
-    if (isMissing && (record.value !== NULL_HASH || key === NULL_HASH))
-      this.byKey.set(key, [...(this.byKey.get(key) ?? []), { offset, transaction }]);
+    const isTombstone = record.value === NULL_HASH && key !== NULL_HASH;
+    if (isMissing)
+      this.byKey.set(key, [...(this.byKey.get(key) ?? []), { offset, isTombstone, transaction }]);
     else if (!this.byKey.has(key)) transaction?.delete(key);
   }
 

@@ -1,4 +1,4 @@
-import { INT64_MAX, max64, type Offset } from '../../../common/base/int64.ts';
+import { INT64_MAX, max64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import type { HashSecret } from '../../log/cleaner/key-hash.ts';
 import type { ScanPlace } from '../../log/segment/batch-reader.ts';
@@ -32,6 +32,8 @@ export class RecordComparison {
   private readonly environment: LogEnvironment;
   private readonly logs: ComparedLogs;
   private readonly secret: HashSecret;
+  /** The producers whose open transaction has records in the remaining replica, which therefore needs its marker. */
+  private readonly undecided = new Set<ProducerId>();
 
   constructor(environment: LogEnvironment, logs: ComparedLogs) {
     this.environment = environment;
@@ -43,12 +45,12 @@ export class RecordComparison {
   /** Whether the remaining replica has all records from `start` on that compaction keeps. Rejects if a read fails. */
   async agreesFrom(start: Offset): Promise<boolean> {
     let from: Offset | undefined = start;
-    while (from !== undefined && from < this.logs.end) from = await this.pass(from);
+    while (from !== undefined && from < this.logs.end) from = await this.pass(start, from);
     return from !== undefined;
   }
 
   /** Resolves with the offset up to which the replicas agree; `undefined` if they do not. */
-  private async pass(from: Offset): Promise<Offset | undefined> {
+  private async pass(start: Offset, from: Offset): Promise<Offset | undefined> {
     const { isCompacted, keysMax = KEYS_MAX } = this.logs;
     const { background } = this.environment.runtime.turns;
     const missing = new MissingRecords(isCompacted);
@@ -57,16 +59,38 @@ export class RecordComparison {
     let { end } = this.logs;
     for (const isOver = background.begin(); missing.size > 0 || (own && own.offset < end); ) {
       const record = own && !(other && other.offset < own.offset) ? own : other;
-      if (!record) return undefined;
+      if (!record) return (await this.areExpired(missing, start)) ? end : undefined;
       const twin = other?.offset === record.offset ? other : undefined;
       if (twin && (twin.key !== record.key || twin.value !== record.value)) return undefined;
       if (missing.size >= keysMax && record.offset < end) end = record.offset;
+      if (record.offset < end && this.isLostMarker(record, !twin)) return undefined;
       missing.take(record, !twin && record.offset < end);
       if (record === own) own = (await ours.next()).value;
       if (twin) other = (await theirs.next()).value;
       if (isOver()) await background.next();
     }
     return end;
+  }
+
+  /** Call it once for each record, in order. */
+  private isLostMarker({ producerId, isControl }: RecordDigest, isMissing: boolean): boolean {
+    if (producerId === undefined) return false;
+    if (isControl) return this.undecided.delete(producerId) && isMissing;
+    if (!isMissing) this.undecided.add(producerId);
+    return false;
+  }
+
+  /** Compaction removes a tombstone only after all values that it deletes. */
+  private async areExpired(missing: MissingRecords, start: Offset): Promise<boolean> {
+    if (!missing.areTombstones) return false;
+    const { background } = this.environment.runtime.turns;
+    const isOver = background.begin();
+    for await (const record of this.otherRecords(start)) {
+      if (record.offset >= this.logs.end) break;
+      if (missing.replace(record)) return false;
+      if (isOver()) await background.next();
+    }
+    return true;
   }
 
   private async *ownRecords(start: Offset): AsyncGenerator<RecordDigest, undefined> {

@@ -72,6 +72,10 @@ test.each([
   ['a=1 a=2', 'a=1 -', false],
   ['- a=2', 'a=1 a=2', true],
   ['a=1 a=', '- -', true],
+  ['a=1 a=', 'a=1 -', false],
+  ['a=1 a= a=2', 'a=1 - a=2', true],
+  ['7:a=1 7:commit', '7:a=1 -', false],
+  ['7:a=1 7:commit a=2', '- - a=2', true],
   ['=1 =2', '- =2', false],
   ['7:a=1 7:abort', '- -', true],
   ['7:a=1', '- 7:abort', true],
@@ -97,7 +101,7 @@ test('a failed or empty read is no agreement', async () => {
   await expect(agrees('a=1', 'a=1', {}, runtime)).rejects.toThrow('EIO');
 });
 
-test('random logs agree exactly if no current value is missing, in one pass or in many', async () => {
+test('random logs agree exactly if no current value, needed tombstone or needed marker is missing, in one pass or in many', async () => {
   const { random } = new ManualRuntime({ seed: Number(process.env['SEED'] ?? 7) });
   const pick = (...choices: string[]) => choices[random.below(choices.length)]!;
   const results = new Set<boolean>();
@@ -108,17 +112,21 @@ test('random logs agree exactly if no current value is missing, in one pass or i
         ? marker(pick('7:', '8:'))
         : `${pick('', '7:', '8:')}${pick('a', 'b', 'c')}=${pick('1', '2', '')}`,
     ).concat(marker('7:'), marker('8:'));
+    const other = words.map(word => (random.below(5) === 0 ? '-' : word));
     const current = new Map<string, number>();
+    let result = true;
     for (const [offset, word] of words.entries()) {
       const [, producer, key] = /^(\d:)?(\w)=/.exec(word) ?? [];
-      const end =
-        producer && words.slice(offset).find(each => each.startsWith(producer) && !each.includes('='));
-      if (key && !end?.endsWith('abort')) current.set(key, offset);
+      const end = words.findIndex(
+        (each, at) => at > offset && producer && each.startsWith(producer) && !each.includes('='),
+      );
+      if (key && !words[end]?.endsWith('abort')) current.set(key, offset);
+      if (other[offset] !== '-' && other[end] === '-') result = false;
     }
-    const other = words.map(word => (random.below(3) === 0 ? '-' : word));
-    const result = [...current.values()].every(
-      offset => other[offset] !== '-' || words[offset]!.endsWith('='),
-    );
+    for (const [key, offset] of current) {
+      const hasValue = other.slice(0, offset).some(word => word.slice(0, -1).endsWith(`${key}=`));
+      if (other[offset] === '-' && (hasValue || !words[offset]!.endsWith('='))) result = false;
+    }
     const [own, remaining] = [words.join(' '), other.join(' ')];
     expect(await agrees(own, remaining, { keysMax: 1 + random.below(4) }), `${own} | ${remaining}`).toBe(
       result,
