@@ -61,7 +61,7 @@ export class MissingRecords {
     this.explain(key, each => transaction === undefined || each.transaction === transaction);
     const isTombstone = record.value === NULL_HASH && key !== NULL_HASH;
     if (isMissing)
-      this.byKey.set(key, [...(this.byKey.get(key) ?? []), { offset, isTombstone, transaction }]);
+      this.byKey.set(key, (this.byKey.get(key) ?? []).concat({ offset, isTombstone, transaction }));
     else if (!this.byKey.has(key)) transaction?.delete(key);
   }
 
