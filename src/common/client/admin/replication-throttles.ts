@@ -65,7 +65,7 @@ export async function clearTopicThrottles(client: ClusterClient, topics: Iterabl
   for (const topic of topics) await alterConfigs(client, ConfigType.topic, topic, keys);
 }
 
-/** Changes throttles in one request. Apache Kafka refuses those of other brokers, so each running one then gets its own. */
+/** Changes throttles in one request. Apache Kafka refuses those of other brokers, so each one then gets its own. */
 export async function applyThrottles(
   client: ClusterClient,
   settings: readonly ConfigSetting[],
