@@ -7,6 +7,7 @@ import { committedFilter } from '../simulation/clients/committed-fetch.ts';
 import { contentOf } from './ledger.ts';
 
 export const CORRUPT_BYTES = 'corrupt bytes in a response';
+export const EMPTY_RESPONSES = 'empty responses';
 /** A consumer counts as stuck after this many responses in a row without a new batch. */
 const EMPTY_RESPONSES_MAX = 5;
 
@@ -18,6 +19,8 @@ export class Reading {
   position: Offset;
   /** Why the consumer is not at the end of the partition; `undefined` if it is. */
   obstacle: string | undefined = 'no response';
+  /** The end for its isolation level, in the last response. */
+  endOffset: Offset = -1;
   private emptyResponses = 0;
 
   constructor(position: number, isCommitted: boolean) {
@@ -38,9 +41,9 @@ export class Reading {
       if (!(error instanceof MalformedError)) throw error;
       return this.stop(CORRUPT_BYTES);
     }
-    const endOffset = this.isCommitted ? fetched.lastStableOffset : fetched.highWatermark;
-    if (this.position >= endOffset) return this.stop(undefined);
-    return this.emptyResponses++ < EMPTY_RESPONSES_MAX || this.stop('empty responses');
+    this.endOffset = this.isCommitted ? fetched.lastStableOffset : fetched.highWatermark;
+    if (this.position >= this.endOffset) return this.stop(undefined);
+    return this.emptyResponses++ < EMPTY_RESPONSES_MAX || this.stop(EMPTY_RESPONSES);
   }
 
   private takeBatch(batch: RecordBatch, isVisible: boolean): void {

@@ -3,7 +3,7 @@ import { isTemporary, missingFrom } from '../support/valid-batches.ts';
 import { type Case, OVERLAP } from './apply-faults.ts';
 import type { Ledger } from './ledger.ts';
 import type { Files } from './node-folder.ts';
-import { CORRUPT_BYTES, type Reading } from './reading.ts';
+import { CORRUPT_BYTES, EMPTY_RESPONSES, type Reading } from './reading.ts';
 
 /** Apache Kafka's result at one isolation level. */
 interface Standard {
@@ -92,7 +92,7 @@ export class Verdict {
     const level = ours.isCommitted ? 'read_committed' : 'read_uncommitted';
     const context = `${stage}, ${level}: Odradek ${endOf(ours)}, Apache Kafka ${endOf(theirs)}`;
     const missing = [...required.keys()].filter(offset => ours.records.get(offset) !== required.get(offset));
-    const mayStop = theirs.obstacle !== undefined || this.corruptOffset < Infinity;
+    const mayStop = theirs.obstacle !== undefined || this.corruptOffset < Infinity || this.waitsInGap(ours);
     if (missing.length > 0) this.report('records not served', `${span(missing)} ${context}`);
     else if (ours.obstacle !== undefined && !mayStop) this.report('consumer stuck', context);
     if (ours.obstacle === CORRUPT_BYTES) this.report('corrupt bytes served', context);
@@ -120,6 +120,15 @@ export class Verdict {
     const lasting = [...files].flatMap(([name, bytes]) => (isTemporary(name) ? [] : [bytes]));
     const gone = missingFrom(lasting, undeleted).map(({ baseOffset }) => Number(baseOffset));
     if (gone.length > 0) this.report('valid batches destroyed', `${span(gone)} ${stage}`);
+  }
+
+  /** Whether the consumer has every batch before a transaction that is still open and begins in a lost segment. */
+  private waitsInGap({ isCommitted, obstacle, position, endOffset }: Reading): boolean {
+    const { ledger, valid } = this.case;
+    if (!isCommitted || obstacle !== EMPTY_RESPONSES) return false;
+    const transaction = ledger.records.get(Number(endOffset))?.transaction;
+    if (transaction?.outcome !== 'open' || transaction.firstOffset !== endOffset) return false;
+    return !valid.some(({ baseOffset, nextOffset }) => nextOffset > position && baseOffset <= endOffset);
   }
 
   /** Whether a record is unchanged, its marker is gone, and a second fault has changed the side files. */
