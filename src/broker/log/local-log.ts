@@ -608,8 +608,13 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     const { rewindCount } = this;
     const isOver = (): boolean => this.closed || this.rewindCount !== rewindCount;
     const hasRolled = this.recoveryPointOffset < this.segments.active.baseOffset;
-    // Below the recovery point, only the manifest shows that an unknown range was not synced.
-    const mayRaise = this.damage.unsyncedFrom === undefined || (await this.manifest.write());
+    // Below the recovery point, only the manifest shows a lost end, or that an unknown range was not synced.
+    const needsManifest =
+      this.damage.unsyncedFrom !== undefined ||
+      this.damage.all.some(
+        ({ segment, endOffset }) => segment.hasLostEnd && endOffset > this.recoveryPointOffset,
+      );
+    const mayRaise = !needsManifest || (await this.manifest.write());
     try {
       // Sync the names first: an fsync of a segment can make its own name durable, and after a power failure no segment
       // may exist without its predecessors.
@@ -617,7 +622,8 @@ export class LocalLog extends LogState implements AppendQueueOwner {
       for (const segment of this.segments.overlapping(this.recoveryPointOffset, target)) {
         if (!segment.deleted) await segment.flush();
         if (isOver()) return;
-        if (segment.syncedBytes >= segment.stagedBytes && segment.removeRollMark()) this.names.onChanged();
+        if (mayRaise && segment.syncedBytes >= segment.stagedBytes && segment.removeRollMark())
+          this.names.onChanged();
       }
       if (isOver()) return;
       await this.persistBesideSegments();

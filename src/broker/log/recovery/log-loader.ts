@@ -138,7 +138,8 @@ class LogLoader {
     }
     const { nextOffset } = end;
     recovery.reportLostEnd(nextOffset);
-    for (const segment of this.segments.all) if (!segment.needsSync) segment.removeRollMark();
+    for (const segment of this.segments.all)
+      if (!segment.needsSync && !segment.hasLostEnd) segment.removeRollMark();
     if (this.segments.size === 0) this.addSegment(max64(options.logStartOffset, 0));
     const logStartOffset = this.logStart();
     yield* this.fitEpochs(logStartOffset, nextOffset, end.lastEpoch);
@@ -317,7 +318,6 @@ class LogLoader {
     }
   }
 
-  /** A mark of another file is left from a copy of the directory. Compaction may have shortened the segment since. */
   private findRollMarks(): void {
     for (const name of [...this.names]) {
       const mark = parseRollMarkName(name);
@@ -325,13 +325,14 @@ class LogLoader {
       const baseOffset = offsetFromFileName(name);
       const segment = this.segments.all.find(each => each.baseOffset === baseOffset);
       if (segment === undefined || segment.rollMark !== undefined) this.removeFile(name);
-      else if (mark.bytes > segment.writtenBytes && isOtherFile(segment.log.open(), mark.identity)) {
-        this.warn('a roll mark from a copy is ignored: its segment was compacted, or has lost its end', {
-          name,
-        });
-        this.removeFile(name);
-      } else
-        segment.rollMark = { ...mark, file: new LogFile(this.environment.disk, this.pathOf(name), true) };
+      else {
+        const isDoubtful =
+          mark.bytes > segment.writtenBytes && isOtherFile(segment.log.open(), mark.identity);
+        if (isDoubtful)
+          this.warn('a roll mark is from a copy: its segment was compacted, or has lost its end', { name });
+        const file = new LogFile(this.environment.disk, this.pathOf(name), true);
+        segment.rollMark = { ...mark, file, isDoubtful };
+      }
     }
   }
 

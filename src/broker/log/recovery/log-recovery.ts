@@ -212,18 +212,19 @@ export class LogRecovery {
 
   /**
    * Rule 5, for a gap before a segment that is newer than the manifest: an old copy may have replaced some of the
-   * files. Call it after the recovery, so that no batch is truncated for such a gap.
+   * files. Also for a gap behind a doubtful roll mark. Call it after the recovery, so that nothing is truncated for it.
    */
   *findNewGaps(pause: WaitStep, recoveredFrom: Offset = INT64_MAX): ReadSteps<void> {
     const { facts, segments, options } = this;
-    if (facts === undefined || options.isFuture || !this.hasCopies) return;
+    if (options.isFuture || !this.hasCopies) return;
     // The cleaner writes the manifest before it leaves a gap, but a follower copies further gaps without that.
-    if (facts.hasGaps && !options.hadCleanShutdown) return;
-    const lastListed = facts.segments.at(-1)?.baseOffset ?? 0;
+    const showsGaps = facts !== undefined && (!facts.hasGaps || options.hadCleanShutdown);
+    const lastListed = showsGaps ? (facts.segments.at(-1)?.baseOffset ?? 0) : INT64_MAX;
     const found = new Map<LogSegment, DamageFinder>();
     for (const segment of segments.all) {
       const end = segments.higher(segment.baseOffset)?.baseOffset ?? 0;
-      if (end <= lastListed || segment.damage.at(-1)?.endPosition === segment.writtenBytes) continue;
+      const isSuspect = end > lastListed || (segment.rollMark?.isDoubtful && end > this.syncedOffset);
+      if (!isSuspect || segment.damage.at(-1)?.endPosition === segment.writtenBytes) continue;
       yield pause;
       if ((yield* segment.nextOffsetSteps()).nextOffset < end)
         found.set(segment, end > recoveredFrom ? 'start' : 'load');
@@ -467,10 +468,9 @@ export class LogRecovery {
     isLast: boolean,
   ): boolean {
     if (hasLostEnd || this.isMetadata) return true;
+    const isShorter = rollMark !== undefined && rollMark.bytes > writtenBytes && !rollMark.isDoubtful;
     // An empty segment behind a gap is left from a log that was being emptied.
-    return (
-      nextBase > this.syncedOffset && ((rollMark?.bytes ?? 0) > writtenBytes || (isLast && !this.mayHaveGaps))
-    );
+    return nextBase > this.syncedOffset && (isShorter || (isLast && !this.mayHaveGaps));
   }
 
   /** Rule 10, for a last batch behind a gap, which would end at `lowestEnd` without it. */

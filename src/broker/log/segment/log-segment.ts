@@ -117,8 +117,11 @@ export class LogSegment {
    */
   undecidedOffset: Offset | undefined;
   readonly recentChecks = new RecentChecks();
-  /** The size that the .log had at its roll, and the file whose name records it: see {@link markRoll}. */
-  rollMark: { readonly bytes: number; readonly file: LogFile } | undefined;
+  /**
+   * The size that the .log had at its roll, and the file whose name records it: see {@link markRoll}. `isDoubtful`: the
+   * .log is shorter, but is another file. It was compacted since an old copy of the mark, or was copied after a crash.
+   */
+  rollMark: { readonly bytes: number; readonly file: LogFile; readonly isDoubtful?: boolean } | undefined;
 
   private readonly environment: SegmentEnvironment;
   private firstBatchTimestampMs: Timestamp | undefined;

@@ -1,16 +1,20 @@
 import { expect, test } from 'vitest';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { MemoryDisk } from '../../../../support/memory-disk.ts';
+import { Replica } from '../../log-features/repair/repair-fixture.ts';
 import { batchOf, DIRECTORY, openLog } from '../log-fixture.ts';
 
-function openOn(disk: MemoryDisk, identity: string | undefined) {
+function runtimeOn(disk: MemoryDisk, identity: string | undefined) {
   const open = disk.openSync.bind(disk);
   disk.openSync = (path, mode) => Object.assign(open(path, mode), { identity });
-  return openLog({ cleanupPolicy: new Set(['compact']) }, new ManualRuntime({ disk }));
+  return new ManualRuntime({ disk });
 }
 
+const CONFIG = { cleanupPolicy: new Set(['compact'] as const) };
+const openOn = (disk: MemoryDisk, identity: string | undefined) => openLog(CONFIG, runtimeOn(disk, identity));
+
 test.each([
-  ['is ignored if the file is another one', '12-34.5', '12-67.8', 6],
+  ['truncates nothing if the file is another one', '12-34.5', '12-67.8', 6],
   ['shows a lost end if the file is the same', '12-34.5', '12-34.5', 1],
   ['shows a lost end if it names no file', undefined, '12-34.5', 1],
   ['shows a lost end if the file has no identity', '12-34.5', undefined, 1],
@@ -32,3 +36,33 @@ test.each([
     expect((await openOn(disk, atStartup)).log.logEndOffset).toBe(endOffset);
   }
 });
+
+test.each([
+  ['compact', 1],
+  ['compact', 0],
+  ['delete', 1],
+  ['delete', 0],
+] as const)(
+  'a copy of a crashed %s log, with %d of 2 batches in a segment, is repaired',
+  async (policy, kept) => {
+    const config = { cleanupPolicy: new Set([policy]) };
+    const whole = await Replica.open(config, runtimeOn(new MemoryDisk(), '12-34.5'));
+    for (let offset = 0; offset < 6; offset++) {
+      if (offset === 2 || offset === 4) whole.log.roll();
+      whole.log.appendAsLeader(batchOf(), 0);
+      whole.log.local.writeStaged();
+    }
+    const disk = whole.runtime.disk.clone();
+    await whole.runtime.settle();
+    whole.log.updateHighWatermark(6);
+    const { path } = whole.placeOf(2);
+    disk.setContent(path, disk.contentOf(path).subarray(0, kept * batchOf().length));
+
+    const copy = await (await Replica.open(config, runtimeOn(disk, '12-67.8'))).restart('kill');
+    expect(copy.log.damage.all).toMatchObject([{ firstOffset: 2 + kept, endOffset: 4, isUnsynced: false }]);
+    copy.log.updateHighWatermark(6);
+    await copy.repairFrom(whole.source);
+    await copy.pass(5_000);
+    expect(copy.bytes).toEqual(whole.bytes);
+  },
+);
