@@ -12,6 +12,8 @@ const CHECK_MS = 5_000;
 const NAMED_MAX = 10;
 /** The recovery of a quorum keeps the old metadata log under such a name, so that it can be undone. */
 const METADATA_PREFIX = '__cluster_metadata-';
+/** The file system and Apache Kafka create these in a log directory. */
+const WITHOUT_RECORDS = new Set(['lost+found', 'remote-log-index-cache']);
 
 /**
  * Reports the `-stray` directories of a log directory until an operator has removed them. The broker never deletes
@@ -70,19 +72,20 @@ export function reportStrayLogs(
 }
 
 /**
- * Lists the partitions' directories in `logDir`, used or not, except those that are about to be deleted as a whole.
+ * Lists the directories in `logDir` that may have records, except those that are about to be deleted as a whole.
  * Rejects with `DiskError`, also if one is removed meanwhile.
  */
 export async function remainingDirectories(disk: Disk, logDir: string): Promise<string[]> {
   const remaining: string[] = [];
-  for (const { name } of await listDirectory(disk, logDir)) {
+  for (const { name, isDirectory } of await listDirectory(disk, logDir)) {
     const kind = parseLogDirectoryName(name)?.kind;
-    if (kind === undefined || name.startsWith(METADATA_PREFIX)) continue;
+    if ((kind === undefined && !isDirectory) || WITHOUT_RECORDS.has(name) || name.startsWith(METADATA_PREFIX))
+      continue;
     const path = `${logDir}/${name}`;
     if (kind !== 'delete' || (await listDirectory(disk, path)).some(file => isSetAside(file.name)))
       remaining.push(path);
   }
-  return remaining;
+  return remaining.sort();
 }
 
 function describe(logDir: string, sizes: ReadonlyMap<string, number>): OpenHealing {

@@ -78,7 +78,9 @@ async function remainsOf(client: ClusterClient, broker: BrokerDescription): Prom
     const more = directories.length > NAMED_MAX ? ` and ${directories.length - NAMED_MAX} more` : '';
     // A `-delete` directory with set-aside files is about to become a `-stray` one.
     const paths = directories.slice(0, NAMED_MAX).map(path => path.replace(/-delete$/, '-*'));
-    doubts.push(`Broker ${broker.id} keeps stray replicas or set-aside files: ${paths.join(', ')}${more}.`);
+    doubts.push(
+      `Broker ${broker.id} keeps stray replicas, unknown directories or set-aside files: ${paths.join(', ')}${more}.`,
+    );
   }
   const online = results.filter(({ errorCode }) => errorCode === Errors.NONE).map(({ logDir }) => logDir);
   return { waiting, listed: directories === null ? [] : online, doubts };

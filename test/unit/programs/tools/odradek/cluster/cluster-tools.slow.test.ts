@@ -172,7 +172,7 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
   test.each([
     ['is stopped', /^Broker 3 is not running, so its disks were not checked/],
     ['has set files aside', /set-aside files: .*orders-0\.\w+-(\*|stray)\.$/],
-    ['has a directory that it has not loaded', /set-aside files: .*old-0\.$/],
+    ['has directories that it has not loaded', /set-aside files: \S*old-0, \S*orders-0\.bak\.$/],
   ])('decommission does not call a broker empty that %s', async (state, reason) => {
     const { cluster, kafka, admin, tool, context, printed } = await start({ brokers: 3 });
     await fill(kafka, admin, 'orders', [[1, 3]]);
@@ -180,7 +180,7 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     if (state === 'is stopped') await cluster.brokers[2]!.stop();
     else if (state === 'has set files aside')
       writeFileSync(`${logDir}/orders-0/set-aside-0-1.bytes`, 'records');
-    else mkdirSync(`${logDir}/old-0`);
+    else for (const name of ['lost+found', 'old-0', 'orders-0.bak']) mkdirSync(`${logDir}/${name}`);
     await decommission(context, tool, 3, LIMITS);
     expect(printed.at(-2)).toMatch(reason);
     expect(printed.at(-1)).toContain('Broker 3 is unregistered, but its disks may have the only copy');
