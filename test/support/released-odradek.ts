@@ -28,7 +28,7 @@ export const RELEASES = [
   { commit: 'e1552f2f', format: 7 },
   { commit: 'e2469f43', format: 8 },
   { commit: '58374b60', format: 8 },
-  { commit: 'fd4365c2', format: 9 },
+  { commit: 'f9a3af87', format: 9 },
 ] as const;
 
 /** The releases without tiered storage. test/tiered/ checks the later ones. */
