@@ -7,8 +7,9 @@ import type { RecordBatch } from '../../../common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
 import type { TaskEffects } from '../../../common/runtime/runtime.ts';
 import { type HashSecret, KeyHash } from '../../log/cleaner/key-hash.ts';
-import { readBatches, type ScanPlace } from '../../log/segment/batch-reader.ts';
+import { type ReadEnd, readBatches, type ScanPlace } from '../../log/segment/batch-reader.ts';
 import { runNow } from '../../log/segment/read-steps.ts';
+import { boundsOf, type SegmentFile } from './batch-samples.ts';
 
 /** The name under which {@link digestRecords} is registered with `Executor.run`. */
 export const DIGEST_TASK = 'digest-records';
@@ -34,8 +35,8 @@ export interface RecordDigest {
 
 export interface DigestInput {
   readonly secret: HashSecret;
-  /** The path of a .log, whose corrupt ranges are left out, or fetched batches. */
-  readonly source: string | Uint8Array;
+  /** A .log, which is read up to its first bad range, or fetched batches. */
+  readonly source: SegmentFile | Uint8Array;
   readonly from: ScanPlace;
 }
 
@@ -44,7 +45,7 @@ export interface Digests {
   readonly batches: (Omit<RecordDigest, 'key' | 'value'> & { readonly numbersEnd: number })[];
   /** For each record: its offset relative to its batch, its key and its value. */
   readonly numbers: Float64Array;
-  readonly next: ScanPlace;
+  readonly next: ReadEnd;
 }
 
 export function* digestsIn({ batches, numbers }: Digests): Generator<RecordDigest> {
@@ -84,11 +85,12 @@ export function digestRecords({ secret, source, from }: DigestInput, { disk }: T
     return true;
   };
   let next = from;
-  if (typeof source === 'string') {
-    const file = disk.openSync(source, 'read');
+  if ('path' in source) {
+    const file = disk.openSync(source.path, 'read');
     try {
       const until = from.position + STEP_BYTES;
-      next = runNow(readBatches(file, { from, to: file.sizeSync(), until, take, passes: () => true }));
+      const read = { ...boundsOf(source), from, to: file.sizeSync(), until, take, passes: () => false };
+      next = runNow(readBatches(file, read));
     } finally {
       file.closeSync();
     }

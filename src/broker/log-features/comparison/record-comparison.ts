@@ -1,9 +1,9 @@
-import { INT64_MAX, max64, type Offset, type ProducerId } from '../../../common/base/int64.ts';
+import type { Offset, ProducerId } from '../../../common/base/int64.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
-import type { HashSecret } from '../../log/cleaner/key-hash.ts';
+import { drawSecret, type HashSecret } from '../../log/cleaner/key-hash.ts';
 import type { ScanPlace } from '../../log/segment/batch-reader.ts';
 import type { LogEnvironment } from '../../log/state/log-environment.ts';
-import type { CopySource } from '../repair/copy-source.ts';
+import { type CopySource, CorruptCopyError } from '../repair/copy-source.ts';
 import { segmentFiles } from './batch-samples.ts';
 import { DIGEST_TASK, type DigestInput, type Digests, digestsIn, type RecordDigest } from './digest-task.ts';
 import { MissingRecords } from './missing-records.ts';
@@ -38,11 +38,13 @@ export class RecordComparison {
   constructor(environment: LogEnvironment, logs: ComparedLogs) {
     this.environment = environment;
     this.logs = logs;
-    const secret = environment.runtime.random.bytes(8);
-    this.secret = [secret.readInt32LE(0), secret.readInt32LE(4)];
+    this.secret = drawSecret(environment.runtime.random);
   }
 
-  /** Whether the remaining replica has all records from `start` on that compaction keeps. Rejects if a read fails. */
+  /**
+   * Whether the remaining replica has all records from `start` on that compaction keeps. Rejects if a read fails, and
+   * with `CorruptCopyError` at a bad range of either replica, which may hide any record or marker.
+   */
   async agreesFrom(start: Offset): Promise<boolean> {
     let from: Offset | undefined = start;
     while (from !== undefined && from < this.logs.end) from = await this.pass(start, from);
@@ -94,15 +96,15 @@ export class RecordComparison {
   }
 
   private async *ownRecords(start: Offset): AsyncGenerator<RecordDigest, undefined> {
-    const files = await segmentFiles(this.environment.disk, this.logs.path);
-    for (const [slot, { baseOffset, path }] of files.entries()) {
-      if ((files[slot + 1]?.baseOffset ?? INT64_MAX) <= start) continue;
-      for (let from: ScanPlace = { position: 0, offset: baseOffset }; ; ) {
-        const digests = await this.digest(path, from);
-        if (digests.next.position === from.position) break;
-        from = digests.next;
-        for (const each of digestsIn(digests))
-          if (each.offset >= start && each.offset < this.logs.end) yield each;
+    const { path, end } = this.logs;
+    for (const file of await segmentFiles(this.environment.disk, path, start, end)) {
+      for (let from: ScanPlace = { position: 0, offset: file.baseOffset }; ; ) {
+        const digests = await this.digest(file, from);
+        const { position, offset, fault } = digests.next;
+        if (fault && offset < end) throw new CorruptCopyError(`${file.path}: ${fault.evidence}`);
+        if (position === from.position) break;
+        from = { position, offset };
+        for (const each of digestsIn(digests)) if (each.offset >= start && each.offset < end) yield each;
       }
     }
   }
@@ -115,7 +117,9 @@ export class RecordComparison {
       // A view would send the whole memory behind it to the worker.
       const digests = await this.digest(new Uint8Array(records), { position: 0, offset });
       if (digests.next.offset <= offset) throw new Error(`it sends no records at offset ${offset}`);
-      end = max64(this.logs.end, highWatermark);
+      // A record that may still be truncated must not explain a missing one.
+      if (highWatermark < this.logs.end) throw new Error(`it has not committed offset ${highWatermark} yet`);
+      end = highWatermark;
       for (const each of digestsIn(digests)) if (each.offset >= offset && each.offset < end) yield each;
       offset = digests.next.offset;
       if (records.length >= BYTES_PER_MS)

@@ -1,5 +1,12 @@
+import type { Random } from '../../../common/runtime/runtime.ts';
+
 /** A random 64-bit key for the hash, as two 32-bit integers. */
 export type HashSecret = readonly [number, number];
+
+export function drawSecret(random: Random): HashSecret {
+  const bytes = random.bytes(8);
+  return [bytes.readInt32LE(0), bytes.readInt32LE(4)];
+}
 
 /** Mixed into the state before each of the three results, to make them different. HalfSipHash defines the first two. */
 const FINAL_MARKS = [0xee, 0xdd, 0xbb] as const;

@@ -22,6 +22,7 @@ import { CLEANER_TASK } from './cleaner-task.ts';
 import type { CleanerThrottle } from './cleaner-throttle.ts';
 import { LastBatches } from './last-batches.ts';
 import { OFFSET_MAP_ENTRY_BYTES, type OffsetMapState } from './offset-map.ts';
+import { drawSecret } from './key-hash.ts';
 
 /** The most bytes to read in one step. */
 const STEP_BYTES = 8 * 1024 * 1024;
@@ -203,11 +204,10 @@ export class LogCleaning {
     // There are at most as many keys as offsets.
     const keysMax = diff64(firstUncleanableOffset, firstDirtyOffset);
     const slots = Math.min(Math.floor(bytes / OFFSET_MAP_ENTRY_BYTES), Math.ceil(keysMax / loadFactor) + 2);
-    const secret = this.log.local.environment.runtime.random.bytes(8);
     return {
       memory: memory.take(slots * OFFSET_MAP_ENTRY_BYTES),
       slots,
-      secret: [secret.readInt32LE(0), secret.readInt32LE(4)],
+      secret: drawSecret(this.log.local.environment.runtime.random),
       firstOffset: firstDirtyOffset,
       entries: 0,
       entriesMax: Math.min(Math.floor(slots * loadFactor), slots - 1),

@@ -1,4 +1,4 @@
-import { type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
+import { type Int64, type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import {
   type FetchPosition,
   type FetchQuery,
@@ -17,7 +17,7 @@ import type { LogManager } from '../../log/directories/log-manager.ts';
 
 /** The clocks of two brokers may differ by this factor in their speed. */
 const DRIFT = 1.01;
-/** An agreement counts for this long, because the other broker may have been away since. */
+/** An agreement counts for this long, because the other broker's files may have changed since. */
 const AGREEMENT_MS = 60_000;
 /** After an error, a comparison pauses for this multiple of the time that it has taken. */
 const PAUSE_FACTOR = 4;
@@ -81,7 +81,8 @@ export class ReplicaComparison {
   private readonly context: ComparisonContext;
   private readonly replica: RemovedReplica;
   private readonly place: Place;
-  private readonly attempts = new Map<number, Attempt>();
+  /** By broker id and epoch, because a broker can return with other files. */
+  private readonly attempts = new Map<string, Attempt>();
 
   constructor(context: ComparisonContext, replica: RemovedReplica, place: Place) {
     this.context = context;
@@ -106,7 +107,7 @@ export class ReplicaComparison {
   }
 
   /** The fate if no other replica gives a better one. `pending`: the broker's check or the comparison goes on. */
-  async fateAt(others: OtherReplicas, brokerId: number): Promise<Fate | 'pending'> {
+  async fateAt(others: OtherReplicas, brokerId: number, brokerEpoch?: Int64): Promise<Fate | 'pending'> {
     const { start, end, epoch, sinceMs } = this.replica;
     const removedAgoMs = Math.ceil((this.nowMs - sinceMs) * DRIFT);
     const positions = [{ ...this.place, offset: end, logStartOffset: start, lastFetchedEpoch: epoch }];
@@ -116,8 +117,9 @@ export class ReplicaComparison {
     const fate = fateFor(this.replica, response);
     if (fate === undefined) throw new Error(errorName((answer ?? response).errorCode));
     if (fate === 'stray') return fate;
-    const attempt = this.attempts.get(brokerId) ?? { from: start, result: 'pending', expiresMs: -Infinity };
-    this.attempts.set(brokerId, attempt);
+    const key = `${brokerId} ${brokerEpoch}`;
+    const attempt = this.attempts.get(key) ?? { from: start, result: 'pending', expiresMs: -Infinity };
+    this.attempts.set(key, attempt);
     attempt.from = max64(start, answer!.logStartOffset);
     if (this.nowMs >= attempt.expiresMs) {
       const { queues } = this.context;
@@ -164,12 +166,15 @@ export class ReplicaComparison {
   /** Valid files of another partition, which an operator has put there, can have the right offsets and epochs. */
   private async samplesAgree(attempt: Attempt, read: (offset: Offset) => Promise<Copy>): Promise<boolean> {
     const { disk } = this.context.logManager.environment;
-    for (const { path } of await segmentFiles(disk, this.replica.path)) {
-      const sample = await batchSample(disk, path);
-      if (sample === undefined || sample.baseOffset < attempt.from || sample.baseOffset >= this.replica.end)
-        continue;
-      const batch = storedBatchAt((await read(sample.baseOffset)).records, 0);
-      if (batch === undefined) throw new Error(`it sends no records at offset ${sample.baseOffset}`);
+    for (const file of await segmentFiles(disk, this.replica.path, attempt.from, this.replica.end)) {
+      const { from } = attempt;
+      if ((file.endOffset ?? file.logEnd) <= from) continue;
+      const sample = await batchSample(disk, file, from);
+      if (sample === undefined) continue;
+      if (sample === 'corrupt') return false;
+      const offset = max64(sample.baseOffset, from);
+      const batch = storedBatchAt((await read(offset)).records, 0);
+      if (batch === undefined) throw new Error(`it sends no records at offset ${offset}`);
       if (batch.baseOffset !== sample.baseOffset || batch.crc !== sample.crc) return false;
     }
     return true;

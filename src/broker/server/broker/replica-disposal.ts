@@ -102,7 +102,8 @@ export class ReplicaDisposal {
     if (leader >= 0) await comparison.closeTail(others, leader, leaderEpoch).catch(noteProblem(leader));
     // New replicas are last in the ISR, and serve no clients yet.
     for (const id of isr.toReversed()) {
-      const fate = await comparison.fateAt(others, id).catch(noteProblem(id));
+      const brokerEpoch = metadata().cluster.broker(id)?.epoch;
+      const fate = await comparison.fateAt(others, id, brokerEpoch).catch(noteProblem(id));
       if (fate === 'pending') return void this.asked.set(replica, asked);
       if (fate === 'delete') return this.settle(replica, fate, `broker ${id} has its records`);
     }

@@ -8,6 +8,7 @@ import type {
   DiskStat,
   Runtime,
 } from '../../../common/runtime/runtime.ts';
+import { listDirectory } from '../../log/disk/list-directory.ts';
 import { DiskLane } from './disk-lane.ts';
 import { sortedByKey } from './key-order.ts';
 import {
@@ -271,7 +272,7 @@ export class DirectoryStore implements ObjectStore {
   /** A missing folder has no entries, unless the root is missing too. */
   private async entriesOf(folder: string): Promise<DiskEntry[]> {
     try {
-      return await (this.disk.readDirectory?.(folder) ?? this.disk.readDirectorySync(folder));
+      return await listDirectory(this.disk, folder);
     } catch (error) {
       ignoreMissing(error);
       await this.requireRoot();

@@ -1,5 +1,6 @@
 import { beforeAll, expect, test } from 'vitest';
 import { RecordComparison } from '../../../../../src/broker/log-features/comparison/record-comparison.ts';
+import { CorruptCopyError } from '../../../../../src/broker/log-features/repair/copy-source.ts';
 import { offsetPrefix } from '../../../../../src/broker/log/format/log-file-names.ts';
 import type { LogEnvironment } from '../../../../../src/broker/log/state/log-environment.ts';
 import { prepareCodecs } from '../../../../../src/common/compression/codecs.ts';
@@ -99,6 +100,28 @@ test('a failed or empty read is no agreement', async () => {
   const runtime = new ManualRuntime();
   runtime.disk.fault = operation => (operation === 'read' ? { code: 'EIO' } : undefined);
   await expect(agrees('a=1', 'a=1', {}, runtime)).rejects.toThrow('EIO');
+});
+
+test('an uncommitted record explains no gap', async () => {
+  const read = async () => ({ records: batchesOf('- a=2')[1], highWatermark: 1 });
+  await expect(agrees('a=1 a=2', '', { read })).rejects.toThrow('it has not committed offset 1 yet');
+});
+
+test.each([
+  ['a checksum', 17],
+  ['a base offset', 4],
+  ['a length', 9],
+])('%s that is wrong in any batch of the removed replica is no agreement', async (_, position) => {
+  const log = '7:a=1 7:commit 7:b=1 7:abort c=1';
+  for (const batch of batchesOf(log)) {
+    const runtime = new ManualRuntime();
+    const setContent = runtime.disk.setContent.bind(runtime.disk);
+    runtime.disk.setContent = (path, content: Buffer) => {
+      if (content.includes(batch!)) content[content.indexOf(batch!) + position]! ^= 1;
+      setContent(path, content);
+    };
+    await expect(agrees(log, log, {}, runtime)).rejects.toThrow(CorruptCopyError);
+  }
 });
 
 test('random logs agree exactly if no current value, needed tombstone or needed marker is missing, in one pass or in many', async () => {

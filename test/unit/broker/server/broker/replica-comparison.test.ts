@@ -5,6 +5,7 @@ import { AbsentError, CorruptCopyError } from '../../../../../src/broker/log-fea
 import { ZERO_UUID } from '../../../../../src/common/base/uuid.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { type FetchResponse, Verdict } from '../../../../../src/common/protocol/messages/01-fetch.ts';
+import { oldMessage } from '../../../../oracle/raw-batch.ts';
 import { batchOf, openLog, TP } from '../../log/log-fixture.ts';
 
 test.each([
@@ -53,10 +54,12 @@ async function start(logStartOffset = 0) {
   const queues = { samples: Promise.resolve(), records: Promise.resolve() };
   const context = { logManager: manager, signal: new AbortController().signal, queues };
   const comparison = new ReplicaComparison(context, replica, { ...TP, topicId: ZERO_UUID });
-  const fate = () => comparison.fateAt(others, 2).finally(() => queues.samples);
+  const broker = { epoch: 1 };
+  const fate = () => comparison.fateAt(others, 2, broker.epoch).finally(() => queues.samples);
   /** The first call only starts the comparison. */
   const ask = () => fate().then(fate, fate);
-  return { runtime, disk: runtime.disk, replica, batches, asked, others, comparison, ask };
+  const files = runtime.disk.paths().filter(path => path.endsWith('.log'));
+  return { files, broker, runtime, disk: runtime.disk, replica, batches, asked, others, comparison, ask };
 }
 
 test.each([
@@ -97,6 +100,43 @@ test('records that the verdict shows to be deleted on purpose are not compared',
 test('a gap in the place of a sample is a loss in a log that was never compacted', async () => {
   const { batches, ask } = await start();
   batches[1] = batches[2]!;
+  expect(await ask()).toBe('stray');
+});
+
+test.each([
+  [0, 'same', 'delete'],
+  [0, 'other', 'stray'],
+  [1, 'same', 'delete'],
+  [1, 'other', 'stray'],
+] as const)('a segment of the format v%d with the %s message means %s', async (magic, value, fate) => {
+  const { disk, files, batches, ask } = await start();
+  disk.setContent(files[1]!, oldMessage(magic, 1, null, 'same'));
+  batches[1] = oldMessage(magic, 1, null, value);
+  expect(await ask()).toBe(fate);
+});
+
+test.each([
+  ['a corrupt batch', 0],
+  ['the log start offset', 1],
+])('a segment is compared behind %s', async (_, logStartOffset) => {
+  const { disk, files, batches, asked, ask } = await start(logStartOffset);
+  disk.setContent(files[0]!, Buffer.concat(batches.slice(0, 2)));
+  disk.removeFileSync(files[1]!);
+  if (logStartOffset === 0) disk.damage(files[0]!, 16, Buffer.of(9));
+  expect([await ask(), asked]).toEqual(['delete', [1, 2]]);
+});
+
+test('a segment without a verified batch is kept', async () => {
+  const { disk, files, ask } = await start();
+  disk.damage(files[1]!, 4, Buffer.of(9));
+  expect(await ask()).toBe('stray');
+});
+
+test('an agreement from before a restart of the other broker is not used', async () => {
+  const { broker, batches, ask } = await start();
+  expect(await ask()).toBe('delete');
+  batches[1] = batches[2]!;
+  broker.epoch++;
   expect(await ask()).toBe('stray');
 });
 
