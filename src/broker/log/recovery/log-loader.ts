@@ -326,8 +326,11 @@ class LogLoader {
       const segment = this.segments.all.find(each => each.baseOffset === baseOffset);
       if (segment === undefined || segment.rollMark !== undefined) this.removeFile(name);
       else {
+        // No repair fills a gap in a future log, but its source replaces what a truncation takes.
         const isDoubtful =
-          mark.bytes > segment.writtenBytes && isOtherFile(segment.log.open(), mark.identity);
+          !this.options.isFuture &&
+          mark.bytes > segment.writtenBytes &&
+          isOtherFile(segment.log.open(), mark.identity);
         if (isDoubtful)
           this.warn('a roll mark is from a copy: its segment was compacted, or has lost its end', { name });
         const file = new LogFile(this.environment.disk, this.pathOf(name), true);

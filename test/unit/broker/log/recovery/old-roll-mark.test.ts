@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { MemoryDisk } from '../../../../support/memory-disk.ts';
 import { Replica } from '../../log-features/repair/repair-fixture.ts';
-import { batchOf, DIRECTORY, openLog } from '../log-fixture.ts';
+import { batchOf, DIRECTORY, openLog, openManager, LOG_CONFIG, TP } from '../log-fixture.ts';
 
 function runtimeOn(disk: MemoryDisk, identity: string | undefined) {
   const open = disk.openSync.bind(disk);
@@ -33,7 +33,12 @@ test.each([
     const first = `${DIRECTORY}/${'0'.repeat(20)}.log`;
     disk.setContent(first, disk.contentOf(first).subarray(0, batchOf().length));
 
+    const moving = disk.clone();
+    moving.renameSync(DIRECTORY, `${DIRECTORY}.1a-future`);
+
     expect((await openOn(disk, atStartup)).log.logEndOffset).toBe(endOffset);
+    const manager = await openManager(runtimeOn(moving, atStartup), { ...LOG_CONFIG, ...CONFIG });
+    expect(manager.getLog(TP, true)!.logEndOffset, 'a future log believes every mark').toBe(1);
   }
 });
 
