@@ -216,7 +216,8 @@ export class LogRecovery {
    */
   *findNewGaps(pause: WaitStep, recoveredFrom: Offset = INT64_MAX): ReadSteps<void> {
     const { facts, segments, options } = this;
-    if (options.isFuture || !this.hasCopies) return;
+    // Rule 1: without a manifest, nothing shows that compaction has not reached a segment.
+    if ((facts === undefined && this.mayBeCompacted) || options.isFuture || !this.hasCopies) return;
     // The cleaner writes the manifest before it leaves a gap, but a follower copies further gaps without that.
     const showsGaps = facts !== undefined && (!facts.hasGaps || options.hadCleanShutdown);
     const lastListed = showsGaps ? (facts.segments.at(-1)?.baseOffset ?? 0) : INT64_MAX;

@@ -33,6 +33,10 @@ test.each([
     const first = `${DIRECTORY}/${'0'.repeat(20)}.log`;
     disk.setContent(first, disk.contentOf(first).subarray(0, batchOf().length));
 
+    if (endOffset === 6) {
+      const { log: adopted } = await Replica.open(CONFIG, runtimeOn(disk.clone(), atStartup));
+      expect(adopted.damage.all, 'without a manifest, the gap counts as compaction').toEqual([]);
+    }
     const moving = disk.clone();
     moving.renameSync(DIRECTORY, `${DIRECTORY}.1a-future`);
 
@@ -56,6 +60,10 @@ test.each([
       if (offset === 2 || offset === 4) whole.log.roll();
       whole.log.appendAsLeader(batchOf(), 0);
       whole.log.local.writeStaged();
+      if (offset > 0 || policy === 'delete') continue;
+      // With this fact, the manifest alone shows no loss.
+      whole.log.local.manifest.onGapCopied();
+      await whole.runtime.settle();
     }
     const disk = whole.runtime.disk.clone();
     await whole.runtime.settle();
