@@ -12,8 +12,9 @@ const CHECK_MS = 5_000;
 const NAMED_MAX = 10;
 /** The recovery of a quorum keeps the old metadata log under such a name, so that it can be undone. */
 const METADATA_PREFIX = '__cluster_metadata-';
-/** The file system and Apache Kafka create these in a log directory. */
-const WITHOUT_RECORDS = new Set(['lost+found', 'remote-log-index-cache']);
+/** The files that Odradek and Apache Kafka keep beside the partitions. */
+const OWN_FILES = /^\.|(checkpoint|^meta\.properties|^used-log-dirs|^pending-deletions)(\.tmp)?$/;
+const KAFKA_INDEX_CACHE = 'remote-log-index-cache';
 
 /**
  * Reports the `-stray` directories of a log directory until an operator has removed them. The broker never deletes
@@ -72,16 +73,18 @@ export function reportStrayLogs(
 }
 
 /**
- * Lists the directories in `logDir` that may have records, except those that are about to be deleted as a whole.
+ * Lists the entries of `logDir` that may have records, except those that are about to be deleted as a whole.
  * Rejects with `DiskError`, also if one is removed meanwhile.
  */
 export async function remainingDirectories(disk: Disk, logDir: string): Promise<string[]> {
   const remaining: string[] = [];
   for (const { name, isDirectory } of await listDirectory(disk, logDir)) {
     const kind = parseLogDirectoryName(name)?.kind;
-    if ((kind === undefined && !isDirectory) || WITHOUT_RECORDS.has(name) || name.startsWith(METADATA_PREFIX))
+    if (name.startsWith(METADATA_PREFIX) || (isDirectory ? name === KAFKA_INDEX_CACHE : OWN_FILES.test(name)))
       continue;
     const path = `${logDir}/${name}`;
+    // Usually only root may read it.
+    if (name === 'lost+found' && (await listDirectory(disk, path).catch(() => [])).length === 0) continue;
     if (kind !== 'delete' || (await listDirectory(disk, path)).some(file => isSetAside(file.name)))
       remaining.push(path);
   }

@@ -85,7 +85,7 @@ export const DescribeLogDirsResponse = message(
       ignorable: true,
     }),
     /**
-     * Odradek's own field, for `withDirectories`: the paths of the partitions' directories in the online log
+     * Odradek's own field, for `withDirectories`: the paths that may have records in the online log
      * directories, unless they are about to be deleted. Null if the broker has not looked.
      */
     directories: f(array('string'), '2+', {

@@ -79,7 +79,7 @@ async function remainsOf(client: ClusterClient, broker: BrokerDescription): Prom
     // A `-delete` directory with set-aside files is about to become a `-stray` one.
     const paths = directories.slice(0, NAMED_MAX).map(path => path.replace(/-delete$/, '-*'));
     doubts.push(
-      `Broker ${broker.id} keeps stray replicas, unknown directories or set-aside files: ${paths.join(', ')}${more}.`,
+      `Broker ${broker.id} keeps stray replicas, or unknown or set-aside files: ${paths.join(', ')}${more}.`,
     );
   }
   const online = results.filter(({ errorCode }) => errorCode === Errors.NONE).map(({ logDir }) => logDir);

@@ -172,15 +172,19 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
   test.each([
     ['is stopped', /^Broker 3 is not running, so its disks were not checked/],
     ['has set files aside', /set-aside files: .*orders-0\.\w+-(\*|stray)\.$/],
+    ['has loose files', /set-aside files: \S*lost\+found, \S*orders\.tar\.$/],
     ['has directories that it has not loaded', /set-aside files: \S*old-0, \S*orders-0\.bak\.$/],
   ])('decommission does not call a broker empty that %s', async (state, reason) => {
     const { cluster, kafka, admin, tool, context, printed } = await start({ brokers: 3 });
     await fill(kafka, admin, 'orders', [[1, 3]]);
     const logDir = await logDirOf(tool, 3);
+    mkdirSync(`${logDir}/lost+found`);
     if (state === 'is stopped') await cluster.brokers[2]!.stop();
     else if (state === 'has set files aside')
       writeFileSync(`${logDir}/orders-0/set-aside-0-1.bytes`, 'records');
-    else for (const name of ['lost+found', 'old-0', 'orders-0.bak']) mkdirSync(`${logDir}/${name}`);
+    else if (state === 'has loose files')
+      for (const name of ['lost+found/#12', 'orders.tar']) writeFileSync(`${logDir}/${name}`, 'records');
+    else for (const name of ['old-0', 'orders-0.bak']) mkdirSync(`${logDir}/${name}`);
     await decommission(context, tool, 3, LIMITS);
     expect(printed.at(-2)).toMatch(reason);
     expect(printed.at(-1)).toContain('Broker 3 is unregistered, but its disks may have the only copy');
