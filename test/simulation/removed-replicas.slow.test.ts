@@ -1,6 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { crc32c } from '../../src/common/base/bytes/crc32c.ts';
-import { ATTRIBUTES_POSITION, CRC_POSITION, RecordBatch } from '../../src/common/record/record-batch.ts';
+import {
+  ATTRIBUTES_POSITION,
+  batchesOf,
+  CRC_POSITION,
+  RecordBatch,
+} from '../../src/common/record/record-batch.ts';
 import { HandoverTrial } from './handover-trial.ts';
 import type { ClusterNode } from './sim-node.ts';
 
@@ -158,6 +163,25 @@ describe('a replica that a reassignment removes', { timeout: 120_000 }, () => {
       expect(await scene.fate()).toEqual(folders);
     },
   );
+
+  test.each([
+    ['is kept if only the remaining one has', false, ['-stray']],
+    ['is deleted if both have', true, []],
+  ])('%s an unrecorded gap inside a segment', async (_, isInBoth, folders) => {
+    const { world, leaves, stays, files, shrink, fate } = await start();
+    const lost = [...batchesOf(stays.disk.contentOf(files[1]!))][2]!.baseOffset;
+    await shrink();
+    world.kill(stays);
+    for (const { disk } of isInBoth ? [leaves, stays] : [stays])
+      for (const path of disk.paths().filter(each => /watched-0.*(\.log|index|manifest.*)$/.test(each))) {
+        if (path.endsWith('.log')) {
+          const rest = [...batchesOf(disk.contentOf(path))].filter(each => each.baseOffset !== lost);
+          disk.storage.setContent(path, Buffer.concat(rest.map(each => each.bytes)));
+        } else disk.storage.removeFileSync(path);
+      }
+    world.start(stays);
+    expect(await fate()).toEqual(folders);
+  });
 
   test('is deleted if one of two remaining ones is intact', async () => {
     const scene = await start();

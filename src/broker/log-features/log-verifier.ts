@@ -32,7 +32,7 @@ interface Check {
   isDone: boolean;
   /** The end of the last segment that could not be read. */
   unreadEnd: Offset;
-  /** The end of the last gap between two segments. */
+  /** The end of the last gap between two batches. */
   gapEnd: Offset;
 }
 
@@ -95,7 +95,8 @@ export class LogVerifier {
     const isOver = (): boolean => watch.isStopped || log.life < 0 || log.isOffline;
     check.startedMs = local.environment.runtime.clock.monotonicMs();
     let readEnd: Offset = 0;
-    const pace = async (bytes: number, offset: Offset): Promise<boolean> => {
+    const pace: CheckPace = async (bytes, offset, gapEnd = 0) => {
+      check.gapEnd = max64(check.gapEnd, gapEnd);
       readEnd = offset;
       const rate = local.dir.lane.isSlow ? SLOW_BYTES_PER_MS : BYTES_PER_MS;
       if (!isOver()) await watch.sleepers.sleep(Math.ceil(bytes / rate));
@@ -139,11 +140,15 @@ async function readRemote(log: UnifiedLog, startOffset: Offset, pace: CheckPace)
     ?.read(request)
     .catch(() => undefined);
   let end = startOffset;
+  let gapEnd: Offset | undefined;
   for (const slice of data?.slices ?? []) {
-    for (const batch of storedBatchesOf(await slice.load())) end = batch.nextOffset;
+    for (const batch of storedBatchesOf(await slice.load())) {
+      if (batch.baseOffset > end) gapEnd = batch.baseOffset;
+      end = batch.nextOffset;
+    }
     slice.release();
   }
-  return (await pace(data?.sizeInBytes ?? 0, end)) && end > startOffset;
+  return (await pace(data?.sizeInBytes ?? 0, end, gapEnd)) && end > startOffset;
 }
 
 /** An open file can still be read after another program has removed or replaced it. */

@@ -23,8 +23,8 @@ const RECHECKS = new Backoff(TICK_MS, 3_600_000);
 /** The pauses after false alarms, each of which costs the read of a whole segment. */
 const QUIET = new Backoff(TICK_MS / 2, 60_000);
 
-/** Called after each slice of a check with its size and its end. The check ends if it resolves with `false`. */
-export type CheckPace = (bytes: number, endOffset: Offset) => Promise<boolean>;
+/** Gets the size, the end and the `Judgement.gapEnd` of each slice. The check ends if it resolves with `false`. */
+export type CheckPace = (bytes: number, endOffset: Offset, gapEnd?: Offset) => Promise<boolean>;
 
 /** The log must belong to a `BrokerLogManager`. */
 export function checkerOf({ damage: { checker } }: UnifiedLog): LogChecker {
@@ -142,7 +142,7 @@ export class LogChecker implements DamageChecker {
       const slice = await this.checkSlice(inspection, place, place.position + SLICE_BYTES, foundBy);
       if (
         slice === undefined ||
-        (await pace?.(slice.next.position - place.position, slice.next.offset)) === false
+        (await pace?.(slice.next.position - place.position, slice.next.offset, slice.gapEnd)) === false
       )
         return undefined;
       if (!inspection.isOutdated) await audit?.take(slice.steps).catch(onAuditError);

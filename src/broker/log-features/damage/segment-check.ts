@@ -31,6 +31,8 @@ export interface Judgement {
   readonly next: CheckPlace;
   /** Several batches in a row contradict the recorded leader epochs. So those are wrong, and not the batches. */
   readonly hasOddEpochs: boolean;
+  /** The last base offset that does not follow the batch before, as behind a gap or in a compressed old message. */
+  readonly gapEnd?: Offset | undefined;
   /** What the sound batches mean for transactions. */
   readonly steps: readonly TransactionStep[];
 }
@@ -41,6 +43,7 @@ export function* judgeSteps(log: CheckedLog, from: CheckPlace, until: number): R
   const steps: TransactionStep[] = [];
   let { oddEpoch } = from;
   let hasOddEpochs = false;
+  let gapEnd: Offset | undefined;
   const { position, offset } = yield* readBatches(log.file, {
     from,
     until,
@@ -60,12 +63,13 @@ export function* judgeSteps(log: CheckedLog, from: CheckPlace, until: number): R
     },
     take(batch, _, expected) {
       noteSteps(steps, batch, expected);
+      if (batch.baseOffset > expected) gapEnd = batch.baseOffset;
       hasOddEpochs ||= oddEpoch !== undefined;
       return true;
     },
     passes: range => ranges.push(range) > 0,
   });
-  return { ranges, next: { position, offset, oddEpoch }, hasOddEpochs, steps };
+  return { ranges, next: { position, offset, oddEpoch }, hasOddEpochs, gapEnd, steps };
 }
 
 /** As {@link hasOddEpoch}, for the unchecked header behind a batch in its buffer. */

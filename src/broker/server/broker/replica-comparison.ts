@@ -52,6 +52,7 @@ export interface ComparisonContext {
 
 /** The comparison of the contents with one broker's. */
 interface Attempt {
+  readonly kind: keyof ComparisonContext['queues'];
   /** The last verdict shows that the records below this offset were deleted on purpose. */
   from: Offset;
   /** An error stays until the next attempt has ended. */
@@ -67,8 +68,8 @@ export function fateFor(replica: RemovedReplica, response: FetchResponse): Fate 
   if (answer === undefined || verdict === Verdict.PENDING) return undefined;
   const startsLater = answer.logStartOffset > replica.start;
   if (verdict !== Verdict.NONE) {
-    const isWhole = verdict === Verdict.WHOLE || (verdict === Verdict.WITH_GAPS && replica.mayHaveGaps);
-    return isWhole && !(replica.isKept && startsLater) ? 'delete' : 'stray';
+    const isVerified = verdict === Verdict.WHOLE || verdict === Verdict.WITH_GAPS;
+    return isVerified && !(replica.isKept && startsLater) ? 'delete' : 'stray';
   }
   // Apache Kafka and earlier releases only fetch. They verify no files, and do not tell why their log starts later.
   if (answer.hasDiverged || answer.errorCode === Errors.OFFSET_OUT_OF_RANGE) return 'stray';
@@ -81,7 +82,7 @@ export class ReplicaComparison {
   private readonly context: ComparisonContext;
   private readonly replica: RemovedReplica;
   private readonly place: Place;
-  /** By broker id and epoch, because a broker can return with other files. */
+  /** By kind, broker id and broker epoch, because a broker can return with other files. */
   private readonly attempts = new Map<string, Attempt>();
 
   constructor(context: ComparisonContext, replica: RemovedReplica, place: Place) {
@@ -117,13 +118,13 @@ export class ReplicaComparison {
     const fate = fateFor(this.replica, response);
     if (fate === undefined) throw new Error(errorName((answer ?? response).errorCode));
     if (fate === 'stray') return fate;
-    const key = `${brokerId} ${brokerEpoch}`;
-    const attempt = this.attempts.get(key) ?? { from: start, result: 'pending', expiresMs: -Infinity };
+    const kind = this.replica.mayHaveGaps || response.verdict === Verdict.WITH_GAPS ? 'records' : 'samples';
+    const key = `${kind} ${brokerId} ${brokerEpoch}`;
+    const attempt = this.attempts.get(key) ?? { kind, from: start, result: 'pending', expiresMs: -Infinity };
     this.attempts.set(key, attempt);
     attempt.from = max64(start, answer!.logStartOffset);
     if (this.nowMs >= attempt.expiresMs) {
       const { queues } = this.context;
-      const kind = this.replica.mayHaveGaps ? 'records' : 'samples';
       attempt.expiresMs = Infinity;
       if (attempt.result === 'delete') attempt.result = 'pending';
       queues[kind] = queues[kind].then(() => this.run(attempt, others, brokerId));
@@ -138,15 +139,16 @@ export class ReplicaComparison {
 
   private async run(attempt: Attempt, others: OtherReplicas, brokerId: number): Promise<void> {
     const { logManager, signal } = this.context;
-    const { path, end, mayHaveGaps, directory } = this.replica;
+    const { path, end, directory } = this.replica;
+    const isByRecord = attempt.kind === 'records';
     const read = (offset: Offset) =>
-      others.read(brokerId, { ...this.place, offset }, mayHaveGaps ? STEP_BYTES : 1);
+      others.read(brokerId, { ...this.place, offset }, isByRecord ? STEP_BYTES : 1);
     const startMs = this.nowMs;
     try {
       signal.throwIfAborted();
       await directory.state.changesDone(directory.path);
       const isCompacted = logManager.configOf(this.place.topic).cleanupPolicy.has('compact');
-      const agrees = mayHaveGaps
+      const agrees = isByRecord
         ? new RecordComparison(logManager.environment, { path, end, read, isCompacted, signal }).agreesFrom(
             attempt.from,
           )

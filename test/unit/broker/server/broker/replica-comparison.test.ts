@@ -12,7 +12,6 @@ test.each([
   ['WHOLE', {}, { logStartOffset: 7 }, 'delete'],
   ['WHOLE', { isKept: true }, { logStartOffset: 7 }, 'stray'],
   ['WHOLE', { isKept: true }, {}, 'delete'],
-  ['WITH_GAPS', {}, {}, 'stray'],
   ['WITH_GAPS', { mayHaveGaps: true }, {}, 'delete'],
   ['LACKING', { mayHaveGaps: true }, {}, 'stray'],
   ['NONE', {}, {}, 'delete'],
