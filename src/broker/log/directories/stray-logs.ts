@@ -13,7 +13,7 @@ const NAMED_MAX = 10;
 /** The recovery of a quorum keeps the old metadata log under such a name, so that it can be undone. */
 const METADATA_PREFIX = '__cluster_metadata-';
 /** The files that Odradek and Apache Kafka keep beside the partitions. */
-const OWN_FILES = /^\.|(checkpoint|^meta\.properties|^used-log-dirs|^pending-deletions)(\.tmp)?$/;
+const OWN_FILES = /^\.|(checkpoint|^meta\.properties|^used-log-dirs|^spare-room|^pending-deletions)(\.tmp)?$/;
 const KAFKA_INDEX_CACHE = 'remote-log-index-cache';
 
 /**

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { type Admin, Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterEach, describe, expect, test } from 'vitest';
+import { SPARE_ROOM_FILE } from '../../../../../../src/broker/log/disk/spare-room.ts';
 import { silentLogger } from '../../../../../../src/common/base/logger.ts';
 import {
   type Cluster,
@@ -183,7 +184,8 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     else if (state === 'has set files aside')
       writeFileSync(`${logDir}/orders-0/set-aside-0-1.bytes`, 'records');
     else if (state === 'has loose files')
-      for (const name of ['lost+found/#12', 'orders.tar']) writeFileSync(`${logDir}/${name}`, 'records');
+      for (const name of ['lost+found/#12', 'orders.tar', SPARE_ROOM_FILE])
+        writeFileSync(`${logDir}/${name}`, 'records');
     else for (const name of ['old-0', 'orders-0.bak']) mkdirSync(`${logDir}/${name}`);
     await decommission(context, tool, 3, LIMITS);
     expect(printed.at(-2)).toMatch(reason);
