@@ -258,8 +258,11 @@ export class LogRecovery {
       }
       // A lost range begins behind the last batch, so that a repair's read cannot run into it through a gap.
       const before = segments.all[slot - 1];
-      if (before !== undefined && segment.writtenBytes === 0 && this.mayBeCompacted && this.hasCopies) {
+      // A doubtful mark would go with its segment, and may be the only record of the loss so far.
+      const mayDrop = segment.writtenBytes === 0 && !segment.rollMark?.isDoubtful;
+      if (before !== undefined && mayDrop && this.mayBeCompacted && this.hasCopies) {
         if (shortened.get(before) !== 'start') shortened.set(before, finder);
+        if (this.knownLosses.has(segment)) this.knownLosses.add(before);
         before.noteUndecided(segment.undecidedOffset);
         this.suspects.delete(segment);
         this.drop(segment);

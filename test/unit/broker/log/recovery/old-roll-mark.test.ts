@@ -71,6 +71,17 @@ test.each([
     const { path } = whole.placeOf(2);
     disk.setContent(path, disk.contentOf(path).subarray(0, kept * batchOf().length));
 
+    // A kill before the first startup has recorded the loss.
+    const early = disk.clone();
+    let killed: MemoryDisk | undefined;
+    early.fault = (operation, file) => {
+      if (/write|replace|rename/.test(operation) && file.includes('manifest')) killed ??= early.clone();
+      return undefined;
+    };
+    await Replica.open(config, runtimeOn(early, '12-67.8'));
+    const { log } = await Replica.open(config, runtimeOn(killed!, '12-67.8'));
+    expect(log.damage.all).toMatchObject([{ firstOffset: 2 + kept, endOffset: 4 }]);
+
     const copy = await (await Replica.open(config, runtimeOn(disk, '12-67.8'))).restart('kill');
     expect(copy.log.damage.all).toMatchObject([{ firstOffset: 2 + kept, endOffset: 4, isUnsynced: false }]);
     copy.log.updateHighWatermark(6);
