@@ -3,7 +3,6 @@ import type { Runtime } from '../../common/runtime/runtime.ts';
 import { DAMAGE_HOLDS, DamageWatch } from './damage/damage-watch.ts';
 import { LogChecker } from './damage/log-checker.ts';
 import { LogScrubber, type ScrubConfig } from './damage/log-scrubber.ts';
-import { LogVerifier } from './log-verifier.ts';
 import { DELAY_HOLD, attachDelay } from './delay/log-delay.ts';
 import { LogManager, type LogManagerOptions } from '../log/directories/log-manager.ts';
 import { SpareRoom } from '../log/disk/spare-room.ts';
@@ -25,7 +24,6 @@ export interface BrokerLogManagerOptions extends LogManagerOptions {
 /** The one place where the checks for corruption, the delay, the restore and the tier join the logs of a broker. */
 export class BrokerLogManager extends LogManager {
   readonly damage: DamageWatch;
-  readonly verifier: LogVerifier;
   /** One for each log directory that was online at the start. */
   readonly scrubbers: LogScrubber[] = [];
   private readonly scrubConfig: (() => ScrubConfig) | undefined;
@@ -34,7 +32,6 @@ export class BrokerLogManager extends LogManager {
   constructor(runtime: Runtime, logger: Logger, options: BrokerLogManagerOptions) {
     super(runtime, logger, options);
     this.damage = new DamageWatch(runtime.timers);
-    this.verifier = new LogVerifier(this.damage);
     this.scrubConfig = options.scrubConfig;
     this.holds.push(DELAY_HOLD, ...RESTORE_HOLDS, ...DAMAGE_HOLDS);
     if (!this.hasTier) return;

@@ -4,8 +4,6 @@ import type { Uuid } from '../../common/base/uuid.ts';
 import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import type { LogAppendInfo } from '../log/append/log-append-info.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
-import type { Removal } from '../log/directories/removed-replicas.ts';
-import { removalOf } from './partition/removal.ts';
 import { type TopicPartition, topicPartitionKey } from '../log/format/topic-partition.ts';
 import type { UnifiedLog } from '../log/unified-log.ts';
 import { DirectoryId } from '../metadata/directory-id.ts';
@@ -588,8 +586,7 @@ export class ReplicaManager {
     let topic = this.topics.get(image.name);
     let partition = topic?.partitions.get(index);
     if (!registration.replicas.includes(this.options.brokerId)) {
-      if (partition !== undefined)
-        this.removePartition(topic!, partition, removalOf(partition, registration));
+      if (partition !== undefined) this.removePartition(topic!, partition, { isTopicDeleted: false });
       return;
     }
     if (config.remoteStorageEnable && !this.logManager.hasTier && partition?.log !== undefined) {
@@ -729,7 +726,11 @@ export class ReplicaManager {
   }
 
   /** The topic was deleted, or this replica was moved to another broker. */
-  private removePartition(topic: HostedTopic, partition: Partition, removal: Removal): void {
+  private removePartition(
+    topic: HostedTopic,
+    partition: Partition,
+    removal: { isTopicDeleted: boolean },
+  ): void {
     topic.partitions.delete(partition.topicPartition.partition);
     if (topic.partitions.size === 0) this.topics.delete(topic.name);
     this.closePartition(partition);

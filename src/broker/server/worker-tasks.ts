@@ -1,5 +1,4 @@
 import { CLEANER_TASK, CLEANER_TASK_LOCATION } from '../log/cleaner/cleaner-task.ts';
-import { DIGEST_TASK, DIGEST_TASK_LOCATION } from '../log-features/comparison/digest-task.ts';
 import { SCAN_BATCHES_TASK, SCAN_BATCHES_TASK_LOCATION } from '../log/append/batch-offloader.ts';
 import { SCAN_BATCH_TASK, SCAN_BATCH_TASK_LOCATION } from '../log/append/large-batches.ts';
 import { READ_TLS_TASK, READ_TLS_TASK_LOCATION } from '../../common/security/tls/read-tls-task.ts';
@@ -13,7 +12,6 @@ import type { TaskLocation } from '../../common/runtime/node/workers/worker-task
 /** The tasks that worker threads of a server can run. */
 export const WORKER_TASKS: ReadonlyMap<string, TaskLocation> = new Map<string, TaskLocation>([
   [CLEANER_TASK, CLEANER_TASK_LOCATION],
-  [DIGEST_TASK, DIGEST_TASK_LOCATION],
   [SCAN_BATCH_TASK, SCAN_BATCH_TASK_LOCATION],
   [SCAN_BATCHES_TASK, SCAN_BATCHES_TASK_LOCATION],
   [READ_TLS_TASK, READ_TLS_TASK_LOCATION],

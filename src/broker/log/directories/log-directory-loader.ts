@@ -22,8 +22,6 @@ export interface LoadedLogs {
   onRefused(topicPartition: TopicPartition, error: Error): void;
   /** Called for the directory of a deleted partition, which still has to be removed. */
   onDeleted(path: string): void;
-  /** Returns whether the broker has a use for the directory. */
-  onStray(path: string): boolean;
 }
 
 /** Opens the logs of a log directory, and recovers those that need it. */
@@ -60,7 +58,7 @@ export async function loadLogDirectory(
       continue;
     }
     if (kind === 'stray') {
-      if (!found.onStray(path)) logger.warn('ignoring a stray partition', { path });
+      logger.warn('ignoring a stray partition', { path });
       continue;
     }
     const key = topicPartitionKey(topicPartition);

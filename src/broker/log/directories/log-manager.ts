@@ -29,7 +29,6 @@ import { LogRegistry } from './log-registry.ts';
 import { LogWriter, type WriteMode } from '../disk/log-writer.ts';
 import { writeTopicId } from '../format/partition-metadata-file.ts';
 import { PendingDeletions } from './pending-deletions.ts';
-import { type Removal, RemovedReplicas, waitingDirectoryName } from './removed-replicas.ts';
 import { removeExceptSetAside } from './retired-directory.ts';
 import { reportStrayLogs } from './stray-logs.ts';
 import { ReplacementLogs } from './replacement-logs.ts';
@@ -124,7 +123,6 @@ export class LogManager {
   readonly futures: FutureLogs;
   /** The new copies of replicas that may have missed tombstones or markers. */
   readonly replacements: ReplacementLogs;
-  readonly removed: RemovedReplicas;
   private readonly runtime: Runtime;
   private readonly logger: Logger;
   private readonly options: LogManagerOptions;
@@ -207,10 +205,6 @@ export class LogManager {
         this.scheduler.after(log.config.fileDeleteDelayMs, () => log.local.closeFiles());
       },
     });
-    this.removed = new RemovedReplicas(this.environment, async ({ directory, deleteDelayMs }, path, fate) => {
-      if (fate === 'delete') this.removeLater(path, deleteDelayMs, directory);
-      else await this.strayReports.get(directory.path)?.();
-    });
     this.cleaner = options.cleanerConfig && this.createCleaner(options.cleanerConfig);
     this.holds.push(...(this.cleaner?.holds ?? []));
   }
@@ -260,7 +254,6 @@ export class LogManager {
         await loadLogDirectory(this.environment, directory, topic => this.configOf(topic), {
           onLog: log => this.register(directory, log),
           onRefused: (topicPartition, error) => this.refused.set(topicPartitionKey(topicPartition), error),
-          onStray: path => this.removed.add(directory, path, this.options.defaultConfig.fileDeleteDelayMs),
           onDeleted: path => this.removeLater(path, this.options.defaultConfig.fileDeleteDelayMs, directory),
         });
         // Recovery may have truncated a log below its recovery point on disk. Write the lower one before new records
@@ -415,18 +408,17 @@ export class LogManager {
   /**
    * Removes the log of a partition: renames its directory to `-delete` now, and deletes it after
    * `file.delete.delay.ms`. With `stray` the directory is renamed to `-stray` and kept for inspection, unless an
-   * earlier process had announced its deletion. Without `isTopicDeleted`, files that were set aside stay, and a
-   * replica with records first waits in {@link removed}.
+   * earlier process had announced its deletion. Without `isTopicDeleted`, files that were set aside stay.
    */
   asyncDelete(
     topicPartition: TopicPartition,
-    options: Removal & { stray?: boolean; isFuture?: boolean } = {},
+    options: { isTopicDeleted?: boolean; stray?: boolean; isFuture?: boolean } = {},
   ): void {
     const log = this.registry.get(topicPartition, options.isFuture);
     if (log === undefined) return;
     this.registry.remove(log);
     const stray = options.stray === true && !this.pendingDeletions.some(each => each.has(log));
-    this.retire(log, stray, options);
+    this.retire(log, stray, options.isTopicDeleted);
   }
 
   /** Records on disk that {@link asyncDelete} will be called for these partitions in later turns. */
@@ -440,29 +432,21 @@ export class LogManager {
     for (const each of this.pendingDeletions) void each.clear();
   }
 
-  private retire(log: UnifiedLog, stray: boolean, removal: Removal = {}): void {
-    const { topicPartition, topicId, highWatermark } = log;
-    const { isTopicDeleted = false, electedEpoch } = removal;
+  private retire(log: UnifiedLog, stray: boolean, isTopicDeleted = false): void {
+    const { topicPartition } = log;
     const directory = this.directories.find(log.logDirectory);
     if (directory === undefined || directory.state.isOffline) return;
     directory.partitions--;
     const nameOf = stray ? strayDirectoryName : deleteDirectoryName;
-    const waits = !stray && !isTopicDeleted && !log.isFuture && log.sizeInBytes > 0;
-    const name = waits
-      ? waitingDirectoryName(log, removal)
-      : nameOf(topicPartition, uniqueId(this.environment));
-    const path = `${directory.path}/${name}`;
-    if (!stray && !waits)
+    const path = `${directory.path}/${nameOf(topicPartition, uniqueId(this.environment))}`;
+    if (!stray)
       this.reportRemoval(
         log,
         log.isFuture ? 'a move is cancelled' : 'the replica is removed from this broker',
       );
     log.local.retireTo(path);
     if (stray) void this.strayReports.get(directory.path)?.();
-    else if (waits) {
-      const openTail = electedEpoch === undefined ? undefined : { electedEpoch, highWatermark };
-      this.removed.add(directory, path, log.config.fileDeleteDelayMs, { topicId, openTail });
-    } else this.removeLater(path, log.config.fileDeleteDelayMs, directory, { isTopicDeleted });
+    else this.removeLater(path, log.config.fileDeleteDelayMs, directory, { isTopicDeleted });
     // Remove the entries of this partition from the checkpoints, so that a new partition of the same name does not get
     // them.
     if (directory.checkpointsAreStale || !directory.checkpointsName(topicPartition)) return;

@@ -4,7 +4,7 @@ import type { Disk } from '../../../common/runtime/runtime.ts';
 import type { Scheduler } from '../../../common/runtime/scheduler.ts';
 import { listDirectory } from '../disk/list-directory.ts';
 import type { LogDirectoryState } from '../disk/log-directory-state.ts';
-import { parseLogDirectoryName, WAITING_SUFFIX } from '../format/log-file-names.ts';
+import { parseLogDirectoryName } from '../format/log-file-names.ts';
 import { isSetAside } from '../recovery/set-aside-tail.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
 
@@ -42,7 +42,6 @@ export function reportStrayLogs(
       const found = new Map<string, number>();
       for (const { name, isDirectory } of await listDirectory(disk, dir.path)) {
         if (!isDirectory || !name.endsWith('-stray') || name.startsWith(METADATA_PREFIX)) continue;
-        if (name.endsWith(WAITING_SUFFIX)) continue;
         found.set(name, sizes.get(name) ?? (await sizeOf(`${dir.path}/${name}`)));
       }
       const isFirst = sizes.size === 0;
@@ -104,6 +103,6 @@ function describe(logDir: string, sizes: ReadonlyMap<string, number>): OpenHeali
     advice:
       'If their topics are deleted or have all the records that you need, remove the stray replicas on that broker. ' +
       `It needs no restart: find '${logDir.replaceAll("'", "'\\''")}/' -mindepth 1 -maxdepth 1 -name '*-stray' ` +
-      `! -name '${METADATA_PREFIX}*' ! -name '*${WAITING_SUFFIX}' -exec rm -r {} +`,
+      `! -name '${METADATA_PREFIX}*' -exec rm -r {} +`,
   };
 }

@@ -21,9 +21,6 @@ export const SWAP_SUFFIX = '.swap';
  */
 const ROLL_MARK_SUFFIX = `.rolled${DELETED_SUFFIX}`;
 
-/** The end of the name of a directory in `RemovedReplicas`. */
-export const WAITING_SUFFIX = 'waiting-stray';
-
 /** See `LogManifest`. Because of its suffix, other programs remove it at startup, so it never outlives their changes. */
 export const MANIFEST = `.manifest${DELETED_SUFFIX}`;
 export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint';

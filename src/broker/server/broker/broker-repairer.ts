@@ -22,10 +22,7 @@ import { LogRepairer } from '../../log-features/repair/log-repairer.ts';
 import { THIS_BROKER } from '../../log-features/repair/repair-attempt.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { isInternalTopic } from '../../metadata/topic-name.ts';
-import { EPOCH_ENDS } from '../../replication/follower/leader-end-point.ts';
 import { brokerEndPoint } from '../../replication/replication-options.ts';
-import type { EpochQuery, OtherReplicas } from './replica-comparison.ts';
-import { ReplicaDisposal } from './replica-disposal.ts';
 import type { BrokerServices } from '../broker-services.ts';
 
 /** From this version on, a Fetch names its topic by id. */
@@ -39,14 +36,12 @@ const WITHHELD_MAX = 5;
 
 /**
  * Joins the {@link LogRepairer} of a broker with its sources: the other replicas, then the tier and the backup.
- * Apache Kafka and earlier releases ignore `isRepair`, and respond as to a consumer. {@link ReplicaDisposal} asks the
- * other replicas in the same way.
+ * Apache Kafka and earlier releases ignore `isRepair`, and respond as to a consumer.
  */
-export class BrokerRepairer implements OtherReplicas {
+export class BrokerRepairer {
   private readonly services: BrokerServices;
   private readonly client: NetworkClient;
   private readonly repairer: LogRepairer;
-  private readonly disposal: ReplicaDisposal;
   private readonly stopping = new AbortController();
 
   /** The repairer closes `client`. */
@@ -54,7 +49,6 @@ export class BrokerRepairer implements OtherReplicas {
     const { logManager, replicaManager } = services;
     this.services = services;
     this.client = client;
-    this.disposal = new ReplicaDisposal(services, this, this.stopping.signal);
     this.repairer = new LogRepairer(logManager.environment, {
       damage: logManager.damage,
       replacements: logManager.replacements,
@@ -75,7 +69,6 @@ export class BrokerRepairer implements OtherReplicas {
 
   start(): void {
     this.repairer.start();
-    this.disposal.start();
     void this.releaseRepaired();
   }
 
@@ -95,7 +88,7 @@ export class BrokerRepairer implements OtherReplicas {
     const stopped = this.repairer.stop();
     this.stopping.abort();
     this.client.close();
-    await Promise.all([stopped, this.disposal.ended()]);
+    await stopped;
   }
 
   private leaderOf({ topicPartition: { topic, partition } }: UnifiedLog): string | undefined {
@@ -118,7 +111,7 @@ export class BrokerRepairer implements OtherReplicas {
   }
 
   /** Waits while the source withholds records that it has, because of a quota or a download from the tier. */
-  async read(brokerId: number, position: FetchPosition, maxBytes: number): Promise<Copy> {
+  private async read(brokerId: number, position: FetchPosition, maxBytes: number): Promise<Copy> {
     const { topicId, offset } = position;
     if (topicId === ZERO_UUID) throw new Error('the corrupt log has no topic id');
     for (let withheld = 1; ; withheld++) {
@@ -148,19 +141,12 @@ export class BrokerRepairer implements OtherReplicas {
     }
   }
 
-  async fetch(brokerId: number, query: FetchQuery): Promise<FetchResponse> {
+  private async fetch(brokerId: number, query: FetchQuery): Promise<FetchResponse> {
     const request = fetchRequestOf({ ...query, ignoresDelay: true, isRepair: true });
     return this.client.send(this.addressOf(brokerId), FETCH, request, {
       timeoutMs: FETCH_TIMEOUT_MS,
       minVersion: FIRST_VERSION_OF_TOPIC_IDS,
     });
-  }
-
-  async epochEnd(brokerId: number, topic: string, query: EpochQuery) {
-    const request = { replicaId: this.services.nodeId, topics: [{ topic, partitions: [query] }] };
-    const options = { timeoutMs: FETCH_TIMEOUT_MS };
-    const { topics } = await this.client.send(this.addressOf(brokerId), EPOCH_ENDS, request, options);
-    return topics[0]?.partitions[0];
   }
 
   private addressOf(brokerId: number): HostAndPort {

@@ -30,7 +30,6 @@ import type { RequestContext } from '../network/request-context.ts';
 import { leaderIdAndEpoch } from './partition-metadata.ts';
 import { knownErrorCode } from './storage-error.ts';
 import { behindUnreadable, hasOldFormat, inOldFormat } from './01-fetch-old-formats.ts';
-import { verdictFor } from './01-fetch-verdict.ts';
 import { NARROW_PARTITIONS_MAX } from '../../replication/fetch/delayed-fetch.ts';
 
 const READ_COMMITTED = 1;
@@ -82,7 +81,6 @@ export const fetchHandler = defineHandler({
   handle(context, request, broker, rights) {
     const isConsumer = !isFromBroker(context, request);
     if (!isConsumer && !rights.allows('ClusterAction Cluster')) return refusedFollower(request);
-    if (request.isRepair && request.removedAgoMs >= 0) return verdictFor(request, broker);
     const mayRead = isConsumer ? rights.filter('Read Topic') : undefined;
     if (!isConsumer || !hasOldFormat(context.apiVersion)) return serve(context, request, broker, mayRead);
     return behindUnreadable(request, broker, mayRead).then(moved => serve(context, moved, broker, mayRead));

@@ -77,6 +77,14 @@ export const HEALING_KEYS = [
       'progress. Brokers read it.',
     { check: atLeast(0) },
   ),
+  long(
+    'healing.keep.ms',
+    604_800_000,
+    'MEDIUM',
+    'The time in ms after which a broker deletes bytes that it has set aside, and stray replicas of partitions that ' +
+      'are in sync elsewhere. It deletes them sooner if their disk is short of space. Brokers read it.',
+    { check: atLeast(0) },
+  ),
   boolean(
     'healing.election.enable',
     true,

@@ -3,9 +3,6 @@ import { array, f, message, struct, type Infer } from '../schema.ts';
 /** The replica id of tools that compare replicas. They read from any replica, up to the end of its log. */
 export const DEBUGGING_CONSUMER = -2;
 
-/** Whether a replica has the records of a removed one. `WITH_GAPS`: it has, unless its gaps are unnoticed losses. */
-export const Verdict = { NONE: 0, PENDING: 1, LACKING: 2, WITH_GAPS: 3, WHOLE: 4 } as const;
-
 export const FetchRequest = message(
   'FetchRequest',
   { kind: 'request', apiKey: 1, versions: '0-18', flexible: '12+', listeners: ['broker', 'controller'] },
@@ -24,8 +21,8 @@ export const FetchRequest = message(
     ignoresDelay: f('bool', '12+', { tag: 30_000, tagged: '12+', ignorable: true }),
     /** Odradek's own field: a broker reads any replica up to its log end, with the rights of a follower. */
     isRepair: f('bool', '12+', { tag: 30_001, tagged: '12+', ignorable: true }),
-    /** Odradek's own field, with `isRepair`: a replica that was removed this long ago asks for a {@link Verdict}. */
-    removedAgoMs: f('int64', '12+', { tag: 30_002, tagged: '12+', default: -1, ignorable: true }),
+    // Tag 30_002 is reserved. Earlier releases send it before they delete a removed replica. If it is ignored, they
+    // compare the replicas by fetching, as they do with Apache Kafka.
     maxWaitMs: f('int32', '0+'),
     minBytes: f('int32', '0+'),
     maxBytes: f('int32', '3+', { default: 2147483647, ignorable: true }),
@@ -86,8 +83,7 @@ export const FetchResponse = message(
     throttleTimeMs: f('int32', '1+', { ignorable: true }),
     errorCode: f('int16', '7+', { ignorable: true }),
     sessionId: f('int32', '7+'),
-    /** Odradek's own field: a {@link Verdict}. */
-    verdict: f('int8', '12+', { tag: 30_000, tagged: '12+', ignorable: true }),
+    // Tag 30_000 is reserved: earlier releases delete a removed replica if it has certain values.
     responses: f(
       array(
         struct('FetchableTopicResponse', {

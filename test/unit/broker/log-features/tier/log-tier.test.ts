@@ -3,8 +3,7 @@ import { tierOf } from '../../../../../src/broker/log-features/tier/log-tier.ts'
 import type { LogConfig } from '../../../../../src/common/config/topic/log-config.ts';
 import { ProducerSnapshotFile } from '../../../../../src/broker/log/producers/producer-snapshot-file.ts';
 import type { UnifiedLog } from '../../../../../src/broker/log/unified-log.ts';
-import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
-import { Verdict } from '../../../../../src/common/protocol/messages/01-fetch.ts';
+import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { batchesOf } from '../../../../../src/common/record/record-batch.ts';
 import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
 import type { MemoryDisk } from '../../../../support/memory-disk.ts';
@@ -356,22 +355,6 @@ describe('the log start of a tiered log', () => {
 });
 
 describe('records that are in the tier', () => {
-  it.each([
-    ['readable', Verdict.WHOLE],
-    ['corrupt', Verdict.LACKING],
-  ])('stand for those of a removed replica only after a read: %s', async (state, verdict) => {
-    const { log, runtime, manager, tier } = await tiered();
-    if (state === 'corrupt')
-      tier.beforeRequest = () => Promise.reject(new KafkaError(Errors.KAFKA_STORAGE_ERROR));
-    const verdictFrom = async (start: number): Promise<number> => {
-      const ask = () => manager.verifier.verdictOf(log, { start, end: 8, epoch: 3, ageMs: Infinity });
-      while (ask() === Verdict.PENDING) await runtime.pass(100);
-      return ask();
-    };
-    expect([await verdictFrom(6), tier.reads.length]).toEqual([Verdict.WHOLE, 0]);
-    expect([await verdictFrom(2), tier.reads[0]!.startOffset]).toEqual([verdict, 2]);
-  });
-
   it('stay on the disk too while another replica lacks them after a removal by hand', async () => {
     const { log, manager, tier } = await filled();
     const { kept } = log.local.manifest;

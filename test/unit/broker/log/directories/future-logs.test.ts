@@ -155,7 +155,6 @@ describe('a file that was set aside', () => {
       await copy(log, future);
       promote(manager, log, future);
     } else manager.asyncDelete(TP, { isTopicDeleted: event.includes('topic') });
-    for (const replica of manager.removed.waiting) await manager.removed.settle(replica, 'delete');
     if (event.includes('by hand')) disk.removeTreeSync(log.directory);
     if (event.includes('kill')) {
       runtime.die();

@@ -119,19 +119,6 @@ describe('after the oldest segments of a leader were removed by hand', () => {
   });
 });
 
-/** Returns the brokers whose removed replica has records of the range. */
-async function reassign(cluster: TestCluster, replicas: number[]): Promise<number[]> {
-  await cluster.publish();
-  const old = cluster.partitions[0]!;
-  cluster.partitions = [{ ...old, replicas }];
-  await cluster.elect(
-    replicas[0]!,
-    old.isr.filter(id => replicas.includes(id)),
-  );
-  await cluster.run(cluster.logConfig.fileDeleteDelayMs + 1_000);
-  return [1, 2, 3].filter(id => [...cluster.broker(id).logManager.removed.waiting].at(-1)?.isKept);
-}
-
 describe.each([
   ['leader', 1, [2, 3]],
   ['follower', 2, [1, 3]],
@@ -142,30 +129,6 @@ describe.each([
     await cluster.run(1_000);
     return cluster;
   }
-
-  it('the complete replicas know it when they are removed, also after a crash', async () => {
-    const cluster = await shortened();
-    cluster.isLinked = () => false;
-    await cluster.broker(3).crash();
-    await bringBack(cluster);
-    expect(await reassign(cluster, [short])).toEqual(others);
-  });
-
-  it('the range ends after DeleteRecords', async () => {
-    const cluster = await shortened();
-    cluster.broker(1).log.maybeIncrementLogStartOffset(6, 'DeleteRecords', 'request');
-    await cluster.run(2_000);
-    expect(startsOf(cluster)).toEqual([6, 6, 6]);
-    expect(await reassign(cluster, [short])).toEqual([]);
-  });
-
-  it('the range ends after it was copied again', async () => {
-    const cluster = await shortened();
-    await reassign(cluster, others);
-    await reassign(cluster, [...others, short]);
-    expect(startsOf(cluster)).toEqual([0, 0, 0]);
-    expect(await reassign(cluster, [short])).toEqual([]);
-  });
 
   it.each(['learns', 'ignores'])(
     'it loses its manifest, leads, and %s the range: nobody deletes',

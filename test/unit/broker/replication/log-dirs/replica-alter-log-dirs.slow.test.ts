@@ -371,9 +371,7 @@ describe('AlterReplicaLogDirs', () => {
     await cluster.run(500);
     cluster.partitions = [{ ...cluster.partitions[0]!, replicas: [9], isr: [9], leader: 9 }];
     await cluster.publish();
-    expect(directoriesOf(broker)).toEqual(['/a/t-0.*s0e10l0waiting-stray', '/b/t-0.*-delete']);
-    const { removed } = broker.logManager;
-    for (const replica of removed.waiting) await removed.settle(replica, 'delete');
+    expect(directoriesOf(broker)).toEqual(['/a/t-0.*-delete', '/b/t-0.*-delete']);
     await cluster.run(60_000);
     expect(directoriesOf(broker)).toEqual([]);
   });

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { type Admin, Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { SPARE_ROOM_FILE } from '../../../../../../src/broker/log/disk/spare-room.ts';
@@ -147,29 +147,6 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     ).toEqual(expect.not.arrayContaining([expect.stringMatching(/./)]));
   });
 
-  test('decommission does not call a broker empty that has the last copy of some records', async () => {
-    const { kafka, admin, tool, context, printed } = await start({ brokers: 3 });
-    const replicaAssignment = [{ partition: 0, replicas: [1, 3] }];
-    const configEntries = [{ name: 'segment.bytes', value: '1048576' }];
-    await createTopicsWithLeaders(admin, [{ topic: 'orders', replicaAssignment, configEntries }]);
-    const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
-    open.push(() => producer.disconnect());
-    await producer.connect();
-    for (let round = 0; round < 3; round++)
-      await producer.send({ topic: 'orders', acks: -1, messages: [{ value: randomBytes(600_000) }] });
-    const [short, complete] = [await logDirOf(tool, 1), await logDirOf(tool, 3)];
-    rmSync(`${short}/orders-0/${'0'.repeat(20)}.log`);
-    await expect
-      .poll(async () => (await admin.fetchTopicOffsets('orders'))[0]!.low, { timeout: 20_000 })
-      .toBe('1');
-
-    await decommission(context, tool, 3, LIMITS);
-
-    expect(straysIn(complete)).toEqual(['-stray']);
-    expect(printed.at(-2)).toMatch(/stray replicas.*orders-0/);
-    expect(printed.at(-1)).toContain('Broker 3 is unregistered, but its disks may have the only copy');
-  });
-
   test.each([
     ['is stopped', /^Broker 3 is not running, so its disks were not checked/],
     ['has set files aside', /set-aside files: .*orders-0\.\w+-(\*|stray)\.$/],
@@ -190,26 +167,6 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
     await decommission(context, tool, 3, LIMITS);
     expect(printed.at(-2)).toMatch(reason);
     expect(printed.at(-1)).toContain('Broker 3 is unregistered, but its disks may have the only copy');
-  });
-
-  test('decommission fails if the broker stops before its removed replicas are verified', async () => {
-    const { cluster, kafka, admin, tool, context, printed } = await start({ brokers: 3 });
-    await fill(kafka, admin, 'orders', [[1, 3]]);
-    const logDir = await logDirOf(tool, 3);
-    cluster.partition(1, 3);
-    await reassign(tool, [{ topic: 'orders', partition: 0, replicas: [1] }]);
-    const print = (line: string): void => {
-      if (line.startsWith('Waiting until other brokers have verified')) void cluster.brokers[2]!.kill();
-    };
-    await expect(decommission({ ...context, print }, tool, 3, LIMITS)).rejects.toThrow(
-      'broker 3 has stopped before its removed replicas were verified. Start it, then run this again.',
-    );
-    expect(straysIn(logDir)).toEqual(['waiting-stray']);
-    cluster.heal();
-    await cluster.brokers[2]!.restart();
-    await decommission(context, tool, 3, LIMITS);
-    expect(straysIn(logDir)).toEqual([]);
-    expect(printed.at(-1)).toContain('Broker 3 holds nothing');
   });
 
   test('decommission goes on with what an earlier one has started', async () => {
