@@ -19,6 +19,10 @@ const SEARCH_BYTES_MAX = 32 * 1024 * 1024;
 export type ByteRange = Pick<Damage, 'segment' | 'position' | 'endPosition' | 'firstOffset'>;
 
 export const isSetAside = (name: string): boolean => name.endsWith('.bytes');
+/** Whether a file has committed batches that no other copy has. */
+export const isLastCopy = (name: string): boolean => name.startsWith('lost-') && isSetAside(name);
+/** Whether a file is deleted after `healing.keep.ms`. Those of earlier releases have other names, and stay. */
+export const expires = (name: string): boolean => name.startsWith('aside-') && isSetAside(name);
 
 /** A free path for bytes from `offset` on. Apache Kafka ignores such files, and they last as long as the topic. */
 export function setAsidePath(disk: Disk, directory: string, offset: Offset): string {

@@ -33,6 +33,8 @@ export interface LogEnvironment extends SegmentEnvironment, Omit<ProducerEnviron
   readonly writeRecoveryPoints?: (logDirectory: string) => Promise<boolean>;
   /** Writes the log start offsets of a log directory. Resolves when they are on disk, or when the write has failed. */
   readonly writeLogStartOffsets?: (logDirectory: string) => Promise<boolean>;
+  /** Call it for each new file of set-aside bytes, and for each one that startup finds. */
+  readonly onSetAside?: (path: string) => void;
   /** Whether a log may start below its first segment. */
   readonly hasTier?: boolean;
   /** `undefined` for the metadata log, whose damage is not registered. */
