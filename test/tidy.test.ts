@@ -51,12 +51,7 @@ const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['cleaner'],
     ['directories'],
   ],
-  'src/broker/log-features': [
-    ['damage', 'delay', 'restore', 'tier'],
-    ['repair'],
-    ['comparison'],
-    [OWN_FILES],
-  ],
+  'src/broker/log-features': [['damage', 'delay', 'restore', 'tier'], ['repair'], [OWN_FILES]],
   'src/broker/raft': [[OWN_FILES], ['core'], ['storage'], ['driver']],
   'src/common/client': [
     ['connection'],
