@@ -1,6 +1,7 @@
 import {
   HEALING_ACTS,
   type HealingAct,
+  type HealingLevel,
   type HealingRecorder,
   type OpenHealing,
   type OpenHealingSource,
@@ -21,6 +22,11 @@ const OF_SUBJECT_MAX = 50;
 const OF_TYPE_MAX = 2_000;
 /** How many of the newest acts are kept per kind of healing. */
 const OF_ACT_MAX = 200;
+/** An occasional act is a fault when its subject has had this many episodes of it within {@link EPISODES_MS}. */
+const EPISODES_MIN = 3;
+const EPISODES_MS = 3_600_000;
+/** Acts that follow the first one within this time belong to its episode: a large handover takes several steps. */
+const EPISODE_MS = 5_000;
 /** Longer values are cut: clients choose some of them. */
 const VALUE_MAX_LENGTH = 200;
 
@@ -70,28 +76,42 @@ export interface HealingCause extends Cause {
 export class HealingJournal implements HealingRecorder {
   private readonly wallMs: () => number;
   private readonly kinds = new Map(
-    HEALING_ACTS.map(act => [act, { count: 0, newest: [] as HealingCause[] }]),
+    HEALING_ACTS.map(act => [act, { routine: 0, faults: 0, newest: [] as HealingCause[] }]),
   );
+  /** When the recent episodes of occasional acts began, the oldest first. Wall clock, ms. */
+  private episodes: { readonly key: string; readonly atMs: number }[] = [];
   private readonly sources: OpenHealingSource[] = [];
 
   constructor(wallMs: () => number) {
     this.wallMs = wallMs;
   }
 
-  note(act: HealingAct, subject: Subject, message: string, evidence: LogFields): void {
+  note(act: HealingAct, subject: Subject, message: string, evidence: LogFields, level: HealingLevel): void {
     const kind = this.kinds.get(act)!;
-    kind.count++;
+    const isRepeated = level === 'occasional' && this.countEpisode(act, subject) >= EPISODES_MIN;
+    if (isRepeated || level === 'warn' || level === 'error') kind.faults++;
+    else kind.routine++;
     kind.newest.push({ atMs: this.wallMs(), act, subject, message, details: detailsOf(subject, evidence) });
     if (kind.newest.length > OF_ACT_MAX) kind.newest.shift();
+  }
+
+  /** Notes an occasional act. Returns the number of its subject's recent episodes, with this one. */
+  private countEpisode(act: HealingAct, { type, name }: Subject): number {
+    const [key, atMs] = [`${act} ${type} ${name}`, this.wallMs()];
+    this.episodes = this.episodes.filter(each => atMs - each.atMs < EPISODES_MS).slice(-OF_TYPE_MAX);
+    const earlier = this.episodes.filter(each => each.key === key);
+    if (earlier.some(each => atMs - each.atMs < EPISODE_MS)) return earlier.length;
+    this.episodes.push({ key, atMs });
+    return earlier.length + 1;
   }
 
   addSource(source: OpenHealingSource): void {
     this.sources.push(source);
   }
 
-  /** The number of acts of each kind since the node started. */
-  get counts(): ReadonlyMap<HealingAct, number> {
-    return new Map(Array.from(this.kinds, ([act, { count }]) => [act, count]));
+  /** The number of acts of each kind since the node started. Only `faults` raise an alert: see {@link HealingLevel}. */
+  get counts(): ReadonlyMap<HealingAct, { readonly routine: number; readonly faults: number }> {
+    return new Map(Array.from(this.kinds, ([act, { routine, faults }]) => [act, { routine, faults }]));
   }
 
   /** The recent acts, the oldest first. */

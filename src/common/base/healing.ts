@@ -1,9 +1,21 @@
-import { type LogFields, type Logger, type LogLevel, logCause, type Subject } from './logger.ts';
+import { type LogFields, type Logger, logCause, type Subject } from './logger.ts';
 
 /** The kinds of healing. They are the values of the metrics' label `act`. */
 export const HEALING_ACTS = ['handover', 'damage', 'repair', 'resync', 'replacement', 'election'] as const;
 
 export type HealingAct = (typeof HEALING_ACTS)[number];
+
+/**
+ * The gravity of an act, which decides whether it raises the alert `KafkaHealedItself`.
+ *
+ * | level | logged as | raises the alert | example |
+ * |---|---|---|---|
+ * | `info` | INFO | no | an automatic replacement |
+ * | `routine` | WARN | no | the unsynced end of a log after a crash; a resync after a long absence |
+ * | `occasional` | WARN | if it is repeated for one subject | the handover of a broker that has paused |
+ * | `warn`, `error` | WARN, ERROR | yes | corruption |
+ */
+export type HealingLevel = 'info' | 'routine' | 'occasional' | 'warn' | 'error';
 
 /** `working`: the healing is under way, or waits for its time. `blocked`: it will not end without an operator. */
 export const HEALING_STATES = ['working', 'blocked'] as const;
@@ -27,7 +39,7 @@ export type OpenHealingSource = () => Iterable<OpenHealing>;
 
 /** Where a node keeps its healing, for `odradek why` and the metrics. */
 export interface HealingRecorder {
-  note(act: HealingAct, subject: Subject, message: string, evidence: LogFields): void;
+  note(act: HealingAct, subject: Subject, message: string, evidence: LogFields, level: HealingLevel): void;
   /** Shows the open healing of `source` for as long as the node runs. */
   addSource(source: OpenHealingSource): void;
 }
@@ -45,8 +57,9 @@ export function logHealing(
   subject: Subject,
   message: string,
   evidence: LogFields,
-  level: LogLevel = 'warn',
+  level: HealingLevel = 'warn',
 ): void {
-  healing?.note(act, subject, message, evidence);
-  logCause(logger, subject, message, { healing: act, ...evidence }, level);
+  healing?.note(act, subject, message, evidence, level);
+  const logLevel = level === 'routine' || level === 'occasional' ? 'warn' : level;
+  logCause(logger, subject, message, { healing: act, ...evidence }, logLevel);
 }

@@ -89,20 +89,23 @@ export class Handovers {
       if (finding.condition === Condition.UNFIT) {
         const message = 'a replica that is unfit to lead has handed its partition over';
         const evidence = { topic, partition, from, to, reason: finding.reason };
-        logHealing(outputs, 'handover', { type: 'topic', name: topic }, message, evidence);
+        // The replica's own broker raises the alert if the cause is corruption.
+        logHealing(outputs, 'handover', { type: 'topic', name: topic }, message, evidence, 'routine');
       } else if (byFinding.has(finding)) byFinding.get(finding)!.push(handover);
       else byFinding.set(finding, [handover]);
     }
     for (const [{ reason }, all] of byFinding) {
       const { from } = all[0]!;
       const subject = { type: 'broker', name: String(from) } as const;
-      logHealing(outputs, 'handover', subject, 'an unhealthy broker has handed partitions over', {
+      const evidence = {
         brokerId: from,
         reason,
         partitions: all.length,
         first: all.slice(0, NAMED_MAX).map(({ topic, partition }) => `${topic}-${partition}`),
         to: [...new Set(all.map(({ to }) => to))],
-      });
+      };
+      const message = 'an unhealthy broker has handed partitions over';
+      logHealing(outputs, 'handover', subject, message, evidence, 'occasional');
     }
   }
 

@@ -233,7 +233,7 @@ export class LogChecker implements DamageChecker {
         ? 'records are corrupt on this disk: they are not served from here, and nothing is cut'
         : 'a segment has stray bytes, or has lost its name: no record is affected',
       { ...this.log.topicPartition, ...offsets, kind, evidence, foundBy, ...place },
-      hasRecords ? 'error' : 'warn',
+      damage.isUnsynced ? 'routine' : hasRecords ? 'error' : 'warn',
     );
   }
 

@@ -125,10 +125,12 @@ export class RepairAttempt {
       : 'corrupt records were repaired from a verified copy';
     const message = isCopied ? copied : 'corrupt bytes without needed records were removed';
     const { logger, healing } = this.environment;
-    reportHealing({ logger: logger.child('repair'), healing }, 'repair', message, {
+    const evidence = {
       ...(isCopied ? { ...offsetsOf(log, range), source: [...sources].join(', ') } : log.topicPartition),
       ...(file !== undefined && { setAside: file }),
-    });
+    };
+    const level = range.isUnsynced ? 'routine' : 'warn';
+    reportHealing({ logger: logger.child('repair'), healing }, 'repair', message, evidence, level);
   }
 }
 

@@ -75,6 +75,7 @@ export function* setAsideFrom(
     'repair',
     'the end of a log was incomplete, and is truncated: its bytes are set aside, and you may delete them',
     { ...topicPartition, firstOffset: String(from.firstOffset), evidence: from.evidence, setAside },
+    'routine',
   );
 }
 

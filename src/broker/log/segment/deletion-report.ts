@@ -1,7 +1,12 @@
-import { type HealingOutputs, logHealing, type HealingAct } from '../../../common/base/healing.ts';
+import {
+  type HealingOutputs,
+  logHealing,
+  type HealingAct,
+  type HealingLevel,
+} from '../../../common/base/healing.ts';
 import { type Offset, sub64 } from '../../../common/base/int64.ts';
 import type { TopicPartition } from '../format/topic-partition.ts';
-import type { Logger, LogFields, LogLevel } from '../../../common/base/logger.ts';
+import type { Logger, LogFields } from '../../../common/base/logger.ts';
 import type { LogSegment } from './log-segment.ts';
 
 /** Why segments are deleted. */
@@ -48,7 +53,7 @@ export function reportHealing(
   act: HealingAct,
   message: string,
   evidence: TopicPartition & LogFields,
-  level?: LogLevel,
+  level?: HealingLevel,
 ): void {
   logHealing(outputs, act, { type: 'topic', name: evidence.topic }, message, evidence, level);
 }

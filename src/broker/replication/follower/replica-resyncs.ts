@@ -159,6 +159,7 @@ export class ReplicaResyncs {
       { type: 'topic', name: partition.topicPartition.topic },
       'a replica is copied anew: the leader has removed tombstones or transaction markers that it may lack',
       { ...evidenceOf(resync), leaderId },
+      'routine',
     );
     return resync;
   }

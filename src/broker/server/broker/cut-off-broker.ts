@@ -52,6 +52,7 @@ export class CutOffBroker {
       { type: 'broker', name: String(brokerId) },
       'a broker that hears neither a controller nor a follower has closed its connections, so that clients ask others',
       { brokerId, connections: clients.length, 'broker.session.timeout.ms': sessionTimeoutMs },
+      'routine',
     );
   }
 

@@ -6,8 +6,10 @@ import type { MetricSource } from '../../../common/base/metrics/metrics-registry
 /** The healing of a node. Every sample exists from the start, so that `increase` sees the first act. */
 export function healingMetrics(journal: HealingJournal): MetricSource {
   return function* write(page) {
-    page.open('odradek_healing_acts_total', 'counter', 'Acts by which this node has healed the cluster.');
-    for (const [act, count] of journal.counts) page.add(count, metricLabels({ act }));
+    page.open('odradek_healing_acts_total', 'counter', 'Acts by which this node has healed a fault.');
+    for (const [act, { faults }] of journal.counts) page.add(faults, metricLabels({ act }));
+    page.open('odradek_healing_routine_acts_total', 'counter', 'Healing acts after routine events.');
+    for (const [act, { routine }] of journal.counts) page.add(routine, metricLabels({ act }));
     yield;
     const open = journal.open();
     page.open(

@@ -254,7 +254,7 @@ describe('filling', () => {
     expect([cluster.marks, cluster.open, cluster.journal.healing.counts.get('replacement')]).toEqual([
       [],
       [],
-      25,
+      { routine: 25, faults: 0 },
     ]);
   });
 
