@@ -284,7 +284,7 @@ export class PartitionCopier {
 }
 
 /** Returns a copy of the next batches. Recent records of a transactional partition may have left the disk already. */
-async function readBatches(log: UnifiedLog, startOffset: Offset, maxOffset: Offset): Promise<Buffer> {
+export async function readBatches(log: UnifiedLog, startOffset: Offset, maxOffset: Offset): Promise<Buffer> {
   const request = { startOffset, maxOffset, maxBytes: READ_BYTES, minOneMessage: true, onlyCommitted: false };
   const { localLogStartOffset } = log;
   const remote = remoteOf(log);

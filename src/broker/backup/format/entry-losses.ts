@@ -11,7 +11,7 @@ import type { PartitionEntry } from './backup-format.ts';
 /** Whether the log of the entry `later` is known to lack records of `earlier`, the entry of a leader before it. */
 export function lacksRecords(later: PartitionEntry, earlier: PartitionEntry): boolean {
   if (!hasRecords(earlier) || later.leaderEpoch <= earlier.leaderEpoch) return false;
-  const [ours, theirs] = [later, earlier].map(({ epochs }) => epochAt(epochs, add64(earlier.endOffset, -1)));
+  const [ours, theirs] = [epochAt(later.epochs, add64(earlier.endOffset, -1)), lastEpochOf(earlier)];
   return beginsWithin(later, earlier) || (ours !== undefined && theirs !== undefined && ours !== theirs);
 }
 
@@ -27,10 +27,19 @@ export function hasRecords({ logStartOffset, endOffset, isLeftOut }: PartitionEn
   return endOffset > logStartOffset && !isLeftOut;
 }
 
-/** Whether a later leader has begun below the end of `earlier`. Its log forgets that when it deletes those offsets. */
+/**
+ * Whether a later leader has begun below the end of `earlier`. Its log forgets that when it deletes those offsets. The
+ * last entry of a stopping broker of an older release can end with records of its successors.
+ */
 export function beginsWithin(
   { leaderEpoch, epochStartOffset }: Pick<PartitionEntry, 'leaderEpoch' | 'epochStartOffset'>,
   earlier: PartitionEntry,
 ): boolean {
-  return leaderEpoch > earlier.leaderEpoch && epochStartOffset >= 0 && epochStartOffset < earlier.endOffset;
+  const isLater = leaderEpoch > Math.max(earlier.leaderEpoch, lastEpochOf(earlier) ?? -1);
+  return isLater && epochStartOffset >= 0 && epochStartOffset < earlier.endOffset;
+}
+
+/** The leader epoch of the last record of an entry. */
+function lastEpochOf({ epochs, endOffset }: PartitionEntry): number | undefined {
+  return epochAt(epochs, add64(endOffset, -1));
 }

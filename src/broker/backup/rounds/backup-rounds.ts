@@ -197,7 +197,6 @@ export class BackupRounds {
     const next = new NextEntries(context, {
       capture,
       copier,
-      lostRecords,
       before: this.entries,
       surveyed,
       unsurveyed,

@@ -1,4 +1,4 @@
-import { max64, min64, type Offset } from '../../../common/base/int64.ts';
+import { type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import { logDirectoryName } from '../../log/format/log-file-names.ts';
 import { InternalTopic } from '../../metadata/topic-name.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
@@ -76,8 +76,7 @@ export class Leaderships {
         leaderEpoch,
         epochStartOffset,
         log,
-        // A follower takes the high watermark of its leader, which can be lower at first.
-        highWatermark: max64(log.highWatermark, min64(endedAt ?? 0, log.logEndOffset)),
+        highWatermark: endedAt === undefined ? log.highWatermark : committedUntil(leaderEpoch, endedAt, log),
         isStillLed: () =>
           log.life === life &&
           (endedAt !== undefined || (hosted.isLeader && hosted.leaderEpoch === leaderEpoch)),
@@ -117,4 +116,13 @@ export class Leaderships {
     }
     return led;
   }
+}
+
+/**
+ * The end of the committed records of a leadership that has ended at the high watermark `endedAt`. The log follows its
+ * next leader since then. That leader's high watermark can be lower at first, and its records belong in its own entry.
+ */
+function committedUntil(leaderEpoch: LeaderEpoch, endedAt: Offset, log: Leadership['log']): Offset {
+  const next = log.epochEntries.find(({ epoch }) => epoch > leaderEpoch);
+  return min64(max64(log.highWatermark, endedAt), next?.startOffset ?? log.logEndOffset);
 }

@@ -1,4 +1,7 @@
 import { crc32c } from '../../../common/base/bytes/crc32c.ts';
+import { add64, max64 } from '../../../common/base/int64.ts';
+import { storedBatchesOf } from '../../../common/record/stored-batch.ts';
+import { epochAt } from '../../tiered/lineage.ts';
 import { formatTime } from '../../../common/base/text/time-text.ts';
 import { logDirectoryName } from '../../log/format/log-file-names.ts';
 import type { BackupContext } from '../backup-context.ts';
@@ -6,7 +9,7 @@ import type { BackupFolder } from '../format/backup-folder.ts';
 import { entryKey, type PartitionEntry } from '../format/backup-format.ts';
 import { isInLog } from '../copy/copy-plan.ts';
 import { beginsWithin, hasRecords } from '../format/entry-losses.ts';
-import type { LedPartition } from '../copy/partition-copier.ts';
+import { type LedPartition, readBatches } from '../copy/partition-copier.ts';
 import type { Pin } from '../format/point-format.ts';
 import { pinState } from '../points/restore-points.ts';
 
@@ -22,6 +25,30 @@ export interface Loss {
   readonly isLate: boolean;
 }
 
+/**
+ * Whether a leader lacks records of `previous`. Also true if the log has grown past the end of `previous` again, or if
+ * the lost records are all in the tier. Rejects with `KafkaError` if the log cannot be read.
+ */
+export async function hasLost(led: LedPartition, previous: PartitionEntry): Promise<boolean> {
+  if (!hasRecords(previous)) return false;
+  if (beginsWithin(led, previous)) return true;
+  return !isInLog(previous.endOffset, previous, led.log) && !(await endsInGap(previous, led.log));
+}
+
+/**
+ * Whether compaction explains why the log has an earlier leader epoch at the end of `previous`. A replica that has
+ * copied a compacted log knows each epoch only from its first remaining batch on.
+ */
+async function endsInGap(previous: PartitionEntry, log: LedPartition['log']): Promise<boolean> {
+  const last = add64(previous.endOffset, -1);
+  const theirs = previous.epochs.findLast(({ startOffset }) => startOffset <= last);
+  if (theirs === undefined || last >= log.logEndOffset || last < log.localLogStartOffset) return false;
+  if ((epochAt(log.epochEntries, last) ?? -1) > theirs.epoch) return false;
+  const from = max64(theirs.startOffset, log.localLogStartOffset);
+  const [first] = storedBatchesOf(await readBatches(log, from, log.logEndOffset));
+  return first === undefined || first.baseOffset > last;
+}
+
 /** Keeps the only copy of records that the cluster has lost, as with a disk or an unclean election. */
 export class LostRecords {
   private readonly context: BackupContext;
@@ -35,13 +62,6 @@ export class LostRecords {
   /** One sentence for each state that the backup keeps for the operator. */
   get warnings(): string[] {
     return [...this.pins.values()];
-  }
-
-  /** Also true if the log has grown past the end of `previous` again, or if the lost records are all in the tier. */
-  isLoss(previous: PartitionEntry, led: LedPartition): boolean {
-    return (
-      hasRecords(previous) && (beginsWithin(led, previous) || !isInLog(previous.endOffset, previous, led.log))
-    );
   }
 
   /** Pins the newest state of the backup. It must succeed before a manifest replaces the entries. */

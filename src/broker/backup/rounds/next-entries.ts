@@ -6,7 +6,7 @@ import { isNewer } from '../format/backup-folder.ts';
 import { entryKey, failedEntry, type PartitionEntry, realEntry } from '../format/backup-format.ts';
 import { isUnpinnedLoss, lacksRecords } from '../format/entry-losses.ts';
 import type { Capture } from './leaderships.ts';
-import type { Loss, LostRecords } from './lost-records.ts';
+import { hasLost, type Loss } from './lost-records.ts';
 import type { LedPartition, PartitionCopier } from '../copy/partition-copier.ts';
 
 /** Retention has deleted records during the copy, the catalog is being read, or the leader epoch has changed. */
@@ -36,7 +36,6 @@ export interface Surveyed {
 export interface RoundFacts {
   readonly capture: Capture;
   readonly copier: PartitionCopier;
-  readonly lostRecords: LostRecords;
   /** The entries of the broker's last manifest. */
   readonly before: ReadonlyMap<string, PartitionEntry>;
   readonly surveyed: Surveyed;
@@ -87,7 +86,7 @@ export class NextEntries {
   }
 
   private async copy(led: LedPartition, previous: PartitionEntry | undefined): Promise<void> {
-    const { capture, copier, lostRecords, surveyed, unsurveyed } = this.facts;
+    const { capture, copier, surveyed, unsurveyed } = this.facts;
     const { leaderEpoch, log } = led;
     const key = entryKey(led);
     const isFirst = previous?.leaderEpoch !== leaderEpoch;
@@ -98,7 +97,7 @@ export class NextEntries {
         Errors.NOT_LEADER_OR_FOLLOWER,
         'another broker has backed it up in a later leader epoch',
       );
-    const isLoss = previous !== undefined && lostRecords.isLoss(previous, led);
+    const isLoss = previous !== undefined && (await hasLost(led, previous));
     // The leader before may have committed any record from before this epoch, and the high watermark shows it later.
     const epochStart = log.epochEntries.find(({ epoch }) => epoch === leaderEpoch)?.startOffset ?? 0;
     const isBehind = led.highWatermark < epochStart && (previous?.endOffset ?? 0) < epochStart;

@@ -11,6 +11,7 @@ import {
   metadataRecord,
 } from '../../../../src/broker/metadata/records/metadata-record.ts';
 import { batchesOf } from '../../../../src/common/record/record-batch.ts';
+import { storedBatchesOf } from '../../../../src/common/record/stored-batch.ts';
 import type { Partition } from '../../../../src/broker/replication/partition/partition.ts';
 import { brokerConfig } from '../../../support/broker-config.ts';
 import { ManualRuntime } from '../../../support/manual-runtime.ts';
@@ -46,6 +47,18 @@ export class Replica {
     this.leaderEpochStartOffset = this.log.logEndOffset;
     this.log.local.assignEpochStartOffset(epoch, this.log.logEndOffset);
     return this;
+  }
+
+  /** Fetches the committed records in [`from`, `to`) as a follower. */
+  copy({ log }: Replica, from: number, to = Number(log.logEndOffset)): this {
+    const bytes = this.runtime.disk.contentOf(log.segments.first!.log.path);
+    let start = 0;
+    for (const { baseOffset, end } of storedBatchesOf(bytes)) {
+      if (baseOffset >= from && baseOffset < to)
+        this.log.appendAsFollower(Buffer.from(bytes.subarray(start, end)));
+      start = end;
+    }
+    return this.write([]);
   }
 
   /** Commits one record for each text. */

@@ -119,6 +119,84 @@ test('a clean election raises no alarm if the next log has deleted those offsets
   expect(await site.folder.listPins()).toEqual([]);
 });
 
+describe('a leader that stops, and follows its successor until its last round,', () => {
+  async function successor() {
+    const replica = (await site.replica()).lead(0).write(OLD).lead(1).write(['new', 'newer']);
+    return { replica, start: () => site.start(2, [replica], SHORT).writer };
+  }
+
+  test.each(['before', 'after'])("raises no alarm if that round is %s the successor's first", async order => {
+    const { writer } = site.start(1, [first], SHORT);
+    await site.pass(10);
+    const next = await successor();
+    const release = site.store.hold(
+      ({ operation, key }) => order === 'after' && operation === 'put' && key.includes('/manifests/1-'),
+    );
+    writer.beginStop();
+    first.isLeader = false;
+    writer.onMetadataUpdate();
+    first.copy(next.replica, 3);
+    void writer.stop();
+    await site.pass(1, 1);
+    expect((await site.entry())?.endOffset).toBe(3);
+    next.start();
+    await site.pass(1, 1);
+    release();
+    await site.pass(200, 10);
+    expect([await site.restored(), await site.folder.listPins()]).toEqual([[...OLD, 'new', 'newer'], []]);
+  });
+
+  /** An older release copies the successor's records into the entry of its own epoch. */
+  async function stopAsOlderRelease(next: Replica): Promise<void> {
+    const { writer } = site.start(1, [first.copy(next, 3)], SHORT);
+    await site.pass(10);
+    writer.close();
+    expect(await site.entry()).toMatchObject({ leaderEpoch: 0, endOffset: 5 });
+  }
+
+  test('raises no alarm if it runs an older release', async () => {
+    const next = await successor();
+    await stopAsOlderRelease(next.replica);
+    next.start();
+    await site.pass(200, 10);
+    expect(await site.folder.listPins()).toEqual([]);
+  });
+
+  test("keeps the successor's records if a later leader lacks them", async () => {
+    await stopAsOlderRelease((await successor()).replica);
+    const { writer } = site.start(3, [(await site.replica()).lead(0).write(OLD).lead(2)], SHORT);
+    await site.pass(10);
+    expect(await advised(writer.status.warnings[0])).toEqual([...OLD, 'new', 'newer']);
+  });
+});
+
+describe('a log with an earlier leader epoch at the end of the backup', () => {
+  beforeEach(async () => {
+    const { writer } = site.start(1, [first.lead(1).write(['a', 'b'])], SHORT);
+    await site.pass(10);
+    writer.close();
+  });
+
+  test.each([
+    ['the first records of that epoch', 1, 3],
+    ['all records of that epoch', 2, 3],
+    ['all records of the backup', 2, 0],
+  ])('raises no alarm if compaction had removed %s before it was copied', async (_, epoch, gapStart) => {
+    first.lead(epoch).write(['c']);
+    const replica = (await site.replica()).copy(first, 0, gapStart).copy(first, 5).lead(3);
+    site.start(2, [replica], SHORT);
+    await site.pass(100, 10);
+    expect([(await site.entry())?.leaderEpoch, await site.folder.listPins()]).toEqual([3, []]);
+  });
+
+  test('has lost records if it has others at these offsets', async () => {
+    const replica = (await site.replica()).lead(0).write(OLD).write(numbered(4, 'own')).lead(3);
+    const { writer } = site.start(2, [replica], SHORT);
+    await site.pass(10);
+    expect(await advised(writer.status.warnings[0])).toEqual([...OLD, 'a', 'b']);
+  });
+});
+
 describe("records that a cut-off leader backs up after its successor's first round", () => {
   /** The old leader's last manifest arrives late. `copied` are the records that its successor has too. */
   async function backUpLate(copied: readonly string[] = []) {
