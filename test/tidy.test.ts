@@ -46,7 +46,7 @@ const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['segment'],
     ['producers'],
     ['state'],
-    ['append', 'read', 'recovery', 'audit'],
+    ['append', 'read', 'recovery'],
     [OWN_FILES],
     ['cleaner'],
     ['directories'],

@@ -135,7 +135,7 @@ function lostEndOf(files: Files, before: Files): number {
     const segment = name.replace(/\..*/, '.log');
     const bytes = files.get(segment);
     if (!before.has(name) && bytes === before.get(segment)) continue;
-    if (bytes !== undefined && bytes.length < (parseRollMarkName(name)?.bytes ?? 0))
+    if (bytes !== undefined && bytes.length < (parseRollMarkName(name) ?? 0))
       return Number(validBatches(bytes).at(-1)?.nextOffset ?? Number.parseInt(name, 10));
   }
   return Infinity;

@@ -8,7 +8,7 @@ import { LogManager, type LogManagerOptions } from '../log/directories/log-manag
 import { SpareRoom } from '../log/disk/spare-room.ts';
 import type { RemoteLog } from './tier/remote-log.ts';
 import { DELETION_SEGMENTS_MAX } from '../log/retention-run.ts';
-import { KEPT_HOLD, uncopiedHold } from './tier/local-retention.ts';
+import { uncopiedHold } from './tier/local-retention.ts';
 import { LogTier, type TierEnvironment, tierOf } from './tier/log-tier.ts';
 import { RemoteReads } from './tier/remote-reads.ts';
 import type { UnifiedLog } from '../log/unified-log.ts';
@@ -36,7 +36,7 @@ export class BrokerLogManager extends LogManager {
     this.holds.push(DELAY_HOLD, ...RESTORE_HOLDS, ...DAMAGE_HOLDS);
     if (!this.hasTier) return;
     this.tier = { reads: new RemoteReads(runtime), remoteOf: log => options.remoteOf?.(log) };
-    this.holds.push(uncopiedHold(this.tier.remoteOf), KEPT_HOLD);
+    this.holds.push(uncopiedHold(this.tier.remoteOf));
     for (const { space, path } of this.directories.all) space.keepRoomForTier(new SpareRoom(runtime, path));
   }
 

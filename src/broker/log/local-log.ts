@@ -64,9 +64,8 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     this.queue = new AppendQueue(this, environment.writer);
     this.reader = new LogReader(this, this.tail);
     this.manifest = new LogManifest(this, loaded.facts);
-    this.removals = new RemovalHistory(this, this.manifest);
-    const { removedUpTo } = loaded.facts;
-    if (loaded.hasRemovalCheckpoint || removedUpTo !== undefined) this.removals.load(removedUpTo);
+    this.removals = new RemovalHistory(this);
+    if (loaded.hasRemovalCheckpoint) this.removals.load();
   }
 
   /** Whether every append is refused because the disk is full. */
@@ -89,12 +88,6 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     return this.dir.changesDone(this.directory)?.catch(error => {
       throw this.dir.storageError(error);
     });
-  }
-
-  /** Forgets what is recorded about the offsets beyond the end of the log, because other records will get them. */
-  forgetBeyondEnd(): void {
-    this.removals.truncateTo(this.stagedEndOffset);
-    this.manifest.limitDoubtful(this.stagedEndOffset);
   }
 
   // Appending.
@@ -556,7 +549,6 @@ export class LocalLog extends LogState implements AppendQueueOwner {
     const files = { logBytes, hasLog: true, hasOffsetIndex: false, hasTimeIndex: false, hasTransactionIndex };
     const segment = openSegment(environment, currentDirectory, config, old.baseOffset, files, old.createdMs);
     segment.recordsWrittenMs = old.lastWrittenMs;
-    segment.indexes.needsAudit = old.indexes.needsAudit;
     offsets.file.remove();
     times.file.remove();
     environment.disk.renameSync(path, old.log.path);

@@ -5,15 +5,13 @@ import type { LocalLog } from './local-log.ts';
 import { replaySteps } from './producers/log-replay.ts';
 import type { EpochEntry } from './state/leader-epoch-file-cache.ts';
 import type { ProducerStateManager } from './producers/producer-state-manager.ts';
-import { setAsideKept } from './recovery/set-aside-tail.ts';
 import { type DeletionCause, reportDeletion, reportRemovedStart } from './segment/deletion-report.ts';
 import type { LogSegment, SegmentCutPoint, SegmentFiles } from './segment/log-segment.ts';
-import { needsOldestSegments } from './state/log-state.ts';
+import { decide, situationOf } from './recovery/startup-rules.ts';
 import { checkedSteps, type ReadSteps } from './segment/read-steps.ts';
-import { NOTHING_KEPT } from './state/kept-range.ts';
 
-/** Why a log start offset moves. `'removal'`: the files are gone. `'other'` includes unknown causes, as on a follower. */
-export type StartCause = 'request' | 'tier-retention' | 'removal' | 'other';
+/** Why a log start offset moves. `'other'` includes unknown causes, as on a follower. */
+export type StartCause = 'request' | 'tier-retention' | 'other';
 
 /** The latest rise of a log start offset in this process. */
 export interface StartMove {
@@ -119,17 +117,13 @@ export class LogCutter {
   /** See `UnifiedLog.truncateFullyAndStartAt`. */
   truncateFullyAndStartAt(offset: Offset, logStartOffset: Offset): void {
     const { log } = this;
-    const { leaderEpochCache, manifest } = log;
+    const { leaderEpochCache } = log;
     log.prepareToTruncate();
     log.dir.onDisk(() => {
-      setAsideKept(log, manifest.kept);
-      let lowered = this.lowerCheckpoints(offset);
+      const lowered = this.lowerCheckpoints(offset);
       this.report(log.segments.all, { reason: `the log is emptied and continues at offset ${offset}` });
       log.truncateFullyAndStartAt(offset);
       log.restartAt(logStartOffset);
-      if (manifest.kept.offsets.keptStart > logStartOffset) manifest.kept.offsets = NOTHING_KEPT;
-      // This replica may lead as soon as it has fetched again.
-      if (manifest.kept.exists) lowered = lowered.then(() => log.untilStored(() => manifest.write()));
       if (log.highWatermark > offset) log.updateHighWatermark(offset);
       leaderEpochCache.clear();
       this.finishTruncation(lowered);
@@ -197,11 +191,6 @@ export class LogCutter {
         `the log start offset cannot become ${offset}, which is above the high watermark ${log.highWatermark}`,
       );
     }
-    const { kept, lostUpTo } = log.manifest;
-    if (cause === 'removal') {
-      if (offset > log.logStartOffset && (kept.exists || lostUpTo > log.logStartOffset))
-        kept.addRemoval(offset);
-    } else if (cause === 'request' || offset > log.logStartOffset) kept.release(offset, cause === 'request');
     if (offset <= log.logStartOffset) return false;
     log.leaderEpochCache.truncateFromStart(offset);
     log.incrementLogStartOffset(offset);
@@ -216,18 +205,23 @@ export class LogCutter {
   forgetRemovedSegments(): void {
     const { log } = this;
     const { all } = log.segments;
-    if (log.environment.damage === undefined || needsOldestSegments(log)) return;
+    if (log.environment.damage === undefined) return;
     if (all.length < 2 || log.isClosed || log.dir.isOffline || log.diskState.defers) return;
     try {
       const count = all.findIndex(
         ({ log: file }) => !file.exists || log.environment.disk.statSync(file.path) !== undefined,
       );
       if (count < 1 || all[count]!.baseOffset > log.highWatermark) return;
+      const situation = {
+        ...situationOf(log.environment, log),
+        finding: 'noOldest',
+        isSynced: true,
+      } as const;
+      if (decide(situation) !== 'startLater') return;
       const [removed, start] = [all.slice(0, count), all[count]!.baseOffset];
       reportRemovedStart(log.environment, log.topicPartition, all[0]!.baseOffset, start);
-      log.manifest.addLoss(start);
       if (!log.config.remoteStorageEnable)
-        this.maybeIncrementLogStartOffset(start, 'segments were removed by hand', 'removal');
+        this.maybeIncrementLogStartOffset(start, 'segments were removed by hand');
       log.deleteCopied(removed);
       for (const segment of removed) {
         segment.log.close();
@@ -249,7 +243,7 @@ export class LogCutter {
     if (localLogStartOffset === log.logStartOffset || log.life < 0 || log.isOffline) return;
     if (config.remoteStorageEnable || config.unreadableKeys.includes('remote.storage.enable')) return;
     if (!config.remoteDeleteOnDisable && log.checkpointedStartOffset !== undefined) return;
-    this.maybeIncrementLogStartOffset(localLogStartOffset, 'remote.storage.enable=false', 'removal');
+    this.maybeIncrementLogStartOffset(localLogStartOffset, 'remote.storage.enable=false');
   }
 
   /** Resolves when the current log start offset is on disk. Rejects with KAFKA_STORAGE_ERROR. */
@@ -277,6 +271,7 @@ export class LogCutter {
       log.deleteCopied(copied);
       for (const segment of copied) log.producerState.removeSnapshot(segment.baseOffset);
     });
+    if (copied.length > 0) void log.manifest.write();
     return copied.length;
   }
 

@@ -331,7 +331,7 @@ export class UnifiedLog {
    */
   *truncationSteps(offset: Offset, isWanted: () => boolean): ReadSteps<boolean> {
     const isCut = yield* this.cutter.truncationSteps(offset, isWanted);
-    if (isCut) this.local.forgetBeyondEnd();
+    if (isCut) this.local.removals.truncateTo(this.stagedEndOffset);
     return isCut;
   }
 

@@ -79,11 +79,6 @@ export type OpenMode = 'read' | 'write' | 'create' | 'create-private' | 'existin
 /** An open file. Positions and sizes are bytes. A write writes all bytes or throws. */
 export interface DiskFile {
   readonly path: string;
-  /**
-   * Stays the same through writes, renames and reboots, and differs for another file. Left out if the system cannot
-   * tell. Roll marks store it in their file names.
-   */
-  readonly identity?: string | undefined;
   /** Reads up to `length` bytes at `position` into `target` at `offset`; returns the count, 0 at the end. */
   readSync(target: Buffer, offset: number, length: number, position: number): number;
   read(target: Buffer, offset: number, length: number, position: number): Promise<number>;
@@ -171,6 +166,8 @@ export interface Disk {
   /** {@link statSync} and {@link readDirectorySync} off the event loop. A disk that never blocks may lack them. */
   stat?(path: string): Promise<DiskStat | undefined>;
   readDirectory?(path: string): Promise<DiskEntry[]>;
+  /** Gives a file a second name. Returns `false` if the file system has no hard links. */
+  linkSync?(from: string, to: string): boolean;
   /** Removes a directory only if it is empty, as one step. Left out where empty directories do no harm. */
   removeEmptyDirectory?(path: string): Promise<void>;
   /** Makes the whole file systems of these paths durable, and blocks meanwhile. Returns false if the system cannot. */

@@ -28,7 +28,7 @@ export const damageMutants: readonly Mutant[] = [
         'openSync',
         original =>
           function (this: Inner, path: string, mode: Inner) {
-            return original.call(this, path.includes('/set-aside-') ? `${path}.deleted` : path, mode);
+            return original.call(this, path.endsWith('.bytes') ? `${path}.deleted` : path, mode);
           },
       ),
   },

@@ -13,7 +13,6 @@ import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { DamageWatch } from './damage-watch.ts';
 import type { CheckPlace, Judgement } from './segment-check.ts';
 import { probeDisk, SegmentInspection } from './segment-inspection.ts';
-import type { TransactionAudit } from '../../log/audit/transaction-audit.ts';
 
 /** A check registers its findings, and may pause, after this many bytes. */
 const SLICE_BYTES = 1024 * 1024;
@@ -23,8 +22,8 @@ const RECHECKS = new Backoff(TICK_MS, 3_600_000);
 /** The pauses after false alarms, each of which costs the read of a whole segment. */
 const QUIET = new Backoff(TICK_MS / 2, 60_000);
 
-/** Gets the size, the end and the `Judgement.gapEnd` of each slice. The check ends if it resolves with `false`. */
-export type CheckPace = (bytes: number, endOffset: Offset, gapEnd?: Offset) => Promise<boolean>;
+/** Gets the size of each slice. The check ends if it resolves with `false`. */
+type CheckPace = (bytes: number) => Promise<boolean>;
 
 /** The log must belong to a `BrokerLogManager`. */
 export function checkerOf({ damage: { checker } }: UnifiedLog): LogChecker {
@@ -122,33 +121,17 @@ export class LogChecker implements DamageChecker {
 
   /**
    * Reads all of `segment` from the disk, and replaces its damage by the findings. Resolves with that damage; with
-   * `undefined` if the segment has changed or gone meanwhile, or if `pace` has ended the check. With `audit` the
-   * transaction index is checked too.
+   * `undefined` if the segment has changed or gone meanwhile, or if `pace` has ended the check.
    */
-  async check(
-    segment: LogSegment,
-    foundBy: DamageFinder,
-    pace?: CheckPace,
-    audit?: TransactionAudit,
-  ): Promise<Damage[] | undefined> {
+  async check(segment: LogSegment, foundBy: DamageFinder, pace?: CheckPace): Promise<Damage[] | undefined> {
     const inspection = new SegmentInspection(this.watch, this.log.local, segment);
-    await audit?.begin(segment);
-    const onAuditError = (error: unknown): void => {
-      if (!inspection.isOutdated && !(this.log.local.dir.storageError(error) instanceof KafkaError))
-        throw error;
-    };
     let place: CheckPlace = { position: 0, offset: segment.baseOffset };
     do {
       const slice = await this.checkSlice(inspection, place, place.position + SLICE_BYTES, foundBy);
-      if (
-        slice === undefined ||
-        (await pace?.(slice.next.position - place.position, slice.next.offset, slice.gapEnd)) === false
-      )
+      if (slice === undefined || (await pace?.(slice.next.position - place.position)) === false)
         return undefined;
-      if (!inspection.isOutdated) await audit?.take(slice.steps).catch(onAuditError);
       place = slice.next;
     } while (place.position < inspection.end);
-    await audit?.finish(segment, place.offset, () => inspection.isOutdated).catch(onAuditError);
     return [...segment.damage];
   }
 

@@ -8,7 +8,6 @@ import type { LogSegment } from '../../log/segment/log-segment.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { checkerOf } from './log-checker.ts';
 import { formatScrubState, readScrubState, type ScrubState } from '../../log/directories/scrub-checkpoint.ts';
-import { TransactionAudit } from '../../log/audit/transaction-audit.ts';
 
 /** A start has more urgent reads. */
 const START_DELAY_MS = 60_000;
@@ -142,7 +141,6 @@ export class LogScrubber {
   /** Checks the segments from the one with `from` on. Later appends wait for the next pass, or a log might never end. */
   private async scrub(log: UnifiedLog, from: Offset): Promise<boolean> {
     const endOffset = log.logEndOffset;
-    const audit = new TransactionAudit(log.local);
     let offset = from;
     for (let tries = 1; log.life >= 0; ) {
       const segment: LogSegment = log.segments.floor(max64(offset, log.segments.first!.baseOffset))!;
@@ -150,8 +148,7 @@ export class LogScrubber {
       await this.saveIfDue();
       const isEmpty = segment.writtenBytes === 0 && segment === log.segments.active;
       const isDone =
-        isEmpty ||
-        (await checkerOf(log).check(segment, 'scrub', bytes => this.pace(bytes), audit)) !== undefined;
+        isEmpty || (await checkerOf(log).check(segment, 'scrub', bytes => this.pace(bytes))) !== undefined;
       if (this.isOver || !this.config().isEnabled) return false;
       if (!isDone && tries++ < TRIES_MAX) continue;
       const following = log.segments.higher(max64(offset, segment.baseOffset));

@@ -5,7 +5,6 @@ import { readBatches, type ScanPlace } from '../../log/segment/batch-reader.ts';
 import type { DamagedRange } from '../../log/segment/damaged-range.ts';
 import { WINDOW_BYTES } from '../../log/segment/file-window.ts';
 import type { ReadSteps } from '../../log/segment/read-steps.ts';
-import { noteSteps, type TransactionStep } from '../../log/audit/transaction-steps.ts';
 import { hasOddEpoch } from '../../log/state/log-damage.ts';
 
 /** A .log, or the part of it that was written when the check began. */
@@ -31,19 +30,13 @@ export interface Judgement {
   readonly next: CheckPlace;
   /** Several batches in a row contradict the recorded leader epochs. So those are wrong, and not the batches. */
   readonly hasOddEpochs: boolean;
-  /** The last base offset that does not follow the batch before, as behind a gap or in a compressed old message. */
-  readonly gapEnd?: Offset | undefined;
-  /** What the sound batches mean for transactions. */
-  readonly steps: readonly TransactionStep[];
 }
 
 /** As `readBatches`, and also compares the leader epochs with the recorded ones. Throws every `DiskError` but EIO. */
 export function* judgeSteps(log: CheckedLog, from: CheckPlace, until: number): ReadSteps<Judgement> {
   const ranges: DamagedRange[] = [];
-  const steps: TransactionStep[] = [];
   let { oddEpoch } = from;
   let hasOddEpochs = false;
-  let gapEnd: Offset | undefined;
   const { position, offset } = yield* readBatches(log.file, {
     from,
     until,
@@ -61,15 +54,13 @@ export function* judgeSteps(log: CheckedLog, from: CheckPlace, until: number): R
         evidence: `the batch at offset ${batch.baseOffset} has the leader epoch ${epochs}`,
       };
     },
-    take(batch, _, expected) {
-      noteSteps(steps, batch, expected);
-      if (batch.baseOffset > expected) gapEnd = batch.baseOffset;
+    take() {
       hasOddEpochs ||= oddEpoch !== undefined;
       return true;
     },
     passes: range => ranges.push(range) > 0,
   });
-  return { ranges, next: { position, offset, oddEpoch }, hasOddEpochs, gapEnd, steps };
+  return { ranges, next: { position, offset, oddEpoch }, hasOddEpochs };
 }
 
 /** As {@link hasOddEpoch}, for the unchecked header behind a batch in its buffer. */

@@ -105,7 +105,7 @@ export class SegmentInspection {
     if (this.isOutdated) return undefined;
     const { end, endOffset, log } = this;
     // An empty segment may have no file, and must not get one.
-    if (end === 0) return { ranges: [], next: from, hasOddEpochs: false, steps: [] };
+    if (end === 0) return { ranges: [], next: from, hasOddEpochs: false };
     const logFile = this.segment.log;
     const epochAt = (offset: Offset) => log.leaderEpochCache.epochForOffset(offset);
     const isOnlyCopy = !this.log.environment.damage!.hasCopies(log.topicPartition);

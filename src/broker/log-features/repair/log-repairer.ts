@@ -14,7 +14,6 @@ import type { UnifiedLog } from '../../log/unified-log.ts';
 import { OTHER_HISTORY } from './checked-copy.ts';
 import { type CopySource, NoCopyError, RepairRefusedError } from './copy-source.ts';
 import { resyncLog } from './log-resync.ts';
-import { LostMarkerError } from './lost-markers.ts';
 import {
   compactedEnd,
   hasRecords,
@@ -238,7 +237,6 @@ export class LogRepairer {
 
   private adviceFor(log: UnifiedLog, damage: Damage, refusals: Refusals): string {
     const replace = 'If another replica is whole, follow "Replace a corrupt replica" in OPERATIONS.md.';
-    const reuse = 'If a broker keeps a stray replica of it, follow "Removed replicas" in HEALING-DETAILS.md.';
     if (!hasRecords(log, damage)) return `No offset is missing, and the bytes are kept. ${replace}`;
     if (damage.isUnsynced)
       return (
@@ -252,10 +250,7 @@ export class LogRepairer {
       damage.kind === 'epoch' || reasonsOf(refusals).some(each => each.includes(OTHER_HISTORY))
         ? ' If leader-epoch-checkpoint may be an old copy, first remove it while the broker is stopped: it is rebuilt.'
         : '';
-    const lost =
-      refusals.get(THIS_BROKER) instanceof LostMarkerError
-        ? 'Do not replace or move this replica, because a new one could hide committed records. Instead,'
-        : `No source has a copy that fits.${rebuild} ${replace} ${reuse} Otherwise`;
+    const lost = `No source has a copy that fits.${rebuild} ${replace} Otherwise`;
     if (this.options.isOfCoordinator?.(log))
       return `${lost} a coordinator that waits for these records goes on with healing.coordinator.skip.enable=true: see HEALING.md.`;
     const { endOffset } = damage;

@@ -1,10 +1,8 @@
 import { max64, min64, type Offset } from '../../../common/base/int64.ts';
 import { firstOffsetOf } from '../../../common/record/stored-batch.ts';
 import { checkerOf } from '../damage/log-checker.ts';
-import { doubtfulIn, producersBefore } from '../../log/producers/doubtful-transactions.ts';
 import { NO_COPY, reportLoss } from '../../log/recovery/log-recovery.ts';
 import type { Damage, LogSegment } from '../../log/segment/log-segment.ts';
-import { checkedSteps, runInTurns } from '../../log/segment/read-steps.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { NoCopyError } from './copy-source.ts';
 import { hasRecords, type RepairAttempt, startOf } from './repair-attempt.ts';
@@ -42,17 +40,14 @@ export async function acceptLoss(
   if (lost === undefined || !isLost(lost) || !hasRecords(log, lost)) return undefined;
   const start = startOf(log, lost);
   const endOffset = await absentUpTo(attempt, start, lost.endOffset);
-  // The rest of a compacted log's range needs a resync, which leaves the gap itself.
+  // A compacted log is copied whole, unless no source has any of the range.
   if (endOffset <= start || (endOffset < lost.endOffset && log.local.mayBeCompacted)) return undefined;
   const check = (): void => attempt.check(!segment.deleted && segment.damage.at(-1) === lost);
   check();
-  const producers = await runInTurns(checkedSteps(producersBefore(log, lost), check), 0);
   // A snapshot behind the lost end of the log may have ended transactions whose outcome is now unknown.
   if (lost.foundBy === 'start' && segment.undecidedOffset !== undefined) await rebuild.run(segment, true);
-  const doubtful = await runInTurns(checkedSteps(doubtfulIn(log, producers, endOffset), check));
   check();
-  log.local.manifest.addDoubtful(doubtful);
-  log.local.manifest.addLoss(endOffset);
+  log.local.manifest.hasGaps = true;
   reportLoss(environment, log, NO_COPY, start, endOffset);
   return moveLostEnd(log, segment, endOffset);
 }

@@ -104,26 +104,18 @@ export class RepairAttempt {
     const check = (): void => this.check(!damage.segment.deleted);
     check();
     const path = await runInTurns(checkedSteps(setAsideRange(disk, directory, damage), check), 0);
-    if (path !== undefined) await disk.syncDirectory(directory);
+    if (path === undefined) return undefined;
+    await disk.syncDirectory(directory);
+    this.environment.onSetAside?.(path);
     return path;
   }
 
-  /**
-   * Logs the healing act for a range. `log` has taken its records from `sources`, and has `file` with its bytes.
-   * `isGap`: they had no batch in the range.
-   */
-  report(
-    log: UnifiedLog,
-    range: Damage,
-    sources: ReadonlySet<string>,
-    file: string | undefined,
-    isGap = false,
-  ): void {
+  /** Logs the healing act for a range. `log` has taken its records from `sources`, and has `file` with its bytes. */
+  report(log: UnifiedLog, range: Damage, sources: ReadonlySet<string>, file?: string): void {
     const isCopied = hasRecords(log, range);
-    const copied = isGap
-      ? 'a corrupt range is now a gap: its source has no records there, because they were compacted away or lost'
-      : 'corrupt records were repaired from a verified copy';
-    const message = isCopied ? copied : 'corrupt bytes without needed records were removed';
+    const message = isCopied
+      ? 'corrupt records were repaired from a verified copy'
+      : 'corrupt bytes without needed records were removed';
     const { logger, healing } = this.environment;
     const evidence = {
       ...(isCopied ? { ...offsetsOf(log, range), source: [...sources].join(', ') } : log.topicPartition),
@@ -152,11 +144,6 @@ export function offsetsOf(log: UnifiedLog, damage: Damage): TopicPartition & Log
 }
 
 /** The log is known to have been compacted up to this offset, here or at a leader. */
-export function knownCompactedEnd({ local: { cleanerCheckpoint, removals } }: UnifiedLog): Offset {
+export function compactedEnd({ local: { cleanerCheckpoint, removals } }: UnifiedLog): Offset {
   return max64(cleanerCheckpoint ?? 0, max64(removals.endOffset, removals.cleanOffset));
-}
-
-/** As far as the log knows, compaction has removed none of its records from this offset on. */
-export function compactedEnd(log: UnifiedLog): Offset {
-  return max64(knownCompactedEnd(log), log.local.manifest.unrecordedRemovalsEnd);
 }

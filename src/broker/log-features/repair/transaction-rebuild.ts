@@ -12,7 +12,6 @@ import { syncSnapshot } from '../tier/boundary-snapshots.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import { RepairRefusedError } from './copy-source.ts';
 import { furtherDamage } from './local-bytes.ts';
-import { endAtGap } from './lost-markers.ts';
 import type { Patch } from './patch.ts';
 
 /** The end of the log is replayed on the event loop once it is this short, so that no append comes in between. */
@@ -37,8 +36,6 @@ export class TransactionRebuild {
   private scratch!: Pick<LogSegment, 'indexes'>;
   /** The position up to which that segment is replayed. */
   private position = 0;
-  /** The offset behind the last batch of that part. */
-  private endOffset: Offset = 0;
 
   constructor(log: UnifiedLog, patches: readonly Patch[], file: DiskFile, check: () => void) {
     this.log = log;
@@ -66,7 +63,6 @@ export class TransactionRebuild {
   private async replay(segment: LogSegment, isWhole: boolean): Promise<void> {
     this.scratch = { indexes: segment.indexes.scratch() };
     this.position = 0;
-    this.endOffset = segment.baseOffset;
     for (const damage of segment.damage) {
       await this.replayUpTo(segment, damage.position);
       this.position = damage.endPosition;
@@ -109,7 +105,6 @@ export class TransactionRebuild {
 
   private readonly take = (batch: RecordBatch): boolean => {
     if (batch.lastOffset >= this.state.mapEndOffset) updateProducerState(this.state, batch, this.scratch);
-    this.endOffset = batch.nextOffset;
     if (batch.isControlBatch) this.state.onHighWatermarkUpdated(this.log.highWatermark);
     return true;
   };
@@ -132,12 +127,6 @@ export class TransactionRebuild {
     }
     runNow(this.stepsUpTo(segment, segment.writtenBytes));
     const next = log.segments.higher(segment.baseOffset);
-    const border = next?.baseOffset ?? log.stagedEndOffset;
-    // Without patches, the lost end of the first segment is about to become a gap.
-    const isGivenUp = segment.baseOffset === baseOffset && this.patches.length === 0;
-    const isGap = this.endOffset < border && (isGivenUp || segment.damage.at(-1)?.endOffset !== border);
-    if (isGap && border < log.stagedEndOffset)
-      await endAtGap(log, state, this.endOffset, border).finally(() => this.checkSegment(segment));
     if (segment.baseOffset < baseOffset) return next;
     const rebuilt = this.scratch.indexes.transactions;
     const { transactions } = segment.indexes;

@@ -26,7 +26,11 @@ export async function truncateUnsynced(attempt: RepairAttempt, leader: string | 
   if (!isDecided && copies.length > 0 && hasRecords(log, range)) return;
   const check = (): void => attempt.check(log.damage.all.includes(range));
   check();
-  await runInTurns(checkedSteps(setAsideFrom(environment, log, range), check), 0);
+  // A follower fetches the records again, unless its leader lacks them.
+  const isCommitted =
+    range.endOffset < log.highWatermark || environment.damage!.isOnlyReplica(log.topicPartition);
+  const isLost = isCommitted && (!isFollower || lacks(leader));
+  await runInTurns(checkedSteps(setAsideFrom(environment, log, range, isLost), check), 0);
   check();
   log.local.lacksCommittedRecords ||= range.firstOffset < log.highWatermark;
   await runInTurns(log.truncationSteps(range.firstOffset, () => !attempt.isOver));

@@ -30,15 +30,6 @@ export function uncopiedHold(remoteOf: (log: UnifiedLog) => RemoteLog | undefine
   };
 }
 
-/** A short replica does not serve the records of a `KeptRange` from the tier, and a new one does not copy them. */
-export const KEPT_HOLD: Hold<UnifiedLog> = {
-  stops: ['localCopies'],
-  reason:
-    'The records were removed by hand on another replica. Remove that replica from the assignment, and add it again.',
-  from: ({ local, localLogStartOffset }, upTo) =>
-    local.manifest.kept.overlaps(localLogStartOffset, upTo) ? localLogStartOffset : undefined,
-};
-
 /** The closed segments that end at or below `upTo`, with their offsets from the log start on. */
 function closedRanges({ segments: { all }, logStartOffset }: UnifiedLog, upTo: Offset) {
   const ranges: { baseOffset: Offset; from: Offset; to: Offset }[] = [];

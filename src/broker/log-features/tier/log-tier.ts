@@ -206,8 +206,6 @@ export class LogTier implements RemotePart {
       () => local.flush(upTo),
       () => local.persistBesideSegments(),
       ...starts.flatMap(offset => [() => snapshotAt(log, offset), () => syncSnapshot(log, offset)]),
-      // A full disk cannot wait for this record. Without it, a startup only keeps more.
-      () => local.manifest.beforeOffload(upTo),
       () => environment.disk.syncDirectory(log.directory),
     ];
     for (const step of steps) {
@@ -237,7 +235,6 @@ export class LogTier implements RemotePart {
       cutter.maybeIncrementLogStartOffset(
         min64(logStartOffset, log.localLogStartOffset),
         'the start of the tier',
-        'removal',
       );
       local.leaderEpochCache.truncateFromStart(log.logStartOffset);
       await local.persistBesideSegments();

@@ -81,11 +81,10 @@ export class BatchFilter {
     const { isControlBatch, deleteHorizonMs } = batch;
     const isUseless = isControlBatch
       ? rules.transactions.onControlBatch(batch)
-      : rules.transactions.onDataBatch(batch) && !rules.transactions.isInDoubt(batch);
+      : rules.transactions.onDataBatch(batch);
     const isOver =
       deleteHorizonMs !== undefined &&
       deleteHorizonMs <= rules.nowMs &&
-      !rules.transactions.isInDoubt(batch) &&
       (rules.removalLimit === undefined || batch.lastOffset < rules.removalLimit);
     const staysEmpty = isLast || this.rules.lastBatches.has(batch);
     this.recordsRead += batch.count;

@@ -1,7 +1,6 @@
 import type { Offset, ProducerId } from '../../../common/base/int64.ts';
 import { ControlRecordType, controlRecordTypeId } from '../../../common/record/control-records.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
-import type { DoubtfulTxn } from '../producers/doubtful-transactions.ts';
 import type { AbortedTxn } from '../segment/transaction-index.ts';
 
 /** An aborted transaction that has started before the current batch and not ended yet. */
@@ -18,14 +17,12 @@ export interface CleanedTransactionsState {
   readonly ongoingAborted: readonly OngoingAborted[];
   /** The producers with batches of a transaction that is committed or still open. */
   readonly ongoingCommitted: readonly ProducerId[];
-  readonly doubtful: readonly DoubtfulTxn[];
 }
 
 export const NO_TRANSACTIONS: CleanedTransactionsState = {
   aborted: [],
   ongoingAborted: [],
   ongoingCommitted: [],
-  doubtful: [],
 };
 
 /** Returns the state with the aborted transactions of the next part of the log. */
@@ -50,11 +47,9 @@ export class CleanedTransactions {
   private next = 0;
   private readonly ongoingAborted = new Map<ProducerId, OngoingAborted>();
   private readonly ongoingCommitted: Set<ProducerId>;
-  private readonly doubtful: readonly DoubtfulTxn[];
 
   constructor(state: CleanedTransactionsState) {
     this.aborted = state.aborted;
-    this.doubtful = state.doubtful;
     for (const ongoing of state.ongoingAborted) this.ongoingAborted.set(ongoing.txn.producerId, ongoing);
     this.ongoingCommitted = new Set(state.ongoingCommitted);
   }
@@ -64,7 +59,6 @@ export class CleanedTransactions {
       aborted: this.aborted.slice(this.next),
       ongoingAborted: [...this.ongoingAborted.values()],
       ongoingCommitted: [...this.ongoingCommitted],
-      doubtful: this.doubtful,
     };
   }
 
@@ -98,17 +92,6 @@ export class CleanedTransactions {
     return true;
   }
 
-  /** Whether the data batch that was just handled may have another outcome. An abort behind the loss proves nothing. */
-  isInDoubt(batch: RecordBatch): boolean {
-    return this.doubtful.some(
-      ({ producerId, firstOffset, endOffset }) =>
-        producerId === batch.producerId &&
-        firstOffset <= batch.baseOffset &&
-        batch.baseOffset < endOffset &&
-        (this.abortedAt(producerId, batch.baseOffset)?.txn.lastOffset ?? endOffset) >= endOffset,
-    );
-  }
-
   /** Handles a batch with a control record. Returns whether the log has no more batches that need it. */
   onControlBatch(batch: RecordBatch): boolean {
     this.meetUpTo(batch.lastOffset);
@@ -120,11 +103,7 @@ export class CleanedTransactions {
       case ControlRecordType.ABORT: {
         const ongoing = this.abortedAt(producerId, batch.baseOffset);
         this.ongoingAborted.delete(producerId);
-        // Without this marker, a transaction that has lost its own would stay open in a new replica.
-        const endsDoubtful =
-          this.doubtful.some(txn => txn.producerId === producerId) &&
-          this.ongoingCommitted.delete(producerId);
-        if (ongoing === undefined || !ongoing.hasBatches) return !endsDoubtful;
+        if (ongoing === undefined || !ongoing.hasBatches) return true;
         this.retained.push(ongoing.txn);
         return false;
       }

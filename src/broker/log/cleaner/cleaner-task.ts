@@ -126,11 +126,7 @@ function mapKeys(disk: Disk, { map: state, clearMap, source, transactions: befor
   const gone = visitBatches(disk, source, batch => {
     if (batch.isControlBatch) {
       transactions.onControlBatch(batch);
-    } else if (
-      !transactions.onDataBatch(batch) &&
-      !transactions.isInDoubt(batch) &&
-      !noteKeys(map, inFormatV2(batch, CompressionType.NONE))
-    ) {
+    } else if (!transactions.onDataBatch(batch) && !noteKeys(map, inFormatV2(batch, CompressionType.NONE))) {
       // Some keys of this batch are in the map already. That is safe: their records are kept, and are newer than the
       // records that they supersede.
       isFull = true;

@@ -191,7 +191,6 @@ export class LogCleaner {
   private finish(log: UnifiedLog, range: CleanableRange, summary: CleaningSummary, startMs: number): void {
     const { endOffset, ...counts } = summary;
     log.local.cleanerCheckpoint = endOffset;
-    void log.local.manifest.write();
     void this.logs.writeCheckpoint(log.logDirectory);
     this.logger.info('a log was compacted', {
       log: log.directory,

@@ -1,5 +1,4 @@
 import { add64, diff64, max64, type Offset, sub64 } from '../../../common/base/int64.ts';
-import { TransactionAudit } from '../audit/transaction-audit.ts';
 import { CLEANED_SUFFIX } from '../format/log-file-names.ts';
 import { withTransactionIndex } from '../read/aborted-transactions.ts';
 import { LogSegment, NEW_SEGMENT_FILES } from '../segment/log-segment.ts';
@@ -128,7 +127,6 @@ export class LogCleaning {
     // The compacted segments are fsynced before they replace the old ones, so the old ones must be as durable.
     await log.flush(range.firstUncleanableOffset);
     this.check();
-    await this.auditTransactions();
     const map = await this.buildMap();
     const lastBatches = await this.lastBatches(map);
     this.transactions = NO_TRANSACTIONS;
@@ -177,23 +175,6 @@ export class LogCleaning {
       this.check();
     }
     return result;
-  }
-
-  /** With a wrong index, aborted records would replace committed ones. A marker may lie in any later segment. */
-  private async auditTransactions(): Promise<void> {
-    const { log } = this;
-    const dirty = log.segments.overlapping(this.range.firstDirtyOffset, log.logEndOffset);
-    const audit = new TransactionAudit(log.local);
-    const pace = async (bytes: number): Promise<void> => {
-      await this.tools.throttle.pass(bytes, log.local.environment.runtime.clock.monotonicMs());
-      this.check();
-    };
-    for (const segment of dirty.slice(0, dirty.findLastIndex(({ indexes }) => indexes.needsAudit) + 1)) {
-      const isRead = await audit.read(segment, 'cleaner', pace);
-      this.check();
-      if (!isRead) throw new CleaningAbortedError('a segment could not be checked');
-      if (audit.hasLeftWrongIndex) throw new CleaningAbortedError('a transaction index is wrong');
-    }
   }
 
   private newMap(): OffsetMapState {
@@ -273,7 +254,7 @@ export class LogCleaning {
     }
     const end = await this.lookUp(segment, withTransactionIndex(log.local, segment, findEnd));
     const aborted = await log.queries.collectAbortedTxns(from, end).finally(() => this.check());
-    this.transactions = { ...withAborted(this.transactions, aborted), doubtful: log.local.manifest.doubtful };
+    this.transactions = withAborted(this.transactions, aborted);
     return end;
   }
 
@@ -335,6 +316,7 @@ export class LogCleaning {
       for (const segment of group) target = await this.copy(segment, tables, target);
       await this.step({ kind: 'finish', target });
       if (this.removedEnd > 0) await log.local.removals.announce(this.removedEnd);
+      manifest.hasGaps = true;
       manifest.replacing = [...new Set([...manifest.replacing, ...group.map(each => each.baseOffset)])];
       if (!(await manifest.write())) throw new CleaningAbortedError('the manifest cannot be written');
       this.check();

@@ -108,7 +108,6 @@ export class FutureLogs {
     const path = `${target.path}/${logDirectoryName(topicPartition)}`;
     const swap = (): UnifiedLog => {
       future.local.removals.copyNow(current.local.removals);
-      future.local.manifest.inherit(current.local.manifest);
       future.local.closeNow();
       disk.renameSync(future.directory, path);
       disk.syncDirectorySync(target.path);

@@ -94,7 +94,7 @@ export async function loadLogDirectory(
     for (const epoch of lossEpochs.get(key) ?? []) log.local.noteLoss(epoch);
     log.local.isHighWatermarkExact =
       kind === 'current' && directory.exactHighWatermarks.get(key) === log.highWatermark;
-    const { cleanedUpTo } = content.facts;
+    const { cleanedUpTo } = content;
     // Records at the end of the log are not compacted, even if the checkpoint is higher than the log's end.
     if (kind === 'current' && cleanedUpTo !== undefined)
       log.local.cleanerCheckpoint = min64(cleanedUpTo, log.logEndOffset);

@@ -17,7 +17,6 @@ import {
 import { ReplacedFile } from '../disk/replaced-file.ts';
 import { type TopicPartition, topicPartitionKey } from '../format/topic-partition.ts';
 import type { UnifiedLog } from '../unified-log.ts';
-import { surelyCleanOffset } from '../producers/doubtful-transactions.ts';
 
 /** The entries of the four offset checkpoints of a log directory, by {@link topicPartitionKey}. */
 export interface CheckpointedOffsets {
@@ -227,9 +226,8 @@ export class LogDirectory {
 
   writeCleanerOffsets(): Promise<void> {
     return this.write(this.cleanerOffsets, (log, add) => {
-      const { cleanerCheckpoint, manifest } = log.local;
-      if (cleanerCheckpoint !== undefined)
-        add(log.topicPartition, surelyCleanOffset(cleanerCheckpoint, manifest.doubtful));
+      const { cleanerCheckpoint } = log.local;
+      if (cleanerCheckpoint !== undefined) add(log.topicPartition, cleanerCheckpoint);
     });
   }
 

@@ -146,9 +146,8 @@ export class ReplacementLogs {
       copy.local.leaderEpochCache.clear();
       for (const { epoch, startOffset } of current.epochEntries)
         copy.local.leaderEpochCache.assign(epoch, startOffset);
-      copy.local.manifest.inherit(current.local.manifest);
       copy.producerState.recall(current.producerState.activeProducers);
-    } else copy.local.manifest.kept.learn(current.local.manifest.kept.offsets);
+    }
     const swap = (): UnifiedLog => {
       copy.local.closeNow();
       current.local.moveAside(`${directory.path}/${aside}`);

@@ -13,7 +13,6 @@ import { DirectoryLane } from './directory-lane.ts';
 import { type DiskState, FAST } from './disk-state.ts';
 import { FileInLane, type FileOwner } from './file-in-lane.ts';
 import { listDirectory } from './list-directory.ts';
-import { sameFile } from './same-file.ts';
 
 /** The last answer to a query of free space, or its error. */
 interface KnownSpace {
@@ -223,7 +222,7 @@ export class DirectoryLanes implements Disk {
 /** Opens a file that stays open between its uses. Only {@link DirectoryLanes} limit the number of such files. */
 export function openFor(owner: FileOwner, disk: Disk, path: string, mode: OpenMode): DiskFile {
   if (disk instanceof DirectoryLanes) return disk.openSync(path, mode, owner);
-  return sameFile(disk.openSync(path, mode), owner.identity);
+  return disk.openSync(path, mode);
 }
 
 /** The state of `disk` at `path`. Only {@link DirectoryLanes} are ever slow. */

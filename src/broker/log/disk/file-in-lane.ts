@@ -8,7 +8,6 @@ import type { DiskState } from './disk-state.ts';
 import type { WorkKind } from './fair-slots.ts';
 import { isNoRoom } from './log-dir-space.ts';
 import type { ReadAllowance } from './read-allowance.ts';
-import { sameFile } from './same-file.ts';
 
 const CLOSED = Object.assign(new Error('EBADF: a file of a log is used after it was closed'), {
   code: 'EBADF',
@@ -17,8 +16,6 @@ const CLOSED = Object.assign(new Error('EBADF: a file of a log is used after it 
 /** The user of a file that stays open between its uses, and that it can open again. */
 export interface FileOwner {
   usedLately: boolean;
-  /** The identity that the file must have: the open fails with ESTALE if its path names another file by now. */
-  readonly identity: string | undefined;
   /** Whether an operation needs the file. */
   readonly pinned: boolean;
   /** Closes the file as soon as it is not pinned. */
@@ -32,7 +29,6 @@ export interface FileOwner {
 export class FileInLane implements DiskFile, CachedFile {
   readonly path: string;
   pathNow: string;
-  identity: string | undefined;
   slot = -1;
   private readonly cache: DescriptorCache;
   private readonly lane: DirectoryLane;
@@ -50,7 +46,6 @@ export class FileInLane implements DiskFile, CachedFile {
   constructor(cache: DescriptorCache, lane: DirectoryLane, path: string, mode: OpenMode, owner?: FileOwner) {
     this.path = path;
     this.pathNow = path;
-    this.identity = owner?.identity;
     this.cache = cache;
     this.lane = lane;
     this.mode = mode;
@@ -102,8 +97,7 @@ export class FileInLane implements DiskFile, CachedFile {
   }
 
   private adopt(descriptor: DiskFile): DiskFile {
-    this.descriptor = sameFile(descriptor, this.identity);
-    this.identity ??= descriptor.identity;
+    this.descriptor = descriptor;
     if (this.mode !== 'read') this.mode = 'existing';
     return descriptor;
   }

@@ -52,21 +52,15 @@ export function offsetFromFileName(name: string): Int64 | undefined {
   return value <= 9007199254740991n ? Number(value) : value;
 }
 
-export interface RollMark {
-  readonly bytes: number;
-  /** The `DiskFile.identity` of the .log, if it is known. Earlier releases do not record it. */
-  readonly identity?: string | undefined;
+export function rollMarkName(baseOffset: Int64, bytes: number): string {
+  return `${offsetPrefix(baseOffset)}.${bytes}${ROLL_MARK_SUFFIX}`;
 }
 
-export function rollMarkName(baseOffset: Int64, { bytes, identity }: RollMark): string {
-  return `${offsetPrefix(baseOffset)}.${bytes}${identity === undefined ? '' : `-${identity}`}${ROLL_MARK_SUFFIX}`;
-}
-
-/** Returns `undefined` unless `name` is that of a roll mark. */
-export function parseRollMarkName(name: string): RollMark | undefined {
+/** The size in the name of a roll mark; `undefined` for any other name. An earlier release adds text behind a dash. */
+export function parseRollMarkName(name: string): number | undefined {
   if (!name.endsWith(ROLL_MARK_SUFFIX)) return undefined;
-  const [, bytes, identity] = /^\d{20}\.(\d+)(?:-(.+))?$/.exec(name.slice(0, -ROLL_MARK_SUFFIX.length)) ?? [];
-  return bytes === undefined ? undefined : { bytes: Number(bytes), identity };
+  const bytes = /^\d{20}\.(\d+)(?:-.+)?$/.exec(name.slice(0, -ROLL_MARK_SUFFIX.length))?.[1];
+  return bytes === undefined ? undefined : Number(bytes);
 }
 
 export function logDirectoryName({ topic, partition }: TopicPartition): string {

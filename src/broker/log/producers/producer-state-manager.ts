@@ -279,20 +279,6 @@ export class ProducerStateManager {
     this.transactions.complete(completed);
   }
 
-  /** Ends an open transaction whose marker is missing at `offset`. Its records read as committed. */
-  endWithoutMarker(producerId: ProducerId, offset: Offset): void {
-    const entry = this.copyOfEntry(producerId);
-    this.completeTxn({
-      producerId,
-      firstOffset: entry.currentTxnFirstOffset!,
-      lastOffset: offset,
-      isAborted: false,
-    });
-    entry.currentTxnFirstOffset = undefined;
-    this.store(entry, offset);
-    this.transactions.forgetBelow(this.highWatermark);
-  }
-
   /** The markers below `highWatermark` are replicated, and only an unclean election can undo the batches there. */
   onHighWatermarkUpdated(highWatermark: Offset): void {
     this.highWatermark = highWatermark;

@@ -2,13 +2,11 @@ import type { Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
 import { unlessFull } from '../disk/log-dir-space.ts';
-import { withoutEnded } from '../producers/doubtful-transactions.ts';
 import { replaySteps, updateProducerState } from '../producers/log-replay.ts';
 import { isSameRange } from '../segment/damaged-range.ts';
 import type { LogSegment } from '../segment/log-segment.ts';
 import { type ReadSteps, runInTurns, runNow } from '../segment/read-steps.ts';
 import type { AbortedTxn, TransactionIndex } from '../segment/transaction-index.ts';
-import type { LogManifest } from '../state/log-manifest.ts';
 import type { LogState } from '../state/log-state.ts';
 
 const WRITE_POLL_MS = 5;
@@ -20,11 +18,7 @@ const rebuilds = new WeakMap<LogSegment, Promise<void>>();
  * The aborted transactions that overlap [`from`, `to`), in the order of their markers. Returns `undefined` if the log
  * has changed between two steps. Throws `DiskError`.
  */
-export function* abortedSteps(
-  log: LogState & { readonly manifest: LogManifest },
-  from: Offset,
-  to: Offset,
-): ReadSteps<AbortedTxn[] | undefined> {
+export function* abortedSteps(log: LogState, from: Offset, to: Offset): ReadSteps<AbortedTxn[] | undefined> {
   const found: AbortedTxn[] = [];
   for (const segment of log.segments.overlapping(from, log.stagedEndOffset)) {
     if (segment.indexes.transactions.isEmpty) continue;
@@ -36,8 +30,7 @@ export function* abortedSteps(
     if (isComplete === undefined) return undefined;
     if (isComplete) break;
   }
-  const { doubtful } = log.manifest;
-  return doubtful.length === 0 ? found : found.map(txn => withoutEnded(txn, doubtful));
+  return found;
 }
 
 /**

@@ -1,11 +1,12 @@
-import type { LoadedFacts } from '../state/log-manifest.ts';
+import { type LoadedFacts, parseFacts } from '../state/log-manifest.ts';
 import type { LoadOptions } from './load-options.ts';
 import { LogRecovery } from './log-recovery.ts';
 import { crc32c } from '../../../common/base/bytes/crc32c.ts';
 import { add64, INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { Uuid } from '../../../common/base/uuid.ts';
 import { CorruptCheckpointError } from '../disk/checkpoint-file.ts';
-import { isOtherFile } from '../disk/same-file.ts';
+import { keepProtected, protectedStart } from './earlier-protection.ts';
+import { isSetAside } from './set-aside-tail.ts';
 import { type EpochEntry, LeaderEpochFileCache } from '../state/leader-epoch-file-cache.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
 import {
@@ -39,6 +40,8 @@ import type { LoadedState } from '../state/log-state.ts';
 export interface LoadedLog extends LoadedState {
   readonly hasRemovalCheckpoint: boolean;
   readonly facts: LoadedFacts;
+  /** The cleaner checkpoint that fits the files. */
+  readonly cleanedUpTo: Offset | undefined;
   /** The segments that show signs of corruption, and must be checked. */
   readonly suspects: ReadonlyMap<LogSegment, DamageFinder>;
 }
@@ -78,6 +81,7 @@ class LogLoader {
   private storedEpochs: readonly EpochEntry[] = [];
   private readonly manifest: Buffer | undefined;
   private readonly recovery: LogRecovery;
+  private readonly protectedStart: Offset | undefined;
   /** The recovery point, if a recovery has run. */
   private recoveredFrom: Offset | undefined;
   /** The end of the log, if its last segment has corruption. A scan could not find the end then. */
@@ -85,7 +89,6 @@ class LogLoader {
 
   constructor(environment: LogEnvironment, options: LoadOptions) {
     this.environment = environment;
-    this.options = options;
     const { loads } = environment.runtime.turns;
     const isOver = loads.begin();
     this.pause = () => (isOver() ? loads.next() : undefined);
@@ -94,8 +97,12 @@ class LogLoader {
         ? []
         : environment.disk.readDirectorySync(options.directory).map(entry => entry.name),
     );
-    if (this.names.delete(MANIFEST)) this.manifest = environment.disk.readFileSync(this.pathOf(MANIFEST));
-    this.recovery = new LogRecovery(environment, options, this.segments, this.manifest);
+    if (this.names.delete(MANIFEST))
+      this.manifest = environment.disk.readFileSync(`${options.directory}/${MANIFEST}`);
+    const facts = this.manifest && parseFacts(this.manifest);
+    this.protectedStart = protectedStart(options, facts);
+    this.options = { ...options, logStartOffset: this.protectedStart ?? options.logStartOffset };
+    this.recovery = new LogRecovery(environment, this.options, this.segments, facts);
     const hasEpochs = this.names.has(LEADER_EPOCH_CHECKPOINT);
     this.epochs = new LeaderEpochFileCache(environment.disk, this.pathOf(LEADER_EPOCH_CHECKPOINT), hasEpochs);
   }
@@ -110,8 +117,9 @@ class LogLoader {
       );
     yield* this.removeLeftovers();
     yield* this.findSegments();
+    const isProtected = yield* keepProtected(this.environment, options, this.segments, recovery.facts);
     yield* recovery.setAsideCovered(this.pause, this.hasSwapped);
-    yield* recovery.applyFacts();
+    yield* recovery.applyFacts(deleted.map(offsetFromFileName));
     this.findRollMarks();
     try {
       epochs.load();
@@ -127,7 +135,6 @@ class LogLoader {
     const from = yield* recovery.startSteps();
     if (from !== undefined) yield* this.recover(producers, from);
     let end = yield* this.readEnd(producers);
-    yield* recovery.findNewGaps(this.pause, this.recoveredFrom);
     if (end.nextOffset < options.logStartOffset) {
       // All remaining records are below the log start offset: they were deleted before.
       reportDeletion(this.environment.logger, options.directory, this.segments.all, {
@@ -147,7 +154,7 @@ class LogLoader {
     yield* producers.loadSteps(logStartOffset, nextOffset);
     yield* replaySteps(producers, this.segments, nextOffset);
     producers.finishLoading();
-    const doubtful = yield* recovery.noteUndecided(producers, logStartOffset);
+    yield* recovery.noteUndecided(producers, logStartOffset);
     const topicId = options.topicId ?? this.readTopicId();
     const stored = new Set(this.storedEpochs.map(each => each.startOffset));
     const learnedUpTo = this.epochsAreSuspect
@@ -168,22 +175,21 @@ class LogLoader {
       logStartOffset,
       nextOffset,
       recoveryPoint: min64(this.recoveredFrom ?? nextOffset, nextOffset),
+      cleanedUpTo: recovery.cleanedUpTo,
       facts: {
         ...recovery.facts,
-        doubtful,
-        cleanedUpTo: recovery.cleanedUpTo,
-        unrecordedRemovalsEnd: recovery.unrecordedRemovalsEnd,
+        keptStart: this.protectedStart,
+        hasGaps: recovery.facts?.hasGaps === true || options.cleanerCheckpoint !== undefined,
         syncedOffset: max64(
           recovery.facts?.syncedOffset ?? 0,
           options.hadCleanShutdown ? nextOffset : min64(recovery.syncedOffset, nextOffset),
         ),
-        ...recovery.lossFacts(deleted, this.storedEpochs),
         learnedUpTo:
           recovery.suspects.size > 0 || this.segments.all.some(each => each.damage.length > 0)
             ? max64(learnedUpTo ?? 0, recovery.facts?.learnedUpTo ?? 0)
             : undefined,
         stored: manifest && crc32c(manifest),
-        isAdopted: recovery.facts === undefined,
+        isOwed: isProtected || (recovery.facts === undefined && this.segments.size > 1),
       },
       suspects: recovery.suspects,
     };
@@ -227,7 +233,7 @@ class LogLoader {
         if (parseRollMarkName(name) === undefined) this.removeFile(name);
       } else if (name.endsWith(SWAP_SUFFIX)) {
         swaps.push(name);
-      }
+      } else if (isSetAside(name)) this.environment.onSetAside?.(this.pathOf(name));
     }
     const valid: string[] = [];
     for (const name of swaps) {
@@ -267,7 +273,7 @@ class LogLoader {
     }
   }
 
-  /** The lowest possible end: nothing confirms the offset of the last batch. Rule 3 judges any further overlap. */
+  /** The lowest possible end: nothing confirms the offset of the last batch. Rule 4 judges any further overlap. */
   private *endOfSwap(name: string, baseOffset: Offset): ReadSteps<Offset> {
     const { environment, options } = this;
     const logBytes = environment.disk.statSync(this.pathOf(name))?.size ?? 0;
@@ -307,35 +313,22 @@ class LogLoader {
         this.removeFile(name);
       }
     }
-    const { segments = [], syncedOffset = 0 } = this.recovery.facts ?? {};
+    const { segments = [] } = this.recovery.facts ?? {};
     const listed = new Map(segments.map(each => [each.baseOffset, each]));
     for (const { baseOffset, indexes, writtenBytes } of this.segments.all) {
       const facts = listed.get(baseOffset);
-      // A segment that has grown since the manifest may be an old copy beside its newer indexes.
-      const hasGrown =
-        (this.segments.higher(baseOffset)?.baseOffset ?? 0) > syncedOffset && facts === segments.at(-1);
-      indexes.expect(facts?.bytes === writtenBytes && !hasGrown ? facts : undefined);
+      indexes.expect(facts?.bytes === writtenBytes ? facts : undefined);
     }
   }
 
   private findRollMarks(): void {
     for (const name of [...this.names]) {
-      const mark = parseRollMarkName(name);
-      if (mark === undefined) continue;
+      const bytes = parseRollMarkName(name);
+      if (bytes === undefined) continue;
       const baseOffset = offsetFromFileName(name);
       const segment = this.segments.all.find(each => each.baseOffset === baseOffset);
       if (segment === undefined || segment.rollMark !== undefined) this.removeFile(name);
-      else {
-        // No repair fills a gap in a future log, but its source replaces what a truncation takes.
-        const isDoubtful =
-          !this.options.isFuture &&
-          mark.bytes > segment.writtenBytes &&
-          isOtherFile(segment.log.open(), mark.identity);
-        if (isDoubtful)
-          this.warn('a roll mark is from a copy: its segment was compacted, or has lost its end', { name });
-        const file = new LogFile(this.environment.disk, this.pathOf(name), true);
-        segment.rollMark = { ...mark, file, isDoubtful };
-      }
+      else segment.rollMark = { bytes, file: new LogFile(this.environment.disk, this.pathOf(name), true) };
     }
   }
 
@@ -367,13 +360,6 @@ class LogLoader {
     const learner = recovery.epochLearner(this.epochs, this.storedEpochs);
     const end = yield* recovery.recover(unflushed, producers, learner);
     this.endBehindDamage = segments.active.damage.length > 0 ? end : undefined;
-    const storedEpoch = this.storedEpochs.at(-1)?.epoch ?? -1;
-    if ((this.epochs.latestEpoch ?? -1) <= storedEpoch) return;
-    // Only an old copy of the file lacks the epoch of a synced batch. That epoch may begin in any earlier segment.
-    const syncedEpoch =
-      (yield* this.lastEpochBefore(first)) ??
-      (first.baseOffset < recoveryPoint ? this.epochs.epochForOffset(first.baseOffset) : undefined);
-    this.epochsAreSuspect ||= (syncedEpoch ?? -1) > storedEpoch;
   }
 
   private *readEnd(producers: ProducerStateManager): ReadSteps<Pick<SegmentEnd, 'nextOffset' | 'lastEpoch'>> {

@@ -1,4 +1,5 @@
 import type { LoadOptions } from './load-options.ts';
+import type { HealingLevel } from '../../../common/base/healing.ts';
 import { INT64_MAX, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { RecordBatch } from '../../../common/record/record-batch.ts';
@@ -8,15 +9,8 @@ import { isNoRoom } from '../disk/log-dir-space.ts';
 import { EpochLearner } from './epoch-learner.ts';
 import type { EpochEntry, LeaderEpochFileCache } from '../state/leader-epoch-file-cache.ts';
 import type { LogEnvironment } from '../state/log-environment.ts';
-import { offsetFromFileName } from '../format/log-file-names.ts';
-import {
-  type DoubtfulTxn,
-  doubtfulIn,
-  type LostRange,
-  producersBefore,
-} from '../producers/doubtful-transactions.ts';
-import { updateProducerState } from '../producers/log-replay.ts';
-import { type LogFacts, parseFacts, type SegmentFacts, writeFactsNow } from '../state/log-manifest.ts';
+import { replaySteps, updateProducerState } from '../producers/log-replay.ts';
+import { type LogFacts, type SegmentFacts, writeFactsNow } from '../state/log-manifest.ts';
 import { confirmedEnd, judgeSegment, type SegmentWalk, walkSegment } from '../segment/segment-walk.ts';
 import { type DamagedRange, type DamageFinder, isFramed, lostEnd } from '../segment/damaged-range.ts';
 import { reportRemovedStart, offsetFields, reportHealing } from '../segment/deletion-report.ts';
@@ -24,15 +18,16 @@ import type { LogSegment } from '../segment/log-segment.ts';
 import { type LogSegments, openSegment } from '../segment/log-segments.ts';
 import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
 import type { ReadSteps, WaitStep } from '../segment/read-steps.ts';
-import { allowsGaps, needsOldestSegments } from '../state/log-state.ts';
+import { allowsGaps } from '../state/log-state.ts';
+import { type Action, decide, type Finding, situationOf } from './startup-rules.ts';
 
 export const NO_COPY = 'segments have lost records that have no other copy: consumers skip them';
 
-/** Applies the rules of recovery to the segments of a log that is being opened. RECOVERY.md has their table. */
+/** Examines the segments of a log that is being opened, and carries out what {@link decide} says about each finding. */
 export class LogRecovery {
   /** The segments that show signs of corruption, and must be checked. */
   readonly suspects = new Map<LogSegment, DamageFinder>();
-  /** The content of the manifest. Rule 1: it is `undefined` if the file is missing or corrupt. */
+  /** The content of the manifest. It is `undefined` if the file is missing or corrupt. */
   readonly facts: LogFacts | undefined;
   private readonly environment: LogEnvironment;
   private readonly options: LoadOptions;
@@ -41,15 +36,21 @@ export class LogRecovery {
   private readonly shortened = new Map<LogSegment, DamageFinder>();
   /** The segments whose lost end the manifest records as corruption. No further crash makes it an unknown range. */
   private readonly knownLosses = new Set<LogSegment | undefined>();
-  /** The lost ranges that have become gaps, because the log has no copies. */
-  private readonly gaps: (LostRange & { readonly endOffset: Offset })[] = [];
+  private readonly situation: ReturnType<typeof situationOf>;
   private hasTruncated = false;
+  private mustRecompact = false;
 
-  constructor(environment: LogEnvironment, options: LoadOptions, segments: LogSegments, manifest?: Buffer) {
+  constructor(environment: LogEnvironment, options: LoadOptions, segments: LogSegments, facts?: LogFacts) {
     this.environment = environment;
     this.options = options;
     this.segments = segments;
-    this.facts = manifest && parseFacts(manifest);
+    this.facts = facts;
+    const hasGaps = options.isCompacted === true || facts?.hasGaps === true;
+    this.situation = situationOf(environment, options, { hasManifest: facts !== undefined, hasGaps });
+  }
+
+  private decide(finding: Finding, isSynced = true): Action {
+    return decide({ ...this.situation, finding, isSynced });
   }
 
   private get mayBeCompacted(): boolean {
@@ -57,11 +58,11 @@ export class LogRecovery {
   }
 
   private get mayHaveGaps(): boolean {
-    return this.mayBeCompacted || this.facts?.hasGaps === true;
+    return this.situation.policy !== 'plain';
   }
 
   private get isMetadata(): boolean {
-    return this.environment.damage === undefined;
+    return this.situation.role === 'metadata';
   }
 
   /** The records below this offset are known to have been synced. */
@@ -72,7 +73,7 @@ export class LogRecovery {
   }
 
   private get hasCopies(): boolean {
-    return this.environment.damage?.hasCopies(this.options.topicPartition) === true;
+    return this.situation.copies !== 'none';
   }
 
   /** The end of the log, if the manifest has its last segment with the size that it has now. */
@@ -82,38 +83,22 @@ export class LogRecovery {
     return isSame ? this.facts?.syncedOffset : undefined;
   }
 
-  /**
-   * The cleaner checkpoint that fits the files. An old copy of them has records that compaction had removed. If those
-   * counted as compacted, the cleaner would remove their tombstones and keep the deleted values.
-   */
+  /** The cleaner checkpoint that fits the files. With a wrong one, a tombstone could go before the value it deletes. */
   get cleanedUpTo(): Offset | undefined {
     const { cleanerCheckpoint: checkpoint } = this.options;
     if (checkpoint === undefined) return undefined;
+    const { segments: listed, replacing = [] } = this.facts ?? {};
+    const sizes = listed && new Map(listed.map(({ baseOffset, bytes = Infinity }) => [baseOffset, bytes]));
     // Compaction never enters the active segment.
-    const unrecorded = checkpoint > this.segments.active.baseOffset ? 0 : checkpoint;
-    if (this.facts === undefined) return unrecorded;
-    const { segments, replacing = [], cleanedUpTo = unrecorded } = this.facts;
-    const sizes = new Map(segments.map(({ baseOffset, bytes = Infinity }) => [baseOffset, bytes]));
-    const larger = this.segments.all.find(
-      ({ baseOffset, writtenBytes }) =>
-        writtenBytes > (sizes.get(baseOffset) ?? 0) && !replacing.includes(baseOffset),
-    );
-    return min64(min64(checkpoint, cleanedUpTo), larger?.baseOffset ?? checkpoint);
-  }
-
-  /** See `LogManifest.unrecordedRemovalsEnd`. Compaction never enters the active segment. */
-  get unrecordedRemovalsEnd(): Offset {
-    const { cleanerCheckpoint: checkpoint, config } = this.options;
-    const { baseOffset } = this.segments.active;
-    // The checkpoint is no upper bound: it may be old, or may have been lowered before the first manifest was written.
-    if (this.facts === undefined) return checkpoint !== undefined || allowsGaps(config) ? baseOffset : 0;
-    const { unrecordedRemovalsEnd = 0, cleanedUpTo = 0 } = this.facts;
-    // The next manifest will have the checkpoint's value, also if that is lost or outdated.
-    return max64(unrecordedRemovalsEnd, cleanedUpTo > (checkpoint ?? 0) ? cleanedUpTo : 0);
+    const isUnlisted = ({ baseOffset, writtenBytes }: LogSegment): boolean =>
+      baseOffset === this.segments.active.baseOffset ||
+      (sizes !== undefined && writtenBytes > (sizes.get(baseOffset) ?? 0) && !replacing.includes(baseOffset));
+    const isUnknown = this.segments.all.some(each => each.baseOffset < checkpoint && isUnlisted(each));
+    return this.mustRecompact || (isUnknown && this.decide('unlisted') === 'recompact') ? 0 : checkpoint;
   }
 
   /**
-   * Rule 3: sets aside each segment that begins inside the one before. A copy of the directory over an older copy
+   * Sets aside each segment that begins inside the one before. A copy of the directory over an older copy
    * leaves such files, and an interrupted truncation leaves an empty one. The end of a segment is read unless it agrees
    * with the manifest: any log may have been compacted once. But that chance alone rebuilds no missing index.
    */
@@ -148,46 +133,30 @@ export class LogRecovery {
       const covered = segments.overlapping(next.baseOffset, end);
       const isOutdated = !slots.has(segment.baseOffset) && covered.some(each => slots.has(each.baseOffset));
       // Compaction never merges the last segment, so an end inside it needs a second source.
-      if (end <= segments.active.baseOffset || segment === last || end === this.facts?.syncedOffset)
+      const isSure =
+        end <= segments.active.baseOffset || segment === last || end === this.facts?.syncedOffset;
+      if (isSure && covered.length > 0 && this.decide('overlap') === 'setAside')
         paths.push(...this.setAside(isOutdated && this.recordedEnd !== undefined ? [segment] : covered));
     }
     if (paths.length === 0) return;
-    const message =
-      'segments overlapped another one, and are set aside: keep them until you know that no record is missing';
-    reportHealing(environment, 'repair', message, { ...options.topicPartition, setAside: paths });
+    this.mustRecompact = true;
+    for (const path of paths) environment.onSetAside?.(path);
+    const message = 'segments overlapped another one, and are set aside';
+    reportHealing(environment, 'repair', message, { ...options.topicPartition, setAside: paths }, 'routine');
   }
 
-  /** Rule 4: see `KeptRange`. If a crash has interrupted retention, the log was meant to start later. */
-  lossFacts(
-    deleted: readonly string[],
-    epochs: readonly EpochEntry[],
-  ): Pick<LogFacts, 'keptStart' | 'lostUpTo'> {
-    const { environment, options, facts } = this;
-    const { baseOffset, writtenBytes } = this.segments.first!;
-    // Without the epochs too, nothing shows that earlier records were deleted on purpose.
-    const unrecorded = epochs[0]?.startOffset ?? (writtenBytes > 0 ? 0 : baseOffset);
-    const listed = facts?.segments.map(each => each.baseOffset) ?? [unrecorded];
-    const expired = new Set(options.hadCleanShutdown ? [] : deleted.map(offsetFromFileName));
-    // The cleaner may have merged the segments that it was replacing into the first of them.
-    const { replacing = [] } = facts ?? {};
-    if (expired.has(replacing[0])) for (const each of replacing) expired.add(each);
-    const recorded = listed.find(each => !expired.has(each)) ?? baseOffset;
-    const start = max64(max64(recorded, options.logStartOffset), facts?.offloadedUpTo ?? 0);
-    const lostUpTo = this.gaps.reduce((end, gap) => max64(end, gap.endOffset), facts?.lostUpTo ?? 0);
-    if (start >= baseOffset || this.isMetadata) return { lostUpTo };
-    // The start of a tiered log rises only if the tier lacks the records too.
-    if (options.config.remoteStorageEnable) return { lostUpTo: max64(lostUpTo, facts ? baseOffset : 0) };
-    if (facts !== undefined || (options.hadCleanShutdown && epochs.length > 0))
-      reportRemovedStart(environment, options.topicPartition, start, baseOffset);
-    return { lostUpTo, keptStart: facts?.keptStart ?? start };
-  }
-
-  /** Rule 5: finds the closed segments that are shorter than recorded, or gone. Also restores the suspects. */
-  *applyFacts(): ReadSteps<void> {
+  /**
+   * Finds the segments that are shorter than the manifest says, or gone. Also restores the suspects. `expired` has the
+   * base offsets of the segments that retention was deleting.
+   */
+  *applyFacts(expired: readonly (Offset | undefined)[]): ReadSteps<void> {
     const { segments, mayBeCompacted, shortened } = this;
+    // An earlier release does not record which segments the cleaner was replacing.
+    const isSizeKnown = (baseOffset: Offset): boolean =>
+      !(this.facts?.replacing?.includes(baseOffset) ?? mayBeCompacted);
     const earlier = this.options.suspects?.map(each => ({ ...each, hasLostEnd: !mayBeCompacted }));
     for (const segment of yield* this.restoreEnd()) shortened.set(segment, 'start');
-    this.restoreStart();
+    this.restoreStart(expired);
     const listed: readonly SegmentFacts[] = this.facts?.segments ?? earlier ?? [];
     const mayBeUnknown = this.facts === undefined || this.facts.unsyncedFrom !== undefined;
     for (const { baseOffset, bytes = 0, foundBy, undecidedOffset, hasLostEnd, isEndUnknown } of listed) {
@@ -197,8 +166,7 @@ export class LogRecovery {
       if (foundBy !== undefined && this.suspects.get(segment) !== 'start')
         this.suspects.set(segment, foundBy);
       const isShorter =
-        bytes > (segment.baseOffset === baseOffset ? segment.writtenBytes : 0) &&
-        this.isSizeKnown(baseOffset);
+        bytes > (segment.baseOffset === baseOffset ? segment.writtenBytes : 0) && isSizeKnown(baseOffset);
       const finder = foundBy === 'start' ? foundBy : (shortened.get(segment) ?? 'load');
       if (isShorter || hasLostEnd) shortened.set(segment, finder);
       // A repair continues a lost end in a new segment, which is empty until the manifest has it.
@@ -207,36 +175,13 @@ export class LogRecovery {
       if (rest !== undefined) shortened.set(rest, finder);
       if (hasLostEnd && !(isEndUnknown ?? mayBeUnknown)) this.knownLosses.add(segment).add(rest);
     }
-    yield* this.registerLosses(shortened);
+    yield* this.registerLosses();
   }
 
-  /**
-   * Rule 5, for a gap before a segment that is newer than the manifest: an old copy may have replaced some of the
-   * files. Also for a gap behind a doubtful roll mark. Call it after the recovery, so that nothing is truncated for it.
-   */
-  *findNewGaps(pause: WaitStep, recoveredFrom: Offset = INT64_MAX): ReadSteps<void> {
-    const { facts, segments, options } = this;
-    // Rule 1: without a manifest, nothing shows that compaction has not reached a segment.
-    if ((facts === undefined && this.mayBeCompacted) || options.isFuture || !this.hasCopies) return;
-    // The cleaner writes the manifest before it leaves a gap, but a follower copies further gaps without that.
-    const showsGaps = facts !== undefined && (!facts.hasGaps || options.hadCleanShutdown);
-    const lastListed = showsGaps ? (facts.segments.at(-1)?.baseOffset ?? 0) : INT64_MAX;
-    const found = new Map<LogSegment, DamageFinder>();
-    for (const segment of segments.all) {
-      const end = segments.higher(segment.baseOffset)?.baseOffset ?? 0;
-      const isSuspect = end > lastListed || (segment.rollMark?.isDoubtful && end > this.syncedOffset);
-      if (!isSuspect || segment.damage.at(-1)?.endPosition === segment.writtenBytes) continue;
-      yield pause;
-      if ((yield* segment.nextOffsetSteps()).nextOffset < end)
-        found.set(segment, end > recoveredFrom ? 'start' : 'load');
-    }
-    yield* this.registerLosses(found);
-    for (const [segment, finder] of found) this.shortened.set(segment, finder);
-  }
-
-  private *registerLosses(shortened: Map<LogSegment, DamageFinder>): ReadSteps<void> {
+  private *registerLosses(): ReadSteps<void> {
+    const { segments, shortened } = this;
     if (shortened.size === 0) return;
-    const { segments } = this;
+    const isRepaired = this.decide('shortOfManifest') === 'repair';
     const listed = this.facts?.segments ?? [];
     for (const [slot, segment] of [...segments.all.entries()].reverse()) {
       const finder = shortened.get(segment);
@@ -258,9 +203,7 @@ export class LogRecovery {
       }
       // A lost range begins behind the last batch, so that a repair's read cannot run into it through a gap.
       const before = segments.all[slot - 1];
-      // A doubtful mark would go with its segment, and may be the only record of the loss so far.
-      const mayDrop = segment.writtenBytes === 0 && !segment.rollMark?.isDoubtful;
-      if (before !== undefined && mayDrop && this.mayBeCompacted && this.hasCopies) {
+      if (before !== undefined && segment.writtenBytes === 0 && this.mayBeCompacted && isRepaired) {
         if (shortened.get(before) !== 'start') shortened.set(before, finder);
         if (this.knownLosses.has(segment)) this.knownLosses.add(before);
         before.noteUndecided(segment.undecidedOffset);
@@ -270,32 +213,23 @@ export class LogRecovery {
       }
       for (const range of ranges) this.register(segment, range, finder);
       if (next.offset >= end || ranges.at(-1)?.endPosition === next.position) continue;
-      if (this.hasCopies) this.register(segment, lostEnd(next, end), finder);
-      else {
-        reportLoss(this.environment, this.options, NO_COPY, next.offset, end);
-        this.gaps.push({ ...lostEnd(next, end), segment });
-      }
+      if (isRepaired) this.register(segment, lostEnd(next, end), finder);
+      else reportLoss(this.environment, this.options, NO_COPY, next.offset, end);
     }
   }
 
-  /** Whether compaction cannot have changed a segment since the manifest, which may be left from an earlier copy. */
-  private isSizeKnown(baseOffset: Offset): boolean {
-    const { replacing, syncedOffset = 0 } = this.facts ?? {};
-    const { hadCleanShutdown, recoveryPoint } = this.options;
-    const recordedUpTo = hadCleanShutdown
-      ? recoveryPoint
-      : (this.segments.floor(recoveryPoint)?.baseOffset ?? 0);
-    if (replacing === undefined || syncedOffset < recordedUpTo) return !this.mayBeCompacted;
-    return !replacing.includes(baseOffset);
-  }
-
-  /** Rule 5, for a log that {@link needsOldestSegments}: an empty segment keeps its start. */
-  private restoreStart(): void {
+  /** If the oldest segments are gone and a repair must bring them back, an empty segment keeps the start. */
+  private restoreStart(expired: readonly (Offset | undefined)[]): void {
     const { environment, options, segments, facts } = this;
     // Compaction keeps the base offset of the first segment, so even an outdated manifest shows it.
     const [oldest, ...later] = facts?.segments ?? [];
-    if (oldest === undefined || options.isFuture || !needsOldestSegments({ ...options, environment })) return;
-    if (max64(oldest.baseOffset, options.logStartOffset) >= (segments.first?.baseOffset ?? 0)) return;
+    if (oldest === undefined || options.config.remoteStorageEnable) return;
+    const [from, to] = [max64(oldest.baseOffset, options.logStartOffset), segments.first?.baseOffset ?? 0];
+    if (from >= to || (!options.hadCleanShutdown && expired.includes(oldest.baseOffset))) return;
+    if (this.decide('noOldest') === 'startLater') {
+      reportRemovedStart(environment, options.topicPartition, from, to);
+      return;
+    }
     // The loss is recorded first: after a crash, the empty segment alone would look compacted.
     const lost = { ...oldest, foundBy: oldest.foundBy ?? 'load', hasLostEnd: true };
     try {
@@ -318,13 +252,13 @@ export class LogRecovery {
   }
 
   /**
-   * Rule 5, for an only replica that has lost its newest records. No leader brings them back, and new records at their
-   * offsets would hide those in the tier or the backup. So an empty segment keeps the end. Returns the one before it.
+   * If the newest records are gone and a repair must bring them back, an empty segment keeps the end. Returns the
+   * segment before it.
    */
   private *restoreEnd(): ReadSteps<LogSegment[]> {
-    const { environment, options, segments, facts, syncedOffset } = this;
-    if (facts === undefined || facts.unsyncedFrom !== undefined || options.isFuture) return [];
-    if (!this.hasCopies || !environment.damage!.isOnlyReplica(options.topicPartition)) return [];
+    const { options, segments, facts, syncedOffset } = this;
+    if (facts === undefined || facts.unsyncedFrom !== undefined || this.decide('noNewest') !== 'repair')
+      return [];
     const last = segments.all.at(-1);
     const lost = facts.segments.find(({ baseOffset, bytes = 0 }) =>
       baseOffset === last?.baseOffset ? bytes > last.writtenBytes : baseOffset > (last?.baseOffset ?? -1),
@@ -337,29 +271,23 @@ export class LogRecovery {
     return [segments.all.at(-2)!];
   }
 
-  /** Rule 12, for lost batches. Returns the transactions that no repair will decide. */
-  *noteUndecided(producerState: ProducerStateManager, logStartOffset: Offset): ReadSteps<DoubtfulTxn[]> {
-    const log = { producerState, segments: this.segments, logStartOffset };
+  /** Notes the oldest transaction that is open at each lost range. A later snapshot does not show it. */
+  *noteUndecided(producerState: ProducerStateManager, logStartOffset: Offset): ReadSteps<void> {
     for (const segment of this.shortened.keys()) {
       const lost = segment.damage.at(-1);
       if (segment.deleted || lost?.endPosition !== segment.writtenBytes) continue;
-      segment.noteUndecided((yield* producersBefore(log, lost)).firstUndecidedOffset);
+      const before = yield* producerState.scratchSteps(logStartOffset, segment.baseOffset);
+      yield* replaySteps(before, this.segments, lost.firstOffset, lost.position);
+      segment.noteUndecided(before.firstUndecidedOffset);
     }
-    const doubtful = [this.facts?.doubtful ?? []];
-    for (const gap of this.gaps)
-      if (!gap.segment.deleted)
-        doubtful.push(yield* doubtfulIn(log, yield* producersBefore(log, gap), gap.endOffset));
-    const { mapEndOffset } = producerState;
-    if (!this.hasCopies && mapEndOffset < this.syncedOffset)
-      doubtful.push(yield* doubtfulIn(log, producerState, mapEndOffset));
-    return doubtful.flat();
   }
 
   /** Takes an incomplete batch off the end of a shortened segment. Returns `false` if the disk has no room for it. */
   private *setAsideRest(segment: LogSegment, rest: DamagedRange): ReadSteps<boolean> {
     const { disk } = this.environment;
     try {
-      yield* setAsideRange(disk, this.options.directory, { ...rest, segment });
+      const path = yield* setAsideRange(disk, this.options.directory, { ...rest, segment });
+      if (path !== undefined) this.environment.onSetAside?.(path);
     } catch (error) {
       if (isNoRoom(error)) return false;
       throw error;
@@ -369,7 +297,7 @@ export class LogRecovery {
     return true;
   }
 
-  /** Rule 5, for the newest segments. After a crash, the manifest may be from before a follower's truncation. */
+  /** Reports that the newest records are gone. After a crash, the manifest may be from before a follower's truncation. */
   reportLostEnd(nextOffset: Offset): void {
     const { hadCleanShutdown, highWatermark = 0 } = this.options;
     const { syncedOffset = 0 } = this.facts ?? {};
@@ -411,8 +339,17 @@ export class LogRecovery {
       if (segment !== unflushed[0]) producers.takeSnapshot();
       const nextBase = segments.higher(segment.baseOffset)?.baseOffset;
       const isLast = segment.baseOffset >= last.baseOffset;
-      const wholeEnd = nextBase !== undefined && this.hasReached(segment, nextBase, isLast) ? nextBase : 0;
+      const { hasLostEnd } = segment;
       let cut: DamagedRange | undefined;
+      const apply = (range: DamagedRange, action: Action): boolean => {
+        if (action === 'truncate') cut = range;
+        else if (action !== 'adopt') {
+          this.register(segment, range, 'start', action === 'askCopies');
+          // The range may have held the marker of an open transaction.
+          if (range.firstOffset < range.endOffset) segment.noteUndecided(producers.firstUndecidedOffset);
+        }
+        return cut === undefined;
+      };
       segment.beginRecovery();
       const walk: SegmentWalk = {
         endOffset: nextBase ?? recordedEnd,
@@ -426,20 +363,13 @@ export class LogRecovery {
           updateProducerState(producers, batch, segment);
           return true;
         },
-        keeps: range => {
-          const isTail = isLast && range.endPosition === segment.writtenBytes;
-          const isKnown = range.kind === 'missing' && this.knownLosses.has(segment);
-          const verdict = isKnown ? 'corrupt' : this.judge(range, isTail);
-          if (verdict === 'truncated') cut = range;
-          else this.register(segment, range, 'start', verdict === 'unknown');
-          // Rule 12.
-          if (cut === undefined && range.firstOffset < range.endOffset)
-            segment.noteUndecided(producers.firstUndecidedOffset);
-          return cut === undefined;
-        },
+        keeps: range => apply(range, this.judge(range, isLast && range.endPosition === segment.writtenBytes)),
       };
       const end = yield* walkSegment(segment, walk);
-      if (cut === undefined && end.offset < wholeEnd) walk.keeps(lostEnd(end, wholeEnd));
+      if (cut === undefined && end.offset < (nextBase ?? 0)) {
+        const gap = lostEnd(end, nextBase!);
+        apply(gap, hasLostEnd ? this.judgeLoss(segment, gap, isLast) : this.judgeGap(segment, gap, isLast));
+      }
       if (cut !== undefined) yield* this.setAsideTail(segment, cut);
       segment.finishRecovery(end.position);
       endOffset = end.offset;
@@ -450,41 +380,39 @@ export class LogRecovery {
     return endOffset;
   }
 
-  /** Rules 6 to 9. `isTail`: the log has no bytes behind the range. */
-  private judge(
-    { firstOffset, endOffset, kind }: DamagedRange,
-    isTail: boolean,
-  ): 'corrupt' | 'unknown' | 'truncated' {
+  /** Judges bad bytes. `isTail`: the log has no bytes behind the range. */
+  private judge({ firstOffset, endOffset, kind }: DamagedRange, isTail: boolean): Action {
+    const { hadCleanShutdown, logStartOffset } = this.options;
     const hasOffsets = firstOffset < endOffset;
-    if (this.isMetadata) return 'truncated';
-    if (endOffset <= max64(this.syncedOffset, this.options.logStartOffset)) return 'corrupt';
-    if (isTail && !(kind === 'offset' && hasOffsets)) return 'truncated';
-    if (!isTail && (!hasOffsets || (this.options.hadCleanShutdown && this.facts?.unsyncedFrom === undefined)))
-      return 'corrupt';
-    const mayRepair = !this.options.isFuture && this.environment.damage!.mayRepair();
-    return mayRepair && this.hasCopies ? 'unknown' : 'truncated';
+    const isSynced =
+      endOffset <= max64(this.syncedOffset, logStartOffset) ||
+      (!isTail && hadCleanShutdown && this.facts?.unsyncedFrom === undefined);
+    if (isTail) return this.decide(kind === 'offset' && hasOffsets ? 'badRange' : 'badEnd', isSynced);
+    return this.decide(hasOffsets ? 'badRange' : 'strayBytes', isSynced);
   }
 
-  /** Rule 2: whether a fact shows that `segment` had batches up to `nextBase`, so that a gap there is a loss. */
-  private hasReached(
-    { hasLostEnd, rollMark, writtenBytes }: LogSegment,
-    nextBase: Offset,
-    isLast: boolean,
-  ): boolean {
-    if (hasLostEnd || this.isMetadata) return true;
-    const isShorter = rollMark !== undefined && rollMark.bytes > writtenBytes && !rollMark.isDoubtful;
+  /** Judges a gap behind `segment` that the manifest shows to be a loss. */
+  private judgeLoss(segment: LogSegment, gap: DamagedRange, isLast: boolean): Action {
+    return this.knownLosses.has(segment) ? this.decide('shortOfManifest') : this.judge(gap, isLast);
+  }
+
+  /** Judges any other gap behind a segment. `isLast`: only empty segments follow. */
+  private judgeGap({ rollMark, writtenBytes }: LogSegment, gap: DamagedRange, isLast: boolean): Action {
+    const isSynced = gap.endOffset <= this.syncedOffset;
     // An empty segment behind a gap is left from a log that was being emptied.
-    return nextBase > this.syncedOffset && (isShorter || (isLast && !this.mayHaveGaps));
+    const isShort = (rollMark?.bytes ?? 0) > writtenBytes || (isLast && !this.mayHaveGaps);
+    if (isShort && isLast && !isSynced) return this.judge(gap, true);
+    return this.decide(isShort ? 'shortOfRoll' : 'gap', isSynced);
   }
 
-  /** Rule 10, for a last batch behind a gap, which would end at `lowestEnd` without it. */
+  /** Whether a last batch behind a gap has a corrupt base offset. It would end at `lowestEnd` without the gap. */
   private refutesGap({ baseOffset }: RecordBatch, lowestEnd: Offset): boolean {
     const checkpoint = max64(this.syncedOffset, this.options.highWatermark ?? 0);
     return lowestEnd === checkpoint || (baseOffset >= checkpoint && this.hasCopies && !this.mayHaveGaps);
   }
 
   /**
-   * Rule 6: keeps the corruption of the last segment, if it still ends where a clean stop has left it. The stored
+   * Keeps the corruption of the last segment, if it still ends where a clean stop has left it. The stored
    * transactions and producers are right then, and a recovery would rebuild them without the corrupt batches.
    */
   *keepsDamageBefore(knownEnd: Offset): ReadSteps<boolean> {
@@ -503,7 +431,7 @@ export class LogRecovery {
     return true;
   }
 
-  /** Rule 11. A check of the segment finds all such batches, but only a recovery knows that one may be torn. */
+  /** A check of the segment finds all batches with a wrong epoch, but only a recovery knows that one may be torn. */
   epochLearner(epochs: LeaderEpochFileCache, stored: readonly EpochEntry[]): EpochLearner {
     const recorded = (offset: Offset) =>
       offset < this.options.recoveryPoint && this.hasCopies
@@ -513,7 +441,7 @@ export class LogRecovery {
       const segment = this.segments.floor(range.firstOffset);
       if (segment === undefined || this.suspects.has(segment)) return;
       this.suspects.set(segment, 'load');
-      if (this.judge(range, false) === 'unknown') this.register(segment, range, 'load', true);
+      if (this.judge(range, false) === 'askCopies') this.register(segment, range, 'load', true);
     });
   }
 
@@ -558,13 +486,13 @@ export class LogRecovery {
   }
 
   /** Takes segments out of the log for good, the last one first. Returns the new paths of their .log files. */
-  private setAside(segments: readonly LogSegment[]): string[] {
+  private setAside(segments: readonly LogSegment[], isLost = false): string[] {
     const { disk } = this.environment;
     const { directory } = this.options;
     const paths: string[] = [];
     for (const segment of segments.toReversed()) {
       if (segment.writtenBytes > 0) {
-        paths.unshift(setAsidePath(disk, directory, segment.baseOffset));
+        paths.unshift(setAsidePath(disk, directory, segment.baseOffset, isLost));
         segment.log.close();
         disk.renameSync(segment.log.path, paths[0]!);
       }
@@ -578,10 +506,17 @@ export class LogRecovery {
   private *setAsideTail(segment: LogSegment, cut: DamagedRange): ReadSteps<void> {
     const { environment, options, segments } = this;
     this.hasTruncated = true;
-    const renameLater = () =>
-      this.setAside(segments.all.filter(each => each.baseOffset > segment.baseOffset));
+    const later = segments.all.filter(each => each.baseOffset > segment.baseOffset);
+    const hasBatches =
+      cut.kind === 'offset' ||
+      cut.endPosition < segment.writtenBytes ||
+      later.some(each => each.writtenBytes > 0);
+    // An only replica has committed all that it has written, whatever its checkpoint says.
+    const isOnly = this.situation.role === 'replica' && this.situation.copies !== 'replicas';
+    const isLost = isOnly && hasBatches;
+    const renameLater = () => this.setAside(later, isLost);
     if (this.isMetadata) renameLater();
-    else yield* setAsideFrom(environment, { ...options, segments }, { ...cut, segment }, renameLater);
+    else yield* setAsideFrom(environment, { ...options, segments }, { ...cut, segment }, isLost, renameLater);
     environment.logger.warn('a segment was truncated after its last valid batch', {
       path: segment.log.path,
       bytesCut: segment.writtenBytes - cut.position,
@@ -590,7 +525,9 @@ export class LogRecovery {
     });
     const message =
       'a recovery has cut committed records that were not whole: they are lost unless another replica has them';
-    reportLoss(environment, options, message, cut.firstOffset, options.highWatermark ?? 0);
+    const isRoutine = this.situation.copies === 'replicas' && cut.firstOffset >= this.syncedOffset;
+    const level = isRoutine ? 'routine' : 'warn';
+    reportLoss(environment, options, message, cut.firstOffset, options.highWatermark ?? 0, level);
   }
 }
 
@@ -601,7 +538,8 @@ export function reportLoss(
   message: string,
   from: Offset,
   to: Offset,
+  level?: HealingLevel,
 ): void {
   if (from >= to || isFuture) return;
-  reportHealing(environment, 'damage', message, { ...topicPartition, ...offsetFields(from, to) });
+  reportHealing(environment, 'damage', message, { ...topicPartition, ...offsetFields(from, to) }, level);
 }

@@ -11,7 +11,6 @@ import { FileWindow, WINDOW_BYTES } from '../segment/file-window.ts';
 import type { Damage } from '../segment/log-segment.ts';
 import type { ReadSteps } from '../segment/read-steps.ts';
 import type { LogState } from '../state/log-state.ts';
-import type { KeptRange } from '../state/kept-range.ts';
 
 /** The search for a valid batch gives up when it has checked this many bytes of false ones. */
 const SEARCH_BYTES_MAX = 32 * 1024 * 1024;
@@ -24,22 +23,24 @@ export const isLastCopy = (name: string): boolean => name.startsWith('lost-') &&
 /** Whether a file is deleted after `healing.keep.ms`. Those of earlier releases have other names, and stay. */
 export const expires = (name: string): boolean => name.startsWith('aside-') && isSetAside(name);
 
-/** A free path for bytes from `offset` on. Apache Kafka ignores such files, and they last as long as the topic. */
-export function setAsidePath(disk: Disk, directory: string, offset: Offset): string {
+/** A free path for bytes from `offset` on. Apache Kafka ignores such files. `isLost`: see {@link isLastCopy}. */
+export function setAsidePath(disk: Disk, directory: string, offset: Offset, isLost = false): string {
   for (let count = 1; ; count++) {
-    const path = `${directory}/set-aside-${offset}-${count}.bytes`;
+    const path = `${directory}/${isLost ? 'lost' : 'aside'}-${offset}-${count}.bytes`;
     if (disk.statSync(path) === undefined) return path;
   }
 }
 
 /**
  * Copies the end of a log that is about to be truncated at `from`, and logs that. `renameLater` sets the later segments
- * aside without a copy. Throws `DiskError`, and KAFKA_STORAGE_ERROR if the disk has no room for a valid batch.
+ * aside without a copy. `isLost`: the end has committed batches that no copy has. Throws `DiskError`, and
+ * KAFKA_STORAGE_ERROR if the disk has no room for a valid batch.
  */
 export function* setAsideFrom(
-  { disk, logger, healing }: LogEnvironment,
+  { disk, logger, healing, onSetAside }: LogEnvironment,
   { segments, directory, topicPartition }: Pick<LogState, 'segments' | 'directory' | 'topicPartition'>,
   from: Pick<Damage, 'segment' | 'position' | 'firstOffset' | 'evidence'>,
+  isLost: boolean,
   renameLater?: () => string[],
 ): ReadSteps<void> {
   const copied = renameLater ? [from.segment] : segments.all.slice(segments.all.indexOf(from.segment));
@@ -53,7 +54,7 @@ export function* setAsideFrom(
   let hasRoom = bytes <= disk.spaceSync(directory.slice(0, directory.lastIndexOf('/'))).usableBytes;
   try {
     for (const range of hasRoom ? ranges : []) {
-      const path = yield* setAsideRange(disk, directory, range);
+      const path = yield* setAsideRange(disk, directory, range, isLost);
       if (path !== undefined) setAside.push(path);
     }
   } catch (error) {
@@ -70,38 +71,13 @@ export function* setAsideFrom(
   }
   if (setAside.push(...(renameLater?.() ?? [])) === 0) return;
   yield () => disk.syncDirectory(directory);
+  for (const path of setAside) onSetAside?.(path);
   reportHealing(
     { logger, healing },
     'repair',
-    'the end of a log was incomplete, and is truncated: its bytes are set aside, and you may delete them',
+    'the end of a log was incomplete, and is truncated: its bytes are set aside',
     { ...topicPartition, firstOffset: String(from.firstOffset), evidence: from.evidence, setAside },
     'routine',
-  );
-}
-
-/**
- * Renames the segments with records of `kept` and all later ones, of a log that must be emptied in this turn. The
- * newest goes first, so that a crash leaves no hole. Throws `DiskError`.
- */
-export function setAsideKept(log: LogState, kept: KeptRange): void {
-  const { environment, segments, directory, stagedEndOffset } = log;
-  const { disk } = environment;
-  const first = segments.all.findIndex(each =>
-    kept.overlaps(each.baseOffset, segments.endOf(each, stagedEndOffset)),
-  );
-  if (first < 0) return;
-  const setAside: string[] = [];
-  for (const segment of segments.all.slice(first).reverse()) {
-    if (segment.writtenBytes === 0 || disk.statSync(segment.log.path) === undefined) continue;
-    setAside.unshift(setAsidePath(disk, directory, segment.baseOffset));
-    disk.renameSync(segment.log.path, setAside[0]!);
-  }
-  if (setAside.length === 0) return;
-  reportHealing(
-    environment,
-    'repair',
-    'records that were removed by hand on another replica are set aside: delete the files if nobody needs them',
-    { ...log.topicPartition, firstOffset: String(segments.all[first]!.baseOffset), setAside },
   );
 }
 
@@ -113,10 +89,11 @@ export function* setAsideRange(
   disk: Disk,
   directory: string,
   range: ByteRange,
+  isLost = false,
 ): ReadSteps<string | undefined> {
   const { segment, position: from, endPosition: end } = range;
   if (from >= end) return undefined;
-  const path = setAsidePath(disk, directory, range.firstOffset);
+  const path = setAsidePath(disk, directory, range.firstOffset, isLost);
   const zeros = Buffer.alloc(Math.min(WINDOW_BYTES, end - from));
   const window = new FileWindow(segment.log.pin(), { to: end, readBytes: 0, passesBadBlocks: true });
   let copy: ReturnType<Disk['openSync']> | undefined;

@@ -42,9 +42,8 @@ export function reportRemovedStart(
   from: Offset,
   to: Offset,
 ): void {
-  const message =
-    'the oldest segments were removed by hand: this replica starts later, and the others keep their records';
-  reportHealing(outputs, 'repair', message, { ...partition, ...offsetFields(from, to) });
+  const message = 'the oldest segments of a log are missing: it starts later, and so will its followers';
+  reportHealing(outputs, 'repair', message, { ...partition, ...offsetFields(from, to) }, 'routine');
 }
 
 /** As `logHealing`, for the topic of the partition in `evidence`. */

@@ -6,7 +6,6 @@ import type { DirectoryNames } from '../disk/directory-names.ts';
 import type { DiskState } from '../disk/disk-state.ts';
 import type { FileOwner } from '../disk/file-in-lane.ts';
 import { lostFile } from '../disk/lost-file.ts';
-import { DELETED_SUFFIX } from '../format/log-file-names.ts';
 import { readUpToAsync } from './disk-bytes.ts';
 import type { ReadSteps } from './read-steps.ts';
 
@@ -21,8 +20,6 @@ export class LogFile implements FileOwner {
   private pathNow: string;
   private existsNow: boolean;
   private handle: DiskFile | undefined;
-  /** The identity of the file when it was last open. */
-  private lastIdentity: string | undefined;
   private pins = 0;
   private closeWhenUnpinned = false;
   /** Why the file must not be opened again: its path may name a file of another segment or log by now. */
@@ -45,11 +42,6 @@ export class LogFile implements FileOwner {
 
   get diskState(): DiskState {
     return diskStateAt(this.disk, this.pathNow);
-  }
-
-  get identity(): string | undefined {
-    // The broker itself replaces a `.deleted` file, when it compacts the same offsets again.
-    return this.pathNow.endsWith(DELETED_SUFFIX) ? undefined : (this.handle?.identity ?? this.lastIdentity);
   }
 
   get isOpen(): boolean {
@@ -92,7 +84,6 @@ export class LogFile implements FileOwner {
     if (!this.isRemoved(error)) return false;
     this.close();
     this.existsNow = false;
-    this.lastIdentity = undefined;
     return true;
   }
 
@@ -142,7 +133,6 @@ export class LogFile implements FileOwner {
     if (this.handle === undefined) return;
     const { handle } = this;
     this.handle = undefined;
-    this.lastIdentity = handle.identity ?? this.lastIdentity;
     handle.closeSync();
   }
 
@@ -156,7 +146,6 @@ export class LogFile implements FileOwner {
   replace(content: Uint8Array): boolean {
     this.close();
     if (this.end !== undefined || this.pinned || this.diskState.isBehind) return false;
-    this.lastIdentity = undefined;
     this.disk.replaceFileSync(this.pathNow, content);
     this.existsNow = true;
     return true;

@@ -117,11 +117,8 @@ export class LogSegment {
    */
   undecidedOffset: Offset | undefined;
   readonly recentChecks = new RecentChecks();
-  /**
-   * The size that the .log had at its roll, and the file whose name records it: see {@link markRoll}. `isDoubtful`: the
-   * .log is shorter, but is another file. It was compacted since an old copy of the mark, or was copied after a crash.
-   */
-  rollMark: { readonly bytes: number; readonly file: LogFile; readonly isDoubtful?: boolean } | undefined;
+  /** The size that the .log had at its roll, and the file whose name records it: see {@link markRoll}. */
+  rollMark: { readonly bytes: number; readonly file: LogFile } | undefined;
 
   private readonly environment: SegmentEnvironment;
   private firstBatchTimestampMs: Timestamp | undefined;
@@ -492,7 +489,7 @@ export class LogSegment {
     this.removeRollMark();
     const bytes = this.stagedBytes;
     if (this.syncedBytes >= bytes) return;
-    const name = rollMarkName(this.baseOffset, { bytes, identity: this.log.identity });
+    const name = rollMarkName(this.baseOffset, bytes);
     const file = new LogFile(this.environment.disk, `${directory}/${name}`, false);
     file.open();
     file.close();

@@ -80,8 +80,6 @@ export class SegmentIndexes {
   readonly offsets: OffsetIndex;
   readonly times: TimeIndex;
   readonly transactions: TransactionIndex;
-  /** The transaction index is read from its file or is wrong, and no `TransactionAudit` has put it right. */
-  needsAudit: boolean;
   /**
    * How the .log ended when the indexes were verified or rebuilt: the offset after its last batch, or `damaged` if a
    * bad batch was met. `undefined` if this process has indexed the batches as they came.
@@ -118,7 +116,6 @@ export class SegmentIndexes {
     const { baseOffset } = segment;
     this.environment = environment;
     this.segment = segment;
-    this.needsAudit = files.hasTransactionIndex;
     this.offsets = new OffsetIndex(
       new LogFile(disk, prefix + OFFSET_INDEX_SUFFIX, files.hasOffsetIndex),
       indexMemory,
@@ -160,7 +157,6 @@ export class SegmentIndexes {
   expect({ maxTimestamp, aborts }: IndexFacts = {}): void {
     const { segment, offsets, transactions } = this;
     if (segment.writtenBytes === 0) return;
-    this.needsAudit = true;
     this.recordedTimestamp = maxTimestamp;
     if (aborts !== undefined) transactions.expect(aborts);
     // Whoever has removed the offset index has probably removed all three. Kafka rebuilds them then.
@@ -433,7 +429,6 @@ export class SegmentIndexes {
   appendAbortedTxn(txn: AbortedTxn): void {
     this.prepareToAdd();
     this.transactions.append(txn);
-    this.needsAudit ||= this.transactions.entries > this.environment.indexMemory.keptEntries;
   }
 
   /** Empties all three indexes, before the batches of the segment are added again. */

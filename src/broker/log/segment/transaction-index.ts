@@ -43,8 +43,6 @@ export class TransactionIndex extends IndexFile<AbortedTxn> {
    * The file is corrupt. Until {@link replace}, the index has only the entries that were appended since it was found.
    */
   isLost = false;
-  /** The marker of the last entry that this process has appended and lost with the file. */
-  lostUpTo: Offset = -1;
   /** The file is replaced as a whole: a crash in a write could leave one that is incomplete and looks sound. */
   private isFileWrong = false;
   /** The length of a file that was given up, while its last entries may still look sound. */
@@ -106,7 +104,6 @@ export class TransactionIndex extends IndexFile<AbortedTxn> {
     } catch (error) {
       if (!(error instanceof CorruptIndexError)) throw error;
       if (this.version !== version) return undefined;
-      if (this.isOwn(this.entries - 1)) this.lostUpTo = this.last!.lastOffset;
       this.lose();
     }
     return undefined;
@@ -180,6 +177,11 @@ export class TransactionIndex extends IndexFile<AbortedTxn> {
       }
     }
     return false;
+  }
+
+  override *content(): ReadSteps<Buffer> {
+    for (let slot = 0; slot < this.entries; ) slot = yield* this.verify(slot);
+    return yield* super.content();
   }
 
   /** Passes the entries of the slots [`from`, `to`) to `visit`. */

@@ -4,15 +4,12 @@ import type { Disk } from '../../../common/runtime/runtime.ts';
 import { unlessFull } from '../disk/log-dir-space.ts';
 import { ReplacedFile } from '../disk/replaced-file.ts';
 import { MANIFEST } from '../format/log-file-names.ts';
-import type { DoubtfulTxn } from '../producers/doubtful-transactions.ts';
 import type { DamageFinder } from '../segment/damaged-range.ts';
 import type { Damage, LogSegment } from '../segment/log-segment.ts';
 import type { IndexFacts } from '../segment/segment-indexes.ts';
 import type { LogState } from './log-state.ts';
-import { type Kept, type KeptFacts, KeptRange } from './kept-range.ts';
 
 type ManifestOwner = LogState & {
-  readonly removals: { readonly announcedEnd: Offset };
   untilStored(write: () => Promise<boolean>): Promise<void>;
 };
 
@@ -30,37 +27,30 @@ export interface SegmentFacts extends IndexFacts {
   readonly isEndUnknown?: boolean | undefined;
 }
 
-export interface LogFacts extends KeptFacts {
+export interface LogFacts {
   /** All records below this offset were synced. If the last segment has `bytes`, it ends here. */
   readonly syncedOffset: Offset;
   /** Each append waits for an fsync, so the records below the high watermark were synced too. */
   readonly syncsAppends?: boolean | undefined;
-  /** The log has copied a gap from its leader. */
+  /** The log was compacted, has copied a gap from its leader, or has given up lost records. */
   readonly hasGaps?: boolean | undefined;
   /** See {@link LogManifest.replacing}. Earlier releases do not record it. */
   readonly replacing?: readonly Offset[] | undefined;
   /** See {@link LogDamage.unsyncedFrom}. */
   readonly unsyncedFrom?: Offset | undefined;
-  /** See {@link LogManifest.lostUpTo}. */
-  readonly lostUpTo?: Offset | undefined;
-  /** See {@link LogManifest.offloadedUpTo}. */
-  readonly offloadedUpTo?: Offset | undefined;
   /** Up to this offset, a startup has read the starts of leader epochs from a log with corruption. */
   readonly learnedUpTo?: Offset | undefined;
-  readonly doubtful?: readonly DoubtfulTxn[] | undefined;
-  /** These files are compacted at most up to here. The cleaner checkpoint is outside, and may be about other files. */
-  readonly cleanedUpTo?: Offset | undefined;
-  /** See {@link LogManifest.unrecordedRemovalsEnd}. */
-  readonly unrecordedRemovalsEnd?: Offset | undefined;
-  /** A second record of `RemovalHistory.announcedEnd`, in case its own file is corrupt or gone. */
-  readonly removedUpTo?: Offset | undefined;
+  /** Records that an earlier release protects: see `earlier-protection.ts`. */
+  readonly keptStart?: Offset | undefined;
+  readonly keptEnd?: Offset | undefined;
+  readonly doubtful?: readonly { readonly endOffset: Offset }[] | undefined;
   readonly segments: readonly SegmentFacts[];
 }
 
-/** `stored` is the CRC-32C of the file. `isAdopted`: the file is missing or corrupt. */
+/** `stored` is the CRC-32C of the file. `isOwed`: see {@link LogManifest.isOwed}. */
 export type LoadedFacts = Omit<LogFacts, 'segments'> & {
   readonly stored: number | undefined;
-  readonly isAdopted: boolean;
+  readonly isOwed: boolean;
 };
 
 /** The file has the CRC-32C of the JSON on its first line. An offset beyond 53 bits is a string. */
@@ -88,21 +78,9 @@ export function parseFacts(content: Buffer): LogFacts | undefined {
  * is opened as Kafka would open it. The metadata log has none.
  */
 export class LogManifest {
-  readonly kept: KeptRange;
-  /** The end of the last records that are lost here or in the source of this log, and that no repair awaits. */
-  lostUpTo: Offset;
-  /** Local retention may have deleted the segments below this offset, even if they are still listed. */
-  private offloadedUpTo: Offset;
   /** The base offsets of the segments that the cleaner may have replaced, so that their recorded sizes show no loss. */
   replacing: readonly Offset[] = [];
-  /** Compaction draws no conclusion from the outcome of these. Every copy of the log inherits them. */
-  doubtful: readonly DoubtfulTxn[];
-  /**
-   * Apache Kafka does not record the tombstones and markers that it removes. They may have been anywhere below this
-   * offset. It only restricts the repairs of this log: other replicas must not give up records for a possibility.
-   */
-  unrecordedRemovalsEnd: Offset;
-  /** Whether the last write has failed, or the log has closed segments and no valid file yet. */
+  /** Whether the file must be written soon: the last write has failed, or startup has found it missing or outdated. */
   isOwed: boolean;
   private readonly log: ManifestOwner;
   private file: ReplacedFile | undefined;
@@ -111,6 +89,8 @@ export class LogManifest {
   private syncsAppends: boolean;
   readonly learnedUpTo: Offset | undefined;
   hasGaps: boolean;
+  /** See `protectedStart`. It is recorded until the checkpoint of the log start offsets is as low. */
+  private readonly keptStart: Offset | undefined;
   /** The checksum of the content of the file. */
   private stored: number | undefined;
 
@@ -119,30 +99,10 @@ export class LogManifest {
     this.syncedOffset = facts.syncedOffset;
     this.syncsAppends = facts.syncsAppends === true;
     this.hasGaps = facts.hasGaps === true;
-    this.kept = new KeptRange(log, facts, () => this.writeUntilStored());
-    this.lostUpTo = facts.lostUpTo ?? 0;
-    this.offloadedUpTo = facts.offloadedUpTo ?? 0;
     this.learnedUpTo = facts.learnedUpTo;
-    this.doubtful = facts.doubtful ?? [];
-    this.unrecordedRemovalsEnd = facts.unrecordedRemovalsEnd ?? 0;
+    this.keptStart = facts.keptStart;
     this.stored = facts.stored;
-    this.isOwed = facts.isAdopted && log.segments.size > 1;
-  }
-
-  /** The range for a follower that is about to empty its log. The tier may lack the records that this log has lost. */
-  get keptWhenEmptied(): Kept {
-    const { log, kept, lostUpTo } = this;
-    if (!log.config.remoteStorageEnable || lostUpTo <= log.logStartOffset) return kept.offsets;
-    return { keptStart: kept.deletedBelow, keptEnd: max64(lostUpTo, kept.offsets.keptEnd) };
-  }
-
-  /** Takes the facts that the batches do not show from `other`, whose log this one replaces. */
-  inherit(other: LogManifest): void {
-    this.kept.offsets = other.kept.offsets;
-    this.kept.releasedUpTo = other.kept.releasedUpTo;
-    this.addLoss(other.lostUpTo);
-    this.unrecordedRemovalsEnd = other.unrecordedRemovalsEnd;
-    this.addDoubtful(other.doubtful);
+    this.isOwed = facts.isOwed;
   }
 
   /** Whether the leader epoch that seems to end at `endOffset` may end below `offset`, inside a corrupt range. */
@@ -160,39 +120,6 @@ export class LogManifest {
     return environment.damage?.isOnlyReplica(topicPartition) === true;
   }
 
-  /** Returns whether any is new. The next write stores them. */
-  addDoubtful(more: readonly DoubtfulTxn[] = []): boolean {
-    if (more.length === 0) return false;
-    const keyOf = (txn: DoubtfulTxn): string =>
-      `${txn.producerId} ${txn.firstOffset} ${txn.endOffset} ${txn.hasEnded}`;
-    const known = new Set(this.doubtful.map(keyOf));
-    const added = more.filter(txn => txn.endOffset > this.log.logStartOffset && !known.has(keyOf(txn)));
-    this.doubtful = [...this.doubtful, ...added];
-    return added.length > 0;
-  }
-
-  /** Other records will get the offsets from `offset` on, so no transaction is known to have ended there. */
-  limitDoubtful(offset: Offset): void {
-    if (this.doubtful.every(({ endOffset }) => endOffset <= offset)) return;
-    this.doubtful = this.doubtful
-      .filter(({ firstOffset }) => firstOffset < offset)
-      .map(txn => (txn.endOffset > offset ? { ...txn, endOffset: offset, hasEnded: false } : txn));
-    void this.write();
-  }
-
-  /** Returns whether it is new. The next write stores it. */
-  addLoss(endOffset: Offset = 0): boolean {
-    if (endOffset <= this.lostUpTo) return false;
-    this.lostUpTo = endOffset;
-    return true;
-  }
-
-  /** Resolves as {@link write} does. */
-  beforeOffload(upTo: Offset): Promise<boolean> {
-    this.offloadedUpTo = upTo;
-    return this.write();
-  }
-
   onGapCopied(): void {
     if (this.hasGaps) return;
     this.hasGaps = true;
@@ -207,9 +134,6 @@ export class LogManifest {
 
   /** Call it before a truncation. New records must not be written at `offset` until the result has resolved. */
   truncateTo(offset: Offset): Promise<void> | undefined {
-    this.lostUpTo = min64(this.lostUpTo, offset);
-    this.offloadedUpTo = min64(this.offloadedUpTo, offset);
-    this.kept.releasedUpTo = min64(this.kept.releasedUpTo, offset);
     if (this.syncedOffset <= offset) return this.lowering;
     this.syncedOffset = offset;
     this.log.lowerRecoveryPoint(offset);
@@ -240,11 +164,6 @@ export class LogManifest {
     }
   }
 
-  /** A log that is closed before the disk has room tries once more in {@link writeAtClose}. */
-  private writeUntilStored(): void {
-    this.log.untilStored(() => this.write()).catch(() => {});
-  }
-
   /** Writes any last change on the event loop, in the turn in which the synced log is closed. Throws `DiskError`. */
   writeAtClose(): void {
     const { log } = this;
@@ -260,9 +179,9 @@ export class LogManifest {
   }
 
   private changedContent(): Buffer | undefined {
-    const { log, kept, stored, syncsAppends, hasGaps, learnedUpTo, replacing, unrecordedRemovalsEnd } = this;
+    const { log, stored, syncsAppends, hasGaps, learnedUpTo, replacing } = this;
     const { environment, damage } = log;
-    const isNew = log.stagedEndOffset === 0 && stored === undefined && this.lostUpTo === 0;
+    const isNew = log.stagedEndOffset === 0 && stored === undefined;
     if (environment.damage === undefined || isNew) return undefined;
     const syncedOffset = min64(max64(this.syncedOffset, log.recoveryPoint), log.stagedEndOffset);
     this.syncedOffset = syncedOffset;
@@ -270,22 +189,14 @@ export class LogManifest {
       this.factsOf(segment, (all[slot + 1]?.baseOffset ?? log.stagedEndOffset) <= syncedOffset),
     );
     const { unsyncedFrom } = damage;
-    const doubtful = this.doubtful.filter(({ endOffset }) => endOffset > log.logStartOffset);
     const content = formatFacts({
       syncedOffset,
       syncsAppends,
       hasGaps,
       replacing,
       unsyncedFrom,
-      ...(kept.exists && kept.offsets),
-      releasedUpTo: kept.releasedUpTo || undefined,
-      lostUpTo: this.lostUpTo > log.logStartOffset ? this.lostUpTo : undefined,
-      offloadedUpTo: this.offloadedUpTo || undefined,
       learnedUpTo,
-      doubtful: doubtful.length > 0 ? doubtful : undefined,
-      cleanedUpTo: log.cleanerCheckpoint ?? 0,
-      unrecordedRemovalsEnd: unrecordedRemovalsEnd > log.logStartOffset ? unrecordedRemovalsEnd : undefined,
-      removedUpTo: log.removals.announcedEnd || undefined,
+      keptStart: (log.checkpointedStartOffset ?? 0) > log.logStartOffset ? this.keptStart : undefined,
       segments,
     });
     return crc32c(content) === stored ? undefined : content;

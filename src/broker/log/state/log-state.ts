@@ -281,15 +281,3 @@ export class LogState {
 export function allowsGaps({ cleanupPolicy, unreadableKeys }: LogConfig): boolean {
   return cleanupPolicy.has('compact') || unreadableKeys.includes('cleanup.policy');
 }
-
-/** The oldest segments of a log that is only compacted have current values, so a repair brings them back. */
-export function needsOldestSegments(
-  log: Pick<LogState, 'environment' | 'topicPartition' | 'config'>,
-): boolean {
-  const { environment, topicPartition, config } = log;
-  if (config.cleanupPolicy.has('delete') || !config.cleanupPolicy.has('compact')) return false;
-  return (
-    environment.damage?.hasCopies(topicPartition) === true &&
-    (!environment.damage.isOnlyReplica(topicPartition) || environment.damage.isBackedUp(topicPartition))
-  );
-}

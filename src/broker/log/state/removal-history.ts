@@ -1,10 +1,7 @@
 import { type LeaderEpoch, max64, min64, type Offset, parseInt64 } from '../../../common/base/int64.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { CheckpointFile, CorruptCheckpointError } from '../disk/checkpoint-file.ts';
 import { ReplacedFile } from '../disk/replaced-file.ts';
 import { REMOVAL_CHECKPOINT } from '../format/log-file-names.ts';
-import type { DoubtfulTxn } from '../producers/doubtful-transactions.ts';
-import type { LogManifest } from './log-manifest.ts';
 import type { LogState } from './log-state.ts';
 
 /** The effect of compaction on a log, when its records were read for another replica. */
@@ -15,20 +12,14 @@ export interface Removals {
   readonly cleanOffset: Offset;
   /** Changes with every removal. It can be compared within one leader epoch. */
   readonly count: number;
-  /** The exception to {@link cleanOffset}: the records of these transactions replace nothing. */
-  readonly doubtful?: readonly DoubtfulTxn[];
-  /** Gaps below this offset may be losses, and not the work of compaction. */
-  readonly lostUpTo?: Offset;
 }
 
 export function removalsOf(log: {
   removals: RemovalHistory;
-  manifest: LogManifest;
   cleanerCheckpoint: Offset | undefined;
 }): Removals {
   const { endOffset, count } = log.removals;
-  const { doubtful, lostUpTo } = log.manifest;
-  return { endOffset, cleanOffset: log.cleanerCheckpoint ?? 0, count, doubtful, lostUpTo };
+  return { endOffset, cleanOffset: log.cleanerCheckpoint ?? 0, count };
 }
 
 /**
@@ -44,27 +35,20 @@ export class RemovalHistory {
   /** For a follower: the leader's {@link count} at which this log was last known to lack nothing. */
   confirmed: { readonly leaderEpoch: LeaderEpoch; readonly count: number } | undefined;
   private readonly log: LogState;
-  private readonly manifest: LogManifest;
   private readonly file: ReplacedFile;
   private removedEnd: Offset = 0;
   private cleanEnd: Offset = 0;
   /** The offsets for the next write of the file. */
   private next = { endOffset: 0 as Offset, cleanOffset: 0 as Offset };
 
-  constructor(log: LogState, manifest: LogManifest) {
+  constructor(log: LogState) {
     this.log = log;
-    this.manifest = manifest;
     this.file = new ReplacedFile(log.environment.disk, `${log.directory}/${REMOVAL_CHECKPOINT}`);
   }
 
   /** All removed tombstones and markers were below this offset. */
   get endOffset(): Offset {
     return this.removedEnd;
-  }
-
-  /** {@link endOffset}, with the removals that are about to happen. */
-  get announcedEnd(): Offset {
-    return this.next.endOffset;
   }
 
   /**
@@ -75,11 +59,8 @@ export class RemovalHistory {
     return this.cleanEnd;
   }
 
-  /**
-   * Reads the file. If it is corrupt or gone, the removals are known up to the manifest's `recordedEnd`, and
-   * possible in the rest of the log. Without that record, they count as reaching the log's end. Throws `DiskError`.
-   */
-  load(recordedEnd: Offset | undefined): void {
+  /** Reads the file. If it is corrupt, the removals count as reaching the log's end. Throws `DiskError`. */
+  load(): void {
     const { disk, logger } = this.log.environment;
     const { path } = this.file;
     const { logEndOffset } = this.log;
@@ -88,17 +69,15 @@ export class RemovalHistory {
       const [endOffset, cleanOffset] = entries?.[0]?.split(' ').map(text => parseInt64(text)) ?? [];
       if (endOffset === undefined || cleanOffset === undefined || endOffset < 0)
         throw new CorruptCheckpointError(path, 'it has no valid entry');
-      // The file has no checksum, and may be an older copy.
-      this.removedEnd = max64(endOffset, min64(recordedEnd ?? 0, logEndOffset));
-      this.cleanEnd = this.removedEnd > endOffset ? 0 : cleanOffset;
+      this.removedEnd = endOffset;
+      this.cleanEnd = cleanOffset;
     } catch (error) {
       if (!(error instanceof CorruptCheckpointError)) throw error;
-      this.removedEnd = min64(recordedEnd ?? logEndOffset, logEndOffset);
-      logger.warn(
-        'the removal checkpoint is corrupt or missing; followers that are behind may be copied anew',
-        { reason: error.message, endOffset: this.removedEnd },
-      );
-      this.manifest.unrecordedRemovalsEnd = logEndOffset;
+      this.removedEnd = logEndOffset;
+      logger.warn('the removal checkpoint is corrupt; followers that are behind may be copied anew', {
+        reason: error.message,
+        endOffset: this.removedEnd,
+      });
     }
     this.next = { endOffset: this.removedEnd, cleanOffset: this.cleanEnd };
   }
@@ -123,9 +102,6 @@ export class RemovalHistory {
   async store(endOffset: Offset, cleanOffset: Offset): Promise<void> {
     const next = { endOffset: max64(this.next.endOffset, endOffset), cleanOffset };
     this.next = next;
-    // The manifest comes first, so that it never has less than the file that it stands in for.
-    if (next.endOffset > this.removedEnd && !(await this.manifest.write()) && !this.log.isClosed)
-      throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, `cannot write the manifest of ${this.log.directory}`);
     await this.write();
     // A truncation may have lowered the offsets meanwhile.
     this.removedEnd = max64(this.removedEnd, min64(endOffset, this.next.endOffset));

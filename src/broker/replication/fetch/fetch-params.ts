@@ -3,7 +3,6 @@ import type { Uuid } from '../../../common/base/uuid.ts';
 import type { AbortedTransaction, FetchDataInfo } from '../../log/read/fetch-data-info.ts';
 import type { Removals } from '../../log/state/removal-history.ts';
 import type { FetchIsolation } from '../../log/state/read-limit.ts';
-import type { Kept } from '../../log/state/kept-range.ts';
 
 /** The replica id of a fetcher that is not a replica. */
 export const CONSUMER = -1;
@@ -52,7 +51,6 @@ export interface FetchPartition {
   readonly lastFetchedEpoch: LeaderEpoch;
   /** The follower's log start offset; -1 if not sent. */
   readonly logStartOffset: Offset;
-  readonly kept?: Kept | undefined;
   readonly maxBytes: number;
 }
 
@@ -73,8 +71,6 @@ export interface FetchPartitionResult {
   readonly isAtEnd: boolean;
   /** Only for a follower that reads the compacted part of the log. */
   readonly removals?: Removals;
-  /** Only for a follower. */
-  readonly kept?: Kept;
 }
 
 export function failedFetch(errorCode: number): FetchPartitionResult {

@@ -254,8 +254,7 @@ export class FetchReader {
     target.isNamed = false;
     const log = partition.leaderLog(wanted.currentLeaderEpoch);
     const divergingEpoch = divergence(log, wanted);
-    if (divergingEpoch !== undefined)
-      return { ...resultOf(log, undefined, false), divergingEpoch, kept: log.local.manifest.kept.offsets };
+    if (divergingEpoch !== undefined) return { ...resultOf(log, undefined, false), divergingEpoch };
     if (fetchOffset < log.localLogStartOffset && fetchOffset >= log.logStartOffset) {
       // A follower of Apache Kafka takes its log start offset from this answer.
       const { highWatermark, logStartOffset: start } = log;
@@ -273,20 +272,11 @@ export class FetchReader {
         leaderEndOffset: log.logEndOffset,
         source,
       });
-      partition.updateKeptRange(wanted.kept);
     }
-    let result = resultOf(log, data, fetchOffset >= log.logEndOffset);
-    const { kept, doubtful, lostUpTo } = log.local.manifest;
-    if (kept.offsets.keptEnd >= 0) {
-      // A follower of Apache Kafka keeps its records too if it is told the old start, but its log must match this one.
-      const isMatching = fetchOffset > log.logStartOffset || partition.isInSync(params.replicaId);
-      const start = isMatching ? kept.deletedBelow : log.logStartOffset;
-      result = { ...result, kept: kept.offsets, logStartOffset: start };
-    }
+    const result = resultOf(log, data, fetchOffset >= log.logEndOffset);
     const isPast =
       fetchOffset >= log.local.removals.endOffset && fetchOffset >= (log.local.cleanerCheckpoint ?? 0);
-    if (isPast && doubtful.length === 0 && lostUpTo <= log.logStartOffset) return result;
-    return { removals: removalsOf(log.local), ...result };
+    return isPast ? result : { removals: removalsOf(log.local), ...result };
   }
 
   /** Whether the leader throttles this replica. A replica that catches up must not starve in-sync replicas. */

@@ -42,7 +42,6 @@ export class FetchTarget implements PartitionWatcher {
   private load: PendingLoad | undefined;
   private highWatermark: Int64 = -1;
   private logStartOffset: Int64 = -1;
-  private keptEnd: Int64 = -1;
   private watched: Partition | undefined;
 
   constructor(wanted: FetchPartition, owner: FetchTargetOwner) {
@@ -93,17 +92,13 @@ export class FetchTarget implements PartitionWatcher {
       result.divergingEpoch !== undefined ||
       result.preferredReadReplica >= 0 ||
       result.highWatermark !== this.highWatermark ||
-      result.logStartOffset !== this.logStartOffset ||
-      (result.kept?.keptEnd ?? -1) !== this.keptEnd
+      result.logStartOffset !== this.logStartOffset
     );
   }
 
-  /** Whether the log start offset, here or by hand on any replica, has advanced since it was last sent. */
+  /** Whether the log start offset has advanced since it was last sent. */
   isNewStart(result: FetchPartitionResult): boolean {
-    return (
-      this.logStartOffset >= 0 &&
-      (result.logStartOffset > this.logStartOffset || (result.kept?.keptEnd ?? -1) > this.keptEnd)
-    );
+    return this.logStartOffset >= 0 && result.logStartOffset > this.logStartOffset;
   }
 
   /**
@@ -120,7 +115,6 @@ export class FetchTarget implements PartitionWatcher {
     // After an error the next result is always sent, because the client has dropped its state.
     this.highWatermark = result.errorCode === Errors.NONE ? result.highWatermark : -1;
     this.logStartOffset = result.logStartOffset;
-    this.keptEnd = result.kept?.keptEnd ?? -1;
   }
 }
 

@@ -4,15 +4,9 @@ import type { ReadSteps } from '../../log/segment/read-steps.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
 import type { Partition } from '../partition/partition.ts';
-import { ALL_COMPLETE, type Kept } from '../../log/state/kept-range.ts';
 
 /** A partition's part of a leader's answer. */
 export type FetchedPartition = FetchResponse['responses'][number]['partitions'][number];
-
-/** Where a leader's log starts. */
-export interface LeaderStart extends Kept {
-  readonly logStartOffset: Offset;
-}
 
 /**
  * | status   | meaning                                                                                        |
@@ -65,8 +59,6 @@ export class FetcherPartition {
     this.isCopy = log !== partition.log;
     this.leaderId = partition.leaderId;
     this.leaderEpoch = partition.leaderEpoch;
-    // An earlier leader may have reported losses in a history that this one does not share.
-    log.local.manifest.limitDoubtful(log.stagedEndOffset);
   }
 
   get index(): number {
@@ -106,17 +98,17 @@ export class FetcherPartition {
    * because it has no epochs below that. If the records are of an earlier epoch and not yet deleted here, the log is
    * emptied (R1). Returns `false` then, and the answer must not be used.
    */
-  confirm(leader: LeaderStart): boolean {
+  confirm(leaderStart: Offset): boolean {
     const { log } = this;
     const isInDoubt =
       !this.isConfirmed &&
-      log.logEndOffset <= leader.logStartOffset &&
-      log.logStartOffset < leader.logStartOffset &&
+      log.logEndOffset <= leaderStart &&
+      log.logStartOffset < leaderStart &&
       this.lastFetchedEpoch < this.leaderEpoch;
     if (isInDoubt) {
       // A new start creates files, and a failure there would take the log directory offline.
       if (log.local.hasNoRoom) log.local.checkSpace();
-      this.empty(leader);
+      log.truncateFullyAndStartAt(leaderStart);
     }
     this.isConfirmed = true;
     return !isInDoubt;
@@ -130,7 +122,7 @@ export class FetcherPartition {
     const committed = min64(highWatermark, log.logEndOffset);
     if (this.isUnclean) log.updateHighWatermark(max64(committed, log.logStartOffset));
     else if (committed > log.highWatermark) log.maybeIncrementHighWatermark(committed);
-    const start = min64(this.takeKeptRange(leader), log.highWatermark);
+    const start = min64(leader.logStartOffset, log.highWatermark);
     return log.maybeIncrementLogStartOffset(start, 'the log start of the leader');
   }
 
@@ -138,9 +130,8 @@ export class FetcherPartition {
    * Advances the log start offset towards the leader's; records below it are no longer needed. The log end offset
    * stays. Returns whether the log start offset moved.
    */
-  followLogStart(leader: LeaderStart): boolean {
+  followLogStart(leaderStart: Offset): boolean {
     const { log } = this;
-    const leaderStart = this.takeKeptRange(leader);
     // Unconfirmed records must not count as committed, unless the log will be emptied in any case.
     const mayPassAll = this.isConfirmed || log.logEndOffset < leaderStart;
     const start = min64(leaderStart, mayPassAll ? log.logEndOffset : log.highWatermark);
@@ -150,42 +141,19 @@ export class FetcherPartition {
   }
 
   /** Empties a log that ends below the leader's log start offset. */
-  restartAt(leader: LeaderStart, logger: Logger): void {
+  restartAt(leaderStart: Offset, logger: Logger): void {
     const { log } = this;
     if (log.local.hasNoRoom) {
       // Restarting the log creates files. Deleting the old records first may free space for them.
-      this.followLogStart(leader);
+      this.followLogStart(leaderStart);
       log.local.checkSpace();
     }
     logger.warn('a replica starts again: the leader has deleted all that it had, and more', {
       partition: this.partition.name,
       logEndOffset: log.logEndOffset,
-      leaderStart: leader.logStartOffset,
+      leaderStart,
     });
-    this.empty(leader);
-  }
-
-  private empty(leader: LeaderStart): void {
-    this.takeKeptRange(leader);
-    this.log.truncateFullyAndStartAt(leader.logStartOffset);
-  }
-
-  /** Returns the offset below which retention or DeleteRecords has deleted records. A follower deletes no others. */
-  takeKeptRange({ logStartOffset, keptStart, keptEnd }: LeaderStart): Offset {
-    const { kept } = this.log.local.manifest;
-    let deletedBelow = logStartOffset;
-    if (keptStart >= 0) {
-      // An earlier release tells no end.
-      kept.learn({ keptStart, keptEnd: max64(keptEnd, logStartOffset) });
-      deletedBelow = min64(keptStart, logStartOffset);
-    } else if (logStartOffset <= kept.offsets.keptEnd) {
-      // This leader may lack the records without knowing it: it has lost its manifest, or it is Apache Kafka.
-      deletedBelow = min64(kept.deletedBelow, logStartOffset);
-      if (keptEnd === ALL_COMPLETE.keptEnd && logStartOffset === this.log.logStartOffset)
-        kept.onEqualStarts();
-    }
-    kept.release(deletedBelow);
-    return deletedBelow;
+    log.truncateFullyAndStartAt(leaderStart);
   }
 
   /**
@@ -200,17 +168,16 @@ export class FetcherPartition {
   *truncateToDivergence(
     leaderEpoch: LeaderEpoch,
     leaderEnd: Offset,
-    leader: LeaderStart,
+    leaderStart: Offset,
     logger: Logger,
   ): ReadSteps<void> {
     const { log } = this;
-    if (leader.keptStart >= 0) this.takeKeptRange(leader);
     const ours = log.endOffsetForEpoch(leaderEpoch);
     let offset = log.logEndOffset;
     if (ours === undefined || ours.leaderEpoch === leaderEpoch) offset = min64(offset, leaderEnd);
     if (ours !== undefined) offset = min64(offset, ours.offset);
     yield* this.truncate(offset, logger);
-    if (offset <= leader.logStartOffset && log.logStartOffset < leader.logStartOffset) this.empty(leader);
+    if (offset <= leaderStart && log.logStartOffset < leaderStart) log.truncateFullyAndStartAt(leaderStart);
   }
 
   /** Removes the records at and after `offset` (R8). */

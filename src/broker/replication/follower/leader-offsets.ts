@@ -2,9 +2,8 @@ import type { LeaderEpoch, Offset } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { FetcherPartition } from './fetcher-partition.ts';
 import type { LeaderEndPoint } from './leader-end-point.ts';
-import { type Kept, NOTHING_KEPT } from '../../log/state/kept-range.ts';
 
-export interface KnownOffset extends Kept {
+export interface KnownOffset {
   readonly offset: Offset;
   readonly leaderEpoch: LeaderEpoch;
 }
@@ -74,8 +73,7 @@ export class LeaderOffsets {
     for (const { topic, partitions } of response.topics) {
       for (const { partition, errorCode, endOffset, leaderEpoch } of partitions) {
         const state = topics.get(topic)?.get(partition);
-        if (state !== undefined)
-          answers.set(state, answerOf(errorCode, { offset: endOffset, leaderEpoch, ...NOTHING_KEPT }));
+        if (state !== undefined) answers.set(state, answerOf(errorCode, { offset: endOffset, leaderEpoch }));
       }
     }
     return answers;

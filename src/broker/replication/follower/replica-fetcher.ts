@@ -120,9 +120,6 @@ export class ReplicaFetcher {
     this.needsFullFetch ||= this.forgotten.get(keyOf(partition))?.leaderEpoch === partition.leaderEpoch;
     this.partitions.set(keyOf(partition), partition);
     partition.status = 'waiting';
-    partition.log.local.manifest.kept.onRemoval = () => {
-      if (partition.status === 'fetching') this.changed.add(partition);
-    };
     partition.log.local.writeStaged();
     const settled = partition.log.settled();
     if (settled === undefined) this.begin(partition);
@@ -314,7 +311,6 @@ export class ReplicaFetcher {
         last = { topic, topicId, partitions: [] };
         topics.push(last);
       }
-      const { keptStart, keptEnd } = state.log.local.manifest.kept.offsets;
       last.partitions.push({
         partition: state.index,
         currentLeaderEpoch: state.leaderEpoch,
@@ -322,8 +318,6 @@ export class ReplicaFetcher {
         lastFetchedEpoch: state.lastFetchedEpoch,
         logStartOffset: state.toldStartOffset,
         partitionMaxBytes,
-        keptStart,
-        keptEnd,
       });
     }
     const forgottenTopicsData = session.isFull ? [] : this.forgottenTopics();
@@ -452,7 +446,7 @@ export class ReplicaFetcher {
         this.truncateIn(round, state, this.divergenceSteps(state, fetched));
         return;
       }
-      if (!state.confirm(fetched)) {
+      if (!state.confirm(fetched.logStartOffset)) {
         this.changed.add(state);
       } else {
         const obstacle = this.options.resyncs.admit(state, fetched);
@@ -473,7 +467,7 @@ export class ReplicaFetcher {
   private *divergenceSteps(state: FetcherPartition, fetched: FetchedPartition): ReadSteps<void> {
     const { fetchOffset, lastFetchedEpoch } = state;
     const { epoch, endOffset } = fetched.divergingEpoch;
-    yield* state.truncateToDivergence(epoch, endOffset, fetched, this.logger);
+    yield* state.truncateToDivergence(epoch, endOffset, fetched.logStartOffset, this.logger);
     if (state.fetchOffset >= fetchOffset && state.lastFetchedEpoch >= lastFetchedEpoch) {
       throw new KafkaError(Errors.UNKNOWN_SERVER_ERROR, 'the leader names no point of divergence');
     }
@@ -666,13 +660,12 @@ export class ReplicaFetcher {
     const latest = await this.offsets.list(states, LATEST);
     const earliest = await this.offsets.list(states, EARLIEST);
     return state => {
-      const { offset: logStartOffset, ...kept } = answerFor(earliest, state);
+      const { offset: logStartOffset } = answerFor(earliest, state);
       const end = answerFor(latest, state).offset;
       if (end < state.fetchOffset) {
         this.leaveOut(state);
         this.resumeAfter(state, this.truncate(state, state.truncate(end, this.logger)));
-      } else if (logStartOffset > state.fetchOffset)
-        state.restartAt({ logStartOffset, ...kept }, this.logger);
+      } else if (logStartOffset > state.fetchOffset) state.restartAt(logStartOffset, this.logger);
       if (state.status === 'fetching') this.changed.add(state);
     };
   }

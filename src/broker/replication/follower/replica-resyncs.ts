@@ -9,7 +9,7 @@ import type { Removals } from '../../log/state/removal-history.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { FetchedPartition, FetcherPartition } from './fetcher-partition.ts';
-import { cleanOffsetFor, mayHaveMissed } from './missed-removals.ts';
+import { mayHaveMissed, NO_REMOVALS, noteRemovals } from '../../log/state/missed-removals.ts';
 
 export interface ReplicaResyncsOptions {
   readonly brokerId: number;
@@ -37,8 +37,6 @@ interface Resync {
   copy?: UnifiedLog;
 }
 
-/** A leader that tells nothing has removed nothing at or above the fetch offset, or does not know. */
-const NO_REMOVALS: Removals = { endOffset: 0, cleanOffset: 0, count: -1 };
 /** The wait for new metadata, a cleaning or a slow disk, and the period of {@link ReplicaResyncs.review}. */
 const RETRY_MS = 500;
 const ROOM_RETRY_MS = 5_000;
@@ -93,20 +91,7 @@ export class ReplicaResyncs {
       return this.onMissed(state, leader, logStartOffset);
     if (!state.isCopy) this.cancel(partition);
     else if (leader.endOffset > log.logEndOffset) this.resyncs.get(partition)!.goal = leader.endOffset;
-    removals.confirmed = { leaderEpoch, count: leader.count };
-    // This log will lack the same tombstones and markers, and may lead later.
-    const endOffset = leader.endOffset > log.logEndOffset ? leader.endOffset : 0;
-    const cleanOffset = cleanOffsetFor(log.local, leader);
-    if (endOffset > removals.endOffset || cleanOffset !== removals.cleanOffset)
-      return removals.store(endOffset, cleanOffset);
-    const { manifest } = log.local;
-    const { lostUpTo = 0 } = leader;
-    const hasOwnCopy = log.localLogStartOffset < lostUpTo && lostUpTo <= log.logEndOffset;
-    // After a crash, a log that had copied the gap without this record would count as whole.
-    if (!hasOwnCopy && lostUpTo > logStartOffset && manifest.addLoss(lostUpTo))
-      return log.local.untilStored(() => manifest.write());
-    if (manifest.addDoubtful(leader.doubtful)) void manifest.write();
-    return undefined;
+    return noteRemovals(log.local, leaderEpoch, leader);
   }
 
   /** A tiered log is not compacted, and its follower starts from the tier. */

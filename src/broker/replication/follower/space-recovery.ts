@@ -47,7 +47,7 @@ export class SpaceRecovery {
       for (const [state, start] of starts) {
         if (state.status !== 'waiting' || state.isTruncating || start instanceof KafkaError) continue;
         const { logStartOffset: before } = state.log;
-        if (state.followLogStart({ ...start, logStartOffset: start.offset })) onMoved(state, before);
+        if (state.followLogStart(start.offset)) onMoved(state, before);
       }
     } catch (error) {
       // The offsets are requested again later.

@@ -1,14 +1,15 @@
-import { type LeaderEpoch, max64, sub64 } from '../../../common/base/int64.ts';
+import { type LeaderEpoch, max64, type Offset, sub64 } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import { ListOffsetsTimestamp } from '../../log/read/log-offset-lookup.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { tierOf, remoteOf } from '../../log-features/tier/log-tier.ts';
-import type { FetcherPartition, LeaderStart } from './fetcher-partition.ts';
+import type { FetcherPartition } from './fetcher-partition.ts';
 import { answerFor, type KnownOffset, type LeaderOffsets } from './leader-offsets.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 
 /** Where a follower goes on when the leader has the records that it lacks only in the tier (KIP-405). */
-export interface TierStart extends LeaderStart {
+export interface TierStart {
+  readonly logStartOffset: Offset;
   /** The follower starts after the remote segment that has this record. `undefined`: it starts at the log start. */
   readonly last: Pick<KnownOffset, 'offset' | 'leaderEpoch'> | undefined;
 }
@@ -50,13 +51,13 @@ export async function findTierStarts(
   }
   const ends = await leader.epochEnds(earlierEpochs);
   return state => {
-    const { offset: logStartOffset, ...kept } = answerFor(starts, state);
+    const { offset: logStartOffset } = answerFor(starts, state);
     const first = answerFor(firsts, state);
-    if (first.offset <= logStartOffset) return { ...kept, logStartOffset, last: undefined };
+    if (first.offset <= logStartOffset) return { logStartOffset, last: undefined };
     const offset = sub64(first.offset, 1);
     const earlier = earlierEpochs.has(state) ? answerFor(ends, state) : undefined;
     const { leaderEpoch } = earlier !== undefined && earlier.offset > offset ? earlier : first;
-    return { ...kept, logStartOffset, last: { offset, leaderEpoch } };
+    return { logStartOffset, last: { offset, leaderEpoch } };
   };
 }
 
@@ -72,7 +73,6 @@ export async function startFromTier(
 ): Promise<void> {
   const { log } = state;
   const { logStartOffset, last } = start;
-  state.takeKeptRange(start);
   const isWanted = (): boolean => state.status === 'waiting' && log.isTiered;
   // A new start creates files, and a failure there would take the log directory offline.
   if (log.local.hasNoRoom) log.local.checkSpace();

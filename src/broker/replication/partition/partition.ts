@@ -20,7 +20,6 @@ import { type LowWatermarkCallback, LowWatermarkWaits } from './low-watermark-wa
 import { type FollowerFetch, Replica } from './replica.ts';
 import { TopicTraffic } from '../topic-traffic.ts';
 import { passGate, type WriteOptions } from './write-gate.ts';
-import type { Kept } from '../../log/state/kept-range.ts';
 
 /**
  * A replica of a partition on this broker: its role as the controller decided it, its log, what a leader knows of its
@@ -206,7 +205,7 @@ export class Partition implements LogOffsetsListener {
       if (isNewLeader) {
         this.noteLoss(log);
         // An unclean election can choose a replica that has not reached the removals of its source.
-        log.local.forgetBeyondEnd();
+        log.local.removals.truncateTo(log.stagedEndOffset);
         this.firstLeaderEpoch = leaderEpoch;
         this.waits.onRole(() => this.movedError());
       } else this.waits.onLeaderEpoch();
@@ -530,16 +529,6 @@ export class Partition implements LogOffsetsListener {
     this.isr.maybeExpandIsr(replica);
     if (hasMoved) this.maybeIncrementHighWatermark();
     if (hasDeleted) this.checkLowWatermark();
-  }
-
-  /** Adds the range that a follower has told. It ends when no replica lacks records any more. */
-  updateKeptRange(told: Kept | undefined): void {
-    const { local, logStartOffset } = this.leaderLog();
-    const { kept } = local.manifest;
-    if (told !== undefined) kept.learn(told);
-    if (!kept.exists) return;
-    for (const each of this.replicas.values()) if (each.logStartOffset !== logStartOffset) return;
-    kept.onEqualStarts();
   }
 
   /**

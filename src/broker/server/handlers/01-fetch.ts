@@ -172,7 +172,6 @@ function openSession(context: RequestContext, request: FetchRequest, broker: Bro
         fetchOffset: each.fetchOffset,
         lastFetchedEpoch: each.lastFetchedEpoch,
         logStartOffset: each.logStartOffset,
-        kept: each.keptStart < 0 ? undefined : { keptStart: each.keptStart, keptEnd: each.keptEnd },
         maxBytes: each.partitionMaxBytes,
       });
     }
@@ -359,8 +358,6 @@ function partitionOf(context: RequestContext, answer: PartitionAnswer, broker: B
     highWatermark: result.highWatermark,
     lastStableOffset: result.lastStableOffset,
     logStartOffset: result.logStartOffset,
-    keptStart: result.kept?.keptStart ?? -1,
-    keptEnd: result.kept?.keptEnd ?? -1,
     abortedTransactions: result.abortedTransactions ?? (isWithoutLog ? [] : null),
     preferredReadReplica: result.preferredReadReplica,
     records,

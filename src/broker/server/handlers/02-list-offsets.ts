@@ -186,8 +186,7 @@ async function listOne(
       return NONE;
     }
     const leaderEpoch = context.apiVersion >= FIRST_VERSION_OF_LEADER_EPOCHS ? found.leaderEpoch : -1;
-    const listed = { ...NONE, timestamp: found.timestamp, offset: found.offset, leaderEpoch };
-    return request.replicaId >= 0 ? { ...listed, ...log.local.manifest.keptWhenEmptied } : listed;
+    return { ...NONE, timestamp: found.timestamp, offset: found.offset, leaderEpoch };
   } catch (error) {
     return { ...NONE, errorCode: errorCodeOf(error) };
   }

@@ -107,7 +107,7 @@ export class HistoryRepair {
     term.check();
     if (log.life !== life || log.logStartOffset !== logStartOffset) throw new Superseded();
     if (!isUnexplained) {
-      if (hasAllEpochs) log.maybeIncrementLogStartOffset(start, 'the tier has no older segment', 'removal');
+      if (hasAllEpochs) log.maybeIncrementLogStartOffset(start, 'the tier has no older segment');
       else await tierOf(log).restoreRemoteHistory(epochs, start);
     }
     const fields = { partition: term.name, logStartOffset: log.logStartOffset };

@@ -98,9 +98,7 @@ export class ReplicaTerm {
    */
   get agreedStart(): Offset {
     const { maximalIsr } = this.replica.partitionState;
-    const { config, local, logStartOffset: own } = this.log;
-    // Another replica may have uploaded records that were removed by hand here.
-    let start = config.remoteStorageEnable ? local.manifest.kept.deletedBelow : own;
+    let start = this.log.logStartOffset;
     for (const { brokerId, logStartOffset } of this.replica.remoteReplicas) {
       if (maximalIsr.includes(brokerId)) start = min64(start, logStartOffset);
     }

@@ -43,7 +43,7 @@ export class UntieredStart {
           { ...log.topicPartition },
         );
       } else if (log.life === life && !log.config.remoteStorageEnable) {
-        log.maybeIncrementLogStartOffset(localLogStartOffset, 'the tier has no older segment', 'removal');
+        log.maybeIncrementLogStartOffset(localLogStartOffset, 'the tier has no older segment');
       }
     } catch {
       // A later look tries again. The store and the log directory report their own failures.

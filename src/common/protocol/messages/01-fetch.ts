@@ -50,9 +50,7 @@ export const FetchRequest = message(
                   tagged: '18+',
                   ignorable: true,
                 }),
-                /** Odradek's own fields, between replicas: see `KeptRange`. */
-                keptStart: f('int64', '12+', { tag: 30_001, tagged: '12+', default: -1, ignorable: true }),
-                keptEnd: f('int64', '12+', { tag: 30_002, tagged: '12+', default: -1, ignorable: true }),
+                // The tags 30_001 and 30_002 are reserved: earlier releases send and read them.
               }),
             ),
             '0+',
@@ -127,27 +125,12 @@ export const FetchResponse = message(
                     endOffset: f('int64', '12+'),
                     cleanOffset: f('int64', '12+'),
                     count: f('int32', '12+'),
-                    doubtful: f(
-                      array(
-                        struct('DoubtfulTxn', {
-                          producerId: f('int64', '12+', { entityType: 'producerId' }),
-                          firstOffset: f('int64', '12+'),
-                          lostOffset: f('int64', '12+'),
-                          endOffset: f('int64', '12+'),
-                          hasEnded: f('bool', '12+'),
-                        }),
-                      ),
-                      '12+',
-                      { tag: 0, tagged: '12+' },
-                    ),
-                    lostUpTo: f('int64', '12+', { tag: 1, tagged: '12+' }),
+                    // The tags 0 and 1 are reserved: earlier releases send and read them.
                   }),
                   '12+',
                   { tag: 30_000, tagged: '12+', nullable: '12+', default: null, ignorable: true },
                 ),
-                /** Odradek's own fields, between replicas: see `KeptRange`. */
-                keptStart: f('int64', '12+', { tag: 30_001, tagged: '12+', default: -1, ignorable: true }),
-                keptEnd: f('int64', '12+', { tag: 30_002, tagged: '12+', default: -1, ignorable: true }),
+                // The tags 30_001 and 30_002 are reserved: earlier releases send and read them.
                 abortedTransactions: f(
                   array(
                     struct('AbortedTransaction', {

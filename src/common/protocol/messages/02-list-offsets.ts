@@ -50,9 +50,7 @@ export const ListOffsetsResponse = message(
                 timestamp: f('int64', '1+', { default: -1 }),
                 offset: f('int64', '1+', { default: -1 }),
                 leaderEpoch: f('int32', '4+', { default: -1 }),
-                /** Odradek's own fields, between replicas: see `KeptRange`. */
-                keptStart: f('int64', '6+', { tag: 30_000, tagged: '6+', default: -1, ignorable: true }),
-                keptEnd: f('int64', '6+', { tag: 30_001, tagged: '6+', default: -1, ignorable: true }),
+                // The tags 30_000 and 30_001 are reserved: earlier releases send and read them.
               }),
             ),
             '0+',

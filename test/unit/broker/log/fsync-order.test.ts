@@ -87,7 +87,7 @@ describe.each<[string, (disk: MemoryDisk) => void]>([
     const places = new Set<string | undefined>();
     for await (const disk of failures(shortened, ({ runtime }) => start(runtime.disk)))
       places.add(disk.paths().find(path => disk.contentOf(path).includes(rest)));
-    expect([...places]).toEqual([FIRST_FILE, expect.stringContaining('set-aside')]);
+    expect([...places]).toEqual([FIRST_FILE, expect.stringContaining('/aside-')]);
   });
 });
 

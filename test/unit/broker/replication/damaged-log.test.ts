@@ -89,7 +89,7 @@ describe('a damaged log on a leader', () => {
   });
 });
 
-it('a follower keeps the oldest records when they are removed by hand on its leader', async () => {
+it('a follower follows the start of a leader whose oldest segment is missing', async () => {
   const cluster = await damagedCluster(content => content, [1, 2]);
   const starts = () =>
     [1, 2].map(id => cluster.broker(id).logManager.getLog({ topic: 't', partition: 0 })!.logStartOffset);
@@ -98,7 +98,7 @@ it('a follower keeps the oldest records when they are removed by hand on its lea
   cluster.broker(1).append(batch(), -1, 0);
   await cluster.run(5_000);
   expect(cluster.broker(2).logManager.getLog({ topic: 't', partition: 0 })!.logEndOffset).toBe(10);
-  expect(starts()).toEqual([3, 0]);
+  expect(starts()).toEqual([3, 3]);
 });
 
 it.each([5, 6])(

@@ -17,15 +17,13 @@ const LOCAL_FILE_SYSTEMS = [0xef53, 0x5846_5342];
  */
 export class NodeDiskFile implements DiskFile {
   readonly path: string;
-  readonly identity: string | undefined;
   private readonly fd: number;
   private readonly isDurable: boolean;
   /** A second descriptor of this file, with O_DIRECT. `undefined` before its first use; `null` if it is not usable. */
   private direct: NodeDiskFile | null | undefined;
 
-  constructor(path: string, fd: number, identity?: string, isDurable = true) {
+  constructor(path: string, fd: number, isDurable = true) {
     this.path = path;
-    this.identity = identity;
     this.fd = fd;
     this.isDurable = isDurable;
   }

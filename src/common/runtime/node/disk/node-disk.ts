@@ -13,7 +13,6 @@ import type {
   OpenMode,
 } from '../../runtime.ts';
 import { takeLock } from '../platform/directory-lock.ts';
-import { FileIdentities } from './file-identities.ts';
 import { removeFileSync, removeTreeSync } from '../platform/remove-files.ts';
 import { NodeDiskFile } from './node-disk-file.ts';
 import { pageCache } from './page-cache.ts';
@@ -32,6 +31,9 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
   existing: O_RDWR,
 };
 
+/** The errors of `link` on a file system without hard links. Windows gives EISDIR. */
+const NO_HARD_LINKS = ['EPERM', 'ENOTSUP', 'ENOSYS', 'EISDIR'];
+
 /** The number of threads that libuv has for files, DNS and cryptography, unless UV_THREADPOOL_SIZE says another. */
 const POOL_THREADS = 4;
 const POOL_THREADS_MAX = 1024;
@@ -39,7 +41,6 @@ const POOL_THREADS_MAX = 1024;
 /** The file system of the machine. */
 export class NodeDisk implements Disk {
   readonly parallelOperations = poolThreads(process.env.UV_THREADPOOL_SIZE);
-  private readonly identities = new FileIdentities();
   private readonly renamer = new Renamer();
   private readonly meter = new SpaceMeter();
   private readonly isDurable: boolean;
@@ -54,12 +55,12 @@ export class NodeDisk implements Disk {
 
   openSync(path: string, mode: OpenMode): DiskFile {
     const fd = spareDescriptors.openSync(() => openNow(path, mode));
-    return new NodeDiskFile(path, fd, this.identities.ofSync(fd), this.isDurable);
+    return new NodeDiskFile(path, fd, this.isDurable);
   }
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
     const fd = await openDescriptor(path, mode);
-    return new NodeDiskFile(path, fd, await this.identities.of(fd), this.isDurable);
+    return new NodeDiskFile(path, fd, this.isDurable);
   }
 
   lacksDescriptors(): boolean {
@@ -160,6 +161,16 @@ export class NodeDisk implements Disk {
 
   rename(from: string, to: string): Promise<void> {
     return this.renamer.rename(from, to);
+  }
+
+  linkSync(from: string, to: string): boolean {
+    try {
+      fs.linkSync(from, to);
+      return true;
+    } catch (error) {
+      if (NO_HARD_LINKS.includes((error as DiskError).code ?? '')) return false;
+      throw error;
+    }
   }
 
   removeFileSync(path: string): void {

@@ -59,10 +59,7 @@ describe('a recovery', () => {
     flip(filled.runtime, 7 * filled.size + at);
     const tail = Buffer.from(filled.runtime.disk.contentOf(FIRST_FILE).subarray(7 * filled.size));
     const { log, runtime } = await afterKill(filled);
-    expect([log.logEndOffset, runtime.disk.contentOf(`${DIRECTORY}/set-aside-14-1.bytes`)]).toEqual([
-      14,
-      tail,
-    ]);
+    expect([log.logEndOffset, runtime.disk.contentOf(`${DIRECTORY}/aside-14-1.bytes`)]).toEqual([14, tail]);
   });
 
   test('leaves an unsynced range to the other copies, also above the high watermark and after a clean stop', async () => {

@@ -70,7 +70,7 @@ describe.each(['running', 'stop', 'kill'] as const)('a broker (%s) that loses', 
 describe.each(['running', 'open', 'stop', 'kill'] as const)(
   'the removal of the oldest segments (%s)',
   state => {
-    test.each([/0[01]0\.log/, /0[01]0\./])('%s moves the log start, but not for followers', async files => {
+    test.each([/0[01]0\.log/, /0[01]0\./])('%s moves the log start', async files => {
       const [before, other] = await Promise.all([filled(), filled()]);
       let own = state === 'running' ? await before.restart('stop') : before;
       if (state === 'stop' || state === 'kill') own = await own.restart(state, () => remove(before, files));
@@ -83,13 +83,7 @@ describe.each(['running', 'open', 'stop', 'kill'] as const)(
         [{ firstOffset: '0', lastOffset: '19' }],
       ]);
       const { log } = await own.restart('kill');
-      expect([log.logStartOffset, log.local.manifest.kept.deletedBelow, (await readAll(log)).length]).toEqual(
-        [20, 0, 20],
-      );
-      log.maybeIncrementLogStartOffset(5, 'DeleteRecords', 'request');
-      expect(log.local.manifest.kept.deletedBelow).toBe(5);
-      log.maybeIncrementLogStartOffset(20, 'DeleteRecords', 'request');
-      expect(log.local.manifest.kept.deletedBelow).toBe(20);
+      expect([log.logStartOffset, (await readAll(log)).length]).toEqual([20, 20]);
     });
   },
 );
@@ -142,88 +136,26 @@ describe.each(['stop', 'kill'] as const)('an only replica with a tier or a backu
   });
 });
 
-describe.each([{}, COMPACT])('files that an old copy replaces under a running broker (%o)', config => {
-  /** The copy ends at offset 14. The segments from 30 on are written afterwards, in a later leader epoch. */
-  async function written(isReplaced: boolean, isFlushed: boolean, options = {}): Promise<Replica> {
-    const replica = await Replica.open({ ...config, segmentBytes: 5 * SIZE });
-    const { disk } = replica.runtime;
-    const write = async (count: number, epoch: number): Promise<void> => {
-      replica.append(
-        Array.from({ length: count }, () => batchOf({ count: 2 })),
-        epoch,
-      );
-      if (isFlushed || epoch === 2) await replica.until(replica.log.flush());
-      await replica.runtime.pass(isFlushed ? 60_000 : 10);
-    };
-    await write(7, 2);
-    const copy = replica.filesLike(/./).map(path => [path, Buffer.from(disk.contentOf(path))] as const);
-    await write(6, 3);
-    await write(9, 4);
-    const replace = (): void => {
-      remove(replica, /orders-0\/(?!0+[34]0\.)./);
-      for (const [path, bytes] of copy) disk.setContent(path, bytes);
-    };
-    return replica.restart('kill', isReplaced ? replace : undefined, undefined, options);
+describe('an unsynced segment that has gone with its roll mark', () => {
+  async function crashed(isGone: boolean, options = {}): Promise<Replica> {
+    const replica = await filled();
+    for (let count = 0; count < 15; count++) replica.log.appendAsLeader(batchOf({ count: 2, text: 'v0' }), 2);
+    replica.log.local.writeStaged();
+    return replica.restart('kill', () => isGone && remove(replica, /050\./), undefined, options);
   }
 
-  test.each([true, false])('leave no gap after a crash (flushed: %s)', async isFlushed => {
-    const [first, other] = await Promise.all([written(true, isFlushed), written(false, isFlushed)]);
-    await expect(readAll(first.log)).rejects.toThrow();
+  test('is repaired, also after a second crash', async () => {
+    const [first, other] = await Promise.all([crashed(true), crashed(false)]);
     await first.pass(200);
     const own = await first.restart('kill');
-    expect(rangesOf(own.log)).toEqual(['missing 14..30']);
+    expect(rangesOf(own.log)).toEqual(['missing 50..60']);
     await own.repairFrom(other.source);
-    await own.pass(3_000);
     expect([own.bytes, rangesOf(own.log)], own.reasons).toEqual([other.bytes, []]);
-    expect(own.log.local.leaderEpochCache.entries).toEqual(other.log.local.leaderEpochCache.entries);
   });
 
-  test('cost no later record if no source has the lost ones', async () => {
-    const [own, other] = await Promise.all([written(true, false), written(true, false)]);
-    await own.repairFrom(other.source);
-    await own.pass(3_000);
-    expect(await readAll(own.log)).toHaveLength(28);
+  test('leaves a gap in a log without copies, as in Apache Kafka', async () => {
+    expect(await readAll((await crashed(true, { hasCopies: () => false })).log)).toHaveLength(60);
   });
-
-  test('cost no later record in a second crash either', async () => {
-    const [first, other] = await Promise.all([written(true, false), written(true, false)]);
-    await first.pass(200);
-    const own = await first.restart('kill');
-    await own.repairFrom(other.source);
-    await own.pass(3_000);
-    expect([(await readAll(own.log)).length, own.filesLike(/set-aside/)]).toEqual([28, []]);
-  });
-
-  test('are served with the gap if the log has no copies', async () => {
-    expect(await readAll((await written(true, true, { hasCopies: () => false })).log)).toHaveLength(28);
-  });
-});
-
-test('a gap behind an unknown range costs no later record in a second crash', async () => {
-  async function replaced(isTorn: boolean): Promise<Replica> {
-    const replica = await Replica.open({ segmentBytes: 5 * SIZE });
-    const { disk } = replica.runtime;
-    const write = async (count: number): Promise<void> => {
-      replica.append(Array.from({ length: count }, () => batchOf({ count: 2 })));
-      await replica.runtime.pass(10);
-    };
-    await write(6);
-    await write(3);
-    const copy = replica.filesLike(/./).map(path => [path, Buffer.from(disk.contentOf(path))] as const);
-    await write(13);
-    return replica.restart('kill', () => {
-      remove(replica, /orders-0\/(?!0+[34]0\.)./);
-      for (const [path, bytes] of copy) disk.setContent(path, bytes);
-      if (isTorn) disk.damage(fileOf(10), 2 * SIZE, Buffer.alloc(SIZE));
-    });
-  }
-  const [first, other] = await Promise.all([replaced(true), replaced(false)]);
-  await first.pass(200);
-  const own = await first.restart('kill');
-  expect([own.log.damage.unsyncedFrom, rangesOf(own.log).at(-1)]).toEqual([14, 'missing 18..30']);
-  await own.repairFrom(other.source);
-  await own.pass(3_000);
-  expect([own.log.logEndOffset, (await readAll(own.log)).length]).toEqual([44, 32]);
 });
 
 test('lost offsets do not become a gap while a source is corrupt at both of their ends', async () => {
@@ -253,7 +185,7 @@ test.each([12, 16])('a base offset that is raised to %i, into a gap, displaces n
     remove(before, /manifest/);
     before.runtime.disk.damage(fileOf(0), SIZE + 7, Buffer.of(raised));
   });
-  expect(own.filesLike(/set-aside/)).toEqual([]);
+  expect(own.filesLike(/\.bytes$/)).toEqual([]);
   expect(await readAll(own.log, 10)).toHaveLength(4);
 });
 
@@ -284,15 +216,6 @@ test('a lost range is repaired in parts, and not from a replica with the same ga
   own.sources = [other.source];
   await own.pass(10_000);
   expect(own.bytes).toEqual(other.bytes);
-});
-
-test('followers keep a segment that was removed by hand behind an interrupted retention', async () => {
-  const before = await filled();
-  const own = await before.restart('kill', () => {
-    before.runtime.disk.renameSync(fileOf(0), fileOf(0, '.log.deleted'));
-    remove(before, /010\./);
-  });
-  expect([own.log.logStartOffset, own.log.local.manifest.kept.deletedBelow]).toEqual([20, 10]);
 });
 
 test('a log without a manifest opens although an old segment is unreadable', async () => {
@@ -604,7 +527,7 @@ describe('no loss is', () => {
       };
       const again = await own.restart('stop', bringBack, {});
       await expectSound(again, 4);
-      expect(again.acts('repair')).toMatchObject([{ setAside: [`${DIRECTORY}/set-aside-2-1.bytes`] }]);
+      expect(again.acts('repair')).toMatchObject([{ setAside: [`${DIRECTORY}/aside-2-1.bytes`] }]);
     },
   );
 

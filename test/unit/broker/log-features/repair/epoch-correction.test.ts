@@ -3,7 +3,6 @@ import { CorruptCheckpointError } from '../../../../../src/broker/log/disk/check
 import {
   formatEpochs,
   LeaderEpochFileCache,
-  withChecksum,
 } from '../../../../../src/broker/log/state/leader-epoch-file-cache.ts';
 import type { CopySource } from '../../../../../src/broker/log-features/repair/copy-source.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
@@ -94,7 +93,7 @@ test.each([
 test.each([1, 7])('a batch with other records and the epoch %i, amid epoch 4, is replaced', async epoch => {
   const [own, other] = await Promise.all([withStaleBatch(epoch), filled()]);
   await own.repairFrom(other.source);
-  expect([rangesOf(own.log), own.bytes, own.filesLike(/set-aside-16-/).length]).toEqual([[], other.bytes, 1]);
+  expect([rangesOf(own.log), own.bytes, own.filesLike(/aside-16-/).length]).toEqual([[], other.bytes, 1]);
 });
 
 test('a recorded epoch that is too high lets no other history replace a sound batch', async () => {
@@ -238,20 +237,6 @@ test('a recovery without a leader-epoch-checkpoint also learns the epochs below 
   const own = await before.restart('kill', () => before.runtime.disk.removeFileSync(FILE));
   expect(own.log.epochEntries).toEqual(EPOCHS);
 });
-
-test.each([SIZE, 5 * SIZE])(
-  'a recovery rebuilds an old leader-epoch-checkpoint, with segments of %i bytes',
-  async bytes => {
-    const before = await (await filled(bytes)).restart('stop');
-    const own = await before.restart(
-      'kill',
-      () => before.runtime.disk.setContent(FILE, withChecksum(EPOCHS.slice(0, 2))),
-      undefined,
-      { hasCopies: () => false },
-    );
-    expect(own.log.epochEntries).toEqual(EPOCHS);
-  },
-);
 
 test.each(['4 13', '4 16', '4 06'])(
   'a segment is not copied to the tier with the wrong entry %s',

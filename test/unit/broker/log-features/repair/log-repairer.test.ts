@@ -41,7 +41,7 @@ describe('a damaged batch', () => {
     expect(own.bytes).toEqual(other.bytes);
     expect(own.log.damage.all).toEqual([]);
     expect(await readAll(own.log)).toEqual(await readAll(other.log));
-    const [aside] = own.filesLike(/set-aside-10-/);
+    const [aside] = own.filesLike(/aside-10-/);
     expect(own.runtime.disk.contentOf(aside!).subarray(0, SIZE)).toEqual(damaged);
     const act = own.logger.entries.find(({ fields }) => fields.healing === 'repair');
     expect(act?.fields).toMatchObject({ firstOffset: 10, source: 'broker 2', setAside: aside });
@@ -327,14 +327,14 @@ describe('the advice holds:', () => {
     'damaged bytes may be deleted %s',
     async when => {
       const [first, other, path] = await repaired();
-      expect(path).toMatch(/^\/data\/orders-0\/set-aside-10-1\.bytes$/);
+      expect(path).toMatch(/^\/data\/orders-0\/aside-10-1\.bytes$/);
       const remove = () => first.runtime.disk.removeFileSync(path);
       if (when === 'while the broker runs') remove();
       const own = when === 'while the broker runs' ? first : await first.restart('stop', remove);
       own.flip(12);
       await own.repairFrom(other.source);
       expect([own.bytes, own.log.isOffline]).toEqual([other.bytes, false]);
-      expect(own.filesLike(/set-aside-/)).toEqual([expect.stringContaining('set-aside-12-')]);
+      expect(own.filesLike(/aside-/)).toEqual([expect.stringContaining('aside-12-')]);
     },
   );
 
@@ -344,7 +344,7 @@ describe('the advice holds:', () => {
     own.log.updateHighWatermark(80);
     expect(own.log.deleteOldSegments()).toBe(3);
     await own.runtime.pass(60_000);
-    expect(own.filesLike(/set-aside-/)).toEqual([path]);
+    expect(own.filesLike(/aside-/)).toEqual([path]);
     own.opened.manager.asyncDelete(own.log.topicPartition);
     await own.runtime.pass(60_000);
     expect(own.filesLike(/./)).toEqual([]);
@@ -384,7 +384,7 @@ test('a full disk postpones the repair, and leaves no copy', async () => {
   own.runtime.disk.fault = undefined;
   await own.pass(3_000);
   expect(own.bytes).toEqual(other.bytes);
-  expect(own.filesLike(/set-aside-/)).toHaveLength(1);
+  expect(own.filesLike(/aside-/)).toHaveLength(1);
 });
 
 test('a disk that damages each repair gets fewer and fewer of them, and the operator is told', async () => {
@@ -476,7 +476,7 @@ describe.each<[string, CrashMode]>([
       expect(isRepaired || again.bytes.equals(damaged), `after ${steps} steps`).toBe(true);
       expect(again.filesLike(/\.repair/)).toEqual([]);
       if (isRepaired) expect(await readAll(again.log)).toHaveLength(80);
-      if (isRepaired) expect(disk.contentOf(again.filesLike(/set-aside-/)[0]!)).toHaveLength(SIZE);
+      if (isRepaired) expect(disk.contentOf(again.filesLike(/aside-/)[0]!)).toHaveLength(SIZE);
       outcomes.add(`${isRepaired} ${isDone}`);
     }
     expect([...outcomes].sort()).toEqual(['false false', 'true false', 'true true']);

@@ -101,7 +101,6 @@ describe('a batch that is compacted otherwise is taken, and the answers stay,', 
     const { own, answers } = await repaired(history, offset, cleanings);
     expect(own.reasons).toBe('');
     expect(own.log.damage.all).toEqual([]);
-    expect(own.filesLike(/set-aside-/)).toHaveLength(1);
     expect(lastOf(await readCommitted(own.log))).toEqual(answers);
 
     own.opened.manager.startCleanup();
@@ -166,25 +165,7 @@ describe('the copy reaches beyond the corrupt batch, and the answers stay,', () 
 /** Compaction thins every batch, and removes the tombstone at the end. */
 const THINNED = [...[...'abcdef'].map(key => put([key, '1'], ['gone', key])), put(['gone', null])];
 
-test.each([[[1, 1, 1]], [[2, 2, 2]], [[2, 1, 0]], [[0, 1, 2]]])(
-  'three replicas with %j cleanings, each corrupt in another batch, all end whole',
-  async cleanings => {
-    const replicas = await Promise.all(cleanings.map(count => replicaOf(THINNED, count)));
-    const answers = lastOf(await readCommitted(replicas[0]!.log));
-    for (const [slot, replica] of replicas.entries()) {
-      replica.flip(2 + 2 * slot, 62);
-      await replica.scrub();
-    }
-    for (const replica of replicas)
-      await replica.repairFrom(...replicas.filter(each => each !== replica).map(each => each.source));
-    for (const replica of replicas) {
-      await replica.pass(3_000);
-      expect(lastOf(await readCommitted(replica.log))).toEqual(answers);
-    }
-  },
-);
-
-test('parts that could bring back a deleted key are not joined, and everything is kept', async () => {
+test('a source that is not whole gives no part, and everything is kept', async () => {
   const [own, other] = await Promise.all([replicaOf(THINNED, 2), replicaOf(THINNED, 0)]);
   own.flip(2, 62);
   other.flip(12, 62);
@@ -192,8 +173,17 @@ test('parts that could bring back a deleted key are not joined, and everything i
   const damaged = own.bytes;
   await own.repairFrom(other.source);
   expect(own.bytes).toEqual(damaged);
-  expect(own.reasons).toContain('could bring back deleted keys');
+  expect(own.reasons).toContain('broker 2: KafkaError: the offsets 12');
   expect(own.runtime.disk.paths().filter(path => path.includes('-delete'))).toEqual([]);
+});
+
+test('the next source is copied whole if the first one is corrupt elsewhere', async () => {
+  const [own, corrupt, whole] = await Promise.all([2, 0, 1].map(count => replicaOf(THINNED, count)));
+  own!.flip(2, 62);
+  corrupt!.flip(12, 62);
+  await corrupt!.scrub();
+  await own!.repairFrom(corrupt!.source, { ...whole!.source, name: 'broker 3' });
+  expect([own!.bytes, own!.acts('repair')]).toMatchObject([whole!.bytes, [{ source: 'broker 3' }]]);
 });
 
 test('a source that removes a tombstone during the copy brings back no key', async () => {
@@ -222,7 +212,7 @@ test('a whole source repairs several ranges, and earlier bytes stay set aside', 
   };
   await own.repairFrom({ name: 'broker 2', read });
   expect(lastOf(await readCommitted(own.log))).toEqual(answers);
-  expect(own.filesLike(/\.bytes$/)).toHaveLength(3);
+  expect(own.filesLike(/\.bytes$/)).toHaveLength(1);
 });
 
 test('a follower of a log that was once compacted is repaired across its gaps', async () => {
@@ -251,9 +241,7 @@ test('a leader is repaired from an older backup, and keeps its later records and
   own.flip(2, 62);
   await own.repairFrom(uncheckedSource(backup.bytes));
   expect(await stateOf(own)).toEqual(before);
-  expect(own.acts('repair')).toMatchObject([
-    { source: 'broker 3', setAside: own.filesLike(/set-aside-/)[0] },
-  ]);
+  expect(own.acts('repair')).toMatchObject([{ source: 'broker 3' }]);
 });
 
 test('a power failure during the copy leaves the old log or a whole one', async () => {
@@ -280,22 +268,3 @@ test('a power failure during the copy leaves the old log or a whole one', async 
   }
   expect(outcomes.size).toBe(2);
 });
-
-test.each([true, false])(
-  'batches that the source has lost are kept (it reports its removals: %s)',
-  async reports => {
-    const [own, other] = await Promise.all([replicaOf(THINNED, 1), replicaOf(THINNED, 0)]);
-    const answers = lastOf(await readCommitted(own.log));
-    const { bytes } = [...batchesOf(own.bytes)].find(each => each.baseOffset === 6)!;
-    const left = [...batchesOf(other.bytes)].filter(each => each.baseOffset !== 6);
-    const { name, read } = uncheckedSource(Buffer.concat(left.map(each => each.bytes)));
-    const removals = reports ? { endOffset: 0, cleanOffset: 0, count: 0 } : undefined;
-    own.flip(2, 62);
-    await own.repairFrom({ name, read: async offset => ({ ...(await read(offset)), removals }) });
-    expect(own.log.damage.all).toEqual([]);
-    expect(
-      own.filesLike(/\.(log|bytes)$/).some(path => own.runtime.disk.contentOf(path).includes(bytes)),
-    ).toBe(true);
-    if (reports) expect(lastOf(await readCommitted(own.log))).toEqual(answers);
-  },
-);

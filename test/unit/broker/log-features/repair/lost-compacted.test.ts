@@ -1,4 +1,3 @@
-import { hash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { COMPACT, keyedBatch, readCommitted } from '../../log/cleaner/cleaner-fixture.ts';
@@ -75,55 +74,6 @@ test.each([
   expect(messagesOf(own)).toContain('no other copy');
 });
 
-test('a gap that the source has accepted as a loss is not reported as repaired', async () => {
-  const [own, other] = await Promise.all([without(/000\./), without(/000\./)]);
-  await other.repairFrom(own.source);
-  await own.repairFrom({
-    name: 'broker 3',
-    read: async at => ({ ...(await other.source.read(at)), removals: undefined }),
-  });
-  expect([rangesOf(own.log), await keysOf(own)]).toEqual([[], 'bcde']);
-  expect(messagesOf(own)).toContain('is now a gap');
-  expect(messagesOf(own)).not.toContain('repaired from');
-});
-
-test.each(Array.from({ length: 30 }, (_, seed) => seed))(
-  'three replicas with removed or shortened segments serve all that any of them has (seed %i)',
-  async seed => {
-    const draws = [...hash('sha256', `${seed}`, 'buffer')];
-    const kept = new Set('e');
-    const replicas: Replica[] = [];
-    while (replicas.length < 3) {
-      const before = await filled();
-      const { disk } = before.runtime;
-      const lose = () => {
-        for (const [slot, path] of before.filesLike(/00[0246]\.log$/).entries()) {
-          const draw = draws.pop()! % 4;
-          if (draw === 0) kept.add('abcd'[slot]!);
-          else if (draw === 1) disk.removeFileSync(path);
-          else
-            disk.replaceFileSync(path, Buffer.from(disk.contentOf(path).subarray(0, draw === 2 ? 0 : 500)));
-        }
-      };
-      replicas.push(await before.restart('stop', lose));
-    }
-    const sources = replicas.map(({ source }, id) => ({ ...source, name: `broker ${id}` }));
-    for (const [id, replica] of replicas.entries()) await replica.repairFrom(...sources.toSpliced(id, 1));
-    for (const replica of replicas) {
-      await replica.pass(5_000);
-      expect(rangesOf(replica.log), replica.reasons).toEqual([]);
-      expect(await keysOf(replica)).toBe([...kept].sort().join(''));
-    }
-  },
-);
-
-test('a log with corruption behind a gap still gives its later batches to the copy', async () => {
-  const [own, other] = await Promise.all([filled(), without(/006\./)]);
-  own.flip(2);
-  await own.repairFrom(other.source);
-  expect(await keysOf(own)).toBe('abcde');
-});
-
 test('the oldest segment is copied back if it is removed under a running broker', async () => {
   const own = await filled();
   for (const path of own.filesLike(/000\./)) own.runtime.disk.removeFileSync(path);
@@ -141,14 +91,6 @@ test('the oldest segment is copied back if it is removed after a crash that foll
   const own = await before.restart('kill', () =>
     before.runtime.disk.removeFileSync(before.filesLike(/000\.log$/)[0]!),
   );
-  await own.repairFrom((await filled()).source);
-  expect(await keysOf(own)).toBe('abcde');
-});
-
-test('the oldest segment is copied back although a file of its name has the suffix of retention', async () => {
-  const before = await filled();
-  const [path] = before.filesLike(/000\.log$/);
-  const own = await before.restart('kill', () => before.runtime.disk.renameSync(path!, `${path}.deleted`));
   await own.repairFrom((await filled()).source);
   expect(await keysOf(own)).toBe('abcde');
 });
@@ -217,11 +159,8 @@ test('all segments are copied back if the log has rolled since their removal', a
   expect(await keysOf(own)).toBe('abcdef');
 });
 
-test.each([
-  ['stop', /./],
-  ['kill', /./],
-  ['stop', /\/\d{20}\./],
-] as const)('a copy from before a compaction revives no deleted key (%s, files %s)', async (stop, files) => {
+test('segments from before a compaction, which the manifest does not list, revive no deleted key', async () => {
+  const files = /\/\d{20}\./;
   const before = await Replica.open({ ...COMPACT, deleteRetentionMs: 1, minCleanableDirtyRatio: 0 });
   const { disk } = before.runtime;
   const writeAndClean = async (replica: Replica, key: string): Promise<void> => {
@@ -234,7 +173,7 @@ test.each([
   const copy = before.filesLike(files).map(path => [path, Buffer.from(disk.contentOf(path))] as const);
   before.opened.manager.startCleanup();
   await before.pass(60_000);
-  const own = await before.restart(stop, () => {
+  const own = await before.restart('stop', () => {
     for (const path of before.filesLike(files)) disk.removeFileSync(path);
     for (const [path, bytes] of copy) disk.setContent(path, bytes);
   });
@@ -323,78 +262,31 @@ describe.each([/removal-|cleaner-offset/, /removal-|manifest/, /removal-|manifes
       await own.pass(60_000);
       await expectDeleted(own);
     });
-
-    test('reports no removal for which another replica would give up records', async () => {
-      const [own, other] = await adopt();
-      await own.repairFrom(other.source);
-      expect((await own.source.read(0)).removals?.endOffset).toBe(files.test('manifest') ? 0 : 3);
-      expect(own.log.local.manifest.unrecordedRemovalsEnd).toBe(6);
-    });
   },
 );
 
-describe('the repair of a log from Apache Kafka', () => {
-  /** The log lacks its segment in `slot`, and the source lacks the one with offset `hole`. */
-  async function repair(slot: number, files: RegExp, hole: number | undefined): Promise<Replica> {
-    const before = await (await filled()).restart('stop');
+test.each([0, 1])(
+  'a log from Apache Kafka that loses its segment %i is repaired from Apache Kafka',
+  async slot => {
+    const before = await filled();
     const { disk } = before.runtime;
-    for (const key of 'fgh') {
-      before.append([keyedBatch([[key, LARGE]])]);
-      before.log.roll();
-    }
-    const lost = hole && before.placeOf(hole).path;
-    const kept = before.filesLike(/\.log$/).filter(path => path !== lost);
-    const source = uncheckedSource(Buffer.concat(kept.map(path => disk.contentOf(path))));
+    const source = uncheckedSource(before.bytes);
     const adopted = await before.restart('stop', () => {
-      for (const path of disk.paths()) if (files.test(path)) disk.removeFileSync(path);
+      for (const path of disk.paths()) if (/manifest|cleaner-offset/.test(path)) disk.removeFileSync(path);
     });
-    const own = await adopted.restart('stop', () => disk.removeFileSync(kept[slot]!));
+    const own = await adopted.restart('stop', () => disk.removeFileSync(adopted.filesLike(/\.log$/)[slot]!));
     await own.repairFrom(source);
-    return own;
-  }
+    expect(await keysOf(own)).toBe('abcde');
+  },
+);
 
-  test.each([
-    [0, /manifest/, 11],
-    [1, /manifest|cleaner-offset/, 11],
-    [1, /manifest|cleaner-offset/, undefined],
-  ])('keeps all keys (lost segment %i, without %s, hole in the source: %s)', async (slot, files, hole) => {
-    expect(await keysOf(await repair(slot, files, hole))).toBe('abcdefgh');
-  });
-
-  test('is refused if it would cost a batch where neither log is known to be compacted', async () => {
-    const own = await repair(1, /manifest|cleaner-offset/, 6);
-    expect(rangesOf(own.log)).toEqual(['missing 1..4']);
-    expect(own.reasons).toContain('no source is whole');
-  });
-});
-
-test('removals are not stored while the manifest cannot record them', async () => {
-  const before = await filled();
-  fillDisk(before, /manifest/);
-  expect(await before.until(before.log.local.removals.store(3, 0).catch(String))).toMatch(/manifest/);
-  before.runtime.disk.fault = undefined;
-  const own = await before.restart('kill');
-  expect(own.log.local.removals.endOffset).toBe(0);
-});
-
-test('an outdated removal checkpoint hides no removal that the manifest records', async () => {
-  const before = await filled();
-  await before.until(before.log.local.removals.store(3, 0));
-  const own = await before.restart('kill', () =>
-    before.runtime.disk.setContent(before.filesLike(/removal-/)[0]!, Buffer.from('0\n1\n1 5\n')),
-  );
-  expect(own.log.local.removals.cleanOffset).toBe(0);
-  expect((await own.source.read(0)).removals?.endOffset).toBe(3);
-});
-
-test('a corrupt removal checkpoint makes no other replica give up records', async () => {
+test('a corrupt removal checkpoint counts as removals up to the end of the log', async () => {
   const before = await filled();
   await before.until(before.log.local.removals.store(3, 0));
   const own = await before.restart('kill', () =>
     before.runtime.disk.setContent(before.filesLike(/removal-/)[0]!, Buffer.from('?')),
   );
-  expect((await own.source.read(0)).removals?.endOffset).toBe(3);
-  expect(own.log.local.manifest.unrecordedRemovalsEnd).toBe(10);
+  expect((await own.source.read(0)).removals?.endOffset).toBe(10);
 });
 
 test.each([
@@ -425,50 +317,9 @@ test('a copy from before the first manifest is compacted from its start', async 
   expect(own.log.local.cleanerCheckpoint).toBe(0);
 });
 
-test('an old copy that overwrites a merged segment costs no key', async () => {
-  const replicas = await Promise.all(
-    [0, 1].map(() => Replica.open({ ...COMPACT, minCleanableDirtyRatio: 0 })),
-  );
-  const write = async (replica: Replica, keys: string): Promise<void> => {
-    for (const key of keys) {
-      replica.append([keyedBatch([[key, 'v']])]);
-      replica.log.roll();
-    }
-    await replica.until(replica.log.flush());
-    await replica.pass(60_000);
-  };
-  const [before, other] = replicas as [Replica, Replica];
-  const { disk } = before.runtime;
-  for (const replica of replicas) await write(replica, 'ab');
-  const copy = before.filesLike(/./).map(path => [path, Buffer.from(disk.contentOf(path))] as const);
-  for (const replica of replicas) {
-    replica.opened.manager.startCleanup();
-    await write(replica, 'cde');
-    replica.append([keyedBatch([['f', 'v']])]);
-  }
-  expect(before.log.segments.all.map(each => each.baseOffset)).toEqual([0, 5]);
-  const own = await before.restart('stop', () => {
-    for (const [path, bytes] of copy) disk.setContent(path, bytes);
-  });
-  await own.repairFrom(other.source);
-  expect(await keysOf(own)).toBe('abcdef');
-});
-
 test.each(['stop', 'kill'] as const)('the cleaner checkpoint outlasts a %s', async stop => {
   const own = await (await (await filled()).restart(stop)).restart(stop);
   expect(own.log.local.cleanerCheckpoint).toBe(8);
-});
-
-test('a manifest from before a cleaning shows no loss', async () => {
-  const before = await (await filled(false)).restart('stop');
-  const { disk } = before.runtime;
-  const [path] = before.filesLike(/manifest/);
-  const old = Buffer.from(disk.contentOf(path!));
-  before.append([keyedBatch([['f', '1']])]);
-  before.opened.manager.startCleanup();
-  await before.pass(60_000);
-  const own = await before.restart('stop', () => disk.replaceFileSync(path!, old));
-  expect([rangesOf(own.log), await keysOf(own)]).toEqual([[], 'abcdef']);
 });
 
 test('the loss is not accepted while a source is away', async () => {

@@ -32,9 +32,36 @@ test('the log is truncated at the first offset that every source lacks, and the 
   const rest = own.bytes.subarray(6 * SIZE);
   await own.repairFrom(other.source);
   expect(stateOf(own)).toEqual([5, undefined]);
-  expect(own.runtime.disk.contentOf(own.filesLike(/set-aside-5-/)[0]!).includes(rest)).toBe(true);
+  expect(own.runtime.disk.contentOf(own.filesLike(/aside-5-/)[0]!).includes(rest)).toBe(true);
   own.append([batchOf()], 1);
   expect(await readAll((await own.restart('kill')).log)).toHaveLength(6);
+});
+
+test.each([
+  ['a leader', THIS_BROKER, 10, /\/lost-3-/],
+  ['a leader', THIS_BROKER, 6, /\/aside-3-/],
+  ['a follower', 'broker 2', 10, /\/lost-3-/],
+])(
+  '%s (%s) with the high watermark %i sets what no source has aside as %s',
+  async (_, leader, committed, name) => {
+    const [own, other] = await Promise.all([torn(10, 3, 6), torn(3)]);
+    own.leader = leader;
+    own.log.updateHighWatermark(committed);
+    await own.repairFrom(other.source);
+    expect(own.filesLike(/\.bytes$/)).toEqual([expect.stringMatching(name)]);
+  },
+);
+
+test.each([
+  ['valid batches behind a hole', 6, /\/lost-3-/],
+  ['a torn end', 10, /\/aside-3-/],
+])('an only copy sets %s aside at startup', async (_, holeEnd, name) => {
+  const before = await Replica.open();
+  before.append(BATCHES);
+  const { path } = before.placeOf(0);
+  const tear = () => before.runtime.disk.damage(path, 3 * SIZE, Buffer.alloc((holeEnd - 3) * SIZE, 0xff));
+  const own = await before.restart('kill', tear, undefined, { hasCopies: () => false });
+  expect([own.log.logEndOffset, own.filesLike(/\.bytes$/)]).toEqual([3, [expect.stringMatching(name)]]);
 });
 
 test('records of a former leader do not fill a range in which the next epoch began', async () => {
@@ -120,12 +147,12 @@ function refuseWrites({ runtime }: Replica, name: string): void {
 
 test('a truncation waits until the disk has room for the valid batches', async () => {
   const own = await torn(10, 3, 6);
-  refuseWrites(own, 'set-aside');
+  refuseWrites(own, '.bytes');
   await own.repairFrom();
   expect([...stateOf(own), own.reasons]).toEqual([10, 3, expect.stringContaining('free bytes')]);
   own.runtime.disk.fault = undefined;
   await own.pass(2_000);
-  expect([...stateOf(own), own.filesLike(/set-aside/).length]).toEqual([3, undefined, 1]);
+  expect([...stateOf(own), own.filesLike(/\.bytes$/).length]).toEqual([3, undefined, 1]);
 });
 
 test.each([
@@ -151,7 +178,7 @@ test('a read error costs the bytes that are set aside only its block', async () 
   own.runtime.disk.fault = (operation, _, bytes) =>
     operation === 'read' && bytes === rest.length ? { code: 'EIO' } : undefined;
   await own.repairFrom();
-  expect(own.filesLike(/set-aside/).map(path => own.runtime.disk.contentOf(path))).toEqual([rest]);
+  expect(own.filesLike(/\.bytes$/).map(path => own.runtime.disk.contentOf(path))).toEqual([rest]);
 });
 
 test('a range stays unsynced through a flush while the manifest cannot be written', async () => {

@@ -44,9 +44,8 @@ describe.each(['is local', 'is only in the tier'])('if the segment before %s, a 
     ['is missing', disk => disk.removeFileSync(INDEX)],
     ['has another producer', disk => disk.damage(INDEX, 9, Buffer.of(6))],
     ['has a first offset that is too high', disk => disk.damage(INDEX, 17, Buffer.of(3))],
+    ['has a first offset that is too low', disk => disk.damage(INDEX, 17, Buffer.of(0))],
   ];
-  if (place === 'is local')
-    changes.push(['has a first offset that is too low', disk => disk.damage(INDEX, 17, Buffer.of(0))]);
 
   test.each(changes)('that %s is put right before its copy', async (_, change) => {
     const tier = new FakeTier();
@@ -73,11 +72,4 @@ test('an index that cannot be read is rebuilt for its copy, also with repairs sw
   const options = { hasTier: true, mayRepair: () => false };
   const own = await before.restart('stop', () => disk.damage(INDEX, 0, Buffer.of(9)), CONFIG, options);
   expect((await copyOf(own, 3))!.indexes.transactions).toEqual(right);
-});
-
-test('an index of an earlier process is not copied while damage prevents its check', async () => {
-  const own = await (await filled()).restart('stop', undefined, CONFIG, { hasTier: true });
-  own.flip(0);
-  await own.scrub();
-  await expect(copyOf(own, 3)).rejects.toThrow('cannot be checked while the partition has corruption');
 });

@@ -309,43 +309,6 @@ describe('the log start of a tiered log', () => {
     expect([...starts(log), tierOf(log).hasAllEpochs]).toEqual([6, 6, true]);
   });
 
-  it.each([
-    ['local retention', 6],
-    ['a removal by hand', 0],
-  ])(
-    'shows %s after a crash, although the tier is off and the checkpoint is lost',
-    async (cause, deletedBelow) => {
-      const { log, runtime, tier } = await (cause === 'local retention' ? tiered() : filled());
-      await runtime.settle();
-      const disk = runtime.disk.clone();
-      for (const path of disk.paths()) if (/0[024]\.log/.test(path)) disk.removeFileSync(path);
-      disk.replaceFileSync(STARTS, Buffer.from('torn'));
-      const again = await open(
-        tier,
-        { ...log.config, remoteStorageEnable: false, remoteDeleteOnDisable: true },
-        disk,
-      );
-      again.log.cutter.dropRemotePartIfUntiered();
-      expect([again.log.logStartOffset, again.log.local.manifest.kept.deletedBelow]).toEqual([
-        6,
-        deletedBelow,
-      ]);
-    },
-  );
-
-  it.each(['running', 'stopped'])(
-    'rises only here if segments were removed before their upload, %s',
-    async state => {
-      const { log: before, runtime, tier } = await filled();
-      await before.cutter.persistLogStartOffset();
-      runtime.disk.removeFileSync(before.segments.first!.log.path);
-      const log = state === 'running' ? before : (await open(tier, {}, runtime.disk.clone())).log;
-      log.cutter.forgetRemovedSegments();
-      log.maybeIncrementLogStartOffset(2, 'the tier has no older segment', 'removal');
-      expect(log.local.manifest.kept.offsets).toEqual({ keptStart: 0, keptEnd: 2 });
-    },
-  );
-
   it('stays when the log is truncated below its local start, and the log begins again there', async () => {
     const { log } = await tiered();
     log.maybeIncrementLogStartOffset(1, 'DeleteRecords');
@@ -354,31 +317,7 @@ describe('the log start of a tiered log', () => {
   });
 });
 
-describe('records that are in the tier', () => {
-  it('stay on the disk too while another replica lacks them after a removal by hand', async () => {
-    const { log, manager, tier } = await filled();
-    const { kept } = log.local.manifest;
-    kept.learn({ keptStart: 0, keptEnd: 2 });
-    await tier.copy(log);
-    await manager.cleanupLogs();
-    expect(starts(log)).toEqual([0, 0]);
-    kept.onEqualStarts();
-    await manager.cleanupLogs();
-    expect(starts(log)).toEqual([0, 6]);
-  });
-});
-
 describe('a copy of a segment', () => {
-  it('waits for a repair if the next segment has gone with the manifest', async () => {
-    const before = await filled();
-    await closeManager(before);
-    const disk = before.runtime.disk.clone();
-    for (const path of disk.paths()) if (/02\.|manifest/.test(path)) disk.removeFileSync(path);
-    const { log } = await open(before.tier, {}, disk);
-    await expect(before.tier.copy(log)).rejects.toMatchObject({ code: Errors.CORRUPT_MESSAGE });
-    expect(log.damage.all).toMatchObject([{ kind: 'missing', firstOffset: 2, endOffset: 4 }]);
-  });
-
   it('has the bytes and the indexes of the files, and the epochs up to its end', async () => {
     const { log, runtime } = await filled();
     expect(

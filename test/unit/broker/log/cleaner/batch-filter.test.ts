@@ -227,7 +227,7 @@ describe('transactions in a compacted log', () => {
     const resumed = new CleanedTransactions(structuredClone(transactions.state));
     expect(resumed.onControlBatch(markerWith(ControlRecordType.ABORT))).toBe(false);
     expect(resumed.retained).toEqual([ABORTED]);
-    expect(resumed.state).toEqual({ aborted: [], ongoingAborted: [], ongoingCommitted: [], doubtful: [] });
+    expect(resumed.state).toEqual({ aborted: [], ongoingAborted: [], ongoingCommitted: [] });
   });
 
   it('keep a commit as long as one of their batches is there', () => {

@@ -1,12 +1,7 @@
-import { mkdtempSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import type { BrokerLogManagerOptions } from '../../../../../src/broker/log-features/broker-log-manager.ts';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { DirectoryLanes } from '../../../../../src/broker/log/disk/directory-lanes.ts';
-import { LogFile } from '../../../../../src/broker/log/segment/log-file.ts';
-import { NodeDisk } from '../../../../../src/common/runtime/node/disk/node-disk.ts';
 import { KafkaMetadataLog } from '../../../../../src/broker/server/quorum/kafka-metadata-log.ts';
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 import { MemoryFile } from '../../../../support/memory-disk.ts';
@@ -112,45 +107,5 @@ describe('an error of close() in the metadata log', () => {
     const log = openLog();
     failNextClose('/a');
     await expect(log.close()).rejects.toThrow('EIO');
-  });
-});
-
-describe.each([
-  ['evicted', 1, undefined],
-  ['parked', 8, 1],
-])('a file that another program replaces while it is %s', (_, maxOpenFiles, maxDescriptors) => {
-  function closedFile() {
-    const folder = mkdtempSync(join(tmpdir(), 'odradek-replaced-'));
-    const disk = new NodeDisk();
-    const lanes = new DirectoryLanes({ ...new ManualRuntime(), disk }, [folder], {
-      maxOpenFiles,
-      maxDescriptors,
-    });
-    const [file, other] = ['0.log', '1.log'].map(name => new LogFile(lanes, join(folder, name), false));
-    onTestFinished(() => {
-      if (file!.pinned) file!.unpin();
-      for (const each of [file, other]) each!.close();
-      lanes.close();
-      rmSync(folder, { recursive: true });
-    });
-    // A file that is not pinned would be closed instead of parked.
-    if (maxDescriptors !== undefined) file!.pin();
-    const write = () => file!.open().writeSync([Buffer.from('x')], 0);
-    write();
-    other!.open();
-    write();
-    other!.open().sizeSync();
-    const isOnExt4 = statfsSync(folder).type === 0xef53;
-    // Some file systems do not identify their files.
-    const isNoticed = isOnExt4 || file!.open().identity !== undefined;
-    other!.open().sizeSync();
-    return { path: file!.path, write, isNoticed };
-  }
-
-  test('is not written', () => {
-    const { path, write, isNoticed } = closedFile();
-    writeFileSync(`${path}.new`, 'y');
-    renameSync(`${path}.new`, path);
-    if (isNoticed) expect(write).toThrow(/ESTALE.*replaced/);
   });
 });

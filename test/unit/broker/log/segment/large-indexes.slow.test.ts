@@ -1,7 +1,5 @@
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { checkerOf } from '../../../../../src/broker/log-features/damage/log-checker.ts';
-import { TransactionAudit } from '../../../../../src/broker/log/audit/transaction-audit.ts';
 import { READ_ALLOWANCE_BYTES } from '../../../../../src/broker/log/disk/read-allowance.ts';
 import { MANIFEST } from '../../../../../src/broker/log/format/log-file-names.ts';
 import { runInTurns } from '../../../../../src/broker/log/segment/read-steps.ts';
@@ -265,19 +263,6 @@ describe('a segment with long indexes', () => {
     await closeManager(opened);
     await expectRightAt(await reopen(undefined, opened.runtime.disk), END + 2);
   });
-
-  it.each([9, 17, 25])(
-    'has a wrong byte %i of a late aborted transaction corrected by the audit',
-    async byte => {
-      const path = `${STEM}.txnindex`;
-      const at = 3_000 * 34 + byte;
-      const opened = await reopen(disk => disk.damage(path, at, Buffer.of(stored.contentOf(path)[at]! ^ 1)));
-      const { log, runtime } = opened;
-      const audit = new TransactionAudit(log.local);
-      await finished(opened, checkerOf(log).check(log.segments.active, 'scrub', undefined, audit));
-      expect(runtime.disk.contentOf(path).equals(stored.contentOf(path))).toBe(true);
-    },
-  );
 });
 
 describe('a transaction index that looks sound', () => {

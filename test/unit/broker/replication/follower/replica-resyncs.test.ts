@@ -240,60 +240,6 @@ describe('a replica that was away', () => {
   });
 });
 
-describe('a transaction whose commit marker is lost', () => {
-  it('can be aborted by a leader whose log ends before the loss', async () => {
-    const absence = new Absence();
-    await absence.cluster.start({ replicas: [1, 2, 3] });
-    absence.put('aborted', 'v', 7);
-    await absence.cluster.run(200);
-    const txn = { producerId: 7, firstOffset: 0, lostOffset: 1, endOffset: 2, hasEnded: true };
-    for (const id of [2, 3]) absence.cluster.broker(id).log.local.manifest.addDoubtful([txn]);
-    await absence.cluster.elect(2);
-    absence.put('other', 'v');
-    absence.end(7, false);
-    await absence.cluster.run(2_000);
-    for (const broker of [absence.leader, absence.away])
-      expect((await answersOf(broker)).values).toEqual({ other: 'v' });
-  });
-
-  it('stays committed in a follower and in another log directory, although an abort follows', async () => {
-    const absence = new Absence();
-    const { cluster } = absence;
-    cluster.repairPolicy = { hasCopies: () => false };
-    cluster.cleanerConfig = () => ({ ...CLEANER_CONFIG, threads: 0 });
-    absence.messages = 0;
-    await cluster.start({ replicas: [1, 3], isr: [1] });
-    const { leader, away } = absence;
-    absence.put('committed', 'v', 7);
-    leader.log.roll();
-    absence.end(7, true);
-    leader.log.roll();
-    absence.put('aborted', 'v', 7, 1);
-    absence.end(7, false);
-    void leader.log.flush().then(() => leader.logManager.environment.writeRecoveryPoints!('/data'));
-    await cluster.run(500);
-    await leader.crash();
-    for (const path of leader.disk.paths()) if (/0001\./.test(path)) leader.disk.removeFileSync(path);
-    await leader.start();
-    await cluster.publish();
-    await absence.comeBack();
-    leader.replicaManager.alterReplicaLogDir(TP, '/other');
-    await cluster.run(500);
-    expect(leader.log.logDirectory).toBe('/other');
-    cluster.cleanerConfig = () => ({ ...CLEANER_CONFIG, backoffMs: 100 });
-    for (const broker of [leader, away]) {
-      expect((await answersOf(broker)).values).toEqual({ committed: 'v' });
-      await absence.restart(broker);
-    }
-    await absence.comeBack();
-    await absence.compact();
-    for (const broker of [leader, away]) {
-      expect(broker.log.local.cleanerCheckpoint).toBeGreaterThan(3);
-      expect((await answersOf(broker)).values).toEqual({ committed: 'v', filler: 'x' });
-    }
-  });
-});
-
 describe('the new copy of a replica', () => {
   it('keeps the leader from removing more, and so never begins again', async () => {
     const absence = await new Absence().stayAway();
@@ -380,17 +326,4 @@ describe('the new copy of a replica', () => {
     expect(away.log.logDirectory).toBe('/other');
     await absence.expectHealed();
   });
-});
-
-it('a new copy of a replica that starts later lets the others keep their oldest records', async () => {
-  const absence = await new Absence().stayAway();
-  const { cluster, away } = absence;
-  // The state after a removal by hand that nothing could copy back.
-  away.log.local.manifest.kept.addRemoval(5);
-  away.log.maybeIncrementLogStartOffset(5, 'segments were removed by hand', 'removal');
-  await absence.comeBack();
-  expect([absence.resyncs > 0, absence.isInSync]).toEqual([true, true]);
-  await cluster.elect(3);
-  await cluster.run(2_000);
-  expect([1, 2, 3].map(id => cluster.broker(id).log.logStartOffset)).toEqual([0, 0, 5]);
 });

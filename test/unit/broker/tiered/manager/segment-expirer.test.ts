@@ -19,20 +19,6 @@ async function allRemote(): Promise<TieredCluster> {
 }
 
 describe('retention', () => {
-  test('leaves the segments that only a removal by hand has put below the start of the leader', async () => {
-    const cluster = await allRemote();
-    const { log } = cluster.broker(1);
-    log.local.manifest.kept.addRemoval(20);
-    log.maybeIncrementLogStartOffset(20, 'segments were removed by hand', 'removal');
-    await cluster.broker(2).crash();
-    await cluster.elect(1, [1]);
-    await cluster.rounds(5);
-    expect(cluster.finished).toEqual(['0-9', '10-19', '20-29']);
-    log.maybeIncrementLogStartOffset(20, 'DeleteRecords', 'request');
-    await cluster.rounds(5);
-    expect(cluster.finished).toEqual(['20-29']);
-  });
-
   test('by time moves the start of all replicas, and removes the objects', async () => {
     const cluster = await TieredCluster.open([1, 2], { localRetentionMs: 0, retentionMs: 2_000 });
     await cluster.writeSegments(2, [1, 2]);

@@ -1,12 +1,15 @@
 import { type LeaderEpoch, min64, type Offset } from '../../../common/base/int64.ts';
-import type { Removals, RemovalHistory } from '../../log/state/removal-history.ts';
-import type { UnifiedLog } from '../../log/unified-log.ts';
-import { surelyCleanOffset } from '../../log/producers/doubtful-transactions.ts';
+import type { Removals, RemovalHistory } from './removal-history.ts';
+import type { ProducerStateManager } from '../producers/producer-state-manager.ts';
+import type { LogState } from './log-state.ts';
+
+/** A leader that tells nothing has removed nothing at or above the fetch offset, or does not know. */
+export const NO_REMOVALS: Removals = { endOffset: 0, cleanOffset: 0, count: -1 };
 
 /** The properties of a follower's log that decide whether it can take the leader's next records. */
-type FollowerLog = Pick<UnifiedLog, 'logStartOffset' | 'logEndOffset'> & {
+type FollowerLog = Pick<LogState, 'logStartOffset' | 'logEndOffset'> & {
   readonly removals: Pick<RemovalHistory, 'cleanOffset' | 'confirmed'>;
-  readonly producerState: Pick<UnifiedLog['producerState'], 'firstUndecidedOffset'>;
+  readonly producerState: Pick<ProducerStateManager, 'firstUndecidedOffset'>;
 };
 
 /**
@@ -24,10 +27,26 @@ export function mayHaveMissed(log: FollowerLog, leaderEpoch: LeaderEpoch, leader
   return !isEmpty(log) && cleanOffset < leader.endOffset;
 }
 
+/**
+ * Call it before `log` takes records from this leader: it will lack the same tombstones and markers, and may lead later.
+ * Returns a promise if that must be stored first.
+ */
+export function noteRemovals(
+  log: FollowerLog & { readonly removals: RemovalHistory },
+  leaderEpoch: LeaderEpoch,
+  leader: Removals,
+): Promise<void> | undefined {
+  const { removals } = log;
+  removals.confirmed = { leaderEpoch, count: leader.count };
+  const endOffset = leader.endOffset > log.logEndOffset ? leader.endOffset : 0;
+  const cleanOffset = cleanOffsetFor(log, leader);
+  const isStored = endOffset <= removals.endOffset && cleanOffset === removals.cleanOffset;
+  return isStored ? undefined : removals.store(endOffset, cleanOffset);
+}
+
 /** The `RemovalHistory.cleanOffset` that `log` must have before it takes records from this leader. */
-export function cleanOffsetFor(log: FollowerLog, leader: Removals): Offset {
+function cleanOffsetFor(log: FollowerLog, { cleanOffset: ofLeader }: Removals): Offset {
   const { cleanOffset } = log.removals;
-  const ofLeader = surelyCleanOffset(leader.cleanOffset, leader.doubtful);
   if (cleanOffset > log.logEndOffset) return min64(cleanOffset, ofLeader);
   return isEmpty(log) && ofLeader > log.logEndOffset ? ofLeader : cleanOffset;
 }
