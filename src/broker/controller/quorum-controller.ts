@@ -39,13 +39,10 @@ import type {
   UpdateFeaturesRequest,
   UpdateFeaturesResponse,
 } from '../../common/protocol/messages/57-update-features.ts';
-import type { BrokerRegistrationRequest } from '../../common/protocol/messages/62-broker-registration.ts';
+import type { AssignmentWithLogs, RegistrationWithLogs } from '../../common/protocol/moved-replicas.ts';
 import type { BrokerHeartbeatRequest } from '../../common/protocol/messages/63-broker-heartbeat.ts';
 import type { ControllerRegistrationRequest } from '../../common/protocol/messages/70-controller-registration.ts';
-import type {
-  AssignReplicasToDirsRequest,
-  AssignReplicasToDirsResponse,
-} from '../../common/protocol/messages/73-assign-replicas-to-dirs.ts';
+import type { AssignReplicasToDirsResponse } from '../../common/protocol/messages/73-assign-replicas-to-dirs.ts';
 import type { Input } from '../../common/protocol/schema.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import type { LeaderAndEpoch } from '../raft/raft-client.ts';
@@ -182,7 +179,12 @@ export class QuorumController implements MetadataPublisher {
     const currentConfig = options.currentConfig ?? (() => config);
     this.longestLogs = new LongestLogs(runtime.clock, ownLogger, currentConfig, this.index, healing);
     const electionConfigs = this.electionConfigs();
-    this.replication = new ReplicationControlManager(electionConfigs, this.index);
+    this.replication = new ReplicationControlManager(electionConfigs, this.index, replica =>
+      this.writer.warnOfLoss(
+        'the only replica of a partition is on a new disk: unless it was copied there, its records are lost',
+        replica,
+      ),
+    );
     this.elections = new ElectionControlManager(electionConfigs, this.index);
     this.reassignments = new ReassignmentControlManager(electionConfigs, this.index);
     this.replacer = new ReplicaReplacer(runtime.clock, ownLogger.child('replacement'), {
@@ -348,7 +350,7 @@ export class QuorumController implements MetadataPublisher {
   }
 
   /** Resolves to the new broker epoch. */
-  registerBroker(request: BrokerRegistrationRequest): Promise<BrokerEpoch> {
+  registerBroker(request: RegistrationWithLogs): Promise<BrokerEpoch> {
     return this.writer.write('registerBroker', undefined, ({ image, nextOffset }) =>
       this.cluster.registerBroker(image, request, nextOffset, this.nowMs()),
     );
@@ -449,9 +451,7 @@ export class QuorumController implements MetadataPublisher {
     );
   }
 
-  assignReplicasToDirs(
-    request: AssignReplicasToDirsRequest,
-  ): Promise<Input<typeof AssignReplicasToDirsResponse>> {
+  assignReplicasToDirs(request: AssignmentWithLogs): Promise<Input<typeof AssignReplicasToDirsResponse>> {
     return this.writer.write('assignReplicasToDirs', undefined, ({ image }) =>
       this.replication.assignReplicasToDirs(image, request),
     );

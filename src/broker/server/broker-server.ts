@@ -1,10 +1,11 @@
 import type { CauseJournal } from '../../common/base/cause-journal.ts';
-import { type BrokerEpoch, min64 } from '../../common/base/int64.ts';
+import { min64 } from '../../common/base/int64.ts';
 import { LimitedLogger, type Logger } from '../../common/base/logger.ts';
 import { prepareCodecs } from '../../common/compression/codecs.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import { BrokerLogManager } from '../log-features/broker-log-manager.ts';
 import { cleanerConfigOf } from '../log/cleaner/cleaner-config.ts';
+import { readCleanStop, writeCleanStop } from '../log/directories/clean-stop-checkpoint.ts';
 import { BatchOffloader } from '../log/append/batch-offloader.ts';
 import { MetadataImage } from '../metadata/image/metadata-image.ts';
 import { ApiKeys } from '../../common/protocol/api-keys.ts';
@@ -19,6 +20,7 @@ import type { Runtime } from '../../common/runtime/runtime.ts';
 import { checkAdvertisedListeners } from './broker/advertised-listener-check.ts';
 import { AssignmentsManager } from './broker/assignments-manager.ts';
 import { AutoTopicCreator } from './broker/auto-topic-creator.ts';
+import { FoundLogs } from './broker/found-logs.ts';
 import { BrokerLifecycleManager } from './broker/broker-lifecycle-manager.ts';
 import { applyDynamicConfig } from './apply-dynamic-config.ts';
 import { BrokerMetadataPublisher } from './broker/broker-metadata-publisher.ts';
@@ -123,6 +125,8 @@ export class BrokerServer {
   private createdParts: LoadedBroker | undefined;
   /** Settles when the logs are loaded. They must not be closed before. */
   private loading: Promise<void> | undefined;
+  /** `undefined` until the logs are loaded. */
+  private found: FoundLogs | undefined;
   private stopping = false;
 
   constructor(
@@ -172,7 +176,6 @@ export class BrokerServer {
 
   /** Starts the broker. Resolves when the controller has unfenced it and requests are served. */
   async start(shared: SharedServer, controllerServer: ControllerServer | undefined): Promise<void> {
-    const { logManager } = this;
     const { runtime, logger, nodeId, staticConfig, dynamicConfig } = this.context;
     const features = this.features.all;
     // Load the codecs while the logs are loaded. Only the coordinators need them, which start later.
@@ -184,7 +187,7 @@ export class BrokerServer {
     if (this.stopping) return;
     this.metadata = () => shared.loader.image();
     applyDynamicConfig(logger, dynamicConfig, nodeId, this.metadata());
-    this.loading = logManager.startup();
+    this.loading = this.loadLogs();
     await this.loading;
     await codecsReady;
     await Promise.all(features.map(feature => feature.load?.()));
@@ -265,18 +268,31 @@ export class BrokerServer {
     await this.loading?.catch(() => {
       // The caller of {@link start} gets the error.
     });
-    const { previousBrokerEpoch } = this;
+    const { logManager } = this;
+    const { runtime, logger, staticConfig } = this.context;
     const brokerEpoch = this.parts?.lifecycle.brokerEpoch ?? -1;
     // If this process never registered, it has not changed the logs. Keep the broker epoch of the previous process
     // then.
-    await this.logManager.shutdown(brokerEpoch === -1 ? previousBrokerEpoch : brokerEpoch);
+    if (brokerEpoch === -1) await logManager.shutdown(this.found?.previousBrokerEpoch ?? -1);
+    else {
+      await logManager.shutdown(brokerEpoch, logDirs => {
+        const logs = [...logManager.allLogs].filter(log => logDirs.includes(log.logDirectory));
+        const { metadataLogDir } = staticConfig;
+        const own = staticConfig.logDirs.includes(metadataLogDir) ? [] : [metadataLogDir];
+        return writeCleanStop(runtime.disk, logger, [...logDirs, ...own], brokerEpoch, logs);
+      });
+    }
     this.parts = undefined;
   }
 
-  /** -1 after an unclean stop. A clean one counts as such if a log has lost committed records since. */
-  private get previousBrokerEpoch(): BrokerEpoch {
-    const { allLogs, previousBrokerEpoch } = this.logManager;
-    return [...allLogs].some(log => log.local.lacksCommittedRecords) ? -1 : previousBrokerEpoch;
+  private async loadLogs(): Promise<void> {
+    const { logManager } = this;
+    const { runtime, logger, nodeId, staticConfig } = this.context;
+    await logManager.startup();
+    const directories = new Set([staticConfig.metadataLogDir, ...logManager.onlineLogDirs]);
+    const lastStop = readCleanStop(runtime.disk, logger, directories);
+    this.found = new FoundLogs(logManager, lastStop, this.metadata(), nodeId);
+    await this.found.restoreOffsets();
   }
 
   private createLogManager(): BrokerLogManager {
@@ -342,7 +358,7 @@ export class BrokerServer {
       alterPartition: body =>
         controllerChannel.send(ALTER_PARTITION, body, { timeoutMs: ALTER_PARTITION_TIMEOUT_MS }),
       onDirectoryAssigned: (topicId, partition, directoryId) =>
-        assignments.assign(topicId, partition, directoryId),
+        assignments.assign(topicId, partition, directoryId, this.found!.has(topicId, partition)),
     });
     logManager.holds.push(retentionPauseHold(metadata));
     const core = { replicaManager, controllerChannel };
@@ -485,7 +501,8 @@ export class BrokerServer {
         rack: config.optionalString('broker.rack'),
         isMigratingZkBroker: false,
         logDirs: config.logDirs.flatMap(logDir => directoryIds.get(logDir) ?? []),
-        previousBrokerEpoch: this.previousBrokerEpoch,
+        previousBrokerEpoch: this.found!.previousBrokerEpoch,
+        intactLogs: this.found!.intactLogs,
       }),
       cordonedDirectories: () =>
         this.context.config().cordonedLogDirs.flatMap(logDir => directoryIds.get(logDir) ?? []),

@@ -12,6 +12,7 @@ import { checkRecordLevel, recordVersionAt } from '../../metadata/records/record
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { BrokerRegistrationRequest } from '../../../common/protocol/messages/62-broker-registration.ts';
 import type { ControllerRegistrationRequest } from '../../../common/protocol/messages/70-controller-registration.ts';
+import { isAmong, type RegistrationWithLogs } from '../../../common/protocol/moved-replicas.ts';
 import type { BrokerHeartbeatManager } from './broker-heartbeat-manager.ts';
 import {
   atomicResult,
@@ -54,7 +55,7 @@ export class ClusterControlManager {
    */
   registerBroker(
     image: MetadataImage,
-    request: BrokerRegistrationRequest,
+    request: RegistrationWithLogs,
     offset: Offset,
     nowMs: number,
     progress: ChangeProgress = new Map(),
@@ -78,7 +79,9 @@ export class ClusterControlManager {
     if (existing !== undefined && !sameLife) {
       // After an unclean shutdown, records that had not been flushed may be missing from the broker's disks.
       const isClean = request.previousBrokerEpoch === existing.epoch;
-      const change = isClean ? { brokerToRemove: brokerId } : { uncleanShutdown: brokerId };
+      const { intactLogs } = request;
+      const isIntact = isAmong(intactLogs?.brokerEpoch === existing.epoch ? intactLogs.topics : []);
+      const change = isClean ? { brokerToRemove: brokerId } : { uncleanShutdown: brokerId, isIntact };
       const step = this.replication.nextLeaderAndIsrUpdates(image, change, progress);
       records.push(...step.records);
       if (!step.isLast) {

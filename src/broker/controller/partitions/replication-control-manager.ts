@@ -16,10 +16,8 @@ import type {
   AlterPartitionRequest,
   AlterPartitionResponse,
 } from '../../../common/protocol/messages/56-alter-partition.ts';
-import type {
-  AssignReplicasToDirsRequest,
-  AssignReplicasToDirsResponse,
-} from '../../../common/protocol/messages/73-assign-replicas-to-dirs.ts';
+import type { AssignReplicasToDirsResponse } from '../../../common/protocol/messages/73-assign-replicas-to-dirs.ts';
+import { type AssignmentWithLogs, isAmong } from '../../../common/protocol/moved-replicas.ts';
 import { checkBrokerEpoch, checkDirectoryAssignment } from '../broker-checks.ts';
 import { type ControllerDecision, inSteps, PARTITIONS_PER_STEP } from '../controller-result.ts';
 import type { PartitionChangeBuilder } from './partition-change-builder.ts';
@@ -41,9 +39,13 @@ export interface BrokerStateChange {
   readonly brokerToAdd?: number;
   /** This broker stopped without flushing, or was unregistered: it leaves every ISR and ELR. */
   readonly uncleanShutdown?: number;
+  /** The replicas of `uncleanShutdown` that have lost nothing. They leave the ISR, and stay eligible. */
+  readonly isIntact?: (topicId: Uuid, partition: number) => boolean;
   /** Limits `brokerToRemove` to its replicas in these directories. */
   readonly directories?: ReadonlySet<Uuid>;
 }
+
+type OnReplicaLost = (replica: { topic: string; partition: number; brokerId: number }) => void;
 
 /** The progress of a stepwise change: for each visited topic, the next partition to process. */
 export type ChangeProgress = Map<Uuid, number>;
@@ -55,8 +57,14 @@ export type ChangeProgress = Map<Uuid, number>;
 export class ReplicationControlManager {
   private readonly configs: TopicElectionConfigs;
   private readonly index: PartitionIndex;
+  private readonly onOnlyReplicaLost: OnReplicaLost;
 
-  constructor(configs: TopicElectionConfigs, index: PartitionIndex) {
+  constructor(
+    configs: TopicElectionConfigs,
+    index: PartitionIndex,
+    onOnlyReplicaLost: OnReplicaLost = () => {},
+  ) {
+    this.onOnlyReplicaLost = onOnlyReplicaLost;
     this.configs = configs;
     this.index = index;
   }
@@ -102,9 +110,10 @@ export class ReplicationControlManager {
     const isActive = (id: number): boolean =>
       !isGone(id) && (id === brokerToAdd || image.cluster.isActive(id));
     const changes = new PartitionChanges(image, this.configs, { isActive });
-    const edit = (builder: PartitionChangeBuilder): void => {
+    const edit = (builder: PartitionChangeBuilder, topicId: Uuid, id: number): void => {
       if (brokerToRemove !== undefined || uncleanShutdown !== undefined) builder.removeFromIsr(isGone);
-      if (uncleanShutdown !== undefined) builder.withUncleanShutdown([uncleanShutdown]);
+      if (uncleanShutdown !== undefined && !change.isIntact?.(topicId, id))
+        builder.withUncleanShutdown([uncleanShutdown]);
     };
     for (const [topicId, ids] of index.partitionsOnBroker(brokerId)) {
       const topic = image.topics.topicById(topicId)!;
@@ -112,7 +121,8 @@ export class ReplicationControlManager {
       for (const id of ids) {
         if (id < next) continue;
         const partition = topic.partitions[id]!;
-        if (isConcerned(partition, change)) changes.change(topic, id, partition, edit);
+        if (isConcerned(partition, change))
+          changes.change(topic, id, partition, builder => edit(builder, topicId, id));
         if (changes.records.length < limit) continue;
         progress.set(topicId, id + 1);
         return changes.records;
@@ -192,11 +202,12 @@ export class ReplicationControlManager {
 
   /**
    * Records the log directories of a broker's replicas. Throws UNSUPPORTED_VERSION and STALE_BROKER_EPOCH. Errors per
-   * partition: UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER.
+   * partition: UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER; REPLICA_NOT_AVAILABLE for an empty
+   * replica that would lead in place of a lost one, until the partition has another leader.
    */
   assignReplicasToDirs(
     image: MetadataImage,
-    request: AssignReplicasToDirsRequest,
+    request: AssignmentWithLogs,
   ): ControllerDecision<{ readonly directories: AssignReplicasToDirsResponse['directories'] }> {
     checkDirectoryAssignment(image.features.metadataVersion);
     const directories = request.directories.map(({ id, topics }) => ({
@@ -216,6 +227,7 @@ export class ReplicationControlManager {
         })),
       ),
     );
+    const isFound = request.foundLogs ? isAmong(request.foundLogs) : undefined;
     const assignAll = (
       present: MetadataImage,
       part: Readonly<typeof assignments>,
@@ -224,44 +236,53 @@ export class ReplicationControlManager {
       const changes = new PartitionChanges(present, this.configs);
       for (const { directory, topicId, partitionIndex, answers } of part) {
         const topic = present.topics.topicById(topicId);
-        const errorCode = assignOne(changes, broker, topic, partitionIndex, directory);
+        const errorCode = this.assignOne(changes, broker, topic, partitionIndex, {
+          directory,
+          isFound: isFound?.(topicId, partitionIndex),
+        });
         answers.push({ partitionIndex, errorCode });
       }
       return changes.records;
     };
     return inSteps(image, assignments, assignAll, { directories });
   }
-}
 
-function assignOne(
-  changes: PartitionChanges,
-  broker: BrokerRegistration,
-  topic: TopicImage | undefined,
-  id: number,
-  directory: Uuid,
-): number {
-  const brokerId = broker.id;
-  if (topic === undefined) return Errors.UNKNOWN_TOPIC_ID;
-  const partition = changes.partition(topic, id);
-  if (partition === undefined) return Errors.UNKNOWN_TOPIC_OR_PARTITION;
-  const index = partition.replicas.indexOf(brokerId);
-  if (index < 0) return Errors.NOT_LEADER_OR_FOLLOWER;
-  const isOnline = isDirectoryOnline(broker, directory);
-  const before = partition.directories[index];
-  // A replica from a lost directory restarts empty, unless it is in the ISR: then it has already caught up.
-  const isEmpty =
-    before !== undefined &&
-    before !== directory &&
-    !partition.isr.includes(brokerId) &&
-    !isReservedDirectory(before) &&
-    !isDirectoryOnline(broker, before);
-  const edit = (builder: PartitionChangeBuilder): void => {
-    builder.withDirectory(brokerId, directory);
-    if (!isOnline) builder.removeFromIsr(replica => replica === brokerId);
-    if (isEmpty) builder.withEmptyReplica(brokerId);
-  };
-  changes.change(topic, id, partition, edit);
-  return Errors.NONE;
+  /** `isFound` is `undefined` if the broker does not tell. */
+  private assignOne(
+    changes: PartitionChanges,
+    broker: BrokerRegistration,
+    topic: TopicImage | undefined,
+    id: number,
+    { directory, isFound }: { readonly directory: Uuid; readonly isFound: boolean | undefined },
+  ): number {
+    const brokerId = broker.id;
+    if (topic === undefined) return Errors.UNKNOWN_TOPIC_ID;
+    const partition = changes.partition(topic, id);
+    if (partition === undefined) return Errors.UNKNOWN_TOPIC_OR_PARTITION;
+    const index = partition.replicas.indexOf(brokerId);
+    if (index < 0) return Errors.NOT_LEADER_OR_FOLLOWER;
+    const isOnline = isDirectoryOnline(broker, directory);
+    const before = partition.directories[index];
+    // A replica from a lost directory restarts empty, unless its folder was moved. If the folder lacks records, the
+    // broker's registration has taken the replica out of the ELR.
+    const isNew =
+      !isFound && before !== undefined && before !== directory && !isDirectoryOnline(broker, before);
+    if (isNew && isOnline && partition.replicas.length === 1)
+      this.onOnlyReplicaLost({ topic: topic.name, partition: id, brokerId });
+    // Without the ELR, the last member of the ISR stays in it. Only its lost directory keeps it from being elected.
+    const isLast = partition.leader === NO_LEADER && partition.isr.includes(brokerId);
+    if (isNew && isOnline && isFound === false && isLast && partition.replicas.length > 1)
+      return Errors.REPLICA_NOT_AVAILABLE;
+    // A member of the ISR has caught up already.
+    const isEmpty = isNew && !isReservedDirectory(before) && !partition.isr.includes(brokerId);
+    const edit = (builder: PartitionChangeBuilder): void => {
+      builder.withDirectory(brokerId, directory);
+      if (!isOnline) builder.removeFromIsr(replica => replica === brokerId);
+      if (isEmpty) builder.withEmptyReplica(brokerId);
+    };
+    changes.change(topic, id, partition, edit);
+    return Errors.NONE;
+  }
 }
 
 function isConcerned(partition: PartitionRegistration, change: BrokerStateChange): boolean {

@@ -1,7 +1,6 @@
 import { invariant } from '../../../common/base/assert.ts';
 import { add64, type LeaderEpoch, max64, type Offset, sub64 } from '../../../common/base/int64.ts';
 import type { LogFields, Logger } from '../../../common/base/logger.ts';
-import { isDirectoryOnline } from '../../metadata/image/broker-registration.ts';
 import { MetadataDelta } from '../../metadata/image/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { MetadataRecord, MetadataRecordOf } from '../../metadata/records/metadata-record.ts';
@@ -227,7 +226,7 @@ export class ControllerLogWriter {
       let image = imageUpTo(expected);
       for (const record of batch) {
         checkRecordLevel(record, image.features.metadataVersion);
-        if (record.type === 'PartitionChangeRecord') this.warnOfLoss(record, state.image);
+        if (record.type === 'PartitionChangeRecord') this.checkElection(record, state.image);
       }
       const lastOffset = this.schedule(state, batch.map(encodeMetadataRecord));
       invariant(lastOffset >= expected, 'M6', () => `records ended at ${lastOffset}, before ${expected}`);
@@ -245,29 +244,21 @@ export class ControllerLogWriter {
     state.nextOffset = max64(state.nextOffset, this.log.logEndOffset());
   }
 
-  /** An only replica is elected uncleanly after each crash. It counts only if it has lost its log directory. */
-  private warnOfLoss({ data }: MetadataRecordOf<'PartitionChangeRecord'>, before: MetadataImage): void {
+  /** Logs a change that may lose records, and counts it as an unclean election. */
+  warnOfLoss(message: string, fields: LogFields): void {
+    this.activity.uncleanElections++;
+    this.logger.warn(message, fields);
+  }
+
+  /** An only replica is elected uncleanly after each crash. That does not count. */
+  private checkElection({ data }: MetadataRecordOf<'PartitionChangeRecord'>, before: MetadataImage): void {
     const { topicId, partitionId: partition, leader } = data;
     const topic = before.topics.topicById(topicId);
     const old = topic?.partitions[partition];
-    if (topic === undefined || old === undefined) return;
-    const warn = (message: string, fields: LogFields): void => {
-      this.activity.uncleanElections++;
-      this.logger.warn(message, { topic: topic.name, partition, ...fields });
-    };
-    if ((data.replicas ?? old.replicas).length > 1) {
-      if (data.leaderRecoveryState === LeaderRecoveryState.RECOVERING && leader >= 0)
-        warn('elected a leader that may lack records: those that only others have are lost', { leader });
-      return;
-    }
-    const broker = old.replicas.length === 1 ? before.cluster.broker(old.replicas[0]!) : undefined;
-    const [directory] = data.directories ?? [];
-    if (broker === undefined || directory === undefined) return;
-    if (!isDirectoryOnline(broker, old.directories[0]!) && isDirectoryOnline(broker, directory))
-      warn(
-        'the only replica of a partition is on a new disk: unless it was copied there, its records are lost',
-        { brokerId: broker.id },
-      );
+    if (topic === undefined || old === undefined || (data.replicas ?? old.replicas).length < 2) return;
+    if (data.leaderRecoveryState !== LeaderRecoveryState.RECOVERING || leader < 0) return;
+    const message = 'elected a leader that may lack records: those that only others have are lost';
+    this.warnOfLoss(message, { topic: topic.name, partition, leader });
   }
 
   private schedule(state: MutableState, values: readonly Buffer[]): Offset {

@@ -37,6 +37,8 @@ export class LogDirectory {
   readonly space: LogDirSpace;
   /** Whether the clean-shutdown marker was found at start. */
   hadCleanShutdown = false;
+  /** Whether this process has closed all logs of the directory, and has written the marker. */
+  hasStoppedCleanly = false;
   /** The broker epoch in the clean-shutdown marker; -1 if there was no marker. */
   cleanShutdownBrokerEpoch: BrokerEpoch = -1;
   /** The exact high watermarks in the clean-shutdown marker, by partition: see `UnifiedLog.isHighWatermarkExact`. */
@@ -266,7 +268,10 @@ export class LogDirectory {
     const list = exact.length === 0 ? '' : `,"exactHighWatermarks":{${exact.join()}}`;
     const content = Buffer.from(`{"version":0,"brokerEpoch":${brokerEpoch}${list}}`);
     const marker = new ReplacedFile(this.disk, `${this.path}/${CLEAN_SHUTDOWN_FILE}`);
-    return marker.replace(() => ({ content, onReplaced() {} }));
+    const onReplaced = (): void => {
+      this.hasStoppedCleanly = true;
+    };
+    return marker.replace(() => ({ content, onReplaced }));
   }
 
   release(): void {

@@ -686,20 +686,22 @@ export class LogManager {
 
   /**
    * Closes all logs and writes the checkpoints. If all of that succeeds, writes the clean-shutdown marker with
-   * `brokerEpoch`. Releases the locks at the end.
+   * `brokerEpoch`. `onClosed` gets the log directories that have a marker. Releases the locks at the end.
    */
-  async shutdown(brokerEpoch: BrokerEpoch = -1): Promise<void> {
+  async shutdown(
+    brokerEpoch: BrokerEpoch = -1,
+    onClosed?: (logDirs: readonly string[]) => Promise<void>,
+  ): Promise<void> {
     if (this.stopped) return;
     this.stopped = true;
     this.scheduler.shutdown();
     await this.stopWork();
+    const { all, online } = this.directories;
     await Promise.all(
-      this.directories.all.map(async directory => {
-        if (directory.isLocked && !directory.state.isOffline)
-          await this.closeDirectory(directory, brokerEpoch);
-        directory.release();
-      }),
+      online.filter(each => each.isLocked).map(each => this.closeDirectory(each, brokerEpoch)),
     );
+    await onClosed?.(all.filter(each => each.hasStoppedCleanly).map(each => each.path));
+    for (const directory of all) directory.release();
     this.disk.close();
   }
 

@@ -5,16 +5,14 @@ import type { MetadataDelta } from '../../metadata/image/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/loader/metadata-publisher.ts';
 import { Errors, errorName } from '../../../common/protocol/errors.ts';
-import {
-  AssignReplicasToDirsRequest,
-  AssignReplicasToDirsResponse,
-} from '../../../common/protocol/messages/73-assign-replicas-to-dirs.ts';
+import { AssignReplicasToDirsResponse } from '../../../common/protocol/messages/73-assign-replicas-to-dirs.ts';
+import { AssignmentWithLogs, replicasByTopic } from '../../../common/protocol/moved-replicas.ts';
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
 import { groupBy } from '../../../common/base/collections/lists.ts';
 
 const ASSIGN_REPLICAS_TO_DIRS = {
-  request: AssignReplicasToDirsRequest,
+  request: AssignmentWithLogs,
   response: AssignReplicasToDirsResponse,
 };
 
@@ -29,6 +27,7 @@ interface Assignment {
   readonly topicId: Uuid;
   readonly partition: number;
   readonly directoryId: Uuid;
+  readonly isFound: boolean;
 }
 
 /** Error codes that end an assignment: the controller has decided, or the replica no longer exists. */
@@ -81,9 +80,9 @@ export class AssignmentsManager implements MetadataPublisher {
     this.sendLater(LINGER_MS);
   }
 
-  /** Reports that a replica is now in the given log directory. */
-  assign(topicId: Uuid, partition: number, directoryId: Uuid): void {
-    this.waiting.set(keyOf(topicId, partition), { topicId, partition, directoryId });
+  /** Reports that a replica is now in the given log directory. `isFound`: the broker has not created its log anew. */
+  assign(topicId: Uuid, partition: number, directoryId: Uuid, isFound = false): void {
+    this.waiting.set(keyOf(topicId, partition), { topicId, partition, directoryId, isFound });
     this.sendLater(LINGER_MS);
   }
 
@@ -109,7 +108,8 @@ export class AssignmentsManager implements MetadataPublisher {
     }
     const batch = [...this.waiting.values()].slice(0, BATCH_MAX);
     this.inFlight = true;
-    const request = { brokerId: this.brokerId, brokerEpoch, directories: directoriesOf(batch) };
+    const foundLogs = replicasByTopic(batch.filter(each => each.isFound));
+    const request = { brokerId: this.brokerId, brokerEpoch, directories: directoriesOf(batch), foundLogs };
     this.channel.send(ASSIGN_REPLICAS_TO_DIRS, request, { timeoutMs: SEND_TIMEOUT_MS }).then(
       ({ errorCode, directories }) => {
         if (errorCode !== Errors.NONE) {
@@ -119,7 +119,7 @@ export class AssignmentsManager implements MetadataPublisher {
         for (const { id, topics } of directories) {
           for (const { topicId, partitions } of topics) {
             for (const { partitionIndex, errorCode: code } of partitions) {
-              if (SETTLED.has(code)) this.settle(topicId, partitionIndex, id);
+              this.onAnswer(keyOf(topicId, partitionIndex), id, code);
             }
           }
         }
@@ -129,10 +129,12 @@ export class AssignmentsManager implements MetadataPublisher {
     );
   }
 
-  /** Removes a confirmed assignment, unless the replica was moved again meanwhile. */
-  private settle(topicId: Uuid, partition: number, directoryId: Uuid): void {
-    const key = keyOf(topicId, partition);
-    if (this.waiting.get(key)?.directoryId === directoryId) this.waiting.delete(key);
+  /** Ends a settled assignment, unless the replica was moved again meanwhile. A refused one goes to the end. */
+  private onAnswer(key: string, directoryId: Uuid, errorCode: number): void {
+    const assignment = this.waiting.get(key);
+    if (assignment?.directoryId !== directoryId) return;
+    this.waiting.delete(key);
+    if (!SETTLED.has(errorCode)) this.waiting.set(key, assignment);
   }
 
   private done(problem: string | undefined): void {

@@ -6,10 +6,7 @@ import { MetadataImage } from '../../metadata/image/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/loader/metadata-publisher.ts';
 import { metadataVersionSupports } from '../../metadata/metadata-version.ts';
 import { Errors, errorName, KafkaError } from '../../../common/protocol/errors.ts';
-import {
-  BrokerRegistrationRequest,
-  BrokerRegistrationResponse,
-} from '../../../common/protocol/messages/62-broker-registration.ts';
+import { BrokerRegistrationResponse } from '../../../common/protocol/messages/62-broker-registration.ts';
 import {
   type HealthAdvice,
   type HealthReport,
@@ -18,18 +15,19 @@ import {
   type LogEnd,
   type WantedLog,
 } from '../../../common/protocol/broker-health.ts';
+import { RegistrationWithLogs } from '../../../common/protocol/moved-replicas.ts';
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
 import { PredecessorSession } from './predecessor-session.ts';
 
-const BROKER_REGISTRATION = { request: BrokerRegistrationRequest, response: BrokerRegistrationResponse };
+const BROKER_REGISTRATION = { request: RegistrationWithLogs, response: BrokerRegistrationResponse };
 const BROKER_HEARTBEAT = { request: HeartbeatWithReport, response: HeartbeatWithAdvice };
 
 export interface BrokerLifecycleOptions {
   readonly brokerId: number;
   readonly clusterId: string;
   /** Returns the registration request. Called for each attempt. */
-  readonly registration: () => BrokerRegistrationRequest;
+  readonly registration: () => RegistrationWithLogs;
   /** Returns the ids of the log directories that get no new partitions at present. */
   readonly cordonedDirectories: () => readonly Uuid[];
   /** Whether the active controller supports cordoned directories in heartbeats. */

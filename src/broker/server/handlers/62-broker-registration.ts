@@ -1,7 +1,5 @@
-import {
-  BrokerRegistrationRequest,
-  BrokerRegistrationResponse,
-} from '../../../common/protocol/messages/62-broker-registration.ts';
+import { BrokerRegistrationResponse } from '../../../common/protocol/messages/62-broker-registration.ts';
+import { RegistrationWithLogs } from '../../../common/protocol/moved-replicas.ts';
 import { defineControllerHandler } from './handler.ts';
 
 /**
@@ -9,7 +7,7 @@ import { defineControllerHandler } from './handler.ts';
  * epoch, which shows a clean shutdown; v4 features from level 0.
  */
 export const brokerRegistration = defineControllerHandler({
-  request: BrokerRegistrationRequest,
+  request: RegistrationWithLogs,
   response: BrokerRegistrationResponse,
   authorize: ['ClusterAction Cluster'],
   async handle(_context, request, { controller }) {

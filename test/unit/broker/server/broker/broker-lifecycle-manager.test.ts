@@ -5,7 +5,7 @@ import { MetadataDelta } from '../../../../../src/broker/metadata/image/metadata
 import { MetadataImage } from '../../../../../src/broker/metadata/image/metadata-image.ts';
 import { metadataRecord } from '../../../../../src/broker/metadata/records/metadata-record.ts';
 import { Errors, KafkaError } from '../../../../../src/common/protocol/errors.ts';
-import { BrokerRegistrationRequest } from '../../../../../src/common/protocol/messages/62-broker-registration.ts';
+import { RegistrationWithLogs } from '../../../../../src/common/protocol/moved-replicas.ts';
 import type { BrokerHeartbeatRequest } from '../../../../../src/common/protocol/messages/63-broker-heartbeat.ts';
 import { BrokerLifecycleManager } from '../../../../../src/broker/server/broker/broker-lifecycle-manager.ts';
 import type { BrokerToControllerChannel } from '../../../../../src/broker/server/broker/broker-to-controller-channel.ts';
@@ -68,7 +68,7 @@ beforeEach(() => {
   const channel = {
     send: ({ request }: { request: unknown }, body: unknown) =>
       new Promise((resolve, reject) => {
-        if (request === BrokerRegistrationRequest) {
+        if (request === RegistrationWithLogs) {
           registrations.push({
             resolve: brokerEpoch => resolve({ errorCode: Errors.NONE, brokerEpoch }),
             refuse: errorCode => resolve({ errorCode, brokerEpoch: -1 }),
