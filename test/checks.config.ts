@@ -53,6 +53,17 @@ export default defineConfig({
           ...patience,
         },
       },
+      {
+        test: {
+          name: 'routine',
+          include: ['test/routine/**/*.check.ts'],
+          // The seeds mostly wait, so several run side by side.
+          maxConcurrency: 3,
+          sequence: { groupOrder: 2 },
+          ...QUICK_LOADING,
+          ...patience,
+        },
+      },
     ],
   },
 });

@@ -38,12 +38,13 @@ export class Ledger {
   private readonly bootstrap: string;
   private readonly writer: RunningCommand;
   private readonly reader: TopicReader;
+  private readonly readers: TopicReader[] = [];
   private readonly failures: string[] = [];
 
-  private constructor(program: string, bootstrap: string) {
+  private constructor(program: string, bootstrap: string, pauseMs: number) {
     this.program = program;
     this.bootstrap = bootstrap;
-    this.writer = start(program, ['write', bootstrap, LEDGER_TOPIC, `${PARTITIONS}`], words => {
+    this.writer = start(program, ['write', bootstrap, LEDGER_TOPIC, `${PARTITIONS}`, `${pauseMs}`], words => {
       const [outcome, number, failure] = words;
       this.outcomes.set(Number(number), outcome as TransactionOutcome);
       if (outcome === 'committed') this.lastCommitted = Number(number);
@@ -52,17 +53,29 @@ export class Ledger {
     this.reader = this.read(LEDGER_TOPIC);
   }
 
-  /** Returns when a few transactions have ended, an aborted one among them. */
-  static async start(cluster: ClusterProcess, assignments: readonly (readonly number[])[]): Promise<Ledger> {
+  /** Returns when a few transactions have ended, an aborted one among them. `pauseMs` lies between two of them. */
+  static async start(
+    cluster: ClusterProcess,
+    assignments: readonly (readonly number[])[],
+    pauseMs = 100,
+  ): Promise<Ledger> {
     await createTopic(cluster, { name: LEDGER_TOPIC, partitions: PARTITIONS, assignments });
-    const ledger = new Ledger(await buildFranzGo('ledger'), cluster.bootstrap);
+    const ledger = new Ledger(await buildFranzGo('ledger'), cluster.bootstrap, pauseMs);
     await waitUntil('the first transactions', () => ledger.hasShown(3));
     return ledger;
   }
 
   /** Starts another reader of any topic. */
   read(topic: string, isolation: Isolation = 'read_committed'): TopicReader {
-    return new TopicReader(this.program, { bootstrap: this.bootstrap, topic, isolation });
+    const reader = new TopicReader(this.program, { bootstrap: this.bootstrap, topic, isolation });
+    this.readers.push(reader);
+    return reader;
+  }
+
+  /** Kills the writer and all readers. */
+  abandon(): void {
+    this.writer.child.kill('SIGKILL');
+    for (const reader of this.readers) reader.stop();
   }
 
   /** Whether the reader has got transaction `number`, or a later one, from every partition. */
@@ -97,5 +110,5 @@ export class Ledger {
 
 function start(program: string, args: string[], onWords: (words: string[]) => void): RunningCommand {
   const onLine = (line: string) => onWords(line.split('\t'));
-  return startCommand(program, args, { keepInputOpen: true, timeoutMs: 600_000, onLine });
+  return startCommand(program, args, { keepInputOpen: true, timeoutMs: 900_000, onLine });
 }

@@ -119,12 +119,16 @@ export class RestoreSite {
 
 /** The paths of the files under a directory that a broker may be changing, sorted. */
 export function filesIn(directory: string): string[] {
-  if (!existsSync(directory)) return [];
-  return readdirSync(directory, { withFileTypes: true })
-    .flatMap(entry =>
-      entry.isDirectory() ? filesIn(join(directory, entry.name)) : [join(directory, entry.name)],
-    )
-    .sort();
+  try {
+    return readdirSync(directory, { withFileTypes: true })
+      .flatMap(entry =>
+        entry.isDirectory() ? filesIn(join(directory, entry.name)) : [join(directory, entry.name)],
+      )
+      .sort();
+  } catch (error) {
+    if (existsSync(directory)) throw error;
+    return [];
+  }
 }
 
 /** The name and a hash of each file under a directory. */

@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { fetchPrometheus } from '../support/client-tools.ts';
@@ -18,8 +18,10 @@ export class Prometheus {
   readonly alerts = new Map<string, string>();
   private readonly process: RunningCommand;
   private readonly port: number;
+  private readonly directory: string;
 
-  private constructor(process: RunningCommand, port: number) {
+  private constructor(process: RunningCommand, port: number, directory: string) {
+    this.directory = directory;
     this.process = process;
     this.port = port;
   }
@@ -28,14 +30,16 @@ export class Prometheus {
     const program = join(await fetchPrometheus(), 'prometheus');
     const [port] = await freePorts(1);
     const configuration = {
+      global: { evaluation_interval: '2s' },
       rule_files: [join(projectRoot, 'config/prometheus-rules.yml')],
-      scrape_configs: jobs.map(({ name, intervalMs, ports }) => ({
+      scrape_configs: jobs.map(({ name, intervalMs }) => ({
         job_name: name,
         scrape_interval: `${intervalMs}ms`,
-        static_configs: [{ targets: ports.map(each => `127.0.0.1:${each}`) }],
+        file_sd_configs: [{ files: [`${name}.json`], refresh_interval: '2s' }],
       })),
     };
     mkdirSync(directory);
+    for (const { name, ports } of jobs) writeTargets(directory, name, ports);
     // JSON is YAML.
     writeFileSync(join(directory, 'prometheus.yml'), JSON.stringify(configuration));
     const args = [
@@ -47,6 +51,7 @@ export class Prometheus {
     const prometheus = new Prometheus(
       startCommand(program, args, { cwd: directory, timeoutMs: 900_000 }),
       port!,
+      directory,
     );
     type Rules = { groups: { rules: { name: string; query: string }[] }[] };
     const read = async () => (await prometheus.ask<Rules>('rules')).groups.flatMap(({ rules }) => rules);
@@ -62,6 +67,18 @@ export class Prometheus {
   async close(): Promise<void> {
     this.process.child.kill('SIGKILL');
     await this.process.result.catch(() => {});
+  }
+
+  /** Replaces the ports of a job. Prometheus follows within a few seconds. */
+  setPorts(job: string, ports: readonly number[]): void {
+    writeTargets(this.directory, job, ports);
+  }
+
+  /** The labels of each series that `expression` has at a time. */
+  async series(expression: string, timeMs: number): Promise<Record<string, string>[]> {
+    const path = `query?time=${timeMs / 1000}&query=${encodeURIComponent(expression)}`;
+    const { result } = await this.ask<{ result: { metric: Record<string, string> }[] }>(path);
+    return result.map(({ metric }) => metric);
   }
 
   /** The alerts among `names` whose expression is true. */
@@ -88,8 +105,7 @@ export class Prometheus {
   }
 
   private async count(expression: string, timeMs: number): Promise<number> {
-    const path = `query?time=${timeMs / 1000}&query=${encodeURIComponent(expression)}`;
-    return (await this.ask<{ result: unknown[] }>(path)).result.length;
+    return (await this.series(expression, timeMs)).length;
   }
 
   private async ask<Data>(path: string): Promise<Data> {
@@ -98,4 +114,10 @@ export class Prometheus {
     if (!response.ok) throw new Error(`${path}: ${text}`);
     return (JSON.parse(text) as { data: Data }).data;
   }
+}
+
+function writeTargets(directory: string, job: string, ports: readonly number[]): void {
+  const path = join(directory, `${job}.json`);
+  writeFileSync(`${path}.new`, JSON.stringify([{ targets: ports.map(port => `127.0.0.1:${port}`) }]));
+  renameSync(`${path}.new`, path);
 }

@@ -1,9 +1,10 @@
 // Writes numbered transactions with franz-go, or reads a topic from its beginning, until standard input ends.
 //
-//	write BOOTSTRAP TOPIC PARTITIONS
+//	write BOOTSTRAP TOPIC PARTITIONS PAUSE_MS
 //
-// Transaction n writes the value n to each partition. Every third one is aborted after its records were acknowledged.
-// The last one is always committed. Prints "committed N", "aborted N", or "unknown N REASON" if the commit failed.
+// Transaction n writes the key and value n to each partition, so compaction keeps it. Every third one is aborted after
+// its records were acknowledged. The last one is always committed.
+// Prints "committed N", "aborted N", or "unknown N REASON" if the commit failed.
 //
 //	read BOOTSTRAP TOPIC read_committed|read_uncommitted
 //
@@ -59,10 +60,12 @@ func main() {
 	}
 	partitions, err := strconv.Atoi(os.Args[4])
 	check(err)
-	write(running, os.Args[3], partitions)
+	pauseMs, err := strconv.Atoi(os.Args[5])
+	check(err)
+	write(running, os.Args[3], partitions, time.Duration(pauseMs)*time.Millisecond)
 }
 
-func write(running context.Context, topic string, partitions int) {
+func write(running context.Context, topic string, partitions int, between time.Duration) {
 	var client *kgo.Client
 	for number := 0; ; number++ {
 		if client == nil {
@@ -87,7 +90,7 @@ func write(running context.Context, topic string, partitions int) {
 		if isLast && outcome == "committed" {
 			return
 		}
-		time.Sleep(pause)
+		time.Sleep(between)
 	}
 }
 
@@ -100,7 +103,8 @@ func transact(client *kgo.Client, number, partitions int, commit bool) (string, 
 	}
 	answers := make(chan error, partitions)
 	for partition := 0; partition < partitions; partition++ {
-		record := &kgo.Record{Partition: int32(partition), Value: []byte(strconv.Itoa(number))}
+		text := []byte(strconv.Itoa(number))
+		record := &kgo.Record{Partition: int32(partition), Key: text, Value: text}
 		client.Produce(ctx, record, func(_ *kgo.Record, err error) { answers <- err })
 	}
 	for partition := 0; partition < partitions; partition++ {
