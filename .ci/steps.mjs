@@ -59,6 +59,9 @@ const GATE_SIMULATION_SEEDS = 10;
 const FULL_SIMULATION_SEEDS = 40;
 const TIERED_SIMULATION_SEEDS = 100;
 const REPLACEMENT_SEEDS = 15;
+const ROUTINE_SIMULATION_SEEDS = 60;
+const MONTH_PARTS = 3;
+const MONTHS = 20;
 const GATE_BACKUP_SEEDS = 4;
 const FULL_BACKUP_SEEDS = 60;
 
@@ -241,6 +244,27 @@ const FULL = [
       env: { QUICK: '1' },
     }),
   },
+  ...Array.from({ length: MONTH_PARTS }, (_, index) => {
+    const [first, end] = [index, index + 1].map(part => Math.round((part * MONTHS) / MONTH_PARTS));
+    const paths = ['test/routine/'];
+    return {
+      name: `routine-${index + 1}`,
+      shardOf: 'routine',
+      summary: `${MONTHS} seeds of a month of routine events, with real clients (part ${index + 1} of ${MONTH_PARTS})`,
+      limitMinutes: 20,
+      needsRoot: INSTALLS,
+      concerns: [
+        ...BROKER,
+        ...programs('nodes', 'tools'),
+        ...DRIVERS,
+        ...tests('routine', 'reliability', 'tiered'),
+        'config/prometheus-rules.yml',
+      ],
+      checks: { paths },
+      run: (run, seed) =>
+        checks({ paths, env: { SEED: `${seed + first}`, SEEDS: `${end - first}` } }).run(run, seed),
+    };
+  }),
   {
     name: 'migration',
     summary: 'a cluster of Apache Kafka moves to Odradek and back under load, in two scenarios',
@@ -335,6 +359,13 @@ const FULL = [
     limitMinutes: 20,
     concerns: [...BROKER, ...tests('simulation')],
     run: (run, seed) => simulate(run, seed, TIERED_SIMULATION_SEEDS, '--tiered'),
+  },
+  {
+    name: 'routine-simulation',
+    summary: `${ROUTINE_SIMULATION_SEEDS} seeds of the simulator with routine events only, which must leave nothing behind`,
+    limitMinutes: 20,
+    concerns: [...BROKER, ...tests('simulation', 'routine')],
+    run: (run, seed) => simulate(run, seed, ROUTINE_SIMULATION_SEEDS, '--routine'),
   },
   {
     name: 'backup-simulation',

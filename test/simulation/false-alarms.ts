@@ -21,7 +21,7 @@ export class FalseAlarms {
   constructor(world: World) {
     this.world = world;
     this.random = world.randomFor('false alarms');
-    this.isActive = this.random.chance(1 / 3);
+    this.isActive = this.random.chance(1 / 3) && world.options.isRoutine !== true;
     world.onNodeChange((node, change) => {
       if (change === 'damaged') this.damaged.add(node.id);
       if (change === 'wiped') this.damaged.delete(node.id);

@@ -45,6 +45,8 @@ export function beginLongAbsence(world: World, random: SimRandom, steps: Scenari
   const absence = absenceIn(world, { topic: random.pick([COMPACTED_TOPIC, CHANGELOG_TOPIC]), partition: 0 });
   if (absence === undefined) return undefined;
   const { where, follower } = absence;
+  // A broken link is no routine.
+  if (world.options.isRoutine === true && isNeededVoter(world, follower)) return undefined;
   const end = logOn(follower, where)!.logEndOffset;
   const comeBack = sendAway(world, random, steps, absence);
   steps.soon(() => {
@@ -94,11 +96,17 @@ export function beginFalseRemoval(world: World, random: SimRandom, steps: Scenar
   return AWAY_MS + 2 * COPY_MS;
 }
 
+function isNeededVoter({ nodes }: World, { isController }: ClusterNode): boolean {
+  return isController && nodes.filter(node => node.isController).length < 3;
+}
+
 /** Returns the function that ends the absence. */
 function sendAway(world: World, random: SimRandom, steps: ScenarioSteps, absence: Absence): () => void {
   const { where, leader, follower } = absence;
-  const isNeeded = follower.isController && world.nodes.filter(node => node.isController).length < 3;
-  const how = isNeeded ? 'cut off' : random.pick(['cut off', 'frozen', 'dead'] as const);
+  const ways = ['cut off', 'frozen', 'dead'] as const;
+  const how = isNeededVoter(world, follower)
+    ? 'cut off'
+    : random.pick(world.options.isRoutine === true ? ways.slice(1) : ways);
   world.note(
     `${follower.process.name} is ${how} while ${leader.process.name} leads ${where.topic}-${where.partition}`,
   );
@@ -135,6 +143,7 @@ function troubleCopy(
     else if (trouble === 'crashAtSwap') crashSoon(world, random, steps, follower);
     else if (trouble === 'killLeader') steps.endProcess(leader, random.scaled(100, 2_000), 'kill');
     else if (trouble === 'moveLeader' && successor !== undefined) moveLeader(world, steps, where, successor);
+    else if (trouble === 'awayAgain' && world.options.isRoutine === true) steps.pause(follower);
     else if (trouble === 'awayAgain') steps.blockBoth(leader.host, follower.host);
     steps.later(random.scaled(300, COPY_MS), () => steps.finish());
     return true;

@@ -6,6 +6,8 @@ import { FalseAlarms } from './false-alarms.ts';
 import { Faults } from './faults.ts';
 import { drawReplacementOptions } from './replacement/replacement-options.ts';
 import { withReplacementProbe } from './replacement/replacement-probe.ts';
+import { drawRoutineOptions } from './routine/routine-options.ts';
+import { withRoutineEnd } from './routine/routine-workload.ts';
 import { SimRandom } from './sim-random.ts';
 import type { Violation, Workload } from './simulation-types.ts';
 import { drawTieredOptions } from './tier/tier-options.ts';
@@ -36,6 +38,8 @@ export interface RunOptions {
   readonly tiered?: boolean;
   /** Draws the options of a cluster that replaces lost replicas. */
   readonly replacement?: boolean;
+  /** Draws the options of a cluster that meets routine events only. */
+  readonly routine?: boolean;
   /** Instead of the usual clients. */
   readonly workload?: (world: World) => Workload;
   /** Hears each item of the trace. */
@@ -49,6 +53,8 @@ const FINISH_MS = 120_000;
 const REST_MS = 3_000;
 /** A tiered seed is short, and waits for the tier to come to rest instead. */
 const TIERED_REST_MS = 500;
+/** Time for kept files to expire, ms: several times `healing.keep.ms`. */
+const TIDY_MS = 30_000;
 const TIMELINE_LINES = 50;
 
 /** Runs one seed: safety phase, liveness phase, checkers. */
@@ -62,9 +68,14 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<S
     options.replacement === true
       ? drawReplacementOptions(new SimRandom(seed, 'replacement options'))
       : undefined;
-  const world = new World(seed, options.world ?? tiered ?? replacing);
-  const usual = (): Workload =>
-    replacing ? withReplacementProbe(world, createWorkload(world)) : createWorkload(world);
+  const routine =
+    options.routine === true ? drawRoutineOptions(new SimRandom(seed, 'routine options')) : undefined;
+  const world = new World(seed, options.world ?? tiered ?? replacing ?? routine);
+  const usual = (): Workload => {
+    const workload = createWorkload(world);
+    if (world.options.isRoutine === true) return withRoutineEnd(world, workload);
+    return replacing ? withReplacementProbe(world, workload) : workload;
+  };
   world.scheduler.trace.listener = options.onTrace;
   const onRejection = (error: unknown): void => {
     const { current } = world.scheduler;
@@ -122,8 +133,18 @@ async function live(world: World, makeWorkload: (world: World) => Workload): Pro
   if (hasFailed()) return workload;
   await reach(world, WHOLE_MS, 'the cluster is whole again', () => world.lack() ?? workload.lack?.());
   if (!hasFailed()) await scheduler.run(world.nowMs + restMs(world), hasFailed);
+  if (!hasFailed()) await tidyUp(world, workload);
   if (!hasFailed()) await restartAll(world, workload);
   return workload;
+}
+
+/** Runs until the workload finds no leftover. */
+async function tidyUp(world: World, { leftover }: Workload): Promise<void> {
+  const deadlineMs = world.nowMs + TIDY_MS;
+  for (let message = leftover?.(); message !== undefined; message = leftover?.()) {
+    if (world.nowMs >= deadlineMs) world.violation({ invariant: 'leftover', message });
+    if (await world.scheduler.run(world.nowMs + 500, () => world.failure !== undefined)) return;
+  }
 }
 
 /**

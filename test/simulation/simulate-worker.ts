@@ -2,7 +2,7 @@ import { mutants } from './mutants/index.ts';
 import { type RunOptions, runSeed, type SeedResult } from './run-seed.ts';
 
 /** The kinds of seeds. One number gives another run in each kind. */
-export type SeedKind = 'plain' | 'tiered' | 'backup' | 'replacement';
+export type SeedKind = 'plain' | 'tiered' | 'backup' | 'replacement' | 'routine';
 
 /** One seed to run. */
 export interface SeedTask {
@@ -31,7 +31,12 @@ export async function runSeedOfKind(
   options: Pick<RunOptions, 'onTrace'> = {},
 ): Promise<SeedResult> {
   if (kind === 'backup') return (await import('./backup/run-backup-seed.ts')).runBackupSeed(seed, options);
-  return runSeed(seed, { ...options, tiered: kind === 'tiered', replacement: kind === 'replacement' });
+  return runSeed(seed, {
+    ...options,
+    tiered: kind === 'tiered',
+    replacement: kind === 'replacement',
+    routine: kind === 'routine',
+  });
 }
 
 /** Runs a seed, and once more if it is to be verified. */

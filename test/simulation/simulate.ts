@@ -18,6 +18,7 @@ import {
  *                     --tiered            with any of these: clusters with tiered storage (tier/)
  *                     --backup            or clusters that are lost, and restored from their backup (backup/)
  *                     --replacement       or clusters that replace lost replicas by themselves (replacement/)
+ *                     --routine           or clusters that meet routine events only, and must end up tidy (routine/)
  *                     --scale             measures the controller of a large cluster instead (scale/scale.ts)
  * See docs/contributors/SIMULATION.md.
  */
@@ -156,12 +157,20 @@ const WANTED_REPLACEMENT = [
   'a partition lost its leader during a move',
   'the controller changed during a move',
 ];
+/** As {@link WANTED}, for routine seeds. */
+const WANTED_ROUTINE = [
+  'fault powerLoss',
+  'fault wipe',
+  'fault longAbsence',
+  'a topic with records was deleted',
+];
 /** A campaign of `seeds` seeds or more, without a defect, fails if it has not reached all of `states`. */
 const GOALS: Readonly<Record<SeedKind, { states: readonly string[]; seeds: number }>> = {
   plain: { states: WANTED, seeds: 300 },
   tiered: { states: WANTED_TIERED, seeds: 300 },
   backup: { states: WANTED_BACKUP, seeds: 60 },
   replacement: { states: WANTED_REPLACEMENT, seeds: 100 },
+  routine: { states: WANTED_ROUTINE, seeds: 30 },
 };
 
 /** What a seed runs with. */
@@ -379,6 +388,7 @@ async function main(): Promise<number> {
       tiered: { type: 'boolean', default: false },
       backup: { type: 'boolean', default: false },
       replacement: { type: 'boolean', default: false },
+      routine: { type: 'boolean', default: false },
       workers: { type: 'string', default: '2' },
       json: { type: 'boolean', default: false },
       twice: { type: 'boolean', default: false },
@@ -387,7 +397,7 @@ async function main(): Promise<number> {
     },
   });
   const { mutant } = values;
-  const asked = (['backup', 'replacement', 'tiered'] as const).find(kind => values[kind]);
+  const asked = (['backup', 'replacement', 'routine', 'tiered'] as const).find(kind => values[kind]);
   const variant: Variant = { mutant, kind: asked ?? mutants.get(mutant ?? '')?.needs ?? 'plain' };
   if (values.seed !== undefined) return replay(Number(values.seed), variant, values.twice, values.trace);
   const minutes = values.minutes === undefined ? undefined : Number(values.minutes);

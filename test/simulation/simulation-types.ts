@@ -60,6 +60,8 @@ export interface Workload {
   readonly checkers: readonly Checker[];
   /** What the cluster has still to do for this workload before it is at rest; `undefined` if nothing. */
   readonly lack?: () => string | undefined;
+  /** Describes something that must go without an operator once the cluster is whole; `undefined` if nothing is left. */
+  readonly leftover?: () => string | undefined;
   /** All is at rest, and all nodes will go down and come up again. */
   readonly beforeLastRestart?: () => void;
 }

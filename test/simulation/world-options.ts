@@ -134,6 +134,8 @@ export interface WorldOptions {
   readonly isRotScattered?: boolean;
   /** The cluster replaces lost replicas, and has only a few plain clients: see `replacement/`. */
   readonly isReplacing?: boolean;
+  /** Only routine events happen, and the cluster must end up tidy: see `routine/`. */
+  readonly isRoutine?: boolean;
   /** Keys of server.properties that all nodes share. */
   readonly properties: ReadonlyMap<string, string>;
   /** By node id: how its file differs from `properties`. */

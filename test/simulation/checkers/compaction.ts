@@ -9,7 +9,10 @@ import { RETAINED_TOPIC } from './kept-records.ts';
 export const COMPACTED_TOPIC = 'compacted';
 /** A compacted topic that is written in transactions. */
 export const CHANGELOG_TOPIC = 'changelog';
+/** The topic whose keys the housekeeper of routine seeds deletes. */
+export const HOUSEHOLD_TOPIC = 'household';
 const COMPACTED: readonly string[] = [
+  HOUSEHOLD_TOPIC,
   CHANGELOG_TOPIC,
   COMPACTED_TOPIC,
   RETAINED_TOPIC,
