@@ -5,7 +5,7 @@ import { createTopic, endOffset } from '../support/cluster-process-admin.ts';
 import { temporaryFolder } from '../support/broker-target.ts';
 import { runTool } from '../support/tool-runner.ts';
 
-test('a broker is decommissioned through Apache Kafka, and compares its records with it', async () => {
+test('a broker is decommissioned through Apache Kafka', async () => {
   const [{ neighbour, release }] = NEIGHBOURS;
   const folder = temporaryFolder('decommission');
   onTestFinished(() => folder.remove());

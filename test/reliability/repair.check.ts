@@ -45,7 +45,7 @@ async function start(launches: readonly BrokerLaunch[], properties: Record<strin
 const directoryOf = (id: number): string => join(cluster.node(id).process.dataDirectory, 'orders-0');
 const bytesOn = (id: number): Buffer => readReplica(cluster.node(id), 'orders-0')!.bytes;
 const setAsideOn = (id: number): string[] =>
-  readdirSync(directoryOf(id)).filter(name => name.startsWith('set-aside-'));
+  readdirSync(directoryOf(id)).filter(name => name.endsWith('.bytes'));
 const values = async (): Promise<unknown[]> =>
   (await readTopic(cluster.bootstrap, 'orders')).map(({ value }) => value);
 

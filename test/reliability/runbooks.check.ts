@@ -150,7 +150,8 @@ test('a dynamic voter is replaced, and a dead broker is given up', async () => {
 
   await lose(4);
   await expect.poll(async () => (await cluster.metadata()).brokers.length).toBe(3);
-  await run(snippetWith('# Do without a dead broker\n'), 1);
+  // The exit code says that the disks of the dead broker were not checked.
+  await run(`${snippetWith('# Do without a dead broker\n').trim()}; test $? = 1`, 1);
   expect(valuesOn(1, 'orders-0')).toEqual(VALUES);
   await expectQuorumWithoutNode1();
 });

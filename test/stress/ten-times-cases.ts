@@ -254,6 +254,7 @@ export const CASES: Readonly<Record<string, ApiCase>> = {
     ...short('INVALID_TOPIC_EXCEPTION'),
     values: ({ topics }) => ({ topic: topics[0]!.name, partition: 0 }),
   },
+  RemoveKeptFiles: {},
   OffsetDelete: { values: () => ({ groupId: 'offsets' }) },
   DeleteRecords: { values: () => ({ offset: 1, timeoutMs: 60_000 }) },
   DeleteGroups: {},

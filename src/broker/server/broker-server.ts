@@ -23,6 +23,7 @@ import { AutoTopicCreator } from './broker/auto-topic-creator.ts';
 import { FoundLogs } from './broker/found-logs.ts';
 import { BrokerLifecycleManager } from './broker/broker-lifecycle-manager.ts';
 import { applyDynamicConfig } from './apply-dynamic-config.ts';
+import { keptPolicyOf } from './broker/kept-policy.ts';
 import { BrokerMetadataPublisher } from './broker/broker-metadata-publisher.ts';
 import type { BrokerServices } from './broker-services.ts';
 import type { BrokerToControllerChannel } from './broker/broker-to-controller-channel.ts';
@@ -217,6 +218,8 @@ export class BrokerServer {
     if (this.stopping) return;
     services.replicaManager.startup();
     this.logManager.startCleanup();
+    this.logManager.startExpiry(keptPolicyOf(this.context, shared.topicHistory!));
+    shared.topicHistory!.mayForget = () => !this.logManager.hasOfflineLogDirs;
     for (const feature of features) feature.start?.();
     await parts.bootstrapListeners.open(staticConfig.bootstrapListeners);
     socketServer.serve();

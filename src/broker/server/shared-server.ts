@@ -16,9 +16,15 @@ import type { VoterEndpoint } from '../raft/voter-set.ts';
 import type { DiskLock, Runtime } from '../../common/runtime/runtime.ts';
 import { Authorizer } from './authorizer.ts';
 import { BrokerToControllerChannel } from './broker/broker-to-controller-channel.ts';
+import { TopicHistory } from './quorum/topic-history.ts';
 import { KafkaMetadataLog } from './quorum/kafka-metadata-log.ts';
 import { KRaftVersionListener } from './quorum/kraft-version-listener.ts';
-import { QUORUM_STATE_FILE, RECOVERY_MARKER, RESTORE_MARKER } from './quorum/metadata-log-names.ts';
+import {
+  QUORUM_STATE_FILE,
+  METADATA_DIRECTORY,
+  RECOVERY_MARKER,
+  RESTORE_MARKER,
+} from './quorum/metadata-log-names.ts';
 import type { QuorumAccess } from './quorum/quorum-access.ts';
 import { RaftNetwork } from './quorum/raft-network.ts';
 import type { SecurityModules } from './modules/security-modules.ts';
@@ -59,6 +65,8 @@ export class SharedServer {
    * name resolution.
    */
   readonly quorum: QuorumAccess;
+  /** `undefined` on a node without a broker. */
+  readonly topicHistory: TopicHistory | undefined;
   readonly tls: TlsStores;
   readonly modules: SecurityModules | undefined;
   private readonly runtime: Runtime;
@@ -134,6 +142,14 @@ export class SharedServer {
       // First, so that the other publishers act on metadata whose ACLs are in force.
       this.loader.addPublisher(this.authorizer);
     }
+    if (config.processRoles.has('broker')) {
+      this.topicHistory = new TopicHistory(runtime, logger, {
+        directory: join(metadataLogDir, METADATA_DIRECTORY),
+        isNew: this.hasEmptyLog,
+        snapshotOffset: () => this.loader.snapshotOffset,
+      });
+      this.loader.addPublisher(this.topicHistory);
+    }
     this.loader.addPublisher(
       new SnapshotGenerator(runtime, logger, this.raft, {
         maxBytesBetweenSnapshots: config.long('metadata.log.max.record.bytes.between.snapshots'),
@@ -179,6 +195,7 @@ export class SharedServer {
     if (this.phase === 'running') await this.raft.shutdown();
     this.phase = 'stopped';
     this.network.close();
+    await this.topicHistory?.settled();
   }
 
   private quorumFromHere(): QuorumAccess {

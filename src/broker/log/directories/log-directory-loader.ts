@@ -22,6 +22,7 @@ export interface LoadedLogs {
   onRefused(topicPartition: TopicPartition, error: Error): void;
   /** Called for the directory of a deleted partition, which still has to be removed. */
   onDeleted(path: string): void;
+  onStray(path: string): void;
 }
 
 /** Opens the logs of a log directory, and recovers those that need it. */
@@ -58,7 +59,7 @@ export async function loadLogDirectory(
       continue;
     }
     if (kind === 'stray') {
-      logger.warn('ignoring a stray partition', { path });
+      found.onStray(path);
       continue;
     }
     const key = topicPartitionKey(topicPartition);

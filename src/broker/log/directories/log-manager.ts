@@ -23,14 +23,20 @@ import {
 import { type CheckpointKind, LogDirectories, type LogDirectoriesOptions } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { loadLogDirectory } from './log-directory-loader.ts';
-import { deleteDirectoryName, logDirectoryName, strayDirectoryName } from '../format/log-file-names.ts';
+import {
+  deleteDirectoryName,
+  isAtOrBelow,
+  logDirectoryName,
+  type StrayMark,
+  strayDirectoryName,
+} from '../format/log-file-names.ts';
 import { loadLog } from '../recovery/log-loader.ts';
 import { LogRegistry } from './log-registry.ts';
 import { LogWriter, type WriteMode } from '../disk/log-writer.ts';
 import { writeTopicId } from '../format/partition-metadata-file.ts';
 import { PendingDeletions } from './pending-deletions.ts';
-import { removeExceptSetAside } from './retired-directory.ts';
-import { reportStrayLogs } from './stray-logs.ts';
+import { KeptFiles, type KeptPolicy } from './kept-files.ts';
+import { removeRetired } from './retired-directory.ts';
 import { ReplacementLogs } from './replacement-logs.ts';
 import { reportDeletion } from '../segment/deletion-report.ts';
 import { ProducerBudget } from '../producers/producer-budget.ts';
@@ -98,6 +104,8 @@ const SLOW_LOG_PERIOD_MS = 60_000;
 /** The interval between checks of the free space. Other processes write to the disk too. */
 const SPACE_CHECK_MS = 1_000;
 const REMOVAL_CHECK_MS = 3_000;
+/** The time that running reads have to finish with a log that a repair has replaced. */
+const REPLACED_DELAY_MS = 1_000;
 
 /** All logs of a broker, in one or more log directories. */
 export class LogManager {
@@ -133,8 +141,8 @@ export class LogManager {
   private readonly refused = new Map<string, Error>();
   /** Logs that {@link updateAllConfigs} has not reached yet. */
   private readonly outdated = new Set<UnifiedLog>();
-  /** The results of {@link reportStrayLogs}, by log directory. */
-  private readonly strayReports = new Map<string, () => Promise<void>>();
+  /** By log directory. */
+  private readonly kept = new Map<string, KeptFiles>();
   private readonly pendingDeletions: PendingDeletions[] = [];
   private readonly scheduler: Scheduler;
   private readonly cleaner: LogCleaner | undefined;
@@ -170,6 +178,7 @@ export class LogManager {
       writeCleanerCheckpoint: logDir => this.checkpointOf('writeCleanerOffsets', logDir),
       writeRecoveryPoints: logDir => this.checkpointOf('writeRecoveryPoints', logDir),
       writeLogStartOffsets: logDir => this.checkpointOf('writeLogStartOffsets', logDir),
+      onSetAside: path => this.keptAt(path)?.add(path),
       hasTier: this.hasTier,
       holds: this.holds,
       attach: log => this.attach(log),
@@ -187,23 +196,21 @@ export class LogManager {
       };
     }
     this.scheduler = new Scheduler(runtime.timers);
+    for (const directory of this.directories.all)
+      this.kept.set(directory.path, new KeptFiles(this.environment, this.scheduler, directory));
     const removeLater: RemoveReplaced = (log, directory, reason) => {
-      this.reportRemoval(log, reason);
-      this.removeLater(log.directory, log.config.fileDeleteDelayMs, directory, {
-        before: () => log.local.closeFiles(),
-      });
+      this.keptIn(directory).forgetBelow(`${directory.path}/${logDirectoryName(log.topicPartition)}`);
+      void this.removeReplaced(log, directory, reason, log.config.fileDeleteDelayMs);
     };
     this.futures = new FutureLogs(this.environment, this.directories, this.registry, removeLater);
     this.replacements = new ReplacementLogs(this.environment, this.directories, this.registry, {
       isCleaning: log => this.cleaner?.isCleaning(log) === true,
-      removeLater,
-      remove: (path, directory) => this.removeRetired(path, directory),
-      keep: (log, { path }) => {
-        const message = 'the old log of a replica is kept, in case its leader has lost segments unnoticed';
-        this.logger.warn(message, { setAside: log.directory });
-        void this.strayReports.get(path)?.();
-        this.scheduler.after(log.config.fileDeleteDelayMs, () => log.local.closeFiles());
+      removeRepaired: (log, directory) => {
+        const delayMs = Math.min(log.config.fileDeleteDelayMs, REPLACED_DELAY_MS);
+        return this.removeReplaced(log, directory, 'a repaired copy replaces the log', delayMs);
       },
+      remove: (path, directory) => this.removeRetired(path, directory, false),
+      keptIn: directory => this.keptIn(directory),
     });
     this.cleaner = options.cleanerConfig && this.createCleaner(options.cleanerConfig);
     this.holds.push(...(this.cleaner?.holds ?? []));
@@ -214,7 +221,7 @@ export class LogManager {
 
   /** Ends the work in the background, before the logs are closed. */
   protected async stopWork(): Promise<void> {
-    await this.cleaner?.shutdown();
+    await Promise.all([this.cleaner?.shutdown(), ...Array.from(this.kept.values(), each => each.settled())]);
   }
 
   get hasTier(): boolean {
@@ -250,11 +257,14 @@ export class LogManager {
     this.lockDirectories();
     for (const directory of this.directories.online) {
       this.pendingDeletions.push(new PendingDeletions(this.disk, directory.state));
+      this.keptIn(directory).load();
       try {
         await loadLogDirectory(this.environment, directory, topic => this.configOf(topic), {
           onLog: log => this.register(directory, log),
           onRefused: (topicPartition, error) => this.refused.set(topicPartitionKey(topicPartition), error),
-          onDeleted: path => this.removeLater(path, this.options.defaultConfig.fileDeleteDelayMs, directory),
+          onStray: path => this.keptIn(directory).add(path),
+          onDeleted: path =>
+            void this.removeLater(path, this.options.defaultConfig.fileDeleteDelayMs, directory),
         });
         // Recovery may have truncated a log below its recovery point on disk. Write the lower one before new records
         // are appended, or a later start would take unsynced records for synced ones.
@@ -285,9 +295,24 @@ export class LogManager {
       void this.writeOwedManifests();
     });
     this.cleaner?.startup();
-    for (const { path, state } of this.directories.online)
-      this.strayReports.set(path, reportStrayLogs(this.environment, this.scheduler, state));
     void this.writeOwedManifests();
+  }
+
+  /** Lets stray replicas and set-aside files end. It needs the same metadata as {@link startCleanup}. */
+  startExpiry(policy: KeptPolicy): void {
+    for (const directory of this.directories.online) this.keptIn(directory).start(policy);
+  }
+
+  /** The kept files of the online log directory that contains `path`. */
+  keptAt(path: string): KeptFiles | undefined {
+    const around = this.directories.online.filter(each => isAtOrBelow(path, each.path));
+    // One log directory may lie within another.
+    const [innermost] = around.sort((a, b) => b.path.length - a.path.length);
+    return innermost && this.keptIn(innermost);
+  }
+
+  private keptIn({ path }: LogDirectory): KeptFiles {
+    return this.kept.get(path)!;
   }
 
   /** A log may not roll for days, and until then nothing would show the loss of a closed segment. */
@@ -312,8 +337,8 @@ export class LogManager {
   /**
    * Chooses between two copies of the same partition. They exist when a log directory fails, the replica is created
    * again in another one, and the failed directory comes back. The copy to keep has the current topic id, then the
-   * newest leader epoch, then the most records: it holds all committed records of the other. The other copy is renamed
-   * to `-stray`. Call it before the first replica is opened.
+   * newest leader epoch, then the most records: it holds all committed records of the other. The other copy is deleted
+   * if the kept one has all of its offsets, and becomes a stray otherwise. Call it before the first replica is opened.
    */
   setDuplicatesAside(topicIdOf: (topic: string) => Uuid | undefined): void {
     for (const duplicate of this.registry.takeDuplicates()) {
@@ -324,10 +349,13 @@ export class LogManager {
       this.registry.set(kept);
       if (other === undefined) continue;
       const path = other.directory;
-      this.retire(other, true);
+      // Without another replica, a log that was created again is in sync although it lacks the records.
+      const hasCopies =
+        other.topicId === topicId && this.options.isOnlyReplica?.(other.topicPartition) !== true;
+      const mark = hasCopies ? 'spare' : 'held';
+      this.retire(other, kept.topicId === topicId && covers(kept, other) ? undefined : mark);
       this.logger.warn(
-        'two log directories hold the same partition: the copy with the newest records is used, the other is set ' +
-          'aside under a name that ends in -stray and may be deleted by hand',
+        'two log directories hold the same partition: the copy with the newest records is used',
         { used: kept.directory, setAside: path, now: other.directory, ...endsOf(kept, other) },
       );
     }
@@ -407,17 +435,17 @@ export class LogManager {
 
   /**
    * Removes the log of a partition: renames its directory to `-delete` now, and deletes it after
-   * `file.delete.delay.ms`. With `stray` the directory is renamed to `-stray` and kept for inspection, unless an
-   * earlier process had announced its deletion. Without `isTopicDeleted`, files that were set aside stay.
+   * `file.delete.delay.ms`. With `stray` the directory becomes a stray replica with that mark, unless an
+   * earlier process had announced its deletion. Without `isTopicDeleted`, set-aside files that do not expire stay.
    */
   asyncDelete(
     topicPartition: TopicPartition,
-    options: { isTopicDeleted?: boolean; stray?: boolean; isFuture?: boolean } = {},
+    options: { isTopicDeleted?: boolean; stray?: StrayMark | undefined; isFuture?: boolean } = {},
   ): void {
     const log = this.registry.get(topicPartition, options.isFuture);
     if (log === undefined) return;
     this.registry.remove(log);
-    const stray = options.stray === true && !this.pendingDeletions.some(each => each.has(log));
+    const stray = this.pendingDeletions.some(each => each.has(log)) ? undefined : options.stray;
     this.retire(log, stray, options.isTopicDeleted);
   }
 
@@ -432,21 +460,26 @@ export class LogManager {
     for (const each of this.pendingDeletions) void each.clear();
   }
 
-  private retire(log: UnifiedLog, stray: boolean, isTopicDeleted = false): void {
+  private retire(log: UnifiedLog, stray: StrayMark | undefined, isTopicDeleted = false): void {
     const { topicPartition } = log;
     const directory = this.directories.find(log.logDirectory);
     if (directory === undefined || directory.state.isOffline) return;
     directory.partitions--;
-    const nameOf = stray ? strayDirectoryName : deleteDirectoryName;
-    const path = `${directory.path}/${nameOf(topicPartition, uniqueId(this.environment))}`;
-    if (!stray)
+    const id = uniqueId(this.environment);
+    const name = stray
+      ? strayDirectoryName(topicPartition, id, stray)
+      : deleteDirectoryName(topicPartition, id);
+    const path = `${directory.path}/${name}`;
+    this.keptIn(directory).forgetBelow(log.directory);
+    if (stray) this.logger.info('a replica becomes a stray', { log: log.directory, path });
+    else
       this.reportRemoval(
         log,
         log.isFuture ? 'a move is cancelled' : 'the replica is removed from this broker',
       );
     log.local.retireTo(path);
-    if (stray) void this.strayReports.get(directory.path)?.();
-    else this.removeLater(path, log.config.fileDeleteDelayMs, directory, { isTopicDeleted });
+    if (stray) this.keptIn(directory).add(path);
+    else void this.removeLater(path, log.config.fileDeleteDelayMs, directory, { isTopicDeleted });
     // Remove the entries of this partition from the checkpoints, so that a new partition of the same name does not get
     // them.
     if (directory.checkpointsAreStale || !directory.checkpointsName(topicPartition)) return;
@@ -462,31 +495,40 @@ export class LogManager {
     reportDeletion(this.logger, log.directory, log.segments.all, { reason, setting });
   }
 
-  private async removeRetired(path: string, directory: LogDirectory): Promise<void> {
-    const setAside = await removeExceptSetAside(this.disk, path);
-    if (setAside === undefined) return;
+  private async removeRetired(path: string, directory: LogDirectory, isTopicDeleted: boolean): Promise<void> {
+    const held = await removeRetired(this.disk, path, isTopicDeleted);
+    if (held === undefined) return;
     this.logger.warn('a replica is gone from its log directory, and its set-aside files are kept', {
-      setAside,
+      setAside: held,
     });
-    void this.strayReports.get(directory.path)?.();
+    this.keptIn(directory).add(held);
   }
 
+  private removeReplaced(log: UnifiedLog, directory: LogDirectory, reason: string, delayMs: number) {
+    this.reportRemoval(log, reason);
+    return this.removeLater(log.directory, delayMs, directory, { before: () => log.local.closeFiles() });
+  }
+
+  /** Resolves when the directory is gone, or has failed. It never settles if the broker stops first. */
   private removeLater(
     path: string,
     delayMs: number,
     directory: LogDirectory,
-    { before, isTopicDeleted }: { before?: () => void; isTopicDeleted?: boolean } = {},
-  ): void {
+    { before, isTopicDeleted = false }: { before?: () => void; isTopicDeleted?: boolean } = {},
+  ): Promise<void> {
     const remove = async (): Promise<void> => {
-      if (this.stopped || directory.state.isOffline) return;
-      await (isTopicDeleted ? this.disk.removeTree(path) : this.removeRetired(path, directory));
+      if (!this.stopped && !directory.state.isOffline)
+        await this.removeRetired(path, directory, isTopicDeleted);
     };
-    this.scheduler.after(delayMs, () => {
-      before?.();
-      // One at a time: the timers of a large topic end together, and appends need the same threads.
-      directory.removals = directory.removals
-        .then(remove)
-        .catch((error: Error) => directory.state.fail(error));
+    return new Promise(resolve => {
+      this.scheduler.after(delayMs, () => {
+        before?.();
+        // One at a time: the timers of a large topic end together, and appends need the same threads.
+        directory.removals = directory.removals
+          .then(remove)
+          .catch((error: Error) => directory.state.fail(error));
+        resolve(directory.removals);
+      });
     });
   }
 
@@ -739,6 +781,15 @@ function isBetterCopy(one: UnifiedLog, other: UnifiedLog, topicId: Uuid | undefi
   // Two equal copies remain when a move between log directories was interrupted at its end. Keep the higher log start
   // offset, so that deleted records stay deleted.
   return one.logStartOffset > other.logStartOffset;
+}
+
+/** Whether `kept` has all offsets of `other` in the same leader epoch, and no known corruption. */
+function covers(kept: UnifiedLog, other: UnifiedLog): boolean {
+  const { topicId, localLogStartOffset, logEndOffset, latestEpoch } = other;
+  if (topicId === undefined || topicId !== kept.topicId || kept.damage.all.length > 0) return false;
+  const end = latestEpoch === undefined ? undefined : kept.endOffsetForEpoch(latestEpoch);
+  const hasEnd = end !== undefined && end.leaderEpoch === latestEpoch && end.offset >= logEndOffset;
+  return other.sizeInBytes === 0 || (hasEnd && kept.localLogStartOffset <= localLogStartOffset);
 }
 
 function endsOf(kept: UnifiedLog, other: UnifiedLog) {

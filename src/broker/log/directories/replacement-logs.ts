@@ -9,20 +9,27 @@ import {
   strayDirectoryName,
 } from '../format/log-file-names.ts';
 import type { UnifiedLog, UnifiedLogEnvironment } from '../unified-log.ts';
-import { createCopy, reopenCopy, takeOver, type RemoveReplaced, uniqueId } from './log-copying.ts';
+import { createCopy, reopenCopy, takeOver, uniqueId } from './log-copying.ts';
+import type { KeptFiles } from './kept-files.ts';
 import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { isSetAside } from '../recovery/set-aside-tail.ts';
 import type { LogRegistry } from './log-registry.ts';
 
+/** A copy needs this multiple of its estimated size, so that it does not use up the room of producers. */
+const HEADROOM = 1.1;
+
+/** `wait`: room is being used or freed, so ask again. `full`: there is no room, although no copy runs. */
+export type Admission = 'admitted' | 'wait' | 'full';
+
 /** The parts of the log manager that {@link ReplacementLogs} uses. */
 export interface ReplacementOwner {
   isCleaning(log: UnifiedLog): boolean;
-  readonly removeLater: RemoveReplaced;
+  /** Removes a closed log and its renamed directory soon, and resolves then. */
+  removeRepaired(log: UnifiedLog, directory: LogDirectory): Promise<void>;
   /** Removes a `-delete` directory now, except for the files that were set aside. */
   remove(path: string, directory: LogDirectory): Promise<void>;
-  /** Reports a closed log that stays as a stray replica, and closes its files later. */
-  keep(log: UnifiedLog, directory: LogDirectory): void;
+  keptIn(directory: LogDirectory): KeptFiles;
 }
 
 /**
@@ -33,12 +40,11 @@ export interface ReplacementOwner {
  *               old log                       replacement                  a start after a crash
  *   copying     orders-0                      orders-0.<32 hex>-delete     removes the replacement
  *      1        orders-0.replaced-stray       orders-0.<32 hex>-delete     renames the old log back
- *      2        orders-0.replaced-stray       orders-0                     keeps the old log as -stray
- *      3        orders-0.<32 hex>-stray       orders-0
+ *      2        orders-0.replaced-stray       orders-0                     does step 3
+ *      3        orders-0.<32 hex>old-stray    orders-0
  * ```
  *
- * The old log is kept, because a segment that the leader has lost can look like a gap of compaction. Only a repair
- * deletes it in step 3, having set aside each segment with batches that the copy lacks.
+ * `KeptFiles` deletes the old log when the replica is in sync. A repair renames it to `-delete` in step 3.
  * Apache Kafka and earlier releases also remove `-delete` directories, and keep `-stray` ones.
  */
 export class ReplacementLogs {
@@ -48,6 +54,8 @@ export class ReplacementLogs {
   private readonly owner: ReplacementOwner;
   /** The replacements, by the log that they will replace. */
   private readonly replacements = new Map<UnifiedLog, UnifiedLog>();
+  /** For each log directory, the expected size of each admitted copy, by the log that it will replace. */
+  private readonly admitted = new Map<LogDirectory, Map<UnifiedLog, number>>();
 
   constructor(
     environment: UnifiedLogEnvironment,
@@ -71,9 +79,41 @@ export class ReplacementLogs {
     return this.directoryOf(current).space.roomBytes;
   }
 
+  /**
+   * Decides whether the log directory has room for a copy of `current` beside the rest of the running ones. The room
+   * stays reserved until {@link promote} or {@link discard}.
+   */
+  admit(current: UnifiedLog, bytes = current.sizeInBytes): Admission {
+    const running = this.admittedBeside(current);
+    if (running.has(current)) return 'admitted';
+    let room = this.roomBeside(current);
+    for (const [log, expected] of running)
+      room -= Math.max(0, expected - (this.replacements.get(log) ?? log).sizeInBytes);
+    if (room >= bytes * HEADROOM) {
+      running.set(current, bytes);
+      return 'admitted';
+    }
+    return running.size > 0 || this.owner.keptIn(this.directoryOf(current)).makeRoom() ? 'wait' : 'full';
+  }
+
+  /**
+   * Empties `current`, so that its replica is copied in its place, and reserves `bytes` for that until {@link discard}.
+   * Enough other replicas must be in sync, and this one must not. Throws KAFKA_STORAGE_ERROR.
+   */
+  emptyForCopy(current: UnifiedLog, startOffset: Offset, bytes: number): void {
+    current.truncateFullyAndStartAt(startOffset);
+    this.admittedBeside(current).set(current, bytes);
+  }
+
+  private admittedBeside(log: UnifiedLog): Map<UnifiedLog, number> {
+    const directory = this.directoryOf(log);
+    if (!this.admitted.has(directory)) this.admitted.set(directory, new Map());
+    return this.admitted.get(directory)!;
+  }
+
   /** Creates an empty replacement at `startOffset`, in place of an earlier one. Throws KAFKA_STORAGE_ERROR. */
   create(current: UnifiedLog, startOffset: Offset): UnifiedLog {
-    this.discard(current);
+    this.removeCopy(current);
     const { state } = this.directoryOf(current);
     const path = `${state.path}/${deleteDirectoryName(current.topicPartition, uniqueId(this.environment))}`;
     const log = createCopy(this.environment, current, state, path);
@@ -82,8 +122,13 @@ export class ReplacementLogs {
     return log;
   }
 
-  /** Removes the replacement of `current`, if it has one. */
+  /** Removes the replacement of `current`, if it has one, and gives up its room. */
   discard(current: UnifiedLog): void {
+    this.admittedBeside(current).delete(current);
+    this.removeCopy(current);
+  }
+
+  private removeCopy(current: UnifiedLog): void {
     const log = this.replacements.get(current);
     if (log === undefined) return;
     this.replacements.delete(current);
@@ -139,8 +184,9 @@ export class ReplacementLogs {
     const directory = this.directoryOf(current);
     const { disk } = this.environment;
     const id = uniqueId(this.environment);
-    const aside = replacedDirectoryName(topicPartition) ?? strayDirectoryName(topicPartition, id);
-    const retired = (isRepair ? deleteDirectoryName : strayDirectoryName)(topicPartition, id);
+    const old = strayDirectoryName(topicPartition, id, 'old');
+    const aside = replacedDirectoryName(topicPartition) ?? old;
+    const retired = isRepair ? deleteDirectoryName(topicPartition, id) : old;
     if (isRepair) {
       // The batches show neither the epochs nor the producers whose records are gone.
       copy.local.leaderEpochCache.clear();
@@ -165,8 +211,24 @@ export class ReplacementLogs {
     else log.updateHighWatermark(max64(copy.highWatermark, current.highWatermark));
     this.replacements.delete(current);
     this.registry.set(log);
-    if (isRepair) this.owner.removeLater(current, directory, 'a repaired copy replaces the log');
-    else this.owner.keep(current, directory);
+    const running = this.admittedBeside(current);
+    if (isRepair) {
+      // Other copies wait for the room of the old log.
+      running.set(current, 0);
+      void this.owner
+        .removeRepaired(current, directory)
+        .then(() => {
+          running.delete(current);
+          directory.state.onDisk(() => directory.space.check());
+        })
+        .catch(() => {
+          // The log directory is offline now.
+        });
+    } else {
+      running.delete(current);
+      current.local.closeFiles();
+      this.owner.keptIn(directory).add(current.directory);
+    }
     void this.directories.writeCheckpoints(directory);
     return log;
   }
@@ -184,7 +246,9 @@ export function settleReplacements(environment: UnifiedLogEnvironment, logDir: s
     if (topicPartition === undefined || name !== replacedDirectoryName(topicPartition)) continue;
     const path = `${logDir}/${logDirectoryName(topicPartition)}`;
     const isReplaced = disk.statSync(path) !== undefined;
-    const to = isReplaced ? `${logDir}/${strayDirectoryName(topicPartition, uniqueId(environment))}` : path;
+    const to = isReplaced
+      ? `${logDir}/${strayDirectoryName(topicPartition, uniqueId(environment), 'old')}`
+      : path;
     if (isReplaced) moveSetAside(environment, `${logDir}/${name}`, path);
     disk.renameSync(`${logDir}/${name}`, to);
     logger.info('the replacement of a log was interrupted', { log: path, isReplaced });
@@ -192,12 +256,13 @@ export function settleReplacements(environment: UnifiedLogEnvironment, logDir: s
 }
 
 /** Bytes that were set aside stay with the partition. */
-function moveSetAside({ disk }: UnifiedLogEnvironment, from: string, to: string): void {
+function moveSetAside({ disk, onSetAside }: UnifiedLogEnvironment, from: string, to: string): void {
   const files = disk.readDirectorySync(from).filter(({ name }) => isSetAside(name));
   for (const { name } of files) {
     let path = `${to}/${name}`;
     while (disk.statSync(path) !== undefined) path = path.replace(/\.bytes$/, '-old.bytes');
     disk.renameSync(`${from}/${name}`, path);
+    onSetAside?.(path);
   }
   if (files.length > 0) disk.syncDirectorySync(to);
 }

@@ -32,6 +32,7 @@ export const HIGH_WATERMARK_CHECKPOINT = 'replication-offset-checkpoint';
 export const CLEANER_OFFSET_CHECKPOINT = 'cleaner-offset-checkpoint';
 export const LOSS_EPOCH_CHECKPOINT = 'loss-epoch-checkpoint';
 export const SCRUB_CHECKPOINT = 'scrub-checkpoint';
+export const KEPT_CHECKPOINT = 'kept-checkpoint';
 export const CLEAN_SHUTDOWN_FILE = '.kafka_cleanshutdown';
 export const LOCK_FILE = '.lock';
 
@@ -75,12 +76,30 @@ export function deleteDirectoryName(topicPartition: TopicPartition, uniqueId: st
   return markedDirectoryName(topicPartition, uniqueId, 'delete');
 }
 
+/** Says when a stray directory is deleted: see `KeptKind`. */
+export type StrayMark = 'old' | 'spare' | 'aside' | 'held';
+
 /**
- * The name for the directory of a stray partition, which is kept for inspection. As {@link deleteDirectoryName}, with
- * `-stray`.
+ * The name for the directory of a stray partition: `topic-partition.<32 hex digits><mark>-stray`, shortened as
+ * {@link deleteDirectoryName}. The mark is in the name so that one rename records it, also on a full disk.
  */
-export function strayDirectoryName(topicPartition: TopicPartition, uniqueId: string): string {
-  return markedDirectoryName(topicPartition, uniqueId, 'stray');
+export function strayDirectoryName(
+  topicPartition: TopicPartition,
+  uniqueId: string,
+  mark?: StrayMark,
+): string {
+  return markedDirectoryName(topicPartition, uniqueId + (mark ?? ''), 'stray');
+}
+
+/** Returns `undefined` for the strays of earlier releases and of Apache Kafka. */
+export function strayMarkOf(name: string): StrayMark | undefined {
+  return /\.[0-9a-f]{32}(old|spare|aside|held)-stray$/.exec(name)?.[1] as StrayMark | undefined;
+}
+
+/** The name with the mark `held` for the `-delete` or `-stray` directory `name`. */
+export function heldDirectoryName(name: string): string {
+  const uniqueId = name.slice(name.lastIndexOf('.') + 1, name.lastIndexOf('-')).slice(0, 32);
+  return strayDirectoryName(parseLogDirectoryName(name)!.topicPartition, uniqueId, 'held');
 }
 
 /**

@@ -81,6 +81,8 @@ export class TopicsDelta {
   readonly changedTopics = new Map<Uuid, TopicDelta>();
   /** The topics of the base image that were deleted. */
   readonly deletedTopics = new Map<Uuid, TopicImage>();
+  /** The topics of all RemoveTopicRecords, also of those that were created in this delta. */
+  readonly removedIds: Uuid[] = [];
   /** Created in this delta and still there, by name. */
   readonly createdTopics = new Map<string, Uuid>();
 
@@ -125,6 +127,7 @@ export class TopicsDelta {
       throw new MalformedError(`topic ${record.topicId} is removed, but is not there`);
     }
     this.changedTopics.delete(record.topicId);
+    this.removedIds.push(record.topicId);
     if (changed !== undefined && this.createdTopics.get(changed.name) === record.topicId) {
       this.createdTopics.delete(changed.name);
     }

@@ -18,6 +18,8 @@ export interface MetadataLogState {
  * empty image to the current one.
  */
 export class MetadataLoader implements RaftListener {
+  /** The last offset in the latest snapshot that was loaded. */
+  snapshotOffset: Offset = -1;
   private readonly logger: Logger;
   private readonly log: MetadataLogState;
   private readonly batchLoader = new MetadataBatchLoader(MetadataImage.EMPTY);
@@ -121,6 +123,7 @@ export class MetadataLoader implements RaftListener {
     });
     this.logger.info('loaded a metadata snapshot', { offset, epoch });
     this.source = 'snapshot';
+    this.snapshotOffset = sub64(offset, 1);
     this.maybePublish();
   }
 

@@ -35,11 +35,14 @@ interface Resync {
   attempts: number;
   /** The latest of them. Any other replacement of the log belongs to a repair. */
   copy?: UnifiedLog;
+  /** Set while the disk has no room for a copy, and too few other replicas are in sync for the log to go first. */
+  isBlocked?: boolean;
+  /** Set while the emptied log itself is fetched anew. */
+  isInPlace?: boolean;
 }
 
-/** The wait for new metadata, a cleaning or a slow disk, and the period of {@link ReplicaResyncs.review}. */
+/** The wait for new metadata, room, a cleaning or a slow disk, and the period of {@link ReplicaResyncs.review}. */
 const RETRY_MS = 500;
-const ROOM_RETRY_MS = 5_000;
 /** After a copy has run out of space, the next one needs this many times the size that it had reached. */
 const ROOM_GROWTH = 1.25;
 
@@ -54,6 +57,8 @@ const ROOM_GROWTH = 1.25;
  *      └─ leads, or a new leader has ────┴──────────────────┘ └─┘ the copy may have missed one too
  *         removed nothing that it lacks
  * ```
+ *
+ * If the disk has room for no copy, the log is emptied, provided that `min.insync.replicas` others are in sync.
  *
  * The leader sees the fetch offsets of the copy. They cannot bring the replica into the ISR, because they are below the
  * goal, and the goal is at most the leader's high watermark or the start of its epoch (R6).
@@ -89,8 +94,9 @@ export class ReplicaResyncs {
     const leader = told ?? NO_REMOVALS;
     if (mayHaveMissed(log.local, leaderEpoch, leader) && this.isOn(log))
       return this.onMissed(state, leader, logStartOffset);
-    if (!state.isCopy) this.cancel(partition);
-    else if (leader.endOffset > log.logEndOffset) this.resyncs.get(partition)!.goal = leader.endOffset;
+    const resync = this.resyncs.get(partition);
+    if (!state.isCopy && resync?.isInPlace !== true) this.cancel(partition);
+    else if (leader.endOffset > log.logEndOffset) resync!.goal = leader.endOffset;
     return noteRemovals(log.local, leaderEpoch, leader);
   }
 
@@ -109,17 +115,25 @@ export class ReplicaResyncs {
     resync.goal = leader.endOffset;
     // Logs are created within the budget of a turn, since one answer may name thousands of partitions.
     await this.runtime.turns.background.next();
-    while (state.status === 'waiting' && replacements.of(current) === undefined && !this.hasRoom(resync))
-      await this.pauses.sleep(ROOM_RETRY_MS);
-    if (state.status !== 'waiting') return;
+    const startOffset = () => max64(current.logStartOffset, leaderStart);
+    if (resync.isInPlace) replacements.discard(current);
+    resync.isInPlace = false;
+    for (; ; await this.pauses.sleep(RETRY_MS)) {
+      if (state.status !== 'waiting') return;
+      const admission = replacements.admit(current, resync.neededBytes);
+      resync.isBlocked = admission === 'full' && !this.mayGoFirst(partition);
+      if (admission === 'admitted' || replacements.of(current) !== undefined) break;
+      if (admission === 'full' && !resync.isBlocked) return this.refill(resync, startOffset());
+    }
     let copy = replacements.of(current) === resync.copy ? resync.copy : undefined;
     // The copy from an earlier leader goes on, if this leader can still check it before it replaces the log.
     if (copy === undefined || state.isCopy || copy.logEndOffset >= resync.goal) {
       if (resync.attempts++ > 0)
         this.logger.info('the new copy of a replica begins again', evidenceOf(resync));
       try {
-        copy = replacements.create(current, max64(current.logStartOffset, leaderStart));
+        copy = replacements.create(current, startOffset());
       } catch (error) {
+        replacements.discard(current);
         if (state.isCopy) fetchInto(partition);
         throw error;
       }
@@ -149,16 +163,18 @@ export class ReplicaResyncs {
     return resync;
   }
 
-  /** Whether the log directory has room for this copy, and for the rest of the running ones. */
-  private hasRoom({ current, neededBytes }: Resync): boolean {
-    const { replacements } = this.options;
-    let bytes = replacements.roomBeside(current);
-    for (const other of this.resyncs.values()) {
-      const copy = replacements.of(other.current);
-      if (copy?.logDirectory === current.logDirectory)
-        bytes -= Math.max(0, other.neededBytes - copy.sizeInBytes);
-    }
-    return bytes >= neededBytes;
+  /** With so many others in sync, this replica is not among the eligible leaders either. */
+  private mayGoFirst(partition: Partition): boolean {
+    return !partition.isUnderMinIsr && !partition.isInSync(this.options.brokerId);
+  }
+
+  private refill(resync: Resync, startOffset: Offset): void {
+    const { partition, current, neededBytes } = resync;
+    const message = 'the disk has no room for a new copy of a replica, so its old log is deleted first';
+    this.logger.warn(message, { ...evidenceOf(resync), logDir: current.logDirectory, neededBytes });
+    this.options.replacements.emptyForCopy(current, startOffset, neededBytes);
+    resync.isInPlace = true;
+    this.options.fetchInto(partition);
   }
 
   /** Whether `state` has a copy that must replace the log before it is fetched again: see {@link finish}. */
@@ -195,7 +211,8 @@ export class ReplicaResyncs {
     if (resync === undefined) return;
     this.resyncs.delete(partition);
     this.options.replacements.discard(resync.current);
-    this.logger.info('a replica keeps its log, and its new copy is given up', evidenceOf(resync));
+    if (!resync.isInPlace)
+      this.logger.info('a replica keeps its log, and its new copy is given up', evidenceOf(resync));
   }
 
   shutdown(): void {
@@ -215,9 +232,11 @@ export class ReplicaResyncs {
   /** Gives a copy the current configuration, or removes it if it is unwanted or takes the room of other logs. */
   private review(resync: Resync): void {
     const { partition, current } = resync;
-    const { replacements, fetchInto } = this.options;
+    const { replacements, fetchInto, brokerId } = this.options;
     const copy = replacements.of(current);
-    if (!this.isOn(current)) {
+    if (resync.isInPlace) {
+      if (current.logEndOffset >= resync.goal || partition.isInSync(brokerId)) this.cancel(partition);
+    } else if (!this.isOn(current)) {
       fetchInto(partition);
       this.cancel(partition);
     } else if (copy?.isShortOfSpace === true) {
@@ -240,18 +259,16 @@ export class ReplicaResyncs {
       subject: { type: 'topic', name: partition.topicPartition.topic },
     } as const;
     const evidence = { ...evidenceOf(resync), copiedTo: copy?.logEndOffset ?? 0 };
-    const isAnyRunning = (): boolean =>
-      [...this.resyncs.keys()].some(
-        ({ log }) => replacements.of(log!)?.logDirectory === current.logDirectory,
-      );
-    if (copy !== undefined || neededBytes <= replacements.roomBeside(current) || isAnyRunning())
+    if (resync.isBlocked !== true)
       return { ...common, state: 'working', message: 'a replica is being copied anew', evidence };
     return {
       ...common,
       state: 'blocked',
       message: 'a replica stays out of sync: its disk has no room for a new copy',
       evidence: { ...evidence, logDir: current.logDirectory, neededBytes },
-      advice: 'Free space in that log directory, or move the replica to another directory or broker.',
+      advice:
+        'Bring min.insync.replicas other replicas in sync, so that the old log can go first. Or free space in that ' +
+        'log directory, or move the replica to another directory or broker.',
     };
   }
 }

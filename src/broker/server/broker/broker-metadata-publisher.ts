@@ -64,8 +64,8 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
   }
 
   /**
-   * Renames the logs of topics that were deleted or moved to other brokers while this broker was down, and the logs
-   * whose topic is unknown after a power failure. They are kept for inspection.
+   * Turns the logs that the metadata does not assign to this broker into stray replicas. `KeptFiles` deletes those of
+   * deleted topics at once.
    */
   private setStrayLogsAside({ topics }: MetadataImage): void {
     const { logManager, nodeId } = this.targets;
@@ -75,8 +75,15 @@ export class BrokerMetadataPublisher implements MetadataPublisher {
       const { hasLostTopicId } = log.local;
       const topic = topics.topic(topicPartition.topic);
       const isSame = topic !== undefined && (topicId === undefined ? !hasLostTopicId : topicId === topic.id);
-      const isHere = isSame && topic.partitions[topicPartition.partition]?.replicas.includes(nodeId) === true;
-      if (!isHere) logManager.asyncDelete(topicPartition, { stray: true, isFuture, isTopicDeleted: !isSame });
+      const partition = topic?.partitions[topicPartition.partition];
+      if (isSame && partition?.replicas.includes(nodeId) === true) continue;
+      // Every removal of a replica begins a leader epoch. Without one, the metadata is older than the log.
+      const isMoved = isSame && partition !== undefined && partition.leaderEpoch > (log.latestEpoch ?? -1);
+      // A power failure loses the topic id only before the first fsync of the records.
+      const isUnsynced = hasLostTopicId && partition !== undefined && partition.replicas.length > 1;
+      const mark = isMoved ? 'spare' : isUnsynced ? 'aside' : 'held';
+      const stray = isFuture && isMoved ? undefined : mark;
+      logManager.asyncDelete(topicPartition, { stray, isFuture, isTopicDeleted: !isSame });
     }
     logManager.forgetDeletions();
   }

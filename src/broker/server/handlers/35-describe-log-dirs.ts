@@ -1,5 +1,5 @@
 import type { LogDirDescription, LogManager } from '../../log/directories/log-manager.ts';
-import { remainingDirectories } from '../../log/directories/stray-logs.ts';
+import { remainingDirectories } from '../../log/directories/retired-directory.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
   DescribeLogDirsRequest,
@@ -16,10 +16,11 @@ export const describeLogDirs = defineHandler({
   request: DescribeLogDirsRequest,
   response: DescribeLogDirsResponse,
   authorize: ['Describe Cluster'],
-  async handle(_context, { topics, withHolds, withDirectories }, broker) {
+  async handle(_context, { topics, withHolds, withDirectories, withKept }, broker) {
     await broker.replicaManager.whenApplied();
     // The listing comes first, so that a log directory which it has left out is described as offline.
     const listed = withDirectories ? await listDirectories(broker.logManager) : null;
+    const kept = withKept ? await describeKept(broker.logManager) : undefined;
     const directories = await broker.logManager.describeLogDirs(
       topics === null ? undefined : distinct(topics),
       withHolds,
@@ -33,6 +34,7 @@ export const describeLogDirs = defineHandler({
       totalBytes: directory.totalBytes,
       usableBytes: directory.usableBytes,
       isCordoned: directory.directoryId !== undefined && cordoned.includes(directory.directoryId),
+      kept: kept?.get(directory.logDir) ?? null,
     }));
     return { errorCode: Errors.NONE, results, holdReasons: withHolds ? reasons : null, directories: listed };
   },
@@ -48,6 +50,19 @@ async function listDirectories({ environment, onlineLogDirs }: LogManager): Prom
   } catch (error) {
     throw new KafkaError(Errors.KAFKA_STORAGE_ERROR, (error as Error).message);
   }
+}
+
+/** A log directory whose files cannot be listed has no description. */
+async function describeKept(logManager: LogManager) {
+  const describe = async (logDir: string) =>
+    [
+      logDir,
+      await logManager
+        .keptAt(logDir)!
+        .describe()
+        .catch(() => null),
+    ] as const;
+  return new Map(await Promise.all(logManager.onlineLogDirs.map(describe)));
 }
 
 function* distinct(topics: NonNullable<DescribeLogDirsRequest['topics']>) {

@@ -101,6 +101,7 @@ import { unregisterController } from './94-unregister-controller.ts';
 import { describeCauses } from './30000-describe-causes.ts';
 import { describeTier } from './30001-describe-tier.ts';
 import { describeHealing, describeHealingOfController } from './30002-describe-healing.ts';
+import { removeKeptFiles } from './30004-remove-kept-files.ts';
 import { restorePartition } from './30003-restore-partition.ts';
 
 /** APIs that the active controller serves. Clients may send them to any broker, which forwards them unchanged. */
@@ -208,6 +209,7 @@ export const ownHandlers: readonly Handler<BrokerServices>[] = [
   describeTier,
   describeHealing,
   restorePartition,
+  removeKeptFiles,
 ];
 
 /** Likewise for controller listeners. */

@@ -7,6 +7,10 @@ import {
   DescribeLogDirsRequest,
   DescribeLogDirsResponse,
 } from '../../protocol/messages/35-describe-log-dirs.ts';
+import {
+  RemoveKeptFilesRequest,
+  RemoveKeptFilesResponse,
+} from '../../protocol/messages/30004-remove-kept-files.ts';
 import { type ClusterClient, failOn } from '../cluster/cluster-client.ts';
 import type { BrokerDescription } from '../cluster/cluster-nodes.ts';
 import { byTopic, partitionKey, type TopicPartition } from '../cluster/topic-partition.ts';
@@ -19,6 +23,18 @@ export interface ReplicaInfo extends TopicPartition {
   readonly isFuture: boolean;
 }
 
+/** A stray replica or a set-aside file. */
+export interface KeptFile {
+  readonly path: string;
+  /** `old`, `spare`, `aside`, `held` or `earlier`. */
+  readonly kind: string;
+  readonly bytes: number;
+  /** Whether it has committed records that no replica has. */
+  readonly hasLastCopy: boolean;
+  /** The running time of the broker until it deletes the files; null if they do not expire now. */
+  readonly expiresInMs: number | null;
+}
+
 export interface LogDirDescription {
   readonly path: string;
   /** NONE, or the error that makes the directory unusable. */
@@ -28,6 +44,8 @@ export interface LogDirDescription {
   readonly usableBytes: number | bigint;
   readonly isCordoned: boolean;
   readonly replicas: readonly ReplicaInfo[];
+  /** Null unless it was asked for, and the broker reports it. */
+  readonly kept: readonly KeptFile[] | null;
 }
 
 type Broker = Pick<BrokerDescription, 'id' | 'host' | 'port'>;
@@ -36,25 +54,54 @@ type Broker = Pick<BrokerDescription, 'id' | 'host' | 'port'>;
 export async function askForLogDirs(
   client: ClusterClient,
   { id, host, port }: Broker,
-  withDirectories = false,
+  extras: { withDirectories?: boolean; withKept?: boolean } = {},
 ): Promise<DescribeLogDirsResponse> {
   const what = `ask broker ${id} for its log directories`;
   const answer = await client.send(
     what,
     { host, port },
     { request: DescribeLogDirsRequest, response: DescribeLogDirsResponse },
-    { topics: null, withDirectories },
+    { topics: null, ...extras },
   );
   failOn(what, answer);
   return answer;
 }
 
+export function keptFilesOf({
+  kept,
+}: Pick<DescribeLogDirsResponse['results'][number], 'kept'>): KeptFile[] | null {
+  const plain = ({ path, kind, bytes, hasLastCopy, expiresInMs }: NonNullable<typeof kept>[number]) => ({
+    path,
+    kind,
+    bytes: Number(bytes),
+    hasLastCopy,
+    expiresInMs: expiresInMs < 0 ? null : Number(expiresInMs),
+  });
+  return kept?.map(plain) ?? null;
+}
+
+/** Removes the files in several requests, so that each ends within its timeout. */
+export async function removeKeptFiles(
+  client: ClusterClient,
+  { id, host, port }: Broker,
+  files: readonly KeptFile[],
+): Promise<void> {
+  const api = { request: RemoveKeptFilesRequest, response: RemoveKeptFilesResponse };
+  const what = `remove kept files of broker ${id}`;
+  for (const { path } of files) failOn(what, await client.send(what, { host, port }, api, { paths: [path] }));
+}
+
 /** The log directories of one broker. */
-export async function describeLogDirs(client: ClusterClient, broker: Broker): Promise<LogDirDescription[]> {
-  const answer = await askForLogDirs(client, broker);
+export async function describeLogDirs(
+  client: ClusterClient,
+  broker: Broker,
+  withKept = false,
+): Promise<LogDirDescription[]> {
+  const answer = await askForLogDirs(client, broker, { withKept });
   return answer.results.map(({ logDir, topics, ...directory }) => ({
     ...directory,
     path: logDir,
+    kept: keptFilesOf(directory),
     replicas: topics.flatMap(({ name, partitions }) =>
       partitions.map(each => ({
         topic: name,

@@ -18,6 +18,8 @@ export const DescribeLogDirsRequest = message(
     withHolds: f('bool', '2+', { tag: 30_000, tagged: '2+', ignorable: true }),
     /** Odradek's own field: the broker also lists the partitions' directories on its disks. */
     withDirectories: f('bool', '2+', { tag: 30_001, tagged: '2+', ignorable: true }),
+    /** Odradek's own field: the answer also has the stray replicas and set-aside files. */
+    withKept: f('bool', '2+', { tag: 30_002, tagged: '2+', ignorable: true }),
   },
 );
 export type DescribeLogDirsRequest = Infer<typeof DescribeLogDirsRequest>;
@@ -29,6 +31,17 @@ const Hold = struct('DescribeLogDirsHold', {
   reasonIndex: f('int32', '2+'),
   /** The size of the segments that wait; -1 if the size is unknown. */
   bytes: f('int64', '2+'),
+});
+
+const Kept = struct('DescribeLogDirsKept', {
+  path: f('string', '2+'),
+  /** A `KeptKind`. */
+  kind: f('string', '2+'),
+  bytes: f('int64', '2+'),
+  /** Whether it has committed records that no replica has. */
+  hasLastCopy: f('bool', '2+'),
+  /** The running time of the broker until it deletes the files; -1 if they do not expire now. */
+  expiresInMs: f('int64', '2+'),
 });
 
 export const DescribeLogDirsResponse = message(
@@ -72,6 +85,14 @@ export const DescribeLogDirsResponse = message(
           totalBytes: f('int64', '4+', { default: -1, ignorable: true }),
           usableBytes: f('int64', '4+', { default: -1, ignorable: true }),
           isCordoned: f('bool', '5+', { ignorable: true }),
+          /** Odradek's own field, for `withKept`; null if the broker has not looked. */
+          kept: f(array(Kept), '2+', {
+            tag: 30_000,
+            tagged: '2+',
+            nullable: '2+',
+            default: null,
+            ignorable: true,
+          }),
         }),
       ),
       '0+',

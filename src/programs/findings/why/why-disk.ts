@@ -1,6 +1,7 @@
 import { bytesText } from '../../../common/base/text/bytes-text.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import { ConfigType, describeConfigs } from '../../../common/client/admin/configs.ts';
+import { keptFilesOf } from '../../../common/client/admin/log-dirs.ts';
 import { type ClusterClient, topLevel } from '../../../common/client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../common/client/cluster/cluster-nodes.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
@@ -10,6 +11,7 @@ import {
 } from '../../../common/protocol/messages/35-describe-log-dirs.ts';
 import type { Suggest } from '../suggest.ts';
 import { distinct, type Explanation, type ToldTable } from './explanation.ts';
+import { keptTable } from './kept-files.ts';
 
 const API = { request: DescribeLogDirsRequest, response: DescribeLogDirsResponse };
 const HOLDS_MAX = 20;
@@ -26,7 +28,7 @@ const DELETIONS: Readonly<Record<string, string>> = {
 
 const OTHER_USES = [
   'Retention deletes whole segments, each log.retention.check.interval.ms. The active segment is not compacted, and stays until all of it has expired.',
-  'Not counted here: deleted files, which stay for file.delete.delay.ms, directories that end in -stray, set-aside files, indexes and the metadata log.',
+  'Not counted here: deleted files, which stay for file.delete.delay.ms, indexes and the metadata log.',
 ];
 
 /** The replicas of one topic in one log directory that are held for the same reason. */
@@ -75,8 +77,21 @@ export async function whyDisk(
       ...keys.map(key => configs[key] ?? 'unknown'),
     ]),
   };
-  const tables = [held, spaceOf(reports), largest].filter(({ rows }) => rows.length > 0);
-  return { answers, advice, tables, figures: { ...figures, largestTopics } };
+  const kept = reports.flatMap(([broker, answer]) =>
+    (typeof answer === 'string' ? [] : answer.results).flatMap(
+      result => keptFilesOf(result)?.map(each => ({ broker, ...each })) ?? [],
+    ),
+  );
+  if (kept.length > 0) {
+    const size = bytesText(kept.reduce((sum, { bytes }) => sum + bytes, 0));
+    answers.push(`Stray replicas and set-aside files take ${size}.`);
+  }
+  for (const id of new Set(kept.filter(each => each.expiresInMs === null).map(each => each.broker))) {
+    const command = suggest('odradek log-dir clean', [], { broker: String(id) });
+    advice.push(`To review and remove the kept files of broker ${id}, run: ${command}`);
+  }
+  const tables = [held, keptTable(kept), spaceOf(reports), largest].filter(({ rows }) => rows.length > 0);
+  return { answers, advice, tables, figures: { ...figures, largestTopics, kept } };
 }
 
 function spaceOf(reports: readonly DiskReport[]): ToldTable {
@@ -137,7 +152,7 @@ export function explainHolds(reports: readonly DiskReport[], suggest: Suggest) {
 async function reportsOf(client: ClusterClient, broker: number | undefined): Promise<DiskReport[]> {
   const asked = (await describeCluster(client)).brokers.filter(({ id }) => id === (broker ?? id));
   if (asked.length === 0) throw new ToolError(`there is no broker ${broker ?? 'that runs'}`);
-  const body = { topics: null, withHolds: true };
+  const body = { topics: null, withHolds: true, withKept: true };
   return await Promise.all(
     asked.map(async ({ id, host, port, fenced }): Promise<DiskReport> => {
       if (fenced) return [id, 'it does not run, or is fenced'];

@@ -37,6 +37,7 @@ import {
 import type { PartitionAppendResult } from '../../../../src/broker/replication/append/delayed-produce.ts';
 import type { LeaderEndPoint } from '../../../../src/broker/replication/follower/leader-end-point.ts';
 import type { Partition } from '../../../../src/broker/replication/partition/partition.ts';
+import { keptPolicyOf } from '../../../../src/broker/server/broker/kept-policy.ts';
 import { ReplicaManager } from '../../../../src/broker/replication/replica-manager.ts';
 import type { TransactionVerifier } from '../../../../src/broker/replication/append/transaction-verifier.ts';
 import type { Runtime } from '../../../../src/common/runtime/runtime.ts';
@@ -159,6 +160,10 @@ export class TestBroker {
     });
     await this.logManager.startup();
     this.logManager.startCleanup();
+    const context = { nodeId: id, config: () => cluster.config, metadata: () => this.image };
+    this.logManager.startExpiry(
+      keptPolicyOf({ ...context, topicConfig: () => cluster.logConfig }, { isDeleted: () => false }),
+    );
     this.replicaManager = new ReplicaManager(runtime, cluster.logger, this.logManager, {
       brokerId: id,
       topicConfig: () => cluster.logConfig,

@@ -76,8 +76,10 @@ const decommissionCommand = command({
   },
   async run(context, args) {
     checkLimits(args);
-    await withCluster(context, args, client => decommission(context, client, args.node, args));
-    return 0;
+    const isEmpty = await withCluster(context, args, client =>
+      decommission(context, client, args.node, args),
+    );
+    return isEmpty ? 0 : 1;
   },
 });
 

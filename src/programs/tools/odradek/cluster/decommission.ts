@@ -1,7 +1,7 @@
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { type QuorumHealth, quorumHealth } from '../../../../common/client/admin/quorum-health.ts';
 import { progressPrinter } from './progress-line.ts';
-import { awaitRemovedReplicas } from './removed-replicas.ts';
+import { checkEmptiedDisks } from './emptied-disks.ts';
 import { withPlanAdvice } from './plan-advice.ts';
 import type { MoveLimits } from '../../../../common/client/reassignment/reassignment-executor.ts';
 import {
@@ -23,14 +23,15 @@ export interface DecommissionOptions extends MoveLimits {
 
 /**
  * `odradek cluster decommission`: moves every replica off a broker, then unregisters it. What has been moved stays
- * moved: after an interruption the same command goes on with the rest.
+ * moved: after an interruption the same command goes on with the rest. Resolves with whether the broker is
+ * known to hold nothing.
  */
 export async function decommission(
   context: ToolContext,
   client: ClusterClient,
   node: number,
   { throttle, concurrency, removeVoter, avoided, stop }: DecommissionOptions,
-): Promise<void> {
+): Promise<boolean> {
   const { clusterId, brokers } = await describeCluster(client);
   const quorum = await quorumHealth(client);
   if (removeVoter) checkVoter(node, quorum);
@@ -38,7 +39,8 @@ export async function decommission(
   if (leaving === undefined && removeVoter) {
     // An earlier run has unregistered the broker already.
     await removeFromQuorum(context, client, clusterId, node);
-    return;
+    context.print(`Node ${node} is no registered broker, so its disks were not checked.`);
+    return false;
   }
   const empty = () =>
     withPlanAdvice(
@@ -53,7 +55,7 @@ export async function decommission(
       }),
     );
   await empty();
-  const doubts = await awaitRemovedReplicas(context, client, node, empty);
+  const doubts = await checkEmptiedDisks(context, client, node, empty);
   await stop?.();
   await withPlanAdvice(unregisterEmptyBroker(client, node));
   const isRunning = stop === undefined && leaving?.fenced === false;
@@ -65,10 +67,11 @@ export async function decommission(
     doubts.length === 0
       ? 'holds nothing and is unregistered.'
       : 'is unregistered, but its disks may have the only copy of some records: keep them until you ' +
-        'know that no record is missing. See "Removed replicas" in HEALING-DETAILS.md.';
+        'know that no record is missing.';
   context.print(`Broker ${node} ${result}${advice}`);
   if (removeVoter) await removeFromQuorum(context, client, clusterId, node);
   else if (isVoter(quorum, node)) context.print(voterAdvice(node, quorum));
+  return doubts.length === 0;
 }
 
 function isVoter({ voters }: QuorumHealth, node: number): boolean {

@@ -2,26 +2,49 @@ import { bytesText } from '../../../../common/base/text/bytes-text.ts';
 import { Errors, errorName } from '../../../../common/protocol/errors.ts';
 import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import { describeCluster } from '../../../../common/client/cluster/cluster-nodes.ts';
-import { describeLogDirs, type LogDirDescription } from '../../../../common/client/admin/log-dirs.ts';
-import { READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
+import {
+  describeLogDirs,
+  type LogDirDescription,
+  removeKeptFiles,
+} from '../../../../common/client/admin/log-dirs.ts';
+import { type BrokerKeptFile, keptTable } from '../../../findings/why/kept-files.ts';
+import { ADMIN_OPTIONS, READ_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { printJson, printTable } from '../../frame/output.ts';
-import { ToolError } from '../../frame/tool-context.ts';
+import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 
 const BROKER = { type: 'number', describe: 'Only this broker' } as const;
 
 type BrokerDirectory = LogDirDescription & { readonly broker: number };
 
-async function directoriesOf(client: ClusterClient, broker: number | undefined): Promise<BrokerDirectory[]> {
+async function runningBrokers(client: ClusterClient, broker: number | undefined) {
   const { brokers } = await describeCluster(client, { withFenced: false });
   const asked = brokers.filter(({ id }) => broker === undefined || id === broker);
   if (asked.length === 0) throw new ToolError(`there is no broker ${broker} that runs`);
+  return asked;
+}
+
+async function directoriesOf(
+  client: ClusterClient,
+  broker: number | undefined,
+  withKept = false,
+): Promise<BrokerDirectory[]> {
   const described = await Promise.all(
-    asked.map(async each =>
-      (await describeLogDirs(client, each)).map(found => ({ ...found, broker: each.id })),
+    (await runningBrokers(client, broker)).map(async each =>
+      (await describeLogDirs(client, each, withKept)).map(found => ({ ...found, broker: each.id })),
     ),
   );
   return described.flat();
+}
+
+function keptIn(directories: readonly BrokerDirectory[]): BrokerKeptFile[] {
+  return directories.flatMap(({ broker, kept }) => kept?.map(each => ({ broker, ...each })) ?? []);
+}
+
+function printKept(context: ToolContext, files: readonly BrokerKeptFile[], rowsMax?: number): void {
+  const { title, head, rows } = keptTable(files, rowsMax);
+  context.print(`${title}:`);
+  printTable(context, head, rows);
 }
 
 const list = command({
@@ -29,16 +52,19 @@ const list = command({
   summary: 'show the log directories of brokers, and how full their disks are',
   options: { ...READ_OPTIONS, broker: BROKER },
   async run(context, args) {
-    const found = await withCluster(context, args, client => directoriesOf(client, args.broker));
-    const lines = found.map(({ broker, path, errorCode, replicas, totalBytes, usableBytes, isCordoned }) => ({
-      broker,
-      path,
-      state: errorCode === Errors.NONE ? (isCordoned ? 'cordoned' : 'ok') : errorName(errorCode),
-      replicas: replicas.length,
-      bytes: replicas.reduce((sum, { size }) => sum + Number(size), 0),
-      freeBytes: usableBytes < 0 ? null : Number(usableBytes),
-      diskBytes: totalBytes < 0 ? null : Number(totalBytes),
-    }));
+    const found = await withCluster(context, args, client => directoriesOf(client, args.broker, true));
+    const lines = found.map(
+      ({ broker, path, errorCode, replicas, totalBytes, usableBytes, isCordoned, kept }) => ({
+        broker,
+        path,
+        state: errorCode === Errors.NONE ? (isCordoned ? 'cordoned' : 'ok') : errorName(errorCode),
+        replicas: replicas.length,
+        bytes: replicas.reduce((sum, { size }) => sum + Number(size), 0),
+        freeBytes: usableBytes < 0 ? null : Number(usableBytes),
+        diskBytes: totalBytes < 0 ? null : Number(totalBytes),
+        kept,
+      }),
+    );
     if (args.json) printJson(context, lines);
     else {
       const text = (bytes: number | null): string => (bytes === null ? '-' : bytesText(bytes));
@@ -50,6 +76,11 @@ const list = command({
           ...[each.bytes, each.freeBytes, each.diskBytes].map(text),
         ]),
       );
+      const kept = keptIn(found);
+      if (kept.length > 0) {
+        context.print('');
+        printKept(context, kept);
+      }
     }
     return 0;
   },
@@ -95,4 +126,51 @@ const replicas = command({
   },
 });
 
-export const LOG_DIR_COMMANDS: readonly Command[] = [list, replicas];
+const clean = command({
+  usage: 'clean [paths..]',
+  summary: 'remove the stray replicas and set-aside files of a broker; lists them unless --execute is given',
+  positionals: {
+    paths: {
+      type: 'string',
+      array: true,
+      describe: 'Paths that log-dir list shows; if left out, all but the only copies of committed records',
+    },
+  },
+  options: {
+    ...ADMIN_OPTIONS,
+    broker: { type: 'number', demandOption: true, describe: 'The id of the broker' },
+    execute: { type: 'boolean', default: false, describe: 'Remove the files. This cannot be undone' },
+  },
+  run: (context, { paths = [], ...args }) =>
+    withCluster(context, args, async client => {
+      const found = await directoriesOf(client, args.broker, true);
+      const unlisted = found.filter(({ kept }) => kept === null);
+      for (const { path } of unlisted)
+        context.print(
+          `${path} was not checked: it is offline or unreadable, or its broker cannot list kept files.`,
+        );
+      const kept = keptIn(found);
+      const unknown = paths.find(path => !kept.some(each => each.path === path));
+      if (unknown !== undefined)
+        throw new ToolError(
+          `broker ${args.broker} keeps no ${unknown}: 'odradek log-dir list' shows the paths`,
+        );
+      const files = kept.filter(each => (paths.length > 0 ? paths.includes(each.path) : !each.hasLastCopy));
+      if (paths.length === 0)
+        for (const { path } of kept.filter(({ hasLastCopy }) => hasLastCopy))
+          context.print(
+            `${path} has the only copy of committed records, and is removed only if you name it.`,
+          );
+      const size = bytesText(files.reduce((sum, { bytes }) => sum + bytes, 0));
+      if (files.length === 0) context.print('There is nothing to remove.');
+      else {
+        printKept(context, files, Infinity);
+        if (args.execute)
+          await removeKeptFiles(client, (await runningBrokers(client, args.broker))[0]!, files);
+        context.print(args.execute ? `Removed ${size}.` : `To remove these ${size}, add --execute.`);
+      }
+      return unlisted.length === 0 ? 0 : 1;
+    }),
+});
+
+export const LOG_DIR_COMMANDS: readonly Command[] = [list, replicas, clean];

@@ -59,7 +59,11 @@ describe('a log that moves to another log directory', () => {
       expect.objectContaining({ code: Errors.NOT_LEADER_OR_FOLLOWER }),
     );
     await runtime.pass(LOG_CONFIG.fileDeleteDelayMs);
-    expect(runtime.disk.paths().filter(path => path.startsWith('/data/orders'))).toEqual([]);
+    expect(
+      runtime.disk
+        .paths()
+        .filter(path => /^\/data\/orders.*(?<!held-stray\/partition\.metadata)$/.test(path)),
+    ).toEqual([]);
     const checkpoint = (dir: string) =>
       checkpointEntries(runtime.disk.contentOf(`${dir}/replication-offset-checkpoint`));
     expect([checkpoint('/other'), checkpoint('/data')]).toEqual([['orders 0 4'], []]);
@@ -163,8 +167,9 @@ describe('a file that was set aside', () => {
     }
     await runtime.pass(LOG_CONFIG.fileDeleteDelayMs);
     await runtime.pass(1_000);
-    const left = disk.paths().filter(path => path.startsWith('/data/orders'));
-    expect(left).toEqual(Array(count).fill(expect.stringMatching(/-stray\/set-aside-0-1\.bytes$/)));
+    const left = disk.paths().flatMap(path => /^\/data\/orders-0\.\w{32}(.*)/.exec(path)?.[1] ?? []);
+    const held = ['held-stray/partition.metadata', 'held-stray/set-aside-0-1.bytes'];
+    expect(left).toEqual(count === 0 ? [] : held);
     expect(log.local.dir.isOffline).toBe(false);
   });
 

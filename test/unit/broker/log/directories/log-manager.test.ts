@@ -224,7 +224,7 @@ describe('LogManager', () => {
     const logger = new MemoryLogger();
     const manager = await openManager(runtime, LOG_CONFIG, {}, logger);
     expect([...manager.allLogs]).toHaveLength(0);
-    expect(logger.messages('warn').length).toBe(3);
+    expect(logger.messages('warn').length).toBe(2);
     await runtime.pass(60_000);
     const directories = runtime.disk.readDirectorySync('/data').filter(entry => entry.isDirectory);
     expect(directories.map(entry => entry.name).sort()).toEqual([
@@ -246,7 +246,12 @@ describe('LogManager', () => {
   describe('that finds one partition in two log directories', () => {
     const logDirs = ['/a', '/b'];
     /** Fills `/b` in another life, so that both have the partition; each batch is of one record in its epoch. */
-    const duplicate = async (a: readonly number[], b: readonly number[], [idA, idB] = [ID, ID]) => {
+    const duplicate = async (
+      a: readonly number[],
+      b: readonly number[],
+      [idA, idB] = [ID, ID],
+      isOnly = false,
+    ) => {
       const runtime = new ManualRuntime();
       for (const [dir, epochs, id] of [['/a', a, idA] as const, ['/b', b, idB] as const]) {
         const manager = await openManager(runtime, LOG_CONFIG, { logDirs: [dir] });
@@ -256,7 +261,12 @@ describe('LogManager', () => {
         await closeManager({ runtime, manager });
       }
       const logger = new MemoryLogger();
-      const manager = await openManager(runtime, LOG_CONFIG, { logDirs }, logger);
+      const manager = await openManager(
+        runtime,
+        LOG_CONFIG,
+        { logDirs, isOnlyReplica: () => isOnly },
+        logger,
+      );
       return { runtime, manager, logger };
     };
     const strays = (runtime: ManualRuntime, dir: string) =>
@@ -265,12 +275,12 @@ describe('LogManager', () => {
         .map(({ name }) => name.replace(/[0-9a-f]{32}/, 'x'))
         .filter(name => name.startsWith('orders'));
 
-    it('uses the one with the newest leader epoch, then the longest, and sets the other aside', async () => {
-      for (const [a, b, kept] of [
-        [[0, 0, 0], [0, 1], '/b'],
-        [[0, 2], [0, 0, 1], '/a'],
-        [[0, 1], [0, 1, 1], '/b'],
-        [[0, 1], [], '/a'],
+    it('uses the one with the newest leader epoch, then the longest, and deletes the other only if it has nothing else', async () => {
+      for (const [a, b, kept, end] of [
+        [[0, 0, 0], [0, 1], '/b', 'spare-stray'],
+        [[0, 2], [0, 0, 1], '/a', 'spare-stray'],
+        [[0, 1], [0, 1, 1], '/b', '-delete'],
+        [[0, 1], [], '/a', '-delete'],
       ] as const) {
         const { runtime, manager, logger } = await duplicate(a, b);
         manager.setDuplicatesAside(() => ID);
@@ -279,18 +289,18 @@ describe('LogManager', () => {
         const length = (kept === '/a' ? a : b).length;
         expect((await readAll(log)).map(({ text }) => text)).toEqual(Array.from({ length }, () => kept));
         const other = kept === '/a' ? '/b' : '/a';
-        expect([strays(runtime, kept), strays(runtime, other)]).toEqual([['orders-0'], ['orders-0.x-stray']]);
+        expect([strays(runtime, kept), strays(runtime, other)]).toEqual([['orders-0'], [`orders-0.x${end}`]]);
         const warnings = logger.entries.filter(({ message }) => message.includes('the same partition'));
         expect(warnings.map(({ level, fields }) => [level, fields?.setAside])).toEqual([
           ['warn', `${other}/orders-0`],
         ]);
-        // Nothing of that is deleted, and the next start finds one.
-        runtime.advance(LOG_CONFIG.fileDeleteDelayMs * 2);
+        // The next start finds one.
+        await runtime.pass(LOG_CONFIG.fileDeleteDelayMs * 2);
         await closeManager({ runtime, manager });
         const again = await openManager(runtime, LOG_CONFIG, { logDirs }, logger);
         again.setDuplicatesAside(() => ID);
         expect(again.getLog(TP)!.logEndOffset).toBe(length);
-        expect(strays(runtime, other)).toEqual(['orders-0.x-stray']);
+        expect(strays(runtime, other)).toEqual(end === '-delete' ? [] : [`orders-0.x${end}`]);
       }
     });
 
@@ -298,7 +308,13 @@ describe('LogManager', () => {
       const { runtime, manager } = await duplicate([0, 0, 7], [0], [OTHER_ID, ID]);
       manager.setDuplicatesAside(() => ID);
       expect([manager.getLog(TP)!.logDirectory, manager.getLog(TP)!.topicId]).toEqual(['/b', ID]);
-      expect(strays(runtime, '/a')).toEqual(['orders-0.x-stray']);
+      expect(strays(runtime, '/a')).toEqual(['orders-0.xheld-stray']);
+    });
+
+    it('never lets the older one of a sole replica expire', async () => {
+      const { runtime, manager } = await duplicate([0, 0, 0], [1], [ID, ID], true);
+      manager.setDuplicatesAside(() => ID);
+      expect(strays(runtime, '/a')).toEqual(['orders-0.xheld-stray']);
     });
 
     it('stops in order before it has chosen, with both as they were', async () => {

@@ -31,7 +31,7 @@ async function straysAfterKill(kind: 'deleted' | 'moved', edit = (text: string) 
   await Promise.all([next.start(), cluster.run(200)]);
   expect([...next.logManager.allLogs]).toHaveLength(10);
   for (const log of [...next.logManager.allLogs])
-    next.logManager.asyncDelete(log.topicPartition, { stray: true });
+    next.logManager.asyncDelete(log.topicPartition, { stray: 'held' });
   return next.disk.readDirectorySync('/data').filter(({ name }) => name.endsWith('-stray')).length;
 }
 

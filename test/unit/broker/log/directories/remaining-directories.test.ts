@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { remainingDirectories } from '../../../../../src/broker/log/directories/stray-logs.ts';
+import { remainingDirectories } from '../../../../../src/broker/log/directories/retired-directory.ts';
 import { MemoryDisk } from '../../../../support/memory-disk.ts';
 
 test('a lost+found that cannot be read does not count as empty', async () => {

@@ -22,10 +22,16 @@ class Absence {
   /** The number of requests and answers that broker 3 may still exchange with its leader. */
   messages = Number.POSITIVE_INFINITY;
 
-  constructor(lines = '') {
+  constructor(lines = '', minInsyncReplicas = 1) {
     this.cluster = new TestCluster([1, 2, 3], {
       lines: `replica.lag.time.max.ms=1000\nreplica.fetch.max.bytes=100\nhealing.resync.wait.ms=${WAIT_MS}\n${lines}`,
-      logConfig: { ...COMPACT, segmentBytes: 400, deleteRetentionMs: 100, fileDeleteDelayMs: 100 },
+      logConfig: {
+        ...COMPACT,
+        segmentBytes: 400,
+        deleteRetentionMs: 100,
+        fileDeleteDelayMs: 100,
+        minInsyncReplicas,
+      },
       logDirs: ['/data', '/other'],
       logger: this.logger,
     });
@@ -202,21 +208,24 @@ describe('a replica that was away', () => {
     await absence.expectHealed();
   });
 
-  it('keeps its old log, since a gap of the leader may be a loss', async () => {
-    const absence = await new Absence().stayAway();
-    const { away } = absence;
-    const logsOf = (paths: string[]) =>
-      Buffer.concat(
-        paths
-          .filter(path => path.endsWith('.log'))
-          .sort()
-          .map(path => away.disk.contentOf(path)),
-      );
-    const before = logsOf(away.disk.paths());
-    await absence.expectHealed();
-    expect(logsOf(absence.leftovers())).toEqual(before);
-    expect(absence.logger.entries.map(({ message }) => message).join()).toContain('stray replicas');
-  });
+  it.each([false, true])(
+    'deletes its old log when the copy is in sync, and no sooner (restart: %s)',
+    async restarts => {
+      const absence = await new Absence().stayAway();
+      const { away, cluster } = absence;
+      const { log } = away;
+      const { isLinked } = cluster;
+      cluster.isLinked = from => from !== 3 || away.log === log;
+      await absence.comeBack(0);
+      cluster.isLinked = isLinked;
+      if (restarts) await absence.restart(away);
+      await cluster.run(2_000);
+      expect([absence.isInSync, absence.leftovers().length > 0]).toEqual([false, true]);
+      await absence.expectHealed();
+      await cluster.run(1_000);
+      expect(absence.leftovers()).toEqual([]);
+    },
+  );
 
   it('is copied if the file of removals is corrupt', async () => {
     const absence = await new Absence().stayAway();
@@ -295,23 +304,54 @@ describe('the new copy of a replica', () => {
     await absence.restart(away);
     expect(Math.sign(Number(away.log.logEndOffset) - Number(logEndOffset))).toBe(renames === 2 ? 1 : 0);
     await absence.expectHealed();
-    expect(absence.leftovers()).not.toEqual([]);
+    await absence.cluster.run(1_000);
+    expect(absence.leftovers()).toEqual([]);
   });
 
-  it('gives way when its disk runs short of space, and waits for room', async () => {
+  it('gives way when its disk runs short of space, and waits for room if too few others are in sync', async () => {
     const absence = new Absence();
     absence.cluster.minFreeBytes = MIB;
     await absence.stayAway();
     await absence.beginCopy();
     const { disk } = absence.away;
+    const { log } = absence.away;
+    log.updateConfig({ ...log.config, minInsyncReplicas: 3 });
+    const before = absence.cluster.contentOf(3);
     disk.capacityBytes = MIB;
     await absence.comeBack(0);
     await absence.comeBack();
     expect([absence.copy, absence.leftovers(), absence.isInSync]).toEqual([undefined, [], false]);
+    expect(absence.cluster.contentOf(3)).toEqual(before);
     disk.capacityBytes = 10 * MIB;
     await absence.cluster.run(5_000);
     await absence.expectHealed();
   });
+
+  it.each(['keep', 'lose'] as const)(
+    'is made in the place of the old log if there is no room, also after a crash at any step (page cache: %s)',
+    { timeout: 120_000 },
+    async mode => {
+      for (let steps = 0; ; steps += 3) {
+        const absence = await new Absence('', 2).stayAway();
+        const { away, cluster } = absence;
+        const { disk } = away;
+        const flushed = away.log.flush();
+        await cluster.run(100);
+        await flushed;
+        away.logManager.replacements.roomBeside = () => 0;
+        let count = 0;
+        disk.fault = (operation, path) => {
+          const counts = count > 0 || (operation === 'remove' && path.startsWith('/data/t-0/'));
+          return counts && count++ >= steps && steps < 45 ? { code: 'EIO' } : undefined;
+        };
+        await absence.comeBack();
+        expect([count > steps, absence.leftovers()]).toEqual([true, []]);
+        if (steps >= 45) return absence.expectHealed();
+        await absence.restart(away, mode);
+        await absence.expectHealed();
+      }
+    },
+  );
 
   it('takes the place of the old log in a move between log directories too', async () => {
     const absence = await new Absence().stayAway();

@@ -412,7 +412,7 @@ describe('a move that the process does not survive', () => {
         await cluster.run(100);
         expect(outcome.result).toMatchObject({ errorCode: 0, baseOffset: 6 });
         await cluster.run(60_000);
-        const [kept, ...others] = directoriesOf(broker).filter(path => !path.endsWith('-stray'));
+        const [kept, ...others] = directoriesOf(broker);
         expect(others).toEqual([]);
         expect(broker.log.directory).toBe(kept);
       }

@@ -38,6 +38,7 @@ let logs: {
   topicPartition: { topic: string; partition: number };
   topicId: string | undefined;
   isFuture: boolean;
+  latestEpoch?: number;
   local: { hasLostTopicId?: boolean };
 }[];
 
@@ -78,7 +79,7 @@ beforeEach(async () => {
         calls.push(`config of all: ${config.logConfig(image.configs.topic('orders')).retentionMs}`),
       asyncDelete: (
         { topic, partition }: { topic: string; partition: number },
-        { stray, isFuture }: { stray: boolean; isFuture: boolean },
+        { stray, isFuture }: { stray: string; isFuture: boolean },
       ) => calls.push(`stray ${topic}-${partition} ${stray}${isFuture ? ' future' : ''}`),
     },
     replicaManager: {
@@ -138,8 +139,12 @@ describe('BrokerMetadataPublisher', () => {
       isFuture: false,
       local: { hasLostTopicId },
     }));
-    publish(topic('orders', ORDERS_ID), partition(ORDERS_ID, 0), partition(ORDERS_ID, 1));
-    expect(calls.filter(call => call.startsWith('stray'))).toEqual(['stray orders-0 true']);
+    publish(
+      topic('orders', ORDERS_ID),
+      partition(ORDERS_ID, 0, { replicas: [1, 2] }),
+      partition(ORDERS_ID, 1),
+    );
+    expect(calls.filter(call => call.startsWith('stray'))).toEqual(['stray orders-0 aside']);
   });
 
   test('has each coordinator lead the partitions of its own topic', () => {
@@ -247,8 +252,11 @@ describe('BrokerMetadataPublisher', () => {
       log('orders', 0, ORDERS_ID),
       log('orders', 1, ORDERS_ID),
       log('orders', 2, OFFSETS_ID),
+      // The metadata is older than this log.
+      { ...log('orders', 3, ORDERS_ID), latestEpoch: 5 },
       log('old', 0, OFFSETS_ID),
       log('orders', 0, ORDERS_ID, true),
+      log('orders', 1, ORDERS_ID, true),
       log('old', 0, OFFSETS_ID, true),
     ];
     publish(
@@ -256,12 +264,15 @@ describe('BrokerMetadataPublisher', () => {
       partition(ORDERS_ID, 0),
       partition(ORDERS_ID, 1, { replicas: [2] }),
       partition(ORDERS_ID, 2),
+      partition(ORDERS_ID, 3, { replicas: [2] }),
     );
     expect(calls.filter(call => call.startsWith('stray'))).toEqual([
-      'stray orders-1 true',
-      'stray orders-2 true',
-      'stray old-0 true',
-      'stray old-0 true future',
+      'stray orders-1 spare',
+      'stray orders-2 held',
+      'stray orders-3 held',
+      'stray old-0 held',
+      'stray orders-1 undefined future',
+      'stray old-0 held future',
     ]);
     calls.length = 0;
     publish(metadataRecord('RemoveTopicRecord', { topicId: ORDERS_ID }));

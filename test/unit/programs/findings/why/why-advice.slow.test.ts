@@ -120,7 +120,7 @@ describe('why disk', () => {
     const size = async () =>
       JSON.parse((await odradek('log-dir replicas orders --json', own)).stdout)[0].size;
     await expect.poll(size).toBeLessThan(700_000);
-    await expect.poll(() => answers(own)).toMatch(/^Nothing is held.*active segment.*-stray/s);
+    await expect.poll(() => answers(own)).toMatch(/^Nothing is held.*active segment.*deleted files/s);
   }
 
   test('a paused retention is resumed', async () => {

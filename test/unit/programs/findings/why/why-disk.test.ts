@@ -13,7 +13,9 @@ const HOLD = { deletion: 'retention', reasonIndex: 0, bytes: 1_000 };
 function explained(holdReasons: string[] | null, ofTopics: Holds[], errorCode = 0) {
   const partition = { partitionIndex: 0, partitionSize: 1_000, offsetLag: 0, isFutureKey: false };
   const topics = ofTopics.map((holds, at) => ({ name: `t${at}`, partitions: [{ ...partition, holds }] }));
-  const results = [{ errorCode, logDir: '/a', topics, totalBytes: 1, usableBytes: 1, isCordoned: false }];
+  const results = [
+    { errorCode, logDir: '/a', topics, totalBytes: 1, usableBytes: 1, isCordoned: false, kept: null },
+  ];
   const answer = { throttleTimeMs: 0, errorCode: 0, results, holdReasons, directories: null };
   return explainHolds([[1, answer]], (command, operands) => [command, ...operands].join(' '));
 }

@@ -26,6 +26,7 @@ import { rebalance } from '../../../../../../src/programs/tools/odradek/cluster/
 import { printStatus } from '../../../../../../src/programs/tools/odradek/cluster/status.ts';
 import type { ToolContext } from '../../../../../../src/programs/tools/frame/tool-context.ts';
 import { createTopicsWithLeaders } from '../../../../../support/kafkajs-topics.ts';
+import { runTool } from '../../../../../support/tool-runner.ts';
 
 const runtime = new NodeRuntime();
 const open: (() => unknown)[] = [];
@@ -106,7 +107,7 @@ async function logDirOf(tool: ClusterClient, broker: number): Promise<string> {
 }
 
 const straysIn = (logDir: string): string[] =>
-  readdirSync(logDir).flatMap(name => /(waiting)?-stray$/.exec(name)?.[0] ?? []);
+  readdirSync(logDir).flatMap(name => /-stray$/.exec(name)?.[0] ?? []);
 
 const LIMITS = { throttle: 50_000_000, concurrency: 3, removeVoter: false };
 
@@ -149,7 +150,7 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
 
   test.each([
     ['is stopped', /^Broker 3 is not running, so its disks were not checked/],
-    ['has set files aside', /set-aside files: .*orders-0\.\w+-(\*|stray)\.$/],
+    ['has set files aside', /set-aside files: .*orders-0\.\w+(\*|-stray)\.$/],
     ['has loose files', /set-aside files: \S*lost\+found, \S*orders\.tar\.$/],
     ['has directories that it has not loaded', /set-aside files: \S*old-0, \S*orders-0\.bak\.$/],
   ])('decommission does not call a broker empty that %s', async (state, reason) => {
@@ -164,9 +165,27 @@ describe('the tools of a cluster', { timeout: 60_000 }, () => {
       for (const name of ['lost+found/#12', 'orders.tar', SPARE_ROOM_FILE])
         writeFileSync(`${logDir}/${name}`, 'records');
     else for (const name of ['old-0', 'orders-0.bak']) mkdirSync(`${logDir}/${name}`);
-    await decommission(context, tool, 3, LIMITS);
+    expect(await decommission(context, tool, 3, LIMITS)).toBe(false);
     expect(printed.at(-2)).toMatch(reason);
     expect(printed.at(-1)).toContain('Broker 3 is unregistered, but its disks may have the only copy');
+  });
+
+  test('decommission exits with 0 after an absence, and with 1 if a disk has records that may have no other copy', async () => {
+    const { cluster, kafka, admin, tool } = await start({ brokers: 4 });
+    await fill(kafka, admin, 'moved', [[1, 3, 4]]);
+    await fill(kafka, admin, 'deleted', [[1, 3]]);
+    const [routine, doubtful] = [await logDirOf(tool, 3), await logDirOf(tool, 4)];
+    await cluster.brokers[2]!.stop();
+    await admin.deleteTopics({ topics: ['deleted'] });
+    await reassign(tool, [{ topic: 'moved', partition: 0, replicas: [1, 2] }]);
+    await expect.poll(() => listReassignments(tool), { timeout: 20_000 }).toEqual([]);
+    await cluster.brokers[2]!.restart();
+    await expect.poll(() => straysIn(routine), { timeout: 20_000 }).toHaveLength(1);
+    mkdirSync(`${doubtful}/old-0.1-stray`);
+    const exitCodeFor = async (node: string) =>
+      (await runTool(['cluster', 'decommission', node, '-b', cluster.bootstrapServers])).exitCode;
+    expect([await exitCodeFor('3'), await exitCodeFor('4')]).toEqual([0, 1]);
+    expect([straysIn(routine).length, straysIn(doubtful).length]).toEqual([0, 1]);
   });
 
   test('decommission goes on with what an earlier one has started', async () => {
