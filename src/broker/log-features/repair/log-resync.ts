@@ -31,18 +31,21 @@ export async function resyncLog(
   for (const source of attempt.copies) {
     if (!(await reachesAll(attempt, source, damages))) continue;
     attempt.check(replacements.of(log) === undefined);
-    if (replacements.roomBeside(log) < log.sizeInBytes)
+    const admission = replacements.admit(log);
+    if (admission === 'wait') throw new RepairRefusedError('the repair waits for the room of other copies');
+    if (admission === 'full')
       throw new RepairRefusedError(`the repair needs ${log.sizeInBytes} free bytes in ${log.logDirectory}`);
-    const copy = replacements.create(log, log.logStartOffset);
+    let copy: UnifiedLog | undefined;
     try {
+      copy = replacements.create(log, log.logStartOffset);
       return await new LogResync(attempt, replacements, source).run(adopt);
     } catch (error) {
       // A file that has gone with the copy is no failure of the disk.
       attempt.check(replacements.of(log) === copy);
-      if (!(error instanceof RepairRefusedError) || copy.isShortOfSpace) throw error;
+      if (!(error instanceof RepairRefusedError) || log.isShortOfSpace) throw error;
       for (const damage of damages) attempt.refusalsOf(damage).set(source.name, error);
     } finally {
-      if (replacements.of(log) === copy) replacements.discard(log);
+      if (copy === undefined || replacements.of(log) === copy) replacements.discard(log);
     }
   }
 }
