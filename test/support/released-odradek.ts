@@ -15,7 +15,7 @@ import { runCommand } from './run-command.ts';
  * the files of self-healing, the checksums of checkpoints, delays, the back-off of share groups, and the registry's
  * topic. Format 7 adds the manifest of each partition. Format 8 adds the keys and markers of restored topics, the binding
  * of a topic to a context of the registry, and cluster ids of any text. Format 9 adds the directories of removed
- * replicas that wait, and the manifest's record of losses.
+ * replicas that wait, and the manifest's record of losses. Format 10 adds the roll marks that name their file.
  */
 export const RELEASES = [
   { commit: 'e4659a3', format: 1 },
@@ -29,6 +29,7 @@ export const RELEASES = [
   { commit: 'e2469f43', format: 8 },
   { commit: '58374b60', format: 8 },
   { commit: 'f9a3af87', format: 9 },
+  { commit: 'f678fee8', format: 10 },
 ] as const;
 
 /** The releases without tiered storage. test/tiered/ checks the later ones. */
