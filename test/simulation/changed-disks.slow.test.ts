@@ -315,10 +315,12 @@ describe('a replica that may lack records is not elected as complete', { timeout
     await expectWaitForBroker2(site);
   });
 
-  test('without the ELR; it follows when the other replica is elected', async () => {
+  test('without the ELR, also after a restart; it follows when the other replica is elected', async () => {
     const site = await Site.begin({ hasElr: false, lossAllowed: true });
     await site.stop();
     await site.startWithLoss('/b');
+    await site.stop();
+    await site.start('/b');
     site.world.start(site.world.node(2));
     await site.pass(40_000);
     expect(site.leaders).toEqual([-1, -1, 1]);

@@ -4,6 +4,7 @@ import { type IntactLogs, isAmong, replicasByTopic } from '../../../common/proto
 import type { CleanStop, ClosedLog } from '../../log/directories/clean-stop-checkpoint.ts';
 import type { LogManager } from '../../log/directories/log-manager.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
+import { isDirectoryOnline } from '../../metadata/image/broker-registration.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
 
 /**
@@ -40,7 +41,7 @@ export class FoundLogs {
       const topicId = log.topicId ?? (log.local.hasLostTopicId ? undefined : image.topics.topic(topic)?.id);
       if (topicId === undefined) continue;
       logs.set(`${topicId}:${partition}`, log);
-      found.push({ topicId, partition });
+      if (!isStandIn(log, image, brokerId)) found.push({ topicId, partition });
     }
     this.logManager = logManager;
     this.has = isAmong(replicasByTopic(found));
@@ -89,6 +90,23 @@ export class FoundLogs {
     }
     return true;
   }
+}
+
+/** Whether an earlier process has created the log in place of a lost one: it had no such directory either. */
+function isStandIn(
+  { logEndOffset, topicPartition }: UnifiedLog,
+  image: MetadataImage,
+  brokerId: number,
+): boolean {
+  const broker = image.cluster.broker(brokerId);
+  const partition = image.topics.partition(topicPartition.topic, topicPartition.partition);
+  const assigned = partition?.directories[partition.replicas.indexOf(brokerId)];
+  return (
+    logEndOffset === 0 &&
+    broker !== undefined &&
+    assigned !== undefined &&
+    !isDirectoryOnline(broker, assigned)
+  );
 }
 
 function isIntact(log: UnifiedLog, { logEndOffset }: ClosedLog): boolean {
