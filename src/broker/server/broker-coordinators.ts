@@ -32,6 +32,7 @@ export function createCoordinators(
   const { runtime, logger, nodeId, staticConfig, config, metadata, brokerEpoch, requestTimeoutMs } = context;
   const leadership = new LeadershipConfirmer(runtime.timers, {
     ...context,
+    voters: () => shared.quorum.voterEndpoints(),
     client: context.connect('leadership'),
     controller: shared.controllerChannel(`broker-${nodeId}-leadership`),
   });

@@ -24,6 +24,11 @@ export interface CheckOptions {
    * to the controller fails, so the first one may still be carried out after the second one was answered.
    */
   readonly lateBytes: boolean;
+  /**
+   * The quorum cannot work without the machine of some broker. A coordinator that hears neither that broker nor a
+   * controller then answers reads without a confirmation, so they may be outdated (G5).
+   */
+  readonly unconfirmedReads?: boolean;
   /** `default.replication.factor` in the files of the brokers; not checked where this is left out. */
   readonly replicationFactor?: number;
 }

@@ -94,8 +94,13 @@ function checkOwners(history: History, commits: ReadonlyMap<number, Commit>, fin
 }
 
 /** G4: a member is told an offset that was committed, and none that an acknowledged commit had replaced. */
-function checkOffsets(history: History, commits: ReadonlyMap<number, Commit>, findings: Findings): void {
-  const all = [...commits.values()];
+function checkOffsets(
+  history: History,
+  commits: ReadonlyMap<number, Commit>,
+  findings: Findings,
+  mayBeOutdated: boolean,
+): void {
+  const all = mayBeOutdated ? [] : [...commits.values()];
   for (const { process, atMs, partition, op, offset, asked } of history.of('groupOffset')) {
     const told = op === undefined ? undefined : commits.get(op);
     const what = `${process} was told offset ${offset} of ${partition}`;
@@ -115,14 +120,18 @@ function checkOffsets(history: History, commits: ReadonlyMap<number, Commit>, fi
 }
 
 /** Holds what the members of a consumer group were told against each other. */
-export const checkConsumerGroups: Checker = (history, _end, { lossAllowed, uncleanElections, atRest }) => {
+export const checkConsumerGroups: Checker = (
+  history,
+  _end,
+  { lossAllowed, uncleanElections, atRest, unconfirmedReads = false },
+) => {
   // The log of the coordinator may have lost epochs and commits.
   if (lossAllowed || uncleanElections) return [];
   const findings = new Findings();
   const commits = commitsOf(history);
   // An empty group that changes its type begins its epochs anew.
   if (protocolsOf(history).length === 1) checkOwners(history, commits, findings);
-  checkOffsets(history, commits, findings);
+  checkOffsets(history, commits, findings, unconfirmedReads);
   for (const record of atRest ? unreadRecords(history) : [])
     findings.add('skipped', history.events.at(-1)!.atMs, `no member of the group has read ${record}`);
   return findings.violations;

@@ -18,14 +18,18 @@ const isOfGroup = ({ api }: BurstStep): boolean => api === 'OffsetCommit' || api
  *
  * A commit without an acknowledgement may take effect at any later time, so OffsetFetch may always return its offset.
  */
-export const checkPipelinedReads: Checker = (history, _end, { lossAllowed, uncleanElections }) => {
+export const checkPipelinedReads: Checker = (
+  history,
+  _end,
+  { lossAllowed, uncleanElections, unconfirmedReads },
+) => {
   const findings = new Findings();
   const mayLose = lossAllowed || uncleanElections;
   const inDoubt = new Set<Offset>();
   let committed: Offset = -1;
   for (const { steps, broker, atMs } of history.of('burst')) {
     let logEnd: Offset = -1;
-    if (mayLose) committed = -1;
+    if (mayLose || unconfirmedReads) committed = -1;
     for (const [index, step] of steps.entries()) {
       const { api, isOk, offset } = step;
       if (!isOk && api === 'OffsetCommit') inDoubt.add(offset);

@@ -103,11 +103,13 @@ export function createWorkload(world: World): Workload {
     const end = whole(readFinalState(at));
     for (const state of transactionStates(end)) at.sometimes(state);
     for (const state of [...groupStates(history), ...shareStates(history)]) at.sometimes(state);
+    const voters = at.options.nodes.filter(({ isController }) => isController);
     const violations: Violation[] = checkAll(history, end, {
       lossAllowed,
       uncleanElections: uncleanElection,
       atRest: true,
       replicationFactor: at.options.replicationFactor,
+      unconfirmedReads: voters.length <= 2 && voters.some(({ isBroker }) => isBroker),
       lateBytes: HOLDING_BYTES.some(fault => faults.has(fault)),
     });
     if (before !== undefined && !lossAllowed && !uncleanElection)

@@ -2,7 +2,7 @@ import type { Uuid } from '../../../common/base/uuid.ts';
 import { type BrokerRegistration, isDirectoryOnline } from '../../metadata/image/broker-registration.ts';
 import { isReservedDirectory } from '../../metadata/directory-id.ts';
 import type { MetadataImage } from '../../metadata/image/metadata-image.ts';
-import { type MetadataRecord, metadataRecord } from '../../metadata/records/metadata-record.ts';
+import type { MetadataRecord } from '../../metadata/records/metadata-record.ts';
 import {
   LeaderRecoveryState,
   NO_LEADER,
@@ -11,7 +11,6 @@ import {
 } from '../../metadata/image/partition-registration.ts';
 import type { TopicImage } from '../../metadata/image/topics-image.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
-import { NO_PARTITION_EPOCH } from '../../../common/protocol/messages/56-alter-partition.ts';
 import type {
   AlterPartitionRequest,
   AlterPartitionResponse,
@@ -193,9 +192,7 @@ export class ReplicationControlManager {
         const wanted = { ...alteration, newIsrWithEpochs: newIsr };
         partitions.push(alterOne(changes, topic, brokerId, wanted, byId));
       }
-      // A leader asks whether it still leads. The commit of a record proves that this controller has not been replaced.
-      const isAsked = part.some(({ alteration }) => alteration.partitionEpoch === NO_PARTITION_EPOCH);
-      return isAsked ? [...changes.records, metadataRecord('NoOpRecord', {})] : changes.records;
+      return changes.records;
     };
     return inSteps(image, alterations, alter, { topics });
   }

@@ -9,6 +9,7 @@ import {
 import { EPOCH_ENDS } from '../../replication/follower/leader-end-point.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
 import type { Timers } from '../../../common/runtime/runtime.ts';
+import type { ControllerEndpoint } from '../quorum/quorum-access.ts';
 import type { BrokerToControllerChannel } from './broker-to-controller-channel.ts';
 import { type Claim, type Verdict, Witness } from './witness.ts';
 import { groupBy } from '../../../common/base/collections/lists.ts';
@@ -19,8 +20,6 @@ const ALTER_PARTITION = { request: AlterPartitionRequest, response: AlterPartiti
 const FOLLOWERS_MS = 100;
 /** The longest wait for a confirmation, ms. */
 const CONFIRMATION_MS = 2_000;
-/** The pause between two requests to the controller, ms. Each of them adds a record to the metadata log. */
-const CONTROLLER_PAUSE_MS = 20;
 
 /** The answers of a follower to a leader epoch that is one above the claimed epoch. */
 const FOLLOWER_VERDICTS: ReadonlyMap<number, Verdict> = new Map([
@@ -39,12 +38,13 @@ const CONTROLLER_VERDICTS: ReadonlyMap<number, Verdict> = new Map([
 export type LedPartition = Pick<
   Partition,
   'topicPartition' | 'topicId' | 'leaderEpoch' | 'partitionState' | 'isUnderMinIsr'
-> & { readonly registration: Pick<Partition['registration'], 'elr'> };
+> & { readonly registration: Pick<Partition['registration'], 'replicas' | 'elr' | 'partitionEpoch'> };
 
 export interface LeadershipConfirmerOptions {
   readonly nodeId: number;
   readonly brokerEpoch: () => BrokerEpoch;
   readonly addressOf: (brokerId: number) => HostAndPort | undefined;
+  readonly voters: () => readonly ControllerEndpoint[];
   /** The confirmer closes both. No other request may use them: it could hold up the connection. */
   readonly client: Pick<NetworkClient, 'send' | 'close'>;
   readonly controller: Pick<BrokerToControllerChannel, 'send' | 'close'>;
@@ -52,24 +52,30 @@ export interface LeadershipConfirmerOptions {
 
 /**
  * Finds out whether this broker still leads a partition. Its own metadata cannot tell: the broker may have been frozen
- * or cut off. No clock is trusted. The evidence is an answer to a request that left after the question was asked:
+ * or cut off. The evidence is an answer to a request that left after the question was asked:
  *
- * - **All other members of the ISR know no later leader epoch.** A clean election picks one of them, and the new leader
- *   acknowledges nothing before it knows its epoch. This holds only while no replica outside the ISR is eligible.
- * - **The controller knows no later leader epoch.** It is asked if the followers cannot confirm, or are late.
+ * - **No possible successor knows a later leader epoch.** A clean election picks a member of the ISR or the ELR, which
+ *   acknowledges nothing before it knows its epoch. Only the leader can add a replica to them, so a leader that is their
+ *   only member asks nobody.
+ * - **The controller knows no later leader epoch.** It is asked if a successor cannot confirm, or is late.
  *
  * Neither request changes anything, however late it arrives.
+ *
+ * One case is accepted without evidence: the controller and a single successor are silent, and the quorum cannot work
+ * without that successor's machine. In a cluster of two servers this is how an ordinary restart or crash looks.
  */
 export class LeadershipConfirmer {
   private readonly timers: Timers;
   private readonly options: LeadershipConfirmerOptions;
   private readonly followers = new Map<number, Witness>();
   private readonly controller: Witness;
+  /** The last request to the controller got no answer. */
+  private isControllerSilent = false;
 
   constructor(timers: Timers, options: LeadershipConfirmerOptions) {
     this.timers = timers;
     this.options = options;
-    this.controller = new Witness(timers, claims => this.askController(claims), CONTROLLER_PAUSE_MS);
+    this.controller = new Witness(timers, claims => this.askController(claims));
   }
 
   /**
@@ -77,13 +83,13 @@ export class LeadershipConfirmer {
    * NOT_LEADER_OR_FOLLOWER if there is a later leader epoch, and with REQUEST_TIMED_OUT if nobody can tell.
    */
   confirm(partition: LedPartition): Promise<void> {
-    const { topicPartition, topicId, leaderEpoch, partitionState, registration } = partition;
+    const { topicPartition, topicId, leaderEpoch } = partition;
     const claim = { ...topicPartition, topicId, leaderEpoch };
-    const followers = partitionState.maximalIsr.filter(id => id !== this.options.nodeId);
-    const areEnough = followers.length > 0 && !partition.isUnderMinIsr && registration.elr.length === 0;
+    const silent = new Set(electable(partition));
+    silent.delete(this.options.nodeId);
+    if (silent.size === 0) return Promise.resolve();
     return new Promise((resolve, reject) => {
       let isControllerAsked = false;
-      let missing = followers.length;
       const end = (code?: number): void => {
         isControllerAsked = true;
         late.cancel();
@@ -99,19 +105,33 @@ export class LeadershipConfirmer {
           else if (verdict === 'replaced') end(Errors.NOT_LEADER_OR_FOLLOWER);
         });
       };
-      const late = this.timers.after(FOLLOWERS_MS, askController);
-      const deadline = this.timers.after(CONFIRMATION_MS, () => end(Errors.REQUEST_TIMED_OUT));
-      if (!areEnough) askController();
-      for (const id of areEnough ? followers : []) {
+      const late = this.timers.after(FOLLOWERS_MS, () => {
+        askController();
+        if (this.isControllerSilent && this.isOneMachine(silent)) end();
+      });
+      const deadline = this.timers.after(CONFIRMATION_MS, () =>
+        end(this.isOneMachine(silent) ? undefined : Errors.REQUEST_TIMED_OUT),
+      );
+      for (const id of silent) {
         void this.follower(id)
           .ask(claim)
           .then(verdict => {
             if (verdict === 'replaced') end(Errors.NOT_LEADER_OR_FOLLOWER);
             else if (verdict === 'unknown') askController();
-            else if (--missing === 0) end();
+            else if (silent.delete(id) && silent.size === 0) end();
           });
       }
     });
+  }
+
+  /** Whether `brokerIds` is one broker, on a machine with so many voters that the others are no majority. */
+  private isOneMachine(brokerIds: ReadonlySet<number>): boolean {
+    const [brokerId] = brokerIds;
+    if (brokerId === undefined || brokerIds.size > 1) return false;
+    const voters = this.options.voters();
+    const address = this.options.addressOf(brokerId);
+    const there = voters.filter(({ id, host }) => id === brokerId || host === address?.host);
+    return there.length > 0 && there.length >= voters.length / 2;
   }
 
   close(): void {
@@ -122,7 +142,7 @@ export class LeadershipConfirmer {
   private follower(brokerId: number): Witness {
     let witness = this.followers.get(brokerId);
     if (witness === undefined) {
-      witness = new Witness(this.timers, claims => this.askFollower(brokerId, claims), 0);
+      witness = new Witness(this.timers, claims => this.askFollower(brokerId, claims));
       this.followers.set(brokerId, witness);
     }
     return witness;
@@ -167,7 +187,11 @@ export class LeadershipConfirmer {
       })),
     }));
     const body = { brokerId: nodeId, brokerEpoch: brokerEpoch(), topics };
-    const answer = await controller.send(ALTER_PARTITION, body, { timeoutMs: CONFIRMATION_MS });
+    const answer = await controller
+      .send(ALTER_PARTITION, body, { timeoutMs: CONFIRMATION_MS })
+      .catch(() => undefined);
+    this.isControllerSilent = answer === undefined;
+    if (answer === undefined) return [];
     return claims.map(({ topic, topicId, partition }) => {
       const found = answer.topics
         .find(each => each.topicId === topicId || each.topicName === topic)
@@ -175,6 +199,12 @@ export class LeadershipConfirmer {
       return (found && CONTROLLER_VERDICTS.get(found.errorCode)) ?? 'unknown';
     });
   }
+}
+
+/** The replicas that a clean election can choose. The ELR is known only once the metadata has the latest ISR. */
+function electable({ partitionState, registration, isUnderMinIsr }: LedPartition): readonly number[] {
+  const isElrKnown = !isUnderMinIsr || partitionState.partitionEpoch === registration.partitionEpoch;
+  return isElrKnown ? [...partitionState.maximalIsr, ...registration.elr] : registration.replicas;
 }
 
 function byTopic(claims: readonly Claim[]): Claim[][] {

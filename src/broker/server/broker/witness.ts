@@ -28,16 +28,13 @@ interface Question {
 export class Witness {
   private readonly timers: Timers;
   private readonly send: Send;
-  private readonly pauseMs: number;
   /** The questions of the next request, by partition. */
   private readonly waiting = new Map<string, Question>();
   private isBusy = false;
 
-  /** `pauseMs` is the least time between an answer and the next request. */
-  constructor(timers: Timers, send: Send, pauseMs: number) {
+  constructor(timers: Timers, send: Send) {
     this.timers = timers;
     this.send = send;
-    this.pauseMs = pauseMs;
   }
 
   /** Never rejects. */
@@ -65,7 +62,6 @@ export class Witness {
     if (!this.isBusy) return;
     const verdicts = await this.send(questions.map(({ claim }) => claim)).catch(() => []);
     for (const [at, { resolve }] of questions.entries()) resolve(verdicts[at] ?? 'unknown');
-    if (this.pauseMs > 0) this.timers.after(this.pauseMs, this.sendWaiting);
-    else this.timers.soon(this.sendWaiting);
+    this.timers.soon(this.sendWaiting);
   };
 }

@@ -1,7 +1,10 @@
 import {
   AlterPartitionRequest,
   AlterPartitionResponse,
+  NO_PARTITION_EPOCH,
 } from '../../../common/protocol/messages/56-alter-partition.ts';
+import { notController } from '../../controller/writer/controller-log-writer.ts';
+import { isUnchallenged } from '../../raft/core/quorum-status.ts';
 import { defineControllerHandler } from './handler.ts';
 
 /**
@@ -12,5 +15,11 @@ export const alterPartition = defineControllerHandler({
   request: AlterPartitionRequest,
   response: AlterPartitionResponse,
   authorize: ['ClusterAction Cluster'],
-  handle: ({ apiVersion }, request, { controller }) => controller.alterPartition(request, apiVersion),
+  handle({ apiVersion }, request, { controller, quorum, config }) {
+    // A leader asks whether it still leads. No commit follows that would show whether this controller was replaced.
+    const isQuestion = request.topics[0]?.partitions[0]?.partitionEpoch === NO_PARTITION_EPOCH;
+    if (isQuestion && !isUnchallenged(quorum.status(), config.int('controller.quorum.fetch.timeout.ms')))
+      throw notController();
+    return controller.alterPartition(request, apiVersion);
+  },
 });

@@ -112,11 +112,11 @@ describe('alterPartition', () => {
     expect(partitionOf(harness, 't')).toEqual(before);
   });
 
-  it('commits a record before it tells a leader that its epoch is the latest', async () => {
+  it('writes no record when it tells a leader that its epoch is the latest', async () => {
     const before = [partitionOf(harness, 't'), harness.controller.image().provenance.lastContainedOffset];
     expect(await codeOf({ partitionEpoch: -1 })).toBe('INVALID_UPDATE_VERSION');
     expect(partitionOf(harness, 't')).toEqual(before[0]);
-    expect(harness.controller.image().provenance.lastContainedOffset).not.toBe(before[1]);
+    expect(harness.controller.image().provenance.lastContainedOffset).toBe(before[1]);
   });
 
   it('passes over epochs of brokers that the leader does not know', async () => {

@@ -11,6 +11,7 @@ import {
 import { ManualRuntime } from '../../../../support/manual-runtime.ts';
 
 const CONTROLLER = 0;
+const REGISTRATION = { replicas: [1, 2, 3, 4], elr: [], partitionEpoch: 0 };
 const { UNKNOWN_LEADER_EPOCH, INVALID_UPDATE_VERSION, FENCED_LEADER_EPOCH } = Errors;
 
 describe('the confirmation that broker 1 still leads', () => {
@@ -18,7 +19,10 @@ describe('the confirmation that broker 1 still leads', () => {
   let confirmer: LeadershipConfirmer;
   let requests: { to: number; resolve(answer: unknown): void; reject(error: unknown): void }[];
 
+  let voters: { id: number; host: string; port: number }[];
+
   beforeEach(() => {
+    voters = [{ id: 9, host: 'controller', port: 9 }];
     runtime = new ManualRuntime();
     requests = [];
     const sent = (to: number) =>
@@ -26,7 +30,8 @@ describe('the confirmation that broker 1 still leads', () => {
     confirmer = new LeadershipConfirmer(runtime.timers, {
       nodeId: 1,
       brokerEpoch: () => 9,
-      addressOf: port => ({ host: 'broker', port }),
+      addressOf: port => ({ host: `host-${port}`, port }),
+      voters: () => voters,
       client: { send: ({ port }) => sent(port), close() {} },
       controller: { send: () => sent(CONTROLLER), close() {} },
     });
@@ -42,7 +47,7 @@ describe('the confirmation that broker 1 still leads', () => {
       leaderEpoch: 4,
       partitionState: committedState([1, 2, 3], 0),
       isUnderMinIsr: false,
-      registration: { elr: [] },
+      registration: REGISTRATION,
       ...fields,
     };
     confirmer.confirm(partition).then(
@@ -82,14 +87,71 @@ describe('the confirmation that broker 1 still leads', () => {
     expect(result.outcome).toBe('NOT_LEADER_OR_FOLLOWER');
   });
 
-  it.each<[string, Partial<LedPartition>]>([
-    ['the leader is alone in the ISR', { partitionState: committedState([1], 0) }],
-    ['too few replicas are in sync', { isUnderMinIsr: true }],
-    ['a replica outside the ISR is eligible', { registration: { elr: [4] } }],
-  ])('comes from the controller if %s', async (_, fields) => {
-    const result = await confirm(fields);
-    expect(asked()).toEqual([CONTROLLER]);
-    await answer(CONTROLLER, INVALID_UPDATE_VERSION);
+  it('needs nobody if no other replica can be elected', async () => {
+    const result = await confirm({ partitionState: committedState([1], 0) });
+    expect([result.outcome, asked()]).toEqual(['confirmed', []]);
+  });
+
+  it('needs an eligible replica outside the ISR', async () => {
+    const registration = { ...REGISTRATION, elr: [4] };
+    await confirm({ partitionState: committedState([1], 0), isUnderMinIsr: true, registration });
+    expect(asked()).toEqual([4]);
+  });
+
+  it('needs all replicas while the metadata does not say which are eligible', async () => {
+    await confirm({ partitionState: committedState([1], 1), isUnderMinIsr: true });
+    expect(asked()).toEqual([2, 3, 4]);
+  });
+
+  it.each<[string, number[], [id: number, machine: number][], string]>([
+    ['is the only voter', [1, 2], [[2, 9]], 'confirmed'],
+    [
+      'is one of two voters',
+      [1, 2],
+      [
+        [1, 1],
+        [2, 2],
+      ],
+      'confirmed',
+    ],
+    [
+      'shares its machine with two of three voters',
+      [1, 2],
+      [
+        [7, 1],
+        [8, 2],
+        [9, 2],
+      ],
+      'confirmed',
+    ],
+    [
+      'is one of three voters',
+      [1, 2],
+      [
+        [1, 1],
+        [2, 2],
+        [3, 3],
+      ],
+      'REQUEST_TIMED_OUT',
+    ],
+    ['is not the only silent one', [1, 2, 3], [[2, 2]], 'REQUEST_TIMED_OUT'],
+  ])('without a controller, if a silent follower %s', async (_, isr, quorum, outcome) => {
+    voters = quorum.map(([id, machine]) => ({ id, host: `host-${machine}`, port: id }));
+    const result = await confirm({ partitionState: committedState(isr, 0) });
+    await runtime.pass(1_999);
+    expect(result.outcome).toBe('waits');
+    await runtime.pass(1);
+    expect(result.outcome).toBe(outcome);
+  });
+
+  it('does not wait again for a controller that is away with the only follower', async () => {
+    voters = [{ id: 2, host: 'host-2', port: 2 }];
+    const pair = { partitionState: committedState([1, 2], 0) };
+    await confirm(pair);
+    await runtime.pass(2_000);
+    await answer(CONTROLLER, new KafkaError(Errors.REQUEST_TIMED_OUT));
+    const result = await confirm(pair);
+    await runtime.pass(100);
     expect(result.outcome).toBe('confirmed');
   });
 
@@ -104,6 +166,13 @@ describe('the confirmation that broker 1 still leads', () => {
     expect(result.outcome).toBe('waits');
     await answer(CONTROLLER, FENCED_LEADER_EPOCH);
     expect(result.outcome).toBe('NOT_LEADER_OR_FOLLOWER');
+  });
+
+  it('comes from the controller if a follower is down', async () => {
+    const result = await confirm();
+    await answer(3, new KafkaError(Errors.NETWORK_EXCEPTION));
+    await answer(CONTROLLER, INVALID_UPDATE_VERSION);
+    expect(result.outcome).toBe('confirmed');
   });
 
   it('times out if nobody answers', async () => {
