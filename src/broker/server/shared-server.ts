@@ -114,6 +114,7 @@ export class SharedServer {
         logger,
         {
           self: { id: identity.nodeId, directoryId },
+          isBrokerOnly: !config.processRoles.has('controller'),
           staticVoters: this.network.members.staticVoters,
           bootstrapIds: this.network.members.bootstrapIds,
           electionTimeoutMs: config.int('controller.quorum.election.timeout.ms'),

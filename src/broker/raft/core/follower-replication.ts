@@ -75,17 +75,22 @@ export class FollowerReplication {
 
   /** A follower waits for its fsync, so that its fetch counts. With a full disk there is no fsync to wait for. */
   private mayFetch({ snapshot }: FollowerState): boolean {
-    const { log, hasRoom } = this.replica;
-    return snapshot?.installing !== true && (!hasRoom || log.durableEndOffset === log.endOffset);
+    return snapshot?.installing !== true && (!this.replica.hasRoom || !this.awaitsFsync);
+  }
+
+  /** A broker's fetches never count. If it waited for its disk, it would learn of its successor after the others. */
+  private get awaitsFsync(): boolean {
+    const { log, isVoter } = this.replica;
+    return log.durableEndOffset !== log.endOffset && (isVoter || this.options.isBrokerOnly !== true);
   }
 
   /**
-   * A fetch under the replica's id states that all records below its offset are on disk. That also holds in the search
+   * A fetch under a controller's id states that all records below its offset are on disk. That also holds in the search
    * for a leader, because the asked node may be the leader. A reader's fetch states nothing.
    */
   private get fetcher(): ReplicaKey {
-    const { log, hasRoom, self } = this.replica;
-    return hasRoom && log.durableEndOffset === log.endOffset ? self : READER;
+    const { hasRoom, self } = this.replica;
+    return hasRoom && !this.awaitsFsync ? self : READER;
   }
 
   private requestRecords(to: number): void {

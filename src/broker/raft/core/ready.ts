@@ -7,6 +7,8 @@ import type { ReplicaKey, VoterNode, VoterSet } from '../voter-set.ts';
 
 export interface RaftCoreOptions {
   readonly self: ReplicaKey;
+  /** The node has no controller, so it cannot become a voter. */
+  readonly isBrokerOnly?: boolean;
   /**
    * Nodes that may know the leader, in addition to the voters. A negative id stands for an address whose node id is not
    * known; voters ask these addresses too.
