@@ -19,6 +19,7 @@ import {
   type DeleteRecordsEntry,
 } from './partition/delayed-delete-records.ts';
 import { DelayedFetch, type FetchSteps } from './fetch/delayed-fetch.ts';
+import { AcknowledgementGuard } from './append/acknowledgement-guard.ts';
 import { type AppendCallback, DelayedProduce } from './append/delayed-produce.ts';
 import { CONSUMER, type FetchParams } from './fetch/fetch-params.ts';
 import { DamagePatience } from './fetch/damage-patience.ts';
@@ -98,6 +99,7 @@ export class ReplicaManager {
   private readonly reader: FetchReader;
   private readonly damagePatience: DamagePatience;
   private readonly transactionalAppends: TransactionalAppends;
+  private readonly guard: AcknowledgementGuard | undefined;
   private isrTimer: Timer | undefined;
   private isrRetryTimer: Timer | undefined;
   private advice: HealthAdvice | null = null;
@@ -144,6 +146,9 @@ export class ReplicaManager {
         'Another replica has not fetched them yet. They stay for healing.resync.wait.ms after its last progress.',
       from: log => this.partition(log.topicPartition.topic, log.topicPartition.partition)?.removalLimit(log),
     });
+    this.guard =
+      options.leadership &&
+      new AcknowledgementGuard(runtime, options.leadership, () => this.advice?.timeoutMs);
     this.creations = new PostponedWork(runtime.turns.answers);
     this.deletions = new PostponedWork(runtime.turns.answers);
     const slots = config().int('max.incremental.fetch.session.cache.slots');
@@ -219,8 +224,9 @@ export class ReplicaManager {
     });
   }
 
-  /** Begins the periodic check of the ISRs. */
+  /** Begins the periodic check of the ISRs, and the watch for pauses. */
   startup(): void {
+    this.guard?.watch();
     this.checkIsrsLater();
   }
 
@@ -230,6 +236,7 @@ export class ReplicaManager {
     this.isrTimer = undefined;
     this.isrRetryTimer?.cancel();
     this.sickFollowersTimer?.cancel();
+    this.guard?.close();
     this.alterPartitions.close();
     this.moves.shutdown();
     this.creations.cancelAll();
@@ -369,7 +376,7 @@ export class ReplicaManager {
     onWritten?: () => void,
   ): void {
     const onFailed = noteIn(options, entries);
-    const produce = new DelayedProduce(this.runtime.timers, acks, timeoutMs, {
+    const produce = new DelayedProduce(this.runtime.timers, this.guard, acks, timeoutMs, {
       onComplete,
       onWritten,
       onFailed,
@@ -420,7 +427,7 @@ export class ReplicaManager {
     onWritten?: () => void,
   ): void {
     const onFailed = noteIn(request, entries);
-    const produce = new DelayedProduce(this.runtime.timers, acks, timeoutMs, {
+    const produce = new DelayedProduce(this.runtime.timers, this.guard, acks, timeoutMs, {
       onComplete,
       onWritten,
       onFailed,

@@ -6,6 +6,7 @@ import type { LogConfig } from '../../common/config/topic/log-config.ts';
 import type { MetadataImage } from '../metadata/image/metadata-image.ts';
 import type { SendAlterPartition } from './partition/alter-partition-manager.ts';
 import type { LeaderEndPoint } from './follower/leader-end-point.ts';
+import type { LeadershipEvidence } from './append/acknowledgement-guard.ts';
 import type { TransactionVerifier } from './append/transaction-verifier.ts';
 
 /** The dependencies of the replica manager. */
@@ -29,6 +30,8 @@ export interface ReplicaManagerOptions {
    * `transaction.partition.verification.enable` is permanently off: otherwise such records are rejected.
    */
   readonly transactionVerifier?: TransactionVerifier;
+  /** Without it, `acks=1` is always acknowledged after the write. */
+  readonly leadership?: LeadershipEvidence;
   /** Brings an AlterPartition request to the active controller. */
   readonly alterPartition: SendAlterPartition;
   /**

@@ -61,6 +61,7 @@ import { HealingFeature } from './features/healing-feature.ts';
 import { recordChecksFeature } from './features/record-checks-feature.ts';
 import { ShareDeliveryFeature } from './features/share-delivery-feature.ts';
 import { TierFeature } from './features/tier-feature.ts';
+import { PendingChanges } from './broker/pending-changes.ts';
 import { createCoordinators } from './broker-coordinators.ts';
 import { rightsOf } from './handlers/rights.ts';
 
@@ -347,6 +348,7 @@ export class BrokerServer {
     const lifecycle = this.createLifecycle(channels.heartbeat);
     const assignments = new AssignmentsManager(runtime, logger, controllerChannel, nodeId, brokerEpoch);
     const transactionChannels = new TransactionChannels(context);
+    const pendingChanges = new PendingChanges(shared.raft, shared.loader);
     const replicaManager = new ReplicaManager(runtime, logger, logManager, {
       ...context,
       brokerId: nodeId,
@@ -358,6 +360,10 @@ export class BrokerServer {
           () => staticConfig.int('replica.socket.timeout.ms'),
         ),
       transactionVerifier: transactionChannels.verifier,
+      leadership: {
+        confirm: partition => services.leadership.confirm(partition),
+        pendingChange: (topicId, partition) => pendingChanges.offsetOf(topicId, partition),
+      },
       alterPartition: body =>
         controllerChannel.send(ALTER_PARTITION, body, { timeoutMs: ALTER_PARTITION_TIMEOUT_MS }),
       onDirectoryAssigned: (topicId, partition, directoryId) =>
@@ -366,7 +372,7 @@ export class BrokerServer {
     logManager.holds.push(retentionPauseHold(metadata));
     const core = { replicaManager, controllerChannel };
     const coordinators = createCoordinators(context, shared, core, transactionChannels);
-    const services = this.createServices(shared, controllerServer, channels, {
+    const services: BrokerServices = this.createServices(shared, controllerServer, channels, {
       ...core,
       ...coordinators.services,
     });

@@ -42,6 +42,11 @@ export class MetadataLoader implements RaftListener {
     return this.current;
   }
 
+  /** The offset of the last record that has been read. */
+  get lastReadOffset(): Offset {
+    return this.batchLoader.lastReadOffset;
+  }
+
   /** Whether a transaction was left open at the end of what has been read. */
   get inTransaction(): boolean {
     return this.batchLoader.inTransaction;

@@ -2,7 +2,12 @@ import { ByteReader, MalformedError } from '../../../common/base/bytes/byte-read
 import { ByteWriter } from '../../../common/base/bytes/byte-writer.ts';
 import { codecOf } from '../../../common/protocol/codec.ts';
 import type { Input, Message } from '../../../common/protocol/schema.ts';
-import { METADATA_RECORDS, type MetadataRecord, type MetadataRecordType } from './metadata-record.ts';
+import {
+  METADATA_RECORDS,
+  type MetadataRecord,
+  type MetadataRecordData,
+  type MetadataRecordType,
+} from './metadata-record.ts';
 
 /** The only version of the frame there has been. */
 const FRAME_VERSION = 1;
@@ -59,4 +64,18 @@ export function decodeMetadataRecord(value: Buffer): MetadataRecord {
   const data = codecOf(definition, version).decode(reader);
   if (reader.remaining !== 0) throw new MalformedError(`${reader.remaining} bytes follow a ${type}`);
   return { type, version, data } as MetadataRecord;
+}
+
+/** The data of `value` if it is a valid record of `type`. Other types are told by the header, and are not decoded. */
+export function decodeIfOfType<T extends MetadataRecordType>(
+  value: Buffer,
+  type: T,
+): MetadataRecordData<T> | undefined {
+  if (value[1] !== METADATA_RECORDS[type].apiKey) return undefined;
+  try {
+    return decodeMetadataRecord(value).data as MetadataRecordData<T>;
+  } catch (error) {
+    if (error instanceof MalformedError) return undefined;
+    throw error;
+  }
 }

@@ -54,6 +54,10 @@ export class ListenerPump {
     for (const { listener } of this.listeners) listener.beginShutdown?.();
   }
 
+  get undelivered(): readonly CommittedBatch[] {
+    return this.recent;
+  }
+
   // Changes of the log.
 
   appended(batch: CommittedBatch): void {

@@ -255,6 +255,11 @@ export class RaftDriver implements RaftClient {
     return this.core.log.endOffset;
   }
 
+  /** The newest batches, which some listener has not got yet. They may be uncommitted, and may still be truncated. */
+  get undeliveredBatches(): ListenerPump['undelivered'] {
+    return this.listeners.undelivered;
+  }
+
   /** The batch at offset 0; `undefined` if the log does not have it, or the driver does not run. */
   readFirstBatch(): Buffer | Promise<Buffer> | undefined {
     const { log } = this;

@@ -4,6 +4,7 @@ import { RecordValidationError } from '../../log/append/log-validator.ts';
 import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
 import type { Timer, Timers } from '../../../common/runtime/runtime.ts';
 import { type Partition, requiredOffset } from '../partition/partition.ts';
+import type { AcknowledgementGuard } from './acknowledgement-guard.ts';
 
 /** The append result of one partition. */
 export interface PartitionAppendResult {
@@ -60,10 +61,11 @@ export interface ProduceCallbacks {
 /**
  * The asynchronous half of an append to several partitions. It waits until each is written and, with acks=all, covered
  * by the high watermark, then calls back once. Only waiting for other replicas needs a timer: a write finishes or fails
- * in the same event loop turn.
+ * in the same event loop turn. With acks=1 the guard may hold a result back, and limits that wait itself.
  */
 export class DelayedProduce {
   private readonly timers: Timers;
+  private readonly guard: AcknowledgementGuard | undefined;
   private readonly acks: number;
   private readonly timeoutMs: number;
   private readonly results: PartitionAppendResult[] = [];
@@ -74,8 +76,15 @@ export class DelayedProduce {
   private pending = 1;
   private timer: Timer | undefined;
 
-  constructor(timers: Timers, acks: number, timeoutMs: number, callbacks: ProduceCallbacks) {
+  constructor(
+    timers: Timers,
+    guard: AcknowledgementGuard | undefined,
+    acks: number,
+    timeoutMs: number,
+    callbacks: ProduceCallbacks,
+  ) {
     this.timers = timers;
+    this.guard = guard;
     this.acks = acks;
     this.timeoutMs = timeoutMs;
     this.callbacks = callbacks;
@@ -93,8 +102,14 @@ export class DelayedProduce {
     this.unwritten++;
     info.onWritten(error => {
       if (--this.unwritten === 0) this.callbacks.onWritten?.();
-      if (error !== undefined || this.acks !== -1) this.complete(index, error);
-      else this.awaitReplicas(index, partition, info);
+      if (error !== undefined || this.acks === 0) this.complete(index, error);
+      else if (this.acks === -1) this.awaitReplicas(index, partition, info);
+      else if (this.guard === undefined || partition.registration.replicas.length === 1)
+        this.complete(index, undefined);
+      else
+        this.guard.admit(partition, requiredOffset(info), info.lastLeaderEpoch, refusal =>
+          this.complete(index, refusal),
+        );
     });
   }
 

@@ -42,6 +42,8 @@ export class Partition implements LogOffsetsListener {
   readonly traffic: TopicTraffic;
   /** The log has an unsynced range, and may still be truncated there. Only repairs may use it until {@link release}. */
   isHeld = false;
+  /** When the replicas or their order last changed while this broker led. Monotonic clock, ms. */
+  reassignedMs = Number.NEGATIVE_INFINITY;
   private readonly context: PartitionContext;
   private current: PartitionRegistration;
   private readonly isr: PartitionIsr;
@@ -196,6 +198,8 @@ export class Partition implements LogOffsetsListener {
     const isSameState = !isNewEpoch && partitionEpoch === this.isr.state.partitionEpoch;
     // If this broker missed an epoch, the followers may have truncated to another leader's log.
     const knowsFollowers = !isNewLeader && leaderEpoch - this.current.leaderEpoch <= 1;
+    if (!isNewLeader && registration.replicas.join() !== this.current.replicas.join())
+      this.reassignedMs = this.context.clock.monotonicMs();
     const hasOtherDirectories = registration.directories !== this.current.directories;
     this.current = registration;
     this.attach(log);
@@ -391,12 +395,16 @@ export class Partition implements LogOffsetsListener {
    * time since `leaderEpoch`, in which the records were appended (R7).
    */
   awaitHighWatermark(offset: Offset, leaderEpoch: LeaderEpoch, callback: HighWatermarkCallback): void {
-    const log = this.localLog;
-    if (this.offlineError !== undefined) callback(this.offlineError);
-    else if (log === undefined || !this.isLeader || leaderEpoch < this.firstLeaderEpoch) {
-      callback(this.movedError());
-    } else if (log.highWatermark >= offset) callback(this.tooFewReplicas());
+    const error = this.errorUnlessLedSince(leaderEpoch);
+    if (error !== undefined) callback(error);
+    else if (this.localLog!.highWatermark >= offset) callback(this.tooFewReplicas());
     else this.waits.awaitHighWatermark(offset, callback);
+  }
+
+  /** The error for an append in `leaderEpoch`, unless this broker has led the partition ever since. */
+  errorUnlessLedSince(leaderEpoch: LeaderEpoch): KafkaError | undefined {
+    const hasLed = this.localLog !== undefined && this.isLeader && leaderEpoch >= this.firstLeaderEpoch;
+    return this.offlineError ?? (hasLed ? undefined : this.movedError());
   }
 
   private tooFewReplicas(): KafkaError | undefined {

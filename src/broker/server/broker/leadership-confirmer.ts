@@ -55,8 +55,8 @@ export interface LeadershipConfirmerOptions {
  * or cut off. The evidence is an answer to a request that left after the question was asked:
  *
  * - **No possible successor knows a later leader epoch.** A clean election picks a member of the ISR or the ELR, which
- *   acknowledges nothing before it knows its epoch. Only the leader can add a replica to them, so a leader that is their
- *   only member asks nobody.
+ *   acknowledges nothing before it knows its epoch. Only the leader can add a replica to them, so a leader that is
+ *   their only member asks nobody.
  * - **The controller knows no later leader epoch.** It is asked if a successor cannot confirm, or is late.
  *
  * Neither request changes anything, however late it arrives.

@@ -1,0 +1,176 @@
+import type { LeaderEpoch, Offset } from '../../../common/base/int64.ts';
+import type { Uuid } from '../../../common/base/uuid.ts';
+import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
+import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
+import type { Partition } from '../partition/partition.ts';
+import type { HighWatermarkCallback } from '../partition/partition-waits.ts';
+
+/** A time without a tick that counts as a pause, in ms. It is less if handovers have a short timeout. */
+const PAUSE_MS = 1_000;
+/** For this long after a pause or a reassignment, in ms, an election may still be on its way. */
+const ELECTION_MS = 2_000;
+/** How long held acknowledgements wait for the followers before other nodes are asked, in ms. */
+const FOLLOWERS_MS = 500;
+
+/** The sources from which a broker can learn that it is being replaced, before its metadata says so. */
+export interface LeadershipEvidence {
+  /** Rejects with NOT_LEADER_OR_FOLLOWER if another node knows of a later leader epoch. Settles within seconds. */
+  confirm(partition: Partition): Promise<void>;
+  /** The offset of an unapplied record in the metadata log that changes the partition's leader or replicas. */
+  pendingChange(topicId: Uuid, partition: number): Offset | undefined;
+}
+
+/** The reasons for doubt about one partition. Equal values are the same reason. */
+interface Doubt {
+  readonly wokeMs: number;
+  readonly reassignedMs?: number;
+  readonly change?: Offset | undefined;
+}
+
+/** The held acknowledgements of one partition. */
+interface Hold {
+  readonly releases: Set<HighWatermarkCallback>;
+  timer: Timer;
+}
+
+/**
+ * Decides when a write with `acks=1` is acknowledged. A successor fetches no more, so the records that its predecessor
+ * acknowledges after the election are lost. Acknowledgements are therefore held while the leadership is in doubt:
+ *
+ * - **After a pause of the process,** until the ISR has copied a record written at least {@link ELECTION_MS} later.
+ * - **While the metadata log has an unapplied change** of the leader or the replicas. The record arrives before it is
+ *   committed, so before a successor acts on it.
+ * - **For {@link ELECTION_MS} after a change of the replicas,** which an election often follows.
+ *
+ * A held record is acknowledged as soon as the ISR has it, because every successor then has it too. If that takes
+ * longer than {@link FOLLOWERS_MS}, other nodes are asked. The doubt ends unless one of them knows of a successor, so a
+ * broker that reaches nobody goes on serving, as in Apache Kafka.
+ */
+export class AcknowledgementGuard {
+  private readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
+  private readonly evidence: LeadershipEvidence;
+  private readonly handoverTimeoutMs: () => number | undefined;
+  private readonly holds = new Map<Partition, Hold>();
+  /** The latest doubt that has ended for a partition. */
+  private readonly cleared = new WeakMap<Partition, Doubt>();
+  private pauseMs = Number.POSITIVE_INFINITY;
+  /** When the process was last seen running, on both clocks: the monotonic one stops in a suspended machine. */
+  private seenMs = 0;
+  private seenWallMs = 0;
+  /** When the last pause ended. Monotonic clock, ms. */
+  private wokeMs = Number.NEGATIVE_INFINITY;
+  private ticker: Timer | undefined;
+
+  constructor(
+    runtime: Pick<Runtime, 'clock' | 'timers'>,
+    evidence: LeadershipEvidence,
+    handoverTimeoutMs: () => number | undefined,
+  ) {
+    this.runtime = runtime;
+    this.evidence = evidence;
+    this.handoverTimeoutMs = handoverTimeoutMs;
+  }
+
+  /** Watches for pauses until {@link close}. */
+  readonly watch = (): void => {
+    this.lookForPause();
+    this.pauseMs = Math.min(PAUSE_MS, (this.handoverTimeoutMs() ?? Number.POSITIVE_INFINITY) / 2);
+    this.ticker = this.runtime.timers.after(Math.ceil(this.pauseMs / 2), this.watch);
+  };
+
+  close(): void {
+    this.ticker?.cancel();
+    for (const partition of this.holds.keys()) this.release(partition, replaced(partition));
+  }
+
+  /** Calls `callback` once: without an error if the written records below `offset` may be acknowledged. */
+  admit(
+    partition: Partition,
+    offset: Offset,
+    leaderEpoch: LeaderEpoch,
+    callback: HighWatermarkCallback,
+  ): void {
+    // The followers' waiting fetches are answered first. Otherwise a pause could fall between the two answers.
+    this.runtime.timers.soon(() => {
+      const error = partition.errorUnlessLedSince(leaderEpoch);
+      if (error === undefined && this.isInDoubt(partition))
+        this.hold(partition, offset, leaderEpoch, callback);
+      else callback(error);
+    });
+  }
+
+  private isInDoubt(partition: Partition): boolean {
+    // Requests that have waited during a pause may be served before the first timer.
+    this.lookForPause();
+    const { wokeMs, reassignedMs, change } = this.doubtAbout(partition);
+    const cleared = this.cleared.get(partition);
+    return (
+      wokeMs > (cleared?.wokeMs ?? Number.NEGATIVE_INFINITY) ||
+      (change !== undefined && change !== cleared?.change) ||
+      (this.seenMs - reassignedMs < ELECTION_MS && reassignedMs !== cleared?.reassignedMs)
+    );
+  }
+
+  private doubtAbout({ topicId, topicPartition, reassignedMs }: Partition): Required<Doubt> {
+    const change = this.evidence.pendingChange(topicId, topicPartition.partition);
+    return { wokeMs: this.wokeMs, reassignedMs, change };
+  }
+
+  private lookForPause(): void {
+    const { clock } = this.runtime;
+    const nowMs = clock.monotonicMs();
+    const wallMs = clock.wallMs();
+    if (Math.max(nowMs - this.seenMs, wallMs - this.seenWallMs) >= this.pauseMs) this.wokeMs = nowMs;
+    this.seenMs = nowMs;
+    this.seenWallMs = wallMs;
+  }
+
+  private hold(
+    partition: Partition,
+    offset: Offset,
+    leaderEpoch: LeaderEpoch,
+    callback: HighWatermarkCallback,
+  ): void {
+    const hold = this.holds.get(partition) ?? { releases: new Set(), timer: this.askLater(partition) };
+    this.holds.set(partition, hold);
+    const release: HighWatermarkCallback = error => {
+      if (!hold.releases.delete(release)) return;
+      if (hold.releases.size === 0) {
+        hold.timer.cancel();
+        this.holds.delete(partition);
+      }
+      callback(error ?? partition.errorUnlessLedSince(leaderEpoch));
+    };
+    hold.releases.add(release);
+    const { wokeMs } = this;
+    const isLate = this.seenMs - wokeMs >= ELECTION_MS;
+    partition.awaitHighWatermark(offset, leaderEpoch, error => {
+      if (error === undefined && isLate)
+        this.cleared.set(partition, { ...this.cleared.get(partition), wokeMs });
+      release(error?.code === Errors.NOT_ENOUGH_REPLICAS_AFTER_APPEND ? undefined : error);
+    });
+  }
+
+  private askLater(partition: Partition): Timer {
+    return this.runtime.timers.after(FOLLOWERS_MS, async () => {
+      const hold = this.holds.get(partition)!;
+      this.lookForPause();
+      const doubt = this.doubtAbout(partition);
+      const code = await this.evidence.confirm(partition).then(() => Errors.NONE, errorCodeOf);
+      if (this.holds.get(partition) !== hold) return;
+      if (code === Errors.NOT_LEADER_OR_FOLLOWER) return this.release(partition, replaced(partition));
+      this.cleared.set(partition, doubt);
+      // The answer may be older than another reason.
+      if (this.isInDoubt(partition)) hold.timer = this.askLater(partition);
+      else this.release(partition);
+    });
+  }
+
+  private release(partition: Partition, error?: KafkaError): void {
+    for (const release of this.holds.get(partition)!.releases) release(error);
+  }
+}
+
+function replaced({ name }: Partition): KafkaError {
+  return new KafkaError(Errors.NOT_LEADER_OR_FOLLOWER, `this broker no longer leads ${name}`);
+}
