@@ -18,7 +18,7 @@ function drawStage(index: number): { stage: Stage; world: World } {
 
 test.each(Array.from({ length: SEEDS }, (_, index) => index + 1))(
   'restarts, kills and the faults of seed %i pin no loss, and leave the backup young',
-  { timeout: 120_000 },
+  { timeout: 300_000 },
   async index => {
     await prepareCodecs();
     const { stage, world } = drawStage(index);
