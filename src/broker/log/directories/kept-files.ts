@@ -4,6 +4,7 @@ import type { Uuid } from '../../../common/base/uuid.ts';
 import type { DiskError, DiskStat } from '../../../common/runtime/runtime.ts';
 import type { Scheduler } from '../../../common/runtime/scheduler.ts';
 import { shellWord } from '../../../common/runtime/shell-word.ts';
+import { within } from '../../../common/runtime/waits.ts';
 import { CheckpointFile } from '../disk/checkpoint-file.ts';
 import { listDirectory } from '../disk/list-directory.ts';
 import { ReplacedFile } from '../disk/replaced-file.ts';
@@ -23,6 +24,7 @@ import type { LogDirectory } from './log-directory.ts';
 import { isStrayReplica, removeRetired } from './retired-directory.ts';
 
 const CHECK_MS = 500;
+const DESCRIBE_WAIT_MS = 3_000;
 /** The wait after an error, and the period of the look for last copies that an operator has removed by hand. */
 const RETRY_MS = 5_000;
 /** The ages are stored this often within `healing.keep.ms`. A restart loses the time since. */
@@ -84,6 +86,8 @@ export class KeptFiles {
   private readonly checkpoint: ReplacedFile;
   /** By path. */
   private readonly all = new Map<string, Kept>();
+  /** The directories of replicas that may have set-aside files. */
+  private readonly folders = new Set<string>();
   /** The entries of the checkpoint at startup: the ages, by the rest of their line. */
   private readonly storedAges = new Map<string, number>();
   private policy: KeptPolicy | undefined;
@@ -132,12 +136,14 @@ export class KeptFiles {
     if (isDirectory ? !isStrayReplica(folder) : parsed.kind !== 'current' || !isSetAside(file)) return;
     const kind = isDirectory ? (strayMarkOf(folder) ?? 'earlier') : kindOfFile(file);
     const { partition } = parsed.topicPartition;
+    if (!isDirectory) this.folders.add(`${this.directory.path}/${folder}`);
     this.all.set(path, { path, kind, isDirectory, partition, sinceMs: this.nowMs });
     this.schedule(0);
   }
 
   /** Forgets the files of a replica whose directory gets another name. */
   forgetBelow(folder: string): void {
+    if (!this.folders.delete(folder)) return;
     for (const { path, isDirectory } of this.all.values())
       if (!isDirectory && isAtOrBelow(path, folder)) this.all.delete(path);
   }
@@ -152,17 +158,19 @@ export class KeptFiles {
     return isAny;
   }
 
-  /** Looks at the disk again, since an operator may have changed it. Rejects with `DiskError`. */
-  describe(): Promise<KeptDescription[]> {
-    return this.inOrder(async () => {
-      await this.refresh();
-      return [...this.all.values()].flatMap(kept => {
-        const { path, kind, content } = kept;
-        if (content === undefined) return [];
-        const expiresInMs = Math.ceil(Math.max(0, this.remainingMs(kept)));
-        const { bytes, hasLastCopy } = content;
-        return { path, kind, bytes, hasLastCopy, expiresInMs: expiresInMs === Infinity ? -1 : expiresInMs };
-      });
+  /** Looks at the disk again, since an operator may have changed it, unless that is slow. Rejects with `DiskError`. */
+  async describe(): Promise<KeptDescription[]> {
+    await within(
+      this.environment.runtime.timers,
+      DESCRIBE_WAIT_MS,
+      this.inOrder(() => this.refresh()),
+    );
+    return [...this.all.values()].flatMap(kept => {
+      const { path, kind, content } = kept;
+      if (content === undefined) return [];
+      const expiresInMs = Math.ceil(Math.max(0, this.remainingMs(kept)));
+      const { bytes, hasLastCopy } = content;
+      return { path, kind, bytes, hasLastCopy, expiresInMs: expiresInMs === Infinity ? -1 : expiresInMs };
     });
   }
 

@@ -75,7 +75,7 @@ export class ReplacementLogs {
   }
 
   /** The bytes that the log directory of `current` can take before it is short of space. */
-  roomBeside(current: UnifiedLog): number {
+  private roomBeside(current: UnifiedLog): number {
     return this.directoryOf(current).space.roomBytes;
   }
 

@@ -81,7 +81,7 @@ test('a dead broker is replaced under traffic, by two controllers in turn, and i
     .toMatch(new RegExp(`${second.id} +a replica has moved.*from: 4`));
 
   await victim.restart();
-  await underTraffic(() => odradek('why healing')).toMatch(/^(?!Blocked).*has its share/);
+  await underTraffic(() => odradek('why healing')).toMatch(/^Nothing is being healed.*\n.*has its share/);
   await cluster.inSync();
   await expect.poll(() => Promise.all([1, 2, 3, 4].map(countOn)), PATIENCE).toEqual([3, 3, 3, 3]);
 

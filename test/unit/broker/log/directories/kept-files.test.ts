@@ -170,6 +170,20 @@ describe('a stray replica', () => {
     expect(scene.entries).toEqual([]);
   });
 
+  it('is described from memory while its disk hangs', async () => {
+    const scene = await Scene.with();
+    scene.retire('held');
+    await scene.pass(1_000);
+    scene.disk.hangs = () => true;
+    let kinds: string[] = [];
+    void scene.manager
+      .keptAt('/data')!
+      .describe()
+      .then(all => (kinds = all.map(({ kind }) => kind)));
+    await scene.pass(4_000);
+    expect(kinds).toEqual(['held']);
+  });
+
   it('that cannot be deleted takes no log directory offline, and goes later', async () => {
     const scene = await Scene.with();
     scene.disk.fault = (operation, path) =>

@@ -338,7 +338,7 @@ describe('the new copy of a replica', () => {
         const flushed = away.log.flush();
         await cluster.run(100);
         await flushed;
-        away.logManager.replacements.roomBeside = () => 0;
+        away.logManager.replacements['roomBeside'] = () => 0;
         let count = 0;
         disk.fault = (operation, path) => {
           const counts = count > 0 || (operation === 'remove' && path.startsWith('/data/t-0/'));
