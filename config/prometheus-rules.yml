@@ -76,6 +76,7 @@ groups:
           summary: "The cluster cannot heal itself: {{ $labels.act }}"
           description: "odradek why healing says what is blocked, and what to do."
           runbook_url: "docs/operators/TROUBLESHOOTING.md#kafkahealingblocked"
+      # Routine acts, such as a single handover, are counted in odradek_healing_routine_acts_total instead.
       - alert: KafkaHealedItself
         expr: sum by (act) (increase(odradek_healing_acts_total[1h])) > 0
         labels: { severity: info }

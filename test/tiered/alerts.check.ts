@@ -156,6 +156,13 @@ async function write(topic: string, bytes = 1): Promise<void> {
   ]);
 }
 
+function flipBit({ services }: KafkaRaftServer): void {
+  const { path } = services!.logManager.getLog({ topic: 'orders', partition: 0 })!.segments.active.log;
+  const bytes = readFileSync(path);
+  bytes[100]! ^= 1;
+  writeFileSync(path, bytes, { flag: 'r+' });
+}
+
 async function succeed(line: string): Promise<void> {
   const { exitCode, stdout, stderr } = await site.run(line);
   expect(exitCode, stdout + stderr).toBe(0);
@@ -194,28 +201,28 @@ describe('three nodes that replace lost replicas', () => {
     ({ servers } = await start('healing', ports, [
       'healing.replacement.enable=true',
       'healing.replacement.delay.ms=100',
+      'healing.scrub.interval.ms=100',
     ]));
     await create('orders', {}, [1, 3]);
     await create('clicks', {}, [3]);
   });
   afterAll(() => site.stop());
 
-  trouble(
-    'the only replica of a partition is lost with others',
-    ['KafkaHealingBlocked', 'KafkaHealedItself'],
-    {
-      cause: () => servers[2]!.stop(),
-      mend: async () => {
-        await site.start('healing/3.properties');
-        const advice = async () => /find '.*/.exec((await terminal('odradek why healing')).stdout)?.[0];
-        const removal = await vi.waitUntil(advice, { timeout: 60_000, interval: 500 });
-        expect(removal).toContain(`find '${site.root}/`);
-        await runCommand('sh', ['-c', removal]);
-        await prometheus.expectFalse(['KafkaHealingBlocked'], running);
-      },
-      lasts: true,
+  trouble('the only replica of a partition is lost with others', ['KafkaHealingBlocked'], {
+    cause: () => servers[2]!.stop(),
+    mend: () => site.start('healing/3.properties'),
+  });
+
+  // The alert must be false at first, although a replica has been replaced.
+  trouble('a bit flips in one of two replicas', ['KafkaHealedItself'], {
+    prepare: async () => {
+      const journals = servers.slice(0, 2).map(({ services }) => services!.causes.healing);
+      await vi.waitUntil(() => journals.some(each => each.counts.get('replacement')!.routine > 0), 60_000);
+      await write('orders', 100);
     },
-  );
+    cause: () => flipBit(servers[0]!),
+    lasts: true,
+  });
 });
 
 describe('three nodes', () => {
@@ -501,12 +508,6 @@ describe('a node that checks its segments often', () => {
   });
   afterAll(() => site.stop());
 
-  const flip = (): void => {
-    const log = server.services!.logManager.getLog({ topic: 'orders', partition: 0 })!;
-    const { path } = log.segments.active.log;
-    const bytes = readFileSync(path);
-    bytes[100]! ^= 1;
-    writeFileSync(path, bytes, { flag: 'r+' });
-  };
+  const flip = (): void => flipBit(server);
   trouble('a bit flips in the only replica', ['KafkaRecordsDamaged'], { cause: flip, mend: flip });
 });
