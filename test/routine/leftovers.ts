@@ -17,7 +17,7 @@ export interface DiskListing {
 const METADATA_LOG = '__cluster_metadata-0';
 /* These lists do not come from the broker's code, so that a new kind of file that stays must be entered here. */
 const FILE_OF_DISK =
-  /^(meta\.properties|bootstrap\.checkpoint|\.lock(\.\w+)?|\.kafka_cleanshutdown|[a-z-]+-checkpoint)$/;
+  /^(meta\.properties|bootstrap\.checkpoint|used-log-dirs|\.lock(\..+)?|\.kafka_cleanshutdown|[a-z-]+-checkpoint)$/;
 const FILE_OF_REPLICA =
   /^(\d{20}\.(log|index|timeindex|txnindex|snapshot)|partition\.metadata|\.manifest\.deleted|[a-z-]+-checkpoint)$/;
 

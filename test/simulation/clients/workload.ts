@@ -63,6 +63,10 @@ const HOLDING_BYTES: readonly FaultKind[] = [
 /** Whether a broker may serve what its disk has damaged. */
 const meetsDamage = ({ options }: WorldView): boolean => options.faults.has('rot');
 
+/** Whether the seed has only a few slow clients. */
+const isSmall = ({ options }: WorldView): boolean =>
+  options.isReplacing === true || options.isRoutine === true;
+
 /** Makes a client by its name, of the data topics if no others are named. */
 type ClientMaker = (name: string, topics?: readonly string[]) => ClusterClient;
 
@@ -75,7 +79,7 @@ export function createWorkload(world: World): Workload {
   const tier =
     world.options.isTiered === true ? new TierPlan(world.randomFor('tier'), world.options) : undefined;
   const drawn = drawSwarm(world.randomFor('swarm'), bounds);
-  const swarm = tier?.swarm(drawn) ?? (world.options.isReplacing === true ? replacementSwarm(drawn) : drawn);
+  const swarm = tier?.swarm(drawn) ?? (isSmall(world) ? replacementSwarm(drawn) : drawn);
   const probe = new Probe(world, history);
   const tierProbe = tier && new TierProbe(world, history);
   /** The remote batches of a tiered log count as a part of each replica. */
@@ -135,6 +139,8 @@ function unfinishedMove({ nodes }: WorldView): string | undefined {
 }
 
 const COMPACTION_LOOK_MS = 500;
+/** Routine seeds are long, so their transactions come slowly. */
+const ROUTINE_THINK_MS = 200;
 /** The reader of transactions is slow in a tiered seed, so that the records have left the disks when it comes. */
 const TIERED_READER_THINK_MS = 1_500;
 
@@ -161,6 +167,10 @@ function drawPlans(world: WorldView, tier: TierPlan | undefined) {
     };
   }
   const absence = drawAbsence(world.randomFor('absence'), options);
+  if (options.isRoutine === true) {
+    const producers = transactions?.producers.map(each => ({ ...each, thinkMs: ROUTINE_THINK_MS })) ?? [];
+    return { absence, keyed: absence?.keyed, transactions: transactions && { ...transactions, producers } };
+  }
   return {
     absence,
     keyed: absence?.keyed ?? drawKeyedWriter(world.randomFor('compacted'), options),
@@ -230,10 +240,7 @@ function makeClients(
     transactions === undefined ? [] : transactionalClients(world, transactions, history, makeClient);
   const shared = sharing === undefined ? [] : shareClients(world, sharing, history, makeClient);
   const grouped = group === undefined ? [] : groupClients(group, history, makeClient);
-  const special =
-    tier === undefined && world.options.isReplacing !== true
-      ? specialClients(world, history, makeClient)
-      : [];
+  const special = tier === undefined && !isSmall(world) ? specialClients(world, history, makeClient) : [];
   return [
     ...last.writers,
     ...transactional,

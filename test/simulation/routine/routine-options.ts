@@ -29,11 +29,21 @@ export function drawRoutineOptions(random: SimRandom): WorldOptions {
   properties.set('healing.resync.wait.ms', String(random.pick([300, 1_000])));
   properties.set('healing.keep.ms', String(random.pick([500, 3_000, 8_000])));
   properties.set('log.segment.delete.delay.ms', String(random.pick([100, 2_000])));
-  properties.set('log.cleaner.backoff.ms', '300');
+  properties.set('log.cleaner.backoff.ms', '500');
+  // An idle cluster must be cheap, because these seeds wait for periods to end.
+  properties.set('replica.fetch.wait.max.ms', '250');
+  properties.set('replica.fetch.max.bytes', '2000');
+  properties.set('metadata.max.idle.interval.ms', '2000');
+  properties.set('replica.high.watermark.checkpoint.interval.ms', '2000');
+  properties.set('log.flush.offset.checkpoint.interval.ms', '3000');
+  properties.delete('log.retention.check.interval.ms');
   const theme = random.chance(0.5) ? 'longAbsence' : undefined;
   return {
     ...drawn,
     isRoutine: true,
+    // A tombstone expires by the clock of the broker that compacted it first.
+    nodes: drawn.nodes.map(node => ({ ...node, wallOffsetMs: 0 })),
+    nodeProperties: undefined,
     properties,
     faults: new Set(ROUTINE.filter(kind => (kind === 'longAbsence' ? kind === theme : random.chance(0.8)))),
     favourites: [],
