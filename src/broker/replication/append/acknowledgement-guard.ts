@@ -38,8 +38,8 @@ interface Hold {
  * acknowledges after the election are lost. Acknowledgements are therefore held while the leadership is in doubt:
  *
  * - **After a pause of the process,** until the ISR has copied a record written at least {@link ELECTION_MS} later.
- * - **While the metadata log has an unapplied change** of the leader or the replicas. The record arrives before it is
- *   committed, so before a successor acts on it.
+ * - **While the metadata log has an unapplied change** of the leader or the replicas. The record usually arrives before
+ *   it is committed, so before a successor acts on it.
  * - **For {@link ELECTION_MS} after a change of the replicas,** which an election often follows.
  *
  * A held record is acknowledged as soon as the ISR has it, because every successor then has it too. If that takes
