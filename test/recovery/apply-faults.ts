@@ -124,7 +124,8 @@ function drawFaults(scene: Scene): FileFault[] {
   do first = random.pick(random.chance(0.15) ? harmless : harmful);
   while (!takesEffect(first));
   // Apache Kafka does not start if it has to replay corrupt batches for a lost producer snapshot.
-  if (first.kind === 'corruption' || random.chance(0.75)) return [first];
+  // A loss of records together with the files that show it is outside the promise.
+  if (first.kind === 'corruption' || first.mayMislead || random.chance(0.75)) return [first];
   const second = random.pick(harmless);
   return takesEffect(second) ? [first, second] : [first];
 }

@@ -76,33 +76,10 @@ export const FILE_FAULTS: readonly FileFault[] = [
     apply: ({ files }) => remove(files, name => !/\.(log|metadata)$/.test(name)),
   },
   {
-    name: 'old side files restored',
-    kind: 'harmless',
-    apply({ files, early }) {
-      for (const [name, bytes] of early) if (!/^\d{20}\./.test(name)) files.set(name, bytes);
-    },
-  },
-  {
     name: 'copied twice',
     kind: 'habit',
     apply({ files, early }) {
       for (const [name, bytes] of early) if (!files.has(name)) files.set(name, bytes);
-    },
-  },
-  {
-    name: 'snapshot restored',
-    kind: 'habit',
-    apply({ files, early, late, random }) {
-      files.clear();
-      for (const [name, bytes] of random.pick([early, late])) files.set(name, bytes);
-    },
-  },
-  {
-    name: 'snapshot copied over the folder',
-    kind: 'habit',
-    mayMislead: true,
-    apply({ files, early, late, random }) {
-      for (const [name, bytes] of random.pick([early, late])) files.set(name, bytes);
     },
   },
   {

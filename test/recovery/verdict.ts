@@ -18,7 +18,7 @@ export class Verdict {
   private readonly case: Case;
   /** The offset of the first batch that corruption has destroyed or moved. */
   private readonly corruptOffset: number;
-  /** The first offset of the transactions that are open there. Rule 12 stops `read_committed` at it. */
+  /** The first offset of the transactions that are open there. `read_committed` stops at it. */
   private readonly undecidedOffset: number;
   private readonly standards = new Map<boolean, Standard>();
   /** The first finding for each rule. */
@@ -98,8 +98,7 @@ export class Verdict {
     if (ours.obstacle === CORRUPT_BYTES) this.report('corrupt bytes served', context);
 
     const misleadsBoth = (offset: number): boolean =>
-      faults.some(({ mayMislead }) => mayMislead) &&
-      (theirs.records.get(offset) === ours.records.get(offset) || this.hasUnknownOutcome(ours, offset));
+      faults.some(({ mayMislead }) => mayMislead) && theirs.records.get(offset) === ours.records.get(offset);
     const wrong = [...ours.records.keys()].filter(
       offset => !this.isRight(ours, offset) && !misleadsBoth(offset),
     );
@@ -129,15 +128,6 @@ export class Verdict {
     const transaction = ledger.records.get(Number(endOffset))?.transaction;
     if (transaction?.outcome !== 'open' || transaction.firstOffset !== endOffset) return false;
     return !valid.some(({ baseOffset, nextOffset }) => nextOffset > position && baseOffset <= endOffset);
-  }
-
-  /** Whether a record is unchanged, its marker is gone, and a second fault has changed the side files. */
-  private hasUnknownOutcome({ records }: Reading, offset: number): boolean {
-    const { ledger, faults, written, valid } = this.case;
-    if (faults.length < 2 || ledger.records.get(offset)?.content !== records.get(offset)) return false;
-    const [own, ...later] = written.filter(({ lastOffset }) => lastOffset >= offset);
-    const marker = later.find(each => each.isControlBatch && each.producerId === own!.producerId);
-    return marker !== undefined && !valid.some(({ baseOffset }) => baseOffset === marker.baseOffset);
   }
 
   private isRight({ records, isCommitted }: Reading, offset: number): boolean {
