@@ -58,9 +58,8 @@ export async function remainingDirectories(disk: Disk, logDir: string): Promise<
     if (name.startsWith(METADATA_PREFIX) || (isDirectory ? name === KAFKA_INDEX_CACHE : OWN_FILES.test(name)))
       continue;
     const path = `${logDir}/${name}`;
-    // Usually only root may read it, and then it is not known to be empty.
-    if (name === 'lost+found' && (await listDirectory(disk, path).catch(() => undefined))?.length === 0)
-      continue;
+    // Every ext4 mount has one that only root may read. The broker has written nothing there.
+    if (name === 'lost+found' && (await listDirectory(disk, path).catch(() => [])).length === 0) continue;
     if (kind !== 'delete' || (await listDirectory(disk, path)).some(file => outlivesReplica(file.name)))
       remaining.push(path);
   }
