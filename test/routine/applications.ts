@@ -8,9 +8,9 @@ import { readTopic } from '../support/kcat-records.ts';
 import { KeyedTopic } from './keyed-topic.ts';
 import { MONTH_MS, PATIENCE_MS, type Site } from './site.ts';
 
-const RECORDS_PER_SECOND = 4;
-const TRANSACTION_PAUSE_MS = 600;
-const WRITE_INTERVAL_MS = 2_000;
+const RECORDS_PER_SECOND = 2;
+const TRANSACTION_PAUSE_MS = 1_000;
+const WRITE_INTERVAL_MS = 3_000;
 export const COMPACT = { 'cleanup.policy': 'compact' };
 /** Each of the first four brokers has a replica of each topic with these partitions. */
 const SPREAD = [

@@ -20,6 +20,8 @@ const FILE_OF_DISK =
   /^(meta\.properties|bootstrap\.checkpoint|used-log-dirs|\.lock(\..+)?|\.kafka_cleanshutdown|[a-z-]+-checkpoint)$/;
 const FILE_OF_REPLICA =
   /^(\d{20}\.(log|index|timeindex|txnindex|snapshot)|partition\.metadata|\.manifest\.deleted|[a-z-]+-checkpoint)$/;
+/** A crash can leave the next content of a manifest or a checkpoint. It has no records, and the next write uses it again. */
+const NEXT_CONTENT = /(?<=\.manifest\.deleted|-checkpoint)\.next$/;
 
 /**
  * Describes each directory and file that no replica uses, and each replica without a directory. `placement` has the
@@ -38,7 +40,7 @@ export function unusedPaths(
         problems.push(`broker ${broker} does not use the directory ${root}/${name}`);
     }
     for (const { path } of files) {
-      const [first, ...rest] = path.split('/') as [string, ...string[]];
+      const [first, ...rest] = path.replace(NEXT_CONTENT, '').split('/') as [string, ...string[]];
       const isUnused =
         rest.length === 0
           ? !FILE_OF_DISK.test(first)

@@ -5,6 +5,7 @@ import { alterConfigs, ConfigType } from '../../src/common/client/admin/configs.
 import { describeLogDirs, moveReplicas } from '../../src/common/client/admin/log-dirs.ts';
 import { holdsWithin } from '../reliability/wait-until.ts';
 import { describeQuorum, replaceVoter } from '../support/cluster-process-admin.ts';
+import type { CommandResult } from '../support/run-command.ts';
 import { runTool } from '../support/tool-runner.ts';
 import { CHORES } from './chores.ts';
 import { deletedBytes } from './leftovers.ts';
@@ -85,7 +86,7 @@ export const MACHINE_EVENTS = {
         return deletedBytes(others, keys).length === 0;
       };
       note(
-        `the other brokers have ${(await holdsWithin(20_000, isGone)) ? 'removed' : 'kept'} the tombstones`,
+        `the other brokers have ${(await holdsWithin(25_000, isGone)) ? 'removed' : 'kept'} the tombstones`,
       );
       await site.start(id);
     },
@@ -93,10 +94,10 @@ export const MACHINE_EVENTS = {
 
   addBroker: {
     candidates: () => [NEW_BROKER],
-    async strike({ site }, id) {
-      await site.start(id);
-      site.members.add(id);
-      await command(site, 'cluster rebalance --execute');
+    async strike(scene, id) {
+      await scene.site.start(id);
+      scene.site.members.add(id);
+      await command(scene, 'cluster rebalance --execute');
     },
   },
 
@@ -121,9 +122,13 @@ export const MACHINE_EVENTS = {
   removeBroker: {
     candidates: () => [4, NEW_BROKER],
     isAlone: true,
-    async strike({ site }, id) {
+    async strike(scene, id) {
+      const { site, complain } = scene;
       await site.retire(id);
-      await command(site, `cluster decommission ${id}`);
+      const { exitCode, stdout, stderr } = await command(scene, `cluster decommission ${id}`, result =>
+        /is unregistered/.test(result.stdout + result.stderr),
+      );
+      if (exitCode !== 0) complain(`its disks cannot be given up: ${stdout}${stderr}`);
       await site.processOf(id).stop();
     },
   },
@@ -264,10 +269,16 @@ async function pauseFor(site: Site, id: number, ms: number): Promise<void> {
   site.processOf(id).resume();
 }
 
-/** Runs a command of `odradek` until it succeeds. Other reassignments may interrupt it. */
-function command(site: Site, line: string): Promise<void> {
+/** Runs a command of `odradek` until `isDone` accepts its result. Other reassignments may interrupt it. */
+function command(
+  { site, note }: Scene,
+  line: string,
+  isDone = ({ exitCode }: CommandResult) => exitCode === 0,
+): Promise<CommandResult> {
   return site.admin(line, async () => {
-    const { exitCode, stdout, stderr } = await runTool([...line.split(' '), '-b', site.bootstrap]);
-    if (exitCode !== 0) throw new Error(`exit code ${exitCode}: ${stdout}${stderr}`);
+    const result = await runTool([...line.split(' '), '-b', site.bootstrap]);
+    if (isDone(result)) return result;
+    note(`${line} is repeated: ${result.stderr.trim()}`);
+    throw new Error(JSON.stringify(result));
   });
 }

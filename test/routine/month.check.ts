@@ -32,12 +32,9 @@ test.concurrent.for(seeds)(
     const folder = temporaryFolder(`routine-${seed}`);
     try {
       const month = await Month.create(seed, { folder: folder.path, release, current });
-      const problems = await month.live();
-      if (problems.length === 0) return;
+      if (await month.live()) return;
       const again = `To repeat it and keep the logs and disks, run: SEED=${seed} KEEP=1 npm run check -- test/routine`;
-      throw new Error(
-        [`seed ${seed} in ${folder.path}`, ...month.timeline, '', ...problems, again].join('\n'),
-      );
+      throw new Error([`seed ${seed} in ${folder.path}`, ...month.timeline, again].join('\n'));
     } finally {
       folder.remove();
     }

@@ -25,6 +25,7 @@ const THROTTLES = new Map([
 export class Month {
   /** The events with their times, which is also the file `timeline` in the site's folder. */
   readonly timeline: string[] = [];
+  private readonly problems: string[] = [];
   private readonly seed: number;
   private readonly site: Site;
   private readonly applications: Applications;
@@ -45,24 +46,23 @@ export class Month {
     return new Month(seed, await Site.create({ ...options, quorum, released: [random.between(1, 4)] }));
   }
 
-  /** Returns everything that went wrong. No process is left afterwards. */
-  async live(): Promise<string[]> {
-    const { site, applications } = this;
-    const problems: string[] = [];
+  /** Returns whether all was well; the timeline ends with the problems. No process is left afterwards. */
+  async live(): Promise<boolean> {
+    const { site, applications, problems } = this;
     try {
       await this.begin();
       for (const [index, day] of drawMonth(this.seed).entries()) await this.liveDay(day, `day ${index + 1}`);
       this.note('the month is over');
       for await (const found of judgeEndState(site, applications, this.prometheus!)) problems.push(...found);
-      this.note('the end state is judged');
     } catch (error) {
       problems.push(error instanceof Error ? `${error.stack}` : `${error}`);
     }
     for (const { id, process } of site.cluster.nodes) {
       if (process.unexpectedExit !== undefined) problems.push(`node ${id} has ended: ${process.logTail()}`);
     }
+    this.note(problems.length === 0 ? 'passed' : `failed:\n${problems.join('\n')}`);
     await Promise.all([site.close(), applications.abandon(), this.prometheus?.close()]);
-    return problems;
+    return problems.length === 0;
   }
 
   private async begin(): Promise<void> {
@@ -70,7 +70,7 @@ export class Month {
     const scene = this.sceneOf('begin');
     scene.note(`${site.options.quorum} quorum`);
     await Promise.all([...site.members].map(id => site.start(id)));
-    const job = { name: JOB, intervalMs: 2_000, ports: this.metricsPorts };
+    const job = { name: JOB, intervalMs: 3_000, ports: this.metricsPorts };
     this.prometheus = await Prometheus.start(join(site.options.folder, 'prometheus'), [job]);
     await site.admin('the throttles', client => alterConfigs(client, ConfigType.broker, '', THROTTLES));
     await applications.start(scene.random.pick([...site.members]));
@@ -131,6 +131,7 @@ export class Month {
       applications,
       random: new SimRandom(seed, name),
       note: text => this.note(`${name}: ${text}`),
+      complain: problem => this.problems.push(`${name}: ${problem}`),
     };
   }
 

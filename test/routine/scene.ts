@@ -10,6 +10,8 @@ export interface Scene {
   readonly random: SimRandom;
   /** Adds a line to the timeline. */
   note(text: string): void;
+  /** Fails the seed, but lets the month go on. */
+  complain(problem: string): void;
 }
 
 export function shuffled<T>(random: SimRandom, values: Iterable<T>): T[] {

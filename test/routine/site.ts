@@ -21,21 +21,24 @@ export const MONTH_MS = 900_000;
 /** The limit of every wait. Nothing that is waited for takes more than a few seconds on an idle machine. */
 export const PATIENCE_MS = 100_000;
 
-/** Only times are shorter than in production, and the internal topics have fewer partitions. */
+/** Only times differ from production, and the internal topics have fewer partitions. */
 const PROPERTIES = {
   ...QUICK_PROPERTIES,
-  'log.roll.ms': '3000',
-  'log.retention.check.interval.ms': '2000',
+  'log.roll.ms': '5000',
+  'log.retention.check.interval.ms': '4000',
   'log.segment.delete.delay.ms': '1000',
   'log.cleaner.backoff.ms': '1000',
-  'log.cleaner.delete.retention.ms': '5000',
-  'log.cleaner.max.compaction.lag.ms': '3000',
+  'log.cleaner.delete.retention.ms': '4000',
+  'log.cleaner.max.compaction.lag.ms': '5000',
   'replica.lag.time.max.ms': '6000',
   'healing.resync.wait.ms': '4000',
   'healing.handover.recovery.ms': '5000',
-  'healing.scrub.interval.ms': '30000',
-  'remote.log.manager.task.interval.ms': '3000',
-  'backup.interval.ms': '3000',
+  'healing.scrub.interval.ms': '60000',
+  'remote.log.manager.task.interval.ms': '10000',
+  'backup.interval.ms': '6000',
+  // These two are longer, so that an idle cluster costs less.
+  'replica.fetch.wait.max.ms': '1500',
+  'metadata.max.idle.interval.ms': '3000',
 };
 /** The release does not know these keys. */
 const NEW_PROPERTIES = { 'healing.keep.ms': '8000' };

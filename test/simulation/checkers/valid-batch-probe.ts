@@ -74,10 +74,13 @@ export class ValidBatchProbe {
     }
   }
 
-  /** The source of a resync may have thinned a batch, so batches are compared by their offsets. */
+  /**
+   * The source of a resync may have thinned a batch, so batches are compared by their offsets. It may also have removed
+   * a batch, so a batch may go if another replica has compacted it away.
+   */
   private checkResyncs(logManager: BrokerLogManager): void {
-    const { disk, process } = this.node;
-    const offsetsOf = ({ directory }: UnifiedLog): Offset[] =>
+    const { process } = this.node;
+    const offsetsOf = ({ disk }: SimNode, { directory }: UnifiedLog): Offset[] =>
       disk
         .paths()
         .filter(path => folderOf(path) === directory && /\.(log|bytes)$/.test(path))
@@ -86,11 +89,23 @@ export class ValidBatchProbe {
       const log = logManager.getLog(old.topicPartition);
       // Only the copy of a repair raises the count. A follower's copy from its leader begins at 0.
       if (log === undefined || log.local.removals.count <= old.local.removals.count) continue;
-      const kept = new Set(offsetsOf(log));
+      const kept = new Set(offsetsOf(this.node, log));
+      const isCompactedAway = (offset: Offset): boolean =>
+        this.world.nodes.some(node => {
+          const other =
+            node === this.node ? undefined : node.server?.services?.logManager.getLog(old.topicPartition);
+          return (
+            other !== undefined && offset < other.logEndOffset && !offsetsOf(node, other).includes(offset)
+          );
+        });
       const gone = [...this.segmentsUnder(old.directory).values()]
         .flatMap(validBatches)
         .find(
-          ({ count, lastOffset }) => count > 0 && lastOffset >= log.logStartOffset && !kept.has(lastOffset),
+          ({ count, lastOffset }) =>
+            count > 0 &&
+            lastOffset >= log.logStartOffset &&
+            !kept.has(lastOffset) &&
+            !isCompactedAway(lastOffset),
         );
       if (gone === undefined) continue;
       const message = `a resync of ${process.name} has destroyed the valid batch at offset ${gone.baseOffset} of ${log.directory}`;
