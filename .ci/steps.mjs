@@ -59,7 +59,8 @@ const GATE_SIMULATION_SEEDS = 10;
 const FULL_SIMULATION_SEEDS = 40;
 const TIERED_SIMULATION_SEEDS = 100;
 const REPLACEMENT_SEEDS = 15;
-const ROUTINE_SIMULATION_SEEDS = 60;
+const GATE_ROUTINE_SEEDS = 2;
+const FULL_ROUTINE_SEEDS = 60;
 const MONTH_PARTS = 3;
 const MONTHS = 20;
 const GATE_BACKUP_SEEDS = 4;
@@ -99,12 +100,13 @@ const GATE = [
   },
   {
     name: 'simulation',
-    summary: `the simulator: its canary, ${GATE_SIMULATION_SEEDS} seeds, and ${GATE_BACKUP_SEEDS} seeds with a restore`,
+    summary: `the simulator: its canary, ${GATE_SIMULATION_SEEDS} seeds, ${GATE_BACKUP_SEEDS} with a restore and ${GATE_ROUTINE_SEEDS} of routine`,
     limitMinutes: 10,
     concerns: [...BROKER, ...tests('simulation')],
     run: async (run, seed) => {
       await simulate(run, seed, GATE_SIMULATION_SEEDS);
       await simulate(run, seed, GATE_BACKUP_SEEDS, '--backup', '--verify', '0');
+      await simulate(run, seed, GATE_ROUTINE_SEEDS, '--routine', '--verify', '0');
       await findCanary(run);
     },
   },
@@ -362,10 +364,10 @@ const FULL = [
   },
   {
     name: 'routine-simulation',
-    summary: `${ROUTINE_SIMULATION_SEEDS} seeds of the simulator with routine events only, which must leave nothing behind`,
+    summary: `${FULL_ROUTINE_SEEDS} more seeds of the simulator with routine events only, which must leave nothing behind`,
     limitMinutes: 20,
     concerns: [...BROKER, ...tests('simulation', 'routine')],
-    run: (run, seed) => simulate(run, seed, ROUTINE_SIMULATION_SEEDS, '--routine'),
+    run: (run, seed) => simulate(run, seed + GATE_ROUTINE_SEEDS, FULL_ROUTINE_SEEDS, '--routine'),
   },
   {
     name: 'backup-simulation',

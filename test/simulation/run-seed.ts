@@ -6,6 +6,7 @@ import { FalseAlarms } from './false-alarms.ts';
 import { Faults } from './faults.ts';
 import { drawReplacementOptions } from './replacement/replacement-options.ts';
 import { withReplacementProbe } from './replacement/replacement-probe.ts';
+import { directoriesOfDeletedTopics } from './routine/end-state.ts';
 import { drawRoutineOptions } from './routine/routine-options.ts';
 import { withRoutineEnd } from './routine/routine-workload.ts';
 import { SimRandom } from './sim-random.ts';
@@ -74,7 +75,8 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<S
   const usual = (): Workload => {
     const workload = createWorkload(world);
     if (world.options.isRoutine === true) return withRoutineEnd(world, workload);
-    return replacing ? withReplacementProbe(world, workload) : workload;
+    if (replacing) return withReplacementProbe(world, workload);
+    return tiered ? workload : { ...workload, leftover: () => directoriesOfDeletedTopics(world)[0] };
   };
   world.scheduler.trace.listener = options.onTrace;
   const onRejection = (error: unknown): void => {

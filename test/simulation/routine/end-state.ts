@@ -13,6 +13,20 @@ export function unusedPathsIn(world: World): string[] {
   return unusedPaths(listDisks(world), new Map(placement));
 }
 
+/**
+ * The part of the end state that also holds after other faults, and before any period has passed. Describes each
+ * directory of a topic that no longer exists, unless its deletion is scheduled.
+ */
+export function directoriesOfDeletedTopics(world: World): string[] {
+  const topics = new Set(Array.from(world.metadata()?.topics.topics() ?? [], ({ name }) => name));
+  return listDisks(world).flatMap(({ broker, root, directories }) =>
+    directories
+      .filter(name => !name.endsWith('-delete') && !name.startsWith('__cluster_metadata'))
+      .filter(name => !topics.has(name.replace(/-\d+(\..*)?$/, '')))
+      .map(name => `broker ${broker} has kept ${root}/${name} of a deleted topic`),
+  );
+}
+
 export function deletedBytesIn(world: World, deleted: ReadonlySet<string>): string[] {
   return deletedBytes(listDisks(world), deleted);
 }
