@@ -273,6 +273,25 @@ describe('the last replicas in sync lead at once, with their records,', { timeou
     await site.start('/b');
     expect(site.bounds(0)[0]).toBe(DELETED);
   });
+
+  test('and also if it was killed before the move', async () => {
+    const site = await Site.begin();
+    const { replicaManager } = site.world.node(1).server!.services!;
+    const entries = ['t0', 't2'].map(topic => ({
+      topicPartition: { topic, partition: 0 },
+      offset: DELETED + 1,
+    }));
+    let isAnswered = false;
+    const onAnswer = () => {
+      isAnswered = true;
+    };
+    site.act(() => replicaManager.deleteRecords(entries, 5_000, onAnswer));
+    await site.until(() => isAnswered);
+    site.world.kill(site.world.node(1));
+    site.replace('/a', '/b', FOLDERS);
+    await site.start('/b');
+    expect([site.bounds(0)[0], site.bounds(2)[0]]).toEqual([DELETED + 1, DELETED + 1]);
+  });
 });
 
 describe('a replica that may lack records is not elected as complete', { timeout: 120_000 }, () => {

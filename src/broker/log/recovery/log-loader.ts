@@ -101,7 +101,8 @@ class LogLoader {
       this.manifest = environment.disk.readFileSync(`${options.directory}/${MANIFEST}`);
     const facts = this.manifest && parseFacts(this.manifest);
     this.protectedStart = protectedStart(options, facts);
-    this.options = { ...options, logStartOffset: this.protectedStart ?? options.logStartOffset };
+    const logStartOffset = this.protectedStart ?? (options.logStartOffset || (facts?.startOffset ?? 0));
+    this.options = { ...options, logStartOffset };
     this.recovery = new LogRecovery(environment, this.options, this.segments, facts);
     const hasEpochs = this.names.has(LEADER_EPOCH_CHECKPOINT);
     this.epochs = new LeaderEpochFileCache(environment.disk, this.pathOf(LEADER_EPOCH_CHECKPOINT), hasEpochs);

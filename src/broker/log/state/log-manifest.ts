@@ -40,6 +40,8 @@ export interface LogFacts {
   readonly unsyncedFrom?: Offset | undefined;
   /** Up to this offset, a startup has read the starts of leader epochs from a log with corruption. */
   readonly learnedUpTo?: Offset | undefined;
+  /** See {@link LogManifest.recordStart}. */
+  readonly startOffset?: Offset | undefined;
   /** Records that an earlier release protects: see `earlier-protection.ts`. */
   readonly keptStart?: Offset | undefined;
   readonly keptEnd?: Offset | undefined;
@@ -87,6 +89,7 @@ export class LogManifest {
   private lowering: Promise<void> | undefined;
   private syncedOffset: Offset;
   private syncsAppends: boolean;
+  private startOffset: Offset | undefined;
   readonly learnedUpTo: Offset | undefined;
   hasGaps: boolean;
   /** See `protectedStart`. It is recorded until the checkpoint of the log start offsets is as low. */
@@ -98,6 +101,7 @@ export class LogManifest {
     this.log = log;
     this.syncedOffset = facts.syncedOffset;
     this.syncsAppends = facts.syncsAppends === true;
+    this.startOffset = facts.startOffset;
     this.hasGaps = facts.hasGaps === true;
     this.learnedUpTo = facts.learnedUpTo;
     this.keptStart = facts.keptStart;
@@ -132,10 +136,17 @@ export class LogManifest {
     void this.write();
   }
 
+  /** Stores the log start offset in the partition's folder, because its checkpoint stays behind if the folder moves. */
+  recordStart(): Promise<boolean> {
+    this.startOffset = this.log.logStartOffset;
+    return this.write();
+  }
+
   /** Call it before a truncation. New records must not be written at `offset` until the result has resolved. */
   truncateTo(offset: Offset): Promise<void> | undefined {
-    if (this.syncedOffset <= offset) return this.lowering;
-    this.syncedOffset = offset;
+    if (max64(this.syncedOffset, this.startOffset ?? 0) <= offset) return this.lowering;
+    this.syncedOffset = min64(this.syncedOffset, offset);
+    this.startOffset &&= min64(this.startOffset, offset);
     this.log.lowerRecoveryPoint(offset);
     if (this.stored !== undefined || this.file !== undefined)
       this.lowering = this.log.untilStored(() => this.write());
@@ -189,6 +200,7 @@ export class LogManifest {
       this.factsOf(segment, (all[slot + 1]?.baseOffset ?? log.stagedEndOffset) <= syncedOffset),
     );
     const { unsyncedFrom } = damage;
+    const startOffset = min64(this.startOffset ?? 0, log.logStartOffset);
     const content = formatFacts({
       syncedOffset,
       syncsAppends,
@@ -196,6 +208,7 @@ export class LogManifest {
       replacing,
       unsyncedFrom,
       learnedUpTo,
+      startOffset: startOffset > log.segments.first!.baseOffset ? startOffset : undefined,
       keptStart: (log.checkpointedStartOffset ?? 0) > log.logStartOffset ? this.keptStart : undefined,
       segments,
     });

@@ -98,9 +98,15 @@ export class DelayedDeleteRecords {
     else this.answerIfDone();
   }
 
-  /** Checkpoints before the response: records reported as deleted must not reappear after a crash (S6). */
+  /**
+   * Checkpoints before the response: records reported as deleted must not reappear after a crash (S6). A replica that
+   * is alone in its ISR cannot learn its start from another one, so its manifest gets it too.
+   */
   private persist(logDirs: ReadonlySet<string>, deleted: Deletions): void {
-    void this.options.persist(logDirs).then(() => {
+    const manifests = [...deleted.values()]
+      .filter(({ partition }) => partition.partitionState.isr.length === 1)
+      .map(({ partition }) => partition.log?.local.manifest.recordStart());
+    void Promise.all([this.options.persist(logDirs), ...manifests]).then(() => {
       if (this.cancels.size === 0) return;
       for (const [index, { partition, offset }] of deleted) this.wait(index, partition, offset);
       this.answerIfDone();
