@@ -8,7 +8,7 @@ import type { LogEnvironment } from '../../log/state/log-environment.ts';
 import { type DamagedRange, type DamageFinder, isSameRange } from '../../log/segment/damaged-range.ts';
 import type { Damage, LogSegment } from '../../log/segment/log-segment.ts';
 import { runNow } from '../../log/segment/read-steps.ts';
-import type { DamageChecker, LogDamage } from '../../log/state/log-damage.ts';
+import { type DamageChecker, type LogDamage, mayBeTorn } from '../../log/state/log-damage.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { DamageWatch } from './damage-watch.ts';
 import type { CheckPlace, Judgement } from './segment-check.ts';
@@ -216,7 +216,7 @@ export class LogChecker implements DamageChecker {
         ? 'records are corrupt on this disk: they are not served from here, and nothing is cut'
         : 'a segment has stray bytes, or has lost its name: no record is affected',
       { ...this.log.topicPartition, ...offsets, kind, evidence, foundBy, ...place },
-      damage.isUnsynced ? 'routine' : hasRecords ? 'error' : 'warn',
+      mayBeTorn(this.log, damage) ? 'routine' : hasRecords ? 'error' : 'warn',
     );
   }
 

@@ -3,6 +3,7 @@ import type { LogFields } from '../../../common/base/logger.ts';
 import type { TopicPartition } from '../../log/format/topic-partition.ts';
 import { type ByteRange, setAsideRange } from '../../log/recovery/set-aside-tail.ts';
 import { reportHealing } from '../../log/segment/deletion-report.ts';
+import { mayBeTorn } from '../../log/state/log-damage.ts';
 import type { LogEnvironment } from '../../log/state/log-environment.ts';
 import type { Damage } from '../../log/segment/log-segment.ts';
 import { checkedSteps, runInTurns } from '../../log/segment/read-steps.ts';
@@ -121,7 +122,7 @@ export class RepairAttempt {
       ...(isCopied ? { ...offsetsOf(log, range), source: [...sources].join(', ') } : log.topicPartition),
       ...(file !== undefined && { setAside: file }),
     };
-    const level = range.isUnsynced ? 'routine' : 'warn';
+    const level = mayBeTorn(log, range) ? 'routine' : 'warn';
     reportHealing({ logger: logger.child('repair'), healing }, 'repair', message, evidence, level);
   }
 }

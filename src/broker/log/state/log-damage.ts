@@ -173,3 +173,10 @@ export function hasOddEpoch(batch: RecordBatch, log: Pick<LogDamage, 'epochAt'>)
   // The last offset of an unchecked header can be beyond 64 bits.
   return typeof batch.baseOffset === 'bigint' || epoch !== log.epochAt(batch.lastOffset);
 }
+
+/** Whether a power loss explains the range. Deleted records may not have been synced, but never hold a replica. */
+export function mayBeTorn({ logStartOffset }: Pick<DamagedLog, 'logStartOffset'>, damage: Damage): boolean {
+  return (
+    damage.isUnsynced === true || (isFoundByLoading(damage.foundBy) && damage.endOffset <= logStartOffset)
+  );
+}
