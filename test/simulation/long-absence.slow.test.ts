@@ -2,8 +2,9 @@ import { describe, expect, test } from 'vitest';
 import { mutants } from './mutants/index.ts';
 import { runAbsence } from './run-absence.ts';
 
-const SEEDS = [1, 2, 3, 4, 5, 6, 7, 8];
-const OPTIONS = { timeout: 120_000 };
+/** About one seed in seven shows the mutant. Each test ends at its first find. */
+const SEEDS = Array.from({ length: 40 }, (_, index) => index + 1);
+const OPTIONS = { timeout: 300_000 };
 
 describe('a long absence', () => {
   test('ends with a new copy and the same answers on all replicas', OPTIONS, async () => {
