@@ -61,8 +61,8 @@ export interface LeadershipConfirmerOptions {
  *
  * Neither request changes anything, however late it arrives.
  *
- * One case is accepted without evidence: the controller and a single successor are silent, and the quorum cannot work
- * without that successor's machine. In a cluster of two servers this is how an ordinary restart or crash looks.
+ * Without `needsEvidence` one more case is accepted: the controller and a single successor are silent, and the quorum
+ * cannot work without that successor's machine. In a cluster of two servers this is how a restart or a crash looks.
  */
 export class LeadershipConfirmer {
   private readonly timers: Timers;
@@ -82,12 +82,13 @@ export class LeadershipConfirmer {
    * Resolves if no other leader had acknowledged a write to `partition` at the time of this call. Rejects with
    * NOT_LEADER_OR_FOLLOWER if there is a later leader epoch, and with REQUEST_TIMED_OUT if nobody can tell.
    */
-  confirm(partition: LedPartition): Promise<void> {
+  confirm(partition: LedPartition, { needsEvidence = false } = {}): Promise<void> {
     const { topicPartition, topicId, leaderEpoch } = partition;
     const claim = { ...topicPartition, topicId, leaderEpoch };
     const silent = new Set(electable(partition));
     silent.delete(this.options.nodeId);
     if (silent.size === 0) return Promise.resolve();
+    const isExcused = (): boolean => !needsEvidence && this.isOneMachine(silent);
     return new Promise((resolve, reject) => {
       let isControllerAsked = false;
       const end = (code?: number): void => {
@@ -107,10 +108,10 @@ export class LeadershipConfirmer {
       };
       const late = this.timers.after(FOLLOWERS_MS, () => {
         askController();
-        if (this.isControllerSilent && this.isOneMachine(silent)) end();
+        if (this.isControllerSilent && isExcused()) end();
       });
       const deadline = this.timers.after(CONFIRMATION_MS, () =>
-        end(this.isOneMachine(silent) ? undefined : Errors.REQUEST_TIMED_OUT),
+        end(isExcused() ? undefined : Errors.REQUEST_TIMED_OUT),
       );
       for (const id of silent) {
         void this.follower(id)

@@ -180,7 +180,7 @@ async function listOne(
       isOfChannel(context.clientId, 'schemas') &&
       partition.registration.replicas.length > 1
     )
-      await broker.leadership.confirm(partition);
+      await broker.leadership.confirm(partition, { needsEvidence: true });
     if (found === undefined) {
       if (isolation !== 'logEnd') checkOffsetsAreKnown(context, partition, log);
       return NONE;
