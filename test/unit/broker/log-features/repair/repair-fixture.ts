@@ -29,7 +29,7 @@ export const PATIENCE_MS = 30_000;
 export class Replica {
   readonly opened: OpenedLog;
   readonly logger: MemoryLogger;
-  private readonly healing: HealingJournal;
+  readonly healing: HealingJournal;
   readonly repairer: LogRepairer;
   sources: CopySource[] = [];
   isEnabled = true;

@@ -191,3 +191,34 @@ test('a range stays unsynced through a flush while the manifest cannot be writte
   await own.runtime.pass(60_000);
   expect(stateOf(await own.restart('kill'))).toEqual([10, 3]);
 });
+
+test('torn bytes of deleted records raise no alert', async () => {
+  const before = await Replica.open();
+  before.append(BATCHES);
+  before.log.maybeIncrementLogStartOffset(6, 'DeleteRecords');
+  await before.until(before.opened.manager.checkpointStartOffsets(new Set([before.log.logDirectory])));
+  const { path } = before.placeOf(0);
+  const own = await before.restart('kill', () =>
+    before.runtime.disk.damage(path, 2 * SIZE, Buffer.alloc(SIZE)),
+  );
+  await own.repairFrom();
+  expect([...stateOf(own), own.log.damage.all]).toEqual([10, undefined, []]);
+  expect(Object.fromEntries(own.healing.counts)).toMatchObject({
+    damage: { routine: 1, faults: 0 },
+    repair: { routine: 1, faults: 0 },
+  });
+});
+
+test('a truncation below the log start in the manifest lowers it', async () => {
+  const before = await Replica.open();
+  before.append(BATCHES);
+  before.log.maybeIncrementLogStartOffset(6, 'DeleteRecords');
+  await before.until(before.log.local.manifest.recordStart());
+  const own = await before.restart('kill');
+  expect(own.log.logStartOffset).toBe(6);
+  own.log.truncateFullyAndStartAt(2);
+  await own.pass(100);
+  own.append(BATCHES.slice(0, 6), 1);
+  const { log } = await own.restart('kill');
+  expect([log.logStartOffset, log.logEndOffset]).toEqual([2, 8]);
+});
