@@ -105,7 +105,7 @@ class Trial {
     }).length;
   }
 
-  private write(node: ClusterNode): void {
+  write(node: ClusterNode, onAnswer?: () => void): void {
     const { process, server } = node;
     const sentMs = this.world.nowMs;
     process.schedule(process.incarnation, 0, 'write', () => {
@@ -117,6 +117,7 @@ class Trial {
         const tookMs = this.world.nowMs - sentMs;
         if (result!.errorCode === 0)
           this.acknowledged.push({ offset: Number(result!.baseOffset), epoch, sentMs, tookMs });
+        onAnswer?.();
       });
     });
   }
@@ -128,6 +129,23 @@ describe('records that are acknowledged with acks=1', { timeout: 120_000 }, () =
     await trial.pause(trial.world.node(1), ms);
     expect(await trial.lost()).toBe(0);
     if (ms >= 7_000) expect(trial.state.leader).not.toBe(1);
+  });
+
+  test('survive a pause right after the answer, although the followers were between two fetches', async () => {
+    const trial = await Trial.start(brokersAndController(3), [1, 2, 3]);
+    const { world, acknowledged } = trial;
+    const node = world.node(1);
+    trial.isWriting = false;
+    for (const id of [2, 3]) world.network.link(world.node(id).host, node.host).extraDelayMs = 10;
+    await trial.run(25_000);
+    const count = acknowledged.length + 2;
+    trial.write(node);
+    await trial.run(5);
+    trial.write(node, () => node.process.pause());
+    await trial.run(7_000);
+    node.process.resume();
+    expect([await trial.lost(), acknowledged.length]).toEqual([0, count]);
+    expect(trial.state.leader).not.toBe(1);
   });
 
   test('survive a pause of a leader that is the active controller too', async () => {
@@ -179,12 +197,14 @@ describe('records that are acknowledged with acks=1', { timeout: 120_000 }, () =
     }
   });
 
-  test('wait for no follower while nothing changes', async () => {
+  test('hardly wait for a follower while nothing changes', async () => {
     const trial = await Trial.start(brokersAndController(3), [1, 2, 3]);
     trial.world.node(2).process.pause();
     await trial.run(3_000);
     expect(trial.acknowledged.length).toBeGreaterThan(1_500);
-    expect(Math.max(...trial.acknowledged.map(({ tookMs }) => tookMs))).toBeLessThan(WRITE_PERIOD_MS);
+    // The budget of the head start is used up within a few answers.
+    const waits = trial.acknowledged.map(({ tookMs }) => tookMs).filter(ms => ms >= WRITE_PERIOD_MS);
+    expect(waits.reduce((sum, ms) => sum + ms, 0)).toBeLessThan(300);
   });
 
   test.each([

@@ -188,6 +188,7 @@ export class ReplicaManager {
       selectsByRack: () => this.selectsByRack,
       leaderQuota: new ReplicationQuota(runtime.clock, window, () => throttledRate(options, 'leader')),
       traffic: this.traffic,
+      onReplicated: partition => this.guard?.headStart.onSent(partition),
     });
     this.damagePatience = new DamagePatience(runtime.clock, () => config().boolean('healing.repair.enable'));
     this.transactionalAppends = new TransactionalAppends(runtime, options.transactionVerifier, () => ({

@@ -4,6 +4,7 @@ import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors
 import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { HighWatermarkCallback } from '../partition/partition-waits.ts';
+import { HeadStart } from './head-start.ts';
 
 /** A time without a tick that counts as a pause, in ms. It is less if handovers have a short timeout. */
 const PAUSE_MS = 1_000;
@@ -47,6 +48,7 @@ interface Hold {
  * broker that reaches nobody goes on serving, as in Apache Kafka.
  */
 export class AcknowledgementGuard {
+  readonly headStart: HeadStart;
   private readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   private readonly evidence: LeadershipEvidence;
   private readonly handoverTimeoutMs: () => number | undefined;
@@ -67,6 +69,7 @@ export class AcknowledgementGuard {
     handoverTimeoutMs: () => number | undefined,
   ) {
     this.runtime = runtime;
+    this.headStart = new HeadStart(runtime);
     this.evidence = evidence;
     this.handoverTimeoutMs = handoverTimeoutMs;
   }
@@ -90,13 +93,14 @@ export class AcknowledgementGuard {
     leaderEpoch: LeaderEpoch,
     callback: HighWatermarkCallback,
   ): void {
-    // The followers' waiting fetches are answered first. Otherwise a pause could fall between the two answers.
-    this.runtime.timers.soon(() => {
+    const decide = (): void => {
       const error = partition.errorUnlessLedSince(leaderEpoch);
       if (error === undefined && this.isInDoubt(partition))
         this.hold(partition, offset, leaderEpoch, callback);
       else callback(error);
-    });
+    };
+    // The followers' waiting fetches are answered first. Otherwise a pause could fall between the two answers.
+    this.runtime.timers.soon(() => this.headStart.give(partition, offset, decide));
   }
 
   private isInDoubt(partition: Partition): boolean {
