@@ -202,9 +202,11 @@ describe('records that are acknowledged with acks=1', { timeout: 120_000 }, () =
     trial.world.node(2).process.pause();
     await trial.run(3_000);
     expect(trial.acknowledged.length).toBeGreaterThan(1_500);
-    // The budget of the head start is used up within a few answers.
-    const waits = trial.acknowledged.map(({ tookMs }) => tookMs).filter(ms => ms >= WRITE_PERIOD_MS);
-    expect(waits.reduce((sum, ms) => sum + ms, 0)).toBeLessThan(300);
+    const longest = (count: number) =>
+      Math.max(...trial.acknowledged.slice(-count).map(({ tookMs }) => tookMs));
+    expect(longest(Infinity)).toBeLessThan(25);
+    // The budget of the head start is used up within 300 ms.
+    expect(longest(1_350)).toBeLessThan(WRITE_PERIOD_MS);
   });
 
   test.each([

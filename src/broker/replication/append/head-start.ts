@@ -1,10 +1,10 @@
 import type { Offset } from '../../../common/base/int64.ts';
-import type { Runtime } from '../../../common/runtime/runtime.ts';
+import type { Runtime, Timer } from '../../../common/runtime/runtime.ts';
 import type { Partition } from '../partition/partition.ts';
 
-/** The longest wait of one answer, in ms. */
+/** The longest wait of an answer, in ms. */
 const WAIT_MS = 20;
-/** All waits together may take this share of the time, and can save up this many ms. */
+/** Answers may wait during this share of the time, and can save up this many ms. */
 const SHARE = 0.1;
 const CREDIT_MS = 200;
 /** When that is used up, nothing waits for this long, in ms. */
@@ -12,7 +12,7 @@ const REST_MS = 20_000;
 
 interface Wait {
   readonly offset: Offset;
-  readonly end: () => void;
+  readonly callback: () => void;
 }
 
 /**
@@ -24,7 +24,9 @@ interface Wait {
  */
 export class HeadStart {
   private readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
-  private readonly waits = new Map<Partition, Set<Wait>>();
+  private readonly waits = new Map<Partition, Wait[]>();
+  /** Set while any answer waits. */
+  private spell: { readonly startMs: number; readonly timer: Timer } | undefined;
   /** The time that waits may take, in ms, as of `creditedMs`. That lies in the future during a rest. Monotonic clock. */
   private creditMs = CREDIT_MS;
   private creditedMs = 0;
@@ -37,35 +39,37 @@ export class HeadStart {
   give(partition: Partition, offset: Offset, callback: () => void): void {
     const { clock, timers } = this.runtime;
     const startMs = clock.monotonicMs();
-    if (startMs < this.creditedMs || isSent(partition, offset) || !this.reserve(startMs)) {
+    if (startMs < this.creditedMs || isSent(partition, offset)) {
       callback();
       return;
     }
-    const waits = this.waits.get(partition) ?? new Set();
-    const end = (): void => {
-      timer.cancel();
-      waits.delete(wait);
-      if (waits.size === 0) this.waits.delete(partition);
-      this.creditMs += Math.max(0, WAIT_MS - (clock.monotonicMs() - startMs));
-      timers.soon(callback);
-    };
-    const wait = { offset, end };
-    const timer = timers.after(WAIT_MS, end);
-    this.waits.set(partition, waits.add(wait));
+    this.spell ??= { startMs, timer: timers.after(WAIT_MS, () => this.endSpell()) };
+    if (!this.waits.has(partition)) this.waits.set(partition, []);
+    this.waits.get(partition)!.push({ offset, callback });
   }
 
   /** Call it when a follower's `sentOffset` has grown. */
   onSent(partition: Partition): void {
-    if (this.waits.size === 0) return;
-    for (const { offset, end } of this.waits.get(partition) ?? []) if (isSent(partition, offset)) end();
+    const waits = this.waits.get(partition);
+    if (waits === undefined) return;
+    while (waits.length > 0 && isSent(partition, waits[0]!.offset))
+      this.runtime.timers.soon(waits.shift()!.callback);
+    if (waits.length === 0) this.waits.delete(partition);
+    if (this.waits.size === 0) this.endSpell();
   }
 
-  private reserve(nowMs: number): boolean {
-    this.creditMs = Math.min(CREDIT_MS, this.creditMs + (nowMs - this.creditedMs) * SHARE);
-    const isEnough = this.creditMs >= WAIT_MS;
-    this.creditMs = isEnough ? this.creditMs - WAIT_MS : CREDIT_MS;
-    this.creditedMs = isEnough ? nowMs : nowMs + REST_MS;
-    return isEnough;
+  private endSpell(): void {
+    const { clock, timers } = this.runtime;
+    const { startMs, timer } = this.spell!;
+    timer.cancel();
+    this.spell = undefined;
+    for (const waits of this.waits.values()) for (const { callback } of waits) timers.soon(callback);
+    this.waits.clear();
+    const nowMs = clock.monotonicMs();
+    const earnedMs = Math.min(CREDIT_MS, this.creditMs + (nowMs - this.creditedMs) * SHARE);
+    const leftMs = earnedMs - Math.min(WAIT_MS, nowMs - startMs);
+    this.creditMs = leftMs < 0 ? CREDIT_MS : leftMs;
+    this.creditedMs = leftMs < 0 ? nowMs + REST_MS : nowMs;
   }
 }
 
