@@ -161,6 +161,13 @@ async function createPassingTopic({ site, applications, random, note }: Scene, n
     const configs = random.chance(0.5) ? COMPACT : {};
     await createTopic(site.cluster, { name, partitions: assignments.length, assignments, configs });
   });
+  // librdkafka fails its records if one broker knows the new topic, and the next one that it asks does not yet.
+  await site.admin(`the start of ${name} on all brokers`, async client => {
+    for (const id of site.responsive) {
+      const topics = await listTopics(client, site.addressOf(id));
+      if (!topics.some(each => each.name === name)) throw new Error(`broker ${id} does not have it yet`);
+    }
+  });
   await topic.write(50);
   applications.passing.set(name, topic);
 }
