@@ -93,14 +93,12 @@ export class AcknowledgementGuard {
     leaderEpoch: LeaderEpoch,
     callback: HighWatermarkCallback,
   ): void {
-    const decide = (): void => {
+    this.headStart.give(partition, offset, () => {
       const error = partition.errorUnlessLedSince(leaderEpoch);
       if (error === undefined && this.isInDoubt(partition))
         this.hold(partition, offset, leaderEpoch, callback);
       else callback(error);
-    };
-    // The followers' waiting fetches are answered first. Otherwise a pause could fall between the two answers.
-    this.runtime.timers.soon(() => this.headStart.give(partition, offset, decide));
+    });
   }
 
   private isInDoubt(partition: Partition): boolean {

@@ -38,12 +38,14 @@ export class HeadStart {
   /** Calls `callback` once: when the records below `offset` are sent to the ISR, or cannot be waited for. */
   give(partition: Partition, offset: Offset, callback: () => void): void {
     const { clock, timers } = this.runtime;
-    const startMs = clock.monotonicMs();
-    if (startMs < this.creditedMs || isSent(partition, offset)) {
-      callback();
-      return;
-    }
-    this.spell ??= { startMs, timer: timers.after(WAIT_MS, () => this.endSpell()) };
+    if (clock.monotonicMs() < this.creditedMs) callback();
+    // The followers' waiting fetches are answered until then.
+    else timers.soon(() => (isSent(partition, offset) ? callback() : this.wait(partition, offset, callback)));
+  }
+
+  private wait(partition: Partition, offset: Offset, callback: () => void): void {
+    const { clock, timers } = this.runtime;
+    this.spell ??= { startMs: clock.monotonicMs(), timer: timers.after(WAIT_MS, () => this.endSpell()) };
     if (!this.waits.has(partition)) this.waits.set(partition, []);
     this.waits.get(partition)!.push({ offset, callback });
   }
@@ -66,10 +68,10 @@ export class HeadStart {
     for (const waits of this.waits.values()) for (const { callback } of waits) timers.soon(callback);
     this.waits.clear();
     const nowMs = clock.monotonicMs();
-    const earnedMs = Math.min(CREDIT_MS, this.creditMs + (nowMs - this.creditedMs) * SHARE);
+    const earnedMs = Math.min(CREDIT_MS, this.creditMs + Math.max(0, nowMs - this.creditedMs) * SHARE);
     const leftMs = earnedMs - Math.min(WAIT_MS, nowMs - startMs);
     this.creditMs = leftMs < 0 ? CREDIT_MS : leftMs;
-    this.creditedMs = leftMs < 0 ? nowMs + REST_MS : nowMs;
+    this.creditedMs = Math.max(this.creditedMs, leftMs < 0 ? nowMs + REST_MS : nowMs);
   }
 }
 
