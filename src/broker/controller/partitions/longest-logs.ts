@@ -246,7 +246,8 @@ export class LongestLogs {
           ? 'elected a replica with a longer log than the last leader has'
           : 'elected a leader without the logs of some replicas: records that only they have are lost';
       const outputs = { logger: this.logger, healing: this.healing };
-      logHealing(outputs, 'election', { type: 'topic', name: topic }, message, evidence);
+      const level = missing.length === 0 ? 'routine' : 'warn';
+      logHealing(outputs, 'election', { type: 'topic', name: topic }, message, evidence, level);
     }
     return leader;
   }
