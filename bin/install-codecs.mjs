@@ -1,6 +1,7 @@
 /*
  * `npm run codecs` compiles the addon of config/codecs/ for this machine, into config/codecs/build/. With `--all` it
- * compiles it for every platform of a release. It does nothing for an addon that was built from today's sources.
+ * compiles it for every platform of a release, and with names such as `linux-arm64` for those platforms. It does nothing
+ * for an addon that was built from today's sources.
  *
  * The compiler is zig, from PyPI. For this machine alone, `CC` can name another one, with flags; `cc` is used if zig cannot
  * be installed. The compiler, the libraries' sources and all results are cached in .tools/codecs/.
@@ -160,9 +161,12 @@ async function install(target, isRelease) {
   fs.writeFileSync(stamp, digest);
 }
 
-const isRelease = process.argv.includes('--all');
+const named = Object.keys(ZIG_TARGETS).filter(name =>
+  [name, '--all'].some(word => process.argv.includes(word)),
+);
+const isRelease = named.length > 0;
 try {
-  for (const target of isRelease ? Object.keys(ZIG_TARGETS) : [HOST]) await install(target, isRelease);
+  for (const target of isRelease ? named : [HOST]) await install(target, isRelease);
 } catch (error) {
   say(`could not build the native codecs: ${error.message}
 Brokers work without them, but need more CPU time for compressed batches.

@@ -1,121 +1,97 @@
 /*
- * `npm run release [-- [--host] DIRECTORY]` writes the files of a release to release/: the package's tarball, one
- * executable for Linux on this machine's processor, and SHA256SUMS. The tarball has the addon for every platform; `--host`
- * builds only that of this machine. The executable is Node, from npm, with executable-main.cjs, the package and the
- * dependencies of package-lock.json in it.
+ * `npm run release [-- [OPTIONS] DIRECTORY]` writes the files of a release to release/: the tarball, with the addon for
+ * every platform; an executable for Linux on this machine's processor; a .deb and an .rpm for x64 and for arm64; and
+ * SHA256SUMS. The executable is Node, from npm, with executable-main.cjs and the program in it.
+ *
+ *   --host             builds only for this machine's processor, and only its addon
+ *   --only KIND,...    makes only these of tarball, executable, deb and rpm
+ *   --version VERSION  gives the .deb and the .rpm another version, to try an upgrade
  */
-import { execFileSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { ensureBuilt } from './ensure-built.mjs';
-
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+import { buildLinuxPackages } from './linux-packages.mjs';
+import { fetchNode, programFiles, read, root, run, sha256 } from './release-parts.mjs';
 
 /** The Node in the executable. `--build-sea` needs 25.5 or later. */
 const NODE_VERSION = '26.15.1';
 /** As in kafka-server-start.sh. The executable takes no flags for Node. */
 const NODE_FLAGS = ['--initial-old-space-size=128', '--max-semi-space-size=8'];
 
-/** The parts of the package that run, and the files that no program reads. */
-const RUNS = /^(package\.json|LICENSE|bin\/load-program\.mjs|dist\/.*)$/;
-const ADDON = [`linux-${process.arch}.node`, 'licenses.txt'].map(name => `config/codecs/build/${name}`);
-const UNREAD = /\.([cm]?ts|map|h|hh|cc|c)$|(^|\/)(readme|changelog)\.md$/i;
+const KINDS = ['tarball', 'executable', 'deb', 'rpm'];
 
-const readJson = path => JSON.parse(readFileSync(join(root, path), 'utf8'));
-const sha256 = bytes => createHash('sha256').update(bytes).digest('hex');
-const run = (file, args, cwd = root) =>
-  execFileSync(file, args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 2], maxBuffer: 2 ** 26 });
+function fail(message) {
+  process.stderr.write(`odradek: ${message}\n`);
+  process.exit(1);
+}
 
 /** Returns the tarball's name and the paths of its files. */
-function pack(output) {
-  const answer = JSON.parse(run('npm', ['pack', '--json', '--pack-destination', output]));
-  const [{ filename, files }] = Object.values(answer);
+function pack(output, isWritten) {
+  const target = isWritten ? ['--pack-destination', output] : ['--dry-run'];
+  const [{ filename, files }] = Object.values(JSON.parse(run('npm', ['pack', '--json', ...target])));
   return { tarball: filename, packed: files.map(({ path }) => path) };
 }
 
-/** Returns the folder of the npm package that has Node's binary. */
-function fetchNode() {
-  const name = `node-linux-${process.arch}`;
-  const folder = join(root, '.tools', 'release-node', NODE_VERSION);
-  const marker = join(folder, '.complete');
-  if (!existsSync(marker)) {
-    mkdirSync(folder, { recursive: true });
-    const flags = ['--no-save', '--no-audit', '--no-fund', '--ignore-scripts', '--prefer-offline'];
-    run('npm', ['install', '--prefix', folder, ...flags, `${name}@${NODE_VERSION}`]);
-    writeFileSync(marker, '');
-  }
-  return join(folder, 'node_modules', name);
-}
-
-/** The files of the installed dependencies, without those for development. */
-function dependencyFiles() {
-  const filesOf = folder =>
-    readdirSync(join(root, folder), { withFileTypes: true }).flatMap(entry => {
-      if (entry.isFile()) return [`${folder}/${entry.name}`];
-      return entry.isDirectory() && entry.name !== 'node_modules' ? filesOf(`${folder}/${entry.name}`) : [];
-    });
-  return Object.entries(readJson('package-lock.json').packages)
-    .filter(([path, { dev, optional }]) => path !== '' && !dev && (!optional || existsSync(join(root, path))))
-    .flatMap(([path]) => filesOf(path));
-}
-
-function buildExecutable(path, version, packed) {
-  const node = fetchNode();
-  const files = [...packed.filter(name => RUNS.test(name)), ...ADDON, ...dependencyFiles()]
-    .filter(name => !UNREAD.test(name))
-    .sort()
-    .map(name => [name, readFileSync(join(root, name))]);
-  files.push(['LICENSE-node', readFileSync(join(node, 'LICENSE'))]);
+/** Returns the name of the executable. */
+function buildExecutable(output, version, packed) {
+  const name = `odradek-${version}-linux-${process.arch}`;
+  const node = fetchNode(NODE_VERSION, process.arch);
+  const files = [...programFiles(packed, process.arch), ['LICENSE-node', readFileSync(node.license)]];
   const contents = gzipSync(Buffer.concat(files.map(([, bytes]) => bytes)));
-  const sizes = files.map(([name, bytes]) => [name, bytes.length]);
+  const sizes = files.map(([path, bytes]) => [path, bytes.length]);
   const folder = `${version}-${sha256(sha256(contents) + JSON.stringify(sizes)).slice(0, 16)}`;
   const work = mkdtempSync(join(tmpdir(), 'odradek-release-'));
   const parts = {
     files: contents,
     index: JSON.stringify({ folder, files: sizes }),
-    'main.cjs': readFileSync(join(root, 'bin', 'executable-main.cjs')),
+    'main.cjs': read('bin/executable-main.cjs'),
     'sea.json': JSON.stringify({
       main: 'main.cjs',
-      output: path,
+      output: join(output, name),
       assets: { files: 'files', index: 'index' },
       execArgv: NODE_FLAGS,
       disableExperimentalSEAWarning: true,
     }),
   };
   try {
-    for (const [name, bytes] of Object.entries(parts)) writeFileSync(join(work, name), bytes);
-    run(join(node, 'bin', 'node'), ['--build-sea', 'sea.json'], work);
+    for (const [part, bytes] of Object.entries(parts)) writeFileSync(join(work, part), bytes);
+    run(node.binary, ['--build-sea', 'sea.json'], work);
   } finally {
     rmSync(work, { recursive: true });
   }
+  return name;
 }
 
-if (process.platform !== 'linux') {
-  process.stderr.write("odradek: a release is made on Linux. 'npm pack' makes the tarball alone.\n");
-  process.exit(1);
-}
-const { values, positionals } = parseArgs({ options: { host: { type: 'boolean' } }, allowPositionals: true });
+if (process.platform !== 'linux') fail("a release is made on Linux. 'npm pack' makes the tarball alone.");
+const { values, positionals } = parseArgs({
+  options: { host: { type: 'boolean' }, only: { type: 'string' }, version: { type: 'string' } },
+  allowPositionals: true,
+});
+const kinds = values.only?.split(',') ?? KINDS;
+if (!kinds.every(kind => KINDS.includes(kind))) fail(`--only takes a list of ${KINDS.join(', ')}.`);
+const formats = kinds.filter(kind => kind === 'deb' || kind === 'rpm');
+if (
+  values.version !== undefined &&
+  (formats.length < kinds.length || !/^\d+\.\d+\.\d+$/.test(values.version))
+)
+  fail('--version takes three numbers, as in 1.2.3, and needs --only with deb, rpm or both.');
+const { version = JSON.parse(read('package.json')).version } = values;
+const processors = values.host ? [process.arch] : ['x64', 'arm64'];
+
 ensureBuilt();
-run(process.execPath, ['bin/install-codecs.mjs', ...(values.host ? [] : ['--all'])]);
+const addons =
+  kinds.includes('tarball') && !values.host ? ['--all'] : processors.map(arch => `linux-${arch}`);
+run(process.execPath, ['bin/install-codecs.mjs', ...addons]);
 const output = resolve(positionals[0] ?? join(root, 'release'));
 mkdirSync(output, { recursive: true });
-const { version } = readJson('package.json');
-const { tarball, packed } = pack(output);
-const executable = `odradek-${version}-linux-${process.arch}`;
-buildExecutable(join(output, executable), version, packed);
-const sums = [tarball, executable].map(name => `${sha256(readFileSync(join(output, name)))}  ${name}\n`);
-writeFileSync(join(output, 'SHA256SUMS'), sums.join(''));
-process.stdout.write(`In ${output}:\n${sums.join('')}`);
+const { tarball, packed } = pack(output, kinds.includes('tarball'));
+const names = kinds.includes('tarball') ? [tarball] : [];
+if (kinds.includes('executable')) names.push(buildExecutable(output, version, packed));
+for (const arch of formats.length > 0 ? processors : [])
+  names.push(...buildLinuxPackages({ output, packed, version, arch, formats }));
+const sums = names.map(name => `${sha256(readFileSync(join(output, name)))}  ${name}\n`).join('');
+writeFileSync(join(output, 'SHA256SUMS'), sums);
+process.stdout.write(`In ${output}:\n${sums}`);

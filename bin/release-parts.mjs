@@ -1,0 +1,103 @@
+/* The tools and the files from which a release is made. Downloads are pinned, and are kept in .tools/release/. */
+import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import * as fs from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const root = dirname(dirname(fileURLToPath(import.meta.url)));
+
+const NFPM_VERSION = 'v2.47.0';
+/** The files that no program reads, and koffi's addon for musl. */
+const UNREAD = /\.([cm]?ts|map|h|hh|cc|c)$|(^|\/)(readme|changelog)\.md$|\/musl_\w+\//i;
+
+export const read = path => fs.readFileSync(join(root, path));
+export const sha256 = bytes => createHash('sha256').update(bytes).digest('hex');
+
+/** Returns the standard output. */
+export function run(file, args, cwd = root, variables = {}) {
+  const env = { ...process.env, ...variables };
+  return execFileSync(file, args, {
+    cwd,
+    env,
+    encoding: 'utf8',
+    stdio: ['ignore', 'pipe', 2],
+    maxBuffer: 2 ** 26,
+  });
+}
+
+/** The folder that `fill` makes. It gets its name only when it is complete. */
+function cached(name, fill) {
+  const path = join(root, '.tools', 'release', name);
+  if (fs.existsSync(path)) return path;
+  fs.mkdirSync(dirname(path), { recursive: true });
+  const unfinished = fs.mkdtempSync(`${path}.`);
+  try {
+    fill(unfinished);
+    if (!fs.existsSync(path)) fs.renameSync(unfinished, path);
+  } finally {
+    fs.rmSync(unfinished, { recursive: true, force: true });
+  }
+  return path;
+}
+
+/** Returns the paths of Node's binary for Linux and of its license. */
+export function fetchNode(version, arch) {
+  const folder = cached(`node-${version}-${arch}`, cwd => {
+    const tarball = run('npm', ['pack', '--silent', `node-linux-${arch}@${version}`], cwd).trim();
+    run('tar', ['-xzf', tarball, '--strip-components=1', 'package/bin/node', 'package/LICENSE'], cwd);
+    fs.rmSync(join(cwd, tarball));
+  });
+  return { binary: join(folder, 'bin', 'node'), license: join(folder, 'LICENSE') };
+}
+
+/** Returns the path of the packager. Building it needs Go. */
+export function fetchNfpm() {
+  const program = `github.com/goreleaser/nfpm/v2/cmd/nfpm@${NFPM_VERSION}`;
+  const folder = cached(`nfpm-${NFPM_VERSION}`, cwd => run('go', ['install', program], cwd, { GOBIN: cwd }));
+  return join(folder, 'nfpm');
+}
+
+/** The files of package-lock.json's packages for Linux with glibc, without those for development. */
+function dependencyFiles(arch) {
+  const folder = cached(`packages-${arch}-${sha256(read('package-lock.json')).slice(0, 16)}`, cwd => {
+    for (const name of ['package.json', 'package-lock.json']) fs.writeFileSync(join(cwd, name), read(name));
+    const platform = ['--os=linux', `--cpu=${arch}`, '--libc=glibc'];
+    const flags = ['--omit=dev', '--include=optional', '--ignore-scripts', '--no-audit', '--no-fund'];
+    run('npm', ['ci', '--prefix', '.', '--prefer-offline', ...platform, ...flags], cwd);
+    requireNativePackages(cwd, arch);
+  });
+  const filesIn = path =>
+    fs.readdirSync(path, { withFileTypes: true }).flatMap(entry => {
+      if (entry.isDirectory()) return filesIn(join(path, entry.name));
+      return entry.isFile() ? [join(path, entry.name)] : [];
+    });
+  return filesIn(join(folder, 'node_modules')).map(path => [relative(folder, path), path]);
+}
+
+/** npm leaves out an optional package that it cannot download, and reports success. */
+function requireNativePackages(folder, arch) {
+  const fits = (values, value) => values?.includes(value) ?? true;
+  for (const [path, { dev, os, cpu, libc }] of Object.entries(
+    JSON.parse(read('package-lock.json')).packages,
+  )) {
+    const isNeeded = !dev && fits(os, 'linux') && fits(cpu, arch) && fits(libc, 'glibc');
+    if (isNeeded && !fs.existsSync(join(folder, path))) throw new Error(`npm has not installed ${path}`);
+  }
+}
+
+/**
+ * The files that run on Linux with the processor `arch`, as pairs of a path in the installation and its contents.
+ * `packed` lists the files of the tarball.
+ */
+export function programFiles(packed, arch) {
+  const own = [
+    ...packed.filter(name => /^(package\.json|LICENSE|bin\/load-program\.mjs|dist\/.*)$/.test(name)),
+    ...packed.filter(name => /^config\/(?!codecs|docker|helm|logrotate|packages)/.test(name)),
+    ...[`linux-${arch}.node`, 'licenses.txt'].map(name => `config/codecs/build/${name}`),
+  ];
+  return [...own.map(name => [name, join(root, name)]), ...dependencyFiles(arch)]
+    .filter(([name]) => !UNREAD.test(name))
+    .sort()
+    .map(([name, path]) => [name, fs.readFileSync(path)]);
+}
