@@ -85,7 +85,9 @@ test("the manual's steps take a host to another version", async () => {
   await folder.run(step(/^(ln -sfn .*)$/m));
   await folder.run('odradek storage format --standalone -t b2RyYWRlay10ZXN0LWNsdQ -c server.properties');
   await folder
-    .start(`${here(/^ExecStart=(.+)$/m.exec(textOf('config/systemd/host.conf'))![1]!)} --brokers 2`)
+    .start(
+      `${here(`/opt/odradek/bin/${/^ExecStart=(.+)$/m.exec(textOf('config/systemd/host.conf'))![1]!}`)} --brokers 2`,
+    )
     .started(2);
   await runTool(['produce', 'orders', 'kept', '-b', folder.bootstrap]);
   expect(await versions()).toEqual(['0.1.0', '0.1.0']);

@@ -158,7 +158,8 @@ export class BrokerServer {
   /** A description of the event that the start is waiting for. */
   get waitsFor(): string | undefined {
     if (this.parts !== undefined) return this.parts.lifecycle.waitsFor;
-    return this.logState === 'loading' ? 'logs are being loaded' : "the cluster's metadata is being read";
+    if (this.logState !== 'loading') return "the cluster's metadata is being read";
+    return `logs are being loaded: ${[...this.logManager.allLogs].length} are open`;
   }
 
   get logState(): 'closed' | 'loading' | 'loaded' {

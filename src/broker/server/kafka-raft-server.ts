@@ -13,6 +13,7 @@ import type { BrokerServices } from './broker-services.ts';
 import { ControllerServer } from './controller-server.ts';
 import type { ControllerServices } from './controller-services.ts';
 import type { QuorumAccess } from './quorum/quorum-access.ts';
+import { CatchUpWatch } from './metrics/catch-up-watch.ts';
 import { healingMetrics } from './metrics/healing-metrics.ts';
 import { NodeMetrics } from './metrics/node-metrics.ts';
 import { quorumMetrics } from './metrics/quorum-metrics.ts';
@@ -20,6 +21,7 @@ import { RequestMetrics, type RequestSpans } from './metrics/request-metrics.ts'
 import type { RequestInterceptor } from './network/request-router.ts';
 import { RuntimeLoggerManager } from './runtime-logger-manager.ts';
 import { loadIdentity } from './node-identity.ts';
+import type { NodeStatus } from './node-status.ts';
 import { SharedServer } from './shared-server.ts';
 import { StartupWatch } from './startup-watch.ts';
 import type { SecurityModules } from './modules/security-modules.ts';
@@ -40,6 +42,8 @@ export interface KafkaRaftServerOptions {
   readonly securityModules?: SecurityModules | undefined;
   /** Gets each request that has ended, to trace it. */
   readonly spans?: RequestSpans | undefined;
+  /** Whether the node finds out which controllers are missing after its start too, for {@link KafkaRaftServer.status}. */
+  readonly tracksStatus?: boolean;
 }
 
 /**
@@ -70,6 +74,10 @@ export class KafkaRaftServer {
   private controllerServer: ControllerServer | undefined;
   private brokerServer: BrokerServer | undefined;
   private watch: StartupWatch | undefined;
+  private catchUp: CatchUpWatch | undefined;
+  /** Whether the start has had to wait for other nodes. */
+  private hasWaited = false;
+  private stoppingPart = '';
   private phase: 'new' | 'starting' | 'started' | 'stopping' = 'new';
   private stopped: Promise<void> | undefined;
   private reportFailure: (error: Error) => void = () => {};
@@ -141,6 +149,31 @@ export class KafkaRaftServer {
     return this.shared?.loader.image();
   }
 
+  status(): NodeStatus {
+    if (this.phase === 'stopping') return { phase: 'stopping', text: `stopping: ${this.stoppingPart}` };
+    const obstacle = this.watch?.obstacle;
+    if (this.phase === 'started') return { phase: 'up', text: obstacle ?? this.servingText() };
+    const { brokerServer } = this;
+    this.hasWaited ||= obstacle !== undefined;
+    const isOpen =
+      brokerServer !== undefined && brokerServer.ports.size >= this.config.brokerListeners.length;
+    const step = brokerServer?.waitsFor ?? "the cluster's metadata is being read";
+    return {
+      phase: isOpen || this.hasWaited ? 'up' : 'starting',
+      text: obstacle === undefined ? `starting: ${step}` : `waiting: ${obstacle}`,
+    };
+  }
+
+  private servingText(): string {
+    const { services, config } = this;
+    if (services === undefined) return 'serving';
+    if (!services.metadata().cluster.isActive(config.nodeId))
+      return 'not serving: the controller has fenced this broker, or it is not registered';
+    this.catchUp ??= new CatchUpWatch(this.runtime.timers, config.nodeId, services.replicaManager);
+    const lacking = this.catchUp.lacking();
+    return lacking === 0 ? 'serving' : `catching up: ${lacking} replicas are not in sync yet`;
+  }
+
   /**
    * Starts the node. Resolves when a broker is unfenced and serves requests, and a controller has read the metadata.
    * Waits if there is no quorum, and logs every few seconds what is missing.
@@ -163,7 +196,8 @@ export class KafkaRaftServer {
       throw this.explained(error);
     }
     this.phase = 'started';
-    this.watch?.close();
+    if (this.options.tracksStatus === true) this.watch?.onStarted();
+    else this.watch?.close();
     this.logger.info('started', {
       nodeId: this.config.nodeId,
       version: VERSION,
@@ -228,6 +262,7 @@ export class KafkaRaftServer {
     controllerServer?.serve();
     this.watch = new StartupWatch(runtime, logger, config, shared, {
       waitsFor: () => brokerServer?.waitsFor,
+      isLoadingLogs: () => brokerServer?.logState === 'loading',
       onFatal: error => this.rejectStart(error),
     });
     this.watch.start();
@@ -286,6 +321,7 @@ export class KafkaRaftServer {
   }
 
   private async stopPart(part: string, run: () => Promise<void> | void): Promise<void> {
+    this.stoppingPart = part;
     try {
       await run();
     } catch (error) {

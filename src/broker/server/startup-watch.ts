@@ -4,6 +4,7 @@ import { NetworkClient } from '../../common/client/connection/network-client.ts'
 import { SaslLogin } from '../../common/client/connection/sasl-login.ts';
 import type { KafkaConfig } from '../../common/config/kafka-config.ts';
 import type { HostAndPort } from '../../common/config/listeners.ts';
+import type { Offset } from '../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../common/protocol/errors.ts';
 import {
   DescribeClusterRequest,
@@ -16,6 +17,7 @@ import type { SharedServer } from './shared-server.ts';
 export interface StartupWatchOptions {
   /** Returns a description of the event that the broker is waiting for; `undefined` if there is none. */
   readonly waitsFor: () => string | undefined;
+  readonly isLoadingLogs: () => boolean;
   /** Called if the node can never start with its current configuration. */
   readonly onFatal: (error: Error) => void;
 }
@@ -35,6 +37,8 @@ export interface ProbedController extends HostAndPort {
 /** The time before the first check. Most starts are complete by then. */
 const FIRST_LOOK_MS = 2_000;
 const PERIOD_MS = 5_000;
+/** The interval after the start. A look costs nothing while there is a quorum. */
+const STARTED_PERIOD_MS = 2_000;
 const PROBE_TIMEOUT_MS = 1_500;
 const CONTROLLER_ENDPOINTS = 2;
 const ENDPOINT_TYPE_MAX_VERSION = 1;
@@ -43,7 +47,8 @@ const DESCRIBE_CLUSTER = { request: DescribeClusterRequest, response: DescribeCl
 
 /**
  * Logs every few seconds what the start of a node is waiting for. If that is the quorum, it connects to each controller
- * to find out which ones are missing, and whether they belong to another cluster.
+ * to find out which ones are missing, and whether they belong to another cluster. It can go on after the start, without
+ * logging, to name the missing controllers when the quorum is lost.
  */
 export class StartupWatch {
   private readonly scheduler: Scheduler;
@@ -52,6 +57,9 @@ export class StartupWatch {
   private readonly shared: SharedServer;
   private readonly options: StartupWatchOptions;
   private readonly client: NetworkClient;
+  private isStarted = false;
+  /** The finding of the last look, and the end of the metadata log at that time. */
+  private last: { readonly obstacle: string | undefined; readonly endOffset: Offset } | undefined;
 
   constructor(
     runtime: Runtime,
@@ -80,8 +88,19 @@ export class StartupWatch {
         if (this.scheduler.isStopped) return;
         this.logger.error('cannot determine what the start is waiting for', { error: String(error) });
       });
-      return PERIOD_MS;
+      return this.isStarted ? STARTED_PERIOD_MS : PERIOD_MS;
     });
+  }
+
+  /** The reason why the node cannot go on without other nodes; `undefined` if none is known. */
+  get obstacle(): string | undefined {
+    const isOver = this.isStarted ? this.hasQuorum() : this.options.isLoadingLogs();
+    return isOver ? undefined : this.last?.obstacle;
+  }
+
+  onStarted(): void {
+    this.isStarted = true;
+    this.last = undefined;
   }
 
   close(): void {
@@ -89,17 +108,22 @@ export class StartupWatch {
     this.client.close();
   }
 
+  private hasQuorum(): boolean {
+    const { quorum } = this.shared;
+    return quorum.leaderAndEpoch().leaderId !== undefined && !quorum.isMajorityUnreachable();
+  }
+
   private async look(): Promise<void> {
-    const waitsFor = this.options.waitsFor();
-    const { leaderId } = this.shared.quorum.leaderAndEpoch();
-    if (leaderId !== undefined && this.shared.loader.image().highestOffset >= 0) {
-      this.logger.warn('still starting', { waitsFor, controller: leaderId });
+    const { isStarted } = this;
+    if (isStarted ? this.hasQuorum() : this.options.isLoadingLogs()) {
+      this.last = undefined;
+      if (!isStarted) this.logger.info('still starting', { waitsFor: this.options.waitsFor() });
       return;
     }
     const controllers = await Promise.all(this.targets().map(target => this.probe(target)));
-    if (this.scheduler.isStopped) return;
+    if (this.scheduler.isStopped || this.isStarted !== isStarted) return;
     const { clusterId } = this.shared.identity;
-    const stranger = otherCluster(controllers, clusterId);
+    const stranger = isStarted ? undefined : otherCluster(controllers, clusterId);
     if (stranger !== undefined) {
       const { metadataLogDir } = this.config;
       this.options.onFatal(
@@ -112,13 +136,25 @@ export class StartupWatch {
       );
       return;
     }
-    this.logger.warn('still starting', { waitsFor: quorumText(controllers, clusterId, leaderId) });
+    const { leaderId } = this.shared.quorum.leaderAndEpoch();
+    const isCutOff = isOutOfReach(controllers, clusterId, leaderId);
+    const hasMetadata = leaderId !== undefined && this.shared.loader.image().highestOffset >= 0;
+    const step = hasMetadata && !isCutOff && !isStarted ? this.options.waitsFor() : undefined;
+    const waitsFor = step ?? quorumText(controllers, clusterId, leaderId);
+    const endOffset = this.shared.raft.logEndOffset();
+    // An election or a first fetch gets the time between two looks.
+    const isStuck = isCutOff || endOffset === this.last?.endOffset;
+    this.last = { obstacle: isStuck ? waitsFor : undefined, endOffset };
+    if (!isStarted) this.logger.warn('still starting', { waitsFor, controller: leaderId });
   }
 
   private targets(): ProbedController[] {
     const { nodeId, quorumBootstrapServers } = this.config;
-    const voters = this.shared.quorum.voterEndpoints();
+    const { quorum } = this.shared;
+    const voters = quorum.voterEndpoints();
     if (voters.length > 0) return voters.map(voter => ({ ...voter, isSelf: voter.id === nodeId }));
+    const leader = quorum.leaderEndpoint();
+    if (leader !== undefined) return [{ ...leader, isSelf: false }];
     return quorumBootstrapServers.map(server => ({ ...server, id: undefined, isSelf: false }));
   }
 
@@ -145,7 +181,7 @@ export class StartupWatch {
 /** Returns the system's error code if there is one, since administrators search for it; else the message. */
 function problemOf(error: unknown): string {
   const message = error instanceof Error ? error.message : String(error);
-  return /\bE[A-Z]{3,}\b/.exec(message)?.[0] ?? message;
+  return /\bE(AI_)?[A-Z]{3,}\b/.exec(message)?.[0] ?? message;
 }
 
 function nameOf({ id, host, port }: ProbedController): string {
@@ -161,7 +197,8 @@ export function quorumText(
   clusterId: string,
   leaderId: number | undefined,
 ): string {
-  if (leaderId !== undefined) return `the metadata log of controller ${leaderId}, the leader, is being read`;
+  if (leaderId !== undefined && !isOutOfReach(controllers, clusterId, leaderId))
+    return `the metadata log of controller ${leaderId}, the leader, is being read`;
   if (controllers.length === 0) {
     return 'no quorum: neither the log nor the configuration names a controller; this node has to be added to a quorum';
   }
@@ -172,15 +209,31 @@ export function quorumText(
       : [];
   });
   const isBootstrap = controllers.every(({ id }) => id === undefined);
-  const reachable = controllers.filter(
-    each => each.problem === undefined && !isOfOtherCluster(each, clusterId),
-  ).length;
+  const reachable = controllers.filter(each => isReachable(each, clusterId)).length;
   const needed = Math.floor(controllers.length / 2) + 1;
   const count = isBootstrap
     ? `${reachable} of ${controllers.length} bootstrap servers reachable`
     : `${reachable} of ${controllers.length} voters reachable; a quorum needs ${needed}`;
   if (problems.length === 0) return `no quorum: ${count}; they have not elected a leader yet`;
+  if (leaderId !== undefined && reachable >= needed)
+    return `controller ${leaderId} is the leader: ${problems.join(', ')}`;
   return `no quorum: ${problems.join(', ')}; ${count}`;
+}
+
+/** Whether this node cannot reach the leader, or too few controllers to have one. */
+function isOutOfReach(
+  controllers: readonly ProbedController[],
+  clusterId: string,
+  leaderId: number | undefined,
+): boolean {
+  const reachable = controllers.filter(each => isReachable(each, clusterId));
+  const leader = controllers.find(({ id }) => id !== undefined && id === leaderId);
+  if (leader !== undefined && !leader.isSelf) return !reachable.includes(leader);
+  return reachable.length <= controllers.length / 2;
+}
+
+function isReachable(controller: ProbedController, clusterId: string): boolean {
+  return controller.problem === undefined && !isOfOtherCluster(controller, clusterId);
 }
 
 /**

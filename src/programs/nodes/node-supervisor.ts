@@ -3,6 +3,7 @@ import { Backoff } from '../../common/base/backoff.ts';
 import { Sleepers } from '../../common/runtime/waits.ts';
 import { type LogFormat, SUPERVISED_VARIABLE, type SupervisedNode } from './supervised-node.ts';
 import type { NodeContext } from './node-context.ts';
+import type { ServiceStatus } from './service/service-reporter.ts';
 import { NODES_VARIABLE } from '../../common/runtime/memory-budget.ts';
 import { signalChild } from '../../common/runtime/node/platform/stop-signals.ts';
 
@@ -25,6 +26,19 @@ export interface SupervisorOptions {
   /** The `--log-level` of the nodes. */
   readonly logLevel?: string;
   readonly output: NodeOutput;
+  readonly observer?: NodeObserver | undefined;
+}
+
+/** Follows the processes of the nodes. */
+export interface NodeObserver {
+  onStart(nodeId: number): void;
+  /** Nodes report their status only under systemd. */
+  onStatus(nodeId: number, status: ServiceStatus): void;
+  /** `code` is null if a signal has ended the process. `how` describes the end. */
+  onEnd(nodeId: number, code: number | null, how: string): void;
+  onRetired(nodeId: number): void;
+  /** The supervisor begins to stop all nodes. */
+  onStop(): void;
 }
 
 /** Receives the output of the nodes, and the supervisor's messages about them. */
@@ -91,6 +105,7 @@ export class NodeSupervisor {
     const node = this.processes.get(nodeId);
     node?.kill('SIGTERM');
     await node?.ended;
+    this.options.observer?.onRetired(nodeId);
   }
 
   /** Resolves with the exit code when all nodes have ended, including nodes that were added meanwhile. */
@@ -106,7 +121,10 @@ export class NodeSupervisor {
       return;
     }
     this.isStopping = true;
-    this.context.print('Stopping the nodes one after the other; once more Ctrl-C ends them at once');
+    const { observer } = this.options;
+    observer?.onStop();
+    const hint = observer === undefined ? '; once more Ctrl-C ends them at once' : '';
+    this.context.print(`Stopping the nodes one after the other${hint}`);
     void stopInOrder([...this.processes.values()]);
   }
 }
@@ -126,6 +144,7 @@ function superviseNode(
       const { how, code, signal } = await endOf(child);
       const tell = (text: string): void =>
         options.output.event(node.config.nodeId, code === 0 ? 'info' : 'warn', text);
+      options.observer?.onEnd(node.config.nodeId, code, how);
       if (isStopping()) return tell(how);
       if (signal === null && !options.restartsAll)
         return tell(`${how}; start it again with: odradek server start ${node.path}`);
@@ -160,7 +179,7 @@ export function nodeArguments(programPath: string, nodeFlags: readonly string[] 
 function startProcess(
   context: NodeContext,
   { path, overrides, config: { nodeId } }: SupervisedNode,
-  { programPath, hasColors, sharers, logLevel = 'info', output }: SupervisorOptions,
+  { programPath, hasColors, sharers, logLevel = 'info', output, observer }: SupervisorOptions,
 ): ChildProcess {
   const heap = [
     `--initial-old-space-size=${Math.ceil(HEAP_START / sharers)}`,
@@ -181,10 +200,12 @@ function startProcess(
       // The node sees only a pipe, although its lines end up on a terminal.
       ...(hasColors ? { FORCE_COLOR: '1' } : {}),
     },
-    stdio: 'pipe',
+    stdio: observer === undefined ? 'pipe' : ['pipe', 'pipe', 'pipe', 'ipc'],
     // A process group of its own keeps the terminal's Ctrl-C from stopping all nodes at the same time.
     detached: true,
   });
+  observer?.onStart(nodeId);
+  child.on('message', status => observer?.onStatus(nodeId, status as ServiceStatus));
   printLines(child.stdout!, line => output.log(nodeId, line));
   printLines(child.stderr!, line => output.error(nodeId, line));
   return child;

@@ -84,8 +84,17 @@ async function run(args: readonly string[]): Promise<void> {
 }
 
 /** Resolves when the command has ended or the server has started. */
-export const done = run(process.argv.slice(2)).catch((error: unknown) => {
+export const done = run(process.argv.slice(2)).catch(async (error: unknown) => {
   const isAnswer = error instanceof ToolError || isSystemError(error);
-  complainLines(context, isAnswer ? (error as Error).message : ((error as Error).stack ?? String(error)));
-  exit(1);
+  const message = isAnswer ? (error as Error).message : ((error as Error).stack ?? String(error));
+  const command = process.argv.slice(2, 4).join(' ');
+  if (command !== 'server start' && command !== 'host start') {
+    complainLines(context, message);
+    return exit(1);
+  }
+  const { journalContext } = await import('./frame/journal-context.ts');
+  const { reportFailure } = await import('../nodes/service/service-failure.ts');
+  const ofService = journalContext(context, 'error');
+  complainLines(ofService, message);
+  exit(await reportFailure(ofService, error));
 });

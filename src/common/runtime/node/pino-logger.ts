@@ -2,12 +2,15 @@ import { createRequire } from 'node:module';
 import { type Logger as Pino, pino, stdTimeFunctions } from 'pino';
 import { escapeControl } from '../escape-control.ts';
 import { isSystemError } from '../system-error.ts';
+import { journalLines } from './journal.ts';
 
 const require = createRequire(import.meta.url);
 
 export interface PinoLoggerOptions {
   /** Lines for people; otherwise one JSON object a line. */
   readonly terminal: boolean;
+  /** Lines for systemd's journal in place of the JSON objects. Default: false. */
+  readonly journal?: boolean;
   /** Whether lines for people have colours. Default: false. */
   readonly colors?: boolean;
   /** The file descriptor; default 1. */
@@ -70,7 +73,11 @@ export function createPinoLogger(options: PinoLoggerOptions): PinoLogger {
     timestamp: stdTimeFunctions.isoTime,
     formatters: { level: (level: string) => ({ level }) },
   };
-  return new PinoLogger(pino(lines, pino.destination({ fd: descriptor, sync: true })));
+  const destination = pino.destination({ fd: descriptor, sync: true });
+  const toJournal = {
+    write: (json: string) => destination.write(`${journalLines(JSON.parse(json)).join('\n')}\n`),
+  };
+  return new PinoLogger(pino(lines, options.journal === true ? toJournal : destination));
 }
 
 const CLEAN_DEPTH_MAX = 6;

@@ -9,7 +9,7 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
     {
       summary: 'start or stop a node',
       printsVerbatim: true,
-      load: async context => (await import('./server/server-commands.ts')).serverCommands(context),
+      load: async () => (await import('./server/server-commands.ts')).SERVER_COMMANDS,
     },
   ],
   [

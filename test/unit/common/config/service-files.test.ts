@@ -102,13 +102,13 @@ test(
     writeFileSync(file, configuration);
     const command = /^ExecStart=(.*)$/m.exec(unit)![1]!;
     const [program, ...args] = command
-      .replace('/opt/odradek/bin/odradek', join(projectRoot, bin['odradek']!))
+      .replace(/^odradek/, join(projectRoot, bin['odradek']!))
       .replace('/etc/odradek/server.properties', file)
       .split(' ');
-    const environment = found(/^Environment=(.*)$/gm, unit).map(each => each.split('='));
+    const environment = found(/^Environment=(.*)$/gm, unit).map(each => each.split(/=(.*)/));
     const options = {
       cwd: folder.path,
-      env: { ...process.env, ...Object.fromEntries(environment) },
+      env: { ...process.env, ...Object.fromEntries(environment), XDG_CACHE_HOME: folder.path },
       timeoutMs: TEST_TIMEOUT_MS,
     };
     const format = ['storage', 'format', '--standalone', '-t', 'b2RyYWRlay10ZXN0LWNsdQ', '-c', file];

@@ -5,16 +5,18 @@ import { formatHostAndPort } from '../../../../common/config/listeners.ts';
 import { checkLimits, MOVE_OPTIONS } from '../cluster/move-limits.ts';
 import { type Command, command } from '../../frame/command.ts';
 import { BESIDE_OPTIONS, runBeside } from '../server/beside-options.ts';
-import { LOG_FORMAT_OPTION, LOG_LEVEL_OPTION } from '../server/log-options.ts';
+import { defaultLogFormat, LOG_LEVEL_OPTION, SERVICE_LOG_FORMAT_OPTION } from '../server/log-options.ts';
 import { loadConfig } from '../../../nodes/configuration-files.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { formatNodes } from '../../../nodes/format/format-nodes.ts';
-import { prefixedOutput } from '../../../nodes/node-supervisor.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { stopProcesses } from '../server/server-stop.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
 import { jsonContext } from '../../frame/json-log.ts';
-import { jsonOutput } from './host-log.ts';
+import { journalContext } from '../../frame/journal-context.ts';
+import { TemporaryError } from '../../../nodes/service/start-failures.ts';
+import { superviseHost } from './supervise-host.ts';
+import { hostOutput } from './host-log.ts';
 import {
   addressesOf,
   formattedNodes,
@@ -31,7 +33,6 @@ import { resizeHost } from './host-resize.ts';
 import { sharesOf } from '../../../nodes/host/host-shares.ts';
 import { printHostStatus } from './host-status.ts';
 import { restartInTurn } from './rolling-restart.ts';
-import { supervise } from '../server/supervise.ts';
 
 const FILE_OPTIONS = {
   config: {
@@ -82,7 +83,7 @@ const start = command({
       describe: 'Begin a new cluster at the first start; with --no-format a host without data does not start',
     },
     'log-level': LOG_LEVEL_OPTION,
-    'log-format': { ...LOG_FORMAT_OPTION, defaultDescription: 'text on a terminal, else json' },
+    'log-format': SERVICE_LOG_FORMAT_OPTION,
     ...BESIDE_OPTIONS,
     ...MOVE_OPTIONS,
   },
@@ -92,8 +93,8 @@ const start = command({
       throw new ToolError(`--brokers: it must be auto, or a whole number from 1 to ${BROKERS_MAX}`);
     checkTimeout(args);
     checkLimits(args);
-    const isJson = args.logFormat === undefined ? !plain.terminal : args.logFormat === 'json';
-    const context = isJson ? jsonContext(plain, 'host') : plain;
+    const logFormat = args.logFormat ?? defaultLogFormat(plain);
+    const context = logFormat === 'json' ? jsonContext(plain, 'host') : journalContext(plain, 'warn');
     const { config } = loadConfig(context, args.config, args.override);
     const ofLoneHost = count > 1 ? loneHostOverrides(config) : [];
     const nodes = nodesOf(context, args, count, [
@@ -114,12 +115,11 @@ const start = command({
     if (args.divideQuotas) context.print(`Each broker allows 1/${count} of the quotas of a client`);
     for (const each of ofLoneHost) context.print(`Each broker gets ${each}: all replicas are on one machine`);
     const surplus = formattedNodes(context, args).filter(node => node.config.nodeId >= config.nodeId + count);
-    const output = isJson ? jsonOutput(plain) : prefixedOutput(plain, 'text');
-    const supervisor = supervise(context, nodes, {
+    const { supervisor, ended } = superviseHost(context, nodes, {
       restartsAll: true,
       sharers: count,
       logLevel: args.logLevel,
-      output,
+      output: hostOutput(plain, logFormat),
     });
     runBeside(
       context,
@@ -142,7 +142,7 @@ const start = command({
         );
       }
     }
-    return supervisor.ended().finally(() => lock.release());
+    return ended.finally(() => lock.release());
   },
 });
 
@@ -229,11 +229,11 @@ function refuseRunning(context: ToolContext, first: SupervisedNode, nodes: reado
   const advice = `end it with 'odradek host stop -c ${first.path}' first`;
   const supervisor = supervisorOf(context, first);
   if (supervisor !== undefined)
-    throw new ToolError(`the host runs already as process ${supervisor}: ${advice}`);
+    throw new TemporaryError(`the host runs already as process ${supervisor}: ${advice}`);
   for (const node of nodes) {
     const pid = processOf(context, node);
     if (pid !== undefined)
-      throw new ToolError(`broker ${node.config.nodeId} still runs as process ${pid}: ${advice}`);
+      throw new TemporaryError(`broker ${node.config.nodeId} still runs as process ${pid}: ${advice}`);
   }
 }
 

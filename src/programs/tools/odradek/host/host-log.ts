@@ -1,18 +1,53 @@
-import type { NodeOutput } from '../../../nodes/node-supervisor.ts';
+import { journalLine, journalLines } from '../../../../common/runtime/node/journal.ts';
+import { type NodeOutput, prefixedOutput } from '../../../nodes/node-supervisor.ts';
+import type { LogFormat } from '../../../nodes/supervised-node.ts';
 import { jsonLogLine } from '../../frame/json-log.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
 
+export function hostOutput(context: ToolContext, format: LogFormat | 'journal'): NodeOutput {
+  if (format === 'text') return prefixedOutput(context, format);
+  return format === 'json' ? jsonOutput(context) : journalOutput(context);
+}
+
 /** Gives each line of a node the field `node`. Plain text, such as the error that ends a start, becomes `msg`. */
-export function jsonOutput(context: ToolContext): NodeOutput {
+function jsonOutput(context: ToolContext): NodeOutput {
   return {
     format: 'json',
     log(node, line) {
-      const isJson = line.startsWith('{"level":') && line.endsWith('}');
       context.print(
-        isJson ? `{"node":${node},${line.slice(1)}` : jsonLogLine(context, 'host', 'info', line, node),
+        isJson(line) ? `{"node":${node},${line.slice(1)}` : jsonLogLine(context, 'host', 'info', line, node),
       );
     },
     error: (node, line) => context.complain(jsonLogLine(context, 'host', 'error', line, node)),
     event: (node, level, text) => context.print(jsonLogLine(context, 'host', level, text, node)),
   };
+}
+
+/**
+ * Gives each line of a node its priority and the node's id. The nodes write JSON, which an earlier version does too
+ * after a rollback.
+ */
+function journalOutput(context: ToolContext): NodeOutput {
+  return {
+    format: 'json',
+    log(node, line) {
+      const prefix = `${node} | `;
+      for (const each of recordLines(line, prefix) ?? [prefix + line]) context.print(each);
+    },
+    error: (node, line) => context.print(journalLine('error', `${node} | ${line}`)),
+    event: (node, level, text) => context.print(journalLine(level, `${node} | ${text}`)),
+  };
+}
+
+function recordLines(line: string, prefix: string): string[] | undefined {
+  try {
+    return isJson(line) ? journalLines(JSON.parse(line), prefix) : undefined;
+  } catch {
+    // A module of the user has printed the line, or the node was killed within it.
+    return undefined;
+  }
+}
+
+function isJson(line: string): boolean {
+  return line.startsWith('{"level":') && line.endsWith('}');
 }

@@ -1,4 +1,7 @@
 import type { LoggerLevel } from '../../../../common/base/logging-controller.ts';
+import { isJournal } from '../../../../common/runtime/node/journal.ts';
+import type { LogFormat } from '../../../nodes/supervised-node.ts';
+import type { ToolContext } from '../../frame/tool-context.ts';
 
 /* The log options of the commands that start nodes. */
 
@@ -23,3 +26,14 @@ export const LOG_FORMAT_OPTION = {
   choices: ['text', 'json'],
   describe: 'Lines for people, or one JSON object a line',
 } as const;
+
+/** `--log-format` of the commands that systemd runs. Its default is {@link defaultLogFormat}. */
+export const SERVICE_LOG_FORMAT_OPTION = {
+  ...LOG_FORMAT_OPTION,
+  defaultDescription: "text on a terminal, text with priorities in systemd's journal, else json",
+} as const;
+
+export function defaultLogFormat({ terminal, environment }: ToolContext): LogFormat | 'journal' {
+  if (terminal) return 'text';
+  return isJournal(1, environment) ? 'journal' : 'json';
+}

@@ -1,40 +1,43 @@
 import { type Command, command } from '../../frame/command.ts';
 import { BESIDE_OPTIONS, runBeside } from './beside-options.ts';
-import { LOG_FORMAT_OPTION, LOG_LEVEL_OPTION } from './log-options.ts';
+import { defaultLogFormat, LOG_LEVEL_OPTION, SERVICE_LOG_FORMAT_OPTION } from './log-options.ts';
 import { loadConfig } from '../../../nodes/configuration-files.ts';
+import { statusChannel } from '../../../nodes/service/service-reporter.ts';
+import { journalContext } from '../../frame/journal-context.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
-import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { ToolError } from '../../frame/tool-context.ts';
 import { startServer } from './start-server.ts';
 
-function startCommand(terminal: boolean): Command {
-  return command({
-    usage: 'start <config>',
-    summary: 'start a node',
-    positionals: { config: { type: 'string', demandOption: true, describe: 'The configuration file' } },
-    options: {
-      override: OVERRIDE_OPTION,
-      'format-if-new': {
-        type: 'boolean',
-        default: false,
-        describe: 'Format the storage if none of it is formatted',
-      },
-      'log-level': LOG_LEVEL_OPTION,
-      'log-format': { ...LOG_FORMAT_OPTION, default: terminal ? 'text' : 'json' },
-      ...BESIDE_OPTIONS,
+const start = command({
+  usage: 'start <config>',
+  summary: 'start a node',
+  positionals: { config: { type: 'string', demandOption: true, describe: 'The configuration file' } },
+  options: {
+    override: OVERRIDE_OPTION,
+    'format-if-new': {
+      type: 'boolean',
+      default: false,
+      describe: 'Format the storage if none of it is formatted',
     },
-    async run(context, args, exit) {
-      const file = { path: args.config, overrides: args.override };
-      const loaded = loadConfig(context, file.path, file.overrides);
-      const isRunning = await startServer(context, loaded, { ...args, file }, exit);
-      if (isRunning && (args.console || args.registry)) {
-        const { jsonContext } = await import('../../frame/json-log.ts');
-        const name = args.console ? 'console' : 'registry';
-        runBeside(args.logFormat === 'json' ? jsonContext(context, name) : context, [loaded.config], args);
-      }
-      return 'running';
-    },
-  });
-}
+    'log-level': LOG_LEVEL_OPTION,
+    'log-format': SERVICE_LOG_FORMAT_OPTION,
+    ...BESIDE_OPTIONS,
+  },
+  async run(context, args, exit) {
+    const file = { path: args.config, overrides: args.override };
+    const loaded = loadConfig(context, file.path, file.overrides);
+    const logFormat = args.logFormat ?? defaultLogFormat(context);
+    const options = { ...args, logFormat, file, statusChannel: statusChannel(context) };
+    const isRunning = await startServer(context, loaded, options, exit);
+    if (isRunning && (args.console || args.registry)) {
+      const { jsonContext } = await import('../../frame/json-log.ts');
+      const name = args.console ? 'console' : 'registry';
+      const ofChild = logFormat === 'json' ? jsonContext(context, name) : journalContext(context, 'warn');
+      runBeside(ofChild, [loaded.config], args);
+    }
+    return 'running';
+  },
+});
 
 const VALUE = { type: 'string', requiresArg: true } as const;
 
@@ -64,7 +67,4 @@ const stop = command({
   },
 });
 
-/** `odradek server start|stop`. The default format of the log depends on whether the output is a terminal. */
-export function serverCommands({ terminal }: ToolContext): readonly Command[] {
-  return [startCommand(terminal), stop];
-}
+export const SERVER_COMMANDS: readonly Command[] = [start, stop];

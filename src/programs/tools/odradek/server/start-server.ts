@@ -4,35 +4,39 @@ import { LoggingController } from '../../../../common/base/logging-controller.ts
 import { randomUuid } from '../../../../common/base/uuid.ts';
 import { formatConfigMessage } from '../../../../common/config/config-message.ts';
 import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
-import {
-  MetaPropertiesError,
-  readMetaProperties,
-} from '../../../../broker/log/directories/meta-properties.ts';
-import { KafkaError } from '../../../../common/protocol/errors.ts';
+import { readMetaProperties } from '../../../../broker/log/directories/meta-properties.ts';
 import { returnFreedMemory } from '../../../../common/runtime/node/freed-memory.ts';
 import { NodeRuntime, type NodeRuntimeOptions } from '../../../../common/runtime/node/node-runtime.ts';
 import { createPinoLogger } from '../../../../common/runtime/node/pino-logger.ts';
 import { spareDescriptors } from '../../../../common/runtime/node/disk/spare-descriptors.ts';
-import { LockedError } from '../../../../common/runtime/runtime.ts';
+import type { NodeStatus } from '../../../../broker/server/node-status.ts';
 import type { KafkaRaftServer } from '../../../../broker/server/kafka-raft-server.ts';
 import { SPARE_DESCRIPTORS } from '../../../../broker/server/network/descriptor-limit.ts';
 import type { Exit } from '../../frame/command.ts';
 import { LOG_LEVELS } from './log-options.ts';
 import { type LogFormat, SUPERVISED_VARIABLE, type SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { loadModules } from '../../../nodes/module-loader.ts';
-import { inUseError, notFormattedError } from '../../../nodes/format/storage-errors.ts';
+import { notFormattedError } from '../../../nodes/format/storage-errors.ts';
 import { directoriesOf, formatStorage, refuseUnownedData } from '../../../nodes/format/storage-formatter.ts';
 import { metadataDirectoryOf } from '../../../nodes/host/host-plan.ts';
 import type { loadConfig } from '../../../nodes/configuration-files.ts';
-import { hasColors, type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { hasColors, type ToolContext } from '../../frame/tool-context.ts';
 import { receiveStopSignals } from '../../../../common/runtime/node/platform/stop-signals.ts';
 import { enlistNode, hasProcDirectory } from '../../../nodes/node-list.ts';
+import { ServiceReporter, type StatusChannel } from '../../../nodes/service/service-reporter.ts';
+import { startFailure } from '../../../nodes/service/start-failures.ts';
+
+export { startFailure };
+
+const LOADING: NodeStatus = { phase: 'starting', text: 'starting' };
 
 export interface StartOptions {
   readonly formatIfNew: boolean;
   /** A key of {@link LOG_LEVELS}. */
   readonly logLevel: string;
-  readonly logFormat: LogFormat;
+  readonly logFormat: LogFormat | 'journal';
+  /** Gets the status of the node. */
+  readonly statusChannel?: StatusChannel | undefined;
   /** Where the configuration comes from, if it is a file. */
   readonly file?: Omit<SupervisedNode, 'config'>;
   /** Whether the node runs in the container image. */
@@ -48,7 +52,11 @@ export function createLogging(
   { logLevel, logFormat }: Pick<StartOptions, 'logLevel' | 'logFormat'>,
 ): LoggingController {
   return new LoggingController(
-    createPinoLogger({ terminal: logFormat === 'text', colors: hasColors(context) }),
+    createPinoLogger({
+      terminal: logFormat === 'text',
+      journal: logFormat === 'journal',
+      colors: hasColors(context),
+    }),
     LOG_LEVELS.get(logLevel)!,
   );
 }
@@ -67,7 +75,7 @@ export async function startServer(
   context: ToolContext,
   { config, warnings }: ReturnType<typeof loadConfig>,
   options: StartOptions,
-  done: Exit,
+  exit: Exit,
 ): Promise<boolean> {
   // Set by tests of this project.
   if (context.environment['ODRADEK_OVERWRITE_FREED_MEMORY'] === '1') memoryPool.overwritesFreed = true;
@@ -75,13 +83,17 @@ export async function startServer(
   const logger = logging.root;
   for (const warning of warnings) logger.warn(formatConfigMessage(warning));
   let isStopping = (): boolean => false;
+  let status = (): NodeStatus => LOADING;
+  const { reporter, done } = reportStatus(context, logger, options.statusChannel, () => status(), exit);
   const releaseSignals = endOnSignals(() => done(0));
+  const isSupervised = context.environment[SUPERVISED_VARIABLE] === '1';
+  // systemd sends SIGHUP to all processes of a host. The supervisor then stops its brokers one after the other.
+  if (isSupervised) process.on('SIGHUP', () => {});
   receiveStopSignals();
   if (!hasProcDirectory(context)) enlist(context, config, options.file?.path, logger);
   try {
     const modules = await loadModules(context.runtime, logger, config, context.workingDirectory);
     await (options.prepareStorage?.() ?? prepareStorage(context, config, logger, options));
-    const isSupervised = context.environment[SUPERVISED_VARIABLE] === '1';
     if (!isSupervised && options.file !== undefined)
       await warnOfHost(context, logger, { ...options.file, config });
     // Other commands need not load the server.
@@ -93,24 +105,47 @@ export async function startServer(
     warnOfMissedCodecs(logger, isExecutable ? 'executable' : options.isInImage ? 'image' : 'package');
     const server = new KafkaRaftServer(serverRuntime(logger, WORKER_TASKS), config, logger, {
       logging,
+      tracksStatus: reporter !== undefined,
       ...modules,
       spans: await requestSpans(context.runtime.clock, logger, config.nodeId),
     });
+    status = () => server.status();
     isStopping = stopOnSignals(server, logger, isSupervised, done);
     releaseSignals();
     process.on('uncaughtException', error => {
       logger.error('an unexpected error', { error });
-      done(1);
+      exit(1);
     });
     await server.start();
-    server.failed.then(() => server.stop()).then(() => done(1));
+    server.failed.then(error => server.stop().then(() => done(1, error.message)));
     await options.afterStart?.(server);
     return true;
   } catch (error) {
     // A stop aborts a start in progress, and reports its own result.
-    if (!isStopping()) throw startFailure(error);
-    return false;
+    if (isStopping()) return false;
+    await reporter?.end();
+    throw startFailure(error);
   }
+}
+
+/** Ends the process. `reason` is its last status. */
+type Done = (exitCode: number, reason?: string) => void;
+
+function reportStatus(
+  { runtime }: ToolContext,
+  logger: Logger,
+  channel: StatusChannel | undefined,
+  status: () => NodeStatus,
+  exit: Exit,
+): { reporter?: ServiceReporter; done: Done } {
+  if (channel === undefined) return { done: exitCode => exit(exitCode) };
+  const reporter = new ServiceReporter(runtime, channel, status, error =>
+    logger.error('systemd cannot be notified', { error: error.message }),
+  );
+  return {
+    reporter,
+    done: (exitCode, reason = 'stopped') => void reporter.end(reason).then(() => exit(exitCode)),
+  };
 }
 
 function enlist(context: ToolContext, config: KafkaConfig, file: string | undefined, logger: Logger): void {
@@ -184,17 +219,6 @@ async function warnOfHost(context: ToolContext, logger: Logger, first: Supervise
   });
 }
 
-/** Failures with a cause outside the program get a message without a stack. */
-export function startFailure(error: unknown): unknown {
-  if (error instanceof LockedError) return inUseError(error);
-  if (error instanceof MetaPropertiesError || error instanceof KafkaError)
-    return new ToolError(error.message);
-  const { code, message } = error as { code?: unknown; message: string };
-  // The message of a system error already names the operation and the path or address.
-  if (typeof code === 'string' && /^E[A-Z0-9]+$/.test(code)) return new ToolError(message);
-  return error;
-}
-
 /**
  * The first signal stops cleanly; a second one ends the process at once. The end of the supervisor stops cleanly too.
  * Returns a function that tells whether the server is stopping.
@@ -203,7 +227,7 @@ function stopOnSignals(
   server: KafkaRaftServer,
   logger: Logger,
   isSupervised: boolean,
-  done: Exit,
+  done: Done,
 ): () => boolean {
   let stopping = false;
   let isSignalled = false;
@@ -215,14 +239,14 @@ function stopOnSignals(
       () => done(0),
       (error: unknown) => {
         logger.error('the stop failed', { error });
-        done(1);
+        done(1, 'the stop failed');
       },
     );
   };
   const onSignal = (signal: NodeJS.Signals): void => {
     if (isSignalled) {
       logger.warn('ended in the middle of the stop', { signal });
-      done(1);
+      done(1, 'ended in the middle of the stop');
     }
     isSignalled = true;
     stop({ signal });

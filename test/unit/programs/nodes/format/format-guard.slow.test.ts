@@ -106,7 +106,7 @@ describe('a new node', () => {
     const commands = [
       'server start server.properties',
       ...['systemd/odradek.service', 'systemd/host.conf'].map(
-        path => /^ExecStart=.*bin\/odradek (.*)$/m.exec(textOf(path))![1]!,
+        path => /^ExecStart=odradek (.*)$/m.exec(textOf(path))![1]!,
       ),
     ];
     const folder = await HostFolder.create();

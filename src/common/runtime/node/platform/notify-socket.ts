@@ -1,0 +1,57 @@
+import { execFile } from 'node:child_process';
+import { loadKoffi } from '../koffi.ts';
+
+/*
+ * Sends messages to systemd, as sd_notify(3) describes them. Node has no Unix datagram sockets. The optional package
+ * `koffi` makes the system calls, or else the program `systemd-notify`, which is a part of systemd.
+ */
+
+/** Sends the lines, each `KEY=value`, as one datagram. Rejects if they were not sent. */
+export type Notifier = (address: string, lines: readonly string[]) => Promise<void>;
+
+const AF_UNIX = 1;
+/** `SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC` */
+const SOCKET_TYPE = 0x80802;
+const CHILD_MS_MAX = 10_000;
+
+type Call = (...values: unknown[]) => number;
+
+interface Koffi {
+  load(library: null): { func(declaration: string): Call };
+}
+
+let calls: Readonly<Record<'socket' | 'sendto' | 'close', Call>> | undefined;
+
+function loadCalls(): NonNullable<typeof calls> {
+  const library = loadKoffi<Koffi>().load(null);
+  return {
+    socket: library.func('int socket(int, int, int)'),
+    sendto: library.func('long sendto(int, void *, size_t, int, void *, unsigned int)'),
+    close: library.func('int close(int)'),
+  };
+}
+
+export const notifyWithKoffi: Notifier = async (address, lines) => {
+  calls ??= loadCalls();
+  // `struct sockaddr_un` is the family and the path. A leading @ stands for the zero byte of an abstract address.
+  const family = Buffer.from(Uint16Array.of(AF_UNIX).buffer);
+  const target = Buffer.concat([family, Buffer.from(address.replace(/^@/, '\0'))]);
+  const message = Buffer.from(lines.join('\n'));
+  const fd = calls.socket(AF_UNIX, SOCKET_TYPE, 0);
+  const sent = calls.sendto(fd, message, message.length, 0, target, target.length);
+  calls.close(fd);
+  if (sent < 0) throw new Error(`${address} does not take the message`);
+};
+
+export const notifyWithProgram: Notifier = (address, lines) =>
+  new Promise((resolve, reject) => {
+    const env = { ...process.env, NOTIFY_SOCKET: address };
+    execFile('systemd-notify', lines, { env, timeout: CHILD_MS_MAX }, (error, _output, reason) => {
+      if (error === null) resolve();
+      else reject(new Error(reason.trim() || error.message));
+    });
+  });
+
+/** Uses the first way that works. */
+export const notifySystemd: Notifier = (address, lines) =>
+  notifyWithKoffi(address, lines).catch(() => notifyWithProgram(address, lines));

@@ -1,0 +1,48 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import type { NodeContext } from '../node-context.ts';
+import { SUPERVISED_VARIABLE } from '../supervised-node.ts';
+import { statusChannel } from './service-reporter.ts';
+import { isPermanent, missingMount, PERMANENT_EXIT_CODE } from './start-failures.ts';
+
+const SYSTEMCTL_MS_MAX = 5_000;
+
+/**
+ * Reports a failed start to systemd, and returns the exit code. Without a unit of `Type=notify` it is always 1.
+ */
+export async function reportFailure(context: NodeContext, error: unknown): Promise<number> {
+  const channel = statusChannel(context);
+  if (channel === undefined) return 1;
+  const text = (error instanceof Error ? error.message : String(error)).replace(/\s*\n\s*/g, ' ');
+  // The reason is in the log too, so a lost message needs no warning.
+  await channel({ phase: 'ended', text }, false).catch(() => {});
+  if (!isPermanent(error)) return 1;
+  if (context.environment[SUPERVISED_VARIABLE] === '1') return PERMANENT_EXIT_CODE;
+  const late = lateCause(text);
+  const unit = /[^/]+\.service$/m.exec(textOf('/proc/self/cgroup'))?.[0] ?? 'odradek';
+  context.complain(
+    late === undefined
+      ? `The service is not started again by itself. Correct this, then run: systemctl start ${unit}`
+      : `The service is started again, because ${late}`,
+  );
+  return late === undefined ? PERMANENT_EXIT_CODE : 1;
+}
+
+/** A disk that is not mounted yet looks like a missing file or an unformatted directory. */
+function lateCause(message: string): string | undefined {
+  // The sandbox of the service has further mounts of its own.
+  const mountInfo = textOf('/proc/1/mountinfo') || textOf('/proc/self/mountinfo');
+  const mount = missingMount(message, textOf('/etc/fstab'), mountInfo);
+  if (mount !== undefined) return `${mount} of /etc/fstab is not mounted`;
+  const { stdout } = spawnSync('systemctl', ['is-system-running'], { timeout: SYSTEMCTL_MS_MAX });
+  return /^(initializing|starting)/.test(String(stdout)) ? 'the machine is still booting' : undefined;
+}
+
+/** Returns '' for a file that cannot be read. */
+function textOf(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return '';
+  }
+}

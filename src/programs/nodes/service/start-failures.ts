@@ -1,0 +1,68 @@
+import { MetaPropertiesError } from '../../../broker/log/directories/meta-properties.ts';
+import { ToolError } from '../../../common/base/tool-error.ts';
+import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { LockedError } from '../../../common/runtime/runtime.ts';
+import { inUseError } from '../format/storage-errors.ts';
+
+/* Tells the failures of a start that need a person from those after which another try can succeed. */
+
+/** `EX_CONFIG` of sysexits.h. The unit has it in `RestartPreventExitStatus`. */
+export const PERMANENT_EXIT_CODE = 78;
+
+/** A failure that can end without a change on this node. */
+export class TemporaryError extends ToolError {}
+
+const PERMANENT_CODES: ReadonlySet<number> = new Set([
+  Errors.INVALID_CONFIG,
+  Errors.INCONSISTENT_CLUSTER_ID,
+  Errors.INVALID_REGISTRATION,
+  Errors.UNSUPPORTED_VERSION,
+  Errors.CLUSTER_AUTHORIZATION_FAILED,
+]);
+// An error that wraps another one keeps only its message, so these patterns look at messages.
+const PERMANENT_CAUSE = /\bE(ACCES|PERM|ROFS|NOTDIR|ISDIR|LOOP|NAMETOOLONG)\b|Run the same command again/;
+const TEMPORARY_CAUSE =
+  /\bE(ADDRINUSE|ADDRNOTAVAIL|NOTFOUND|AI_AGAIN|CONNREFUSED|(HOST|NET)UNREACH|TIMEDOUT|IO|STALE|NOSPC|[MN]FILE|NOMEM)\b|is not valid before|has not loaded within/;
+
+/** Failures with a cause outside the program get a message without a stack. */
+export function startFailure(error: unknown): unknown {
+  if (error instanceof LockedError) return new TemporaryError(inUseError(error).message);
+  const { code, message } = error as { code?: unknown; message: string };
+  // The message of a system error already names the operation and the path or address.
+  const isOfSystem = typeof code === 'string' && /^E(AI_)?[A-Z0-9]+$/.test(code);
+  if (!(isOfSystem || error instanceof MetaPropertiesError || error instanceof KafkaError)) return error;
+  const needsPerson =
+    error instanceof MetaPropertiesError ||
+    PERMANENT_CODES.has(code as number) ||
+    PERMANENT_CAUSE.test(message);
+  return needsPerson ? new ToolError(message) : new TemporaryError(message);
+}
+
+/** Whether every further start would fail with this error. A crash is not permanent. */
+export function isPermanent(error: unknown): boolean {
+  const failure = startFailure(error);
+  return (
+    failure instanceof ToolError &&
+    !(failure instanceof TemporaryError) &&
+    !TEMPORARY_CAUSE.test(failure.message)
+  );
+}
+
+/**
+ * Returns a mount point of `fstab` that is missing in `mountInfo`, if `message` names it or a path below it. Both are
+ * the texts of Linux's files.
+ */
+export function missingMount(message: string, fstab: string, mountInfo: string): string | undefined {
+  const column = (text: string, index: number): string[] =>
+    text
+      .split('\n')
+      .filter(line => !/^\s*#/.test(line))
+      .flatMap(line => line.trim().split(/\s+/)[index] ?? [])
+      .map(path => path.replaceAll('\\040', ' ').replace(/\/+$/, ''));
+  const mounted = new Set(column(mountInfo, 4));
+  const isNamed = (path: string): boolean =>
+    ['/', ':', ',', ' ', "'"].some(after =>
+      [' ', "'"].some(before => ` ${message} `.includes(before + path + after)),
+    );
+  return column(fstab, 1).find(path => path.startsWith('/') && !mounted.has(path) && isNamed(path));
+}
