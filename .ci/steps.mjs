@@ -319,6 +319,14 @@ const FULL = [
     ...checks({ paths: [`test/container/${file}.check.ts`] }),
   })),
   {
+    name: 'hosts',
+    summary: 'the packages, the service and docs/operators/PRODUCTION.md, on machines with systemd',
+    limitMinutes: 20,
+    needsRoot: `${INSTALLS}, and boots machines in namespaces`,
+    concerns: [...PRODUCT, ...tests('hosts', 'reliability'), 'docs/operators/PRODUCTION.md'],
+    ...checks({ paths: ['test/hosts/'] }),
+  },
+  {
     name: 'upgrade',
     summary: 'a cluster of each of the first two releases and of the latest one, upgraded under traffic',
     limitMinutes: 10,
