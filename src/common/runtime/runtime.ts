@@ -168,6 +168,12 @@ export interface Disk {
   readDirectory?(path: string): Promise<DiskEntry[]>;
   /** Gives a file a second name. Returns `false` if the file system has no hard links. */
   linkSync?(from: string, to: string): boolean;
+  /**
+   * Makes an entry that this process owns usable by all who may use the directory `model`. It gets the group of `model`
+   * and that group's rights, and from root also its owner. Without `isNew`, root changes nothing: another user may have
+   * put a link on the way. Left out where files have no owners.
+   */
+  share?(path: string, model: string, isNew: boolean): Promise<void>;
   /** Removes a directory only if it is empty, as one step. Left out where empty directories do no harm. */
   removeEmptyDirectory?(path: string): Promise<void>;
   /** Makes the whole file systems of these paths durable, and blocks meanwhile. Returns false if the system cannot. */

@@ -33,7 +33,8 @@ const SYNC_BYTES = 32 * PIECE_BYTES;
 
 /**
  * Objects as files below a directory, which several brokers may share. The store never creates its root: a missing
- * root may be a disk that is not mounted.
+ * root may be a disk that is not mounted. All that it creates is shared like the root, so that brokers with other user
+ * ids can use it, also if a command of root has made it.
  */
 export class DirectoryStore implements ObjectStore {
   readonly name: string;
@@ -252,14 +253,26 @@ export class DirectoryStore implements ObjectStore {
    */
   private async create(path: string): Promise<DiskFile> {
     const { disk } = this;
-    const file = await disk.open(path, 'create').catch(ignoreMissing);
-    if (file !== undefined) return file;
+    const file =
+      (await disk.open(path, 'create').catch(ignoreMissing)) ?? (await this.createWithFolders(path));
+    await disk.share?.(path, this.name, true);
+    return file;
+  }
+
+  private async createWithFolders(path: string): Promise<DiskFile> {
+    const { disk } = this;
     await this.requireRoot();
     const uploads = dirname(path);
     for (const folder of this.foldersDownTo(uploads)) {
-      await disk.makeDirectory(folder).catch((error: DiskError) => {
-        if (error.code !== 'EEXIST') throw error;
-      });
+      const isNew = await disk.makeDirectory(folder).then(
+        () => true,
+        (error: DiskError) => {
+          if (error.code !== 'EEXIST') throw error;
+          return false;
+        },
+      );
+      // A process may have ended before it had shared the folder that it made.
+      await disk.share?.(folder, this.name, isNew);
       if (folder !== uploads) await disk.syncDirectory(dirname(folder));
     }
     return disk.open(path, 'create');

@@ -19,6 +19,7 @@ import { pageCache } from './page-cache.ts';
 import { spareDescriptors } from './spare-descriptors.ts';
 import { SpaceMeter } from '../platform/disk-space.ts';
 import { outlastRefusals } from '../platform/refusals.ts';
+import { shareLike } from '../platform/shared-entries.ts';
 import { Renamer } from '../platform/renamer.ts';
 
 const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL } = fs.constants;
@@ -188,6 +189,10 @@ export class NodeDisk implements Disk {
 
   syncFileSystems(paths: readonly string[]): boolean {
     return spawnSync('sync', ['-f', ...paths], { stdio: 'ignore' }).status === 0;
+  }
+
+  share(path: string, model: string, isNew: boolean): Promise<void> {
+    return shareLike(path, model, isNew);
   }
 
   removeEmptyDirectory(path: string): Promise<void> {
