@@ -65,7 +65,7 @@ const INNER_RANKS: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['host'],
     ['format'],
     ['security', 'recovery', 'container'],
-    ['restore'],
+    ['restore', 'install'],
   ],
   'src/programs/tools': [['frame'], ['odradek', 'kafka', 'docs'], [OWN_FILES]],
   'src/programs/tools/kafka': [

@@ -44,7 +44,7 @@ function run(file: string, ...args: string[]): Promise<CommandResult> {
   return runCommand(join('bin', file), args, { cwd: root, timeoutMs: 200_000 });
 }
 
-/** Runs `bin/kafka-server-start.sh` until the node says that it has started. */
+/** Runs a command that starts a node, until the node says that it has started. */
 async function start(id: number, command: string): Promise<void> {
   const child = spawn('sh', ['-c', `exec ${command}`], { cwd: root, stdio: ['ignore', 'pipe', 'inherit'] });
   nodes.set(id, child);
@@ -167,7 +167,7 @@ test.each(QUORUMS)(
       for (const [index, command] of commands.entries()) {
         await inSync(admin);
         await stop(index + 1);
-        await start(index + 1, command);
+        await start(index + 1, command.replace(/^odradek/, 'bin/odradek.mjs'));
       }
     };
     /** The commands as they are printed; those of Apache Kafka by its own program. */

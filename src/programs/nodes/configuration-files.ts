@@ -51,13 +51,19 @@ export function loadConfig(
   context: NodeContext,
   path: string,
   overrides: readonly string[] = [],
+  bytes = readFile(context, path),
 ): { config: KafkaConfig; warnings: readonly ConfigMessage[] } {
   try {
-    return loadKafkaConfig(configInput(context, path, overrides));
+    return loadKafkaConfig(configInput(context, path, overrides, bytes));
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     throw new ToolError(error.problems.map(formatConfigMessage).join('\n'));
   }
+}
+
+/** As {@link loadConfig}, for a text that is not in a file yet. `name` stands for it in errors. */
+export function parsedConfiguration(context: NodeContext, name: string, text: string): KafkaConfig {
+  return loadConfig(context, name, [], Buffer.from(text)).config;
 }
 
 /** Loads the nodes of configuration files, by node id. A directory stands for the `.properties` files in it. */

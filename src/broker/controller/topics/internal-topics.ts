@@ -5,7 +5,7 @@ import { InternalTopic } from '../../metadata/topic-name.ts';
 import type { CreatableTopic } from './topic-control-manager.ts';
 
 /** The key that sets the replication factor of each internal topic. */
-const REPLICATION_FACTOR_KEYS: ReadonlyMap<string, BrokerKeyName<'INT' | 'SHORT'>> = new Map([
+export const REPLICATION_FACTOR_KEYS: ReadonlyMap<string, BrokerKeyName<'INT' | 'SHORT'>> = new Map([
   [InternalTopic.CONSUMER_OFFSETS, 'offsets.topic.replication.factor'],
   [InternalTopic.TRANSACTION_STATE, 'transaction.state.log.replication.factor'],
   [InternalTopic.SHARE_GROUP_STATE, 'share.coordinator.state.topic.replication.factor'],

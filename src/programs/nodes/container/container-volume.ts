@@ -23,7 +23,7 @@ import {
 import type { NodeContext } from '../node-context.ts';
 import { type ContainerSetup, OWN_FILE } from './container-setup.ts';
 import type { FirstUser } from './image-security.ts';
-import type { Verdict } from './quorum-survey.ts';
+import type { Verdict } from '../format/quorum-survey.ts';
 import { IMAGE_DEFAULT } from './settings.ts';
 
 /**
@@ -85,8 +85,12 @@ async function chooseVoters(
     voters.length > 0 ? voters.filter(({ id }) => id !== config.nodeId) : config.quorumBootstrapServers;
   let verdict: Verdict = { kind: 'alone', peers: [] };
   if (others.length > 0) {
-    const { surveyQuorum } = await import('./quorum-survey.ts');
-    const options = { isOnce: format === 'always', hasFirstVoters: voters.length > 0 };
+    const { surveyQuorum } = await import('../format/quorum-survey.ts');
+    const hasFirstVoters = voters.length > 0;
+    const advice = hasFirstVoters
+      ? 'Start all controllers. To begin a new cluster without some of them, start once with ODRADEK_FORMAT=always'
+      : 'Start all controllers. A new cluster also needs KAFKA_CONTROLLER_QUORUM_VOTERS or KAFKA_INITIAL_CONTROLLERS';
+    const options = { hasFirstVoters, advice, ...(format === 'always' && { limitMs: 0 }) };
     verdict = await surveyQuorum(runtime, logger, config, others, options);
   }
   for (const peer of verdict.peers) {

@@ -24,11 +24,19 @@ export function argumentsIn(context: NodeContext, path: string): string[] {
   return lines.at(-1) === '' ? lines.slice(0, -1) : lines;
 }
 
+export interface ClusterFormatArguments {
+  readonly clusterId: string | undefined;
+  /** The values of `--add-scram`. */
+  readonly scram: readonly string[];
+  /** The value of `--initial-controllers`. */
+  readonly voters: string | undefined;
+}
+
 /** Parses `format.args` in `directory`; `undefined` if there is no such file. */
 export function clusterFormatArguments(
   context: NodeContext,
   directory: string,
-): { clusterId: string | undefined; scram: readonly string[]; voters: string | undefined } | undefined {
+): ClusterFormatArguments | undefined {
   const isThere = (path: string): boolean =>
     context.runtime.disk.statSync(resolve(context.workingDirectory, path)) !== undefined;
   const path = `${directory}/${FORMAT_ARGUMENTS_FILE}`;
@@ -37,6 +45,10 @@ export function clusterFormatArguments(
   const args = [path, ...(isThere(ofControllers) ? [ofControllers] : [])].flatMap(each =>
     argumentsIn(context, each),
   );
+  return parseFormatArguments(args);
+}
+
+export function parseFormatArguments(args: readonly string[]): ClusterFormatArguments {
   const valuesOf = (option: string): string[] =>
     args.flatMap((arg, index) => (arg === option && index + 1 < args.length ? [args[index + 1]!] : []));
   return {

@@ -1,10 +1,12 @@
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { hasBackupKey } from '../../../broker/backup/format/backup-key.ts';
 import { parsePropertiesFile } from '../../../common/config/properties/properties-file.ts';
 import { saslCredentialsOf } from '../../../common/config/login/sasl-config.ts';
 import { clusterFormatArguments, FORMAT_ARGUMENTS_FILE } from '../format/format-arguments.ts';
 import { loadConfig } from '../configuration-files.ts';
 import { readTextFile, type NodeContext } from '../node-context.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
+import { bundlePathOf, hasBundles, sharedFilesOf, writeBundles } from './bundle.ts';
 import { securedConfiguration, whyNotSecurable } from './secured-configuration.ts';
 import { SecuredDirectory } from './secured-directory.ts';
 import { AUTHORITY_FILE, writeNewFiles } from './secured-files.ts';
@@ -51,25 +53,43 @@ export function addNode(context: NodeContext, source: string, directory: string)
       `${source}: it would have ${names(checked)}, but the other nodes have ${names(other.config)}: use the same names`,
     );
   }
+  if (checked.processRoles.has('broker') && hasBackupKey(other.config) && !hasBackupKey(checked)) {
+    context.complain(
+      `${source}: the other brokers make a backup, and this one would leave out the partitions that it leads. Copy ` +
+        `the keys backup.* and remote.log.* from ${other.configuration} to ${configuration}`,
+    );
+  }
   writeNewFiles(context, directory, [
     secured.keyStoreFor(keyStore, hosts),
     { path: configuration, content, isPrivate: true },
   ]);
 
-  const clusterId = clusterFormatArguments(context, directory)?.clusterId;
-  const options = [
-    ...(isNewVoter ? ['--no-initial-controllers'] : []),
-    ...(clusterId === undefined ? ['--cluster-id CLUSTER-ID'] : []),
-  ];
   const lines = [
     `Made for node ${config.nodeId}:`,
     `  ${keyStore}: its private key, with a certificate for ${hosts.join(', ')}`,
     `  ${configuration}: its configuration`,
     '',
-    `Next, on its machine, with these two files, ${AUTHORITY_FILE} and ${FORMAT_ARGUMENTS_FILE} in ${directory}:`,
-    `  bin/kafka-storage.sh format ${[...options, `-c ${configuration}`].join(' ')} @${join(directory, FORMAT_ARGUMENTS_FILE)}`,
-    `  bin/kafka-server-start.sh ${configuration}`,
   ];
+  if (hasBundles(context, directory)) {
+    writeBundles(context, secured);
+    lines.push(
+      'Next, on its machine:',
+      `  sudo odradek node install ${basename(bundlePathOf(directory, checked))}`,
+    );
+  } else {
+    const options = [
+      ...(isNewVoter ? ['--no-initial-controllers'] : []),
+      ...(clusterFormatArguments(context, directory)?.clusterId === undefined
+        ? ['--cluster-id CLUSTER-ID']
+        : []),
+    ];
+    const shared = sharedFilesOf(context, directory, checked);
+    lines.push(
+      `Next, on its machine, with these two files, ${shared.join(', ')} and ${FORMAT_ARGUMENTS_FILE} in ${directory}:`,
+      `  odradek storage format ${[...options, `-c ${configuration}`].join(' ')} @${join(directory, FORMAT_ARGUMENTS_FILE)}`,
+      `  odradek server start ${configuration}`,
+    );
+  }
   if (isNewVoter) lines.push('', 'It joins the voters of the metadata quorum by itself.');
   for (const line of lines) context.print(line);
 }

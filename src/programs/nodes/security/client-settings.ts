@@ -99,6 +99,23 @@ export function javaLines(access: ListenerAccess): string[] {
   return Object.entries(javaSettings(access)).map(([key, value]) => propertyLine(key, value));
 }
 
+export const INLINE_AUTHORITY_KEY = 'ssl.truststore.certificates';
+
+/** The certificates of a PEM file in one line, which Java reads too. */
+export function inlineCertificates(pem: string): string {
+  return pem.trim().replace(/\s*\n/g, ' ');
+}
+
+/** The text of a properties file for Java that names no other file, and so works on any machine. */
+export function portableJavaFile(access: ClientAccess): string {
+  const lines = [
+    ...javaLines({ ...access, authorityPath: undefined }),
+    propertyLine('ssl.truststore.type', 'PEM'),
+    propertyLine(INLINE_AUTHORITY_KEY, inlineCertificates(access.authority)),
+  ];
+  return `${lines.join('\n')}\n`;
+}
+
 /** The lines of a file for librdkafka, which has no escapes. */
 export function librdkafkaLines(access: ListenerAccess): string[] {
   return Object.entries(librdkafkaSettings(access)).map(([key, value]) => `${key}=${value}`);

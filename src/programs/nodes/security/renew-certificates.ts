@@ -1,14 +1,25 @@
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { randomUuid } from '../../../common/base/uuid.ts';
 import { createAuthority } from '../../../common/security/tls/certificate-authority.ts';
-import type { NodeContext } from '../node-context.ts';
+import { parsePropertiesFile } from '../../../common/config/properties/properties-file.ts';
+import { type NodeContext, readTextFile } from '../node-context.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
+import { hasBundles, writeBundles } from './bundle.ts';
+import { INLINE_AUTHORITY_KEY, inlineCertificates } from './client-settings.ts';
+import { withValues } from './secured-configuration.ts';
 import { type NodeFiles, SecuredDirectory } from './secured-directory.ts';
-import { AUTHORITY_FILE, AUTHORITY_KEY_FILE, replaceFiles } from './secured-files.ts';
+import {
+  ADMIN_FILE,
+  AUTHORITY_FILE,
+  AUTHORITY_KEY_FILE,
+  type NewFile,
+  replaceFiles,
+} from './secured-files.ts';
 import { AUTHORITY_DAYS, hostsOf } from './security-init.ts';
 
 /** The longest time that a running node takes to load a changed key store. */
 const RELOAD_SECONDS = 10;
+const FOR_CLIENTS = `Give ${AUTHORITY_FILE} to all clients, and replace your copies of ${ADMIN_FILE}.`;
 
 /** Gives nodes new keys and certificates of the current authority: all nodes, or the ones with `ids`. */
 export function renewNodes(context: NodeContext, directory: string, ids: readonly number[]): void {
@@ -32,7 +43,7 @@ export function renewNodes(context: NodeContext, directory: string, ids: readonl
   }
   const left = outdatedNodes(secured).map(({ id }) => id);
   printNext(context, [
-    'Copy each file to the machine of its node, over the old one.',
+    handOut(context, directory, 'Copy each file to the machine of its node, over the old one.'),
     `A running node uses it for new connections after ${RELOAD_SECONDS} seconds; its log says so. No restart is needed.`,
     ...(left.length > 0
       ? [`Do the same for nodes ${left.join(', ')}: they have certificates of the old authority.`]
@@ -73,14 +84,15 @@ export function renewAuthority(context: NodeContext, directory: string): void {
   const trusted = [authority.certificate, secured.authority.certificate].join('');
   // Trust the new certificate before the key is replaced, so that an interruption never leaves an untrusted key.
   replaceFiles(context, [
-    { path: join(directory, AUTHORITY_FILE), content: trusted, isPrivate: false },
+    ...trustingFiles(context, directory, trusted),
     { path: join(directory, AUTHORITY_KEY_FILE), content: authority.privateKey, isPrivate: true },
   ]);
   context.print(`Made a new authority in ${directory}:`);
   context.print(`  ${join(directory, AUTHORITY_KEY_FILE)}: its private key; the old one is gone`);
   context.print(`  ${join(directory, AUTHORITY_FILE)}: the certificates of both authorities`);
   printNext(context, [
-    `Copy ${AUTHORITY_FILE} to the machines of all nodes, over the old one, and give it to all clients.`,
+    handOut(context, directory, `Copy ${AUTHORITY_FILE} to the machines of all nodes, over the old one.`),
+    FOR_CLIENTS,
     `Running nodes trust both authorities after ${RELOAD_SECONDS} seconds. Clients have to start again with it.`,
     'When all of them trust both, give the nodes certificates of the new one:',
     `  odradek security renew --directory ${directory}`,
@@ -98,13 +110,34 @@ export function dropOldAuthorities(context: NodeContext, directory: string): voi
         `odradek security renew --directory ${directory}`,
     );
   }
-  replaceFiles(context, [
-    { path: join(directory, AUTHORITY_FILE), content: secured.authority.certificate, isPrivate: false },
-  ]);
+  replaceFiles(context, trustingFiles(context, directory, secured.authority.certificate));
   context.print(`${join(directory, AUTHORITY_FILE)} holds the certificate of the new authority only.`);
   printNext(context, [
-    'When every node uses its new certificate, copy the file to the machines of all nodes, and give it to all clients.',
+    'Wait until every node uses its new certificate.',
+    handOut(context, directory, 'Copy the file to the machines of all nodes, over the old one.'),
+    FOR_CLIENTS,
   ]);
+}
+
+/** The files of the directory that hold the trusted certificates, with `trusted` in their place. */
+function trustingFiles(context: NodeContext, directory: string, trusted: string): NewFile[] {
+  const authority = { path: join(directory, AUTHORITY_FILE), content: trusted, isPrivate: false };
+  const path = join(directory, ADMIN_FILE);
+  if (context.runtime.disk.statSync(resolve(context.workingDirectory, path)) === undefined)
+    return [authority];
+  const text = readTextFile(context, path);
+  const file = parsePropertiesFile(path, Buffer.from(text));
+  // The file of an earlier version names the authority by its path.
+  if (!file.entries.some(({ key }) => key === INLINE_AUTHORITY_KEY)) return [authority];
+  const content = withValues(text, file, new Map([[INLINE_AUTHORITY_KEY, inlineCertificates(trusted)]]));
+  return [{ path, content, isPrivate: true }, authority];
+}
+
+/** Brings the bundles up to date, and says how the machines get the change: by them, or else `byHand`. */
+function handOut(context: NodeContext, directory: string, byHand: string): string {
+  if (!hasBundles(context, directory)) return byHand;
+  writeBundles(context, new SecuredDirectory(context, directory));
+  return `Copy each bundle in ${directory} to its machine, and run there: sudo odradek node install BUNDLE`;
 }
 
 function printNext(context: NodeContext, lines: readonly string[]): void {

@@ -88,7 +88,10 @@ export function securedConfiguration(
     for (const key of ['log.dir', 'metadata.log.dir']) values.set(key, undefined);
     values.set('log.dirs', security.logDirectory);
   }
-  return withValues(text, file, values);
+  return withValues(text, file, values, [
+    '',
+    '# TLS, authentication and ACLs, made by odradek security init. This file holds a password.',
+  ]);
 }
 
 /** The names and ports of listeners, before and after they have TLS. */
@@ -251,11 +254,12 @@ export function loginEntry(
   return `org.apache.kafka.common.security.${loginModule} required ${given.join(' ')};`;
 }
 
-/** Replaces values in their lines, and appends new keys. */
-function withValues(
+/** Replaces values in their lines, and appends new keys after `heading`. The value `undefined` removes a key. */
+export function withValues(
   text: string,
   file: PropertiesFile,
   values: ReadonlyMap<string, string | undefined>,
+  heading: readonly string[] = [],
 ): string {
   const lines: (string | undefined)[] = text.split(/\r\n|\r|\n/);
   const placed = new Set<string>();
@@ -275,8 +279,7 @@ function withValues(
       .filter(line => line !== undefined)
       .join('\n')
       .trimEnd(),
-    '',
-    '# TLS, authentication and ACLs, made by odradek security init. This file holds a password.',
+    ...heading,
     ...added.map(([key, value]) => propertyLine(key, value!)),
     '',
   ].join('\n');

@@ -47,8 +47,15 @@ export function writeNewFiles(context: NodeContext, directory: string, files: re
   disk.syncDirectorySync(absolute(directory));
 }
 
-/** Replaces each file atomically, so that a reader gets either the old or the new content. */
-export function replaceFiles(context: NodeContext, files: readonly NewFile[]): void {
+/**
+ * Replaces each file atomically, so that a reader gets either the old or the new content. `prepare` gets the path of
+ * each new file before that file has its name.
+ */
+export function replaceFiles(
+  context: NodeContext,
+  files: readonly NewFile[],
+  prepare?: (path: string) => void,
+): void {
   const { disk } = context.runtime;
   for (const file of files) {
     const path = resolve(context.workingDirectory, file.path);
@@ -56,6 +63,7 @@ export function replaceFiles(context: NodeContext, files: readonly NewFile[]): v
     // An interrupted run may have left this file.
     disk.removeFileSync(next);
     writeFile(context, next, file);
+    prepare?.(next);
     disk.renameSync(next, path);
     disk.syncDirectorySync(dirname(path));
   }

@@ -1,8 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { join, resolve } from 'node:path';
 import { randomUuid } from '../../../common/base/uuid.ts';
-import { ConfigError, loadKafkaConfig } from '../../../common/config/loader/config-loader.ts';
-import { formatConfigMessage } from '../../../common/config/config-message.ts';
 import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
 import { formatHostAndPort } from '../../../common/config/listeners.ts';
 import {
@@ -18,10 +16,11 @@ import {
 } from '../../../common/security/sasl/scram-credential.ts';
 import { createAuthority, issueCertificate } from '../../../common/security/tls/certificate-authority.ts';
 import { CONTROLLER_ARGUMENTS_FILE, FORMAT_ARGUMENTS_FILE } from '../format/format-arguments.ts';
-import { configInput, loadConfig } from '../configuration-files.ts';
+import { parsedConfiguration } from '../configuration-files.ts';
 import { readTextFile, type NodeContext } from '../node-context.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
-import { type ClientAccess, javaLines } from './client-settings.ts';
+import { sharedFilesOf } from './bundle.ts';
+import { type ClientAccess, portableJavaFile } from './client-settings.ts';
 import {
   LOGIN_MECHANISM,
   type Login,
@@ -82,6 +81,8 @@ export interface SecuredCluster {
   /** Paths of all files that were written. */
   readonly files: readonly string[];
   readonly nodes: readonly SecuredNode[];
+  /** The names of the files in the directory that nodes need beside their own two: the authority, the backup's key. */
+  readonly sharedFiles: readonly string[];
   readonly access: ClientAccess;
   readonly hasAuthorizer: boolean;
   /** Brokers of a running cluster without TLS, as `host:port`; `undefined` for a new cluster. */
@@ -101,10 +102,27 @@ interface Source {
  * is checked before the first file is written. Throws {@link ToolError}.
  */
 export function initSecurity(context: NodeContext, options: SecurityOptions): SecuredCluster {
+  const paths = options.sources.flatMap(path => configurationsAt(context, path));
+  const texts = paths.map(path => ({ path, text: readTextFile(context, path) }));
+  return secureNodes(context, texts, { ...options, looksForData: options.dataDirectory === undefined });
+}
+
+/**
+ * As {@link initSecurity}, for the texts of the configurations. `looksForData`: the nodes may have run on this machine.
+ * `moreFiles` are written with the others.
+ */
+export function secureNodes(
+  context: NodeContext,
+  texts: readonly Pick<Source, 'path' | 'text'>[],
+  options: Omit<SecurityOptions, 'sources'> & {
+    readonly looksForData?: boolean;
+    readonly moreFiles?: readonly NewFile[];
+  },
+): SecuredCluster {
   const { runtime } = context;
   const { directory, dataDirectory, portOffset = DEFAULT_PORT_OFFSET } = options;
-  const sources = readSources(context, options);
-  const storedId = dataDirectory === undefined ? storedClusterId(context, sources) : undefined;
+  const sources = parseSources(context, texts);
+  const storedId = options.looksForData ? storedClusterId(context, sources) : undefined;
   const isRunning = storedId !== undefined || options.isRunning === true;
   const randomBytes = (size: number): Buffer => runtime.random.bytes(size);
   const login = (user: string): Login => ({ user, password: randomBytes(PASSWORD_BYTES).toString('hex') });
@@ -119,7 +137,7 @@ export function initSecurity(context: NodeContext, options: SecurityOptions): Se
     validDays: AUTHORITY_DAYS,
   });
 
-  const files: NewFile[] = [];
+  const files: NewFile[] = [...(options.moreFiles ?? [])];
   const add = (name: string, content: string, isPrivate: boolean): string => {
     const path = join(directory, name);
     files.push({ path, content, isPrivate });
@@ -183,11 +201,12 @@ export function initSecurity(context: NodeContext, options: SecurityOptions): Se
     authority: authority.certificate,
   };
   // Write this file last: `cluster start --secure` takes it as proof that all the others exist.
-  add(ADMIN_FILE, `${javaLines(access).join('\n')}\n`, true);
+  add(ADMIN_FILE, portableJavaFile(access), true);
   writeNewFiles(context, directory, files);
   return {
     ...{ directory, clusterId, nodes, access },
     files: files.map(({ path }) => path),
+    sharedFiles: [...new Set(secured.flatMap(config => sharedFilesOf(context, directory, config)))],
     hasAuthorizer: secured.some(config => config.isSet('authorizer.class.name')),
     plaintextBrokers: isRunning ? sources.flatMap(({ config }) => clientAddress(config)) : undefined,
   };
@@ -205,16 +224,14 @@ function controllerAddress(config: KafkaConfig): string {
   );
 }
 
-function readSources(context: NodeContext, { sources }: SecurityOptions): Source[] {
-  const nodes = sources
-    .flatMap(path => configurationsAt(context, path))
-    .map((path): Source => {
-      const { config } = loadConfig(context, path);
-      const text = readTextFile(context, path);
+function parseSources(context: NodeContext, texts: readonly Pick<Source, 'path' | 'text'>[]): Source[] {
+  const nodes = texts
+    .map(({ path, text }): Source => {
       const bytes = Buffer.from(text, 'utf8');
       if (text.includes('\0') || text.includes('\ufffd') || !isUtf8(bytes)) {
         throw new ToolError(`${path}: it is not in UTF-8; convert it first`);
       }
+      const config = parsedConfiguration(context, path, text);
       const source = { path, text, file: parsePropertiesFile(path, bytes), config };
       const problem = whyNotSecurable(source.file, config);
       if (problem !== undefined) throw new ToolError(`${path}: ${problem}`);
@@ -280,12 +297,5 @@ function scramArgument({ user, password }: Login, randomBytes: (size: number) =>
 
 /** The secured configuration of a node. Throws {@link ToolError} if it has mistakes. */
 export function checkedConfiguration(context: NodeContext, path: string, text: string): KafkaConfig {
-  const name = `${path}, secured`;
-  try {
-    const input = { ...configInput(context, path, []), file: parsePropertiesFile(name, Buffer.from(text)) };
-    return loadKafkaConfig(input).config;
-  } catch (error) {
-    if (!(error instanceof ConfigError)) throw error;
-    throw new ToolError(error.problems.map(formatConfigMessage).join('\n'));
-  }
+  return parsedConfiguration(context, `${path}, secured`, text);
 }

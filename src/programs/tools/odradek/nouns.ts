@@ -32,9 +32,16 @@ export const NOUNS: ReadonlyMap<string, Noun> = new Map<string, Noun>([
   [
     'cluster',
     {
-      summary: 'start, inspect, rebalance or restore a cluster',
+      summary: 'make, start, inspect, rebalance or restore a cluster',
       printsVerbatim: true,
       load: async () => (await import('./cluster/cluster-commands.ts')).CLUSTER_COMMANDS,
+    },
+  ],
+  [
+    'node',
+    {
+      summary: 'install a node on this machine, as a service',
+      load: async () => (await import('./node/node-commands.ts')).NODE_COMMANDS,
     },
   ],
   [

@@ -7,6 +7,7 @@ import { BESIDE_OPTIONS } from '../server/beside-options.ts';
 import { OVERRIDE_OPTION } from '../../frame/key-values.ts';
 import { ADMIN_OPTIONS, withCluster } from '../../frame/with-cluster.ts';
 import { type Command, command } from '../../frame/command.ts';
+import { MACHINE_COMMANDS } from './machine-commands.ts';
 
 const JSON_OPTION = { type: 'boolean', default: false, describe: 'Print JSON' } as const;
 
@@ -210,6 +211,7 @@ const resumeRetention = command({
 });
 
 export const CLUSTER_COMMANDS: readonly Command[] = [
+  ...MACHINE_COMMANDS,
   start,
   status,
   rebalanceCommand,

@@ -73,17 +73,17 @@ function stepsOf(cluster: SecuredCluster): Step[] {
     : transitionSteps(cluster, cluster.plaintextBrokers);
 }
 
-function startSteps({ directory, nodes }: SecuredCluster): Step[] {
+function startSteps({ directory, nodes, sharedFiles }: SecuredCluster): Step[] {
   const args = join(directory, FORMAT_ARGUMENTS_FILE);
   const voters = ` @${join(directory, CONTROLLER_ARGUMENTS_FILE)}`;
   const perNode = nodes.flatMap(({ id, configuration, firstVoters }) => [
     `# node ${id}`,
-    `bin/kafka-storage.sh format${firstVoters === 'standalone' ? ' --standalone' : ''} -c ${configuration} ` +
+    `odradek storage format${firstVoters === 'standalone' ? ' --standalone' : ''} -c ${configuration} ` +
       `@${args}${firstVoters === 'listed' ? voters : ''}`,
-    `bin/kafka-server-start.sh ${configuration}`,
+    `odradek server start ${configuration}`,
   ]);
   const isListed = nodes.some(({ firstVoters }) => firstVoters === 'listed');
-  const shared = ['authority.pem', FORMAT_ARGUMENTS_FILE, ...(isListed ? [CONTROLLER_ARGUMENTS_FILE] : [])];
+  const shared = [...sharedFiles, FORMAT_ARGUMENTS_FILE, ...(isListed ? [CONTROLLER_ARGUMENTS_FILE] : [])];
   return [
     { title: 'Start the nodes on this machine', commands: [`odradek cluster start ${directory}`] },
     {
@@ -102,7 +102,7 @@ function transitionSteps(cluster: SecuredCluster, plaintextBrokers: readonly str
   const { directory, nodes } = cluster;
   const restart = (title: string, configurationOf: (node: SecuredNode) => string): Step => ({
     title: `${title}. Stop and start one node after the other, the next one when the last one is in sync`,
-    commands: nodes.map(node => `bin/kafka-server-start.sh ${configurationOf(node)}`),
+    commands: nodes.map(node => `odradek server start ${configurationOf(node)}`),
   });
   const [addUser, ...allow] = userSteps(cluster);
   return [

@@ -88,7 +88,7 @@ test('a node is added with a certificate of the same authority and the login of 
   writeNode(1);
   await odradek('security', 'init', 'nodes');
   const text = await odradek('security', 'add-node', writeNode(2, { folder: '.', roles: 'broker' }));
-  expect(text).toContain('bin/kafka-storage.sh format -c secure/node-2.properties @secure/format.args');
+  expect(text).toContain('odradek storage format -c secure/node-2.properties @secure/format.args');
   expect(isIssuedBy(2, read('authority.pem'))).toBe(true);
   expect([mode('node-2.pem'), mode('node-2.properties')]).toEqual([0o600, 0o600]);
   const login = /sasl\.jaas\.config=.*|super\.users=.*/g;
@@ -106,6 +106,18 @@ test('a node is added with a certificate of the same authority and the login of 
     more: 'inter.broker.listener.name=OTHER\nlisteners=OTHER://:1,CONTROLLER://:2\nlistener.security.protocol.map=OTHER:PLAINTEXT,CONTROLLER:PLAINTEXT',
   });
   await expect(odradek('security', 'add-node', other)).rejects.toThrow('use the same names');
+});
+
+test('the instructions for a machine name the key of the backup', async () => {
+  const more =
+    'remote.log.storage.system.enable=true\nremote.log.storage.url=/mnt/a\nbackup.key.file=secure/backup.key';
+  writeNode(1, { more });
+  const files = 'authority.pem, backup.key and format.args in secure';
+  expect(await odradek('security', 'init', 'nodes')).toContain(files);
+  expect(await odradek('security', 'add-node', writeNode(2, { folder: '.', more }))).toContain(files);
+  expect(await odradek('security', 'add-node', writeNode(3, { folder: '.' }))).toContain(
+    'the other brokers make a backup',
+  );
 });
 
 test('certificates are renewed, and the authority in three steps', async () => {

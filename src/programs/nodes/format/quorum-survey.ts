@@ -64,22 +64,36 @@ export function verdictOf(peers: readonly PeerState[]): Verdict['kind'] | undefi
   return kinds.every(kind => kind === 'empty' || kind === 'unused') ? 'new-quorum' : undefined;
 }
 
+export interface SurveyOptions {
+  /** The survey resolves to `undecided` after this time, or after one round if it is 0. Default: it never does. */
+  readonly limitMs?: number;
+  /** Whether the first voters are named. If not, a node that the addresses leave out waits for a leader. */
+  readonly hasFirstVoters?: boolean;
+  /** Whether any controller that has run before means `known`, which suits a node that joins without a vote. */
+  readonly acceptsAnyHistory?: boolean;
+  /** The advice in the log while the survey waits. */
+  readonly advice?: string;
+}
+
 /**
- * Asks the controllers at `addresses` whether the controller of `config`, whose volume is empty, has run with them before.
- * It asks until their answers decide, and logs what it waits for. It neither votes nor changes anything.
- * With `isOnce` it asks one time, and may resolve to `undecided`. `hasFirstVoters`: the
- * configuration names the voters of a new cluster. Without them, a node that `addresses` leave out waits for a leader.
+ * Asks the controllers at `addresses` whether the node of `config`, whose volume is empty, has run with them before. It
+ * asks until their answers decide, and logs what it waits for. It neither votes nor changes anything.
  */
 export async function surveyQuorum(
   runtime: Runtime,
   logger: Logger,
   config: KafkaConfig,
   addresses: readonly HostAndPort[],
-  { isOnce = false, hasFirstVoters = true } = {},
+  {
+    limitMs = Number.POSITIVE_INFINITY,
+    hasFirstVoters = true,
+    acceptsAnyHistory,
+    advice,
+  }: SurveyOptions = {},
 ): Promise<Verdict> {
   const listenerName = config.controllerListenerNames[0]!;
-  const own = config.controllerListeners.find(each => each.listenerName === listenerName)!;
-  const announcement = await announceEmptyVoter(runtime, own);
+  const own = config.controllerListeners.find(each => each.listenerName === listenerName);
+  const announcement = own && (await announceEmptyVoter(runtime, own));
   const tls = new TlsStores(runtime, silentLogger);
   let client: NetworkClient | undefined;
   try {
@@ -100,7 +114,7 @@ export async function surveyQuorum(
         if (!(error instanceof KafkaError)) throw error;
         const token = await askEmptyVoter(runtime, to);
         if (token === undefined) return { address, kind: 'silent', problem: error.message };
-        return { address, kind: token === announcement.token ? 'self' : 'empty' };
+        return { address, kind: token === announcement?.token ? 'self' : 'empty' };
       }
     };
     const now = (): number => runtime.clock.monotonicMs();
@@ -109,14 +123,16 @@ export async function surveyQuorum(
     let before: Verdict['kind'] | undefined;
     for (let round = 0; ; round++) {
       const peers = await Promise.all(addresses.map(stateOf));
-      const verdict = verdictOf(peers);
+      const hasHistory = acceptsAnyHistory && peers.some(({ kind }) => kind === 'used');
+      const verdict = verdictOf(peers) ?? (hasHistory ? 'known' : undefined);
       // One of the others may be about to begin the quorum alone.
       const isLeftOut =
         verdict === 'new-quorum' && !hasFirstVoters && !peers.some(each => each.kind === 'self');
       const kind = isLeftOut ? undefined : verdict;
       // A new leader answers from an old snapshot for a moment, so its word must hold twice.
-      if (kind !== undefined && (kind !== 'newcomer' || before === kind || isOnce)) return { kind, peers };
-      if (isOnce) return { kind: 'undecided', peers };
+      if (kind !== undefined && (kind !== 'newcomer' || before === kind || limitMs === 0))
+        return { kind, peers };
+      if (kind === undefined && now() - startMs >= limitMs) return { kind: 'undecided', peers };
       before = kind;
       if (kind === undefined && now() - startMs >= QUIET_MS) {
         limited.warn(
@@ -126,9 +142,7 @@ export async function surveyQuorum(
             waitsFor: isLeftOut
               ? ['all of them are new, and none begins the quorum']
               : peers.flatMap(obstacleOf),
-            advice: hasFirstVoters
-              ? 'Start all controllers. To begin a new cluster without some of them, start once with ODRADEK_FORMAT=always'
-              : 'Start all controllers. A new cluster also needs KAFKA_CONTROLLER_QUORUM_VOTERS or KAFKA_INITIAL_CONTROLLERS',
+            advice,
           },
         );
       }
@@ -137,11 +151,11 @@ export async function surveyQuorum(
   } finally {
     client?.close();
     tls.close();
-    await announcement.close();
+    await announcement?.close();
   }
 }
 
-function obstacleOf(peer: PeerState): string[] {
+export function obstacleOf(peer: PeerState): string[] {
   if (peer.kind === 'silent') return [`${peer.address} does not answer: ${peer.problem}`];
   return peer.kind === 'used' ? [`${peer.address} has run before, and does not lead`] : [];
 }

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { silentLogger } from '../../../../../src/common/base/logger.ts';
 import { NodeRuntime } from '../../../../../src/common/runtime/node/node-runtime.ts';
-import { announceEmptyVoter } from '../../../../../src/programs/nodes/container/empty-voter.ts';
-import { surveyQuorum, type Verdict } from '../../../../../src/programs/nodes/container/quorum-survey.ts';
+import { announceEmptyVoter } from '../../../../../src/programs/nodes/format/empty-voter.ts';
+import { surveyQuorum, type Verdict } from '../../../../../src/programs/nodes/format/quorum-survey.ts';
 import { TestCluster, type TestNode, until } from '../../../../support/test-cluster.ts';
 
 async function threeControllers(): Promise<TestCluster> {
@@ -14,7 +14,7 @@ async function threeControllers(): Promise<TestCluster> {
 /** The survey that a node would make if its volume were empty. */
 function survey({ config }: TestNode, isOnce = false): Promise<Verdict> {
   const others = config.quorumVoters.filter(({ nodeId }) => nodeId !== config.nodeId);
-  return surveyQuorum(new NodeRuntime(), silentLogger, config, others, { isOnce });
+  return surveyQuorum(new NodeRuntime(), silentLogger, config, others, isOnce ? { limitMs: 0 } : {});
 }
 
 test('empty voters begin a quorum only when all of them answer', async () => {

@@ -1,0 +1,29 @@
+import { ToolError } from '../../../common/base/tool-error.ts';
+import type { KafkaConfig } from '../../../common/config/kafka-config.ts';
+import type { Account, Administration } from '../../../common/runtime/administration.ts';
+import type { NodeContext } from '../node-context.ts';
+import type { Bundle } from '../security/bundle.ts';
+
+/** One run of `odradek node install`. */
+export interface Installation {
+  /** Its working directory and its environment are those of the service. */
+  readonly context: NodeContext;
+  readonly admin: Administration;
+  /** The account of the service. */
+  readonly account: Account;
+  readonly bundle: Bundle;
+  /** The bundle that was installed before, if there was one. */
+  readonly previous: Bundle | undefined;
+  /** The configuration with which the node will run. */
+  readonly config: KafkaConfig;
+  /** Reports a change that was made to the machine. */
+  changed(what: string): void;
+}
+
+/** Runs a program of the system, and returns its output. Throws {@link ToolError} if it fails. */
+export async function succeed(admin: Administration, program: string, ...args: string[]): Promise<string> {
+  const { exitCode, output, errorOutput } = await admin.run(program, args);
+  if (exitCode !== 0)
+    throw new ToolError(`'${[program, ...args].join(' ')}' has failed: ${errorOutput.trim()}`);
+  return output.trim();
+}

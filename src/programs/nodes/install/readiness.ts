@@ -1,0 +1,69 @@
+import { ToolError } from '../../../common/base/tool-error.ts';
+import { formatHostAndPort, type HostAndPort, isWildcardHost } from '../../../common/config/listeners.ts';
+import type { Runtime } from '../../../common/runtime/runtime.ts';
+import { sleep } from '../../../common/runtime/waits.ts';
+import type { Installation } from './installation.ts';
+import { SERVICE } from './layout.ts';
+import { otherControllersOf } from './machine-checks.ts';
+import { serviceFailure, unitProperty } from './service.ts';
+
+const POLL_MS = 250;
+const ASK_MS = 2_000;
+const REPORT_MS = 5_000;
+const ANSWER_BYTES_MAX = 64 * 1024;
+
+/**
+ * Waits until the node is ready, and reports what it lacks. Resolves to no addresses then, or earlier to those of the
+ * controllers without which it cannot get ready. Throws {@link ToolError} if the service ends, and after `limitMs`.
+ */
+export async function awaitReadiness(installation: Installation, limitMs: number): Promise<string[]> {
+  const { context, admin, config } = installation;
+  const { runtime } = context;
+  const listener = config.metricsListener;
+  if (listener === undefined)
+    throw new ToolError('the node runs, but without metrics.listener it cannot say whether it is ready');
+  const startMs = runtime.clock.monotonicMs();
+  let reportedMs = startMs;
+  for (;;) {
+    const lack = await lackOf(runtime, listener);
+    if (lack === undefined) return [];
+    const nowMs = runtime.clock.monotonicMs();
+    if (nowMs - startMs >= limitMs) {
+      throw new ToolError(
+        `the node runs, but is not ready after ${limitMs / 1_000} s: ${lack}. It goes on; run this again to wait longer`,
+      );
+    }
+    if (nowMs - reportedMs >= REPORT_MS) {
+      reportedMs = nowMs;
+      if (!['active', 'activating'].includes(await unitProperty(admin, SERVICE, 'ActiveState')))
+        throw await serviceFailure(admin);
+      const missing = await missingMajority(installation);
+      if (missing.length > 0) return missing;
+      context.print(`Waiting: ${lack}`);
+    }
+    await sleep(runtime.timers, POLL_MS);
+  }
+}
+
+/** `undefined` if the node is ready. */
+async function lackOf({ http }: Runtime, { host, port }: HostAndPort): Promise<string | undefined> {
+  const url = `http://${formatHostAndPort({ host: isWildcardHost(host) ? 'localhost' : host, port })}/readyz`;
+  const request = { url, method: 'GET', headers: {}, timeoutMs: ASK_MS, maxBytes: ANSWER_BYTES_MAX } as const;
+  const answer = await http!.ask(request).catch(() => undefined);
+  if (answer === undefined) return `${url} does not answer`;
+  return answer.status === 200 ? undefined : answer.body.toString().trim().replaceAll('\n', '; ');
+}
+
+/** The controllers that take no connection, if the others are no majority. */
+async function missingMajority({ context, config }: Installation): Promise<string[]> {
+  const others = otherControllersOf(config);
+  const sockets = await Promise.all(
+    others.map(address =>
+      context.runtime.network.connect({ ...address, timeoutMs: ASK_MS }).catch(() => undefined),
+    ),
+  );
+  for (const socket of sockets) socket?.destroy();
+  const missing = others.filter((_, index) => sockets[index] === undefined);
+  const count = others.length + (config.processRoles.has('controller') ? 1 : 0);
+  return 2 * missing.length >= count ? missing.map(formatHostAndPort) : [];
+}

@@ -1,0 +1,86 @@
+import { MetaPropertiesError } from '../../../../broker/log/directories/meta-properties.ts';
+import { NodeAdministration } from '../../../../common/runtime/node/platform/node-administration.ts';
+import { LockedError } from '../../../../common/runtime/runtime.ts';
+import { silentLogger } from '../../../../common/base/logger.ts';
+import { inUseError } from '../../../nodes/format/storage-errors.ts';
+import { FormatError } from '../../../nodes/format/storage-formatter.ts';
+import {
+  type InstallResult,
+  installNode,
+  WAITING_UNIT,
+  WAITING_VARIABLE,
+} from '../../../nodes/install/install-node.ts';
+import { SERVICE } from '../../../nodes/install/layout.ts';
+import { IGNORABLE_CHECKS } from '../../../nodes/install/machine-checks.ts';
+import { type Command, command } from '../../frame/command.ts';
+import { printJson, printLines } from '../../frame/output.ts';
+import { ToolError } from '../../frame/tool-context.ts';
+
+const install = command({
+  usage: 'install [bundle]',
+  summary: 'check this machine, and run the node of a bundle as a service; a second run changes nothing',
+  positionals: {
+    bundle: { type: 'string', describe: "A file of 'odradek cluster init'; the last one if left out" },
+  },
+  options: {
+    'files-only': {
+      type: 'boolean',
+      default: false,
+      describe: 'Place the files, and neither format nor start, as a restore needs it',
+    },
+    ignore: {
+      type: 'string',
+      array: true,
+      nargs: 1,
+      choices: IGNORABLE_CHECKS,
+      default: [] as string[],
+      describe: 'A check whose problems are only warnings',
+    },
+    timeout: { type: 'number', default: 600, describe: 'Seconds to wait until the node is ready' },
+    json: { type: 'boolean', default: false, describe: 'Print JSON' },
+  },
+  async run(context, args) {
+    if (!(args.timeout >= 0)) throw new ToolError('--timeout: it must be a number of seconds');
+    const waitingLog = {
+      ...silentLogger,
+      warn: (message: string, fields?: object) =>
+        context.print([message, ...Object.values(fields ?? {}).flat()].join('. ')),
+    };
+    const result = await installNode(
+      args.json ? { ...context, print: context.complain } : context,
+      new NodeAdministration(),
+      {
+        bundle: args.bundle,
+        ignored: args.ignore,
+        starts: !args.filesOnly,
+        timeoutMs: args.timeout * 1_000,
+        waitingLog: context.environment[WAITING_VARIABLE] === undefined ? undefined : waitingLog,
+      },
+    ).catch((error: unknown) => {
+      if (error instanceof LockedError) throw inUseError(error);
+      throw error instanceof FormatError || error instanceof MetaPropertiesError
+        ? new ToolError(error.message)
+        : error;
+    });
+    if (args.json) printJson(context, { ...result, changed: result.changes.length > 0 });
+    else printLines(context, summaryOf(result));
+    return 0;
+  },
+});
+
+function summaryOf({ nodeId, state, waitsFor, changes, needsRestart }: InstallResult): string[] {
+  const lines = {
+    placed: [`The files of node ${nodeId} are in place. To start it: sudo odradek node install`],
+    waiting: [
+      `Node ${nodeId} waits for other controllers:`,
+      ...waitsFor.map(obstacle => `  ${obstacle}`),
+      `Install or start them. This node then goes on by itself; see 'systemctl status ${WAITING_UNIT} ${SERVICE}'.`,
+    ],
+    started: [`Node ${nodeId} has started.`],
+    ready: [`Node ${nodeId} is ready.${changes.length === 0 ? ' Nothing was changed.' : ''}`],
+  }[state];
+  const restart = `The new settings apply after a restart, on one machine at a time: sudo systemctl restart ${SERVICE}`;
+  return needsRestart ? [...lines, restart] : lines;
+}
+
+export const NODE_COMMANDS: readonly Command[] = [install];
