@@ -13,6 +13,8 @@ export class HostPlanError extends Error {
   }
 }
 
+/** Only a controller may have this key switched on. */
+const AUTO_JOIN = 'controller.quorum.auto.join.enable';
 const PORT_MAX = 65_535;
 export const BROKERS_MAX = 1_000;
 
@@ -80,6 +82,7 @@ function identity(config: KafkaConfig, nodeId: number): string[] {
     `node.id=${nodeId}`,
     ...(config.isSet('broker.id') ? [`broker.id=${nodeId}`] : []),
     'process.roles=broker',
+    ...(config.boolean(AUTO_JOIN) ? [`${AUTO_JOIN}=false`] : []),
   ];
 }
 

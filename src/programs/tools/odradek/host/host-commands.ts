@@ -16,6 +16,8 @@ import { jsonContext } from '../../frame/json-log.ts';
 import { journalContext } from '../../frame/journal-context.ts';
 import { TemporaryError } from '../../../nodes/service/start-failures.ts';
 import { superviseHost } from './supervise-host.ts';
+import { type HostLogin, hostLogin } from './host-client.ts';
+import { inHostDirectory, refuseRoot } from './host-directory.ts';
 import { hostOutput } from './host-log.ts';
 import {
   addressesOf,
@@ -47,7 +49,7 @@ const FILE_OPTIONS = {
 const CLIENT_OPTIONS = {
   'command-config': {
     type: 'string',
-    describe: "Properties file of Kafka's clients, for brokers with TLS or authentication",
+    describe: "Properties file of Kafka's clients, in place of the node's own inter-broker credentials",
   },
 } as const;
 
@@ -87,7 +89,8 @@ const start = command({
     ...BESIDE_OPTIONS,
     ...MOVE_OPTIONS,
   },
-  async run(plain, args) {
+  async run(caller, given) {
+    const [plain, args] = inHostDirectory(caller, given);
     const count = args.brokers === 'auto' ? availableParallelism() : Number(args.brokers);
     if (!Number.isSafeInteger(count) || count < 1 || count > BROKERS_MAX)
       throw new ToolError(`--brokers: it must be auto, or a whole number from 1 to ${BROKERS_MAX}`);
@@ -102,6 +105,8 @@ const start = command({
       ...(args.divideQuotas ? [`quota.divisor=${count}`] : []),
     ]);
     const first = nodes[0]!;
+    refuseRoot(context, first);
+    const login = args.resize ? await hostLogin(caller, first, args.commandConfig) : undefined;
     refuseRunning(context, first, formattedNodes(context, args));
     if (count > 1) refuseRootsOfDisks(context, first.config);
     writeHostNote(context, first, formatNodes(context, nodes, { foundsCluster: args.format }));
@@ -126,8 +131,8 @@ const start = command({
       nodes.map(node => node.config),
       args,
     );
-    if (args.resize) {
-      resizeHost(context, supervisor, { nodes, surplus }, args).then(
+    if (login !== undefined) {
+      resizeHost(context, supervisor, { nodes, surplus }, { ...args, login }).then(
         () => context.print('The host has its new size'),
         (error: Error) =>
           context.complain(
@@ -161,7 +166,8 @@ const restart = command({
     checkTimeout(args);
     if (!args.rolling)
       throw new ToolError("--no-rolling: to restart all at once, stop 'odradek host start' and run it again");
-    await restartInTurn(context, existingNodes(context, args), args);
+    const { nodes, login } = await reachHost(context, args);
+    await restartInTurn(context, nodes, { ...args, login });
     return 0;
   },
 });
@@ -174,7 +180,10 @@ const status = command({
     ...CLIENT_OPTIONS,
     json: { type: 'boolean', default: false, describe: 'Print JSON' },
   },
-  run: async (context, args) => await printHostStatus(context, existingNodes(context, args), args),
+  async run(context, args) {
+    const { nodes, login } = await reachHost(context, args);
+    return await printHostStatus(context, nodes, { ...args, login });
+  },
 });
 
 const stop = command({
@@ -186,7 +195,7 @@ const stop = command({
   },
   async run(context, args) {
     checkTimeout(args);
-    const nodes = existingNodes(context, args);
+    const nodes = existingNodes(...inHostDirectory(context, args));
     const stopOne = (pid: number | undefined, signal: NodeJS.Signals): Promise<number> =>
       stopProcesses(context, pid === undefined ? [] : [pid], signal, args.timeout);
     // A second SIGTERM would make a supervisor that is stopping kill its brokers.
@@ -212,6 +221,16 @@ function bootstrapServers(nodes: readonly SupervisedNode[]): string {
     return formatHostAndPort({ host, port });
   });
   return shared.length > 0 ? shared.join() : addressesOf(nodes);
+}
+
+type ClientArguments = HostFile & { readonly commandConfig: string | undefined };
+
+async function reachHost(
+  context: ToolContext,
+  args: ClientArguments,
+): Promise<{ nodes: SupervisedNode[]; login: HostLogin }> {
+  const nodes = existingNodes(...inHostDirectory(context, args));
+  return { nodes, login: await hostLogin(context, nodes[0]!, args.commandConfig) };
 }
 
 /** The brokers that have run from a configuration; at least one. */

@@ -11,8 +11,7 @@ import { withPlanAdvice } from '../cluster/plan-advice.ts';
 import type { NodeSupervisor } from '../../../nodes/node-supervisor.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
-import { withCluster } from '../../frame/with-cluster.ts';
-import { addressesOf } from '../../../nodes/host/host-nodes.ts';
+import { withHost } from './host-client.ts';
 import { type HostAccess, isInSync, waitFor } from './broker-waits.ts';
 
 export interface HostSize {
@@ -31,10 +30,11 @@ export function resizeHost(
   context: ToolContext,
   supervisor: NodeSupervisor,
   { nodes, surplus }: HostSize,
-  { commandConfig, timeout, throttle, concurrency }: HostAccess & MoveLimits,
+  { login, timeout, throttle, concurrency }: HostAccess & MoveLimits,
 ): Promise<void> {
   const limits = { throttle, concurrency };
-  return withCluster(context, { bootstrapServer: addressesOf(nodes), commandConfig }, async client => {
+  return withHost(context, nodes, login, async host => {
+    const { client } = host;
     let leaving = surplus;
     await waitFor(context, timeout, 'no broker answers', async () => {
       const { brokers } = await describeCluster(client);
@@ -44,7 +44,7 @@ export function resizeHost(
     for (const node of leaving) supervisor.start(node);
     for (const node of [...nodes, ...leaving]) {
       await waitFor(context, timeout, `broker ${node.config.nodeId} is not in sync`, () =>
-        isInSync(client, node),
+        isInSync(host, node),
       );
     }
     // Internal topics gain replicas on brokers that have just joined. Wait for that, so that it does not disturb the

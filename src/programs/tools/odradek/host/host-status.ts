@@ -1,12 +1,11 @@
 import { formatHostAndPort } from '../../../../common/config/listeners.ts';
 import { KafkaError } from '../../../../common/protocol/errors.ts';
 import { versionOf } from '../../../../common/client/admin/describe-broker.ts';
-import type { ClusterClient } from '../../../../common/client/cluster/cluster-client.ts';
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { printJson, printTable } from '../../frame/output.ts';
 import type { ToolContext } from '../../frame/tool-context.ts';
-import { withCluster } from '../../frame/with-cluster.ts';
-import { addressesOf, hasReplicas, processOf, supervisorOf } from '../../../nodes/host/host-nodes.ts';
+import { type HostClient, type HostLogin, isRefusal, withHost } from './host-client.ts';
+import { hasReplicas, processOf, supervisorOf } from '../../../nodes/host/host-nodes.ts';
 import { isInSync } from './broker-waits.ts';
 
 interface BrokerStatus {
@@ -21,13 +20,12 @@ interface BrokerStatus {
 export async function printHostStatus(
   context: ToolContext,
   nodes: readonly SupervisedNode[],
-  { commandConfig, json }: { readonly commandConfig: string | undefined; readonly json: boolean },
+  { login, json }: { readonly login: HostLogin; readonly json: boolean },
 ): Promise<number> {
   const pid = supervisorOf(context, nodes[0]!) ?? null;
-  let brokers: BrokerStatus[] = [];
-  await withCluster(context, { bootstrapServer: addressesOf(nodes), commandConfig }, async client => {
-    brokers = await Promise.all(nodes.map(node => statusOf(context, client, node)));
-  });
+  const brokers = await withHost(context, nodes, login, host =>
+    Promise.all(nodes.map(node => statusOf(context, host, node))),
+  );
   const ok =
     pid !== null && brokers.every(({ state }) => state === 'in sync' || state === 'not running, no replicas');
   if (json) printJson(context, { ok, pid, brokers });
@@ -48,11 +46,7 @@ export async function printHostStatus(
   return ok ? 0 : 1;
 }
 
-async function statusOf(
-  context: ToolContext,
-  client: ClusterClient,
-  node: SupervisedNode,
-): Promise<BrokerStatus> {
+async function statusOf(context: ToolContext, host: HostClient, node: SupervisedNode): Promise<BrokerStatus> {
   const { nodeId: id, advertisedListeners } = node.config;
   const address = advertisedListeners[0]!;
   const pid = processOf(context, node) ?? null;
@@ -66,11 +60,12 @@ async function statusOf(
   if (pid === null) return status(hasReplicas(context, node) ? 'not running' : 'not running, no replicas');
   try {
     return status(
-      (await isInSync(client, node)) ? 'in sync' : 'not in sync',
-      await versionOf(client, id, address),
+      (await isInSync(host, node)) ? 'in sync' : 'not in sync',
+      await versionOf(host.client, id, host.addressOf(node)),
     );
   } catch (error) {
-    if (error instanceof KafkaError) return status('does not answer');
-    throw error;
+    if (!(error instanceof KafkaError) || isRefusal(error)) throw error;
+    context.complain(`Broker ${id}: ${error.message}`);
+    return status('does not answer');
   }
 }

@@ -14,8 +14,8 @@ import {
 import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
 import { stopProcesses } from '../server/server-stop.ts';
 import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
-import { withCluster } from '../../frame/with-cluster.ts';
-import { addressesOf, processOf, supervisorOf } from '../../../nodes/host/host-nodes.ts';
+import { type HostClient, withHost } from './host-client.ts';
+import { processOf, supervisorOf } from '../../../nodes/host/host-nodes.ts';
 import { type HostAccess, isInSync, waitFor } from './broker-waits.ts';
 
 const STOP_SECONDS = 120;
@@ -28,7 +28,7 @@ const STOP_SECONDS = 120;
 export async function restartInTurn(
   context: ToolContext,
   nodes: readonly SupervisedNode[],
-  { commandConfig, timeout }: HostAccess,
+  { login, timeout }: HostAccess,
 ): Promise<void> {
   const running = nodes.filter(node => processOf(context, node) !== undefined);
   if (running.length === 0)
@@ -39,20 +39,21 @@ export async function restartInTurn(
         'version in their place. Stop what runs them and start it again; for a service: systemctl restart odradek',
     );
   }
-  await withCluster(context, { bootstrapServer: addressesOf(running), commandConfig }, async client => {
+  await withHost(context, running, login, async host => {
     for (const node of running.toReversed()) {
       const { nodeId } = node.config;
-      await waitFor(context, timeout, `broker ${nodeId} is not in sync`, () => isInSync(client, node));
-      await waitUntilSpare(context, client, node, nodes, timeout);
+      await waitFor(context, timeout, `broker ${nodeId} is not in sync`, () => isInSync(host, node));
+      await waitUntilSpare(context, host.client, node, nodes, timeout);
       const before = processOf(context, node);
+      context.print(`Restarting broker ${nodeId}`);
       await stopProcesses(context, before === undefined ? [] : [before], 'SIGTERM', STOP_SECONDS);
       const isBack = async (): Promise<boolean> => {
         const now = processOf(context, node);
-        return now !== undefined && now !== before && (await isInSync(client, node));
+        return now !== undefined && now !== before && (await isInSync(host, node));
       };
       await waitFor(context, timeout, `broker ${nodeId} has not come back, or is not in sync`, isBack);
       context.print(`Broker ${nodeId} is in sync again`);
-      await checkVersion(context, client, node);
+      await checkVersion(context, host, node);
     }
   });
 }
@@ -73,7 +74,6 @@ async function waitUntilSpare(
     const found =
       (await partitionThatNeeds(client, config.nodeId, dead)) ??
       (config.processRoles.has('controller') ? await quorumThatNeeds(client, config.nodeId) : undefined);
-    if (found !== undefined && reason === undefined) context.print(`Broker ${config.nodeId} waits: ${found}`);
     reason = found ?? reason;
     return found === undefined;
   });
@@ -113,10 +113,11 @@ async function quorumThatNeeds(client: ClusterClient, id: number): Promise<strin
 /** A restart by a newer version is an upgrade. It has failed if the node came back with the old version. */
 async function checkVersion(
   context: ToolContext,
-  client: ClusterClient,
-  { config }: SupervisedNode,
+  { client, addressOf }: HostClient,
+  node: SupervisedNode,
 ): Promise<void> {
-  const version = await versionOf(client, config.nodeId, config.advertisedListeners[0]!);
+  const { config } = node;
+  const version = await versionOf(client, config.nodeId, addressOf(node));
   if (version === null)
     context.complain(`Broker ${config.nodeId} does not tell its version: it is not checked`);
   if (version === null || version === VERSION) return;

@@ -1,0 +1,107 @@
+import { silentLogger } from '../../../../common/base/logger.ts';
+import { ClusterClient, hasCode } from '../../../../common/client/cluster/cluster-client.ts';
+import type { ConnectionSecurity } from '../../../../common/client/connection/connection-security.ts';
+import type { KafkaConfig } from '../../../../common/config/kafka-config.ts';
+import type { EndPoint } from '../../../../common/config/listeners.ts';
+import { Errors, KafkaError } from '../../../../common/protocol/errors.ts';
+import { addressesOf } from '../../../nodes/host/host-nodes.ts';
+import { interBrokerListenerOf, interBrokerSecurity } from '../../../nodes/node-client.ts';
+import type { SupervisedNode } from '../../../nodes/supervised-node.ts';
+import { type ToolContext, ToolError } from '../../frame/tool-context.ts';
+import { clusterAddress, toolErrorOf } from '../../frame/with-cluster.ts';
+
+/** The listener and the credentials with which a command connects to the brokers of a host. */
+export interface HostLogin {
+  readonly listenerName: string;
+  readonly security: ConnectionSecurity;
+  /** Whether the credentials are those of the node's own file. */
+  readonly isOwn: boolean;
+}
+
+export interface HostClient {
+  readonly client: ClusterClient;
+  addressOf(node: SupervisedNode): EndPoint;
+  /** Rejects if the node's own credentials may not see all topics. Hidden replicas would count as in sync. */
+  checkRights(): Promise<void>;
+}
+
+const ADVICE = "--command-config can name a file with an administrator's client settings";
+/** No ACL names this topic, so only a right to all topics covers it. */
+const UNKNOWN_TOPIC = 'zz-rights-of-odradek-host';
+const REFUSALS: ReadonlySet<number> = new Set([
+  Errors.SASL_AUTHENTICATION_FAILED,
+  Errors.UNSUPPORTED_SASL_MECHANISM,
+  Errors.CLUSTER_AUTHORIZATION_FAILED,
+  Errors.TOPIC_AUTHORIZATION_FAILED,
+]);
+
+/** Whether waiting cannot help, because a certificate, the login or a right is refused. */
+export function isRefusal(error: unknown): boolean {
+  return hasCode(error, REFUSALS) || (error instanceof KafkaError && /certificate/.test(error.message));
+}
+
+/** Without `commandConfig`, a secured host is asked as its brokers ask each other. Throws {@link ToolError}. */
+export async function hostLogin(
+  context: ToolContext,
+  first: SupervisedNode,
+  commandConfig: string | undefined,
+): Promise<HostLogin> {
+  const { config } = first;
+  if (commandConfig === undefined && isSecured(config)) {
+    try {
+      const { listenerName } = interBrokerListenerOf(config);
+      return { listenerName, security: interBrokerSecurity(context, config), isOwn: true };
+    } catch (error) {
+      if (!(error instanceof ToolError)) throw error;
+      throw new ToolError(`${error.message}\nThis command connects with the node's own keys. ${ADVICE}`);
+    }
+  }
+  const { security } = await clusterAddress(context, {
+    bootstrapServer: addressesOf([first]),
+    commandConfig,
+  });
+  const protocol =
+    (security.sasl === undefined ? '' : 'SASL_') + (security.tls === undefined ? 'PLAINTEXT' : 'SSL');
+  const listener = config.advertisedListeners.find(({ securityProtocol }) => securityProtocol === protocol);
+  if (listener !== undefined) return { listenerName: listener.listenerName, security, isOwn: false };
+  const offered = new Set(config.advertisedListeners.map(({ securityProtocol }) => securityProtocol));
+  throw new ToolError(
+    `${commandConfig}: security.protocol is ${protocol}, but the brokers have only ${[...offered].join(' and ')}. ` +
+      "Without --command-config this command uses the node's own credentials",
+  );
+}
+
+function isSecured(config: KafkaConfig): boolean {
+  const { securityProtocol } = config.advertisedListeners[0]!;
+  return securityProtocol !== 'PLAINTEXT' || config.string('authorizer.class.name') !== '';
+}
+
+/** Runs `run` with a client of the given brokers. Turns a `KafkaError` into a {@link ToolError} with advice. */
+export async function withHost<T>(
+  context: ToolContext,
+  nodes: readonly SupervisedNode[],
+  { listenerName, security, isOwn }: HostLogin,
+  run: (host: HostClient) => Promise<T>,
+): Promise<T> {
+  const addressOf = ({ config }: SupervisedNode): EndPoint =>
+    config.advertisedListeners.find(each => each.listenerName === listenerName)!;
+  const client = new ClusterClient(context.runtime, silentLogger, nodes.map(addressOf), security);
+  let hasRights = !isOwn;
+  const checkRights = async (): Promise<void> => {
+    if (hasRights) return;
+    const { topics } = await client.metadata('check the rights', [UNKNOWN_TOPIC]);
+    const code = Errors.TOPIC_AUTHORIZATION_FAILED;
+    if (topics.some(({ errorCode }) => errorCode === code))
+      throw new KafkaError(code, 'cannot check the replicas: Describe on all topics is not allowed');
+    hasRights = true;
+  };
+  try {
+    return await run({ client, addressOf, checkRights });
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error;
+    if (!(isOwn && isRefusal(error))) throw toolErrorOf(error);
+    throw new ToolError(`${error.message}\nThis command has used the node's own credentials. ${ADVICE}`);
+  } finally {
+    client.close();
+  }
+}
