@@ -1,10 +1,11 @@
 import { expect, onTestFinished, test } from 'vitest';
+import type { Offset } from '../../src/common/base/int64.ts';
 import { silentLogger } from '../../src/common/base/logger.ts';
 import { endTopicRestore } from '../../src/common/client/admin/configs.ts';
 import { createTopics } from '../../src/common/client/admin/topics.ts';
 import { ClusterClient } from '../../src/common/client/cluster/cluster-client.ts';
 import { RecordBatch } from '../../src/common/record/record-batch.ts';
-import { batchRuns } from '../../src/programs/nodes/restore/topic/batch-runs.ts';
+import { restoredBatches } from '../../src/programs/nodes/restore/topic/restored-batches.ts';
 import { RestoreTarget } from '../../src/programs/nodes/restore/topic/restore-target.ts';
 import { NEWEST_JAVA_CLIENT, runJava } from '../support/client-tools.ts';
 import { batchOf } from '../support/schema-records.ts';
@@ -30,8 +31,10 @@ test('a Java consumer gets past the unused offsets of a restored topic, at both 
       yield new RecordBatch(batchOf([Buffer.from('v')], { baseOffset }));
   }
   const target = new RestoreTarget(client, 'orders', 'mine');
-  for await (const run of batchRuns(backedUp(), 0, 5_000_000_009))
-    await target.send(0, { records: Buffer.concat(run.map(({ bytes }) => bytes)) });
+  const rules = { cut: undefined, producerMask: 1, timeMs: 0, isDelayed: false };
+  let fromOffset: Offset = 0;
+  for await (const { bytes } of restoredBatches(backedUp(), 0, 5_000_000_009, rules))
+    fromOffset = (await target.send(0, { fromOffset, records: bytes })).endOffset;
   await endTopicRestore(client, 'orders', 'mine', true);
 
   const { stdout } = await runJava('read-to-end', NEWEST_JAVA_CLIENT, [broker.bootstrap, 'orders', '0,100']);

@@ -1,6 +1,7 @@
 import { diff64, type LeaderEpoch, max64, min64, type Offset } from '../../../common/base/int64.ts';
 import type { Logger } from '../../../common/base/logger.ts';
 import type { ReadSteps } from '../../log/segment/read-steps.ts';
+import { isRestoring } from '../../log-features/restore/restoring-log.ts';
 import type { UnifiedLog } from '../../log/unified-log.ts';
 import type { FetchResponse } from '../../../common/protocol/messages/01-fetch.ts';
 import type { Partition } from '../partition/partition.ts';
@@ -192,8 +193,10 @@ export class FetcherPartition {
       leaderEpoch: this.leaderEpoch,
     };
     const { lastFetchedEpoch } = this;
+    // A restore moves the start of an empty log, and so its high watermark, before the next leader may have followed.
+    const hasCommitted = !isRestoring(log) || log.highWatermark > log.logStartOffset;
     yield* log.truncationSteps(offset, () => this.status !== 'removed');
-    if (offset < fields.highWatermark) {
+    if (offset < fields.highWatermark && hasCommitted) {
       this.isUnclean = true;
       // The election may be long past. Any epoch after those of this log has begun without the records.
       log.local.noteLoss(lastFetchedEpoch + 1);

@@ -401,6 +401,17 @@ export class Partition implements LogOffsetsListener {
     else this.waits.awaitHighWatermark(offset, callback);
   }
 
+  /** Lets the empty log of a leader begin at a later offset. Its followers see that as a deletion of records. */
+  startEmptyLogAt(offset: Offset): void {
+    const log = this.leaderLog();
+    invariant(log.logStartOffset === log.stagedEndOffset, 'S9', `${this.name} is not empty`);
+    log.truncateFullyAndStartAt(offset);
+    log.local.assignEpochStartOffset(this.leaderEpoch, offset);
+    this.epochStartOffset = offset;
+    this.onLogEndOffsetAdvanced();
+    this.onLogStartOffsetIncremented();
+  }
+
   /** The error for an append in `leaderEpoch`, unless this broker has led the partition ever since. */
   errorUnlessLedSince(leaderEpoch: LeaderEpoch): KafkaError | undefined {
     const hasLed = this.localLog !== undefined && this.isLeader && leaderEpoch >= this.firstLeaderEpoch;

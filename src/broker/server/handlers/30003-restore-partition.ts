@@ -1,11 +1,13 @@
-import { min64 } from '../../../common/base/int64.ts';
+import { compare64, min64, readInt64 } from '../../../common/base/int64.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import {
+  RESTORE_BATCHES_MAX,
   RestorePartitionRequest,
   RestorePartitionResponse,
 } from '../../../common/protocol/messages/30003-restore-partition.ts';
 import { requireRestoreMark } from '../../coordinator/group/common/restore-fence.ts';
 import type { ShareStatePersister } from '../../coordinator/share-state/share-state-persister.ts';
+import type { UnifiedLog } from '../../log/unified-log.ts';
 import { isRestoring } from '../../log-features/restore/restoring-log.ts';
 import { installBatches } from '../../replication/append/install-batches.ts';
 import type { Partition } from '../../replication/partition/partition.ts';
@@ -13,7 +15,7 @@ import { succeeded } from '../../share-delivery/share-state-loader.ts';
 import { awaitCurrentMetadata } from './55-describe-quorum.ts';
 import { defineHandler } from './handler.ts';
 
-/** RestorePartition, 0: installs batches, the log start and the state of a share group in an incomplete topic. */
+/** RestorePartition, 0-1: installs batches, the log start and the state of a share group in an incomplete topic. */
 export const restorePartition = defineHandler({
   request: RestorePartitionRequest,
   response: RestorePartitionResponse,
@@ -35,27 +37,48 @@ export const restorePartition = defineHandler({
         `${topic} is complete, or another command has created it`,
       );
     };
-    restoringLog();
     const records = Buffer.from(request.records);
-    const endOffset = await installBatches(runtime.timers, partition, records);
+    const before = restoringLog();
+    const { fromOffset, logStartOffset } = context.apiVersion === 0 ? ofVersion0(request, before) : request;
+    const openTransactions = records.length === 0 ? openTransactionsOf(before) : [];
+    const endOffset = await installBatches(runtime.timers, partition, {
+      fromOffset,
+      logStartOffset,
+      records,
+    });
     const log = restoringLog();
-    log.maybeIncrementLogStartOffset(min64(request.logStartOffset, endOffset), 'a restore');
     if (groupId !== null) {
       // Once the topic is open, the group may be reset. A late write would then make it skip records.
       const persister = shareStatePersister.asLongAs(hasMark);
       const confirm = () =>
         awaitCurrentMetadata(context, broker).then(() => requireRestoreMark(broker.metadata(), topic, mark));
       await writeShareState(persister, partition, groupId, request, confirm).finally(restoringLog);
-    } else if (records.length === 0 && endOffset > 0) {
+    } else if (records.length === 0 && endOffset > 0 && endOffset === fromOffset) {
       await log.flush();
       await log.cutter.persistLogStartOffset();
     }
     const { produce } = quotas;
     const throttleTimeMs = produce.isEnabled ? produce.recordAndGetThrottleMs(context, records.length) : 0;
     if (throttleTimeMs > 0) context.throttle(throttleTimeMs);
-    return { throttleTimeMs, endOffset, lowWatermark: partition.lowWatermark };
+    return { throttleTimeMs, endOffset, lowWatermark: partition.lowWatermark, openTransactions };
   },
 });
+
+/** A command that sends version 0 fills the log from offset 0 on, so an empty log must not skip to its start. */
+function ofVersion0({ records, logStartOffset }: RestorePartitionRequest, log: UnifiedLog) {
+  const end = log.stagedEndOffset;
+  if (records.length < 8) return { fromOffset: end, logStartOffset: min64(logStartOffset, end) };
+  return { fromOffset: readInt64(records, 0), logStartOffset };
+}
+
+/** In the order of their first offsets, so that all runs of a restore end them in the same order. */
+function openTransactionsOf({ producerState }: UnifiedLog) {
+  return [...producerState.activeProducers.values()]
+    .filter(each => each.currentTxnFirstOffset !== undefined)
+    .sort((a, b) => compare64(a.currentTxnFirstOffset!, b.currentTxnFirstOffset!))
+    .slice(0, RESTORE_BATCHES_MAX)
+    .map(({ producerId, producerEpoch }) => ({ producerId, producerEpoch }));
+}
 
 /** The group may have members: no leader loads the state before the topic is complete. */
 async function writeShareState(

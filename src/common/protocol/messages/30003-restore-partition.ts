@@ -1,24 +1,27 @@
 import { array, f, message, struct, type Infer } from '../schema.ts';
 
-/** The limits of one request. Its offsets fit into one segment. */
+/** The limit of one request. */
 export const RESTORE_BATCHES_MAX = 2_000;
-export const RESTORE_OFFSETS_MAX = 0x7fff_ffff;
 
 /**
  * An Odradek-only API with which `odradek topic restore` fills a partition. A request may be repeated, or arrive late.
  * One without records and share state makes the leader sync its log.
+ *
+ * Version 1 adds `fromOffset` and `openTransactions`. In version 0 the batches begin exactly at the end of the log.
  */
 export const RestorePartitionRequest = message(
   'RestorePartitionRequest',
-  { kind: 'request', apiKey: 30_003, versions: '0', flexible: '0+', listeners: ['broker'] },
+  { kind: 'request', apiKey: 30_003, versions: '0-1', flexible: '0+', listeners: ['broker'] },
   {
     topic: f('string', '0+', { entityType: 'topicName' }),
     partition: f('int32', '0+'),
     /** The topic's value of `backup.restore.in.progress`. */
     mark: f('string', '0+'),
-    /** The log start moves towards this offset, as far as the records are committed. */
+    /** The request changes the log only if that ends here. With -1 it only asks for the end. */
+    fromOffset: f('int64', '1+', { default: -1 }),
+    /** An empty log begins at this offset. The start of any other moves towards it, as far as it is committed. */
     logStartOffset: f('int64', '0+'),
-    /** Batches with their offsets and without gaps. They are ignored unless they begin at the end of the log. */
+    /** Batches with their offsets, from `fromOffset` on. */
     records: f('bytes', '0+'),
     /** If set, this share group gets the state in the following fields. */
     groupId: f('string', '0+', { nullable: '0+', default: null, entityType: 'groupId' }),
@@ -41,15 +44,20 @@ export type RestorePartitionRequest = Infer<typeof RestorePartitionRequest>;
 
 export const RestorePartitionResponse = message(
   'RestorePartitionResponse',
-  { kind: 'response', apiKey: 30_003, versions: '0', flexible: '0+' },
+  { kind: 'response', apiKey: 30_003, versions: '0-1', flexible: '0+' },
   {
     throttleTimeMs: f('int32', '0+'),
     errorCode: f('int16', '0+'),
     errorMessage: f('string', '0+', { nullable: '0+', default: null }),
-    /** The end of the log. All records below it are committed. */
+    /** The end of the log. It is committed if the log has ended at `fromOffset`. */
     endOffset: f('int64', '0+'),
     /** The lowest log start offset of the live replicas; -1 if it is not known. */
     lowWatermark: f('int64', '0+'),
+    /** For a request without records: the oldest transactions that are open at `endOffset`. */
+    openTransactions: f(
+      array(struct('OpenTransaction', { producerId: f('int64', '1+'), producerEpoch: f('int16', '1+') })),
+      '1+',
+    ),
   },
 );
 export type RestorePartitionResponse = Infer<typeof RestorePartitionResponse>;

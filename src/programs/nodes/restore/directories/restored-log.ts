@@ -1,15 +1,12 @@
-import { add64, type Offset, type ProducerId, type Timestamp } from '../../../../common/base/int64.ts';
+import { add64, type Offset, type ProducerId } from '../../../../common/base/int64.ts';
 import { RecordBatchBuilder, emptyBatch } from '../../../../common/record/record-batch-builder.ts';
-import { TimestampType } from '../../../../common/record/record.ts';
-import { RecordBatch } from '../../../../common/record/record-batch.ts';
 import { storedBatchesOf } from '../../../../common/record/stored-batch.ts';
-import { transactionMarkerBatch } from '../../../../common/record/transaction-marker.ts';
-import { isStamped } from '../../../../broker/log-features/delay/due-search.ts';
 import { epochAt } from '../../../../broker/tiered/lineage.ts';
 import type { OffsetCorrections } from './offset-corrections.ts';
 import type { PartitionPlan } from '../source/partition-plan.ts';
 import type { PieceReader } from '../source/piece-reader.ts';
 import type { ReplicaFiles } from './replica-files.ts';
+import { afterCut, marker, stamped } from '../cut/cut-markers.ts';
 import type { PartitionCut } from '../cut/transaction-cut.ts';
 import { outcomeOf } from '../cut/transaction-history.ts';
 
@@ -53,15 +50,8 @@ export async function writeRestoredLog(
     for (const stored of storedBatchesOf(await reader.read(plan.name, piece, open.size > 0))) {
       if (stored.lastOffset < files.nextOffset) continue;
       const { producerId, producerEpoch } = stored;
-      let batch: RecordBatch = stored;
-      if (stored.isControlBatch && cut?.aborts.has(stored.baseOffset)) {
-        const abort = marker(producerId, producerEpoch, false, stored.maxTimestamp);
-        batch = files.append(
-          isStamped(stored) ? stamped(abort) : abort,
-          stored.baseOffset,
-          stored.partitionLeaderEpoch,
-        );
-      } else files.add(stored);
+      const batch = afterCut(stored, cut);
+      files.add(batch);
       if (outcomeOf(batch) !== undefined) open.delete(producerId);
       else if (batch.isTransactional && !batch.isControlBatch) open.set(producerId, producerEpoch);
       if (!batch.isControlBatch) last = { offset: batch.lastOffset, crc: batch.crc };
@@ -81,7 +71,7 @@ export async function writeRestoredLog(
   }
   for (const [producerId, producerEpoch] of open) {
     const isCommit = cut?.commits.get(producerId) === producerEpoch;
-    const batch = files.append(added(marker(producerId, producerEpoch, isCommit, timeMs)));
+    const batch = files.append(added(marker({ producerId, producerEpoch }, isCommit, timeMs)));
     corrections?.take(batch);
   }
   const records = corrections?.records() ?? [];
@@ -92,23 +82,4 @@ export async function writeRestoredLog(
     files.append(builder.build());
   }
   return last;
-}
-
-function stamped(bytes: Buffer): Buffer {
-  const batch = new RecordBatch(bytes);
-  batch.setMaxTimestamp(TimestampType.LOG_APPEND_TIME, batch.maxTimestamp);
-  return bytes;
-}
-
-/** The coordinator epoch does not matter: no coordinator of the restored cluster knows these producers. */
-function marker(
-  producerId: ProducerId,
-  producerEpoch: number,
-  isCommit: boolean,
-  timestamp: Timestamp,
-): Buffer {
-  return transactionMarkerBatch(
-    { producerId, producerEpoch, coordinatorEpoch: 0, isCommit, transactionVersion: 0 },
-    timestamp,
-  );
 }

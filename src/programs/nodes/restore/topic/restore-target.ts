@@ -1,3 +1,4 @@
+import type { HostAndPort } from '../../../../common/config/listeners.ts';
 import { ToolError } from '../../../../common/base/tool-error.ts';
 import { confirmRestoreMark } from '../../../../common/client/admin/configs.ts';
 import { type ClusterClient, failOn } from '../../../../common/client/cluster/cluster-client.ts';
@@ -58,7 +59,7 @@ export class RestoreTarget {
         const leader = leaders.leaderOf(body);
         if (leader === undefined) throw leaders.noLeaderError(body);
         client.remember(leader);
-        const answer = await client.send(what, leader, API, body);
+        const answer = await request(client, what, leader, body);
         failOn(what, answer);
         if (answer.throttleTimeMs > 0) await client.pause(answer.throttleTimeMs);
         return answer;
@@ -77,16 +78,30 @@ export function isPassing(error: unknown): boolean {
 /** Rejects if the user lacks the permissions to fill `topic`, or if a running broker would ignore its mark. */
 export async function checkBrokers(client: ClusterClient, topic: string): Promise<void> {
   const what = `restore ${topic}`;
-  for (const [id, address] of await client.brokers()) {
+  for (const address of (await client.brokers()).values()) {
     client.remember(address);
     try {
-      failOn(what, await client.send(what, address, API, { topic, partition: -1 }));
+      failOn(what, await request(client, what, address, { topic, partition: -1 }));
     } catch (error) {
-      if (isPassing(error)) continue;
-      if (!(error instanceof KafkaError) || error.code !== Errors.UNSUPPORTED_VERSION) throw error;
-      throw new ToolError(
-        `broker ${id} runs Apache Kafka or an older Odradek, which cannot restore records at their offsets. Upgrade it first`,
-      );
+      if (!isPassing(error)) throw error;
     }
+  }
+}
+
+/** Rejects with `ToolError` if the broker is too old. Any broker can become a leader of the topic. */
+async function request(
+  client: ClusterClient,
+  what: string,
+  broker: HostAndPort,
+  body: Input<typeof RestorePartitionRequest>,
+): Promise<RestorePartitionResponse> {
+  try {
+    return await client.send(what, broker, API, body, { minVersion: 1 });
+  } catch (error) {
+    if (!(error instanceof KafkaError) || error.code !== Errors.UNSUPPORTED_VERSION) throw error;
+    throw new ToolError(
+      `the broker at ${broker.host}:${broker.port} runs Apache Kafka or an older Odradek, which cannot restore records at ` +
+        'their offsets. Upgrade or stop that broker, and run this command again',
+    );
   }
 }

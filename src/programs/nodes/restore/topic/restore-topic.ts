@@ -24,7 +24,12 @@ const PARTITIONS_AT_ONCE = 8;
 
 export interface RestoredTopic {
   /** `records` counts those from `resumedAt` on. An earlier run has written the others. */
-  readonly partitions: readonly { partition: number; records: number; resumedAt: Offset }[];
+  readonly partitions: readonly {
+    partition: number;
+    records: number;
+    resumedAt: Offset;
+    endOffset: Offset;
+  }[];
   readonly positions: readonly RestoredPosition[];
   readonly isRetentionPaused: boolean;
 }
@@ -72,10 +77,11 @@ export async function restoreTopic(
     positions = [...(await restoreConsumerGroups(target, plan)), ...(await restoreShareGroups(target, plan))];
   while (await write());
   await endTopicRestore(target.client, target.name, target.mark, isRetentionPaused);
-  const partitions = writers.map(({ records, resumedAt = 0 }, partition) => ({
+  const partitions = writers.map(({ records, resumedAt = 0, endOffset }, partition) => ({
     partition,
     records,
     resumedAt,
+    endOffset,
   }));
   return { partitions, positions, isRetentionPaused };
 }

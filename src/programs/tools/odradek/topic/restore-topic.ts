@@ -20,7 +20,6 @@ import { readSourceWith } from '../../../nodes/restore/topic/topic-history.ts';
 import {
   isWhole,
   planTopic,
-  restoredEnd,
   type TopicPlan,
   topicReportOf,
 } from '../../../nodes/restore/topic/topic-plan.ts';
@@ -32,7 +31,12 @@ import { untilMsOf } from '../cluster/until-option.ts';
 import { RECENT_MS } from '../../../../broker/backup/copy/copy-plan.ts';
 import { restoreMarks } from '../../../../common/client/admin/configs.ts';
 import { RETENTION_PAUSED_KEY } from '../../../../common/config/dynamic/dynamic-broker-keys.ts';
-import { checksumOf, parseMark, type RestoreMark } from '../../../nodes/restore/topic/restore-mark.ts';
+import {
+  checksumOf,
+  LOG_FORMAT,
+  parseMark,
+  type RestoreMark,
+} from '../../../nodes/restore/topic/restore-mark.ts';
 import { RestorePins } from '../../../nodes/restore/topic/restore-pins.ts';
 import { checkBrokers, RestoreTarget } from '../../../nodes/restore/topic/restore-target.ts';
 
@@ -154,7 +158,14 @@ async function begin(job: Job) {
   const point = { backup, untilMs: hasEnded ? undefined : pinnedMs, skipsDamaged };
   try {
     const plan = await planAt(job, point);
-    const mark: RestoreMark = { topic, ...point, askedMs, checksum: checksumOf(plan), id };
+    const mark: RestoreMark = {
+      topic,
+      ...point,
+      askedMs,
+      format: LOG_FORMAT,
+      checksum: checksumOf(plan),
+      id,
+    };
     const target = new RestoreTarget(client, name, JSON.stringify(mark));
     await createTarget(target, plan, args.replicas);
     return { target, plan };
@@ -187,6 +198,10 @@ async function resume(job: Job) {
         `its command. ${anew}`,
     );
   }
+  if (mark.format !== LOG_FORMAT)
+    throw new ToolError(
+      `the restore of ${name} was begun by another version of Odradek, and only that one can continue it. ${anew}`,
+    );
   context.complain(`Continuing the interrupted restore of ${name}.`);
   const target = new RestoreTarget(client, name, text);
   try {
@@ -253,10 +268,10 @@ function printRestored(
   printTable(
     context,
     ['partition', 'start offset', 'end offset', 'records written'],
-    partitions.map(({ partition, records, resumedAt }) => [
+    partitions.map(({ partition, records, resumedAt, endOffset }) => [
       partition,
       String(plans[partition]!.logStartOffset),
-      String(restoredEnd(plans[partition]!)),
+      String(endOffset),
       resumedAt > 0 ? `${records}, continued at offset ${resumedAt}` : String(records),
     ]),
   );

@@ -11,6 +11,14 @@ import { TestBroker, type TestBrokerOptions } from '../../../../support/test-bro
 import { runTool } from '../../../../support/tool-runner.ts';
 import { createTopics } from '../../../../../src/common/client/admin/topics.ts';
 import { batchOf } from '../../../../support/schema-records.ts';
+import { Errors } from '../../../../../src/common/protocol/errors.ts';
+import {
+  RestorePartitionRequest,
+  RestorePartitionResponse,
+} from '../../../../../src/common/protocol/messages/30003-restore-partition.ts';
+import { ControlRecordType, encodeControlRecord } from '../../../../../src/common/record/control-records.ts';
+import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
+import { marker } from '../../../../../src/programs/nodes/restore/cut/cut-markers.ts';
 import { TestCluster } from '../../../../support/test-cluster.ts';
 import { awaitPropagation } from '../../../../../src/common/client/admin/metadata-propagation.ts';
 import { setShareOffsets } from '../../../../../src/common/client/admin/share-groups.ts';
@@ -56,6 +64,97 @@ test('the mark of a restore is no way around a policy', async () => {
   expect((await run(`topic create jobs ${MARKED}`)).stderr).toContain('never');
 });
 
+const FAR = 5_000_000_000;
+const job = (baseOffset: number, options = {}) => batchOf([Buffer.from('job')], { baseOffset, ...options });
+const inTransaction = (producerId: number) => ({
+  producerId,
+  producerEpoch: 3,
+  baseSequence: 0,
+  isTransactional: true,
+});
+
+test('a broker installs no batch that its replicas could not read, or that a running producer could inherit', async () => {
+  const { run, target } = await start({});
+  await run(`topic create jobs ${MARKED}`);
+  const control = { ...inTransaction(FAR), isControlBatch: true };
+  const invalid = [
+    Buffer.concat([job(2), job(1)]),
+    Buffer.concat([job(0), job(1).fill(7, 65, 66)]),
+    job(0).subarray(0, 65),
+    job(0, { baseOffset: 2n ** 62n }),
+    job(0, inTransaction(1)),
+    job(0, { ...inTransaction(1), isTransactional: false }),
+    job(0, control),
+    marker({ producerId: 1, producerEpoch: 0 }, true, 0),
+  ];
+  for (const records of invalid)
+    await expect(target.send(0, { fromOffset: 0, records })).rejects.toThrow('INVALID_RECORD');
+  await expect(target.send(0, { fromOffset: 0, logStartOffset: 2n ** 63n - 1n })).rejects.toThrow(
+    'INVALID_REQUEST',
+  );
+  expect(await target.send(0, {})).toMatchObject({ endOffset: 0 });
+});
+
+test('version 0 fills a log from offset 0 on, as the commands of earlier releases do', async () => {
+  const { run, client } = await start({});
+  await run(`topic create jobs ${MARKED}`);
+  const api = { request: RestorePartitionRequest, response: RestorePartitionResponse };
+  const leader = (await client.brokers()).get(1)!;
+  const send = (...batches: Buffer[]) => {
+    const body = { topic: 'jobs', mark: 'mine', logStartOffset: 5, records: Buffer.concat(batches) };
+    return client.send('restore', leader, api, body, { maxVersion: 0 });
+  };
+  const commit = encodeControlRecord({ type: ControlRecordType.COMMIT, coordinatorEpoch: 0 });
+  const filler = new RecordBatchBuilder({ isControlBatch: true })
+    .append({ timestamp: 0, ...commit }, 4)
+    .build();
+  expect(await send()).toMatchObject({ errorCode: Errors.NONE, endOffset: 0 });
+  for (const _ of ['first', 'repeated'])
+    expect(await send(filler, job(5))).toMatchObject({
+      errorCode: Errors.NONE,
+      endOffset: 6,
+      lowWatermark: 5,
+    });
+});
+
+test('followers get the start, the gaps and the open transactions, and the next leader continues', async () => {
+  const cluster = await TestCluster.start({ roles: ['broker,controller', 'broker'] });
+  onTestFinished(() => cluster.close());
+  const [follower, leader] = cluster.nodes;
+  const client = connect(follower!.server.services!, follower!.port);
+  const configs = new Map([['backup.restore.in.progress', 'mine']]);
+  await createTopics(client, [
+    {
+      name: 'jobs',
+      assignment: [
+        [2, 1],
+        [2, 1],
+      ],
+      configs,
+    },
+  ]);
+  const target = new RestoreTarget(client, 'jobs', 'mine');
+  const first = {
+    fromOffset: 0,
+    logStartOffset: FAR + 1,
+    records: Buffer.concat([batchOf([null, null], { baseOffset: FAR }), job(FAR + 7, inTransaction(FAR))]),
+  };
+  expect(await target.send(0, first)).toMatchObject({ endOffset: FAR + 8 });
+  expect(await target.send(1, { fromOffset: 0, logStartOffset: FAR })).toMatchObject({ endOffset: FAR });
+  const lowWatermarks = () =>
+    Promise.all([0, 1].map(async each => (await target.send(each, {})).lowWatermark));
+  await expect.poll(lowWatermarks).toEqual([FAR + 1, FAR]);
+  await leader!.server.stop();
+
+  // A late request changes neither the records nor the start.
+  expect(await target.send(0, { ...first, logStartOffset: FAR + 8 })).toMatchObject({ endOffset: FAR + 8 });
+  expect(await target.send(0, { fromOffset: FAR + 8 })).toMatchObject({
+    lowWatermark: FAR + 1,
+    openTransactions: [{ producerId: FAR, producerEpoch: 3 }],
+  });
+  expect(await target.send(1, {})).toMatchObject({ endOffset: FAR, lowWatermark: FAR });
+});
+
 const at = (offset: number, replacedOffset = -1) => [{ topic: 'jobs', partition: 0, offset, replacedOffset }];
 
 test('a late commit of a restore undoes no other commit, even where the topic still has its mark', async () => {
@@ -83,7 +182,7 @@ test('a late commit of a restore undoes no other commit, even where the topic st
 test('a late share reset of a restore undoes no other reset, even where the topic still has its mark', async () => {
   const { run, client, services, target } = await start({});
   await run(`topic create jobs ${MARKED}`);
-  await target.send(0, { records: batchOf([Buffer.from('job')]) });
+  await target.send(0, { fromOffset: 0, records: batchOf([Buffer.from('job')]) });
   const topicId = services.metadata().topics.topic('jobs')!.id;
   const state = { groupId: 'workers', topics: [{ topicId, partitions: [{ partition: 0, leaderEpoch: 0 }] }] };
   const offset = async () =>
@@ -126,7 +225,7 @@ test('a request that waits for its coordinator writes no share state after the t
   await coordinator!.server.stop();
 
   const late = target
-    .send(0, { records: batchOf([Buffer.from('job')]), groupId: 'workers', startOffset: 1 })
+    .send(0, { fromOffset: 0, records: batchOf([Buffer.from('job')]), groupId: 'workers', startOffset: 1 })
     .catch(String);
   const log = replicaManager.partitionOrThrow({ topic: 'jobs', partition: 0 }).leaderLog();
   await expect.poll(() => log.highWatermark).toBe(1);
@@ -153,7 +252,7 @@ test('a broker changes no group for a restore while it cannot know whether the t
     { name: 'jobs', assignment: [[2]], configs: new Map([['backup.restore.in.progress', 'mine']]) },
   ]);
   const target = new RestoreTarget(writer!, 'jobs', 'mine');
-  await target.send(0, { records: batchOf([Buffer.from('job')]) });
+  await target.send(0, { fromOffset: 0, records: batchOf([Buffer.from('job')]) });
   await commitOffsets(committer!, 'billing', at(0));
   await setShareOffsets(client!, 'workers', at(0));
   const topicId = services.metadata().topics.topic('jobs')!.id;

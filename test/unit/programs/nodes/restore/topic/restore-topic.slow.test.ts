@@ -10,7 +10,7 @@ import {
   isOwn,
 } from '../../../../../../src/common/client/admin/configs.ts';
 import { deleteRecords } from '../../../../../../src/common/client/admin/delete-records.ts';
-import { listTopics } from '../../../../../../src/common/client/admin/topics.ts';
+import { createTopics, listTopics } from '../../../../../../src/common/client/admin/topics.ts';
 import type { ClusterClient } from '../../../../../../src/common/client/cluster/cluster-client.ts';
 import {
   commitOffsets,
@@ -35,8 +35,7 @@ import {
   AcknowledgeType,
 } from '../../../../../../src/common/client/consumer/share-consumer.ts';
 import { Errors } from '../../../../../../src/common/protocol/errors.ts';
-import { RecordBatch } from '../../../../../../src/common/record/record-batch.ts';
-import { batchRuns } from '../../../../../../src/programs/nodes/restore/topic/batch-runs.ts';
+import { batchesOf } from '../../../../../../src/common/record/record-batch.ts';
 import { RestoreTarget } from '../../../../../../src/programs/nodes/restore/topic/restore-target.ts';
 import { fetchBatch } from '../../../../../../src/programs/nodes/restore/rehearsal/fetch-batch.ts';
 import { batchOf } from '../../../../../support/schema-records.ts';
@@ -86,6 +85,19 @@ async function contentOf(topic: string) {
     timestamp,
     headers: headers.map(each => `${each.key}=${each.value}`),
   }));
+}
+
+/** The base offsets of the batches in partition 0 of a running topic. An `m` marks a marker, an `e` an empty batch. */
+function layoutOf(topic: string): string {
+  return filesIn(join(site.root, 'data'))
+    .filter(path => path.includes(`/${topic}-0/`) && path.endsWith('.log'))
+    .sort()
+    .flatMap(path => [...batchesOf(readFileSync(path))])
+    .map(
+      ({ baseOffset, isControlBatch, count }) =>
+        `${baseOffset}${isControlBatch ? 'm' : count === 0 ? 'e' : ''}`,
+    )
+    .join(' ');
 }
 
 const keysIn = async (topic: string) => (await contentOf(topic)).map(({ key }) => key);
@@ -176,11 +188,13 @@ test('a deleted topic comes back with its committed records, its settings and th
     { partition: 0, offset: 3, metadata: 'note' },
     { partition: 1, offset: 2 },
   ]);
-  expect(stdout).toMatch(/0 +1 +9 +4\n *1 +0 +2 +2/);
+  expect(stdout).toMatch(/0 +1 +10 +6\n *1 +0 +2 +2/);
+  // The log has the original's markers, and one that aborts the open transaction.
+  expect(layoutOf('orders')).toBe('0 3 4m 5 6m 7 8 9m');
   expect(await settingsOf('orders')).toEqual(original);
 });
 
-test('kafkajs gets past the unused offsets of that topic, also with one batch in each response', async () => {
+test('kafkajs gets past the aborted transactions of that topic, also with one batch in each response', async () => {
   const consumer = kafka().consumer({ groupId: 'small', maxBytesPerPartition: 1, maxWaitTimeInMs: 50 });
   const keys: string[] = [];
   await consumer.subscribe({ topic: 'orders', fromBeginning: true });
@@ -321,7 +335,7 @@ test('an incomplete topic is closed and not backed up, and the next run continue
   expect((await whyLag(client, 'waiting', 0, String)).answers[0]).toContain('the restore of its topic');
 
   expect(await succeed('topic restore big server.properties --as half')).toContain(
-    '3, continued at offset 2',
+    '4, continued at offset 1',
   );
   expect(await contentOf('half')).toEqual(before);
   expect(await points()).not.toContain('pinned');
@@ -331,42 +345,56 @@ test('an incomplete topic is closed and not backed up, and the next run continue
 test('a broker installs batches only at the log end, and only for the restore that has created the topic', async () => {
   await succeed('topic create far -c backup.restore.in.progress=mine');
   const target = new RestoreTarget(client, 'far', 'mine');
-  const at = (baseOffset: number, options = {}) => batchOf([Buffer.from('v')], { baseOffset, ...options });
-  const invalid = [
-    Buffer.concat([at(0), at(2)]),
-    at(0).subarray(0, 65),
-    at(0, { producerId: 1, producerEpoch: 0, baseSequence: 0, isTransactional: true }),
-  ];
-  for (const records of invalid) await expect(target.send(0, { records })).rejects.toThrow('INVALID_RECORD');
+  const at = (baseOffset: number) => batchOf([Buffer.from('v')], { baseOffset });
   await expect(new RestoreTarget(client, 'far', 'other').send(0, { records: at(0) })).rejects.toThrow(
     'another command',
   );
   await expect(endTopicRestore(client, 'far', 'other', false)).rejects.toThrow('INVALID_CONFIG');
-  expect(await target.send(0, { records: at(1) })).toMatchObject({ endOffset: 0 });
+  expect(await target.send(0, { fromOffset: 1, records: at(1) })).toMatchObject({ endOffset: 0 });
 
   const start = 5_000_000_000;
-  async function* backedUp() {
-    yield new RecordBatch(at(start));
-  }
-  for await (const batches of batchRuns(backedUp(), 0, start + 3)) {
-    const request = { records: Buffer.concat(batches.map(({ bytes }) => bytes)), logStartOffset: start };
-    for (const each of [request, request])
-      expect((await target.send(0, each)).endOffset).toBe(batches.at(-1)!.nextOffset);
-  }
+  const request = {
+    fromOffset: 0,
+    logStartOffset: start,
+    records: Buffer.concat([at(start), at(start + 2)]),
+  };
+  for (const each of [request, request]) expect((await target.send(0, each)).endOffset).toBe(start + 3);
   await endTopicRestore(client, 'far', 'mine', false);
   await send('far', ['new']);
   for (const mark of ['mine', ''])
-    await expect(new RestoreTarget(client, 'far', mark).send(0, { records: at(start + 4) })).rejects.toThrow(
-      'is complete',
-    );
+    await expect(
+      new RestoreTarget(client, 'far', mark).send(0, { fromOffset: start + 4, records: at(start + 4) }),
+    ).rejects.toThrow('is complete');
   await remove('far');
   await succeed('topic restore far server.properties');
+  expect(layoutOf('far')).toBe(`${start} ${start + 2} ${start + 3}`);
   const offsets: number[] = [];
   const consumer = kafka().consumer({ groupId: 'far', maxWaitTimeInMs: 50 });
   await consumer.subscribe({ topic: 'far', fromBeginning: true });
   await consumer.run({ eachMessage: async ({ message }) => void offsets.push(Number(message.offset)) });
-  await expect.poll(() => offsets).toEqual([start, start + 3]);
+  await expect.poll(() => offsets).toEqual([start, start + 2, start + 3]);
   await consumer.disconnect();
+});
+
+test('a topic whose records were all deleted comes back empty, at its old end', async () => {
+  await succeed('topic create drained');
+  await send('drained', ['a', 'b']);
+  await deleteRecords(client, [{ topic: 'drained', partition: 0, offset: 2 }]);
+  await client.pause(CLOCK_SKEW_MS);
+  await awaitBackup(store, [1]);
+  await remove('drained');
+  expect(await succeed('topic restore drained server.properties')).toMatch(/0 +2 +2 +0/);
+  await send('drained', ['c']);
+  expect(layoutOf('drained')).toBe('2');
+});
+
+test('a restore that an earlier release has begun is not continued', async () => {
+  const mark = JSON.stringify({ topic: 'prices', backup: await backupNameOf(client), skipsDamaged: false });
+  await createTopics(client, [{ name: 'begun', configs: new Map([['backup.restore.in.progress', mark]]) }]);
+  const { stderr } = await restore('prices', '--as begun');
+  expect(stderr).toContain('begun by another version');
+  await succeed(/'odradek (topic delete .*)'/.exec(stderr)![1]!);
+  await succeed('topic restore prices server.properties --as begun');
 });
 
 test('records that are older than the retention stay until the printed command is run', async () => {
