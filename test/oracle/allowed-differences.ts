@@ -62,6 +62,16 @@ export const ALLOWED_DIFFERENCES: readonly AllowedDifference[] = [
     field: '*',
     reason: 'An unknown operation is an INVALID_REQUEST; Apache Kafka says UNKNOWN_SERVER_ERROR.',
   },
+  ...['CreateTopics', 'DeleteTopics', 'CreatePartitions', 'ElectLeaders', 'AlterPartitionReassignments'].map(
+    api => ({
+      api,
+      case: 'a timeout of 0 or less',
+      field: '*',
+      reason:
+        "Apache Kafka's controller answers REQUEST_TIMED_OUT. We do the work and answer with its result, because " +
+        'kafka-go sends 0 if the program sets no deadline.',
+    }),
+  ),
   {
     api: 'CreatePartitions',
     field: 'errorMessage',

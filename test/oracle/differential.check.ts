@@ -16,6 +16,7 @@ import { groupCases } from './cases/group-cases.ts';
 import { loggerCases } from './cases/logger-cases.ts';
 import { quotaCases } from './cases/quota-cases.ts';
 import { refusalCases } from './cases/refusal-cases.ts';
+import { timeoutCases } from './cases/timeout-cases.ts';
 import { topicCases } from './cases/topic-cases.ts';
 import { transactionCases } from './cases/transaction-cases.ts';
 import { transactionLogCases } from './cases/transaction-log-cases.ts';
@@ -154,6 +155,7 @@ const cases = [
   ...transactionCases,
   ...transactionLogCases,
   ...refusalCases,
+  ...timeoutCases,
 ];
 
 describe.each(cases.map((spec, index) => ({ spec, index, title: `${apiName(spec)}: ${spec.name}` })))(

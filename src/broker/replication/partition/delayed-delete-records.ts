@@ -31,6 +31,9 @@ export interface DeleteRecordsOptions {
   readonly persist: (logDirs: ReadonlySet<string>) => Promise<void>;
 }
 
+/** The least time for the work on this broker. A request's own timeout is meant for the other replicas, and may be 0. */
+const LOCAL_WORK_MS = 5_000;
+
 /** The new log start offsets, by entry index. */
 type Deletions = Map<number, { partition: Partition; offset: Offset }>;
 
@@ -44,7 +47,10 @@ export class DelayedDeleteRecords {
   private readonly onComplete: DeleteRecordsCallback;
   /** The timeout handlers of the entries without a result, by entry index. */
   private readonly cancels = new Map<number, () => void>();
-  private readonly timer: Timer;
+  private readonly timers: readonly Timer[];
+  /** The running checkpoints and searches that the answer waits for even after the timeout. */
+  private localWork = 0;
+  private isDue = false;
 
   /** `onComplete` gets a result for each entry, in their order. */
   constructor(
@@ -55,7 +61,14 @@ export class DelayedDeleteRecords {
     this.options = options;
     this.onComplete = onComplete;
     this.results = entries.map(() => ({ errorCode: Errors.NONE, lowWatermark: -1 }));
-    this.timer = options.timers.after(Math.max(0, options.timeoutMs), () => this.expire());
+    const { timers, timeoutMs } = options;
+    this.timers = [
+      timers.after(Math.max(0, timeoutMs), () => {
+        this.isDue = true;
+        this.answerIfDone();
+      }),
+      timers.after(Math.max(LOCAL_WORK_MS, timeoutMs), () => this.answer()),
+    ];
     this.run(entries);
   }
 
@@ -67,12 +80,18 @@ export class DelayedDeleteRecords {
         const deletion = { partition: this.partitionOf(entry), offset: entry.offset };
         const search = deletion.partition.leaderLog().local.readLimit?.refresh();
         this.cancels.set(index, () => this.onTimeout(index, deletion.partition));
-        // After the timeout nothing is deleted: the offset -1 would take records that became due since.
+        // A search may need the tier, so it is held to the timeout of a request that has one.
+        const work = this.options.timeoutMs > 0 ? 0 : 1;
+        // After the answer nothing is deleted: the offset -1 would take records that became due since.
         const deleteLater = (): void => {
+          this.localWork -= work;
           if (this.cancels.has(index)) this.delete(new Map([[index, deletion]]));
         };
         if (search === undefined) atOnce.set(index, deletion);
-        else void search.then(deleteLater, deleteLater);
+        else {
+          this.localWork += work;
+          void search.then(deleteLater, deleteLater);
+        }
       } catch (error) {
         this.fail(index, error);
       }
@@ -106,7 +125,9 @@ export class DelayedDeleteRecords {
     const manifests = [...deleted.values()]
       .filter(({ partition }) => partition.partitionState.isr.length === 1)
       .map(({ partition }) => partition.log?.local.manifest.recordStart());
+    this.localWork++;
     void Promise.all([this.options.persist(logDirs), ...manifests]).then(() => {
+      this.localWork--;
       if (this.cancels.size === 0) return;
       for (const [index, { partition, offset }] of deleted) this.wait(index, partition, offset);
       this.answerIfDone();
@@ -159,12 +180,12 @@ export class DelayedDeleteRecords {
   }
 
   private answerIfDone(): void {
-    if (this.cancels.size > 0) return;
-    this.timer.cancel();
-    this.onComplete(this.results);
+    if (this.cancels.size === 0 || (this.isDue && this.localWork === 0)) this.answer();
   }
 
-  private expire(): void {
+  /** The entries without a result get REQUEST_TIMED_OUT. */
+  private answer(): void {
+    for (const timer of this.timers) timer.cancel();
     for (const cancel of this.cancels.values()) cancel();
     this.cancels.clear();
     this.onComplete(this.results);

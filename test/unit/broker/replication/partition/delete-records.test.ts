@@ -3,6 +3,7 @@ import { checkpointEntries } from '../../../../support/log-directory-files.ts';
 import type { Offset } from '../../../../../src/common/base/int64.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import type { DeleteRecordsResult } from '../../../../../src/broker/replication/partition/delayed-delete-records.ts';
+import { sleep } from '../../../../../src/common/runtime/waits.ts';
 import { batch, type TestBroker, TestCluster, TOPIC } from '../replication-fixture.ts';
 
 const START_OFFSETS = '/data/log-start-offset-checkpoint';
@@ -52,6 +53,30 @@ describe('DeleteRecords', () => {
     await cluster.clock.pass(2_000);
     expect(outcome.result).toEqual({ errorCode: Errors.NONE, lowWatermark: 4 });
   });
+
+  it.each([0, -1])(
+    'with a timeout of %i waits for its own disk, and for no other replica',
+    async timeoutMs => {
+      for (const [replicas, result] of [
+        [[1], { errorCode: Errors.NONE, lowWatermark: 4 }],
+        [[1, 2], { errorCode: Errors.REQUEST_TIMED_OUT, lowWatermark: 0 }],
+      ] as const) {
+        const cluster = await clusterOf([...replicas], 10);
+        const { logManager } = cluster.broker(1);
+        const checkpoint = logManager.checkpointStartOffsets.bind(logManager);
+        logManager.checkpointStartOffsets = async logDirs => {
+          await sleep(cluster.clock.timers, 20);
+          await checkpoint(logDirs);
+        };
+        cluster.isLinked = () => false;
+        const outcome = deleteRecords(cluster.broker(1), 4, { timeoutMs });
+        await cluster.clock.pass(10);
+        expect(outcome.result).toBeUndefined();
+        await cluster.clock.pass(20);
+        expect(outcome.result).toEqual(result);
+      }
+    },
+  );
 
   it('deletes all that is committed for -1, and nothing for an offset that is gone already', async () => {
     const cluster = await clusterOf([1], 10);
