@@ -20,8 +20,11 @@ export interface CheckingCodec extends CodecImplementation {
   decompressCommon(input: Buffer, maxOutputBytes: number, scratch?: Buffer): Buffer | undefined;
 }
 
-export function tooLarge(codec: string, maxOutputBytes: number): MalformedError {
-  return new MalformedError(`${codec}: the decompressed bytes would pass the limit of ${maxOutputBytes}`);
+/** The input may be valid, but it holds more than the caller's limit. */
+export class TooLargeError extends MalformedError {}
+
+export function tooLarge(codec: string, maxOutputBytes: number): TooLargeError {
+  return new TooLargeError(`${codec}: the decompressed bytes would pass the limit of ${maxOutputBytes}`);
 }
 
 export function corrupt(codec: string, what: unknown): MalformedError {

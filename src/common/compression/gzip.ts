@@ -13,6 +13,8 @@ const HEADER_BYTES = 10;
 const TRAILER_BYTES = 8;
 /** The shortest header and trailer with an empty block between them. */
 const SMALLEST_GZIP_BYTES = 20;
+/** Two bits of deflate stand for at most 258 bytes. */
+const RATIO_MAX = 1032;
 
 function outputChunkBytes(input: Buffer, maxOutputBytes: number): number {
   return Math.max(64, Math.min(input.length * 4, maxOutputBytes, 1 << 18));
@@ -23,8 +25,9 @@ const inflater = lazy(() => ReusedInflater.create());
 /** The size that the last four bytes declare for the last member. zlib's own limit catches a false value. */
 function declaredBytes(input: Buffer, maxOutputBytes: number): number {
   const declared = input.length >= SMALLEST_GZIP_BYTES ? input.readUInt32LE(input.length - 4) : 0;
-  if (declared > maxOutputBytes) throw tooLarge('gzip', maxOutputBytes);
-  return declared;
+  if (declared <= maxOutputBytes) return declared;
+  if (declared <= input.length * RATIO_MAX) throw tooLarge('gzip', maxOutputBytes);
+  throw corrupt('gzip', `${input.length} bytes declare ${declared}`);
 }
 
 function inflateInto(scratch: Buffer | undefined, input: Buffer, maxOutputBytes: number): Buffer | undefined {

@@ -1,4 +1,5 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
+import { TooLargeError } from '../../../common/compression/codec.ts';
 import { compress, prepareCodecs, withDecompressed } from '../../../common/compression/codecs.ts';
 import { CompressionType, isCompressionType } from '../../../common/compression/compression-type.ts';
 import { outputBound } from '../../../common/compression/output-bound.ts';
@@ -61,6 +62,8 @@ export interface ScannedBatch {
   readonly recompressed?: Recompression & { readonly records: Uint8Array };
   /** The reason why the records cannot be decompressed. */
   readonly problem?: string;
+  /** Set if the `problem` is their size. */
+  readonly isTooLarge?: boolean;
 }
 
 /** The results of finished scans, by the buffer that starts with the batch. */
@@ -139,7 +142,8 @@ export function scanBatch({
       return isCommon ? scanned : { ...scanned, isUncommon: true };
     });
   } catch (error) {
-    if (error instanceof MalformedError) return { plainBytes: 0, problem: error.message };
+    if (error instanceof MalformedError)
+      return { plainBytes: 0, problem: error.message, isTooLarge: error instanceof TooLargeError };
     throw error;
   }
 }

@@ -17,7 +17,14 @@ import { type RecordScan, scanRecords } from '../../../common/record/record-scan
 import { recompressed, renumbered, targetCompression, targetLevel } from './batch-rewriter.ts';
 import { validateMessageSet } from './message-set-validator.ts';
 import { scannedBatch } from './large-batches.ts';
-import { checkSize, corruptMessage, invalidRecord, RecordErrors } from './record-errors.ts';
+import {
+  checkSize,
+  corruptMessage,
+  invalidRecord,
+  RecordErrors,
+  recordsError,
+  unreadableRecords,
+} from './record-errors.ts';
 import {
   ValidatedAppend,
   type ValidationContext,
@@ -100,10 +107,11 @@ function batchAt(records: Buffer, position: number): RecordBatch | undefined {
  *
  *     INVALID_RECORD       several batches or a wrong base offset in a client's append, offsets and count that do not
  *                          fit, control records from a client, a producer id without sequence, transactional without
- *                          producer id, records that are malformed or cannot be decompressed within the limit,
+ *                          producer id, records that are malformed,
  *                          (per record) no key in a compacted topic
  *     CORRUPT_MESSAGE      lengths, magic or checksum of a batch are wrong
- *     MESSAGE_TOO_LARGE    a batch is larger than `max.message.bytes`, before or after it was rewritten
+ *     MESSAGE_TOO_LARGE    a batch is larger than `max.message.bytes`, before or after it was rewritten, or its
+ *                          decompressed records exceed the limit
  *     INVALID_TIMESTAMP    (per record) too far from the clock, or a producer that sets LogAppendTime
  */
 export function validateAndAssignOffsets(records: Buffer, context: ValidationContext): ValidationResult {
@@ -197,7 +205,7 @@ function validateBatch(batch: RecordBatch, append: ValidatedAppend): Buffer | un
   const target = targetCompression(config, compressionType, batch.isControlBatch);
   const mayBeScanned = batch.position === 0 && (batch.isCompressed || target !== compressionType);
   const scanned = mayBeScanned ? scannedBatch(batch.buffer) : undefined;
-  if (scanned?.problem !== undefined) throw invalidRecord(scanned.problem);
+  if (scanned?.problem !== undefined) throw unreadableRecords(scanned.problem, scanned.isTooLarge === true);
   if (scanned?.scan !== undefined && scanned.plainBytes <= maxRecordBytes(batch, config)) {
     const look = lookAtScan(batch, scanned.scan, append);
     const keepsCodec = target === compressionType;
@@ -222,7 +230,7 @@ function validateBatch(batch: RecordBatch, append: ValidatedAppend): Buffer | un
       validateRecords(batch, plainRecords, append, target, isCommon),
     );
   } catch (error) {
-    throw error instanceof MalformedError ? invalidRecord(error.message) : error;
+    throw recordsError(error);
   }
 }
 

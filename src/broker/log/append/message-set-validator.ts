@@ -1,4 +1,3 @@
-import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import type { Timestamp } from '../../../common/base/int64.ts';
 import { CompressionType } from '../../../common/compression/compression-type.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
@@ -7,7 +6,7 @@ import { NO_TIMESTAMP, TimestampType } from '../../../common/record/record.ts';
 import { HEADER_SIZE_UP_TO_MAGIC, MAGIC_POSITION, MAGIC_V2 } from '../../../common/record/record-batch.ts';
 import { RecordBatchBuilder } from '../../../common/record/record-batch-builder.ts';
 import { batchOptions, built, checkRewrittenCount, targetCompression } from './batch-rewriter.ts';
-import { checkSize, invalidRecord, RecordErrors } from './record-errors.ts';
+import { checkSize, invalidRecord, RecordErrors, recordsError } from './record-errors.ts';
 import type { ValidatedAppend, ValidationResult } from './validated-append.ts';
 
 /** Validates messages of format v0 or v1, and converts them to one v2 batch. */
@@ -34,7 +33,7 @@ export function validateMessageSet(records: Buffer, append: ValidatedAppend): Va
       errors.throwIfAny();
     }
   } catch (error) {
-    throw error instanceof MalformedError ? invalidRecord(error.message) : error;
+    throw recordsError(error);
   }
   const { count } = builder;
   const batch = built(builder, append);

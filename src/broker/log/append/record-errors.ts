@@ -1,5 +1,6 @@
 import { MalformedError } from '../../../common/base/bytes/byte-reader.ts';
 import { diff64, type Timestamp } from '../../../common/base/int64.ts';
+import { TooLargeError } from '../../../common/compression/codec.ts';
 import type { LogConfig } from '../../../common/config/topic/log-config.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import { NO_TIMESTAMP, TimestampType } from '../../../common/record/record.ts';
@@ -94,6 +95,22 @@ export class RecordErrors {
 
 export function invalidRecord(message: string): KafkaError {
   return new KafkaError(Errors.INVALID_RECORD, message);
+}
+
+/** The error for records that cannot be read. On MESSAGE_TOO_LARGE the Java producer splits its batch, and tries again. */
+export function unreadableRecords(problem: string, isTooLarge: boolean): KafkaError {
+  if (!isTooLarge) return invalidRecord(problem);
+  return new KafkaError(
+    Errors.MESSAGE_TOO_LARGE,
+    `${problem}: send smaller batches, or see batch.decompressed.max.bytes`,
+  );
+}
+
+/** Converts a {@link MalformedError} with {@link unreadableRecords}, and returns any other error unchanged. */
+export function recordsError(error: unknown): unknown {
+  return error instanceof MalformedError
+    ? unreadableRecords(error.message, error instanceof TooLargeError)
+    : error;
 }
 
 /** Converts a {@link MalformedError} to CORRUPT_MESSAGE, and returns any other error unchanged. */

@@ -19,7 +19,7 @@ import { type HighWatermarkCallback, PartitionWaits, type PartitionWatcher } fro
 import { type LowWatermarkCallback, LowWatermarkWaits } from './low-watermark-waits.ts';
 import { type FollowerFetch, Replica } from './replica.ts';
 import { TopicTraffic } from '../topic-traffic.ts';
-import { passGate, type WriteOptions } from './write-gate.ts';
+import { noteRefusal, passGate, type WriteOptions } from './write-gate.ts';
 
 /**
  * A replica of a partition on this broker: its role as the controller decided it, its log, what a leader knows of its
@@ -385,6 +385,7 @@ export class Partition implements LogOffsetsListener {
     try {
       return log.appendAsLeader(records, this.current.leaderEpoch, gated);
     } catch (error) {
+      noteRefusal(log, records, options, error);
       throw log.stopIfBroken(error) ? this.offlineError : error;
     }
   }

@@ -62,6 +62,14 @@ export class RefusedBatches {
     }
   }
 
+  /** For a batch that is new to the log, and whose records its producer may send again in smaller batches. */
+  onSplit(partition: TopicPartition, topicId: Uuid | undefined, batch: RecordBatch): void {
+    const key = keyOf(partition, batch);
+    const sequence = batch.baseSequence;
+    if (sequence <= (this.refusals.get(key)?.sequence ?? Infinity))
+      this.note(key, { sequence, asFirst: { topicId, atMs: this.clock.monotonicMs() } });
+  }
+
   /** For a batch whose producer epoch is new to the log. Throws if it is out of turn, or if `admit` refuses it. */
   admitFirst(
     partition: TopicPartition,

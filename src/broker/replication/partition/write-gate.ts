@@ -1,10 +1,11 @@
-import type { RecordBatch } from '../../../common/record/record-batch.ts';
+import { RecordBatch } from '../../../common/record/record-batch.ts';
 import type { RefusedBatches } from './refused-batches.ts';
+import { codecOfBatch } from '../../log/append/large-batches.ts';
 import { topicPartitionKey } from '../../log/format/topic-partition.ts';
 import type { AppendOptions, UnifiedLog } from '../../log/unified-log.ts';
 import { mayUseReserve } from '../../metadata/topic-name.ts';
 import { BEING_RESTORED, isRestoring } from '../../log-features/restore/restoring-log.ts';
-import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
+import { Errors, errorCodeOf, KafkaError } from '../../../common/protocol/errors.ts';
 
 /** The options of an append that passes the gate. Here `admit` is only the verdict on the records' schemas. */
 export interface WriteOptions extends AppendOptions {
@@ -46,6 +47,23 @@ export function passGate(log: UnifiedLog, options: WriteOptions): AppendOptions 
     else check();
   };
   return { origin, verificationGuard, admit };
+}
+
+/**
+ * Call it when the log has refused `records`. The Java producer only estimates the size of a compressed batch, and splits
+ * one that is too large. If that is its first batch here, the next one in flight must not overtake the parts.
+ */
+export function noteRefusal(
+  log: UnifiedLog,
+  records: Buffer,
+  { refusedBatches }: WriteOptions,
+  error: unknown,
+): void {
+  if (errorCodeOf(error) !== Errors.MESSAGE_TOO_LARGE || !codecOfBatch(records)) return;
+  const batch = new RecordBatch(records);
+  const known = log.producerState.activeProducers.get(batch.producerId);
+  if (batch.hasProducerId && batch.count > 1 && known?.producerEpoch !== batch.producerEpoch)
+    refusedBatches?.onSplit(log.topicPartition, log.topicId, batch);
 }
 
 /** Whether the records of a client, or of a leader, must wait for disk space. */

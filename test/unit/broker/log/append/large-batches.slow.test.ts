@@ -7,6 +7,7 @@ import {
   scanLargeBatch,
 } from '../../../../../src/broker/log/append/large-batches.ts';
 import { validateAndAssignOffsets } from '../../../../../src/broker/log/append/log-validator.ts';
+import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
 import { RecordBatch } from '../../../../../src/common/record/record-batch.ts';
 import { ManualRuntime, NOW_MS } from '../../../../support/manual-runtime.ts';
@@ -77,12 +78,20 @@ describe('a compressed batch', () => {
     expect([...RecordBatch.at(stored, 0)!.records()]).toHaveLength(10);
   });
 
-  test('above the limit is refused with the limit in the message', async () => {
-    const { executor } = new ManualRuntime();
-    const records = batch(CompressionType.ZSTD, 7 * MIB, 3);
-    await scanLargeBatch(executor, records, 16 * MIB);
-    expect(() => validate(records)).toThrow(String(16 * MIB));
-  });
+  test.each(CODECS)(
+    'of codec %i above the limit is too large, with the limit in the message',
+    async codec => {
+      const { executor } = new ManualRuntime();
+      const records = batch(codec, 7 * MIB, 3);
+      await scanLargeBatch(executor, records, 16 * MIB);
+      expect(() => validate(records)).toThrow(
+        expect.objectContaining({
+          code: Errors.MESSAGE_TOO_LARGE,
+          message: expect.stringContaining(String(16 * MIB)),
+        }),
+      );
+    },
+  );
 
   test('that is damaged is left to the validator', () => {
     const records = batch(CompressionType.ZSTD, 6 * MIB);

@@ -243,7 +243,7 @@ describe('an append is refused', () => {
       const bomb = batchOf({ compression }, [{ ...RECORDS[0]!, value: Buffer.alloc(3_000_000) }]);
       expect(bomb.length).toBeLessThan(200_000);
       const context = contextWith({}, { maxDecompressedBytes: 1_000_000 });
-      expect(codeOf(() => validateAndAssignOffsets(bomb, context))).toBe('INVALID_RECORD');
+      expect(codeOf(() => validateAndAssignOffsets(bomb, context))).toBe('MESSAGE_TOO_LARGE');
       expect(codeOf(() => validateAndAssignOffsets(bomb, contextWith()))).toBe('NONE');
     });
 

@@ -1,5 +1,8 @@
+import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { RefusedBatches } from '../../../../../src/broker/replication/partition/refused-batches.ts';
+import { CompressionType } from '../../../../../src/common/compression/compression-type.ts';
+import { RecordBatchBuilder } from '../../../../../src/common/record/record-batch-builder.ts';
 import { Errors } from '../../../../../src/common/protocol/errors.ts';
 import { batch, TestCluster, TOPIC } from '../replication-fixture.ts';
 
@@ -7,11 +10,11 @@ import { batch, TestCluster, TOPIC } from '../replication-fixture.ts';
 function connect(cluster: TestCluster, isTransactional = false) {
   const events: (number | 'closed')[] = [];
   const refusedBatches = new RefusedBatches(cluster.clock.clock, () => events.push('closed'));
-  const send = (baseSequence: number, partitions = [0]) => {
+  const send = (baseSequence: number, partitions = [0], records?: Buffer) => {
     const header = { producerId: 5, producerEpoch: 0, baseSequence };
     const entries = partitions.map(partition => ({
       topicPartition: { topic: TOPIC, partition },
-      records: batch(1, 10_000, { ...header, isTransactional }),
+      records: records ?? batch(1, 10_000, { ...header, isTransactional }),
       batch: isTransactional ? header : undefined,
     }));
     const options = { transactionalId: 'pay', operation: 'defaultError', refusedBatches } as const;
@@ -63,6 +66,23 @@ describe("no batch overtakes a producer's first one", () => {
     await cluster.elect(1, [1]);
     await send(1);
     expect(events).toEqual([...responses, ...CLOSED]);
+  });
+
+  it('that is too large, and that its producer splits', async () => {
+    const cluster = new TestCluster([1], { logConfig: { maxMessageBytes: 15_000 } });
+    await cluster.start({});
+    const { events, send } = connect(cluster);
+    const builder = new RecordBatchBuilder({
+      producerId: 5,
+      producerEpoch: 0,
+      baseSequence: 0,
+      compression: CompressionType.GZIP,
+    });
+    for (const value of [randomBytes(10_000), randomBytes(10_000)])
+      builder.append({ timestamp: 0, key: null, value });
+    await send(0, [0], builder.build());
+    for (const sequence of [2, 0, 1, 2]) await send(sequence);
+    expect(events).toEqual([Errors.MESSAGE_TOO_LARGE, Errors.OUT_OF_ORDER_SEQUENCE_NUMBER, 0, 0, 0]);
   });
 
   it('that was to begin a transaction on a follower', async () => {
