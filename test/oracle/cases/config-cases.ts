@@ -1,4 +1,8 @@
 import {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+} from '../../../src/common/protocol/messages/19-create-topics.ts';
+import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
 } from '../../../src/common/protocol/messages/32-describe-configs.ts';
@@ -24,6 +28,7 @@ const DELETE = 1;
 const APPEND = 2;
 const SUBTRACT = 3;
 const DESCRIBE_VERSION = 4;
+const CREATE_VERSION = 5;
 
 type Resource = readonly [type: number, name: string];
 type Change = readonly [key: string, operation: number, value: string | null];
@@ -134,7 +139,96 @@ const ASKED: readonly (readonly [key: string, value: string])[] = [
 const ONE: Resource = [BROKER, '1'];
 const ALL: Resource = [BROKER, ''];
 
+/** Values as people write them, which Apache Kafka describes with other texts. */
+const UNUSUAL: readonly (readonly [Resource[0], Record<string, string>])[] = [
+  [
+    TOPIC,
+    {
+      preallocate: 'True',
+      'min.cleanable.dirty.ratio': '0.50',
+      'cleanup.policy': 'delete, compact',
+      'retention.ms': '+09223372036854775807',
+      'segment.index.bytes': ' 01000 ',
+      'compression.type': ' gzip ',
+      'leader.replication.throttled.replicas': '0:1 , 1:1',
+    },
+  ],
+  [TOPIC, { 'min.cleanable.dirty.ratio': '1', 'cleanup.policy': ' ' }],
+  [TOPIC, { 'min.cleanable.dirty.ratio': '.00001', 'cleanup.policy': 'delete,delete' }],
+  [
+    BROKER,
+    {
+      'log.preallocate': 'FALSE',
+      'log.cleaner.min.cleanable.ratio': '0.250',
+      'log.cleaner.io.max.bytes.per.second': '123456789',
+      'log.cleanup.policy': 'delete , compact',
+      'log.retention.ms': '+0604800000',
+      'compression.type': ' producer',
+      'leader.replication.throttled.rate': '+01000000',
+    },
+  ],
+  [
+    GROUP,
+    {
+      'consumer.session.timeout.ms': '+050000',
+      'share.renew.acknowledge.enable': 'False',
+      'share.isolation.level': ' read_committed ',
+      'streams.rack.aware.assignment.tags': 'a , b',
+    },
+  ],
+  [CLIENT_METRICS, { 'interval.ms': '+02000', metrics: 'a. , b.' }],
+];
+
+/** The keys of a topic that the broker's unusual values apply to. */
+const INHERITED = [
+  'preallocate',
+  'min.cleanable.dirty.ratio',
+  'cleanup.policy',
+  'retention.ms',
+  'compression.type',
+];
+
+/** Creates a topic, and keeps the values of `keys` in the answer. */
+function create(
+  session: Session,
+  step: string,
+  name: string,
+  values: Record<string, string>,
+  keys: string[],
+) {
+  const configs = Object.entries(values).map(([name, value]) => ({ name, value }));
+  const body = { topics: [{ name, numPartitions: 1, replicationFactor: 1, configs }] };
+  return session.send(step, CreateTopicsRequest, CreateTopicsResponse, body, {
+    version: CREATE_VERSION,
+    keep: ({ topics }) => topics[0]!.configs?.filter(each => keys.includes(each.name)),
+  });
+}
+
 export const configCases: readonly DifferentialCase[] = [
+  {
+    api: IncrementalAlterConfigsRequest,
+    name: 'values that are written in an unusual way',
+    async run(session) {
+      for (const [slot, [type, values]] of UNUSUAL.entries()) {
+        const keys = Object.keys(values);
+        const own: Resource = [type, session.name(`r${slot}`)];
+        if (type === TOPIC) await create(session, `${slot}: created`, own[1], values, keys);
+        for (const resource of type === BROKER ? [ALL, ONE] : [own]) {
+          const step = `${slot} for '${resource[1]}'`;
+          await alter(session, step, [[resource, keys.map((key): Change => [key, SET, values[key]!])]]);
+          await describe(session, `${step}: described`, resource, keys);
+          if (type !== BROKER) continue;
+          const heir = session.name(`heir${resource[1]}`);
+          await create(session, `${step}: a new topic`, heir, {}, INHERITED);
+          await describe(session, `${step}: inherited`, [TOPIC, heir], INHERITED);
+          await alter(session, `${step}: deleted`, [
+            [resource, keys.map((key): Change => [key, DELETE, null])],
+          ]);
+        }
+      }
+      await untilPublished(session);
+    },
+  },
   {
     api: IncrementalAlterConfigsRequest,
     name: 'what a running broker may have',

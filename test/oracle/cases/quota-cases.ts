@@ -89,7 +89,38 @@ function produceTo(client: WireClient, version: number, named: object, records: 
 
 const PRODUCE_VERSION = 8;
 
+const QUOTA_KEYS = [
+  'request_percentage',
+  'consumer_byte_rate',
+  'controller_mutation_rate',
+  'producer_byte_rate',
+];
+
 export const quotaCases: readonly DifferentialCase[] = [
+  {
+    api: DescribeClientQuotasRequest,
+    name: 'the order of entities, of their parts and of their values',
+    async run(session) {
+      // With these names no two entities share a bucket, where the history of Apache Kafka's table would decide.
+      const user: Part = ['user', 'ordered'];
+      const entries = Array.from({ length: 15 }, (_, slot): [Part[], Op[]] => [
+        [user, ['client-id', String.fromCharCode(97 + slot)]],
+        QUOTA_KEYS.filter((_, bit) => ((slot + 1) >> bit) & 1).map(key => [key, PLENTY]),
+      ]);
+      for (const count of [2, 3, 5, 15]) {
+        await alter(session, `set ${count}`, entries.slice(0, count));
+        await untilPublished(session);
+        for (const components of [[{ entityType: 'user', matchType: EXACT, match: user[1] }], []]) {
+          const [step, body] = [`${count} by ${components.length} components`, { components, strict: false }];
+          await session.send(step, DescribeClientQuotasRequest, DescribeClientQuotasResponse, body, {
+            keep: answer => JSON.stringify(answer.entries),
+          });
+        }
+      }
+      const removals = entries.map(([entity, ops]) => [entity, ops.map(([key]): Op => [key, null])] as const);
+      await alter(session, 'remove', removals);
+    },
+  },
   {
     api: AlterClientQuotasRequest,
     name: 'quotas are set, changed and removed',

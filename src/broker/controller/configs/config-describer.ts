@@ -8,6 +8,7 @@ import {
 import { brokerKey, runningBrokerKey } from '../../../common/config/dynamic/dynamic-broker-keys.ts';
 import type { ConfigSource, KafkaConfig } from '../../../common/config/kafka-config.ts';
 import type { KeyDefinition, KeyType } from '../../../common/config/keys/key-definition.ts';
+import { normalText } from '../../../common/config/values/normal-text.ts';
 import { NOT_APPLIED_NOTE } from '../../../common/config/values/stored-value.ts';
 import { whyNoTier } from '../../../common/config/tier/tier-config.ts';
 import {
@@ -70,23 +71,27 @@ export interface DescribedConfig {
   readonly synonyms: readonly DescribedSynonym[];
 }
 
-/** All keys of a topic with `own` values. `broker` gives the rest. */
+/** All keys of a topic with `own` values. `broker` gives the rest. CreateTopics shows values `asWritten`, as in Kafka. */
 export function describeTopicConfigs(
   broker: KafkaConfig,
   own: ReadonlyMap<string, string>,
+  { asWritten = false } = {},
 ): DescribedConfig[] {
+  const shown: typeof normal = asWritten ? (_, text) => text : normal;
   const described: DescribedConfig[] = [];
   for (const key of TOPIC_KEYS.values()) {
     // Tools copy the described keys to other clusters, and Apache Kafka refuses a key that it does not know.
     if ((key.internal || OWN_TOPIC_KEY_NAMES.has(key.name)) && !own.has(key.name)) continue;
     const inherited = key.inherits === undefined ? [] : brokerSynonyms(broker, key.inherits.name);
-    const value = own.get(key.name);
+    const value = shown(key, own.get(key.name));
     const synonyms =
       value === undefined
         ? inherited
         : [{ name: key.name, value, source: ConfigSourceCode.DYNAMIC_TOPIC_CONFIG }, ...inherited];
     const implied = key.name === 'message.timestamp.type' && delayOf(own) > 0 ? 'LogAppendTime' : undefined;
-    described.push(entry(key, value ?? implied ?? topicDefaultText(broker, key), synonyms, false));
+    described.push(
+      entry(key, value ?? implied ?? shown(key, topicDefaultText(broker, key)), synonyms, false),
+    );
   }
   const notes = new Map<string, string>();
   for (const [name, reason] of unreadableTopicKeys(broker, own))
@@ -121,7 +126,16 @@ export function describeBrokerConfigs(config: KafkaConfig): DescribedConfig[] {
     if (key?.internal && !config.unchecked.isSet(name)) continue;
     const synonyms = brokerSynonyms(config, name);
     if (key !== undefined) {
-      described.push(entry(key, shownText(config, name), synonyms, key.updateMode === 'read-only'));
+      const text = shownText(config, name);
+      // Kafka does not parse the keys that exist only while the cluster runs.
+      described.push(
+        entry(
+          key,
+          BROKER_KEYS.has(name) ? normal(key, text) : text,
+          synonyms,
+          key.updateMode === 'read-only',
+        ),
+      );
     } else if (recognizeBrokerKey(name).kind === 'listener') {
       const listenerKey = { ...runningBrokerKey(name)!, name };
       described.push(entry(listenerKey, config.unchecked.shownText(name), synonyms, false));
@@ -160,18 +174,18 @@ export function describeGroupConfigs(
     if (inherited.length === 0 && key.defaultText != null) {
       inherited.push({ name: key.name, value: key.defaultText, source: ConfigSourceCode.DEFAULT_CONFIG });
     }
-    const value = own.get(key.name);
+    const value = normal(key, own.get(key.name));
     const synonyms =
       value === undefined
         ? inherited
         : [{ name: key.name, value, source: ConfigSourceCode.GROUP_CONFIG }, ...inherited];
-    return entry(key, synonyms[0]?.value ?? null, synonyms, false);
+    return entry(key, normal(key, synonyms[0]?.value ?? null), synonyms, false);
   });
 }
 
 export function describeClientMetricsConfigs(own: ReadonlyMap<string, string>): DescribedConfig[] {
   return [...CLIENT_METRICS_KEYS.values()].map(key => {
-    const value = own.get(key.name);
+    const value = normal(key, own.get(key.name));
     const source = ConfigSourceCode.CLIENT_METRICS_CONFIG;
     const synonyms = value === undefined ? [] : [{ name: key.name, value, source }];
     return entry(key, value ?? key.defaultText ?? null, synonyms, false);
@@ -211,6 +225,11 @@ function shownText(config: KafkaConfig, name: string): string | null {
     (config.unchecked.source(name).kind === 'file' || config.unchecked.source(name).kind === 'override') &&
     brokerKeysOfOneThing(name).some(other => config.unchecked.source(other).kind.startsWith('dynamic'));
   return isHidden ? (brokerKey(name)?.defaultText ?? null) : config.unchecked.shownText(name);
+}
+
+/** As in Kafka, the values of a broker's keys among the synonyms, and those for all brokers, stay as they were written. */
+function normal<None extends null | undefined>(key: KeyDefinition, text: string | None): string | None {
+  return typeof text === 'string' ? normalText(key, text) : text;
 }
 
 function entry(

@@ -232,13 +232,15 @@ export class TopicControlManager {
       if (record.type === 'ConfigRecord' && record.data.value !== null)
         values.set(record.data.name, record.data.value);
     }
-    const configs = describeTopicConfigs(this.configs.brokerConfig(image), values).map(entry => ({
-      name: entry.name,
-      value: entry.value,
-      readOnly: entry.readOnly,
-      configSource: entry.source,
-      isSensitive: entry.isSensitive,
-    }));
+    const configs = describeTopicConfigs(this.configs.brokerConfig(image), values, { asWritten: true }).map(
+      entry => ({
+        name: entry.name,
+        value: entry.value,
+        readOnly: entry.readOnly,
+        configSource: entry.source,
+        isSensitive: entry.isSensitive,
+      }),
+    );
     const result: CreatableTopicResult = {
       name,
       topicId,

@@ -1,9 +1,9 @@
-import { ClientQuotaFilter } from '../../metadata/image/client-quota-filter.ts';
 import { Errors } from '../../../common/protocol/errors.ts';
 import {
   DescribeClientQuotasRequest,
   DescribeClientQuotasResponse,
 } from '../../../common/protocol/messages/48-describe-client-quotas.ts';
+import { describedQuotas } from './client-quota-order.ts';
 import { defineHandler } from './handler.ts';
 
 /** DescribeClientQuotas, 0 and 1 (flexible): the quotas of the entities that match, as the metadata has them. */
@@ -12,11 +12,7 @@ export const describeClientQuotas = defineHandler({
   response: DescribeClientQuotasResponse,
   authorize: ['DescribeConfigs Cluster'],
   handle(_context, request, broker) {
-    const selected = new ClientQuotaFilter(request).select(broker.metadata().clientQuotas);
-    const entries = Array.from(selected, ({ entity, quotas }) => ({
-      entity,
-      values: Array.from(quotas, ([key, value]) => ({ key, value })),
-    }));
+    const entries = describedQuotas(request, broker.metadata().clientQuotas);
     return { errorCode: Errors.NONE, errorMessage: '', entries };
   },
   failure: (_request, errorCode, errorMessage) => ({ errorCode, errorMessage, entries: null }),

@@ -142,6 +142,7 @@ export function topicDefaultText(broker: KafkaConfig, key: TopicKey): string | n
   for (const { key: name, factor } of fallbacks) {
     const text = broker.text(name);
     if (text === null) continue;
+    if (factor === 1) return text;
     const value = BigInt(text);
     return String(value < 0n ? value : value * BigInt(factor));
   }

@@ -2,7 +2,10 @@ import { describe, expect, test } from 'vitest';
 import type { KafkaConfig } from '../../../../../src/common/config/kafka-config.ts';
 import {
   ConfigSourceCode,
+  type DescribedConfig,
   describeBrokerConfigs,
+  describeClientMetricsConfigs,
+  describeGroupConfigs,
   describeTopicConfigs,
 } from '../../../../../src/broker/controller/configs/config-describer.ts';
 import { brokerConfig } from '../../../../support/broker-config.ts';
@@ -20,6 +23,55 @@ describe('the configuration of a broker', () => {
       isSensitive: false,
       synonyms: [{ value: '1000' }, { value: '5000' }],
     });
+  });
+});
+
+/** As Apache Kafka 4.4 shows them. */
+describe('values that are written in an unusual way', () => {
+  const textsOf = (described: DescribedConfig[], name: string) => {
+    const { value, synonyms } = described.find(each => each.name === name)!;
+    return [value, ...synonyms.map(each => each.value)];
+  };
+
+  test.each([
+    ['preallocate', 'True', 'true'],
+    ['min.cleanable.dirty.ratio', '0.50', '0.5'],
+    ['min.cleanable.dirty.ratio', '1', '1.0'],
+    ['min.cleanable.dirty.ratio', '.00001', '1.0E-5'],
+    ['cleanup.policy', 'delete, compact,delete', 'delete,compact'],
+    ['retention.ms', '+09223372036854775807', '9223372036854775807'],
+    ['compression.type', ' gzip ', 'gzip'],
+    ['retention.ms', 'a week', 'a week'],
+  ])(
+    '%s=%s of a topic is described as %s, but not in the answer to CreateTopics',
+    (name, written, normal) => {
+      const own = new Map([[name, written]]);
+      expect(textsOf(describeTopicConfigs(brokerConfig(), own), name).slice(0, 2)).toEqual([normal, normal]);
+      expect(textsOf(describeTopicConfigs(brokerConfig(), own, { asWritten: true }), name)[0]).toBe(written);
+    },
+  );
+
+  test("those of a broker stay as they are only among the synonyms, also of a topic's key", () => {
+    const rate = 'log.cleaner.io.max.bytes.per.second';
+    const config = brokerConfig(`log.preallocate=TRUE\n${rate}=123456789\n`);
+    expect(textsOf(describeBrokerConfigs(config), 'log.preallocate')).toEqual(['true', 'TRUE', 'false']);
+    expect(textsOf(describeBrokerConfigs(config), rate)[0]).toBe('1.23456789E8');
+    expect(textsOf(describeTopicConfigs(config, new Map()), 'preallocate')).toEqual([
+      'true',
+      'TRUE',
+      'false',
+    ]);
+  });
+
+  test('those of groups and of subscriptions to metrics are normalised too', () => {
+    const name = 'consumer.session.timeout.ms';
+    expect(textsOf(describeGroupConfigs(brokerConfig(), new Map([[name, '+050000']])), name)[0]).toBe(
+      '50000',
+    );
+    expect(textsOf(describeClientMetricsConfigs(new Map([['metrics', 'a. , b.']])), 'metrics')).toEqual([
+      'a.,b.',
+      'a.,b.',
+    ]);
   });
 });
 

@@ -57,6 +57,34 @@ describe('the APIs of quotas', () => {
     expect(refused).toMatchObject({ errorCode: 35, entries: null });
   });
 
+  it('show entities and values in the order of Apache Kafka 4.4', async () => {
+    const keys = [
+      'request_percentage',
+      'consumer_byte_rate',
+      'controller_mutation_rate',
+      'producer_byte_rate',
+    ];
+    const entries = [...'abcde'].map(entityName => ({
+      entity: [
+        { entityType: 'user', entityName: 'ordered' },
+        { entityType: 'client-id', entityName },
+      ],
+      ops: keys.map(key => ({ key, value: 5, remove: false })),
+    }));
+    await ask(alterClientQuotas, services, ALTER, 1, { entries, validateOnly: false });
+    const described = (await ask(describeClientQuotas, services, DESCRIBE, 1, {
+      components: [],
+      strict: false,
+    }))!.entries!;
+    expect(described.map(({ entity }) => entity[0]!.entityName).join('')).toBe('cadeb');
+    expect(described[0]!.values.map(({ key }) => key)).toEqual([
+      'producer_byte_rate',
+      'consumer_byte_rate',
+      'controller_mutation_rate',
+      'request_percentage',
+    ]);
+  });
+
   it.each([0, 1])('say of every entity that this is not the controller, at version %i', async version => {
     harness.quorum.elect(2);
     const entity = [{ entityType: 'user', entityName: 'u' }];
