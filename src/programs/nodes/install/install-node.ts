@@ -89,13 +89,15 @@ export async function installNode(
     needsRestart: isRunning && (hasNewConfiguration || hasNewUnit),
   });
   if (isWaiting) await succeed(admin, 'systemctl', 'stop', WAITING_UNIT);
-  if (!options.starts) return result('placed');
 
   // The waiting unit may have started the node before it was stopped.
-  if (!(await runs(admin, SERVICE))) {
+  const isStopped = !(await runs(admin, SERVICE));
+  if (isStopped) {
     // A service that fails again and again would take the directories between two tries.
     await succeed(admin, 'systemctl', 'stop', SERVICE);
     await handOverDirectories(installation);
+  }
+  if (isStopped && options.starts) {
     const obstacles = await formatIfDecided(installation, options);
     if (obstacles !== undefined) {
       await startWaitingUnit(admin, options);
@@ -106,6 +108,7 @@ export async function installNode(
     installation.changed(`started ${SERVICE}.service`);
   }
   await enableService(installation);
+  if (!options.starts) return result('placed');
   if (options.waitingLog !== undefined) return result('started');
   const missing = await awaitReadiness(installation, options.timeoutMs);
   return result(

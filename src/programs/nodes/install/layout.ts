@@ -12,3 +12,6 @@ export const INSTALLED_BUNDLE = `${KEY_DIRECTORY}/node.bundle`;
 export const DROP_IN = `/etc/systemd/system/${SERVICE}.service.d/install.conf`;
 
 export const PORTS = { clients: 9092, controllers: 9093, metrics: 9404 } as const;
+
+/** With this key a replaced controller takes the place of its predecessor among the voters. */
+export const AUTO_JOIN = 'controller.quorum.auto.join.enable';

@@ -9,14 +9,13 @@ import { withValues } from '../security/secured-configuration.ts';
 import { SecuredDirectory } from '../security/secured-directory.ts';
 import { type NewFile, writeNewFiles } from '../security/secured-files.ts';
 import { checkedConfiguration, hostsOf, secureNodes } from '../security/security-init.ts';
-import { PORTS, STATE_DIRECTORY } from './layout.ts';
+import { AUTO_JOIN, PORTS, STATE_DIRECTORY } from './layout.ts';
 import { writePrometheusFiles } from './prometheus-files.ts';
 
 const CONTROLLERS = 3;
 /** The distance between the ids of two machines. The brokers of `odradek host` take the ids in between. */
 const ID_STEP = 100;
 const BACKUP_KEY_BYTES = 32;
-const AUTO_JOIN = 'controller.quorum.auto.join.enable';
 const HOST_NAME = /^(?=.{1,240}$)\w([\w-]*\w)?(\.\w([\w-]*\w)?)*$/;
 const LOOPBACK = /^(localhost|127\.[\d.]+|0\.0\.0\.0)$/;
 /** Keys that differ between the nodes, or that the certificates and the first voters are made from. */

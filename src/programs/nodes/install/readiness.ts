@@ -1,9 +1,15 @@
+import { readMetaProperties } from '../../../broker/log/directories/meta-properties.ts';
+import { silentLogger } from '../../../common/base/logger.ts';
+import { describeQuorum } from '../../../common/client/admin/quorum.ts';
+import { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
+import { KafkaError } from '../../../common/protocol/errors.ts';
 import { ToolError } from '../../../common/base/tool-error.ts';
 import { formatHostAndPort, type HostAndPort, isWildcardHost } from '../../../common/config/listeners.ts';
 import type { Runtime } from '../../../common/runtime/runtime.ts';
 import { sleep } from '../../../common/runtime/waits.ts';
+import { interBrokerListenerOf, interBrokerSecurity } from '../node-client.ts';
 import type { Installation } from './installation.ts';
-import { SERVICE } from './layout.ts';
+import { AUTO_JOIN, SERVICE } from './layout.ts';
 import { otherControllersOf } from './machine-checks.ts';
 import { serviceFailure, unitProperty } from './service.ts';
 
@@ -25,7 +31,7 @@ export async function awaitReadiness(installation: Installation, limitMs: number
   const startMs = runtime.clock.monotonicMs();
   let reportedMs = startMs;
   for (;;) {
-    const lack = await lackOf(runtime, listener);
+    const lack = (await lackOf(runtime, listener)) ?? (await missingVote(installation));
     if (lack === undefined) return [];
     const nowMs = runtime.clock.monotonicMs();
     if (nowMs - startMs >= limitMs) {
@@ -52,6 +58,30 @@ async function lackOf({ http }: Runtime, { host, port }: HostAndPort): Promise<s
   const answer = await http!.ask(request).catch(() => undefined);
   if (answer === undefined) return `${url} does not answer`;
   return answer.status === 200 ? undefined : answer.body.toString().trim().replaceAll('\n', '; ');
+}
+
+/** `undefined` unless the node is a controller that is still adding itself to the voters. */
+async function missingVote({ context, config }: Installation): Promise<string | undefined> {
+  if (!config.boolean(AUTO_JOIN) || !config.processRoles.has('broker')) return undefined;
+  const { runtime } = context;
+  const own = readMetaProperties(runtime.disk, config.metadataLogDir)?.directoryId;
+  const client = new ClusterClient(
+    runtime,
+    silentLogger,
+    [interBrokerListenerOf(config)],
+    interBrokerSecurity(context, config),
+  );
+  try {
+    const { voters } = await describeQuorum(client);
+    return voters.some(({ replicaDirectoryId }) => replicaDirectoryId === own)
+      ? undefined
+      : 'the node is no voter yet';
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error;
+    return error.message;
+  } finally {
+    client.close();
+  }
 }
 
 /** The controllers that take no connection, if the others are no majority. */

@@ -1,4 +1,7 @@
 import { MetaPropertiesError } from '../../../../broker/log/directories/meta-properties.ts';
+import { KafkaError } from '../../../../common/protocol/errors.ts';
+import { NodeRuntime } from '../../../../common/runtime/node/node-runtime.ts';
+import { READ_TLS_TASK, READ_TLS_TASK_LOCATION } from '../../../../common/security/tls/read-tls-task.ts';
 import { NodeAdministration } from '../../../../common/runtime/node/platform/node-administration.ts';
 import { LockedError } from '../../../../common/runtime/runtime.ts';
 import { silentLogger } from '../../../../common/base/logger.ts';
@@ -23,10 +26,10 @@ const install = command({
     bundle: { type: 'string', describe: "A file of 'odradek cluster init'; the last one if left out" },
   },
   options: {
-    'files-only': {
+    start: {
       type: 'boolean',
-      default: false,
-      describe: 'Place the files, and neither format nor start, as a restore needs it',
+      default: true,
+      describe: 'With --no-start the machine is prepared for a restore, and nothing is formatted or started',
     },
     ignore: {
       type: 'string',
@@ -46,21 +49,21 @@ const install = command({
       warn: (message: string, fields?: object) =>
         context.print([message, ...Object.values(fields ?? {}).flat()].join('. ')),
     };
+    const runtime = new NodeRuntime({ tasks: new Map([[READ_TLS_TASK, READ_TLS_TASK_LOCATION]]) });
     const result = await installNode(
-      args.json ? { ...context, print: context.complain } : context,
+      { ...context, runtime, print: args.json ? context.complain : context.print },
       new NodeAdministration(),
       {
         bundle: args.bundle,
         ignored: args.ignore,
-        starts: !args.filesOnly,
+        starts: args.start,
         timeoutMs: args.timeout * 1_000,
         waitingLog: context.environment[WAITING_VARIABLE] === undefined ? undefined : waitingLog,
       },
     ).catch((error: unknown) => {
       if (error instanceof LockedError) throw inUseError(error);
-      throw error instanceof FormatError || error instanceof MetaPropertiesError
-        ? new ToolError(error.message)
-        : error;
+      const isAnswer = [FormatError, MetaPropertiesError, KafkaError].some(kind => error instanceof kind);
+      throw isAnswer ? new ToolError((error as Error).message) : error;
     });
     if (args.json) printJson(context, { ...result, changed: result.changes.length > 0 });
     else printLines(context, summaryOf(result));
