@@ -54,24 +54,27 @@ export type Committed = 'some' | 'none' | 'none-so-far';
 
 /**
  * Looks for a committed record in each range, by {@link partitionKey}. The ranges are in different partitions, and end
- * at or before the last stable offset. A range of which nothing can be read is absent.
+ * at or before the last stable offset. A range of which nothing can be read is absent. `times` has the timestamp of the
+ * first batch with such a record.
  */
 export async function findCommitted(
   client: ClusterClient,
   ranges: readonly Unread[],
-): Promise<Map<string, Committed>> {
+): Promise<{ found: Map<string, Committed>; times: Map<string, number> }> {
+  const times = new Map<string, number>();
   const found = new Map<string, Committed>(ranges.map(range => [keyOf(range), 'none']));
   const options = { limit: FOR_CAUSES, onlyCommitted: true };
   const { stops } = await scan(client, ranges, options, (range, batch, isSkipped) => {
     const isGiven = !isSkipped && batch.count > 0;
     if (isGiven) found.set(keyOf(range), 'some');
+    if (isGiven && batch.maxTimestamp >= 0) times.set(keyOf(range), Number(batch.maxTimestamp));
     return isGiven;
   });
   for (const [range, stop] of stops) {
     if (stop > range.offset) found.set(keyOf(range), 'none-so-far');
     else found.delete(keyOf(range));
   }
-  return found;
+  return { found, times };
 }
 
 /**

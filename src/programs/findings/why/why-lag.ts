@@ -1,4 +1,5 @@
 import { add64, compare64, type Int64, sub64 } from '../../../common/base/int64.ts';
+import { durationText } from '../../../common/base/text/time-text.ts';
 import { Errors, KafkaError } from '../../../common/protocol/errors.ts';
 import type { ClusterClient } from '../../../common/client/cluster/cluster-client.ts';
 import {
@@ -60,7 +61,7 @@ export async function whyLag(
     const from = add64(offset, position.deleted ?? 0);
     return hasMoved && end >= (position.end ?? end) ? [] : [{ topic, partition, offset: from, end }];
   });
-  const committed = await findCommitted(client, doubtful);
+  const { found: committed, times } = await findCommitted(client, doubtful);
   const throttled = await throttledClients(client, group);
   const incomplete = await incompleteTopics(
     client,
@@ -74,6 +75,7 @@ export async function whyLag(
         before: before.get(keyOf(position)),
         lastStable: lastStableOf(position),
         committed: committed.get(keyOf(position)),
+        unreadMs: client.runtime.clock.wallMs() - (times.get(keyOf(position)) ?? Number.POSITIVE_INFINITY),
         isBeingRestored: incomplete.has(position.topic),
         throttled,
         watchMs,
@@ -140,6 +142,8 @@ interface Observations {
   readonly lastStable: Int64 | undefined;
   /** Whether committed records lie between the group's offset and `lastStable`; `undefined` if that is not known. */
   readonly committed: Committed | undefined;
+  /** The age of the oldest unread record; negative if it is not known. */
+  readonly unreadMs: number;
   readonly isBeingRestored: boolean;
   /** The client ids that are throttled by a quota. */
   readonly throttled: ReadonlySet<string>;
@@ -212,12 +216,14 @@ function reasonFor(
       ...(isOpen && { advice: seeTransaction }),
     };
   }
+  // A broker does not tell the time of a commit, so only the age of the unread records shows how long a group is stuck.
+  const still = `${who} has committed nothing for the ${watchMs / 1000} s of this check`;
   if (isStill && isOpen && committed === undefined) {
-    return { text: `${who} has committed nothing for ${watchMs} ms${orWaits}`, advice: seeTransaction };
+    return { text: still + orWaits, advice: seeTransaction };
   }
   if (isStill && committed === undefined) {
     return {
-      text: `${who} has committed nothing for ${watchMs} ms, and the cause is uncertain: the records could not be read`,
+      text: `${still}, and the cause is uncertain: the records could not be read`,
       advice:
         'Only markers and aborted records may follow. To tell that, you need Read on the topic. ' +
         "Or look at the consumer's log.",
@@ -225,7 +231,10 @@ function reasonFor(
   }
   if (isStill) {
     return {
-      text: `${who} has committed nothing for ${watchMs} ms`,
+      text:
+        seen.unreadMs < 0
+          ? still
+          : `${still}, and its oldest unread record is ${durationText(seen.unreadMs)} old`,
       advice:
         'A consumer that commits nothing is busy with one batch, fails on a record, or commits seldom (auto.commit.interval.ms): look at its log.',
     };

@@ -304,7 +304,11 @@ describe('why lag', () => {
 
     await write(new ProducerTransaction(client, 'opener', topic));
     expect.soft(await answerOn('done')).toMatch(/is 2 records behind: .* waits for an open transaction/);
-    expect.soft(await answerOn('stuck')).toMatch(/is 3 records behind: .* has committed nothing for/);
+    expect
+      .soft(await answerOn('stuck'))
+      .toMatch(
+        /is 3 records behind: .* has committed nothing for the 0.1 s of this check, and its oldest unread record is \d+ s old/,
+      );
     expect((await odradek('group describe done')).stdout).toContain('2 records behind');
   });
 
