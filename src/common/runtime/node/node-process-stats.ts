@@ -1,14 +1,15 @@
-import { type IntervalHistogram, monitorEventLoopDelay, performance } from 'node:perf_hooks';
+import { createHistogram, performance, type RecordableHistogram } from 'node:perf_hooks';
 import type { ProcessStats } from '../runtime.ts';
+import { clearTimeout, monotonicMs, setTimeout } from './real-time.ts';
 
 /** The period of the timer whose lateness is measured. */
 const DELAY_RESOLUTION_MS = 20;
-const NS_PER_MS = 1e6;
+const US_PER_MS = 1_000;
 
 /** Node's statistics about this process. */
 export class NodeProcessStats implements ProcessStats {
   readonly startedMs = Math.round(performance.timeOrigin);
-  private delays: IntervalHistogram | undefined;
+  private delays: RecordableHistogram | undefined;
 
   cpuSeconds(): number {
     const { user, system } = process.cpuUsage();
@@ -26,18 +27,33 @@ export class NodeProcessStats implements ProcessStats {
   }
 
   timerDelays() {
-    if (this.delays === undefined) {
-      this.delays = monitorEventLoopDelay({ resolution: DELAY_RESOLUTION_MS });
-      this.delays.enable();
-    }
-    const { delays } = this;
-    // The histogram has the time from one run of the timer to the next.
-    const late = (ns: number): number => Math.max(0, ns / NS_PER_MS - DELAY_RESOLUTION_MS);
-    const isEmpty = delays.count === 0;
-    const result = isEmpty
-      ? { meanMs: 0, p99Ms: 0, maxMs: 0 }
-      : { meanMs: late(delays.mean), p99Ms: late(delays.percentile(99)), maxMs: late(delays.max) };
-    delays.reset();
+    this.delays ??= watchDelays();
+    const { count, mean, max } = this.delays;
+    const result =
+      count === 0
+        ? { meanMs: 0, p99Ms: 0, maxMs: 0 }
+        : { meanMs: mean / US_PER_MS, p99Ms: this.delays.percentile(99) / US_PER_MS, maxMs: max / US_PER_MS };
+    this.delays.reset();
     return result;
   }
+}
+
+/**
+ * Records how late a timer runs, in µs. Node's `monitorEventLoopDelay` skips the first period after each reset, and so
+ * misses a stall that begins then.
+ */
+function watchDelays(): RecordableHistogram {
+  const delays = createHistogram();
+  const wait = (): void => {
+    const dueMs = monotonicMs() + DELAY_RESOLUTION_MS;
+    const timeout = setTimeout(() => {
+      delays.record(Math.max(1, Math.round((monotonicMs() - dueMs) * US_PER_MS)));
+      wait();
+    }, DELAY_RESOLUTION_MS);
+    // The watch never ends, so it must not keep the process alive.
+    if (timeout.unref === undefined) clearTimeout(timeout);
+    else timeout.unref();
+  };
+  wait();
+  return delays;
 }

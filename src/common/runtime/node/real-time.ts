@@ -13,6 +13,8 @@ import { runInNewContext } from 'node:vm';
 export interface Timeout {
   /** Starts the delay again, also if the callback has been called. */
   refresh(): unknown;
+  /** Lets the process end while the call is pending. It is absent where a test has faked Node's timers. */
+  unref?(): unknown;
 }
 
 /** A pending call of {@link setImmediate}. */
